@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/server"
-	"github.com/tesd/tesd/internal/timerslack"
+	"github.com/tesd/tesd/cmd/tesd/internal/timerslack"
 )
 
 // timerSlack is how late the kernel may wake a thread of a node. With the kernel's default of 50 µs,

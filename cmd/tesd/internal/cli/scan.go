@@ -7,9 +7,9 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
-	"github.com/tesd/tesd/internal/workspace"
 )
 
 // Scan returns the command that makes a registry file for a checkout.

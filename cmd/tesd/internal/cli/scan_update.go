@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/go-json-experiment/json"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
-	"github.com/tesd/tesd/internal/workspace"
 	"go.yaml.in/yaml/v4"
 )
 

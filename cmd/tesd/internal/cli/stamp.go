@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/stamp"
+	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 )
 
 // Stamp returns the command that writes versions into the files of a checkout.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/workspace"
 )
 
 // TestPlans compares dry runs with the release plans that changesets made for real workspaces. TESD_WORKSPACES names a
