@@ -120,8 +120,8 @@ node differs from that of the others.`,
 		cli.Commit(a),
 		cli.Abandon(a),
 		cli.Reservations(a),
-		cli.Stamp(a),
 	)
+	group("Working in a checkout:", cli.CheckoutCommands(a)...)
 	group("Reading a registry:",
 		cli.Get(a),
 		cli.List(a),
@@ -133,7 +133,6 @@ node differs from that of the others.`,
 		cli.Status(a),
 	)
 	group("Checking files and signatures:",
-		cli.Scan(a),
 		cli.Validate(a),
 		cli.Verify(a),
 	)
