@@ -26,6 +26,7 @@ type signed struct {
 	Request       json.RawMessage `json:"request"`
 	Changes       []Change        `json:"changes"`
 	Reserved      []Change        `json:"reserved"`
+	Allocated     []Change        `json:"allocated"`
 	PreviousHash  string          `json:"previousHash"`
 }
 
@@ -226,6 +227,8 @@ func differing(e Event, p *signed) string {
 		return "changes"
 	case len(e.Reserved)+len(p.Reserved) > 0 && !reflect.DeepEqual(e.Reserved, p.Reserved):
 		return "reserved"
+	case len(e.Allocated)+len(p.Allocated) > 0 && !reflect.DeepEqual(e.Allocated, p.Allocated):
+		return "allocated"
 	}
 	return ""
 }

@@ -76,9 +76,10 @@ const (
 	CodeLastAdmin       Code = "LAST_ADMIN"          // 409: nobody could administer the cluster any more
 	CodeMembership      Code = "MEMBERSHIP_CONFLICT" // 409: the members of the cluster do not allow this change
 
-	CodeVersionTaken     Code = "VERSION_TAKEN"     // 409: the version was given before, or is not above the current one
-	CodeReverted         Code = "REVERTED"          // 409: the transaction was taken back
-	CodeReservationEnded Code = "RESERVATION_ENDED" // 409: the reservation can no longer be committed, or abandoned
+	CodeVersionTaken      Code = "VERSION_TAKEN"      // 409: the version was given before, or is not above the current one
+	CodeReverted          Code = "REVERTED"           // 409: the transaction was taken back
+	CodeReservationEnded  Code = "RESERVATION_ENDED"  // 409: the reservation can no longer be committed, or abandoned
+	CodeReservationShared Code = "RESERVATION_SHARED" // 409: another run may hold the reserved versions
 
 	CodeRevisionCompacted Code = "REVISION_COMPACTED" // 410: the history no longer has that revision
 	CodeRevisionAhead     Code = "REVISION_AHEAD"     // 410: a watch starts after a revision that does not exist yet

@@ -33,7 +33,7 @@ func CreateOnly() WriteOption {
 
 // BumpEntity raises the version of one entity and of everything linked to it. It refuses an empty EntityID.
 func (c *Client) BumpEntity(ctx context.Context, req BumpRequest, options ...WriteOption) (*BumpResponse, error) {
-	if req.EntityID == "" {
+	if req.EntityID == "" && req.Targets == nil {
 		return nil, errNoEntity()
 	}
 	return c.Bump(ctx, req, options...)
@@ -224,6 +224,10 @@ type HistoryOptions struct {
 	Last     int    // the newest, this many, unless 0
 	EntityID string // that changed this entity, unless empty
 	Receipts bool   // include payload and hash, for a [Verifier]
+
+	Since string // after this point, unless empty; see [Client.At]
+	Until string // up to and including this point, unless empty
+	Ref   string // whose ref has this prefix, unless empty
 }
 
 // History reads one page of the registry's transactions, oldest first.
@@ -235,6 +239,9 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, options ...ReadO
 	set(q, "limit", o.Limit)
 	set(q, "last", o.Last)
 	set(q, "entityId", o.EntityID)
+	set(q, "since", o.Since)
+	set(q, "until", o.Until)
+	set(q, "ref", o.Ref)
 	set(q, "receipts", o.Receipts)
 	return read[HistoryResponse](ctx, c, c.path("/history"), q, options)
 }

@@ -16,6 +16,8 @@ const (
 	Prepatch   Scope = "prepatch"   // 1.2.4-0
 	Prerelease Scope = "prerelease" // 1.2.4-0; and of 1.3.0-rc.0 it makes 1.3.0-rc.1
 	Release    Scope = "release"    // an error; of 1.3.0-rc.1 it makes 1.3.0
+
+	Next Scope = "next" // 1.2.4; the smallest step of any scheme
 )
 
 // An Entity is something that has a version.
@@ -36,6 +38,13 @@ type Entity struct {
 	CLICommandName    string `json:"cliCommandName,omitzero"`
 
 	DependsOn []Dependency `json:"dependsOn,omitzero"`
+
+	// Scheme is semver, counter, numeric, pep440 or calver:FORMAT. Responses leave it empty for semver. In a put or an
+	// apply, an empty Scheme keeps the entity's scheme.
+	Scheme string `json:"scheme,omitzero"`
+
+	// Group names the entities that share one version. In a put or an apply, nil keeps the group and "" clears it.
+	Group *string `json:"group,omitzero"`
 }
 
 // A Dependency makes an entity follow another one: when that moves far enough, this one moves by a patch.
@@ -91,6 +100,24 @@ type BumpRequest struct {
 
 	// Ref is the git commit or the artifact digest that the version stands for. The receipt signs it too.
 	Ref string `json:"ref,omitzero"`
+
+	// From is the version to count from instead of the current one, or a release line such as 1.4.x.
+	From string `json:"from,omitzero"`
+
+	// Once returns the version of an earlier identical bump with the same Ref instead of allocating another.
+	Once bool `json:"once,omitzero"`
+
+	// Targets bumps several entities in one plan, instead of EntityID. It is a pointer to keep BumpRequest comparable.
+	Targets *[]Target `json:"targets,omitzero"`
+}
+
+// A Target is one entity of a bump or reservation that names several. Its fields are those of [BumpRequest].
+type Target struct {
+	EntityID string `json:"entityId"`
+	Scope    Scope  `json:"scope,omitzero" or:"version"`
+	Version  string `json:"version,omitzero"`
+	Preid    string `json:"preid,omitzero"`
+	From     string `json:"from,omitzero"`
 }
 
 // A Change is what one transaction did to one entity.
@@ -123,6 +150,9 @@ type BumpResponse struct {
 	// Reserved are the versions of the reservation that was committed or abandoned. Changes has only what moved.
 	Reserved []Change `json:"reserved,omitzero"`
 
+	// Allocated lists every allocated version. It is set only if some of them are not in Changes.
+	Allocated []Change `json:"allocated,omitzero"`
+
 	// Replayed says that the cluster already knew this idempotency key and repeated its first response. That was
 	// to an earlier call, or to an attempt of this call whose response was lost.
 	Replayed bool `json:"-"`
@@ -136,8 +166,9 @@ type BatchRequest struct {
 
 // A BatchResult is what one request of a batch did.
 type BatchResult struct {
-	Bumped  []Entity `json:"bumped"`
-	Changes []Change `json:"changes"`
+	Bumped    []Entity `json:"bumped"`
+	Changes   []Change `json:"changes"`
+	Allocated []Change `json:"allocated,omitzero"` // as in BumpResponse
 }
 
 // A BatchResponse is the result of a batch, with one item in Results for each request. The other fields are those of
@@ -195,6 +226,9 @@ type AbandonRequest struct {
 	Reuse bool `json:"reuse,omitzero"`
 
 	Reason string `json:"reason,omitzero"` // as in BumpRequest
+
+	// Exclusive, with Reuse, fails with [CodeReservationShared] if the reservation's idempotency key was ever replayed.
+	Exclusive bool `json:"exclusive,omitzero"`
 }
 
 // A RevertRequest asks to take back a bump, a batch, a commit or another revert.
@@ -208,6 +242,7 @@ type RevertRequest struct {
 	Reuse bool `json:"reuse,omitzero"`
 
 	Reason string `json:"reason,omitzero"` // as in BumpRequest
+	DryRun bool   `json:"dryRun,omitzero"` // as in BumpRequest
 }
 
 // A Reservation is what became of reserved versions.
@@ -220,6 +255,9 @@ type Reservation struct {
 	Since       int64    `json:"since"`            // Unix milliseconds
 	EndedAt     int64    `json:"endedAt,omitzero"` // Unix milliseconds; of the last commit or abandon
 	Reserved    []Change `json:"reserved"`
+
+	// TransactionID identifies the reservation even after a restore, which can reuse its number. Older nodes omit it.
+	TransactionID string `json:"transactionId,omitzero"`
 }
 
 // A ReservationsResponse is one page of a registry's reservations, oldest first.
@@ -260,9 +298,10 @@ type Event struct {
 	Signature     string   `json:"signature"`
 	KeyID         string   `json:"keyId"`
 	HSL           string   `json:"hsl"`
-	Reason        string   `json:"reason,omitzero"`   // of the request; a batch can have several, separated by "; "
-	Ref           string   `json:"ref,omitzero"`      // in the same way
-	Reserved      []Change `json:"reserved,omitzero"` // of a reservation and of its end; Changes has only what moved
+	Reason        string   `json:"reason,omitzero"`    // of the request; a batch can have several, separated by "; "
+	Ref           string   `json:"ref,omitzero"`       // in the same way
+	Reserved      []Change `json:"reserved,omitzero"`  // of a reservation and of its end; Changes has only what moved
+	Allocated     []Change `json:"allocated,omitzero"` // as in BumpResponse
 
 	// These are those of the transaction's [Receipt]. They are set only on request.
 	Payload         string `json:"payload,omitzero"`

@@ -61,6 +61,13 @@ var members = membersOf(
 	plainMessage{}, bumpMessage{},
 )
 
+// unsupported reports whether a field exists only in the client so far. The server refuses it as unknown.
+func unsupported(t reflect.Type, name string) bool {
+	_, bump := t.FieldByName("Targets")
+	return bump && (name == "from" || name == "once" || name == "targets") || name == "exclusive" ||
+		name == "dryRun" && t == reflect.TypeFor[client.RevertRequest]()
+}
+
 func membersOf(structs ...any) map[reflect.Type][]member {
 	all := make(map[reflect.Type][]member)
 	for _, s := range structs {
@@ -68,7 +75,7 @@ func membersOf(structs ...any) map[reflect.Type][]member {
 		for _, field := range reflect.VisibleFields(t) {
 			name, optional := strings.CutSuffix(field.Tag.Get("json"), ",omitzero")
 			_, hasDefault := field.Tag.Lookup("default")
-			if name != "" && name != "-" {
+			if name != "" && name != "-" && !unsupported(t, name) {
 				or := field.Tag.Get("or")
 				optional = or == "" && (optional || hasDefault)
 				all[t] = append(all[t], member{name, field.Index, optional, field.Tag.Get("empty") == "allowed", or})

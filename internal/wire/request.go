@@ -97,7 +97,7 @@ func ReadReserve(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
 func ReadRevert(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
 	var r client.RevertRequest
 	ok = decode(body, "", &r, f)
-	return fsm.Revert(r), false, ok
+	return fsm.Revert{Revision: r.Revision, Rest: r.Rest, Reuse: r.Reuse, Reason: r.Reason}, false, ok
 }
 
 // ReadCommit reads the body of a commit. The path has the reservation.

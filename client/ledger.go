@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// A RecordRequest adds versions that were released elsewhere to the ledger.
+type RecordRequest struct {
+	Versions []RecordedVersion `json:"versions"`
+	DryRun   bool              `json:"dryRun,omitzero"`
+}
+
+// A RecordedVersion is a version of an existing entity that was released elsewhere.
+type RecordedVersion struct {
+	EntityID   string    `json:"entityId"`
+	Version    string    `json:"version"`
+	Ref        string    `json:"ref,omitzero"`
+	ReleasedAt time.Time `json:"releasedAt,omitzero"`
+}
+
+// Record marks versions as released. The highest version of each entity becomes current, and nothing cascades.
+// Versions that are already released or reverted are skipped; if all are, the response has no transaction.
+func (c *Client) Record(ctx context.Context, req RecordRequest, options ...WriteOption) (*BumpResponse, error) {
+	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
+	return write(ctx, c, http.MethodPost, "/record", req, req.DryRun, options, replayed)
+}
+
+// A ReleaseInfo is one version in the ledger.
+type ReleaseInfo struct {
+	EntityID         string `json:"entityId"`
+	Version          string `json:"version"`
+	State            string `json:"state"`
+	Revision         uint64 `json:"revision"`
+	ReleaseTimestamp string `json:"releaseTimestamp"`
+	Reservation      uint64 `json:"reservation,omitzero"`
+	Ref              string `json:"ref,omitzero"`
+	Actor            string `json:"actor,omitzero"`
+	Reason           string `json:"reason,omitzero"`
+	Cause            string `json:"cause,omitzero"`
+}
+
+// A ReleasesResponse is one page of the ledger.
+type ReleasesResponse struct {
+	Releases []ReleaseInfo `json:"releases"`
+	Next     string        `json:"next,omitzero"`
+}
+
+// ReleasesOptions select the versions that [Client.Releases] returns.
+type ReleasesOptions struct {
+	EntityID string // of this entity, unless empty
+	Version  string // only this version of EntityID, unless empty
+	Ref      string // whose ref has this prefix, unless empty
+	State    string // reserved, abandoned, reverted or all; empty means released
+	Limit    int    // at most this many, unless 0
+}
+
+// Releases iterates over the versions that o selects, by entity and highest first, fetching pages as needed.
+// The sequence ends after the first error.
+func (c *Client) Releases(ctx context.Context, o ReleasesOptions, options ...ReadOption) iter.Seq2[ReleaseInfo, error] {
+	return func(yield func(ReleaseInfo, error) bool) {
+		for got, after := 0, ""; ; {
+			q := url.Values{}
+			set(q, "entityId", o.EntityID)
+			set(q, "version", o.Version)
+			set(q, "ref", o.Ref)
+			set(q, "state", o.State)
+			set(q, "after", after)
+			set(q, "limit", pageLimit(o.Limit, got))
+			page, err := read[ReleasesResponse](ctx, c, c.path("/releases"), q, options)
+			if err == nil && page.Next != "" && page.Next == after {
+				err = fmt.Errorf("tesd: pagination did not advance past %q", after)
+			}
+			if err != nil {
+				yield(ReleaseInfo{}, err)
+				return
+			}
+			for _, r := range page.Releases {
+				if !yield(r, nil) {
+					return
+				}
+			}
+			if got += len(page.Releases); page.Next == "" || got == o.Limit && got > 0 {
+				return
+			}
+			after = page.Next
+		}
+	}
+}
+
+// An AtResponse lists the versions that were current at a revision, sorted by entity.
+type AtResponse struct {
+	Revision uint64          `json:"revision"`
+	Versions []EntityVersion `json:"versions"`
+}
+
+// An EntityVersion is the version of one entity.
+type EntityVersion struct {
+	EntityID string `json:"entityId"`
+	Version  string `json:"version"`
+}
+
+// At returns the versions that were current at a point: a revision ("12"), a date or RFC 3339 time ("2026-12-01"),
+// or a release ("platform@4.3.0"). A date means its start in UTC.
+func (c *Client) At(ctx context.Context, point string, options ...ReadOption) (*AtResponse, error) {
+	return read[AtResponse](ctx, c, c.path("/at"), url.Values{"point": {point}}, options)
+}
