@@ -1,0 +1,50 @@
+package yamlfile
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+func TestParseRejectsCheaply(t *testing.T) {
+	nested := func(first, next string) string {
+		text := "a0: &a0 " + first + "\n"
+		for i := range 12 {
+			text += fmt.Sprintf("a%d: &a%[1]d "+next+"\n", i+1, strings.Repeat(fmt.Sprintf("*a%d,", i), 9))
+		}
+		return text
+	}
+	for text, want := range map[string]string{
+		nested("[]", "[%s]"):           "aliases make it too long",
+		nested("{}", "{<<: [%s]}"):     "aliases make it too long",
+		"- id: a\n  <<: &m [*m, *m]\n": "line 2, column 7: the file is nested too deeply",
+		"a: 1\n---\n&a {<<: *a}":       "nested too deeply",
+		"<<: [{a: 1}, b]":              "line 1, column 14: the file uses << with",
+		"? [a]\n: 1":                   "line 1, column 3: the file has a key that",
+		"a: 1\nb: \xff":                "line 2, column 4: the file has a character that is not UTF-8",
+		"a: @b":                        "line 1, column 4: the file is not valid YAML",
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := Parse([]byte(text))
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; err == nil || !strings.Contains(err.Error(), want) || used > 1<<20 {
+			t.Errorf("Parse(%q) allocated %d bytes and returned %v, want %q", text, used, err, want)
+		}
+	}
+}
+
+func TestMergePrecedence(t *testing.T) {
+	documents, err := Parse([]byte("- &x {a: x, b: x, <<: {c: inner}}\n- {<<: [*x, {b: y, c: y, d: y}], a: own}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	for key, value := range Members(documents[0].Content[0].Content[1]) {
+		got += key.Value + "=" + value.Value + " "
+	}
+	if want := "a=own b=x c=inner d=y "; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
