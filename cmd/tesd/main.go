@@ -5,11 +5,8 @@
 package main
 
 import (
-	"context"
 	_ "embed"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,38 +23,8 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		timerslack.Choose(timerSlack)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	signals, received := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	a := &cli.App{Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
-	go func() {
-		first := <-signals
-		for a.PassesSignals() {
-			first = <-signals
-		}
-		signal.Reset(os.Interrupt, syscall.SIGTERM) // a second signal ends the process at once
-		received <- first
-		cancel() // ends the command in good order
-	}()
-	code := a.Run(ctx, commands(a), os.Args[1:])
-	select {
-	case first := <-received:
-		dieFrom(first, code)
-	default:
-	}
-	os.Exit(code)
-}
-
-// dieFrom ends the process with a signal that has interrupted it. A shell ends its own loop on Ctrl-C only if
-// the command in it died from the signal. After SIGTERM the exit code stays if it has a meaning: 0 for a node
-// that was stopped, 7 for a write that may have been applied.
-func dieFrom(s os.Signal, code int) {
-	if s != os.Interrupt && code != cli.ExitFailed {
-		return
-	}
-	if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(s) == nil {
-		time.Sleep(time.Second) // until the signal arrives; it does not if the parent process had it ignored
-	}
+	os.Exit(a.Main(commands(a), os.Args[1:]))
 }
 
 // exampleRegistry is the registry that "tesd dev" starts with.
@@ -94,15 +61,19 @@ node differs from that of the others.`,
 		}
 		root.AddCommand(commands...)
 	}
+	graceful := func(c *cobra.Command) *cobra.Command {
+		c.PersistentPreRun = func(*cobra.Command, []string) { a.Graceful() }
+		return c
+	}
 	group("Running a cluster:",
-		server.Serve(a),
-		server.Dev(a, exampleRegistry),
+		graceful(server.Serve(a)),
+		graceful(server.Dev(a, exampleRegistry)),
 		cli.Node(a),
 		cli.Token(a),
 		cli.Trust(a),
 		cli.Key(a),
 		cli.Backup(a),
-		cli.Restore(a),
+		graceful(cli.Restore(a)),
 		cli.Cert(a),
 	)
 	group("Changing a registry:",
@@ -115,7 +86,7 @@ node differs from that of the others.`,
 		cli.Apply(a),
 	)
 	group("Releasing:",
-		cli.Release(a),
+		graceful(cli.Release(a)),
 		cli.Reserve(a),
 		cli.Commit(a),
 		cli.Abandon(a),

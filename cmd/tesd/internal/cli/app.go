@@ -36,11 +36,10 @@ type App struct {
 	args    []string // the command line
 	started bool     // the command line was valid, and the command runs
 
-	passesSignals atomic.Bool
+	interrupted   <-chan struct{} // closed when the command's context is canceled
+	passesSignals atomic.Bool     // signals are forwarded to a child process, which decides what they mean
+	graceful      atomic.Bool     // see [App.Graceful]
 }
-
-// PassesSignals reports whether the command gives all signals to another process, which decides what they mean.
-func (a *App) PassesSignals() bool { return a.passesSignals.Load() }
 
 // Getenv returns the value of an environment variable, or "" if it is not set.
 func (a *App) Getenv(name string) string {
@@ -71,7 +70,7 @@ func CheckValue(s string) error {
 // Run runs the command below root that args name, and returns its exit code. When ctx ends,
 // the command stops early and in good order.
 func (a *App) Run(ctx context.Context, root *cobra.Command, args []string) int {
-	a.args = args
+	a.args, a.interrupted = args, ctx.Done()
 	root.SilenceErrors, root.SilenceUsage = true, true // exit prints errors
 	root.SetArgs(append([]string{}, args...))          // cobra replaces nil with os.Args
 	root.SetIn(a.Stdin)

@@ -22,11 +22,12 @@ import (
 // read reads the file at path. All commands read their files with it. The path "-" is standard input. kind says
 // in errors what the file should hold.
 func (a *App) read(path, kind string) (text []byte, err error) {
-	if path == "-" {
-		text, err = io.ReadAll(a.Stdin)
-	} else {
-		text, err = os.ReadFile(path)
-	}
+	text, err = a.interruptible(func() ([]byte, error) {
+		if path == "-" {
+			return io.ReadAll(a.Stdin)
+		}
+		return os.ReadFile(path) // may be a named pipe
+	})
 	if err == nil {
 		return text, nil
 	}

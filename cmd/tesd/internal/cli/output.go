@@ -9,11 +9,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 	"unicode"
 
@@ -69,10 +67,8 @@ func anyOf(texts []string) string {
 	return strings.Join(texts[:last], ", ") + " or " + texts[last]
 }
 
-// Print writes the result of a command to standard output: value as JSON, or the text that table writes. It is
-// the last step of a command.
+// Print writes the result of a command to standard output: value as JSON, or the text that table writes.
 func (a *App) Print(format string, value any, table func(p *Page)) error {
-	signal.Reset(os.Interrupt, syscall.SIGTERM) // nothing is left to end in good order, and a long output takes a while
 	if format == formatJSON {
 		// The result of a batch may have hundreds of megabytes, so it is written while it is encoded.
 		out := bufio.NewWriter(a.Stdout)
