@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
+	"iter"
 	"strconv"
 	"strings"
 	"unicode"
@@ -16,124 +15,58 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// File is a file that people wrote. The functions of this package read its JSON.
-type File struct {
-	JSON  []byte
-	List  string // the name that an array has in paths if it is the whole file
-	Marks []Mark // where the values are if the file is not JSON itself, by offset
-}
-
-// Mark says where the value at an offset in the JSON text begins in the file.
-type Mark struct {
-	Offset int
-	Place  Place
-}
-
-// Fault is a fault of a file.
-type Fault struct {
-	Place
-	fsm.Problem
-}
-
-// ByteOrderMark begins the files of some programs for Windows, and means nothing.
+// ByteOrderMark is written at the start of a file by some Windows programs. It is ignored.
 const ByteOrderMark = "\uFEFF"
 
-// In returns the faults with their places in the file from which they come.
-func (f *Faults) In(file *File) []Fault {
-	faults := make([]Fault, len(f.list))
-	paths := make([]string, len(f.list))
-	for i, p := range f.list {
-		faults[i], paths[i] = Fault{f.at[p.Path], p}, p.Path
-	}
-	if file != nil {
-		for i, place := range file.Places(paths) {
-			if faults[i].Line == 0 {
-				faults[i].Place = place
+// All yields the validation errors, each with its position if that is known.
+func (f *Faults) All() iter.Seq2[fsm.Problem, Place] {
+	return func(yield func(fsm.Problem, Place) bool) {
+		for _, p := range f.list {
+			if !yield(p, f.at[p.Path]) {
+				return
 			}
 		}
-	}
-	if f.more {
-		faults = append(faults, Fault{Problem: fsm.Problem{Message: "has more faults than are listed"}})
-	}
-	return faults
-}
-
-// Places finds the values with these paths. For one that is missing, the result is the place of the
-// object or array around it.
-func (file *File) Places(paths []string) []Place {
-	offsets := make(map[string]int, len(paths))
-	for _, path := range paths {
-		for ; path != ""; path = around(path) {
-			offsets[path] = -1
+		if f.more {
+			yield(fsm.Problem{Message: "has more errors than are listed"}, Place{})
 		}
 	}
-	d := newDecoder(file.JSON, "")
-	if IsArray(file.JSON) {
-		d.path = []byte(file.List)
-	}
-	_ = d.find(offsets) // after invalid JSON, it has found all that was read
-	placeOf := file.places(append(slices.Collect(maps.Values(offsets)), 0))
-	places := make([]Place, len(paths))
-	for i, path := range paths {
-		for path != "" && offsets[path] < 0 {
-			path = around(path)
-		}
-		places[i] = placeOf[offsets[path]] // 0 for ""
-	}
-	return places
 }
 
-// around returns the path of the object or array that contains the value at path.
-func around(path string) string { return path[:max(0, strings.LastIndexAny(path, ".["))] }
-
-// find reads a value and sets the offsets of the paths in it.
-func (d *decoder) find(offsets map[string]int) error {
-	kind := d.json.PeekKind()
-	if _, wanted := offsets[string(d.path)]; wanted {
-		before := int(d.json.InputOffset())
-		offsets[string(d.path)] = before + bytes.IndexFunc(d.text[before:], func(r rune) bool { return !strings.ContainsRune(" \t\r\n:,", r) })
+// Locate sets the position of each path in places that a JSON text contains, in one pass that stops at a syntax error.
+// list is the path of a top-level array.
+func Locate(text []byte, list string, places map[string]Place) {
+	if !IsArray(text) {
+		list = ""
 	}
-	if _, err := d.json.ReadToken(); err != nil || kind != '{' && kind != '[' {
+	d, offset, place := newDecoder(text, ""), 0, Place{1, 1}
+	var walk func(path []byte) error
+	walk = func(path []byte) error {
+		kind := d.json.PeekKind()
+		if _, wanted := places[string(path)]; wanted {
+			start := len(text) - len(bytes.TrimLeft(text[d.json.InputOffset():], " \t\r\n:,"))
+			place, offset = place.after(text[offset:start]), start
+			places[string(path)] = place
+		}
+		if _, err := d.json.ReadToken(); err != nil || kind != '{' && kind != '[' {
+			return err
+		}
+		for i := 0; d.more(); i++ {
+			child := AppendIndex(path, i)
+			if kind == '{' {
+				name, err := d.json.ReadToken()
+				if err != nil {
+					return err
+				}
+				child = AppendName(path, name.String())
+			}
+			if err := walk(child); err != nil {
+				return err
+			}
+		}
+		_, err := d.json.ReadToken()
 		return err
 	}
-	end := len(d.path)
-	for i := 0; d.more(); i++ {
-		if kind == '[' {
-			d.path = AppendIndex(d.path, i)
-		} else if name, err := d.json.ReadToken(); err != nil {
-			return err
-		} else {
-			d.path = AppendName(d.path, name.String())
-		}
-		if err := d.find(offsets); err != nil {
-			return err
-		}
-		d.path = d.path[:end]
-	}
-	_, err := d.json.ReadToken()
-	return err
-}
-
-// places returns the places of offsets in the JSON text, without those below 0. It goes through the text once.
-func (file *File) places(offsets []int) map[int]Place {
-	slices.Sort(offsets)
-	places := make(map[int]Place, len(offsets))
-	at, place, marks := 0, Place{1, 1}, file.Marks
-	for _, offset := range offsets {
-		if offset < 0 {
-			continue
-		}
-		if marks == nil {
-			place, at = place.after(file.JSON[at:offset]), offset
-		} else {
-			for len(marks) > 1 && marks[1].Offset <= offset {
-				marks = marks[1:]
-			}
-			place = marks[0].Place
-		}
-		places[offset] = place
-	}
-	return places
+	_ = walk([]byte(list))
 }
 
 // PlaceIn returns the place of an offset in a text.

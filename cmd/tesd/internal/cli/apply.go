@@ -3,10 +3,10 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -31,13 +31,11 @@ FILE is a registry file in JSON or YAML, as "tesd export" writes it, or only a l
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would change, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		entities, err := readFile(r.App, args[0], "registry", func(text []byte) ([]fsm.Entity, error) {
-			entities, checked := checkRegistry(text)
-			if !req.Prune { // the registry may have what the file only mentions
-				checked.Errors = slices.DeleteFunc(checked.Errors, func(f finding) bool {
-					return f.Code == fsm.FindingMissingParent || f.Code == fsm.FindingDependency
-				})
+			entities, report := registryfile.Read(text)
+			if req.Prune {
+				return entities, report.Err()
 			}
-			return entities, checked.err()
+			return entities, report.Err(fsm.FindingMissingParent, fsm.FindingDependency) // they may be in the registry
 		})
 		if err != nil {
 			return err

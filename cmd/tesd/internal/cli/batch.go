@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 )
 
 // Batch returns the command that makes several bumps in one transaction.
@@ -25,7 +26,7 @@ standard input. A bump has a "scope" and, if needed, "entityId", "cascade", "exp
 	r := a.remoteWrite(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be raised, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		req, err := readFile(a, args[0], "batch", decodeBatch)
+		req, err := readFile(a, args[0], "batch", registryfile.ReadBatch)
 		if err != nil {
 			return err
 		}

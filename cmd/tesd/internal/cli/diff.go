@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -49,11 +50,8 @@ for another error that is 1 elsewhere.`,
 // diff compares the file at path with the cluster, and prints the difference.
 func (r *remote) diff(ctx context.Context, path string) (d difference, err error) {
 	entities, err := readFile(r.App, path, "registry", func(text []byte) ([]fsm.Entity, error) {
-		entities, checked := checkRegistry(text)
-		if len(checked.Errors) == 1 && checked.Errors[0].Code == fsm.FindingEmpty { // an import needs entities, a comparison does not
-			return nil, nil
-		}
-		return entities, checked.err()
+		entities, report := registryfile.Read(text)
+		return entities, report.Err(fsm.FindingEmpty) // an import needs entities, a comparison does not
 	})
 	if err != nil {
 		return d, err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 )
 
 // Put returns the command that creates or replaces an entity.
@@ -27,10 +28,10 @@ FILE leaves out get their defaults. If the registry does not exist, the command 
 	r := a.remoteWrite(c)
 	c.Flags().BoolVar(&create, "create", false, "fail if the entity exists already")
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		var checked validation
+		var report registryfile.Report
 		entity, err := readFile(a, args[0], "entity", func(text []byte) (entity client.Entity, err error) {
-			entity, checked = decodeEntity(text)
-			return entity, checked.err()
+			entity, report = registryfile.ReadEntity(text)
+			return entity, report.Err()
 		})
 		if err != nil {
 			return err
@@ -41,7 +42,7 @@ FILE leaves out get their defaults. If the registry does not exist, the command 
 			}
 			return c.Put(ctx, entity, key)
 		}, func(p *Page, resp *client.EntityWriteResponse) {
-			p.findings(checked.placed())
+			p.findings(report.Validation())
 			p.entityWrite(entity.ID, resp)
 		})
 	})

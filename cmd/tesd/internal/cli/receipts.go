@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -107,14 +108,11 @@ func (r receipts) checkFrame(done client.Verified) error {
 // decodeReceipts decodes what the API, history and watch write: receipts, transactions or histories,
 // as one value, an array, or one after the other.
 func decodeReceipts(text []byte) (r receipts, err error) {
-	r, _, faults := decode(text, "", func(text []byte, f *wire.Faults) (r receipts) {
-		wire.ReadValues(text, f, func(value jsontext.Value) string { return r.add(value) })
-		return r
-	})
-	if len(faults) == 0 && len(r.events)+len(r.alone) == 0 && r.end == 0 {
+	err = registryfile.Decode(text, func(json []byte, f *wire.Faults) { wire.ReadValues(json, f, r.add) }).Err()
+	if err == nil && len(r.events)+len(r.alone) == 0 && r.end == 0 {
 		return r, errors.New("there are no transactions in it")
 	}
-	return r, validation{Errors: faults}.err()
+	return r, err
 }
 
 // add adds a receipt, a transaction, a history, or an array of these. It returns what is wrong with the

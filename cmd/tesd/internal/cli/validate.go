@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -26,26 +27,26 @@ only a list of entities; "-" is standard input.`,
 	}
 	addFormat(c, &format)
 	return a.Command(c, func(_ context.Context, args []string) error {
-		var checked validation
+		var report registryfile.Report
 		entities, err := readFile(a, args[0], "registry", func(text []byte) (entities []fsm.Entity, err error) {
-			entities, checked = checkRegistry(text)
+			entities, report = registryfile.Read(text)
 			return entities, checkSize(client.MigrateRequest{Entities: wire.Entities(entities)})
 		})
 		if err != nil {
 			return err
 		}
-		err = a.Print(format, checked, func(p *Page) {
-			p.findings(checked.placed())
-			if entities == nil && checked.Errors[0].Code == string(client.CodeInvalidRequest) {
-				p.line("%s in the form of the file. Correct them first; then tesd checks the entities.", count(len(checked.Errors), "error", "errors"))
+		err = a.Print(format, report, func(p *Page) {
+			p.findings(report.Validation())
+			if entities == nil && report.Errors[0].Code == registryfile.Malformed {
+				p.line("%s in the form of the file. Correct them first; then tesd checks the entities.", count(len(report.Errors), "error", "errors"))
 				return
 			}
-			verdict := map[bool]string{true: "valid", false: "invalid"}[checked.Valid]
+			verdict := map[bool]string{true: "valid", false: "invalid"}[report.Valid]
 			p.line("%s: %s, %s, %s, %d info", verdict, count(len(entities), "entity", "entities"),
-				count(len(checked.Errors), "error", "errors"), count(len(checked.Warnings), "warning", "warnings"), len(checked.Info))
+				count(len(report.Errors), "error", "errors"), count(len(report.Warnings), "warning", "warnings"), len(report.Info))
 		})
-		if err == nil && !checked.Valid {
-			err = fmt.Errorf("%s: the registry is invalid: %s", args[0], count(len(checked.Errors), "error", "errors"))
+		if err == nil && !report.Valid {
+			err = fmt.Errorf("%s: the registry is invalid: %s", args[0], count(len(report.Errors), "error", "errors"))
 		}
 		return err
 	})

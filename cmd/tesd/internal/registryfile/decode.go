@@ -1,0 +1,138 @@
+package registryfile
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/wire"
+	"go.yaml.in/yaml/v4"
+)
+
+// Decode passes a JSON or YAML file to read as JSON, and returns the errors of both steps with their positions.
+func Decode(text []byte, read func(json []byte, f *wire.Faults)) Report {
+	return new(file).decode(text, read)
+}
+
+// file is a parsed file. YAML is converted to JSON, so that both formats get the same checks.
+type file struct {
+	list   string // the path of a top-level array
+	json   []byte
+	yaml   *yaml.Node // the document; nil for JSON
+	faults wire.Faults
+	places map[string]wire.Place // the paths to locate
+}
+
+func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {
+	if f.parse(bytes.TrimPrefix(text, []byte(wire.ByteOrderMark))) {
+		read(f.json, &f.faults)
+	}
+	r := Report{Warnings: []Finding{}, Info: []Finding{}}
+	for problem, place := range f.faults.All() {
+		message := "the file " + problem.Message
+		if problem.Path != "" {
+			message = problem.Path + ": " + problem.Message
+		}
+		r.Errors = append(r.Errors, Finding{client.Finding{Code: Malformed, Message: message}, place.Line, place.Column, problem.Path})
+	}
+	f.locate(r.Errors)
+	slices.SortStableFunc(r.Errors, func(a, b Finding) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
+	return r
+}
+
+// parse reports whether the file can be read. Text that starts with { or [ is JSON, whose syntax the reader checks.
+func (f *file) parse(text []byte) bool {
+	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || wire.Hidden(r) })
+	if len(start) == 0 || start[0] == '{' || start[0] == '[' {
+		f.json = text
+		return true
+	}
+	if what := wire.OtherFormat(text); what != "" {
+		f.faults.Add("", "%s", what)
+		return false
+	}
+	documents, err := yamlfile.Parse(text)
+	switch invalid, _ := errors.AsType[*yamlfile.Error](err); {
+	case err != nil:
+		f.faults.AddAt(invalid.Place, "", "%s", invalid.Message)
+	case len(documents) == 0:
+		f.faults.Add("", "has no content, only comments")
+	case documents[0].Content[0].Kind == yaml.ScalarNode:
+		f.faults.AddAt(yamlfile.Position(documents[0]), "", "is plain text; it must be JSON or YAML (tesd writes JSON with -o json)")
+	case len(documents) > 1:
+		f.faults.AddAt(yamlfile.Position(documents[1]), "", "has a second YAML document after ---; use a single list")
+	default:
+		f.yaml = documents[0]
+		f.json = f.appendJSON(nil, f.yaml.Content[0], nil)
+	}
+	return f.yaml != nil
+}
+
+// appendJSON appends the YAML value at path as JSON, and records the positions that f.places asks for. An invalid value
+// becomes null.
+func (f *file) appendJSON(dst []byte, n *yaml.Node, path []byte) []byte {
+	if _, wanted := f.places[string(path)]; wanted {
+		f.places[string(path)] = yamlfile.Position(n)
+	}
+	n = yamlfile.Resolve(n)
+	switch tag := n.ShortTag(); {
+	case n.Kind == yaml.SequenceNode:
+		if path == nil {
+			path = []byte(f.list)
+		}
+		dst = append(dst, '[')
+		for i, element := range n.Content {
+			dst = append(f.appendJSON(dst, element, wire.AppendIndex(path, i)), ',')
+		}
+		return append(bytes.TrimSuffix(dst, []byte(",")), ']')
+	case n.Kind == yaml.MappingNode:
+		dst = append(dst, '{')
+		for key, value := range yamlfile.Members(n) {
+			dst, _ = jsontext.AppendQuote(dst, key.Value) // it is valid UTF-8
+			dst = append(f.appendJSON(append(dst, ':'), value, wire.AppendName(path, key.Value)), ',')
+		}
+		return append(bytes.TrimSuffix(dst, []byte(",")), '}')
+	case tag == "!!str", tag == "!!timestamp": // a date may be a version
+		dst, _ = jsontext.AppendQuote(dst, n.Value)
+		return dst
+	case tag == "!!bool" && (strings.EqualFold(n.Value, "true") || strings.EqualFold(n.Value, "false")):
+		return append(dst, strings.ToLower(n.Value)...)
+	case tag == "!!int", tag == "!!float":
+		if number := jsontext.Value(n.Value); number.IsValid() && number.Kind() == '0' {
+			return append(dst, number...)
+		}
+		f.faults.AddAt(yamlfile.Position(n), string(path), "is a number that programs read differently; put it in quotes, or write a plain decimal number")
+	case tag != "!!null":
+		f.faults.AddAt(yamlfile.Position(n), string(path), "has the tag %s, which is not supported", wire.Shorten(tag))
+	}
+	return append(dst, "null"...)
+}
+
+// locate fills in the positions that findings lack. A missing value gets the position of its closest ancestor.
+func (f *file) locate(findings []Finding) {
+	if len(findings) == 0 || f.json == nil {
+		return
+	}
+	parent := func(path string) string { return path[:max(0, strings.LastIndexAny(path, ".["))] }
+	f.places = map[string]wire.Place{"": {Line: 1, Column: 1}}
+	for _, found := range findings {
+		for path := found.path; path != ""; path = parent(path) {
+			f.places[path] = wire.Place{}
+		}
+	}
+	if f.yaml != nil {
+		f.appendJSON(nil, f.yaml.Content[0], nil)
+	} else {
+		wire.Locate(f.json, f.list, f.places)
+	}
+	for i := range findings {
+		for path := findings[i].path; findings[i].Line == 0; path = parent(path) {
+			findings[i].Line, findings[i].Column = f.places[path].Line, f.places[path].Column
+		}
+	}
+}

@@ -1,0 +1,93 @@
+// Package registryfile reads, formats and merges the JSON and YAML files that describe a registry or changes to it.
+// Errors come with their line and column.
+package registryfile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// Read decodes a registry file and validates it as an import would. The entities are nil if the file is malformed.
+func Read(text []byte) ([]fsm.Entity, Report) { return new(file).registry(text) }
+
+func (f *file) registry(text []byte) (entities []fsm.Entity, r Report) {
+	f.list = "entities"
+	r = f.decode(text, func(json []byte, faults *wire.Faults) { entities = wire.ReadRegistryFile(json, faults) })
+	for i := range r.Errors {
+		n := 0
+		if _, err := fmt.Sscanf(r.Errors[i].path, "entities[%d]", &n); err == nil && n < len(entities) {
+			r.Errors[i].EntityID = entities[n].ID
+		}
+	}
+	if r.Errors != nil {
+		return nil, r
+	}
+	paths := make(map[string]string, len(entities)) // a duplicate id is reported at its last occurrence
+	for i := range entities {
+		paths[entities[i].ID] = fmt.Sprintf("entities[%d].", i)
+	}
+	return entities, f.report(fsm.Validate(entities), paths)
+}
+
+// ReadEntity decodes a file with one entity, and runs the checks that need no registry.
+func ReadEntity(text []byte) (client.Entity, Report) {
+	var f file
+	var entity fsm.Entity
+	r := f.decode(text, func(json []byte, faults *wire.Faults) {
+		if put, ok := wire.ReadPut(json, faults); ok {
+			entity = put.Entity
+			addAll(faults, entity.Check())
+		}
+	})
+	if r.Errors == nil {
+		r = f.report(fsm.ValidateEntity(&entity), nil)
+	}
+	return wire.Entity(&entity), r
+}
+
+// ReadBatch decodes a file of bumps.
+func ReadBatch(text []byte) (req client.BatchRequest, err error) {
+	f := file{list: "requests"}
+	r := f.decode(text, func(json []byte, faults *wire.Faults) {
+		if op, dryRun, ok := wire.ReadBatchFile(json, faults); ok {
+			addAll(faults, (&fsm.Command{Registry: client.DefaultRegistry, Op: op}).Check())
+			req.DryRun = dryRun
+			for _, b := range op.(fsm.Batch).Requests {
+				req.Requests = append(req.Requests, wire.BumpRequest(b))
+			}
+		}
+	})
+	return req, r.Err()
+}
+
+func addAll(f *wire.Faults, problems []fsm.Problem) {
+	for _, p := range problems {
+		f.Add(p.Path, "%s", p.Message)
+	}
+}
+
+// report adds positions to a report. paths maps the id of an entity to the path prefix of its fields.
+func (f *file) report(report fsm.Report, paths map[string]string) Report {
+	inFiles := regexp.MustCompile(`^files\[\d+\]\.\w+`)
+	fields := map[string]string{
+		fsm.FindingBadVersion:    "currentVersion",
+		fsm.FindingNotStrict:     "currentVersion",
+		fsm.FindingMissingParent: "parentVersionId",
+		fsm.FindingCycle:         "parentVersionId",
+	}
+	list := func(findings []fsm.Finding) []Finding {
+		all := make([]Finding, len(findings))
+		for i, found := range findings {
+			field := cmp.Or(inFiles.FindString(found.Message), fields[found.Code], "id")
+			all[i] = Finding{Finding: client.Finding(found), path: paths[found.EntityID] + field}
+		}
+		f.locate(all)
+		return all
+	}
+	return Report{report.Valid(), list(report.Errors), list(report.Warnings), list(report.Info)}
+}
