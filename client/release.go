@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,37 +12,60 @@ import (
 	"time"
 )
 
-// Reserve takes the versions that a bump would give. They become current with [Client.Commit]; until then, others get
-// other versions. It refuses an empty EntityID. The cluster remembers the idempotency key as long as the reservation.
+// Reserve allocates the versions of a bump without making them current; [Client.Commit] does that. The request needs an
+// EntityID or Targets. The cluster remembers the idempotency key as long as the reservation.
 func (c *Client) Reserve(ctx context.Context, req BumpRequest, options ...WriteOption) (*ReserveResponse, error) {
-	if req.EntityID == "" {
+	if req.EntityID == "" && req.Targets == nil {
 		return nil, errNoEntity()
 	}
 	replayed := func(r *ReserveResponse) *bool { return &r.Replayed }
 	return write(ctx, c, http.MethodPost, "/reservations", req, req.DryRun, options, replayed)
 }
 
-// Commit makes the versions of a reservation current. Entities that have a higher version by now keep it. To repeat a
+// Commit makes the versions of a reservation current. Entities that have a higher version by now keep it. Repeating a
 // commit is harmless and returns the first response.
 func (c *Client) Commit(ctx context.Context, reservation uint64, req CommitRequest, options ...WriteOption) (*BumpResponse, error) {
-	return c.move(ctx, reservationPath(reservation)+"/commit", req, options)
+	return c.endReservation(ctx, reservation, "/commit", req, options)
 }
 
-// Abandon says that the job of a reservation has failed. The versions stay taken, and the reservation can still be
-// committed, unless the request says Reuse.
+// Abandon records that a reservation's job has failed. Unless the request sets Reuse, the versions stay allocated and
+// the reservation can still be committed.
 func (c *Client) Abandon(ctx context.Context, reservation uint64, req AbandonRequest, options ...WriteOption) (*BumpResponse, error) {
-	return c.move(ctx, reservationPath(reservation)+"/abandon", req, options)
+	return c.endReservation(ctx, reservation, "/abandon", req, options)
 }
 
-// Revert takes a transaction back: every entity that it moved gets its previous version again.
-func (c *Client) Revert(ctx context.Context, req RevertRequest, options ...WriteOption) (*BumpResponse, error) {
-	return c.move(ctx, "/revert", req, options)
+const reservationIDHeader = "Tes-Reservation-Id"
+
+// ReservationID makes [Client.Commit] or [Client.Abandon] fail with [CodeReservationNotFound] unless the reservation has
+// this TransactionID. Its number alone is ambiguous, because a cluster that is restored from a backup assigns the lost
+// numbers again. An empty id has no effect.
+func ReservationID(id string) WriteOption {
+	return func(call *call) {
+		if id != "" {
+			call.header.Set(reservationIDHeader, id)
+		}
+	}
 }
 
-// move calls a route that responds like a bump.
-func (c *Client) move(ctx context.Context, route string, req any, options []WriteOption) (*BumpResponse, error) {
+// endReservation commits or abandons. Older nodes ignore the ID, so the client checks it too, if its token may read.
+func (c *Client) endReservation(ctx context.Context, number uint64, route string, req any, options []WriteOption) (*BumpResponse, error) {
+	probe := call{header: http.Header{}}
+	for _, option := range options {
+		option(&probe)
+	}
+	if id := probe.header.Get(reservationIDHeader); id != "" {
+		if _, err := c.VerifyReservation(ctx, number, id); err != nil && !errors.Is(err, ErrNotAllowed) {
+			return nil, err
+		}
+	}
 	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
-	return write(ctx, c, http.MethodPost, route, req, false, options, replayed)
+	return write(ctx, c, http.MethodPost, reservationPath(number)+route, req, false, options, replayed)
+}
+
+// Revert restores the previous version of every entity that a transaction changed.
+func (c *Client) Revert(ctx context.Context, req RevertRequest, options ...WriteOption) (*BumpResponse, error) {
+	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
+	return write(ctx, c, http.MethodPost, "/revert", req, req.DryRun, options, replayed)
 }
 
 func reservationPath(number uint64) string { return "/reservations/" + strconv.FormatUint(number, 10) }
@@ -49,6 +73,28 @@ func reservationPath(number uint64) string { return "/reservations/" + strconv.F
 // Reservation reads one reservation.
 func (c *Client) Reservation(ctx context.Context, number uint64, options ...ReadOption) (*Reservation, error) {
 	return read[Reservation](ctx, c, c.path(reservationPath(number)), url.Values{}, options)
+}
+
+// VerifyReservation is [Client.Reservation] with the check of [ReservationID].
+func (c *Client) VerifyReservation(ctx context.Context, number uint64, id string, options ...ReadOption) (*Reservation, error) {
+	r, err := c.Reservation(ctx, number, options...)
+	if err != nil || id == "" {
+		return r, err
+	}
+	if r.TransactionID == "" { // older nodes have it only in the history
+		page, err := c.History(ctx, HistoryOptions{After: number - 1, All: true, Limit: 1}, options...)
+		if errors.Is(err, ErrNotFound) || err == nil && len(page.Events) == 0 {
+			return r, nil // compacted, so there is nothing to compare
+		} else if err != nil {
+			return nil, err
+		}
+		r.TransactionID = page.Events[0].TransactionID
+	}
+	if r.TransactionID != id {
+		message := fmt.Sprintf("reservation %d has the id %s, not %s: the cluster was restored, or this is another registry", number, r.TransactionID, id)
+		return nil, &Error{Status: http.StatusNotFound, Code: CodeReservationNotFound, Message: message, Outcome: OutcomeRejected}
+	}
+	return r, nil
 }
 
 // ReservationOptions select the reservations that [Client.Reservations] returns.
@@ -72,7 +118,7 @@ func (c *Client) Reservations(ctx context.Context, o ReservationOptions, options
 			set(q, "state", o.State)
 			page, err := read[ReservationsResponse](ctx, c, c.path("/reservations"), q, options)
 			if err == nil && page.Next != 0 && page.Next <= after {
-				err = fmt.Errorf("tesd: pages go in circles: after reservation %d comes %d", after, page.Next)
+				err = fmt.Errorf("tesd: pagination did not advance: after reservation %d comes %d", after, page.Next)
 			}
 			if err != nil {
 				yield(Reservation{}, err)
@@ -94,27 +140,32 @@ func (c *Client) Reservations(ctx context.Context, o ReservationOptions, options
 // DefaultPatience is how long [Client.Release] tries to commit.
 const DefaultPatience = 10 * time.Minute
 
-// ReleaseOptions say how [Client.Release] begins and ends. The zero value is ready for use.
+// ErrMaybePublished, wrapped in the error of a publish function, overrides [ReleaseOptions.Reuse].
+var ErrMaybePublished = errors.New("it may have published")
+
+// ReleaseOptions configure [Client.Release]. The zero value is ready for use.
 type ReleaseOptions struct {
-	// Key is the idempotency key of the reservation. Derive it from the job, and a job that runs again gets its version
-	// again. Without a key, each call gets a new version.
+	// Key is the idempotency key of the reservation. Derive it from the job, so that a rerun gets the same version.
+	// Without a key, each call gets a new version.
 	Key string
 
-	// Reuse states that the function publishes nothing if it fails, so that the next release can get the same version.
+	// Reuse asserts that the function has published nothing if it fails, so that the next release can get the same
+	// version. It is ignored if the function was canceled or timed out, or if another run with the same Key may have the
+	// version.
 	Reuse bool
 
-	// Patience is how long to try to commit while the cluster cannot be reached. Zero means [DefaultPatience].
+	// Patience is how long to retry the commit while the cluster is unavailable. Zero means [DefaultPatience].
 	Patience time.Duration
+
+	// AlwaysRun calls the function even if a run with the same Key has committed the version.
+	AlwaysRun bool
 }
 
 // Release reserves the versions of a bump, calls publish, and commits the versions if publish returns nil. Otherwise it
 // abandons the reservation and returns a [*ReleaseError].
 //
-// If r.Replayed is true, an earlier run with the same key had the version already and may have published it. If that run
-// also committed it, Release returns its response and does not call publish.
-//
-// The end of ctx does not undo what was published. So Release commits or abandons after it, too, for the time of one call
-// at most.
+// If r.Replayed is true, an earlier run with the same key had the version and may have published it. If that run also
+// committed it, Release returns its response and does not call publish.
 func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions, publish func(ctx context.Context, r *ReserveResponse) error) (*BumpResponse, error) {
 	if req.DryRun {
 		return nil, invalid("a release cannot be a dry run; use Reserve")
@@ -123,57 +174,75 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 	if err != nil {
 		return nil, err
 	}
-	if r.Replayed = r.Replayed && o.Key != ""; r.Replayed { // without a key, it was an attempt of this call
-		earlier, err := c.Reservation(ctx, r.Reservation)
+	r.Replayed = r.Replayed && o.Key != "" // without a key, it was an attempt of this call
+	committed := false
+	if r.Replayed {
+		earlier, err := c.VerifyReservation(ctx, r.Reservation, r.TransactionID)
 		if err != nil {
 			return nil, err
 		}
-		if earlier.State == "committed" {
-			done, err := c.Commit(ctx, r.Reservation, CommitRequest{})
-			if refused, ok := errors.AsType[*Error](err); ok && refused.Code == CodeReservationEnded { // the history has lost it
-				return &BumpResponse{Success: true, RegistryID: r.RegistryID, Reserved: r.Reserved, Replayed: true}, nil
-			}
-			return done, err
-		}
+		committed = earlier.State == "committed"
 	}
-	failed := publish(ctx, r)
+	var failed error
+	if !committed || o.AlwaysRun {
+		failed = publish(ctx, r)
+	}
+	done, err := c.FinishRelease(ctx, r, CommitRequest{Ref: req.Ref, Reason: req.Reason}, o, failed)
+	if refused, ok := errors.AsType[*Error](err); ok && committed && failed == nil && refused.Code == CodeReservationEnded {
+		// The commit is no longer in the history.
+		return &BumpResponse{Success: true, RegistryID: r.RegistryID, Reserved: r.Reserved, Replayed: true}, nil
+	}
+	return done, err
+}
 
+// FinishRelease is the last step of [Client.Release], for callers that reserve on their own with o.Key. It commits r if
+// failed is nil, and abandons it otherwise. Its error is a [*ReleaseError].
+//
+// Canceling ctx does not undo what was published, so FinishRelease then continues for up to the client's timeout.
+func (c *Client) FinishRelease(ctx context.Context, r *ReserveResponse, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	end, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(c.timeout, cancel) })()
+	id := ReservationID(r.TransactionID)
 	if failed != nil {
-		reuse := o.Reuse && !r.Replayed // an earlier run may have published
-		_, err := c.Abandon(end, r.Reservation, AbandonRequest{Reuse: reuse})
-		return nil, &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Reusable: reuse && err == nil, Err: failed, AbandonErr: err}
+		e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
+		interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
+		if o.Reuse && !r.Replayed && !interrupted && !errors.Is(failed, ErrMaybePublished) {
+			_, err := c.Abandon(end, r.Reservation, AbandonRequest{Reuse: true, Exclusive: o.Key != ""}, id)
+			e.Reusable = err == nil
+		}
+		if !e.Reusable { // also if the key is shared, or the cluster is too old to tell
+			_, e.AbandonErr = c.Abandon(end, r.Reservation, AbandonRequest{}, id)
+		}
+		return nil, e
 	}
-	patient := &Client{endpoints: c.endpoints, registry: c.registry, http: c.http, token: c.token, timeout: o.Patience}
-	if patient.timeout <= 0 {
-		patient.timeout = DefaultPatience
-	}
+	patient := &Client{endpoints: c.endpoints, registry: c.registry, http: c.http, token: c.token, timeout: cmp.Or(max(o.Patience, 0), DefaultPatience)}
 	patient.good.Store(c.good.Load())
 	patient.reached.Store(true)
-	done, err := patient.Commit(end, r.Reservation, CommitRequest{Ref: req.Ref, Reason: req.Reason})
+	done, err := patient.Commit(end, r.Reservation, req, id)
 	if err != nil {
 		return nil, &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Published: true, Err: err}
 	}
 	return done, nil
 }
 
-// A ReleaseError says that a release has a version but did not commit it. [Client.Commit] can still finish the release,
+// A ReleaseError reports that a release reserved a version but did not commit it. [Client.Commit] can still finish the release,
 // unless the version is Reusable.
 type ReleaseError struct {
 	Reservation uint64
-	Version     string // of the named entity
+	Version     string // of the first reserved entity
 	Published   bool   // only the commit failed
 	Reusable    bool   // the next release can get the version
 
 	Err        error // of the function, or of the commit
-	AbandonErr error // why the reservation is still open although the function failed
+	AbandonErr error // why the reservation could not be abandoned after the function failed
 }
 
 // Error says what failed and what to do.
 func (e *ReleaseError) Error() string {
 	switch {
+	case e.Published && errors.Is(e.Err, ErrNotFound):
+		return fmt.Sprintf("version %s is published but its reservation is lost: record the version: %v", e.Version, e.Err)
 	case e.Published:
 		return fmt.Sprintf("version %s is published but not current: commit reservation %d: %v", e.Version, e.Reservation, e.Err)
 	case e.Reusable:

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -47,6 +48,9 @@ func (c *call) endReservation(read func(number uint64, body []byte, f *wire.Faul
 	if !ok {
 		return nil, c.unknownReservation()
 	}
+	if err := c.checkReservationID(number); err != nil {
+		return nil, err
+	}
 	c.bodiless = true
 	resp, err := c.serveBump(func(body []byte, f *wire.Faults) (fsm.Op, bool, bool) {
 		op, ok := read(number, body, f)
@@ -56,6 +60,39 @@ func (c *call) endReservation(read func(number uint64, body []byte, f *wire.Faul
 		return nil, c.unknownReservation()
 	}
 	return resp, err
+}
+
+// checkReservationID compares the header Tes-Reservation-Id, if present, with the transaction that made the reservation.
+// Within a cluster a number never gets another id, so the check need not be atomic with the write.
+func (c *call) checkReservationID(number uint64) error {
+	var f wire.Faults
+	id, given := c.header("Tes-Reservation-Id", &f)
+	if !given {
+		return invalidRequest(&f)
+	}
+	if err := c.may(fsm.VerbBump, c.registry); err != nil {
+		return err
+	}
+	r, ok := c.s.node.View().Registry(c.registry)
+	if !ok || r.Revision() < number { // this node may be lagging
+		view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
+		if err != nil {
+			return err
+		}
+		if r, ok = view.Registry(c.registry); !ok {
+			return unknownRegistry(c.registry)
+		}
+	}
+	switch found, err := r.Reservation(number); {
+	case errors.Is(err, fsm.ErrNoReservation):
+		return c.unknownReservation()
+	case err != nil:
+		return fmt.Errorf("reading a reservation: %w", err)
+	case found.Made.ID != id:
+		message := fmt.Sprintf("reservation %d does not have the id %q: the cluster was restored, or this is another registry", number, wire.Shorten(id))
+		return &failure{code: client.CodeReservationNotFound, message: message}
+	}
+	return nil
 }
 
 // unknownReservation returns the error for a reservation that the registry does not have. Another one may have it.
@@ -149,7 +186,7 @@ func reservationOf(v *fsm.Reservation) client.Reservation {
 	made := &v.Made
 	r := client.Reservation{
 		Reservation: made.Revision, State: v.State.String(), Actor: made.Actor, Since: made.Timestamp, Reserved: wire.Changes(made.Reserved),
-		Ref: client.RefOf(made.Request), Reason: client.ReasonOf(made.Request),
+		Ref: client.RefOf(made.Request), Reason: client.ReasonOf(made.Request), TransactionID: made.ID,
 	}
 	if end := v.End; end != nil {
 		r.EndedAt = end.Timestamp
