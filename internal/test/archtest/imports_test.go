@@ -23,17 +23,18 @@ const (
 // the nearest one above it, and every directory may import what shares its row. Files that end in _test.go may import
 // anything.
 var mayImport = map[string][]string{
-	"fsm":               {"internal/glob"},
+	"fsm":               {"internal/glob", "internal/version"},
+	"internal/version":  {},
 	"internal/glob":     {},
 	"internal/signing":  {},
 	"client":            {"internal/signing"}, // whoever imports it must not get the server, too
 	"client/clienttest": {"client", "cluster", "fsm", "httpapi", "internal"},
 	"cluster":           {"fsm", "internal", "internal/signing"},
-	"httpapi":           {"client", "cluster", "fsm", "internal", "internal/glob", "internal/signing"},
-	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/signing"},
-	"internal/test":     {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing"}, // no other row has it: the product does without
-	"internal/bench":    {"client", "internal", "internal/test"},                                 // a module of its own
-	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob"},
+	"httpapi":           {"client", "cluster", "fsm", "internal", "internal/glob", "internal/signing", "internal/version"},
+	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/signing", "internal/version"},
+	"internal/test":     {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing", "internal/version"}, // no other row has it: the product does without
+	"internal/bench":    {"client", "internal", "internal/test"},                                                     // a module of its own
+	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/version"},
 }
 
 // onlyFor names the directories that may import some packages from elsewhere.
@@ -46,8 +47,10 @@ var onlyFor = map[string][]string{
 // elsewhere lists all packages of other modules that some directories may import. The state machine and the client
 // library keep theirs few: the first for its purity, the second for its users.
 var elsewhere = map[string][]string{
-	"fsm":    {"github.com/klauspost/compress/s2", "github.com/tidwall/btree"},
-	"client": {"github.com/gorilla/websocket"},
+	"fsm":              {"github.com/klauspost/compress/s2", "github.com/tidwall/btree"},
+	"internal/glob":    {},
+	"internal/version": {},
+	"client":           {"github.com/gorilla/websocket"},
 }
 
 // impure lists the packages of the standard library that the state machine must not import: by a clock, by chance, by
@@ -55,6 +58,9 @@ var elsewhere = map[string][]string{
 var impure = []string{
 	"context", "crypto/rand", "log", "math/rand", "net", "os", "plugin", "runtime", "sync", "syscall", "time", "unsafe",
 }
+
+// pure returns the directories of the state machine and of everything that it imports.
+func pure() []string { return append([]string{"fsm"}, mayImport["fsm"]...) }
 
 func TestImports(t *testing.T) {
 	_, files := sources(t)
@@ -79,6 +85,7 @@ func TestImportsAreRefused(t *testing.T) {
 		{"fsm", "math/rand/v2", true},
 		{"fsm", "github.com/hashicorp/raft", true},
 		{"fsm", "strings", false},
+		{"internal/version", "time", true},
 		{"client", module + "fsm", true},
 		{"client", "github.com/gorilla/websocket", false},
 		{"cluster", module + "httpapi", true},
@@ -117,7 +124,7 @@ func refuse(dir, pkg string) string {
 	if few, ok := elsewhere[row]; ok && !standard && !slices.Contains(few, pkg) {
 		return "elsewhere has only " + strings.Join(few, ", ")
 	}
-	if row == "fsm" && slices.ContainsFunc(impure, func(p string) bool { return within(pkg, p) }) {
+	if slices.Contains(pure(), row) && slices.ContainsFunc(impure, func(p string) bool { return within(pkg, p) }) {
 		return "the state machine must come to the same state on every node"
 	}
 	return ""

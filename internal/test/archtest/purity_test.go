@@ -13,8 +13,10 @@ import (
 // machine imports is checked by [TestImports].
 func TestStateMachineIsPure(t *testing.T) {
 	fset, files := sources(t)
-	for _, found := range impurities(fset, files["fsm"]) {
-		t.Error(found)
+	for _, dir := range pure() {
+		for _, found := range impurities(fset, files[dir]) {
+			t.Error(found)
+		}
 	}
 }
 

@@ -1,0 +1,50 @@
+package version
+
+import "strings"
+
+// A Line is the set of versions that start with the same numbers, such as 1.4.x.
+type Line struct {
+	epoch uint64
+	parts []uint64
+}
+
+// ParseLine parses a line such as 1.4.x or 1.x, and reports whether text is one.
+func ParseLine(text string) (l Line, ok bool) {
+	if s, err := parseSemantic(text); err == nil && strings.HasPrefix(text, s.version().Final().text) {
+		return Line{}, false // a pre-release such as 1.0.0-x
+	}
+	text, ok = strings.CutSuffix(strings.TrimPrefix(text, "v"), "x")
+	if text = strings.TrimSuffix(text, "x."); !ok || text == "" || !strings.Contains(separators, text[len(text)-1:]) {
+		return Line{}, false
+	}
+	var err error
+	if epoch, rest, found := strings.Cut(text, "!"); found {
+		if l.epoch, err = parsePart(epoch); err != nil {
+			return Line{}, false
+		}
+		text = rest
+	}
+	l.parts, err = parseFields(text[:len(text)-1])
+	return l, err == nil
+}
+
+// Line returns the line of the first n numbers of v.
+func (v Version) Line(n int) Line {
+	l := Line{v.epoch, make([]uint64, n)}
+	copy(l.parts, v.parts)
+	return l
+}
+
+// ParentLine returns the line within which v is a step: 1.4.x for 1.4.3, 1.x for 1.5.0, and all versions for 2.0.0.
+func (v Version) ParentLine() Line {
+	n := len(v.parts) - 1
+	for n > 0 && v.parts[n] == 0 {
+		n--
+	}
+	return v.Line(n)
+}
+
+// Bounds returns two strings between which lie the keys of exactly the versions in the line. Neither is a key.
+func (l Line) Bounds() (low, high string) {
+	return newVersion(nil, "", l.epoch, l.parts, 0).key, string(append(appendParts(nil, l.epoch, l.parts), 0xff))
+}
