@@ -12,15 +12,15 @@ import (
 // A RecordRequest adds versions that were released elsewhere to the ledger.
 type RecordRequest struct {
 	Versions []RecordedVersion `json:"versions"`
-	DryRun   bool              `json:"dryRun,omitzero"`
+	DryRun   bool              `json:"dryRun,omitzero" doc:"Return the result without applying it."`
 }
 
 // A RecordedVersion is a version of an existing entity that was released elsewhere.
 type RecordedVersion struct {
 	EntityID   string    `json:"entityId"`
 	Version    string    `json:"version"`
-	Ref        string    `json:"ref,omitzero"`
-	ReleasedAt time.Time `json:"releasedAt,omitzero"`
+	Ref        string    `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
+	ReleasedAt time.Time `json:"releasedAt,omitzero" doc:"An RFC 3339 time, a date, or Unix milliseconds. Default: now."`
 }
 
 // Record marks versions as released. The highest version of each entity becomes current, and nothing cascades.
@@ -34,20 +34,20 @@ func (c *Client) Record(ctx context.Context, req RecordRequest, options ...Write
 type ReleaseInfo struct {
 	EntityID         string `json:"entityId"`
 	Version          string `json:"version"`
-	State            string `json:"state"`
-	Revision         uint64 `json:"revision"`
-	ReleaseTimestamp string `json:"releaseTimestamp"`
-	Reservation      uint64 `json:"reservation,omitzero"`
-	Ref              string `json:"ref,omitzero"`
-	Actor            string `json:"actor,omitzero"`
+	State            string `json:"state" format:"released|reserved|abandoned|reverted"`
+	Revision         uint64 `json:"revision" doc:"The transaction that released it, or else reserved it. 0 if unknown."`
+	ReleaseTimestamp string `json:"releaseTimestamp,omitzero" doc:"RFC 3339. Absent if the history was dropped before the ledger existed."`
+	Reservation      uint64 `json:"reservation,omitzero" doc:"The reservation that allocated it."`
+	Ref              string `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
+	Actor            string `json:"actor,omitzero" doc:"Like reason and cause, it expires with the history."`
 	Reason           string `json:"reason,omitzero"`
-	Cause            string `json:"cause,omitzero"`
+	Cause            string `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one."`
 }
 
 // A ReleasesResponse is one page of the ledger.
 type ReleasesResponse struct {
 	Releases []ReleaseInfo `json:"releases"`
-	Next     string        `json:"next,omitzero"`
+	Next     string        `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 
 // ReleasesOptions select the versions that [Client.Releases] returns.

@@ -72,43 +72,21 @@ type File struct {
 	From           string `json:"from,omitzero"` // the smallest step that changes it: patch, minor or major; empty for all
 }
 
-// A BumpRequest asks for one bump, or for the reservation of its versions.
+// A BumpRequest asks for a bump or a reservation. It needs one of Scope, Version and Targets, which is a pointer to keep
+// the struct comparable.
 type BumpRequest struct {
-	Scope Scope `json:"scope,omitzero" or:"version"` // or is for the server: one of both fields is required
-
-	// EntityID names the entity to raise. Empty means every entity of the registry, except for [Client.BumpEntity].
-	EntityID string `json:"entityId,omitzero"`
-
-	// DryRun returns what the bump would do, without doing it. In a batch, set it on the batch instead.
-	DryRun bool `json:"dryRun,omitzero"`
-
-	// Cascade says whether the bump also raises linked children. Nil means yes, except with a Version; new(false) raises
-	// only the entity.
-	Cascade *bool `json:"cascade,omitzero"`
-
-	// ExpectedVersion makes the cluster refuse the bump if the entity has another version, unless it is empty.
-	ExpectedVersion string `json:"expectedVersion,omitzero"`
-
-	// Reason is free text of at most 1 KiB. The receipt signs it too.
-	Reason string `json:"reason,omitzero"`
-
-	// Preid is what pre-releases are called, such as "rc". It goes with the scopes that make them.
-	Preid string `json:"preid,omitzero"`
-
-	// Version is the exact version for the entity, instead of a Scope.
-	Version string `json:"version,omitzero"`
-
-	// Ref is the git commit or the artifact digest that the version stands for. The receipt signs it too.
-	Ref string `json:"ref,omitzero"`
-
-	// From is the version to count from instead of the current one, or a release line such as 1.4.x.
-	From string `json:"from,omitzero"`
-
-	// Once returns the version of an earlier identical bump with the same Ref instead of allocating another.
-	Once bool `json:"once,omitzero"`
-
-	// Targets bumps several entities in one plan, instead of EntityID. It is a pointer to keep BumpRequest comparable.
-	Targets *[]Target `json:"targets,omitzero"`
+	Scope           Scope     `json:"scope,omitzero" or:"version" doc:"How to increment the version, as in npm."`
+	EntityID        string    `json:"entityId,omitzero" doc:"The entity to bump. Without it or targets, every entity is bumped."`
+	DryRun          bool      `json:"dryRun,omitzero" doc:"Return the result without applying it. In a batch, set it on the batch."`
+	Cascade         *bool     `json:"cascade,omitzero" doc:"Whether to bump linked children and dependents. Default: true, unless version or from is set."`
+	ExpectedVersion string    `json:"expectedVersion,omitzero" doc:"Fail unless entityId has this version, compared as text."`
+	Reason          string    `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
+	Preid           string    `json:"preid,omitzero" format:"preid" doc:"The pre-release identifier, such as rc."`
+	Version         string    `json:"version,omitzero" doc:"An exact version for entityId, instead of a scope."`
+	Ref             string    `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
+	From            string    `json:"from,omitzero" doc:"The version to count from instead of the current one, or a line such as 1.4.x."`
+	Once            bool      `json:"once,omitzero" doc:"If the same bump was made with this ref before, return its version."`
+	Targets         *[]Target `json:"targets,omitzero" doc:"Several entities to bump in one plan, instead of entityId."`
 }
 
 // A Target is one entity of a bump or reservation that names several. Its fields are those of [BumpRequest].
@@ -116,42 +94,35 @@ type Target struct {
 	EntityID string `json:"entityId"`
 	Scope    Scope  `json:"scope,omitzero" or:"version"`
 	Version  string `json:"version,omitzero"`
-	Preid    string `json:"preid,omitzero"`
+	Preid    string `json:"preid,omitzero" format:"preid" doc:"The pre-release identifier, such as rc."`
 	From     string `json:"from,omitzero"`
 }
 
 // A Change is what one transaction did to one entity.
 type Change struct {
 	EntityID    string  `json:"entityId"`
-	OldVersion  *string `json:"oldVersion"` // null when the transaction created the entity
-	NewVersion  *string `json:"newVersion"` // null when it removed the entity
+	OldVersion  *string `json:"oldVersion" doc:"Null if the entity was created."`
+	NewVersion  *string `json:"newVersion" doc:"Null if the entity was deleted."`
 	DisplayName string  `json:"displayName"`
-
-	// Cause is the entity that brought this one along, if the registry had dependencies. It is empty for an entity that
-	// the request named.
-	Cause string `json:"cause,omitzero"`
+	Cause       string  `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one. Set only with dependencies, groups or targets."`
 }
 
 // A BumpResponse is the result of a bump, and of what ends a reservation or takes a bump back. After a dry run TransactionID, Signature, KeyID and Timestamp are empty, and
 // Revision is the revision that the plan is based on.
 type BumpResponse struct {
-	Success       bool     `json:"success"`
+	Success       bool     `json:"success" format:"true"`
 	DryRun        bool     `json:"dryRun"`
 	RegistryID    string   `json:"registryId"`
-	Revision      uint64   `json:"revision"`
+	Revision      uint64   `json:"revision" doc:"After a dry run, the revision that the plan is based on."`
 	TransactionID string   `json:"transactionId,omitzero"`
-	Bumped        []Entity `json:"bumped"` // the raised entities after the bump
-	Changes       []Change `json:"changes"`
-	Signature     string   `json:"signature,omitzero"`
-	KeyID         string   `json:"keyId,omitzero"`
-	Timestamp     int64    `json:"timestamp,omitzero"` // Unix milliseconds
-	HSL           string   `json:"hsl"`
-
-	// Reserved are the versions of the reservation that was committed or abandoned. Changes has only what moved.
-	Reserved []Change `json:"reserved,omitzero"`
-
-	// Allocated lists every allocated version. It is set only if some of them are not in Changes.
-	Allocated []Change `json:"allocated,omitzero"`
+	Bumped        []Entity `json:"bumped" doc:"The changed entities, in the order of changes."`
+	Changes       []Change `json:"changes" doc:"The current versions that changed."`
+	Signature     string   `json:"signature,omitzero" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID         string   `json:"keyId,omitzero" format:"keyId"`
+	Timestamp     int64    `json:"timestamp,omitzero" format:"unixMilli"`
+	HSL           string   `json:"hsl" format:"colour"`
+	Reserved      []Change `json:"reserved,omitzero" doc:"The versions of the reservation that was committed or abandoned."`
+	Allocated     []Change `json:"allocated,omitzero" doc:"Every allocated version. Absent if changes has them all."`
 
 	// Replayed says that the cluster already knew this idempotency key and repeated its first response. That was
 	// to an earlier call, or to an attempt of this call whose response was lost.
@@ -166,24 +137,24 @@ type BatchRequest struct {
 
 // A BatchResult is what one request of a batch did.
 type BatchResult struct {
-	Bumped    []Entity `json:"bumped"`
-	Changes   []Change `json:"changes"`
-	Allocated []Change `json:"allocated,omitzero"` // as in BumpResponse
+	Bumped    []Entity `json:"bumped" doc:"The changed entities, in the order of changes."`
+	Changes   []Change `json:"changes" doc:"The current versions that changed."`
+	Allocated []Change `json:"allocated,omitzero" doc:"Every allocated version. Absent if changes has them all."`
 }
 
 // A BatchResponse is the result of a batch, with one item in Results for each request. The other fields are those of
 // [BumpResponse].
 type BatchResponse struct {
-	Success       bool          `json:"success"`
+	Success       bool          `json:"success" format:"true"`
 	DryRun        bool          `json:"dryRun"`
 	RegistryID    string        `json:"registryId"`
 	Revision      uint64        `json:"revision"`
 	TransactionID string        `json:"transactionId,omitzero"`
 	Results       []BatchResult `json:"results"`
-	Signature     string        `json:"signature,omitzero"`
-	KeyID         string        `json:"keyId,omitzero"`
-	Timestamp     int64         `json:"timestamp,omitzero"` // Unix milliseconds
-	HSL           string        `json:"hsl"`
+	Signature     string        `json:"signature,omitzero" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID         string        `json:"keyId,omitzero" format:"keyId"`
+	Timestamp     int64         `json:"timestamp,omitzero" format:"unixMilli"`
+	HSL           string        `json:"hsl" format:"colour"`
 
 	Replayed bool `json:"-"` // as in BumpResponse
 }
@@ -191,16 +162,16 @@ type BatchResponse struct {
 // A ReserveResponse is a new reservation, or what a dry run would reserve. After a dry run, Reservation and the fields of
 // the receipt are empty, as in a [BumpResponse].
 type ReserveResponse struct {
-	Success       bool     `json:"success"`
+	Success       bool     `json:"success" format:"true"`
 	DryRun        bool     `json:"dryRun"`
-	Reservation   uint64   `json:"reservation,omitzero"` // its number, for [Client.Commit]
+	Reservation   uint64   `json:"reservation,omitzero" doc:"Its number: the revision that created it."`
 	RegistryID    string   `json:"registryId"`
 	Revision      uint64   `json:"revision"`
-	Reserved      []Change `json:"reserved"` // the named entity first
+	Reserved      []Change `json:"reserved" doc:"The reserved versions, those of the named entity first."`
 	TransactionID string   `json:"transactionId,omitzero"`
-	Signature     string   `json:"signature,omitzero"`
-	KeyID         string   `json:"keyId,omitzero"`
-	Timestamp     int64    `json:"timestamp,omitzero"` // Unix milliseconds
+	Signature     string   `json:"signature,omitzero" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID         string   `json:"keyId,omitzero" format:"keyId"`
+	Timestamp     int64    `json:"timestamp,omitzero" format:"unixMilli"`
 
 	Replayed bool `json:"-"` // as in BumpResponse
 }
@@ -215,70 +186,54 @@ func (r *ReserveResponse) Version() string {
 
 // A CommitRequest describes the commit of a reservation.
 type CommitRequest struct {
-	Ref    string `json:"ref,omitzero"`    // as in BumpRequest
-	Reason string `json:"reason,omitzero"` // as in BumpRequest
+	Ref    string `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
+	Reason string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
 }
 
 // An AbandonRequest describes why a reservation is not committed.
 type AbandonRequest struct {
-	// Reuse states that nothing was published. Then the versions can be given again, and nobody can commit the
-	// reservation.
-	Reuse bool `json:"reuse,omitzero"`
-
-	Reason string `json:"reason,omitzero"` // as in BumpRequest
-
-	// Exclusive, with Reuse, fails with [CodeReservationShared] if the reservation's idempotency key was ever replayed.
-	Exclusive bool `json:"exclusive,omitzero"`
+	Reuse     bool   `json:"reuse,omitzero" doc:"Asserts that nothing was published: frees the versions and rules out a commit."`
+	Reason    string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
+	Exclusive bool   `json:"exclusive,omitzero" doc:"With reuse: fail with RESERVATION_SHARED if the reservation's idempotency key was ever replayed."`
 }
 
 // A RevertRequest asks to take back a bump, a batch, a commit or another revert.
 type RevertRequest struct {
-	Revision uint64 `json:"revision"` // of the transaction
-
-	// Rest leaves entities alone that have moved since. Without it, they make the request fail with [CodeVersionConflict].
-	Rest bool `json:"rest,omitzero"`
-
-	// Reuse states that nothing was published, so that the versions can be given again. Such a revert is final.
-	Reuse bool `json:"reuse,omitzero"`
-
-	Reason string `json:"reason,omitzero"` // as in BumpRequest
-	DryRun bool   `json:"dryRun,omitzero"` // as in BumpRequest
+	Revision uint64 `json:"revision" doc:"The transaction to revert."`
+	Rest     bool   `json:"rest,omitzero" doc:"Skip entities that have changed since, instead of failing with VERSION_CONFLICT."`
+	Reuse    bool   `json:"reuse,omitzero" doc:"Asserts that nothing was published: frees the versions. Such a revert is final."`
+	Reason   string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
+	DryRun   bool   `json:"dryRun,omitzero" doc:"Return the result without applying it."`
 }
 
 // A Reservation is what became of reserved versions.
 type Reservation struct {
-	Reservation uint64   `json:"reservation"` // its number: the revision that made it
-	State       string   `json:"state"`       // open, committed, abandoned or reverted
-	Actor       string   `json:"actor"`
-	Ref         string   `json:"ref"`              // of the commit, or else of the reservation
-	Reason      string   `json:"reason"`           // of the end, or else of the reservation
-	Since       int64    `json:"since"`            // Unix milliseconds
-	EndedAt     int64    `json:"endedAt,omitzero"` // Unix milliseconds; of the last commit or abandon
-	Reserved    []Change `json:"reserved"`
-
-	// TransactionID identifies the reservation even after a restore, which can reuse its number. Older nodes omit it.
-	TransactionID string `json:"transactionId,omitzero"`
+	Reservation   uint64   `json:"reservation" doc:"Its number: the revision that created it."`
+	State         string   `json:"state" format:"open|committed|abandoned|reverted"`
+	Actor         string   `json:"actor" doc:"Who made the request."`
+	Ref           string   `json:"ref" doc:"The commit's ref, or else the reservation's."`
+	Reason        string   `json:"reason" doc:"The reason for the commit or abandon, or else the reservation's."`
+	Since         int64    `json:"since" format:"unixMilli"`
+	EndedAt       int64    `json:"endedAt,omitzero" doc:"The last commit or abandon, in Unix milliseconds."`
+	Reserved      []Change `json:"reserved" doc:"The reserved versions, those of the named entity first."`
+	TransactionID string   `json:"transactionId,omitzero" doc:"Identifies it even after a restore, which can reuse its number."`
 }
 
 // A ReservationsResponse is one page of a registry's reservations, oldest first.
 type ReservationsResponse struct {
 	Reservations []Reservation `json:"reservations"`
 	Revision     uint64        `json:"revision"` // of the registry
-
-	// Next is the After of the next page. It is 0 on the last page.
-	Next uint64 `json:"next,omitzero"`
+	Next         uint64        `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 
 // A RegistryResponse is a registry at one revision. Its entities are sorted by id.
 type RegistryResponse struct {
 	RegistryID string   `json:"registryId"`
 	Revision   uint64   `json:"revision"`
-	Lifecycle  string   `json:"lifecycle"` // CREATED, RUNNING, TERMINATED, BLOCKED or ERROR
+	Lifecycle  string   `json:"lifecycle" format:"lifecycle"`
 	Entities   []Entity `json:"entities"`
-	HSL        string   `json:"hsl"`
-
-	// Next is the After of the next page. It is empty on the last page.
-	Next string `json:"next,omitzero"`
+	HSL        string   `json:"hsl" format:"colour"`
+	Next       string   `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 
 // An EntityResponse is an entity at one revision of the registry.
@@ -290,23 +245,23 @@ type EntityResponse struct {
 // An Event is a committed transaction.
 type Event struct {
 	Revision      uint64   `json:"revision"`
-	Kind          string   `json:"kind"` // bump, batch, migrate, put, delete, reserve, commit, abandon or revert
+	Kind          string   `json:"kind" format:"kind"`
 	TransactionID string   `json:"transactionId"`
-	Timestamp     int64    `json:"timestamp"` // Unix milliseconds
-	Actor         string   `json:"actor"`
-	Changes       []Change `json:"changes"`
-	Signature     string   `json:"signature"`
-	KeyID         string   `json:"keyId"`
-	HSL           string   `json:"hsl"`
-	Reason        string   `json:"reason,omitzero"`    // of the request; a batch can have several, separated by "; "
-	Ref           string   `json:"ref,omitzero"`       // in the same way
-	Reserved      []Change `json:"reserved,omitzero"`  // of a reservation and of its end; Changes has only what moved
-	Allocated     []Change `json:"allocated,omitzero"` // as in BumpResponse
+	Timestamp     int64    `json:"timestamp" format:"unixMilli"`
+	Actor         string   `json:"actor" doc:"Who made the request."`
+	Changes       []Change `json:"changes" doc:"The current versions that changed."`
+	Signature     string   `json:"signature" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID         string   `json:"keyId" format:"keyId"`
+	HSL           string   `json:"hsl" format:"colour"`
+	Reason        string   `json:"reason,omitzero" doc:"The request's reason. Those of a batch are separated by semicolons."`
+	Ref           string   `json:"ref,omitzero" doc:"The request's ref, in the same form."`
+	Reserved      []Change `json:"reserved,omitzero" doc:"The reserved versions, those of the named entity first."`
+	Allocated     []Change `json:"allocated,omitzero" doc:"Every allocated version. Absent if changes has them all."`
 
 	// These are those of the transaction's [Receipt]. They are set only on request.
-	Payload         string `json:"payload,omitzero"`
-	Hash            string `json:"hash,omitzero"`
-	PublicSignature string `json:"publicSignature,omitzero"`
+	Payload         string `json:"payload,omitzero" doc:"The signed bytes: canonical JSON."`
+	Hash            string `json:"hash,omitzero" format:"sha256" doc:"SHA-256 of the payload."`
+	PublicSignature string `json:"publicSignature,omitzero" doc:"Ed25519 in base64. Absent if the signing key is shorter than 32 bytes."`
 }
 
 // Receipt returns the receipt of an event that has one. The event does not know its registry.
@@ -320,58 +275,53 @@ func (e *Event) Receipt(registryID string) Receipt {
 // A HistoryResponse is one page of a registry's transactions, oldest first.
 type HistoryResponse struct {
 	Events         []Event `json:"events"`
-	Revision       uint64  `json:"revision"`       // of the registry
-	OldestRevision uint64  `json:"oldestRevision"` // the oldest in the history
-
-	// Next is the After of the next page. It is 0 on the last page.
-	Next uint64 `json:"next,omitzero"`
+	Revision       uint64  `json:"revision"` // of the registry
+	OldestRevision uint64  `json:"oldestRevision" doc:"The oldest revision that is retained."`
+	Next           uint64  `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 
 // A Receipt is the signed record of one transaction. A [Verifier] checks it without a server.
 type Receipt struct {
-	RegistryID string `json:"registryId"`
-	Revision   uint64 `json:"revision"`
-	Payload    string `json:"payload"`   // the exact bytes that are signed: canonical JSON
-	Hash       string `json:"hash"`      // hex SHA-256 of the payload
-	Signature  string `json:"signature"` // hex HMAC-SHA256 of the payload
-	KeyID      string `json:"keyId"`
-
-	// PublicSignature is the Ed25519 signature of the payload in base64. It is empty if the signing key has fewer than 32
-	// bytes.
-	PublicSignature string `json:"publicSignature,omitzero"`
+	RegistryID      string `json:"registryId"`
+	Revision        uint64 `json:"revision"`
+	Payload         string `json:"payload" doc:"The signed bytes: canonical JSON."`
+	Hash            string `json:"hash" format:"sha256" doc:"SHA-256 of the payload."`
+	Signature       string `json:"signature" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID           string `json:"keyId" format:"keyId"`
+	PublicSignature string `json:"publicSignature,omitzero" doc:"Ed25519 in base64. Absent if the signing key is shorter than 32 bytes."`
 }
 
 // A PublicKey checks public signatures.
 type PublicKey struct {
-	KeyID     string `json:"keyId"`
-	Algorithm string `json:"algorithm"` // Ed25519
-	PublicKey []byte `json:"publicKey"` // 32 bytes, in base64
+	KeyID     string `json:"keyId" format:"keyId"`
+	Algorithm string `json:"algorithm" format:"Ed25519"`
+	PublicKey []byte `json:"publicKey" doc:"32 bytes."`
 }
 
 // A KeysResponse lists the public keys of the cluster, the current one first. Signing keys with fewer than 32 bytes have
 // none.
 type KeysResponse struct {
-	Keys []PublicKey `json:"keys"`
+	Keys []PublicKey `json:"keys" doc:"The current key first."`
 }
 
 // A RotateKeyRequest makes the cluster sign with its next key.
 type RotateKeyRequest struct {
-	Force bool `json:"force,omitzero"` // although some nodes do not have it
+	Force bool `json:"force,omitzero" doc:"Rotate even if some nodes lack the next key."`
 }
 
 // An EntityWriteResponse is the result of a put or a delete. A put that changes nothing makes no transaction: then
 // Changes, TransactionID, Signature, KeyID and Timestamp are empty, and Revision is that of the registry.
 type EntityWriteResponse struct {
-	Success       bool     `json:"success"`
+	Success       bool     `json:"success" format:"true"`
 	RegistryID    string   `json:"registryId"`
 	Revision      uint64   `json:"revision"`
 	TransactionID string   `json:"transactionId,omitzero"`
-	Entity        *Entity  `json:"entity,omitzero"` // after a put
-	Changes       []Change `json:"changes"`
-	Signature     string   `json:"signature,omitzero"`
-	KeyID         string   `json:"keyId,omitzero"`
-	Timestamp     int64    `json:"timestamp,omitzero"` // Unix milliseconds
-	HSL           string   `json:"hsl"`
+	Entity        *Entity  `json:"entity,omitzero" doc:"The entity after a put."`
+	Changes       []Change `json:"changes" doc:"The current versions that changed."`
+	Signature     string   `json:"signature,omitzero" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID         string   `json:"keyId,omitzero" format:"keyId"`
+	Timestamp     int64    `json:"timestamp,omitzero" format:"unixMilli"`
+	HSL           string   `json:"hsl" format:"colour"`
 
 	Replayed bool `json:"-"` // as in BumpResponse
 }
@@ -380,8 +330,8 @@ type EntityWriteResponse struct {
 type RegistrySummary struct {
 	RegistryID string `json:"registryId"`
 	Revision   uint64 `json:"revision"`
-	Entities   int    `json:"entities"`  // their number
-	Lifecycle  string `json:"lifecycle"` // as in RegistryResponse
+	Entities   int    `json:"entities" doc:"The number of entities."`
+	Lifecycle  string `json:"lifecycle" format:"lifecycle"`
 }
 
 // A RegistriesResponse lists the registries of a cluster, sorted by id.
@@ -398,15 +348,15 @@ type MigrateRequest struct {
 // A MigrateResponse is the result of an import. Migrated is false if the registry already had transactions; then
 // the import did nothing.
 type MigrateResponse struct {
-	Migrated         bool        `json:"migrated"`
+	Migrated         bool        `json:"migrated" doc:"False if the registry already had transactions."`
 	RegistryID       string      `json:"registryId"`
 	Revision         uint64      `json:"revision"`
 	EntitiesMigrated int         `json:"entitiesMigrated"`
 	Validation       *Validation `json:"validation,omitzero"`
 	TransactionID    string      `json:"transactionId,omitzero"`
-	Timestamp        int64       `json:"timestamp,omitzero"` // Unix milliseconds
-	Signature        string      `json:"signature,omitzero"`
-	KeyID            string      `json:"keyId,omitzero"`
+	Timestamp        int64       `json:"timestamp,omitzero" format:"unixMilli"`
+	Signature        string      `json:"signature,omitzero" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID            string      `json:"keyId,omitzero" format:"keyId"`
 
 	Replayed bool `json:"-"` // as in BumpResponse
 }
@@ -421,19 +371,19 @@ type ApplyRequest struct {
 // An ApplyResponse says what an apply changed, by the ids of the entities. If nothing changed there is no transaction:
 // then TransactionID and the fields after it are empty. After a dry run they are empty, too.
 type ApplyResponse struct {
-	Success       bool     `json:"success"`
+	Success       bool     `json:"success" format:"true"`
 	DryRun        bool     `json:"dryRun"`
 	RegistryID    string   `json:"registryId"`
 	Revision      uint64   `json:"revision"`
 	Created       []string `json:"created"`
 	Updated       []string `json:"updated"`
 	Deleted       []string `json:"deleted"`
-	Unchanged     int      `json:"unchanged"` // how many entities of the list were as they should be
+	Unchanged     int      `json:"unchanged" doc:"The number of listed entities that already matched."`
 	TransactionID string   `json:"transactionId,omitzero"`
-	Signature     string   `json:"signature,omitzero"`
-	KeyID         string   `json:"keyId,omitzero"`
-	Timestamp     int64    `json:"timestamp,omitzero"` // Unix milliseconds
-	HSL           string   `json:"hsl"`
+	Signature     string   `json:"signature,omitzero" format:"sha256" doc:"HMAC-SHA256 of the payload."`
+	KeyID         string   `json:"keyId,omitzero" format:"keyId"`
+	Timestamp     int64    `json:"timestamp,omitzero" format:"unixMilli"`
+	HSL           string   `json:"hsl" format:"colour"`
 
 	Replayed bool `json:"-"` // as in BumpResponse
 }
@@ -466,42 +416,38 @@ func (v Validation) MarshalJSON() ([]byte, error) {
 
 // Health is the state of a node, as the node itself sees it.
 type Health struct {
-	Status     string `json:"status"`
-	Lifecycle  string `json:"lifecycle"` // as in RegistryResponse
+	Status     string `json:"status" format:"ok"`
+	Lifecycle  string `json:"lifecycle" format:"lifecycle"`
 	ThreadID   string `json:"threadId"`
 	RegistryID string `json:"registryId"`
 	Revision   uint64 `json:"revision"`
-	Node       string `json:"node"`
-	Role       string `json:"role"` // leader, follower, candidate or nonvoter
-	ClusterID  string `json:"clusterId"`
-	HSL        string `json:"hsl"`
+	Node       string `json:"node" doc:"The id of the responding node."`
+	Role       string `json:"role" format:"leader|follower|candidate|nonvoter"`
+	ClusterID  string `json:"clusterId" doc:"Empty until the cluster is bootstrapped."`
+	HSL        string `json:"hsl" format:"colour"`
 }
 
 // A NodeRequest asks to add a node to the cluster.
 type NodeRequest struct {
-	ID      string `json:"id"`
-	Address string `json:"address"` // host:port for raft
-
-	// Replace says that the node replaces a member with the same id that has lost its disk.
-	Replace bool `json:"replace,omitzero"`
+	ID      string `json:"id" format:"name"`
+	Address string `json:"address" doc:"The Raft address, as host:port."`
+	Replace bool   `json:"replace,omitzero" doc:"Replace the member with this id, which has lost its disk."`
 }
 
 // A TransferRequest asks the leader to hand over to another node.
 type TransferRequest struct {
-	To string `json:"to,omitzero"` // node id; empty for the voter with the most recent log
+	To string `json:"to,omitzero" doc:"The new leader. Default: the most up-to-date voter."`
 }
 
 // A ClusterStatus is the state of the cluster, as one node sees it.
 type ClusterStatus struct {
-	ClusterID string       `json:"clusterId"`
-	Leader    string       `json:"leader"` // node id; empty if the node knows no leader
-	Term      uint64       `json:"term"`
-	Nodes     []NodeStatus `json:"nodes"`
-	Node      string       `json:"node,omitzero"`  // id of the node that sent this
-	Level     uint64       `json:"level,omitzero"` // of the state; it rises when all nodes run a newer release
-
-	// Connections are the watchers of the node that sent this.
-	Connections []Connection `json:"connections,omitzero"`
+	ClusterID   string       `json:"clusterId" doc:"Empty until the cluster is bootstrapped."`
+	Leader      string       `json:"leader" doc:"Empty if this node knows no leader."`
+	Term        uint64       `json:"term"`
+	Nodes       []NodeStatus `json:"nodes"`
+	Node        string       `json:"node,omitzero" doc:"The id of the responding node."`
+	Level       uint64       `json:"level,omitzero" doc:"The feature level, which rises once all nodes run a newer release."`
+	Connections []Connection `json:"connections,omitzero" doc:"The watchers of the responding node."`
 }
 
 // A Connection is a WebSocket or an event stream.
@@ -509,43 +455,43 @@ type Connection struct {
 	ID            string `json:"id"`
 	RegistryID    string `json:"registryId"`
 	RemoteAddress string `json:"remoteAddress"` // host:port
-	ConnectedAt   int64  `json:"connectedAt"`   // Unix milliseconds
-	LastActivity  int64  `json:"lastActivity"`  // Unix milliseconds; when the client last sent something
-	Revision      uint64 `json:"revision"`      // the last that was sent
+	ConnectedAt   int64  `json:"connectedAt" format:"unixMilli"`
+	LastActivity  int64  `json:"lastActivity" doc:"When the client last sent anything, in Unix milliseconds."`
+	Revision      uint64 `json:"revision" doc:"The last revision sent."`
 }
 
 // A NodeStatus is the state of one node. Fields are nil if the node could not be reached.
 type NodeStatus struct {
 	ID           string  `json:"id"`
-	Address      string  `json:"address"` // host:port for raft
+	Address      string  `json:"address" doc:"The Raft address, as host:port."`
 	HTTPAddress  *string `json:"httpAddress"`
 	Voter        bool    `json:"voter"`
-	Role         *string `json:"role"` // as in Health
-	Reachable    bool    `json:"reachable"`
+	Role         *string `json:"role" format:"leader|follower|candidate|nonvoter"`
+	Reachable    bool    `json:"reachable" doc:"If false, the fields that only the node knows are null."`
 	CommitIndex  *uint64 `json:"commitIndex"`
 	AppliedIndex *uint64 `json:"appliedIndex"`
-	StateHash    *string `json:"stateHash"`        // of the state at AppliedIndex
-	Ready        *bool   `json:"ready"`            // to serve requests, as /readyz says; also nil from the first release
-	Problem      string  `json:"problem,omitzero"` // what is wrong with the node and what to do
-	Warning      string  `json:"warning,omitzero"` // what is not safe although the node works, and what to do, one a line
+	StateHash    *string `json:"stateHash" doc:"The hash of the state at appliedIndex."`
+	Ready        *bool   `json:"ready" doc:"As reported by /readyz. Null for nodes of the first release."`
+	Problem      string  `json:"problem,omitzero" doc:"What is wrong with the node, and how to fix it."`
+	Warning      string  `json:"warning,omitzero" doc:"Unsafe conditions of a working node, one per line."`
 }
 
 // A TokenRequest creates a token. The cluster knows only the hash of its secret.
 type TokenRequest struct {
 	Name      string   `json:"name"`
-	SHA256    string   `json:"sha256,omitzero"`    // of the secret, in hex; empty for the token "anonymous"
-	Allow     []string `json:"allow"`              // read, bump, write or admin; bump:GLOB and write:GLOB limit it to entities
-	Registry  string   `json:"registry,omitzero"`  // a glob; empty for all
-	ExpiresAt int64    `json:"expiresAt,omitzero"` // Unix milliseconds; 0 for never
+	SHA256    string   `json:"sha256,omitzero" format:"sha256" doc:"The hash of the secret. Absent only for the token anonymous."`
+	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
+	Registry  string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
+	ExpiresAt int64    `json:"expiresAt,omitzero" doc:"Unix time in milliseconds. Absent if it never expires."`
 }
 
 // A Token says what its bearer may do. The token "anonymous" is that of callers without one.
 type Token struct {
 	Name      string   `json:"name"`
-	Allow     []string `json:"allow"`
-	Registry  string   `json:"registry,omitzero"`
-	ExpiresAt int64    `json:"expiresAt,omitzero"`
-	CreatedAt int64    `json:"createdAt,omitzero"` // Unix milliseconds
+	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
+	Registry  string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
+	ExpiresAt int64    `json:"expiresAt,omitzero" doc:"Unix time in milliseconds. Absent if it never expires."`
+	CreatedAt int64    `json:"createdAt,omitzero" format:"unixMilli"`
 	CreatedBy string   `json:"createdBy,omitzero"` // an actor
 }
 
@@ -557,17 +503,17 @@ type TokensResponse struct {
 // A TrustRequest accepts the tokens of an OIDC issuer that have an audience and whose claims match.
 type TrustRequest struct {
 	Name     string   `json:"name"`
-	Issuer   string   `json:"issuer"` // a URL
-	Audience string   `json:"audience"`
-	Claims   []string `json:"claims"` // each is NAME=GLOB
-	Allow    []string `json:"allow"`  // as in TokenRequest
-	Registry string   `json:"registry,omitzero"`
+	Issuer   string   `json:"issuer" doc:"The URL of the OIDC issuer."`
+	Audience string   `json:"audience" doc:"The audience that tokens must have."`
+	Claims   []string `json:"claims" doc:"The claims that tokens must match, each as NAME=GLOB."`
+	Allow    []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
+	Registry string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
 }
 
 // A Trust says what callers with a token of an OIDC issuer may do.
 type Trust struct {
 	TrustRequest
-	CreatedAt int64  `json:"createdAt"` // Unix milliseconds
+	CreatedAt int64  `json:"createdAt" format:"unixMilli"`
 	CreatedBy string `json:"createdBy"` // an actor
 }
 
@@ -578,7 +524,7 @@ type TrustsResponse struct {
 
 // An ErrorResponse is the body of every response that is not a success. Calls return it as an [*Error].
 type ErrorResponse struct {
-	Success bool      `json:"success"` // always false
+	Success bool      `json:"success" format:"false"`
 	Error   ErrorBody `json:"error"`
 }
 
@@ -587,23 +533,23 @@ type ErrorBody struct {
 	Code       Code         `json:"code"`
 	Message    string       `json:"message"`
 	Context    ErrorContext `json:"context"`
-	Details    []Detail     `json:"details,omitzero"`
+	Details    []Detail     `json:"details,omitzero" doc:"The validation errors."`
 	Validation *Validation  `json:"validation,omitzero"`
-	Outcome    Outcome      `json:"outcome"`
-	HSL        string       `json:"hsl"`
+	Outcome    Outcome      `json:"outcome" doc:"Whether the request was applied."`
+	HSL        string       `json:"hsl" format:"#FF0000"`
 }
 
 // An ErrorContext says where it failed.
 type ErrorContext struct {
-	Domain    string `json:"domain"` // VERSION_MANAGEMENT
-	Scope     string `json:"scope"`  // HTTP, WEBSOCKET or CLUSTER
-	Operation string `json:"operation"`
+	Domain    string `json:"domain" format:"VERSION_MANAGEMENT"`
+	Scope     string `json:"scope" format:"HTTP|WEBSOCKET|CLUSTER" doc:"Whether the request or the cluster is the cause."`
+	Operation string `json:"operation" doc:"The operationId, or route if none matched."`
 	EntityID  string `json:"entityId,omitzero"`
-	RequestID string `json:"requestId"` // as in the server's log
+	RequestID string `json:"requestId" doc:"Identifies the request in the server's log."`
 }
 
 // A Detail is one fault of a request, with its JSON path.
 type Detail struct {
-	Path    string `json:"path"`
+	Path    string `json:"path" doc:"A JSON path, a header name, or ? and a query parameter."`
 	Message string `json:"message"`
 }

@@ -30,7 +30,7 @@ func (c *call) authorize(r *route) error {
 	if r.verb == open {
 		return nil
 	}
-	if err := c.s.learnGrants(c.r.Context()); err != nil && !r.local && !(r.verb == fsm.VerbAdmin && r.method != http.MethodGet) {
+	if err := c.s.learnGrants(c.r.Context()); err != nil && !r.local() && !(r.verb == fsm.VerbAdmin && r.method != http.MethodGet) {
 		return err // the leader decides about changes of an administrator, and local routes serve no registry
 	}
 	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 { // else it is for a proxy

@@ -7,17 +7,13 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/internal/wire"
+	"github.com/tesd/tesd/fsm"
 )
 
-// clusterStatus returns the cluster as this node sees it.
-func (s *Server) clusterStatus(c *call) (*response, error) {
-	if err := c.readQuery(nil); err != nil {
-		return nil, err
-	}
+func (c *call) clusterStatus(none) (*response, error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
 	defer cancel()
-	return s.describeCluster(ctx)
+	return c.s.describeCluster(ctx)
 }
 
 func (s *Server) describeCluster(ctx context.Context) (*response, error) {
@@ -38,53 +34,48 @@ func (s *Server) describeCluster(ctx context.Context) (*response, error) {
 	return jsonResponse(resp)
 }
 
-// addNode makes a node a member.
-func (s *Server) addNode(c *call) (*response, error) {
-	body, err := c.readBody(maxBody)
-	if err != nil {
-		return nil, err
-	}
-	var f wire.Faults
-	node, ok := wire.ReadNode(body, &f)
-	if err := cluster.CheckNodeID(node.ID); ok && err != nil {
-		f.Add("id", "%v", err)
-	}
-	if err := cluster.CheckAddress(node.Address); ok && err != nil {
-		f.Add("address", "%v", err)
-	}
-	return c.changeCluster(&f, func(ctx context.Context) error { return s.node.AddNode(ctx, node.ID, node.Address, node.Replace) })
+// A membershipChange adds or removes a node, or transfers leadership.
+type membershipChange func(context.Context, Node) error
+
+func parseAddNode(in *input) membershipChange {
+	r := body[client.NodeRequest](in)
+	in.check("id", cluster.CheckNodeID(r.ID))
+	in.check("address", cluster.CheckAddress(r.Address))
+	return func(ctx context.Context, n Node) error { return n.AddNode(ctx, r.ID, r.Address, r.Replace) }
 }
 
-// removeNode takes a node out of the cluster.
-func (s *Server) removeNode(c *call) (*response, error) {
-	var f wire.Faults
-	c.refuseBody(&f)
-	return c.changeCluster(&f, func(ctx context.Context) error { return s.node.RemoveNode(ctx, c.r.PathValue("id")) })
+func parseRemoveNode(in *input) membershipChange {
+	id := in.path("id", "name", "The node id.")
+	in.rejectBody()
+	return func(ctx context.Context, n Node) error { return n.RemoveNode(ctx, id) }
 }
 
-// transferLeadership hands leadership over. The request may have no body.
-func (s *Server) transferLeadership(c *call) (*response, error) {
-	var f wire.Faults
-	c.bodiless = true
-	body, err := c.readBody(maxBody)
-	if err != nil {
-		return nil, err
-	}
-	to := wire.ReadTransfer(body, &f).To
-	return c.changeCluster(&f, func(ctx context.Context) error { return s.node.TransferLeadership(ctx, to) })
+func parseTransfer(in *input) membershipChange {
+	r := body[client.TransferRequest](in)
+	return func(ctx context.Context, n Node) error { return n.TransferLeadership(ctx, r.To) }
 }
 
-// changeCluster changes the membership, unless the request has faults, and returns the cluster as it is then.
-func (c *call) changeCluster(f *wire.Faults, change func(context.Context) error) (*response, error) {
-	newQuery(c.r.URL.RawQuery, f).finish()
-	if err := invalidRequest(f); err != nil {
-		return nil, err
-	}
+// changeCluster applies a change and responds with the resulting status.
+func (c *call) changeCluster(change membershipChange) (*response, error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
 	defer cancel()
 	c.proposed = true
-	if err := change(cluster.WithOrigin(ctx, cluster.Origin{RequestID: c.id, Caller: c.caller})); err != nil {
+	if err := change(cluster.WithOrigin(ctx, cluster.Origin{RequestID: c.id, Caller: c.caller}), c.s.node); err != nil {
 		return nil, err
 	}
 	return c.s.describeCluster(ctx)
+}
+
+// administer proposes an administrative command, logs it as event, and renders the resulting state.
+func (c *call) administer(cmd fsm.Command, render func(fsm.View) (*response, error), event string, fields ...any) (*response, error) {
+	cmd.Actor, cmd.Grant = c.caller.Actor, c.caller.Grant
+	if _, err := c.propose(cmd); err != nil {
+		return nil, err
+	}
+	c.s.log.Info(event, append(fields, "actor", c.caller.Actor, "requestId", c.id)...)
+	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
+	if err != nil {
+		return nil, err
+	}
+	return render(view)
 }

@@ -3,57 +3,13 @@ package httpapi
 import (
 	"fmt"
 	"math"
-	"mime"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/internal/wire"
 )
-
-// header returns the value of a header that may be given once. name must be in canonical form.
-func (c *call) header(name string, f *wire.Faults) (value string, given bool) {
-	values := c.r.Header[name]
-	if len(values) > 1 {
-		f.Add(name, "is given more than once")
-	}
-	if len(values) != 1 {
-		return "", false
-	}
-	return values[0], true
-}
-
-// checkContentType refuses a body that is not declared as JSON in UTF-8.
-func checkContentType(h http.Header) error {
-	unsupported := func(message string) error {
-		return &failure{code: client.CodeUnsupportedMediaType, message: message}
-	}
-	values := h["Content-Type"]
-	if len(values) != 1 {
-		return unsupported("a body needs one Content-Type: application/json")
-	}
-	if len(h["Content-Encoding"]) > 0 {
-		return unsupported("a body must not have a Content-Encoding")
-	}
-	media, params, err := mime.ParseMediaType(values[0])
-	switch charset, given := params["charset"]; {
-	case err != nil || media != "application/json":
-		return unsupported("a body needs the Content-Type application/json")
-	case given && !strings.EqualFold(charset, "utf-8"):
-		return unsupported("a body needs the charset utf-8")
-	}
-	return nil
-}
-
-// refuseBody adds a fault if the request has a body.
-func (c *call) refuseBody(f *wire.Faults) {
-	if c.r.ContentLength != 0 {
-		f.Add("", "must be empty")
-	}
-}
 
 // entityTag returns the value of the ETag header. It names all that the content of a response depends on. A
 // restored cluster gets a new id, because it can have other content at the same revision. Nodes of the first release
@@ -94,7 +50,9 @@ const noRevision = math.MaxUint64
 
 // ifMatch returns the revision that the registry must have for a write, or nil for any. It accepts the tags of
 // this cluster, and a revision alone. Weak tags never match (RFC 9110, section 13.1.1).
-func (c *call) ifMatch(f *wire.Faults) *uint64 {
+func (in *input) ifMatch() *uint64 {
+	in.declare("header", "If-Match", "etags", "ETags or quoted revisions, one of which the registry must have. * requires the entity to exist.")
+	c := in.c
 	lists := c.r.Header["If-Match"]
 	if lists == nil || c.matchesAll() {
 		return nil
@@ -105,7 +63,7 @@ func (c *call) ifMatch(f *wire.Faults) *uint64 {
 		text, opened := strings.CutPrefix(strong, `"`)
 		text, closed := strings.CutSuffix(text, `"`)
 		if !opened || !closed {
-			f.Add("If-Match", `must be * or tags in quotes, such as "12"`)
+			in.Add("If-Match", `must be * or tags in quotes, such as "12"`)
 			return nil
 		}
 		number, _, _ := strings.Cut(text, "-"+c.s.node.View().Cluster().ClusterID)

@@ -37,20 +37,17 @@ func (s *Server) lifecycle(r fsm.Registry) string {
 
 // health returns the state of this node, without asking others. Before the cluster is founded the node cannot
 // know which registries exist, so none is unknown.
-func (s *Server) health(c *call) (*response, error) {
-	if err := c.readQuery(nil); err != nil {
-		return nil, err
-	}
-	view, status := s.node.View(), s.node.Status()
+func (c *call) health(none) (*response, error) {
+	view, status := c.s.node.View(), c.s.node.Status()
 	resp := client.Health{
-		Status: "ok", ThreadID: threadID, RegistryID: c.registry, Node: s.nodeID, Role: string(status.Role),
+		Status: "ok", ThreadID: threadID, RegistryID: c.registry, Node: c.s.nodeID, Role: string(status.Role),
 		ClusterID: status.ClusterID, HSL: wire.SuccessColour,
 	}
 	r, ok := view.Registry(c.registry)
 	switch {
 	case ok:
-		resp.Revision, resp.Lifecycle = r.Revision(), s.lifecycle(r)
-	case view.Founded() && c.registry != s.defaultRegistry:
+		resp.Revision, resp.Lifecycle = r.Revision(), c.s.lifecycle(r)
+	case view.Founded() && c.registry != c.s.defaultRegistry:
 		return nil, unknownRegistry(c.registry)
 	case status.StorageFull, status.Diverged:
 		resp.Lifecycle = lifecycleError
@@ -62,21 +59,23 @@ func (s *Server) health(c *call) (*response, error) {
 	return jsonResponse(resp)
 }
 
-// livez says that the process is alive.
-func (s *Server) livez(c *call) (*response, error) {
-	if err := c.readQuery(nil); err != nil {
-		return nil, err
-	}
-	return &response{body: []byte(`{"status":"ok"}`)}, nil
+// alive is the response to a successful probe.
+type alive struct {
+	Status string `json:"status" format:"ok"`
 }
 
-// readyz says whether this node is ready to serve. With verbose, it returns a line of text for each check.
-func (s *Server) readyz(c *call) (*response, error) {
-	verbose := false
-	if err := c.readQuery(func(q *query) { verbose = q.flag("verbose") }); err != nil {
-		return nil, err
+func (c *call) livez(none) (*response, error) { return jsonResponse(alive{"ok"}) }
+
+func parseVerbose(in *input) bool {
+	text, given := in.param("verbose", "|true|false", "Return a line of text for each check. The value is optional.")
+	if text != "" && text != "true" && text != "false" {
+		in.Add("?verbose", "must be true or false")
 	}
-	checks := s.checks()
+	return given && text != "false"
+}
+
+func (c *call) readyz(verbose bool) (*response, error) {
+	checks := c.s.checks()
 	resp := &response{body: []byte(`{"status":"ok"}`)}
 	if why := failing(checks); len(why) > 0 {
 		resp = c.errorResponse(&failure{code: client.CodeNotReady, message: "the node is not ready: " + strings.Join(why, "; ")})

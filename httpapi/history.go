@@ -24,46 +24,39 @@ type page struct {
 	receipts bool
 }
 
-func parsePage(q *query) page {
-	var p page
-	p.after, p.explicit = q.uint("after")
-	limit, last := q.count("limit"), q.count("last")
-	p.limit, p.last = limit, last
-	if limit == 0 {
-		p.limit = maxPage
+func parsePage(in *input) (p page) {
+	p.after, p.explicit = in.uint("after", "revision", "Only transactions after this revision.")
+	p.limit, p.last = in.limit(), in.pageSize("last", "Only this many of the newest transactions. Cannot be combined with limit.")
+	if p.last > 0 && p.limit > 0 {
+		in.Add("?last", "cannot be combined with limit")
 	}
-	if last > 0 && limit > 0 {
-		q.f.Add("?last", "does not go with limit")
-	}
-	p.entityID, _ = q.checked("entityId", fsm.CheckEntityID)
-	p.receipts, _ = q.bool("receipts")
+	p.limit = cmp.Or(p.limit, maxPage)
+	p.entityID = in.entityID("entityId", "Only transactions that changed this entity or allocated a version of it.")
+	p.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
 	return p
 }
 
-// history returns a page of a registry's transactions.
-func (s *Server) history(c *call) (*response, error) {
-	return serveRead(c, parsePage, func(r fsm.Registry, p page) (*response, error) {
-		if err := p.begin(r); err != nil {
-			return nil, err
-		}
-		if c.isKnown(r.Revision()) {
-			return notModified(), nil
-		}
-		return numbered[fsm.Transaction]{
-			after: p.after, limit: p.limit,
-			items: func(after uint64) iter.Seq2[fsm.Transaction, error] {
-				if p.entityID == "" {
-					return r.History(after)
-				}
-				return r.EntityHistory(p.entityID, after)
-			},
-			encode: func(t *fsm.Transaction) (uint64, any, error) {
-				event, err := s.eventOf(t, p.receipts)
-				return t.Revision, event, err
-			},
-			head: `{"events":[`, tail: fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision()),
-		}.page(c)
-	})
+func (c *call) history(r fsm.Registry, p page) (*response, error) {
+	if err := p.begin(r); err != nil {
+		return nil, err
+	}
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
+	}
+	return numbered[fsm.Transaction]{
+		after: p.after, limit: p.limit,
+		items: func(after uint64) iter.Seq2[fsm.Transaction, error] {
+			if p.entityID == "" {
+				return r.History(after)
+			}
+			return r.EntityHistory(p.entityID, after)
+		},
+		encode: func(t *fsm.Transaction) (uint64, any, error) {
+			event, err := c.s.eventOf(t, p.receipts)
+			return t.Revision, event, err
+		},
+		head: `{"events":[`, tail: fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision()),
+	}.page(c)
 }
 
 // numbered is a list of items with rising numbers.
@@ -163,36 +156,36 @@ func compacted(path string, revision uint64, r fsm.Registry) error {
 	return f
 }
 
-// receipt returns the receipt of one transaction.
-func (s *Server) receipt(c *call) (*response, error) {
-	return serveRead(c, noParams, func(r fsm.Registry, _ struct{}) (*response, error) {
-		text := c.r.PathValue("revision")
-		revision, ok := parseRevision(text)
-		if text == "last" {
-			revision, ok = r.Revision(), true
+func parseReceipt(in *input) string {
+	return in.path("revision", "revisionOrLast", "The revision of the transaction, or last for the newest.")
+}
+
+func (c *call) receipt(r fsm.Registry, text string) (*response, error) {
+	revision, ok := parseRevision(text)
+	if text == "last" {
+		revision, ok = r.Revision(), true
+	}
+	if !ok || revision == 0 || revision > r.Revision() {
+		return nil, &failure{
+			code:    client.CodeRevisionNotFound,
+			message: "registry " + strconv.Quote(r.ID()) + " has no revision " + strconv.Quote(text),
 		}
-		if !ok || revision == 0 || revision > r.Revision() {
-			return nil, &failure{
-				code:    client.CodeRevisionNotFound,
-				message: "registry " + strconv.Quote(r.ID()) + " has no revision " + strconv.Quote(text),
-			}
-		}
-		if revision < r.OldestRevision() {
-			return nil, compacted("", revision, r)
-		}
-		if c.isKnown(r.Revision()) {
-			return notModified(), nil
-		}
-		t, err := r.Transaction(revision)
-		if err != nil {
-			return nil, fmt.Errorf("reading the receipt: %w", err)
-		}
-		e, err := s.eventOf(&t, true)
-		if err != nil {
-			return nil, err
-		}
-		return jsonResponse(e.Receipt(t.RegistryID))
-	})
+	}
+	if revision < r.OldestRevision() {
+		return nil, compacted("", revision, r)
+	}
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
+	}
+	t, err := r.Transaction(revision)
+	if err != nil {
+		return nil, fmt.Errorf("reading the receipt: %w", err)
+	}
+	e, err := c.s.eventOf(&t, true)
+	if err != nil {
+		return nil, err
+	}
+	return jsonResponse(e.Receipt(t.RegistryID))
 }
 
 // eventOf returns a transaction as clients see it, with its receipt if they asked for it.

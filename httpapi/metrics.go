@@ -77,12 +77,9 @@ func (m *metrics) countBump(outcome string, duration time.Duration) {
 // Metrics returns where a program can register more metrics for GET /metrics.
 func (s *Server) Metrics() prometheus.Registerer { return s.metrics.registry }
 
-// metricsText returns all metrics in the text format of Prometheus.
-func (s *Server) metricsText(c *call) (*response, error) {
-	if err := c.readQuery(nil); err != nil {
-		return nil, err
-	}
-	families, err := s.metrics.registry.Gather()
+// metrics returns all metrics in the text format of Prometheus.
+func (c *call) metrics(none) (*response, error) {
+	families, err := c.s.metrics.registry.Gather()
 	if err != nil {
 		return nil, fmt.Errorf("gathering metrics: %w", err)
 	}

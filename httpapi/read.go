@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxPage      = 1000    // how many things a page may hold
+	maxPage      = wire.MaxPage
 	maxPageBytes = 8 << 20 // a page that exceeds this ends early
 )
 
@@ -40,42 +40,6 @@ func (c *call) read(o cluster.ReadOptions) (fsm.View, error) {
 	return view, err
 }
 
-// readAll returns the state of all registries, as fresh as the query asks for.
-func (c *call) readAll() (fsm.View, error) {
-	var options cluster.ReadOptions
-	if err := c.readQuery(func(q *query) { options = q.freshness() }); err != nil {
-		return fsm.View{}, err
-	}
-	return c.read(options)
-}
-
-// serveRead serves a read of a registry. parse reads the parameters that only this route has, and render
-// makes the response. If the client has this revision already, the response is only "not modified".
-func serveRead[P any](c *call, parse func(*query) P, render func(fsm.Registry, P) (*response, error)) (*response, error) {
-	var options cluster.ReadOptions
-	var params P
-	err := c.readQuery(func(q *query) { options, params = q.readOptions(), parse(q) })
-	if err != nil {
-		return nil, err
-	}
-	view, err := c.read(options)
-	if err != nil {
-		return nil, err
-	}
-	r, ok := view.Registry(c.registry)
-	if !ok {
-		return nil, unknownRegistry(c.registry)
-	}
-	resp, err := render(r, params)
-	if err == nil {
-		c.setRevision(r.Revision())
-	}
-	return resp, err
-}
-
-// noParams is the parse function of routes that have no parameters of their own.
-func noParams(*query) struct{} { return struct{}{} }
-
 func notModified() *response { return &response{status: http.StatusNotModified} }
 
 func unknownRegistry(id string) error {
@@ -90,18 +54,14 @@ func unknownEntity(id, registry string) error {
 }
 
 // registries returns all registries of the cluster.
-func (s *Server) registries(c *call) (*response, error) {
-	view, err := c.readAll()
-	if err != nil {
-		return nil, err
-	}
+func (c *call) registries(view fsm.View) (*response, error) {
 	resp := client.RegistriesResponse{Registries: []client.RegistrySummary{}}
 	for r := range view.Registries() {
 		if c.may(fsm.VerbRead, r.ID()) != nil {
 			continue
 		}
 		resp.Registries = append(resp.Registries, client.RegistrySummary{
-			RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: s.lifecycle(r),
+			RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: c.s.lifecycle(r),
 		})
 	}
 	return jsonResponse(resp)
@@ -111,11 +71,7 @@ const backupType = "application/octet-stream" // the media type of a backup
 
 // backup returns the whole state as of one moment: every registry with its history, and all idempotency
 // keys. Writes go on meanwhile.
-func (s *Server) backup(c *call) (*response, error) {
-	view, err := c.readAll()
-	if err != nil {
-		return nil, err
-	}
+func (c *call) backup(view fsm.View) (*response, error) {
 	hash := view.StateHash()
 	h := c.w.Header()
 	h.Set("Tes-Applied-Index", strconv.FormatUint(view.Index(), 10))
@@ -127,32 +83,26 @@ func (s *Server) backup(c *call) (*response, error) {
 }
 
 // entity returns one entity. This response and that of a registry are written by hand: they are read most.
-func (s *Server) entity(c *call) (*response, error) {
-	c.entityID = c.r.PathValue("id")
-	return serveRead(c, noParams, func(r fsm.Registry, _ struct{}) (*response, error) {
-		e, ok := r.Entity(c.entityID)
-		if !ok {
-			return nil, unknownEntity(c.entityID, r.ID())
-		}
-		if c.isKnown(r.Revision()) {
-			return notModified(), nil
-		}
-		b := append(make([]byte, 0, 512), `{"entity":`...)
-		b = append(e.AppendJSON(b), `,"revision":`...)
-		return &response{body: append(strconv.AppendUint(b, r.Revision(), 10), '}')}, nil
-	})
+func (c *call) entity(r fsm.Registry, id string) (*response, error) {
+	e, ok := r.Entity(id)
+	if !ok {
+		return nil, unknownEntity(id, r.ID())
+	}
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
+	}
+	b := append(make([]byte, 0, 512), `{"entity":`...)
+	b = append(e.AppendJSON(b), `,"revision":`...)
+	return &response{body: append(strconv.AppendUint(b, r.Revision(), 10), '}')}, nil
 }
 
-// registry returns the entities of a registry.
-func (s *Server) registry(c *call) (*response, error) {
-	return serveRead(c, parseFilter, func(r fsm.Registry, p filter) (*response, error) {
-		c.lifecycle = s.lifecycle(r)
-		if c.isKnown(r.Revision()) {
-			return notModified(), nil
-		}
-		head := fmt.Sprintf(`{"registryId":"%s","revision":%d,"lifecycle":"%s","entities":[`, r.ID(), r.Revision(), c.lifecycle)
-		return inParts(s.entityParts(r, p, head, `],"hsl":"`+wire.SuccessColour+`"`))
-	})
+func (c *call) entities(r fsm.Registry, p filter) (*response, error) {
+	c.lifecycle = c.s.lifecycle(r)
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
+	}
+	head := fmt.Sprintf(`{"registryId":"%s","revision":%d,"lifecycle":"%s","entities":[`, r.ID(), r.Revision(), c.lifecycle)
+	return inParts(c.s.entityParts(r, p, head, `],"hsl":"`+wire.SuccessColour+`"`))
 }
 
 // entityParts returns an object with the selected entities, part by part. head ends with the beginning of their
@@ -191,17 +141,16 @@ type filter struct {
 	next        string // the last id of a page that is followed by another one
 }
 
-func parseFilter(q *query) filter {
-	var p filter
-	p.entityType, _ = q.checked("type", fsm.CheckEntityType)
-	p.parent, _ = q.checked("parent", fsm.CheckEntityID)
-	if show, given := q.bool("displayInUi"); given {
+func parseFilter(in *input) (p filter) {
+	p.entityType = in.entityType()
+	p.parent = in.entityID("parent", "Only children of this entity.")
+	if show, given := in.bool("displayInUi", "Only entities with this value."); given {
 		p.displayInUI = &show
 	}
-	text, _ := q.text("q")
+	text, _ := in.param("q", "string", "Only entities whose id, name or description contains this text, ignoring case.")
 	p.text = strings.ToLower(text)
-	p.after, _ = q.checked("after", fsm.CheckEntityID)
-	p.limit = q.count("limit")
+	p.after = in.entityID("after", "Only entities whose id sorts after this one.")
+	p.limit = in.limit()
 	return p
 }
 

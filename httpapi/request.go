@@ -45,7 +45,6 @@ type call struct {
 	lifecycle string // of the registry, if the response contains it
 	protocol  string // HTTP or WEBSOCKET, for errors
 	size      int    // of the body that was read
-	bodiless  bool   // the request may have no body, which stands for {}
 	received  bool   // the body was read, or the client was too slow
 	proposed  bool   // a command was given to the cluster, so that its outcome may be unknown
 	written   func() // called when the response is written, or has failed
@@ -148,7 +147,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 		if err := fsm.CheckRegistryID(c.registry); err != nil {
 			return nil, &failure{code: client.CodeRegistryNotFound, message: "there is no such registry: " + err.Error()}
 		}
-		if c.s.draining.Load() && !r.local {
+		if c.s.draining.Load() && !r.local() {
 			return nil, cluster.ErrShuttingDown
 		}
 		if err := c.authorize(&r); err != nil {
@@ -161,7 +160,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 			}
 			defer leave()
 		}
-		return r.handle(c.s, c)
+		return r.serve(c)
 	}
 	allow := strings.Join(methods, ", ")
 	c.w.Header().Set("Allow", allow)

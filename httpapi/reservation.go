@@ -7,7 +7,6 @@ import (
 	"iter"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
@@ -15,61 +14,51 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// reserve takes the versions that a bump would give.
-func (s *Server) reserve(c *call) (*response, error) {
-	return c.serveBump(wire.ReadReserve, (*wire.Bumped).ReserveJSON)
+func parseReserve(in *input) (fsm.Op, bool) {
+	r := body[client.BumpRequest](in)
+	return fsm.Reserve{Bump: wire.Bump(r)}, r.DryRun
 }
 
-// revert takes a transaction back.
-func (s *Server) revert(c *call) (*response, error) {
-	return c.serveBump(wire.ReadRevert, (*wire.Bumped).BumpJSON)
-}
-
-// commit makes the versions of a reservation current.
-func (s *Server) commit(c *call) (*response, error) {
-	return c.endReservation(func(number uint64, body []byte, f *wire.Faults) (fsm.Op, bool) {
-		op, ok := wire.ReadCommit(body, f)
-		op.Reservation = number
-		return op, ok
-	})
-}
-
-// abandon notes that the versions of a reservation will not become current.
-func (s *Server) abandon(c *call) (*response, error) {
-	return c.endReservation(func(number uint64, body []byte, f *wire.Faults) (fsm.Op, bool) {
-		op, ok := wire.ReadAbandon(body, f)
-		op.Reservation = number
-		return op, ok
-	})
-}
-
-func (c *call) endReservation(read func(number uint64, body []byte, f *wire.Faults) (fsm.Op, bool)) (*response, error) {
-	number, ok := parseRevision(c.r.PathValue("n"))
+func parseReservation(in *input) uint64 {
+	number, ok := parseRevision(in.path("n", "revision", "The reservation number."))
 	if !ok {
-		return nil, c.unknownReservation()
+		in.err = in.c.unknownReservation()
 	}
-	if err := c.checkReservationID(number); err != nil {
-		return nil, err
+	return number
+}
+
+// parseEnd returns the reservation to commit or abandon.
+func parseEnd(in *input) uint64 {
+	number := parseReservation(in)
+	id, given := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
+	if given && in.err == nil {
+		in.err = in.c.checkReservationID(number, id)
 	}
-	c.bodiless = true
-	resp, err := c.serveBump(func(body []byte, f *wire.Faults) (fsm.Op, bool, bool) {
-		op, ok := read(number, body, f)
-		return op, false, ok
-	}, (*wire.Bumped).BumpJSON)
+	return number
+}
+
+func parseCommit(in *input) (fsm.Op, bool) {
+	number, r := parseEnd(in), body[client.CommitRequest](in)
+	return fsm.Commit{Reservation: number, Ref: r.Ref, Reason: r.Reason}, false
+}
+
+func parseAbandon(in *input) (fsm.Op, bool) {
+	number, r := parseEnd(in), body[client.AbandonRequest](in)
+	return fsm.Abandon{Reservation: number, Reuse: r.Reuse, Reason: r.Reason}, false
+}
+
+// endReservation serves a commit or an abandon.
+func (c *call) endReservation(cmd command) (*response, error) {
+	resp, err := c.bump(cmd)
 	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok && refusal.Code == fsm.CodeNoReservation {
 		return nil, c.unknownReservation()
 	}
 	return resp, err
 }
 
-// checkReservationID compares the header Tes-Reservation-Id, if present, with the transaction that made the reservation.
+// checkReservationID compares id with the transaction that made the reservation.
 // Within a cluster a number never gets another id, so the check need not be atomic with the write.
-func (c *call) checkReservationID(number uint64) error {
-	var f wire.Faults
-	id, given := c.header("Tes-Reservation-Id", &f)
-	if !given {
-		return invalidRequest(&f)
-	}
+func (c *call) checkReservationID(number uint64, id string) error {
 	if err := c.may(fsm.VerbBump, c.registry); err != nil {
 		return err
 	}
@@ -111,74 +100,58 @@ func (c *call) unknownReservation() error {
 	return &failure{code: client.CodeReservationNotFound, message: message + hint}
 }
 
-// reservation returns one reservation.
-func (s *Server) reservation(c *call) (*response, error) {
-	return serveRead(c, noParams, func(r fsm.Registry, _ struct{}) (*response, error) {
-		number, ok := parseRevision(c.r.PathValue("n"))
-		found, err := r.Reservation(number)
-		switch {
-		case !ok || errors.Is(err, fsm.ErrNoReservation):
-			return nil, c.unknownReservation()
-		case err != nil:
-			return nil, fmt.Errorf("reading a reservation: %w", err)
-		case c.isKnown(r.Revision()):
-			return notModified(), nil
-		}
-		return jsonResponse(reservationOf(&found))
-	})
+func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
+	found, err := r.Reservation(number)
+	switch {
+	case errors.Is(err, fsm.ErrNoReservation):
+		return nil, c.unknownReservation()
+	case err != nil:
+		return nil, fmt.Errorf("reading a reservation: %w", err)
+	case c.isKnown(r.Revision()):
+		return notModified(), nil
+	}
+	return jsonResponse(reservationOf(&found))
 }
 
-// reservations returns a page of a registry's reservations.
-func (s *Server) reservations(c *call) (*response, error) {
-	type params struct {
-		after           uint64
-		limit           int
-		entityID, state string
+type reservationFilter struct {
+	after           uint64
+	limit           int
+	entityID, state string
+}
+
+func parseReservations(in *input) (p reservationFilter) {
+	p.after, _ = in.uint("after", "revision", "Only reservations with a higher number.")
+	p.limit = cmp.Or(in.limit(), maxPage)
+	p.entityID = in.entityID("entityId", "Only reservations that include this entity.")
+	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|all", "Only reservations in this state. Default: open."), "open")
+	return p
+}
+
+func (c *call) reservations(r fsm.Registry, p reservationFilter) (*response, error) {
+	if _, exists := r.Entity(p.entityID); p.entityID != "" && !exists && !moved(r, p.entityID) {
+		return nil, unknownEntity(p.entityID, r.ID())
 	}
-	parse := func(q *query) (p params) {
-		p.after, _ = q.uint("after")
-		p.limit = cmp.Or(q.count("limit"), maxPage)
-		p.entityID, _ = q.checked("entityId", fsm.CheckEntityID)
-		state, _ := q.checked("state", func(state string) error {
-			if !slices.Contains(reservationStates(), state) {
-				return errors.New("must be " + strings.Join(reservationStates(), ", "))
-			}
-			return nil
-		})
-		p.state = cmp.Or(state, fsm.Open.String())
-		return p
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
 	}
-	return serveRead(c, parse, func(r fsm.Registry, p params) (*response, error) {
-		if _, exists := r.Entity(p.entityID); p.entityID != "" && !exists && !moved(r, p.entityID) {
-			return nil, unknownEntity(p.entityID, r.ID())
-		}
-		if c.isKnown(r.Revision()) {
-			return notModified(), nil
-		}
-		selects := func(v *fsm.Reservation) bool {
-			return (p.state == "all" || p.state == v.State.String()) && (p.entityID == "" ||
-				slices.ContainsFunc(v.Made.Reserved, func(c fsm.Change) bool { return c.EntityID == p.entityID }))
-		}
-		return numbered[fsm.Reservation]{
-			after: p.after, limit: p.limit,
-			items: func(after uint64) iter.Seq2[fsm.Reservation, error] {
-				return func(yield func(fsm.Reservation, error) bool) {
-					for v, err := range r.Reservations(after, p.state != fsm.Open.String()) {
-						if err = cmp.Or(err, c.r.Context().Err()); (err != nil || selects(&v)) && !yield(v, err) {
-							return
-						}
+	selects := func(v *fsm.Reservation) bool {
+		return (p.state == "all" || p.state == v.State.String()) && (p.entityID == "" ||
+			slices.ContainsFunc(v.Made.Reserved, func(c fsm.Change) bool { return c.EntityID == p.entityID }))
+	}
+	return numbered[fsm.Reservation]{
+		after: p.after, limit: p.limit,
+		items: func(after uint64) iter.Seq2[fsm.Reservation, error] {
+			return func(yield func(fsm.Reservation, error) bool) {
+				for v, err := range r.Reservations(after, p.state != fsm.Open.String()) {
+					if err = cmp.Or(err, c.r.Context().Err()); (err != nil || selects(&v)) && !yield(v, err) {
+						return
 					}
 				}
-			},
-			encode: func(v *fsm.Reservation) (uint64, any, error) { return v.Made.Revision, reservationOf(v), nil },
-			head:   `{"reservations":[`, tail: fmt.Sprintf(`],"revision":%d`, r.Revision()),
-		}.page(c)
-	})
-}
-
-// reservationStates returns the values of the parameter state.
-func reservationStates() []string {
-	return []string{fsm.Open.String(), fsm.Committed.String(), fsm.Abandoned.String(), fsm.Reverted.String(), "all"}
+			}
+		},
+		encode: func(v *fsm.Reservation) (uint64, any, error) { return v.Made.Revision, reservationOf(v), nil },
+		head:   `{"reservations":[`, tail: fmt.Sprintf(`],"revision":%d`, r.Revision()),
+	}.page(c)
 }
 
 // reservationOf returns a reservation as clients see it.

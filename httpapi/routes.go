@@ -5,65 +5,125 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 )
 
-// route is one line of the table of routes.
 type route struct {
 	method    string   // GET serves HEAD too
 	pattern   string   // as in http.ServeMux
 	operation string   // names the route in errors, metrics and the OpenAPI document
-	verb      fsm.Verb // what a caller must be allowed to do
-	local     bool     // the response is about this node alone, so a node that shuts down serves it too
-	handle    func(*Server, *call) (*response, error)
+	verb      fsm.Verb // the permission that the caller needs
+	handler
+	doc    string // a one-sentence summary, followed by a description
+	errors string // the error codes besides those of the handler
 }
 
 // open is the verb of routes that need no token.
 const open fsm.Verb = ""
 
-// routes returns all routes. Those below /version are about a registry. They also exist below
-// /registries/{registry}.
+// routes returns the route table. The routes under /version also exist under /registries/{registry}.
 func routes() []route {
+	const (
+		bumpErrors = "ENTITY_NOT_FOUND VERSION_CONFLICT VERSION_TAKEN VERSION_OVERFLOW NOT_A_PRERELEASE REVERTED"
+		endErrors  = "RESERVATION_NOT_FOUND RESERVATION_ENDED RESERVATION_SHARED REVERTED"
+		pastErrors = "REVISION_NOT_FOUND REVISION_COMPACTED"
+	)
 	return []route{
-		{"POST", "/version/bump", "bump", fsm.VerbBump, false, (*Server).bump},
-		{"POST", "/version/batch", "batch", fsm.VerbBump, false, (*Server).batch},
-		{"POST", "/version/revert", "revert", fsm.VerbBump, false, (*Server).revert},
-		{"POST", "/version/reservations", "reserve", fsm.VerbBump, false, (*Server).reserve},
-		{"GET", "/version/reservations", "reservations", fsm.VerbRead, false, (*Server).reservations},
-		{"GET", "/version/reservations/{n}", "reservation", fsm.VerbRead, false, (*Server).reservation},
-		{"POST", "/version/reservations/{n}/commit", "commit", fsm.VerbBump, false, (*Server).commit},
-		{"POST", "/version/reservations/{n}/abandon", "abandon", fsm.VerbBump, false, (*Server).abandon},
-		{"POST", "/version/migrate", "migrate", fsm.VerbWrite, false, (*Server).migrate},
-		{"GET", "/version/registry", "registry", fsm.VerbRead, false, (*Server).registry},
-		{"PUT", "/version/registry", "apply", fsm.VerbWrite, false, (*Server).apply},
-		{"GET", "/version/entities/{id...}", "entity", fsm.VerbRead, false, (*Server).entity},
-		{"PUT", "/version/entities/{id...}", "put", fsm.VerbWrite, false, (*Server).putEntity},
-		{"DELETE", "/version/entities/{id...}", "delete", fsm.VerbWrite, false, (*Server).deleteEntity},
-		{"GET", "/version/history", "history", fsm.VerbRead, false, (*Server).history},
-		{"GET", "/version/receipts/{revision}", "receipt", fsm.VerbRead, false, (*Server).receipt},
-		{"GET", "/version/keys", "keys", fsm.VerbRead, false, (*Server).keys},
-		{"GET", "/version/ws", "watch", fsm.VerbRead, false, (*Server).openWebSocket},
-		{"GET", "/version/events", "events", fsm.VerbRead, false, (*Server).events},
-		{"GET", "/version/health", "health", open, true, (*Server).health},
-		{"GET", "/registries", "registries", fsm.VerbRead, false, (*Server).registries},
-		{"GET", "/cluster", "cluster", fsm.VerbRead, true, (*Server).clusterStatus},
-		{"POST", "/cluster/nodes", "addNode", fsm.VerbAdmin, false, (*Server).addNode},
-		{"DELETE", "/cluster/nodes/{id}", "removeNode", fsm.VerbAdmin, false, (*Server).removeNode},
-		{"POST", "/cluster/transfer", "transfer", fsm.VerbAdmin, false, (*Server).transferLeadership},
-		{"POST", "/cluster/keys/rotate", "rotateKey", fsm.VerbAdmin, false, (*Server).rotateKey},
-		{"GET", "/cluster/tokens", "tokens", fsm.VerbAdmin, false, (*Server).tokens},
-		{"POST", "/cluster/tokens", "createToken", fsm.VerbAdmin, false, (*Server).createToken},
-		{"DELETE", "/cluster/tokens/{name}", "revokeToken", fsm.VerbAdmin, false, (*Server).revokeToken},
-		{"GET", "/cluster/trusts", "trusts", fsm.VerbAdmin, false, (*Server).trusts},
-		{"POST", "/cluster/trusts", "addTrust", fsm.VerbAdmin, false, (*Server).addTrust},
-		{"DELETE", "/cluster/trusts/{name}", "removeTrust", fsm.VerbAdmin, false, (*Server).removeTrust},
-		{"GET", "/cluster/backup", "backup", fsm.VerbAdmin, false, (*Server).backup},
-		{"GET", "/livez", "livez", open, true, (*Server).livez},
-		{"GET", "/readyz", "readyz", open, true, (*Server).readyz},
-		{"GET", "/metrics", "metrics", fsm.VerbRead, true, (*Server).metricsText},
-		{"GET", "/openapi.json", "openapi", open, true, (*Server).openAPI},
-		{"GET", "/{$}", "page", open, true, (*Server).page}, // only for browsers: see wantsPage
-		{"GET", "/web/{file}", "pageFile", open, true, (*Server).page},
+		{"POST", "/version/bump", "bump", fsm.VerbBump, writeRegistry[client.BumpResponse](parseBump, (*call).bump),
+			"Bump entities. Linked children and dependents are bumped in the same transaction.", bumpErrors + " BUMP_FAILED"},
+		{"POST", "/version/batch", "batch", fsm.VerbBump, writeRegistry[client.BatchResponse](parseBatch, (*call).bump),
+			"Apply several bumps atomically. Each sees the result of those before it.", bumpErrors + " BUMP_FAILED"},
+		{"POST", "/version/revert", "revert", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRevert, (*call).bump),
+			"Revert a transaction. Each entity returns to its previous version. A revert without reuse can itself be reverted.",
+			pastErrors + " VERSION_CONFLICT REVERTED"},
+
+		{"POST", "/version/reservations", "reserve", fsm.VerbBump, writeRegistry[client.ReserveResponse](parseReserve, (*call).bump),
+			"Reserve the versions that a bump would allocate. The request must name its entities. No current version changes.",
+			bumpErrors + " RESERVATION_ENDED"},
+		{"GET", "/version/reservations", "reservations", fsm.VerbRead, readRegistry[client.ReservationsResponse](parseReservations, (*call).reservations),
+			"List reservations. Oldest first, paginated.", "ENTITY_NOT_FOUND"},
+		{"GET", "/version/reservations/{n}", "reservation", fsm.VerbRead, readRegistry[client.Reservation](parseReservation, (*call).reservation),
+			"Get a reservation. One that has ended is available as long as the history retains it.", "RESERVATION_NOT_FOUND"},
+		{"POST", "/version/reservations/{n}/commit", "commit", fsm.VerbBump, writeRegistry[client.BumpResponse](parseCommit, (*call).endReservation),
+			"Commit a reservation. Its versions become current, except for entities that were deleted or have a higher version. " +
+				"A retry returns the first response.", endErrors},
+		{"POST", "/version/reservations/{n}/abandon", "abandon", fsm.VerbBump, writeRegistry[client.BumpResponse](parseAbandon, (*call).endReservation),
+			"Abandon a reservation. Without reuse, its versions stay allocated and it can still be committed.", endErrors},
+
+		{"POST", "/version/migrate", "migrate", fsm.VerbWrite, writeRegistry[client.MigrateResponse](parseMigrate, (*call).migrate),
+			"Import a registry. It is created if necessary. If it already has transactions, nothing is imported.", "REGISTRY_INVALID"},
+		{"GET", "/version/registry", "registry", fsm.VerbRead, readRegistry[client.RegistryResponse](parseFilter, (*call).entities),
+			"List entities. Sorted by id, and paginated if there is a limit.", ""},
+		{"PUT", "/version/registry", "apply", fsm.VerbWrite, writeRegistry[client.ApplyResponse](parseApply, (*call).apply),
+			"Make a registry match a list of entities. Atomic and idempotent. Existing entities keep their versions.",
+			"VERSION_CONFLICT VERSION_TAKEN REGISTRY_INVALID"},
+		{"GET", "/version/entities/{id...}", "entity", fsm.VerbRead, readRegistry[client.EntityResponse](parseEntityID, (*call).entity),
+			"Get an entity. The response includes the registry's revision.", "ENTITY_NOT_FOUND"},
+		{"PUT", "/version/entities/{id...}", "put", fsm.VerbWrite, writeRegistry[client.EntityWriteResponse](parsePut, (*call).putEntity),
+			"Create or replace an entity. An existing entity keeps its version. The first put creates the registry.",
+			"VERSION_CONFLICT VERSION_TAKEN ENTITY_EXISTS REGISTRY_INVALID"},
+		{"DELETE", "/version/entities/{id...}", "delete", fsm.VerbWrite, writeRegistry[client.EntityWriteResponse](parseDelete, (*call).writeEntity),
+			"Delete an entity. It must have no children or dependents. Its versions stay allocated.", "ENTITY_NOT_FOUND HAS_CHILDREN"},
+
+		{"GET", "/version/history", "history", fsm.VerbRead, readRegistry[client.HistoryResponse](parsePage, (*call).history),
+			"List transactions. Oldest first, paginated.", pastErrors + " ENTITY_NOT_FOUND"},
+		{"GET", "/version/receipts/{revision}", "receipt", fsm.VerbRead, readRegistry[client.Receipt](parseReceipt, (*call).receipt),
+			"Get the signed receipt of a transaction. Each payload contains the hash of the previous one.", pastErrors},
+		{"GET", "/version/keys", "keys", fsm.VerbRead, readCluster[client.KeysResponse]((*call).keys),
+			"List the cluster's public keys. They verify the public signatures of receipts.", ""},
+		{"GET", "/version/ws", "watch", fsm.VerbRead, watchRegistry(http.StatusSwitchingProtocols, parseWatch, (*call).openWebSocket),
+			"Watch transactions over a WebSocket. The client must offer the subprotocol " + subprotocol + "; see docs/api.md.", ""},
+		{"GET", "/version/events", "events", fsm.VerbRead,
+			watchRegistry(http.StatusOK, parseEvents, (*call).events).sending(eventStream, "Tes-Revision X-Accel-Buffering"),
+			"Watch transactions as server-sent events. They are named event, bookmark and error. " +
+				"The id is the revision, and the data is the WebSocket message.", ""},
+
+		{"GET", "/registries", "registries", fsm.VerbRead, readCluster[client.RegistriesResponse]((*call).registries),
+			"List registries. Only those that the caller may read, sorted by id.", ""},
+		{"GET", "/cluster", "cluster", fsm.VerbRead, readNode[client.ClusterStatus](noParams, (*call).clusterStatus),
+			"Get the cluster status. The node polls every member, waiting up to half a second.", ""},
+		{"POST", "/cluster/nodes", "addNode", fsm.VerbAdmin, writeCluster[client.ClusterStatus](parseAddNode, (*call).changeCluster),
+			"Add a node or change its address. The node must be running. It becomes a voter once it and all voters have caught up.",
+			"MEMBERSHIP_CONFLICT"},
+		{"DELETE", "/cluster/nodes/{id}", "removeNode", fsm.VerbAdmin, writeCluster[client.ClusterStatus](parseRemoveNode, (*call).changeCluster),
+			"Remove a node. A leader steps down first. A majority of the other nodes must respond.", "MEMBERSHIP_CONFLICT NOT_FOUND"},
+		{"POST", "/cluster/transfer", "transfer", fsm.VerbAdmin, writeCluster[client.ClusterStatus](parseTransfer, (*call).changeCluster),
+			"Transfer leadership. By default, to the most up-to-date voter.", "MEMBERSHIP_CONFLICT NOT_FOUND"},
+		{"POST", "/cluster/keys/rotate", "rotateKey", fsm.VerbAdmin, writeCluster[client.KeysResponse](body[client.RotateKeyRequest], (*call).rotateKey),
+			"Rotate the signing key. Without force, every node must have the next key.", "MEMBERSHIP_CONFLICT"},
+		{"GET", "/cluster/backup", "backup", fsm.VerbAdmin, readCluster[none]((*call).backup).sending(backupType, "Tes-Applied-Index Tes-State-Hash"),
+			"Download a backup. It is a consistent snapshot for tesd restore, with all registries, their histories, " +
+				"the idempotency keys, and the signing key if the cluster generated it.", ""},
+
+		{"GET", "/cluster/tokens", "tokens", fsm.VerbAdmin, readCluster[client.TokensResponse]((*call).tokens),
+			"List API tokens. The token anonymous applies to requests without one.", ""},
+		{"POST", "/cluster/tokens", "createToken", fsm.VerbAdmin, writeCluster[client.TokensResponse](parseToken, (*call).grant),
+			"Create an API token. The caller generates the secret and sends its hash. Creating anonymous replaces it.", "NAME_TAKEN LAST_ADMIN"},
+		{"DELETE", "/cluster/tokens/{name}", "revokeToken", fsm.VerbAdmin, writeCluster[client.TokensResponse](parseName, (*call).revokeToken),
+			"Revoke an API token. It stops working immediately, and its watches close within a second.", "NOT_FOUND LAST_ADMIN"},
+		{"GET", "/cluster/trusts", "trusts", fsm.VerbAdmin, readCluster[client.TrustsResponse]((*call).trusts),
+			"List trusted OIDC issuers. Each has the claims that a token must match.", ""},
+		{"POST", "/cluster/trusts", "addTrust", fsm.VerbAdmin, writeCluster[client.TrustsResponse](parseTrust, (*call).grant),
+			"Trust an OIDC issuer. The actor of its requests is NAME:SUBJECT.", "NAME_TAKEN"},
+		{"DELETE", "/cluster/trusts/{name}", "removeTrust", fsm.VerbAdmin, writeCluster[client.TrustsResponse](parseName, (*call).removeTrust),
+			"Stop trusting an OIDC issuer. Its tokens stop working immediately.", "NOT_FOUND"},
+
+		{"GET", "/version/health", "health", open, readNode[client.Health](noParams, (*call).health),
+			"Get the state of a node. Available even when the node is not ready.", "REGISTRY_NOT_FOUND"},
+		{"GET", "/livez", "livez", open, readNode[alive](noParams, (*call).livez),
+			"Check liveness. A node without a leader is still alive.", ""},
+		{"GET", "/readyz", "readyz", open, readNode[alive](parseVerbose, (*call).readyz).sending("text/plain", ""),
+			"Check readiness. A ready node is a member, knows a leader, has caught up, has disk space and is not shutting down.", "NOT_READY"},
+		{"GET", "/metrics", "metrics", fsm.VerbRead, readNode[none](noParams, (*call).metrics).sending("text/plain", ""),
+			"Get the metrics of a node. They use the Prometheus text format.", ""},
+		{"GET", "/openapi.json", "openapi", open, readNode[map[string]any](noParams, (*call).openAPI),
+			"Get this document. It is generated from the server's routes and types.", ""},
+		{"GET", "/{$}", "page", open, servePage("text/html", func(*input) {}),
+			"Get the web page. Requests whose Accept header lacks text/html get 404.", ""},
+		{"GET", "/web/{file}", "pageFile", open,
+			servePage("text/css text/html text/javascript", func(in *input) { in.path("file", "string", "The file name.") }),
+			"Get an asset of the web page. File names can change between releases.", "NOT_FOUND"},
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/tesd/tesd/internal/feed"
 	"github.com/tesd/tesd/internal/oidc"
 	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Node is what the server needs of the cluster. All methods may be called concurrently and at any time, also
@@ -109,6 +110,7 @@ type Server struct {
 	onlyLocal bool
 	headers   http.Header // of every response; never changed
 	mux       *http.ServeMux
+	reader    wire.Reader
 	encodings *encodings
 	quotas    *quotas
 	issuers   *oidc.Issuers // may be nil
@@ -160,7 +162,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	version := cmp.Or(cfg.Version, "(devel)")
 	s.metrics = newMetrics(s, version)
-	s.document = sync.OnceValues(func() ([]byte, error) { return newDocument(version) })
+	s.document = sync.OnceValues(func() ([]byte, error) { return s.describe(version) })
 	return s, nil
 }
 

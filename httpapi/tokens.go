@@ -8,15 +8,10 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/oidc"
-	"github.com/tesd/tesd/internal/wire"
 )
 
 // tokens returns all tokens.
-func (s *Server) tokens(c *call) (*response, error) {
-	view, err := c.readAll()
-	if err != nil {
-		return nil, err
-	}
+func (c *call) tokens(view fsm.View) (*response, error) {
 	list := client.TokensResponse{Tokens: []client.Token{}}
 	if view.AccessChanges() == 0 {
 		list.Tokens = append(list.Tokens, client.Token{Name: fsm.Anonymous, Allow: []string{string(fsm.VerbAdmin)}})
@@ -31,39 +26,25 @@ func (s *Server) tokens(c *call) (*response, error) {
 	return jsonResponse(list)
 }
 
-// createToken adds a token. The client has made the secret, so that it is in no response.
-func (s *Server) createToken(c *call) (*response, error) {
-	return c.allow(func(body []byte, f *wire.Faults) (g fsm.Grant) {
-		r, ok := wire.ReadToken(body, f)
-		if !ok {
-			return g
+// parseToken parses a new token. The client generates the secret, so that no response ever contains it.
+func parseToken(in *input) fsm.AllowAccess {
+	r := body[client.TokenRequest](in)
+	g := fsm.Grant{Name: r.Name, Rules: in.rules(r.Allow), Registries: r.Registry, Expires: r.ExpiresAt}
+	if r.SHA256 != "" {
+		sum, err := hex.DecodeString(r.SHA256)
+		if err != nil || len(sum) != len(g.Secret) {
+			in.Add("sha256", "must be the SHA-256 of the token, as 64 hex digits")
 		}
-		g = fsm.Grant{Name: r.Name, Rules: readRules(r.Allow, f), Registries: r.Registry, Expires: r.ExpiresAt}
-		if r.SHA256 != "" {
-			sum, err := hex.DecodeString(r.SHA256)
-			if err != nil || len(sum) != len(g.Secret) {
-				f.Add("sha256", "must be the SHA-256 of the token, as 64 hex digits")
-			}
-			copy(g.Secret[:], sum)
-		}
-		if g.Expires != 0 && g.Expires <= c.s.now().UnixMilli() {
-			f.Add("expiresAt", "is in the past; it is in Unix milliseconds")
-		}
-		return g
-	}, s.tokens)
-}
-
-// revokeToken removes a token.
-func (s *Server) revokeToken(c *call) (*response, error) {
-	return c.changeAccess(fsm.RevokeAccess{Name: c.r.PathValue("name")}, s.tokens)
+		copy(g.Secret[:], sum)
+	}
+	if g.Expires != 0 && g.Expires <= in.c.s.now().UnixMilli() {
+		in.Add("expiresAt", "is in the past; the unit is Unix milliseconds")
+	}
+	return in.checkGrant(g)
 }
 
 // trusts returns all trusts.
-func (s *Server) trusts(c *call) (*response, error) {
-	view, err := c.readAll()
-	if err != nil {
-		return nil, err
-	}
+func (c *call) trusts(view fsm.View) (*response, error) {
 	list := client.TrustsResponse{Trusts: []client.Trust{}}
 	for _, g := range view.Grants() {
 		if g.Trust == nil {
@@ -80,31 +61,20 @@ func (s *Server) trusts(c *call) (*response, error) {
 	return jsonResponse(list)
 }
 
-// addTrust adds a trust in the tokens of an OIDC issuer.
-func (s *Server) addTrust(c *call) (*response, error) {
-	return c.allow(func(body []byte, f *wire.Faults) (g fsm.Grant) {
-		r, ok := wire.ReadTrust(body, f)
+func parseTrust(in *input) fsm.AllowAccess {
+	r := body[client.TrustRequest](in)
+	if r.Issuer != "" {
+		in.check("issuer", oidc.CheckURL(r.Issuer))
+	}
+	trust := &fsm.Trust{Issuer: r.Issuer, Audience: r.Audience}
+	for i, claim := range r.Claims {
+		name, pattern, ok := strings.Cut(claim, "=")
 		if !ok {
-			return g
+			in.Add(fmt.Sprintf("claims[%d]", i), "must be NAME=GLOB, such as repository=acme/*")
 		}
-		if err := oidc.CheckURL(r.Issuer); r.Issuer != "" && err != nil {
-			f.Add("issuer", "%v", err)
-		}
-		trust := &fsm.Trust{Issuer: r.Issuer, Audience: r.Audience}
-		for i, claim := range r.Claims {
-			name, pattern, ok := strings.Cut(claim, "=")
-			if !ok {
-				f.Add(fmt.Sprintf("claims[%d]", i), "must be NAME=GLOB, such as repository=acme/*")
-			}
-			trust.Claims = append(trust.Claims, fsm.Claim{Name: name, Glob: pattern})
-		}
-		return fsm.Grant{Name: r.Name, Rules: readRules(r.Allow, f), Registries: r.Registry, Trust: trust}
-	}, s.trusts)
-}
-
-// removeTrust removes a trust.
-func (s *Server) removeTrust(c *call) (*response, error) {
-	return c.changeAccess(fsm.RevokeAccess{Name: c.r.PathValue("name"), Trust: true}, s.trusts)
+		trust.Claims = append(trust.Claims, fsm.Claim{Name: name, Glob: pattern})
+	}
+	return in.checkGrant(fsm.Grant{Name: r.Name, Rules: in.rules(r.Allow), Registries: r.Registry, Trust: trust})
 }
 
 func rulesOf(g *fsm.Grant) []string {
@@ -115,42 +85,41 @@ func rulesOf(g *fsm.Grant) []string {
 	return rules
 }
 
-func readRules(allow []string, f *wire.Faults) []fsm.Rule {
-	rules := make([]fsm.Rule, len(allow))
+func (in *input) rules(allow []string) (rules []fsm.Rule) {
 	for i, text := range allow {
 		rule, err := fsm.ParseRule(text)
-		if err != nil {
-			f.Add(fmt.Sprintf("allow[%d]", i), "%v", err)
-		}
-		rules[i] = rule
+		in.check(fmt.Sprintf("allow[%d]", i), err)
+		rules = append(rules, rule)
 	}
 	return rules
 }
 
-// allow adds the grant that read finds in the body, and returns the list as it is then.
-func (c *call) allow(read func(body []byte, f *wire.Faults) fsm.Grant, list func(*call) (*response, error)) (*response, error) {
-	body, err := c.readBody(maxBody)
-	if err != nil {
-		return nil, err
+func (in *input) checkGrant(g fsm.Grant) fsm.AllowAccess {
+	op := fsm.AllowAccess{Grant: g}
+	if len(in.List()) == 0 {
+		in.checkCommand(&fsm.Command{Op: op})
 	}
-	var f wire.Faults
-	op := fsm.AllowAccess{Grant: read(body, &f)}
-	if len(f.List()) == 0 {
-		for _, p := range (&fsm.Command{Op: op}).Check() {
-			f.Add(p.Path, "%s", p.Message)
-		}
-	}
-	if err := invalidRequest(&f); err != nil {
-		return nil, err
-	}
-	return c.changeAccess(op, list)
+	return op
 }
 
-// changeAccess changes who may do what, and returns the list as it is then.
-func (c *call) changeAccess(op fsm.Op, list func(*call) (*response, error)) (*response, error) {
-	if _, err := c.propose(fsm.Command{Actor: c.caller.Actor, Grant: c.caller.Grant, Op: op}); err != nil {
-		return nil, err
+// grant adds a token or a trust.
+func (c *call) grant(op fsm.AllowAccess) (*response, error) {
+	if op.Grant.Trust != nil {
+		return c.changeAccess(op, op.Grant.Name, c.trusts)
 	}
-	c.s.log.Info("access_changed", "actor", c.caller.Actor, "change", fmt.Sprintf("%T", op), "requestId", c.id)
-	return list(c)
+	return c.changeAccess(op, op.Grant.Name, c.tokens)
+}
+
+func parseName(in *input) string { return in.path("name", "name", "The name of the token or trust.") }
+
+func (c *call) revokeToken(name string) (*response, error) {
+	return c.changeAccess(fsm.RevokeAccess{Name: name}, name, c.tokens)
+}
+
+func (c *call) removeTrust(name string) (*response, error) {
+	return c.changeAccess(fsm.RevokeAccess{Name: name, Trust: true}, name, c.trusts)
+}
+
+func (c *call) changeAccess(op fsm.Op, name string, list func(fsm.View) (*response, error)) (*response, error) {
+	return c.administer(fsm.Command{Op: op}, list, "access_changed", "change", fmt.Sprintf("%T", op), "name", name)
 }

@@ -24,23 +24,23 @@ type watch struct {
 	receipts   bool
 }
 
-// parseWatch reads the query. The header lastEventID, unless it is "", overrides since.
-func (c *call) parseWatch(lastEventID string) (w watch, err error) {
-	err = c.readQuery(func(q *query) {
-		w.since, w.given = q.uint("since")
-		if id, given := c.header(lastEventID, q.f); given {
-			since, ok := parseRevision(id)
-			if !ok {
-				q.f.Add(lastEventID, "must be a revision")
-			}
-			w.since, w.given = since, true
+func parseWatch(in *input) (w watch) {
+	w.since, w.given = in.uint("since", "revision", "Start after this revision. Default: the current one.")
+	w.cluster, _ = in.param("cluster", "string", "The id of the cluster that since refers to.")
+	w.entity = in.checked("entity", "string", "Only entities whose id matches this glob of up to 256 bytes.", checkGlob)
+	w.entityType = in.entityType()
+	w.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
+	return w
+}
+
+func parseEvents(in *input) watch {
+	w := parseWatch(in)
+	if id, given := in.header("Last-Event-ID", "revision", "Overrides since."); given {
+		if w.since, w.given = parseRevision(id); !w.given {
+			in.Add("Last-Event-Id", "must be a revision")
 		}
-		w.cluster, _ = q.text("cluster")
-		w.entity, _ = q.checked("entity", checkGlob)
-		w.entityType, _ = q.checked("type", fsm.CheckEntityType)
-		w.receipts, _ = q.bool("receipts")
-	})
-	return w, err
+	}
+	return w
 }
 
 // checkGlob limits the length of a pattern, because each change is compared with it.

@@ -17,8 +17,8 @@ const eventStream = "text/event-stream"
 
 // events returns the transactions of a registry as server-sent events. The guarantees are those of a
 // WebSocket. The id of an event is its revision.
-func (s *Server) events(c *call) (*response, error) {
-	n, _, err := c.openSession("Last-Event-Id")
+func (c *call) events(w watch) (*response, error) {
+	n, _, err := c.openSession(w)
 	if err != nil {
 		return nil, err
 	}

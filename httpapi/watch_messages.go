@@ -63,7 +63,7 @@ type (
 // respond does what a message of the client asks for. An error ends the connection.
 func (n *socket) respond(text []byte) error {
 	var f wire.Faults
-	m := wire.ReadMessage(text, &f)
+	m := n.server.reader.ReadMessage(text, &f)
 	if err := invalidRequest(&f); err != nil {
 		err = n.sendError(m.RequestID, n.call.errorBody(err))
 		if n.bad++; n.bad >= maxBad {
@@ -154,19 +154,17 @@ func (n *socket) bump(m *wire.Message) error {
 		entityID: m.Bump.EntityID, protocol: "WEBSOCKET", caller: n.call.caller,
 	}
 	cmd := fsm.Command{Registry: c.registry, Actor: c.caller.Actor, Grant: c.caller.Grant, Key: m.Key, Op: m.Bump}
-	var f wire.Faults
-	for _, p := range cmd.Check() {
-		f.Add(p.Path, "%s", p.Message)
-	}
-	err := invalidRequest(&f)
-	var done wire.Bumped
+	in := input{c: c}
+	in.checkCommand(&cmd)
+	err := in.finish()
+	var done wire.Result
 	if err == nil {
-		done, err = c.raise(cmd, m.DryRun, n.server.now())
+		done, err = c.allocate(command{cmd, m.DryRun})
 	}
 	if err != nil {
 		return n.sendError(m.RequestID, c.errorBody(err))
 	}
-	return n.send(bumpResponseMessage{"bump_response", m.RequestID, "BUMPED", done.BumpJSON(nil)})
+	return n.send(bumpResponseMessage{"bump_response", m.RequestID, "BUMPED", done.JSON(nil)})
 }
 
 // noResponse takes the headers that a bump sets, where there is no HTTP response.

@@ -42,11 +42,7 @@ type session struct {
 }
 
 // openSession admits a client that wants to watch. Unless there is an error, the caller must call close.
-func (c *call) openSession(lastEventID string) (n *session, view fsm.View, err error) {
-	w, err := c.parseWatch(lastEventID)
-	if err != nil {
-		return nil, view, err
-	}
+func (c *call) openSession(w watch) (n *session, view fsm.View, err error) {
 	n = &session{call: c, server: c.s, id: c.s.newRequestID(), connected: c.s.now(), watch: w, revoked: make(chan error, 1)}
 	n.active.Store(n.connected.UnixMilli())
 	if err := c.s.connections.add(n); err != nil {

@@ -49,11 +49,12 @@ type socket struct {
 }
 
 // openWebSocket upgrades a connection and serves it until it ends.
-func (s *Server) openWebSocket(c *call) (*response, error) {
+func (c *call) openWebSocket(w watch) (*response, error) {
+	s := c.s
 	if err := c.checkUpgrade(); err != nil {
 		return nil, err
 	}
-	session, view, err := c.openSession("")
+	session, view, err := c.openSession(w)
 	if err != nil {
 		return nil, err
 	}

@@ -9,33 +9,32 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// The content of entities is validated before it is proposed: the result depends on what the regexp package
-// of this release accepts, so the state machine must not do it.
+// Entities are validated before they are proposed. The result depends on what this build's regexp package accepts, so
+// the state machine must not compute it.
 
-// putEntity creates or replaces an entity.
-func (s *Server) putEntity(c *call) (*response, error) {
-	id := c.r.PathValue("id")
-	c.entityID = id
-	cmd, _, err := c.readCommand(func(body []byte, f *wire.Faults) (fsm.Op, bool, bool) {
-		op, ok := wire.ReadPut(body, f)
-		if ok && op.Entity.ID != id {
-			f.Add("id", "is not %q, as in the path", wire.Shorten(id))
-		}
-		tag, given := c.header("If-None-Match", f)
-		if given && tag != "*" {
-			f.Add("If-None-Match", "must be *, to create an entity and replace none")
-		}
-		op.CreateOnly = given
-		return op, false, ok
-	}, maxBody)
-	if err != nil {
-		return nil, err
+func parseEntityID(in *input) string {
+	in.c.entityID = in.path("id", "entityId", "The entity id.")
+	return in.c.entityID
+}
+
+func parsePut(in *input) (fsm.Op, bool) {
+	id, entity := parseEntityID(in), body[wire.EntityInput](in).Value()
+	if entity.ID != id {
+		in.Add("id", "does not match %q in the path", wire.Shorten(id))
 	}
+	tag, given := in.header("If-None-Match", "*", "Create the entity only if it does not exist.")
+	if given && tag != "*" {
+		in.Add("If-None-Match", "must be *, which creates the entity only if it does not exist")
+	}
+	return fsm.Put{Entity: entity, CreateOnly: given}, false
+}
+
+func (c *call) putEntity(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Put)
 	if report := fsm.ValidateEntity(&op.Entity); !report.Valid() {
 		return nil, invalidRegistry(report)
 	}
-	if err := c.checkExists(id); err != nil {
+	if err := c.checkExists(op.Entity.ID); err != nil {
 		return nil, err
 	}
 	resp, err := c.writeEntity(cmd)
@@ -47,81 +46,110 @@ func (s *Server) putEntity(c *call) (*response, error) {
 	return resp, err
 }
 
-// deleteEntity removes an entity.
-func (s *Server) deleteEntity(c *call) (*response, error) {
-	c.entityID = c.r.PathValue("id")
-	if fsm.CheckEntityID(c.entityID) != nil {
-		return nil, unknownEntity(c.entityID, c.registry)
+func parseDelete(in *input) (fsm.Op, bool) {
+	id := parseEntityID(in)
+	if fsm.CheckEntityID(id) != nil {
+		in.err = unknownEntity(id, in.c.registry)
 	}
-	var f wire.Faults
-	cmd := c.readConditions(&f)
-	c.refuseBody(&f)
-	if err := invalidRequest(&f); err != nil {
-		return nil, err
-	}
-	cmd.Op = fsm.Delete{EntityID: c.entityID}
-	return c.writeEntity(cmd)
+	in.rejectBody()
+	return fsm.Delete{EntityID: id}, false
 }
 
-// writeEntity carries out a put or a delete.
-func (c *call) writeEntity(cmd fsm.Command) (*response, error) {
-	result, err := c.propose(cmd)
+// writeEntity serves a put or a delete.
+func (c *call) writeEntity(cmd command) (*response, error) {
+	done, err := c.execute(cmd.Command, fsm.VerbWrite)
 	if err != nil {
 		return nil, err
 	}
 	resp := client.EntityWriteResponse{
-		Success: true, RegistryID: c.registry, Revision: result.Revision, Changes: []client.Change{}, HSL: wire.SuccessColour,
+		Success: true, RegistryID: c.registry, Revision: done.Revision, Changes: wire.Changes(done.Changes), HSL: wire.SuccessColour,
+		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
 	}
-	if len(result.Entities) > 0 {
-		resp.Entity = new(wire.Entity(&result.Entities[0]))
-	}
-	if t := result.Transaction; t != nil {
-		seal, err := c.seal(t)
-		if err != nil {
-			return nil, err
-		}
-		resp.Changes = wire.Changes(t.Changes)
-		resp.TransactionID, resp.Timestamp, resp.Signature, resp.KeyID = seal.TransactionID, seal.Timestamp, seal.Signature, seal.KeyID
+	if len(done.Entities) > 0 {
+		resp.Entity = new(wire.Entity(&done.Entities[0]))
 	}
 	c.setRevision(resp.Revision)
 	return jsonResponse(resp)
 }
 
-// migrate imports a whole registry.
-func (s *Server) migrate(c *call) (*response, error) {
-	if err := c.enterLarge(); err != nil {
-		return nil, err
-	}
-	cmd, _, err := c.readCommand(wire.ReadMigrate, maxMigrateBody)
-	if err != nil {
-		return nil, err
-	}
+func parseMigrate(in *input) (fsm.Op, bool) {
+	r := largeBody[wire.MigrateInput](in)
+	return fsm.Migrate{Source: r.Source, Entities: r.Entities}, false
+}
+
+func (c *call) migrate(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Migrate)
 	report := fsm.Validate(op.Entities)
 	if !report.Valid() {
 		return nil, invalidRegistry(report)
 	}
-	result, err := c.propose(cmd)
+	done, err := c.execute(cmd.Command, fsm.VerbWrite)
 	if err != nil {
 		return nil, err
 	}
-	resp := client.MigrateResponse{RegistryID: c.registry, Revision: result.Revision, Validation: wire.Validation(report)}
-	if t := result.Transaction; t != nil {
-		seal, err := c.seal(t)
-		if err != nil {
-			return nil, err
-		}
-		resp.Migrated, resp.EntitiesMigrated = true, len(t.Changes)
-		resp.TransactionID, resp.Timestamp, resp.Signature, resp.KeyID = seal.TransactionID, seal.Timestamp, seal.Signature, seal.KeyID
-		if !result.Replayed {
-			s.log.Info("migration_complete", "source", op.Source, "target", c.registry, "entitiesMigrated", len(t.Changes), "requestId", c.id)
-		}
+	resp := client.MigrateResponse{
+		Migrated: done.TransactionID != "", EntitiesMigrated: len(done.Changes),
+		RegistryID: c.registry, Revision: done.Revision, Validation: wire.Validation(report),
+		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
+	}
+	if resp.Migrated && !c.replayed() {
+		c.s.log.Info("migration_complete", "source", op.Source, "target", c.registry, "entitiesMigrated", len(done.Changes), "requestId", c.id)
 	}
 	c.setRevision(resp.Revision)
 	return jsonResponse(resp)
 }
 
-// invalidRegistry returns the error for a registry that breaks the rules. The message names the first fault.
+func parseApply(in *input) (fsm.Op, bool) {
+	r := largeBody[wire.ApplyInput](in)
+	op := fsm.Apply{Entities: make([]fsm.Entity, len(r.Entities)), Prune: r.Prune}
+	for i := range r.Entities {
+		op.Entities[i] = r.Entities[i].Value()
+	}
+	return op, r.DryRun
+}
+
+func (c *call) apply(cmd command) (*response, error) {
+	op := cmd.Op.(fsm.Apply)
+	var report fsm.Report
+	for i := range op.Entities { // the state machine checks the rest
+		if err := c.r.Context().Err(); err != nil { // this can take long, and the caller may have disconnected
+			return nil, err
+		}
+		report.Errors = append(report.Errors, fsm.ValidateEntity(&op.Entities[i]).Errors...)
+	}
+	if !report.Valid() {
+		return nil, invalidRegistry(report)
+	}
+	var done wire.Result
+	var err error
+	if cmd.dryRun {
+		done, err = c.plan(cmd.Command)
+	} else {
+		done, err = c.execute(cmd.Command, fsm.VerbWrite)
+	}
+	if err != nil {
+		return nil, err
+	}
+	resp := client.ApplyResponse{
+		Success: true, DryRun: cmd.dryRun, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,
+		TransactionID: done.TransactionID, Timestamp: done.Timestamp, Signature: done.Signature, KeyID: done.KeyID,
+	}
+	for _, change := range done.Changes {
+		switch {
+		case change.OldVersion == "":
+			resp.Created = append(resp.Created, change.EntityID)
+		case change.NewVersion == "":
+			resp.Deleted = append(resp.Deleted, change.EntityID)
+		default:
+			resp.Updated = append(resp.Updated, change.EntityID)
+		}
+	}
+	resp.Unchanged = len(op.Entities) - len(resp.Created) - len(resp.Updated)
+	c.setRevision(resp.Revision)
+	return jsonResponse(resp)
+}
+
+// invalidRegistry returns the error for a registry that fails validation. The message quotes the first finding.
 func invalidRegistry(report fsm.Report) error {
 	first := report.Errors[0]
 	message := "the registry is invalid: " + first.Message

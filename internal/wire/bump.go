@@ -12,9 +12,10 @@ const (
 	FailureColour = "#FF0000"
 )
 
-// Bumped is what a bump, a batch, a reservation or a revert did, or would do. Its JSON is written by hand, because no other
-// response is written as often. Packages that read it use client.BumpResponse and client.BatchResponse.
-type Bumped struct {
+// A Result is what a write did, or would do. Its JSON is encoded by hand because bumps are the hot path. Clients
+// decode it as client.BumpResponse, client.BatchResponse or client.ReserveResponse.
+type Result struct {
+	Kind     fsm.Kind
 	DryRun   bool
 	Registry string
 	Revision uint64
@@ -22,7 +23,7 @@ type Bumped struct {
 	Entities []fsm.Entity // after the changes, one for each
 	Reserved []fsm.Change // of a reservation and of its end
 	Items    []int        // of a batch: how many changes each request made
-	Seal     Seal         // zero for a dry run
+	Seal                  // zero without a transaction
 }
 
 // Seal is the part of a receipt that responses contain.
@@ -41,9 +42,15 @@ type Sender func(part []byte) bool
 // partBytes is the length of a part.
 const partBytes = 256 << 10
 
-// BumpJSON returns the response to a bump. Ids, hashes and signatures need no escapes. If send is not nil, it gets
-// the parts of a long response, and the result is only the last one.
-func (b *Bumped) BumpJSON(send Sender) []byte {
+// JSON returns the response. If send is not nil, it receives the parts of a long response, and JSON returns only the
+// last one. Ids, hashes and signatures need no escaping.
+func (b *Result) JSON(send Sender) []byte {
+	switch b.Kind {
+	case fsm.KindReserve:
+		return b.reserveJSON(send)
+	case fsm.KindBatch:
+		return b.batchJSON(send)
+	}
 	dst := b.appendMoves(append(b.appendHead(send), ','), 0, len(b.Changes), send)
 	if b.Reserved != nil {
 		dst = b.appendReserved(dst, send)
@@ -51,8 +58,7 @@ func (b *Bumped) BumpJSON(send Sender) []byte {
 	return append(b.appendSeal(dst), ending...)
 }
 
-// ReserveJSON returns the response to a reservation, as BumpJSON does.
-func (b *Bumped) ReserveJSON(send Sender) []byte {
+func (b *Result) reserveJSON(send Sender) []byte {
 	dst := b.appendHead(send)
 	if !b.DryRun {
 		dst = strconv.AppendUint(append(dst, `,"reservation":`...), b.Revision, 10)
@@ -60,8 +66,7 @@ func (b *Bumped) ReserveJSON(send Sender) []byte {
 	return append(b.appendSeal(b.appendReserved(dst, send)), '}')
 }
 
-// BatchJSON returns the response to a batch, as BumpJSON does.
-func (b *Bumped) BatchJSON(send Sender) []byte {
+func (b *Result) batchJSON(send Sender) []byte {
 	dst := append(b.appendHead(send), `,"results":[`...)
 	first := 0
 	for i, n := range b.Items {
@@ -77,7 +82,7 @@ func (b *Bumped) BatchJSON(send Sender) []byte {
 // ending is the end of the responses that have a colour.
 const ending = `,"hsl":"` + SuccessColour + `"}`
 
-func (b *Bumped) appendHead(send Sender) []byte {
+func (b *Result) appendHead(send Sender) []byte {
 	size := (1 + len(b.Changes) + len(b.Reserved)) * sizeStep
 	if send != nil {
 		size = min(size, 2*partBytes)
@@ -93,16 +98,16 @@ func (b *Bumped) appendHead(send Sender) []byte {
 }
 
 // appendMoves appends the entities and changes of one request.
-func (b *Bumped) appendMoves(dst []byte, from, to int, send Sender) []byte {
+func (b *Result) appendMoves(dst []byte, from, to int, send Sender) []byte {
 	dst = appendList(append(dst, `"bumped":`...), b.Entities[from:to], (*fsm.Entity).AppendJSON, send)
 	return appendList(append(dst, `,"changes":`...), b.Changes[from:to], (*fsm.Change).AppendJSON, send)
 }
 
-func (b *Bumped) appendReserved(dst []byte, send Sender) []byte {
+func (b *Result) appendReserved(dst []byte, send Sender) []byte {
 	return appendList(append(dst, `,"reserved":`...), b.Reserved, (*fsm.Change).AppendJSON, send)
 }
 
-func (b *Bumped) appendSeal(dst []byte) []byte {
+func (b *Result) appendSeal(dst []byte) []byte {
 	if !b.DryRun {
 		dst = append(append(append(dst, `,"signature":"`...), b.Seal.Signature...), `","keyId":"`...)
 		dst = append(append(dst, b.Seal.KeyID...), `","timestamp":`...)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
@@ -26,9 +27,9 @@ import (
 // MaxDepth is how deep the values of a text may be nested.
 const MaxDepth = 32
 
-// maxElements returns how many elements an array may have. Without a limit, a small text could use much
+// MaxElements returns how many elements an array may have. Without a limit, a small text could use much
 // memory: three bytes are an empty entity.
-func maxElements(element reflect.Type) int {
+func MaxElements(element reflect.Type) int {
 	switch element {
 	case reflect.TypeFor[fsm.Entity](), reflect.TypeFor[EntityInput]():
 		return fsm.MaxEntities
@@ -38,6 +39,8 @@ func maxElements(element reflect.Type) int {
 		return fsm.MaxDependencies
 	case reflect.TypeFor[BatchItem]():
 		return fsm.MaxBatch
+	case reflect.TypeFor[client.Target]():
+		return 10_000
 	case reflect.TypeFor[string]():
 		return fsm.MaxRules
 	}
@@ -53,14 +56,6 @@ type member struct {
 	or       string // the field that can be given instead of this one
 }
 
-// members lists the fields of all structs that a text can be read into.
-var members = membersOf(
-	client.CommitRequest{}, client.AbandonRequest{}, client.RevertRequest{}, client.BumpRequest{}, BatchInput{}, BatchItem{}, MigrateInput{}, ApplyInput{}, EntityInput{},
-	fsm.Entity{}, fsm.File{}, fsm.Dependency{}, registryFile{},
-	client.NodeRequest{}, client.TransferRequest{}, client.RotateKeyRequest{}, client.TokenRequest{}, client.TrustRequest{},
-	plainMessage{}, bumpMessage{},
-)
-
 // unsupported reports whether a field exists only in the client so far. The server refuses it as unknown.
 func unsupported(t reflect.Type, name string) bool {
 	_, bump := t.FieldByName("Targets")
@@ -68,34 +63,52 @@ func unsupported(t reflect.Type, name string) bool {
 		name == "dryRun" && t == reflect.TypeFor[client.RevertRequest]()
 }
 
-func membersOf(structs ...any) map[reflect.Type][]member {
-	all := make(map[reflect.Type][]member)
-	for _, s := range structs {
-		t := reflect.TypeOf(s)
-		for _, field := range reflect.VisibleFields(t) {
-			name, optional := strings.CutSuffix(field.Tag.Get("json"), ",omitzero")
-			_, hasDefault := field.Tag.Lookup("default")
-			if name != "" && name != "-" && !unsupported(t, name) {
-				or := field.Tag.Get("or")
-				optional = or == "" && (optional || hasDefault)
-				all[t] = append(all[t], member{name, field.Index, optional, field.Tag.Get("empty") == "allowed", or})
-			}
+func membersOf(t reflect.Type) (members []member) {
+	for _, field := range reflect.VisibleFields(t) {
+		name, optional := strings.CutSuffix(field.Tag.Get("json"), ",omitzero")
+		_, hasDefault := field.Tag.Lookup("default")
+		if name != "" && name != "-" && !unsupported(t, name) {
+			or := field.Tag.Get("or")
+			optional = or == "" && (optional || hasDefault)
+			members = append(members, member{name, field.Index, optional, field.Tag.Get("empty") == "allowed", or})
 		}
 	}
-	return all
+	return members
 }
 
-// decode reads a text into the struct or slice that v points to, and adds every fault to f. at is the
-// path of v. decode returns false if the text is not valid JSON, or not an object for a struct or an
-// array for a slice. Otherwise v holds what could be read, so that the caller can check the rest and
-// report all faults together.
-func decode(text []byte, at string, v any, f *Faults) (readable bool) {
+// HasRequiredFields reports whether {} is invalid for a struct type.
+func HasRequiredFields(t reflect.Type) bool {
+	return slices.ContainsFunc(membersOf(t), func(m member) bool { return !m.optional })
+}
+
+// A Reader decodes JSON and caches the fields of the struct types that it has seen. The zero value is ready for
+// concurrent use.
+type Reader struct{ types sync.Map }
+
+func (r *Reader) members(t reflect.Type) []member {
+	members, ok := r.types.Load(t)
+	if !ok {
+		members, _ = r.types.LoadOrStore(t, membersOf(t))
+	}
+	return members.([]member)
+}
+
+// Read decodes text into the struct or slice that v points to, and adds every validation error to f. It returns false if
+// the text is not valid JSON, or is the wrong kind of value. Otherwise v holds whatever could be decoded, so that the
+// caller can check the rest and report all errors together.
+func (r *Reader) Read(text []byte, v any, f *Faults) (readable bool) { return r.read(text, "", v, f) }
+
+// decode is [Reader.Read] for a single text. at is the path of v.
+func decode(text []byte, at string, v any, f *Faults) bool { return new(Reader).read(text, at, v, f) }
+
+func (r *Reader) read(text []byte, at string, v any, f *Faults) (readable bool) {
 	text = bytes.TrimPrefix(text, []byte(ByteOrderMark))
 	if len(bytes.TrimSpace(text)) == 0 {
 		f.Add(at, "is empty")
 		return false
 	}
 	d := newDecoder(text, at)
+	d.reader = r
 	target := reflect.ValueOf(v).Elem()
 	kind := d.json.PeekKind()
 	readable = kind == '{' && target.Kind() != reflect.Slice || kind == '[' && target.Kind() == reflect.Slice
@@ -149,6 +162,7 @@ func ReadValues(text []byte, f *Faults, read func(jsontext.Value) (fault string)
 // decoder reads one text. Its methods return an error only for invalid JSON, after which nothing more
 // can be read.
 type decoder struct {
+	reader *Reader
 	text   []byte
 	json   *jsontext.Decoder
 	path   []byte // of the value that is being read
@@ -238,7 +252,7 @@ func (d *decoder) array(v reflect.Value) error {
 	if _, err := d.json.ReadToken(); err != nil {
 		return err
 	}
-	limit, end := maxElements(v.Type().Elem()), len(d.path)
+	limit, end := MaxElements(v.Type().Elem()), len(d.path)
 	for i := 0; d.more(); i++ {
 		if i >= limit {
 			if err := d.refuse(fmt.Sprintf("has more than %d elements", limit)); err != nil {
@@ -262,7 +276,7 @@ func (d *decoder) object(v reflect.Value) error {
 	if _, err := d.json.ReadToken(); err != nil {
 		return err
 	}
-	members, end := members[v.Type()], len(d.path)
+	members, end := d.reader.members(v.Type()), len(d.path)
 	given := uint64(0) // a bit for each member
 	for d.more() {
 		token, err := d.json.ReadToken()

@@ -25,7 +25,7 @@ func TestReadMessage(t *testing.T) {
 		`{"type":"bump","scope":"patch","requestId":""}`: "requestId: is empty; give a value or leave it out",
 	} {
 		var f wire.Faults
-		wire.ReadMessage([]byte(text), &f)
+		new(wire.Reader).ReadMessage([]byte(text), &f)
 		got := ""
 		for _, p := range f.List() {
 			got += p.Path + ": " + p.Message

@@ -15,8 +15,8 @@ import (
 type (
 	// BatchInput is the body of a batch.
 	BatchInput struct {
-		Requests []BatchItem `json:"requests"`
-		DryRun   bool        `json:"dryRun,omitzero"`
+		Requests []BatchItem `json:"requests" doc:"The bumps, in order."`
+		DryRun   bool        `json:"dryRun,omitzero" doc:"Return the result without applying it."`
 	}
 
 	// BatchItem is one bump of a batch. Only the whole batch can be a dry run.
@@ -28,38 +28,31 @@ type (
 	// MigrateInput is the body of a migrate.
 	MigrateInput struct {
 		Entities []fsm.Entity `json:"entities"`
-		Source   string       `json:"source"`
+		Source   string       `json:"source" doc:"Where the entities come from."`
 	}
 
 	// ApplyInput is the body of an apply. An entity that exists keeps its version, so that can be absent.
 	ApplyInput struct {
 		Entities []EntityInput `json:"entities"`
-		Prune    bool          `json:"prune,omitzero"`
-		DryRun   bool          `json:"dryRun,omitzero"`
+		Prune    bool          `json:"prune,omitzero" doc:"Delete the entities that are not in the list."`
+		DryRun   bool          `json:"dryRun,omitzero" doc:"Return the result without applying it."`
 	}
 
 	// EntityInput is the body of a put. Without a version, the entity keeps the stored one.
 	EntityInput struct {
 		fsm.Entity
-		CurrentVersion string `json:"currentVersion,omitzero" doc:"Only to create the entity: the first version."`
+		CurrentVersion string `json:"currentVersion,omitzero" doc:"The initial version. Required only for a new entity."`
 	}
 )
 
-// MaxMigrateBody is how long the body of a migrate can be, in bytes.
-const MaxMigrateBody = 64 << 20
+// Limits of the API.
+const (
+	MaxMigrateBody = 64 << 20 // bytes in the body of a migrate or an apply
+	MaxPage        = 1000     // items in a page
+)
 
-// ReadBump reads the body of a bump, with defaults for absent fields. ok is false if the body is so
-// faulty that there is nothing more to check.
-func ReadBump(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	var r client.BumpRequest
-	if !decode(body, "", &r, f) {
-		return nil, false, false
-	}
-	return bumpOf(&r), r.DryRun, true
-}
-
-// bumpOf returns the operation that a request asks for.
-func bumpOf(r *client.BumpRequest) fsm.Bump {
+// Bump returns the operation that a request asks for, with defaults for absent fields.
+func Bump(r *client.BumpRequest) fsm.Bump {
 	scope, err := fsm.ParseScope(string(r.Scope))
 	if err != nil && r.Scope != "" {
 		scope = math.MaxUint8 // which the check of the command reports
@@ -86,94 +79,41 @@ func BumpRequest(b fsm.Bump) client.BumpRequest {
 	return r
 }
 
-// ReadReserve reads the body of a reservation in the same way as [ReadBump].
-func ReadReserve(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	var r client.BumpRequest
-	ok = decode(body, "", &r, f)
-	return fsm.Reserve{Bump: bumpOf(&r)}, r.DryRun, ok
-}
-
-// ReadRevert reads the body of a revert in the same way as [ReadBump].
-func ReadRevert(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	var r client.RevertRequest
-	ok = decode(body, "", &r, f)
-	return fsm.Revert{Revision: r.Revision, Rest: r.Rest, Reuse: r.Reuse, Reason: r.Reason}, false, ok
-}
-
-// ReadCommit reads the body of a commit. The path has the reservation.
-func ReadCommit(body []byte, f *Faults) (op fsm.Commit, ok bool) {
-	var r client.CommitRequest
-	ok = decode(body, "", &r, f)
-	return fsm.Commit{Ref: r.Ref, Reason: r.Reason}, ok
-}
-
-// ReadAbandon reads the body of an abandon. The path has the reservation.
-func ReadAbandon(body []byte, f *Faults) (op fsm.Abandon, ok bool) {
-	var r client.AbandonRequest
-	ok = decode(body, "", &r, f)
-	return fsm.Abandon{Reuse: r.Reuse, Reason: r.Reason}, ok
-}
-
-// ReadBatch reads the body of a batch in the same way as [ReadBump].
-func ReadBatch(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	var b BatchInput
-	if !decode(body, "", &b, f) {
-		return nil, false, false
-	}
-	return batchOf(b.Requests), b.DryRun, true
-}
-
-// ReadBatchFile reads a file of bumps: the body of a batch, or only its array of requests.
-func ReadBatchFile(text []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	if !IsArray(text) {
-		return ReadBatch(text, f)
-	}
-	var list []BatchItem
-	if !decode(text, "requests", &list, f) {
-		return nil, false, false
-	}
-	return batchOf(list), false, true
-}
-
-func batchOf(list []BatchItem) fsm.Batch {
-	op := fsm.Batch{Requests: make([]fsm.Bump, len(list))}
-	for i := range list {
-		op.Requests[i] = bumpOf(&list[i].BumpRequest)
+// Value returns the operation that the request asks for.
+func (b *BatchInput) Value() fsm.Batch {
+	op := fsm.Batch{Requests: make([]fsm.Bump, len(b.Requests))}
+	for i := range b.Requests {
+		op.Requests[i] = Bump(&b.Requests[i].BumpRequest)
 	}
 	return op
 }
 
-// ReadMigrate reads the body of a migrate.
-func ReadMigrate(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	var b MigrateInput
-	if !decode(body, "", &b, f) {
-		return nil, false, false
-	}
-	return fsm.Migrate{Source: b.Source, Entities: b.Entities}, false, true
+// Value returns the entity.
+func (e *EntityInput) Value() fsm.Entity {
+	entity := e.Entity
+	entity.CurrentVersion = e.CurrentVersion
+	return entity
 }
 
-// ReadApply reads the body of an apply.
-func ReadApply(body []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
-	var b ApplyInput
-	if !decode(body, "", &b, f) {
+// ReadBatchFile reads a file of bumps: the body of a batch, or only its array of requests. ok is as for [Reader.Read].
+func ReadBatchFile(text []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
+	var b BatchInput
+	if IsArray(text) {
+		ok = decode(text, "requests", &b.Requests, f)
+	} else {
+		ok = decode(text, "", &b, f)
+	}
+	if !ok {
 		return nil, false, false
 	}
-	a := fsm.Apply{Entities: make([]fsm.Entity, len(b.Entities)), Prune: b.Prune}
-	for i := range b.Entities {
-		a.Entities[i] = b.Entities[i].Entity
-		a.Entities[i].CurrentVersion = b.Entities[i].CurrentVersion
-	}
-	return a, b.DryRun, true
+	return b.Value(), b.DryRun, true
 }
 
-// ReadPut reads the body of a put: one entity, whose version may be absent.
-func ReadPut(body []byte, f *Faults) (op fsm.Put, ok bool) {
-	var b EntityInput
-	if !decode(body, "", &b, f) {
-		return fsm.Put{}, false
-	}
-	b.Entity.CurrentVersion = b.CurrentVersion
-	return fsm.Put{Entity: b.Entity}, true
+// ReadPut reads a file with one entity, whose version may be absent.
+func ReadPut(text []byte, f *Faults) (op fsm.Put, ok bool) {
+	var e EntityInput
+	ok = decode(text, "", &e, f)
+	return fsm.Put{Entity: e.Value()}, ok
 }
 
 // registryFile is a file with entities, or the response of a node for a registry. Only the entities count.
@@ -223,36 +163,6 @@ func IsArray(text []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(text, " \t\r\n"), []byte("["))
 }
 
-// ReadNode reads the body of a request to add a node. ok is as in [ReadBump].
-func ReadNode(body []byte, f *Faults) (r client.NodeRequest, ok bool) {
-	ok = decode(body, "", &r, f)
-	return r, ok
-}
-
-// ReadToken reads the body of a request to create a token. ok is as in [ReadBump].
-func ReadToken(body []byte, f *Faults) (r client.TokenRequest, ok bool) {
-	ok = decode(body, "", &r, f)
-	return r, ok
-}
-
-// ReadTrust reads the body of a request to add a trust. ok is as in [ReadBump].
-func ReadTrust(body []byte, f *Faults) (r client.TrustRequest, ok bool) {
-	ok = decode(body, "", &r, f)
-	return r, ok
-}
-
-// ReadTransfer reads the body of a request to hand leadership over.
-func ReadTransfer(body []byte, f *Faults) (r client.TransferRequest) {
-	decode(body, "", &r, f)
-	return r
-}
-
-// ReadRotateKey reads the body of a request to sign with the next key.
-func ReadRotateKey(body []byte, f *Faults) (r client.RotateKeyRequest) {
-	decode(body, "", &r, f)
-	return r
-}
-
 // Message is what a client sends over a WebSocket.
 type Message struct {
 	Type      string   // ping, pong, refresh or bump
@@ -278,7 +188,7 @@ type (
 
 // ReadMessage reads a message. If the message has faults, the result still has the type and the request's
 // id where they could be read, for the response.
-func ReadMessage(text []byte, f *Faults) Message {
+func (r *Reader) ReadMessage(text []byte, f *Faults) Message {
 	var head struct {
 		Type      string `json:"type"`
 		RequestID string `json:"requestId"`
@@ -287,7 +197,7 @@ func ReadMessage(text []byte, f *Faults) Message {
 	m := Message{Type: head.Type, RequestID: head.RequestID}
 	if m.Type != "bump" {
 		var b plainMessage
-		if decode(text, "", &b, f) {
+		if r.Read(text, &b, f) {
 			switch b.Type {
 			case "ping", "pong", "refresh":
 			default:
@@ -297,7 +207,7 @@ func ReadMessage(text []byte, f *Faults) Message {
 		return m
 	}
 	var b bumpMessage
-	if !decode(text, "", &b, f) {
+	if !r.Read(text, &b, f) {
 		return m
 	}
 	if b.Key != "" {
@@ -305,6 +215,6 @@ func ReadMessage(text []byte, f *Faults) Message {
 			f.Add("idempotencyKey", "%v", err)
 		}
 	}
-	m.Key, m.Bump, m.DryRun = b.Key, bumpOf(&b.BumpRequest), b.DryRun
+	m.Key, m.Bump, m.DryRun = b.Key, Bump(&b.BumpRequest), b.DryRun
 	return m
 }

@@ -1,0 +1,128 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+const maxBody = 1 << 20 // bytes
+
+// body decodes the JSON body of a request. If T has no required fields, the body may be absent.
+func body[T any](in *input) *T {
+	v := new(T)
+	in.decode(v, maxBody)
+	return v
+}
+
+// largeBody is body for a request that can contain a whole registry.
+func largeBody[T any](in *input) *T {
+	if in.describing == nil {
+		in.err = in.c.enterLarge()
+	}
+	v := new(T)
+	in.decode(v, wire.MaxMigrateBody)
+	return v
+}
+
+func (in *input) decode(v any, limit int64) {
+	switch t := reflect.TypeOf(v).Elem(); {
+	case in.describing != nil:
+		in.describing.Body = t
+	case in.err != nil:
+	case in.c.r.ContentLength == 0 && !wire.HasRequiredFields(t):
+		in.err = in.c.checkOrigin() // any web page can send this without a CORS preflight
+	default:
+		var text []byte
+		if text, in.err = in.c.readBody(limit); in.err == nil && !in.c.s.reader.Read(text, v, &in.Faults) {
+			in.err = invalidRequest(&in.Faults)
+		}
+	}
+}
+
+// rejectBody adds a validation error if the request has a body.
+func (in *input) rejectBody() {
+	if in.c.r.ContentLength != 0 {
+		in.Add("", "must be empty")
+	}
+}
+
+// checkContentType refuses a body that is not declared as JSON in UTF-8.
+func checkContentType(h http.Header) error {
+	unsupported := func(message string) error {
+		return &failure{code: client.CodeUnsupportedMediaType, message: message}
+	}
+	values := h["Content-Type"]
+	if len(values) != 1 {
+		return unsupported("a body needs one Content-Type: application/json")
+	}
+	if len(h["Content-Encoding"]) > 0 {
+		return unsupported("a body must not have a Content-Encoding")
+	}
+	media, params, err := mime.ParseMediaType(values[0])
+	switch charset, given := params["charset"]; {
+	case err != nil || media != "application/json":
+		return unsupported("a body needs the Content-Type application/json")
+	case given && !strings.EqualFold(charset, "utf-8"):
+		return unsupported("a body needs the charset utf-8")
+	}
+	return nil
+}
+
+// readBody returns the body of a write. The client must declare it as JSON.
+func (c *call) readBody(limit int64) ([]byte, error) {
+	if err := checkContentType(c.r.Header); err != nil {
+		return nil, err
+	}
+	tooLarge := &failure{code: client.CodePayloadTooLarge, message: fmt.Sprintf("the body exceeds the limit of %d bytes", limit)}
+	if c.r.ContentLength > limit {
+		return nil, tooLarge
+	}
+	pace := http.NewResponseController(c.w)
+	in := &patientReader{r: c.r.Body, pace: pace}
+	c.received = true
+	var body []byte
+	var err error
+	if n := c.r.ContentLength; n >= 0 && n <= maxBody { // a larger buffer is not made only because a client says so
+		body = make([]byte, n)
+		_, err = io.ReadFull(in, body)
+	} else {
+		body, err = io.ReadAll(http.MaxBytesReader(c.w, in, limit))
+	}
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return nil, tooLarge
+	} else if err != nil {
+		// The deadline stays: net/http reads the rest of the body up to it, and closes the connection.
+		return nil, &failure{code: client.CodeInvalidRequest, message: "the body could not be read to its end in time"}
+	}
+	pace.SetReadDeadline(time.Time{})
+	c.size = len(body)
+	return body, nil
+}
+
+// patientReader reads a body. The client may be slow, but must send the next part within requestTimeout.
+type patientReader struct {
+	r    io.ReadCloser
+	pace *http.ResponseController
+	left int // of the current part
+}
+
+func (p *patientReader) Read(b []byte) (int, error) {
+	if p.left == 0 {
+		p.left = deadlineBytes
+		p.pace.SetReadDeadline(time.Now().Add(requestTimeout)) // fails only in tests without a connection
+	}
+	n, err := p.r.Read(b[:min(len(b), p.left)])
+	p.left -= n
+	return n, err
+}
+
+func (p *patientReader) Close() error { return p.r.Close() }

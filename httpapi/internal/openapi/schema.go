@@ -1,0 +1,141 @@
+package openapi
+
+import (
+	"maps"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// formats returns the schemas that fields and parameters refer to by name.
+func formats() map[string]object {
+	var kinds []string
+	for _, k := range fsm.Kinds() {
+		kinds = append(kinds, k.String())
+	}
+	revision := object{"type": "integer", "minimum": 0}
+	return map[string]object{
+		"string":         {"type": "string"},
+		"boolean":        {"type": "boolean"},
+		"true":           {"enum": []bool{true}},
+		"false":          {"enum": []bool{false}},
+		"revision":       revision,
+		"revisionOrLast": {"anyOf": []object{revision, {"const": "last"}}},
+		"pageSize":       {"type": "integer", "minimum": 1, "maximum": wire.MaxPage},
+		"unixMilli":      {"description": "Unix time in milliseconds."},
+		"colour":         enum(wire.SuccessColour),
+		"entityType":     enum(fsm.EntityTypes()...),
+		"kind":           enum(kinds...),
+		"lifecycle":      enum("ERROR", "BLOCKED", "CREATED", "TERMINATED", "RUNNING"),
+		"entityId":       matching("^[A-Za-z0-9@:._~+/-]{1,256}$"),
+		"name":           matching("^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"),
+		"preid":          matching("^[0-9A-Za-z.-]+$"),
+		"sha256":         matching("^[0-9a-f]{64}$"),
+		"keyId":          matching("^[0-9a-f]{16}$"),
+		"idempotencyKey": matching("^[ -~]{1,255}$"),
+		"etags":          matching(`^(\*|(W/)?".*")$`),
+	}
+}
+
+func matching(pattern string) object { return object{"type": "string", "pattern": pattern} }
+
+func enum[T ~string](values ...T) object {
+	list := make([]any, len(values))
+	for i, v := range values {
+		list[i] = v
+	}
+	return object{"type": "string", "enum": list}
+}
+
+func (d *document) format(name string) object {
+	if schema, ok := d.formats[name]; ok {
+		return maps.Clone(schema)
+	}
+	return enum(strings.Split(name, "|")...)
+}
+
+// schema returns the schema of a type in a request or a response. Structs become components of the document.
+func (d *document) schema(t reflect.Type, request bool) object {
+	switch t {
+	case reflect.TypeFor[client.Entity]():
+		return d.schema(reflect.TypeFor[fsm.Entity](), request) // the same JSON, with descriptions
+	case reflect.TypeFor[fsm.EntityType]():
+		return d.format("entityType")
+	case reflect.TypeFor[fsm.Strategy]():
+		return enum(fsm.LinkedToParent, fsm.Independent)
+	case reflect.TypeFor[[]byte]():
+		return object{"type": "string", "contentEncoding": "base64"}
+	case reflect.TypeFor[time.Time]():
+		return object{"type": []string{"string", "integer"}}
+	}
+	switch t.Kind() {
+	case reflect.String:
+		if d.schemas[t.Name()] != nil {
+			return ref("schemas", t.Name())
+		}
+		return d.format("string")
+	case reflect.Bool:
+		return d.format("boolean")
+	case reflect.Uint64:
+		return d.format("revision")
+	case reflect.Int, reflect.Int64:
+		return object{"type": "integer"}
+	case reflect.Map:
+		return object{"type": "object"}
+	case reflect.Pointer:
+		return d.schema(t.Elem(), request)
+	case reflect.Slice:
+		array := object{"type": "array", "items": d.schema(t.Elem(), request)}
+		if request {
+			array["maxItems"] = wire.MaxElements(t.Elem())
+		}
+		return array
+	case reflect.Struct:
+		name := strings.ToUpper(t.Name()[:1]) + t.Name()[1:]
+		if request && t.PkgPath() == reflect.TypeFor[fsm.Entity]().PkgPath() {
+			name = "New" + name // in responses, the fields with a default are required
+		}
+		if d.schemas[name] == nil {
+			d.schemas[name] = d.object(t, request)
+		}
+		return ref("schemas", name)
+	}
+	panic("openapi: no schema for " + t.String())
+}
+
+// object returns the schema of a struct. Defaults appear only in descriptions: openapi-typescript makes a property
+// with the keyword "default" required, even in a request.
+func (d *document) object(t reflect.Type, request bool) object {
+	properties, required := object{}, []string{}
+	for _, f := range reflect.VisibleFields(t) {
+		name, optional := strings.CutSuffix(f.Tag.Get("json"), ",omitzero")
+		if name == "" || name == "-" {
+			continue
+		}
+		fallback, hasDefault := f.Tag.Lookup("default")
+		if !optional && !(request && hasDefault) {
+			required = append(required, name)
+		}
+		property := d.schema(f.Type, request)
+		if format := f.Tag.Get("format"); format != "" {
+			maps.Copy(property, d.format(format))
+		}
+		if f.Type.Kind() == reflect.Pointer && !optional {
+			property["type"] = []any{property["type"], "null"}
+			if values, ok := property["enum"].([]any); ok {
+				property["enum"] = append(values, nil)
+			}
+		}
+		if doc := f.Tag.Get("doc"); request && fallback != "" {
+			property["description"] = doc + " Default: " + fallback + "."
+		} else if doc != "" {
+			property["description"] = doc
+		}
+		properties[name] = property
+	}
+	return object{"type": "object", "properties": properties, "required": required, "additionalProperties": false}
+}
