@@ -58,6 +58,17 @@ func (c *Client) authorize(ctx context.Context, call *call) error {
 	return nil
 }
 
+// An AccessResponse describes the caller and its permissions in one registry.
+type AccessResponse struct {
+	Actor string   `json:"actor"`
+	Allow []string `json:"allow" doc:"The permissions, as in a token. Empty if the token is for other registries."`
+}
+
+// Access returns the caller's identity and permissions. Any valid token may call it, and the registry need not exist.
+func (c *Client) Access(ctx context.Context, options ...ReadOption) (*AccessResponse, error) {
+	return read[AccessResponse](ctx, c, c.path("/access"), url.Values{}, options)
+}
+
 // Tokens lists the tokens of the cluster, without their secrets.
 func (c *Client) Tokens(ctx context.Context, options ...ReadOption) (*TokensResponse, error) {
 	return read[TokensResponse](ctx, c, "/cluster/tokens", url.Values{}, options)

@@ -120,6 +120,7 @@ type Error struct {
 	RequestID      string        // as in the server's log
 	IdempotencyKey string        // of a write: all attempts had this key
 	RetryAfter     time.Duration // how long the server asks to wait
+	Replayed       bool          // this is the stored refusal of an earlier request with the same key
 
 	// Others has the last attempts at the other endpoints that tesd did not respond from, if no attempt settled the call.
 	Others []*Error

@@ -35,7 +35,7 @@ func (call *call) refusal(endpoint string, resp *http.Response, body []byte) *Er
 		return failed
 	}
 	status := resp.StatusCode
-	e := &Error{Status: status, Endpoint: endpoint, IdempotencyKey: call.key}
+	e := &Error{Status: status, Endpoint: endpoint, IdempotencyKey: call.key, Replayed: resp.Header.Get("Idempotency-Replayed") == "true"}
 	var decoded ErrorResponse
 	if err := json.Unmarshal(body, &decoded); err == nil && decoded.Error.Code != "" {
 		reason := decoded.Error

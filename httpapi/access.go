@@ -48,7 +48,28 @@ func (c *call) authorize(r *route) error {
 	if err != nil && (r.verb == fsm.VerbBump || r.operation == "apply") && c.may(fsm.VerbRead, registry) == nil {
 		return nil // it may be a dry run
 	}
+	if err != nil && r.operation == "access" && failureOf(err).code == client.CodeForbidden {
+		return nil
+	}
 	return err
+}
+
+// access lists the caller's permissions in the registry.
+func (c *call) access(view fsm.View) (*response, error) {
+	resp := client.AccessResponse{Actor: c.caller.Actor}
+	name, _, _ := strings.Cut(c.caller.Actor, ":") // the actor of a trust is NAME:SUBJECT
+	rules := []fsm.Rule{{Verb: fsm.VerbAdmin}}     // the default for anonymous
+	for _, g := range view.Grants() {
+		if g.Name == name {
+			rules = g.Rules
+		}
+	}
+	for _, rule := range rules {
+		if c.may(rule.Verb, c.registry) == nil {
+			resp.Allow = append(resp.Allow, rule.String())
+		}
+	}
+	return jsonResponse(resp)
 }
 
 // learnGrants waits once until this node has caught up with the cluster since its start. Before, a closed cluster looks

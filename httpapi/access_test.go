@@ -40,6 +40,7 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"delete":       {"DELETE", "/version/entities/@babel/core", ""},
 	"history":      {"GET", "/version/history", ""},
 	"receipt":      {"GET", "/version/receipts/1", ""},
+	"access":       {"GET", "/version/access", ""},
 	"keys":         {"GET", "/version/keys", ""},
 	"watch":        {"GET", "/version/ws", ""}, // without an upgrade, which is refused later
 	"events":       {"HEAD", "/version/events", ""},
@@ -69,7 +70,7 @@ var routeRequests = map[string]struct{ method, path, body string }{
 var verbs = map[string][]string{
 	"bump":  {"bump", "batch", "revert", "reserve", "commit", "abandon"},
 	"write": {"migrate", "apply", "put", "delete"},
-	"read":  {"reservations", "reservation", "registry", "entity", "history", "receipt", "keys", "watch", "events", "registries", "cluster", "metrics"},
+	"read":  {"reservations", "reservation", "registry", "entity", "history", "receipt", "access", "keys", "watch", "events", "registries", "cluster", "metrics"},
 	"admin": {"addNode", "removeNode", "transfer", "rotateKey", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "backup"},
 	"":      {"health", "livez", "readyz", "openapi", "page", "pageFile"},
 }
@@ -383,5 +384,33 @@ func TestWatchesOfOneToken(t *testing.T) {
 		if err == nil {
 			defer conn.Close()
 		}
+	}
+}
+
+func TestCallerSeesOnlyItsRegistries(t *testing.T) {
+	h := start(t)
+	h.migrate("/registries/shop", example())
+	if got := h.get("/version/access").body; got != `{"actor":"anonymous","allow":["admin"]}` {
+		t.Errorf("open cluster: %s", got)
+	}
+	h.allow("ci", "shop*", 0, "read", "bump:component:*")
+	for registry, want := range map[string]string{"shop": `["read","bump:component:*"]`, "shop-new": `["read","bump:component:*"]`, "other": `[]`} {
+		if got := h.get("/registries/"+registry+"/version/access", bearer("ci")).body; got != `{"actor":"ci","allow":`+want+`}` {
+			t.Errorf("%s: got %s, want %s", registry, got, want)
+		}
+	}
+	if got := h.get("/metrics", bearer("ci")).body; !strings.Contains(got, `registry="shop"`) || strings.Contains(got, defaultRegistry) {
+		t.Errorf("the metrics must name only the registry shop:\n%s", got)
+	}
+}
+
+func TestAdministrationIsLogged(t *testing.T) {
+	h := start(t)
+	h.allow("ci", "", 0, "read")
+	h.do("DELETE", "/cluster/tokens/ci?dryRun=true", "").wantFailure(400, client.CodeInvalidRequest)
+	decodeAs[client.TokensResponse](h.do("DELETE", "/cluster/tokens/ci", ""))
+	h.get("/cluster/backup")
+	if got := h.log.take(); len(got) != 2 || got[0].fields["name"] != "ci" || got[1].message != "backup_sent" {
+		t.Errorf("logged %+v", got)
 	}
 }

@@ -77,7 +77,7 @@ func (m *metrics) countBump(outcome string, duration time.Duration) {
 // Metrics returns where a program can register more metrics for GET /metrics.
 func (s *Server) Metrics() prometheus.Registerer { return s.metrics.registry }
 
-// metrics returns all metrics in the text format of Prometheus.
+// metrics returns the metrics in the Prometheus text format, without registries that the caller may not read.
 func (c *call) metrics(none) (*response, error) {
 	families, err := c.s.metrics.registry.Gather()
 	if err != nil {
@@ -87,6 +87,15 @@ func (c *call) metrics(none) (*response, error) {
 	var text bytes.Buffer
 	enc := expfmt.NewEncoder(&text, format)
 	for _, family := range families {
+		visible := family.Metric[:0]
+		for _, m := range family.Metric {
+			if l := m.Label; len(l) == 0 || l[0].GetName() != "registry" || c.may(fsm.VerbRead, l[0].GetValue()) == nil {
+				visible = append(visible, m)
+			}
+		}
+		if family.Metric = visible; len(visible) == 0 {
+			continue
+		}
 		if err := enc.Encode(family); err != nil {
 			return nil, fmt.Errorf("encoding metrics: %w", err)
 		}

@@ -102,11 +102,11 @@ func TestMetrics(t *testing.T) {
 		`tesd_http_requests_total{code="404", operation="route"}`:   1,
 		`tesd_http_requests_total{code="405", operation="route"}`:   1,
 	}
-	for _, operation := range []string{ // whose successes are counted from 0 on
-		"abandon", "rotateKey", "commit", "reservation", "reservations", "revert", "addNode", "backup", "cluster", "delete", "entity", "events", "health", "history", "keys", "livez", "metrics", "openapi", "page", "pageFile", "put",
-		"readyz", "receipt", "registries", "apply", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "registry", "removeNode", "transfer", "watch",
-	} {
-		want[`tesd_http_requests_total{code="200", operation="`+operation+`"}`] = 0
+	for operation := range routeRequests { // every counter exists from the start
+		name := `tesd_http_requests_total{code="200", operation="` + operation + `"}`
+		if _, counted := want[name]; !counted {
+			want[name] = 0
+		}
 	}
 	if diff := cmp.Diff(want, h.scrape()); diff != "" {
 		t.Errorf("metrics (-want +got):\n%s", diff)

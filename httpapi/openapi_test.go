@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -204,6 +207,34 @@ func TestClientKnowsEveryRoute(t *testing.T) {
 			if _, has := reflect.TypeFor[*client.Client]().MethodByName(name); !has {
 				t.Errorf("operation %s has no method %s of the client", o.OperationID, name)
 			}
+		}
+	}
+}
+
+// TestTypeScriptClient compiles testdata/client.ts against the types that openapi-typescript generates.
+func TestTypeScriptClient(t *testing.T) {
+	if os.Getenv("TESD_TEST_LONG") == "" {
+		t.Skip("installs packages with npm; set TESD_TEST_LONG=1")
+	}
+	program, err := os.ReadFile("testdata/client.ts")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	for name, text := range map[string]string{"package.json": "{}", "client.ts": string(program), "openapi.json": start(t).get("/openapi.json").body} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, args := range []string{
+		"install --prefer-offline --no-audit --ignore-scripts openapi-typescript@7.13.0 typescript@5.9.3",
+		"exec --no -- openapi-typescript openapi.json --output tesd.ts",
+		"exec --no -- tsc --strict --noEmit --lib es2022 client.ts",
+	} {
+		cmd := exec.CommandContext(t.Context(), "npm", strings.Fields(args)...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("npm %s: %v\n%s", args, err, out)
 		}
 	}
 }

@@ -77,7 +77,8 @@ func (c *call) backup(view fsm.View) (*response, error) {
 	h.Set("Tes-Applied-Index", strconv.FormatUint(view.Index(), 10))
 	h.Set("Tes-State-Hash", hex.EncodeToString(hash[:]))
 	return &response{contentType: backupType, stream: func(w io.Writer) error {
-		_, err := view.WriteTo(w)
+		size, err := view.WriteTo(w)
+		c.s.log.Info("backup_sent", "actor", c.caller.Actor, "index", view.Index(), "bytes", size, "complete", err == nil, "requestId", c.id)
 		return err
 	}}, nil
 }

@@ -96,6 +96,8 @@ func routes() []route {
 			"Download a backup. It is a consistent snapshot for tesd restore, with all registries, their histories, " +
 				"the idempotency keys, and the signing key if the cluster generated it.", ""},
 
+		{"GET", "/version/access", "access", fsm.VerbRead, readCluster[client.AccessResponse]((*call).access),
+			"Get the caller's permissions in a registry. Any valid token may ask, and the registry need not exist.", ""},
 		{"GET", "/cluster/tokens", "tokens", fsm.VerbAdmin, readCluster[client.TokensResponse]((*call).tokens),
 			"List API tokens. The token anonymous applies to requests without one.", ""},
 		{"POST", "/cluster/tokens", "createToken", fsm.VerbAdmin, writeCluster[client.TokensResponse](parseToken, (*call).grant),

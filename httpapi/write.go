@@ -101,11 +101,7 @@ func (c *call) migrate(cmd command) (*response, error) {
 
 func parseApply(in *input) (fsm.Op, bool) {
 	r := largeBody[wire.ApplyInput](in)
-	op := fsm.Apply{Entities: make([]fsm.Entity, len(r.Entities)), Prune: r.Prune}
-	for i := range r.Entities {
-		op.Entities[i] = r.Entities[i].Value()
-	}
-	return op, r.DryRun
+	return fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune}, r.DryRun
 }
 
 func (c *call) apply(cmd command) (*response, error) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/go-json-experiment/json"
 	"github.com/tesd/tesd/client"
@@ -95,6 +96,15 @@ func (e *EntityInput) Value() fsm.Entity {
 	return entity
 }
 
+// Values returns the entities.
+func Values(inputs []EntityInput) (entities []fsm.Entity) {
+	entities = slices.Grow(entities, len(inputs))
+	for i := range inputs {
+		entities = append(entities, inputs[i].Value())
+	}
+	return entities
+}
+
 // ReadBatchFile reads a file of bumps: the body of a batch, or only its array of requests. ok is as for [Reader.Read].
 func ReadBatchFile(text []byte, f *Faults) (op fsm.Op, dryRun, ok bool) {
 	var b BatchInput
@@ -118,12 +128,12 @@ func ReadPut(text []byte, f *Faults) (op fsm.Put, ok bool) {
 
 // registryFile is a file with entities, or the response of a node for a registry. Only the entities count.
 type registryFile struct {
-	Entities   []fsm.Entity `json:"entities"`
-	RegistryID string       `json:"registryId,omitzero" empty:"allowed"`
-	Revision   int64        `json:"revision,omitzero"`
-	Lifecycle  string       `json:"lifecycle,omitzero" empty:"allowed"`
-	HSL        string       `json:"hsl,omitzero" empty:"allowed"`
-	Next       *string      `json:"next,omitzero"`
+	Entities   []EntityInput `json:"entities"`
+	RegistryID string        `json:"registryId,omitzero" empty:"allowed"`
+	Revision   int64         `json:"revision,omitzero"`
+	Lifecycle  string        `json:"lifecycle,omitzero" empty:"allowed"`
+	HSL        string        `json:"hsl,omitzero" empty:"allowed"`
+	Next       *string       `json:"next,omitzero"`
 }
 
 // ReadRegistryFile reads the entities of a registry file and checks each by itself. The file is an array
@@ -140,8 +150,9 @@ func ReadRegistryFile(text []byte, f *Faults) []fsm.Entity {
 		return nil
 	}
 	f.addAll(&found)
+	entities := Values(b.Entities)
 	if !ok {
-		return b.Entities
+		return entities
 	}
 	if b.Next != nil {
 		f.Add("next", "says that there are more entities: this is a page, not the registry")
@@ -151,11 +162,11 @@ func ReadRegistryFile(text []byte, f *Faults) []fsm.Entity {
 		if f.Full() {
 			break
 		}
-		for _, p := range b.Entities[i].Check() {
+		for _, p := range entities[i].Check() {
 			f.Add(fmt.Sprintf("entities[%d].%s", i, p.Path), "%s", p.Message)
 		}
 	}
-	return b.Entities
+	return entities
 }
 
 // IsArray reports whether a JSON text is an array.
