@@ -37,18 +37,14 @@ func commands(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "tesd",
 		Short: "A replicated registry of versions",
-		Long: `tesd keeps the versions of the parts of a project in a registry. If you raise one version,
-tesd also raises everything linked to it, in one signed transaction. The registry is
-replicated, so it survives the loss of a node.
+		Long: `tesd allocates version numbers from a replicated registry. A bump moves an
+entity and everything linked to it in one signed transaction.
 
-To try it, run "tesd dev". To run a cluster, start "tesd serve" on three machines. The other
-commands call any node in --endpoints.
-
-On a terminal, tables are cut to its width. Pipes and -o json get the full text.
-
-Exit codes: 0 success, 1 failed, 2 wrong usage, 3 not found, 4 conflict, 5 unavailable,
-6 not allowed, 7 outcome unknown, 8 verification failed, 9 disk failed, 10 the data of a
-node differs from that of the others.`,
+To try it, run "tesd dev". To run a cluster, start "tesd serve" on three
+machines. The other commands call any node in --endpoints.`,
+		Annotations: map[string]string{"exit codes": `  0 success, 1 failure, 2 usage error, 3 not found, 4 conflict, 5 unavailable,
+  6 not allowed, 7 outcome unknown, 8 verification failed, 9 disk failure,
+  10 the node has diverged`},
 		Example: `  tesd dev
   tesd bump patch component:booking-service --dry-run
   tesd history --last 10`,
@@ -65,47 +61,51 @@ node differs from that of the others.`,
 		c.PersistentPreRun = func(*cobra.Command, []string) { a.Graceful() }
 		return c
 	}
-	group("Running a cluster:",
-		graceful(server.Serve(a)),
-		graceful(server.Dev(a, exampleRegistry)),
-		cli.Node(a),
-		cli.Token(a),
-		cli.Trust(a),
-		cli.Key(a),
-		cli.Backup(a),
-		graceful(cli.Restore(a)),
-		cli.Cert(a),
-	)
-	group("Changing a registry:",
+	group("Everyday commands:",
 		cli.Bump(a),
-		cli.Batch(a),
-		cli.Revert(a),
-		cli.Put(a),
-		cli.Delete(a),
-		cli.Migrate(a),
-		cli.Apply(a),
-	)
-	group("Releasing:",
 		graceful(cli.Release(a)),
+		cli.Get(a),
+		cli.List(a),
+		cli.Revert(a),
+	)
+	group("Working in a checkout:", cli.CheckoutCommands(a)...)
+	group("History:",
+		cli.History(a),
+		cli.Diff(a),
+		cli.Watch(a),
+		cli.Verify(a),
+	)
+	group("Releasing step by step:",
 		cli.Reserve(a),
 		cli.Commit(a),
 		cli.Abandon(a),
 		cli.Reservations(a),
 	)
-	group("Working in a checkout:", cli.CheckoutCommands(a)...)
-	group("Reading a registry:",
-		cli.Get(a),
-		cli.List(a),
-		cli.History(a),
-		cli.Watch(a),
+	group("Managing a registry:",
+		cli.Apply(a),
+		cli.Batch(a),
+		cli.Put(a),
+		cli.Delete(a),
+		cli.Migrate(a),
 		cli.Export(a),
-		cli.Diff(a),
-		cli.Registries(a),
-		cli.Status(a),
-	)
-	group("Checking files and signatures:",
 		cli.Validate(a),
-		cli.Verify(a),
+		cli.Registries(a),
+	)
+	group("Access:",
+		cli.Login(a),
+		cli.Logout(a),
+		cli.Token(a),
+		cli.Trust(a),
+	)
+	group("Running a cluster:",
+		graceful(server.Serve(a)),
+		graceful(server.Dev(a, exampleRegistry)),
+		cli.Status(a),
+		cli.Node(a),
+		cli.Key(a),
+		cli.Backup(a),
+		graceful(cli.Restore(a)),
+		cli.Cert(a),
 	)
 	root.AddCommand(cli.Version(a), cli.Completion(a))
 	return root

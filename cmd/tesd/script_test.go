@@ -21,10 +21,11 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
 // TestScripts runs the scripts in testdata/script, one for each command. They use the command line
-// like a user, against a fake cluster. Their own commands are:
+// like a user, against a fake cluster or the real node at $EMPTY. Their own commands are:
 //
 //	tesd ARGS…     runs tesd, which must exit with 0; its input is the file that $STDIN names
 //	exits N ARGS…  runs tesd, which must exit with N
@@ -44,6 +45,7 @@ func TestScripts(t *testing.T) {
 			}
 			e.Defer(func() { down.Close() })
 			e.Values["fake"] = up
+			e.Setenv("EMPTY", clienttest.New(tb, clienttest.WithClock(noon)).URL)
 			e.Setenv("UP", up.URL)
 			e.Setenv("DOWN", "http://"+down.LocalAddr().String())
 			e.Setenv("OTHER", newOther(tb))
@@ -108,11 +110,13 @@ func newOther(tb testing.TB) string {
 	return srv.URL
 }
 
+// noon is the clock of the real nodes.
+func noon() time.Time { return time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC) }
+
 // newWatched starts a node whose registry has three entities and four transactions, and returns
 // its URL.
 func newWatched(tb testing.TB) string {
-	noon := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
-	srv := clienttest.New(tb, clienttest.WithClock(func() time.Time { return noon }))
+	srv := clienttest.New(tb, clienttest.WithClock(noon))
 	entity := func(id, kind string) client.Entity {
 		return client.Entity{ID: id, Type: kind, CurrentVersion: "1.0.0", UpdateStrategy: "independent", DisplayName: id}
 	}
@@ -131,6 +135,7 @@ func runScript(ts *testscript.TestScript, want int, args []string) {
 	for _, name := range []string{
 		"TESD_ENDPOINTS", "TESD_REGISTRY", "TESD_IDEMPOTENCY_KEY", "VERSION_SIGNING_KEY", "OTHER_KEY",
 		"TESD_NODE_ID", "TESD_HTTP", "TESD_RAFT", "TESD_CONFIG", "TESD_CACHE_TTL", "TESD_PEERS", "TESD_DATA_DIR",
+		"TESD_TOKEN", "TESD_FORCE_TTY", "XDG_CONFIG_HOME",
 	} {
 		env = append(env, name+"="+ts.Getenv(name))
 	}
@@ -143,7 +148,8 @@ func runScript(ts *testscript.TestScript, want int, args []string) {
 			args[i] = ts.MkAbs(arg)
 		}
 	}
-	if got := run(context.Background(), args, env, strings.NewReader(stdin), ts.Stdout(), ts.Stderr()); got != want {
+	a := &cli.App{Environ: env, Dir: ts.MkAbs("."), Stdin: strings.NewReader(stdin), Stdout: ts.Stdout(), Stderr: ts.Stderr()}
+	if got := a.Run(context.Background(), commands(a), args); got != want {
 		ts.Fatalf("tesd exited with %d, not %d", got, want)
 	}
 }

@@ -87,7 +87,7 @@ func TestTrust(t *testing.T) {
 		{job, cli.ExitNotAllowed, "list --identity github:other", `the claim "aud" of the token is "other", which the trust "github" does not accept`},
 		{env, cli.ExitUsage, "list --identity github", `permissions have "id-token: write"`},
 		{job, cli.ExitUsage, "list --identity gitlab", "which can be TESD_TOKEN"},
-		{job, cli.ExitUsage, "list --identity github --token-file x", "exclude each other"},
+		{job, cli.ExitUsage, "list --identity github --token-file x", "mutually exclusive"},
 		{append(job, "ACTIONS_ID_TOKEN_REQUEST_TOKEN=wrong"), cli.ExitUnavailable, "list --identity github", "tesd: getting a token: GitHub responded with 403 Forbidden\n"},
 		{append(job, "ACTIONS_ID_TOKEN_REQUEST_URL=http://github.example"), cli.ExitUsage, "list --identity github", "must begin with https://"},
 		{admin, cli.ExitUsage, "trust add x --issuer https://issuer.example --allow read", "--claim is missing"},

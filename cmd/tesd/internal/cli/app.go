@@ -1,13 +1,13 @@
-// Package cli has the commands that call a cluster, and what all commands of tesd share.
+// Package cli implements the client commands of tesd, and the plumbing that all commands share.
 //
-// Each command has a file of its own. These files are shared:
+// A command's file parses its flags, calls a package and prints the result. The shared files are:
 //
-//	app.go      running a command, and its help
-//	remote.go   the flags and the client of commands that call a cluster
-//	input.go    reading files
-//	output.go   writing tables and JSON
-//	changes.go  how the changes of a transaction are shown
-//	exit.go     exit codes and error messages
+//	app.go, signals.go        running a command
+//	help.go, suggest.go       help, and suggestions for typos
+//	remote.go, connection.go  the flags, credentials and client for a cluster
+//	input.go, targets.go      files and bump arguments
+//	output.go, changes.go     tables and JSON
+//	exit.go                   exit codes and error messages
 package cli
 
 import (
@@ -23,18 +23,22 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/wire"
 )
 
 // App is what a command may use of its process.
 type App struct {
 	Environ []string // name=value pairs, as os.Environ returns them
+	Dir     string   // where to look for tesd.yaml; empty for the working directory
 	Stdin   io.Reader
 	Stdout  io.Writer // for data
 	Stderr  io.Writer // for everything else
 
 	args    []string // the command line
 	started bool     // the command line was valid, and the command runs
+
+	suggest func(context.Context, *client.Error) string // see suggestID; nil until there is a client
 
 	interrupted   <-chan struct{} // closed when the command's context is canceled
 	passesSignals atomic.Bool     // signals are forwarded to a child process, which decides what they mean
@@ -77,25 +81,12 @@ func (a *App) Run(ctx context.Context, root *cobra.Command, args []string) int {
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp) // most values are not files
-	root.InitDefaultHelpCmd()
-	if help, _, err := root.Find([]string{"help"}); err == nil {
-		help.Example = "  tesd help node add"
-		help.Run = nil
-		a.Command(help, func(_ context.Context, topic []string) error { return showHelp(root, topic) }).Args = cobra.ArbitraryArgs
-	}
+	a.setUpHelp(root)
 	command, err := root.ExecuteContextC(ctx)
-	return a.exit(command, err)
-}
-
-// showHelp prints the help of a command. It replaces cobra's own help command, which exits
-// with 0 if the command does not exist.
-func showHelp(root *cobra.Command, topic []string) error {
-	command, rest, err := root.Find(topic)
-	if err != nil || len(rest) > 0 {
-		return Usagef("there is no command %q", "tesd "+strings.Join(topic, " "))
+	if refused, ok := errors.AsType[*client.Error](err); ok && a.suggest != nil {
+		refused.Message += a.suggest(ctx, refused)
 	}
-	command.InitDefaultHelpFlag()
-	return command.Help()
+	return a.exit(command, err)
 }
 
 // checkFlags refuses empty texts. A script may pass a variable that is empty by mistake, and the command

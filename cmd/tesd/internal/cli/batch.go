@@ -30,6 +30,11 @@ standard input. A bump has a "scope" and, if needed, "entityId", "cascade", "exp
 		if err != nil {
 			return err
 		}
+		for i, bump := range req.Requests {
+			if bump.EntityID == "" && bump.Targets == nil {
+				a.tell("requests[%d] has no entityId, so it bumps all entities in the registry.\n", i)
+			}
+		}
 		req.DryRun = req.DryRun || dryRun
 		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BatchResponse, error) {
 			return c.Batch(ctx, req, key)

@@ -44,28 +44,31 @@ a tree, with the versions before and after.`,
 	addBumpFlags(c, &req)
 	c.Flags().BoolVar(&all, "all", false, "raise every entity of the registry")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be raised, and change nothing")
+	c.Flags().BoolVar(&req.Once, "once", false, "if this bump was already made for --ref, return that version")
 	c.ValidArgsFunction = r.completeBump(&all)
-	return a.Command(c, func(ctx context.Context, args []string) error {
-		switch {
-		case len(args) == 1 && !all:
-			return Usagef("name an entity, or give --all to raise every entity of the registry")
-		case len(args) == 2 && all:
-			return Usagef("an entity and --all exclude each other")
+	a.Command(c, func(ctx context.Context, args []string) error {
+		if err := readBump(&req, args[0], args[1:]); err != nil {
+			return err
+		}
+		switch named := req.EntityID != "" || req.Targets != nil; {
+		case !named && !all:
+			return Usagef("name an entity, or use --all to bump every entity in the registry")
+		case named && all:
+			return Usagef("an entity and --all are mutually exclusive")
 		case all && req.Cascade != nil:
 			return Usagef("--no-cascade needs an entity")
 		case all && req.ExpectedVersion != "":
 			return Usagef("--expected-version needs an entity")
-		case all && r.format == formatVersion:
-			return Usagef("-o version needs an entity")
-		}
-		if err := readBump(&req, args[0], args[1:]); err != nil {
-			return err
+		case req.EntityID == "" && r.format == formatVersion:
+			return Usagef("-o version needs a single entity")
 		}
 		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 			resp, err := c.Bump(ctx, req, key)
 			return resp, explainConflict(ctx, c, req, err)
 		}, (*Page).bump)
 	})
+	c.Args = func(_ *cobra.Command, args []string) error { return bumpArguments(args) }
+	return c
 }
 
 // addBumpFlags adds the flags that say how to raise an entity.
@@ -78,6 +81,7 @@ func addBumpFlags(c *cobra.Command, req *client.BumpRequest) {
 		return err
 	})
 	c.Flags().StringVar(&req.ExpectedVersion, "expected-version", "", "fail unless ENTITY has this `version`")
+	c.Flags().StringVar(&req.From, "from", "", "count from this `version` or line, such as 1.4.x, instead of the current one")
 	c.Flags().StringVar(&req.Preid, "preid", "", "`name` of pre-releases, such as rc")
 	c.Flags().StringVar(&req.Ref, "ref", "", "the git `commit` or digest that the version stands for; the receipt signs it")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
@@ -88,42 +92,12 @@ func (r *remote) completeBump(all *bool) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		switch {
 		case len(args) == 0:
-			scopes := []cobra.Completion{"major", "minor", "patch", "premajor", "preminor", "prepatch", "prerelease", "release"}
-			return scopes, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
+			return scopes(), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
 		case len(args) == 1 && (all == nil || !*all):
 			return r.completeEntity()(c, args, typed)
 		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-}
-
-// readBump completes a request with the arguments of the command line, and checks it.
-func readBump(req *client.BumpRequest, how string, entity []string) error {
-	if len(entity) > 0 {
-		req.EntityID = entity[0]
-		if err := fsm.CheckEntityID(req.EntityID); err != nil {
-			return Usagef("%v", err)
-		}
-	}
-	scope, err := fsm.ParseScope(how)
-	if _, notVersion := fsm.ParseVersion(how); err != nil && notVersion != nil {
-		return Usagef("%v, and no version", err)
-	} else if err != nil {
-		req.Version = how
-	} else {
-		req.Scope = client.Scope(how)
-	}
-	bump := fsm.Bump{
-		Scope: scope, Version: req.Version, EntityID: req.EntityID, Preid: req.Preid, Ref: req.Ref, Reason: req.Reason,
-		Cascade: req.Cascade == nil && req.Version == "",
-	}
-	if faults := (&fsm.Command{Registry: "any", Op: bump}).Check(); faults != nil {
-		return Usagef("--%s %s", faults[0].Path, faults[0].Message)
-	}
-	if _, err := fsm.ParseVersion(req.ExpectedVersion); err != nil && req.ExpectedVersion != "" {
-		return Usagef("--expected-version: %v", err)
-	}
-	return nil
 }
 
 // explainConflict returns another error if the entity cannot have had the expected version, such as v1.4.0 for

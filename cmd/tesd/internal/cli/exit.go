@@ -45,6 +45,12 @@ func Usagef(format string, args ...any) error {
 	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
 }
 
+// hasCode reports whether err is a refusal with this code.
+func hasCode(err error, code client.Code) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && refused.Code == code
+}
+
 // diffError is an error that kept "tesd diff" from comparing.
 type diffError struct{ error }
 
@@ -98,6 +104,10 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		message := strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n\n", "; ")
 		if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 			message = fmt.Sprintf("--%s %q is %s", invalid.GetFlag().Name, invalid.GetValue(), faultOfValue(invalid))
+		} else if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+			var names []string
+			command.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+			message += didYouMean("--"+unknown.GetSpecifiedName(), names)
 		}
 		err = Usagef("%s", strings.Join(strings.Fields(message), " "))
 	}
@@ -177,7 +187,7 @@ func refusalText(e *client.Error) string {
 	case e.Status == 0:
 		b.WriteString("No node has responded. \"tesd dev\" starts a cluster to try; --endpoints or TESD_ENDPOINTS names the nodes of another one.\n")
 	case e.Code == client.CodeUnauthenticated:
-		b.WriteString("TESD_TOKEN or --token-file gives the token. \"tesd token create\" makes one.\n")
+		b.WriteString("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
 	case e.Code == client.CodeNoLeader:
 		b.WriteString("\"tesd status\" says which nodes to start. Until then, commands that read work with --stale.\n")
 	}

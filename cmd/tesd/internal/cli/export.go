@@ -28,6 +28,9 @@ diff" and "tesd migrate" read such files.`,
 			if err != nil {
 				return nil, err
 			}
+			if resp.Revision > 1 {
+				a.tell("An export has only current versions, so a copy may allocate earlier, reserved or reverted ones again. \"tesd backup\" keeps them.\n")
+			}
 			return struct {
 				RegistryID string          `json:"registryId"`
 				Revision   uint64          `json:"revision"`

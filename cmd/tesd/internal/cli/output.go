@@ -25,9 +25,10 @@ import (
 
 // The values of --output.
 const (
-	FormatTable   = "table"
-	formatJSON    = "json"
-	formatVersion = "version" // only the version of the named entity, for scripts
+	FormatTable    = "table"
+	formatJSON     = "json"
+	formatMarkdown = "markdown"
+	formatVersion  = "version" // only the version of the named entity, for scripts
 )
 
 // addFormat adds the flag --output.
@@ -41,6 +42,11 @@ func (r *remote) addVersionFormat(c *cobra.Command) {
 	output := c.Flags().Lookup("output")
 	output.Value = &choice{&r.format, "table|json|version", []string{FormatTable, formatJSON, formatVersion}}
 	output.Usage += "; version prints only the version of ENTITY"
+}
+
+// addMarkdownFormat lets --output be markdown, which the command's table function writes.
+func (r *remote) addMarkdownFormat(c *cobra.Command) {
+	c.Flags().Lookup("output").Value = &choice{&r.format, "table|json|markdown", []string{FormatTable, formatJSON, formatMarkdown}}
 }
 
 // choice is the value of a flag that accepts only some texts.
@@ -64,6 +70,9 @@ func (c *choice) Set(s string) error {
 // anyOf returns texts as a list such as "a, b or c".
 func anyOf(texts []string) string {
 	last := len(texts) - 1
+	if last == 0 {
+		return texts[0]
+	}
 	return strings.Join(texts[:last], ", ") + " or " + texts[last]
 }
 

@@ -2,20 +2,17 @@ package cli
 
 import (
 	"cmp"
-	"crypto/tls"
+	"context"
 	"fmt"
-	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/certs"
 )
-
-// DefaultEndpoints are the nodes that the Procfile and "tesd dev" start.
-const DefaultEndpoints = "http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003"
 
 // remote has the flags that commands need to call a cluster, and makes the client from them.
 type remote struct {
@@ -31,22 +28,26 @@ type remote struct {
 	keyEnv, keyFile     string // where the signing key is, for commands that check signatures
 	publicKeys          []string
 
-	given func(flag string) bool // reports whether the command line has a flag
+	connection func() (connection, error) // resolved on first use, because a token file may be a pipe
+	given      func(flag string) bool     // reports whether the command line has a flag
 }
 
 // remote adds the flags of a command that reads a registry.
 func (a *App) remote(c *cobra.Command) *remote {
 	r := &remote{App: a, given: c.Flags().Changed}
-	c.Flags().StringVar(&r.endpoints, "endpoints", "",
-		"base `URLs` of the nodes, separated by commas; also TESD_ENDPOINTS (default "+DefaultEndpoints+")")
-	c.Flags().StringVar(&r.caFile, "ca-file", "",
-		"`file` with the authority that signed the nodes' certificates; also TESD_CA_FILE (default those that the system trusts)")
-	c.Flags().StringVar(&r.registry, "registry", "",
-		"`id` of the registry; also TESD_REGISTRY (default the cluster's default registry)")
-	c.Flags().DurationVar(&r.timeout, "timeout", client.DefaultTimeout, "time limit for each call to the cluster, including retries")
-	c.Flags().StringVar(&r.tokenFile, "token-file", "", "`file` with the token to show; also the token itself in TESD_TOKEN")
-	c.Flags().StringVar(&r.identity, "identity", "", "`system` that runs this job and signs a token for it: github, or github:AUDIENCE")
-	c.Flags().BoolVar(&r.insecure, "insecure", false, "send the token over plain HTTP, where others can read it")
+	r.connection = sync.OnceValues(r.resolve)
+	var flags pflag.FlagSet
+	flags.StringVar(&r.endpoints, "endpoints", "", "comma-separated `URLs` of the nodes; also TESD_ENDPOINTS, tesd.yaml or \"tesd login\" (default those of \"tesd dev\")")
+	flags.StringVar(&r.caFile, "ca-file", "", "CA certificate `file`; also TESD_CA_FILE (default the system's CAs)")
+	flags.StringVar(&r.registry, "registry", "", "registry `id`; also TESD_REGISTRY or tesd.yaml")
+	flags.DurationVar(&r.timeout, "timeout", client.DefaultTimeout, "timeout for each call, including retries")
+	flags.StringVar(&r.tokenFile, "token-file", "", "read the token from this `file` instead of TESD_TOKEN")
+	flags.StringVar(&r.identity, "identity", "", "send this job's OIDC token from a CI `system`: github or github:AUDIENCE")
+	flags.BoolVar(&r.insecure, "insecure", false, "allow sending the token over plain HTTP")
+	flags.VisitAll(func(f *pflag.Flag) {
+		f.Annotations = map[string][]string{connectionFlag: nil}
+		c.Flags().AddFlag(f)
+	})
 	completeFlag(c, "registry", r.completeRegistry())
 	addFormat(c, &r.format)
 	return r
@@ -80,38 +81,6 @@ func (r *remote) freshness() []client.ReadOption {
 	return nil
 }
 
-// endpointList returns the nodes that the flags or the environment name.
-func (r *remote) endpointList() (endpoints []string) {
-	for endpoint := range strings.SplitSeq(cmp.Or(r.endpoints, r.Getenv("TESD_ENDPOINTS"), DefaultEndpoints), ",") {
-		endpoints = append(endpoints, strings.TrimSpace(endpoint))
-	}
-	return endpoints
-}
-
-// registryID returns the registry that the flags or the environment name, or "" for the default one.
-func (r *remote) registryID() string { return cmp.Or(r.registry, r.Getenv("TESD_REGISTRY")) }
-
-// security returns the options that the flags or the environment ask for: with which token the client shows who it is,
-// and which authority it trusts.
-func (r *remote) security() ([]client.Option, error) {
-	options, err := r.credentials()
-	path := cmp.Or(r.caFile, r.Getenv("TESD_CA_FILE"))
-	if err != nil || path == "" {
-		return options, err
-	} else if err := CheckValue(path); err != nil {
-		return nil, Usagef("--ca-file %q: %v", path, err)
-	}
-	pem, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("reading the authority: %w", err)
-	}
-	authorities, err := certs.Authorities(pem)
-	if err != nil {
-		return nil, fmt.Errorf("reading the authority: %s: %w", path, err)
-	}
-	return append(options, client.WithTLS(&tls.Config{RootCAs: authorities})), nil
-}
-
 // client makes the client for the flags and the environment.
 func (r *remote) client() (*client.Client, error) {
 	options, err := r.security()
@@ -123,6 +92,7 @@ func (r *remote) client() (*client.Client, error) {
 	if err != nil {
 		return nil, Usagef("%s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), "making a tesd client: "), "\n", "; "))
 	}
+	r.suggest = func(ctx context.Context, e *client.Error) string { return suggestID(ctx, c, r.registryID(), e) }
 	return c, nil
 }
 
@@ -164,11 +134,20 @@ func showWrite[T any](r *remote, send func(*client.Client, client.WriteOption) (
 	o := outcomeOf(resp)
 	if o.replayed {
 		r.tell("The cluster had this request already, and repeats its first response.\n")
+	} else if o.revision == 1 && o.transactionID != "" && r.namesRegistry() { // the id may be a typo
+		r.tell("Created the new registry %s.\n", printable(o.registry))
+	} else if o.revision == 0 && r.namesRegistry() {
+		r.tell("This would create the new registry %s.\n", printable(o.registry))
 	}
 	if err := r.Print(r.format, resp, func(p *Page) { table(p, resp) }); err != nil {
 		return fmt.Errorf("it is done, registry %s is at revision %d, but %w", o.registry, o.revision, err)
 	}
 	return nil
+}
+
+// namesRegistry reports whether a registry other than the default one is selected.
+func (r *remote) namesRegistry() bool {
+	return r.registryID() != "" && r.registryID() != client.DefaultRegistry
 }
 
 // outcome is what the responses to all writes have in common.

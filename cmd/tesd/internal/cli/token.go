@@ -6,8 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -25,8 +23,6 @@ may do everything until you revoke it. First create a token that allows admin.`,
 		Example: `  tesd token create admin --allow admin > admin-token
   export TESD_TOKEN=$(cat admin-token)
   tesd token revoke anonymous`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(tokenCreate(a), tokenList(a), tokenRevoke(a))
 	return c
@@ -55,12 +51,12 @@ requests without a token, and prints nothing.`,
 	}
 	r := a.remoteCluster(c)
 	registry := c.Flags().Lookup("registry")
-	registry.Hidden, registry.Usage = false, "`glob` of the registries for which the token is (default all)"
+	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the token to registries that match this `glob` (default all)"
 	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` that the token allows, alone or with a glob; can be repeated")
 	c.Flags().DurationVar(&expires, "expires", 0, "how long the token works (default for ever)")
 	completeFlag(c, "allow", completeVerb())
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		req.Name, req.Registry, r.registry = args[0], r.registry, ""
+		req.Name, req.Registry = args[0], r.registryGlob("token")
 		if len(req.Allow) == 0 {
 			return Usagef("--allow is missing: say what the token allows, such as --allow read --allow bump")
 		}
@@ -159,30 +155,10 @@ func registryText(glob string) string {
 	return glob
 }
 
-// credentials returns the options with which the client shows a token.
-func (r *remote) credentials() (options []client.Option, err error) {
-	if r.insecure {
-		options = append(options, client.WithInsecure())
+// registryGlob takes the value of --registry, which limits a token or trust instead of selecting a registry.
+func (r *remote) registryGlob(what string) (glob string) {
+	if glob, r.registry = r.registry, ""; glob == "" && r.namesRegistry() {
+		r.tell("This %s is for all registries; TESD_REGISTRY and tesd.yaml do not limit it. To limit one, add --registry %s.\n", what, printable(r.registryID()))
 	}
-	if r.identity != "" && r.tokenFile != "" {
-		return nil, Usagef("--identity and --token-file exclude each other")
-	}
-	if r.identity != "" {
-		source, err := r.identityTokens(r.identity)
-		return append(options, client.WithTokenSource(source)), err
-	}
-	token := strings.TrimSpace(r.Getenv("TESD_TOKEN"))
-	if r.tokenFile != "" {
-		text, err := os.ReadFile(r.tokenFile)
-		if err != nil {
-			return nil, fmt.Errorf("reading the token: %w", err)
-		}
-		if token = strings.TrimSpace(string(text)); token == "" {
-			return nil, Usagef("the file %s has no token", r.tokenFile)
-		}
-	}
-	if token != "" {
-		options = append(options, client.WithToken(token))
-	}
-	return options, nil
+	return glob
 }

@@ -18,8 +18,6 @@ runs there. A trust lets the cluster accept these tokens. Receipts name the job 
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
     --claim repository=harbor/ui --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust list`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(trustAdd(a), trustList(a), trustRemove(a))
 	return c
@@ -40,14 +38,14 @@ counts. "tesd token create --help" explains --allow.`,
 	}
 	r := a.remoteCluster(c)
 	registry := c.Flags().Lookup("registry")
-	registry.Hidden, registry.Usage = false, "`glob` of the registries for which the trust is (default all)"
+	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the trust to registries that match this `glob` (default all)"
 	c.Flags().StringVar(&req.Issuer, "issuer", "", "`URL` of the issuer, as in the claim iss of its tokens")
 	c.Flags().StringVar(&req.Audience, "audience", defaultAudience, "`name` of the cluster that the tokens must be for, as in their claim aud")
 	c.Flags().StringArrayVar(&req.Claims, "claim", nil, "`name=glob` of a claim that must match; can be repeated")
 	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` that the trust allows, alone or with a glob; can be repeated")
 	completeFlag(c, "allow", completeVerb())
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		req.Name, req.Registry, r.registry = args[0], r.registry, ""
+		req.Name, req.Registry = args[0], r.registryGlob("trust")
 		for _, flag := range []string{"issuer", "claim", "allow"} {
 			if !r.given(flag) {
 				return Usagef("--%s is missing", flag)

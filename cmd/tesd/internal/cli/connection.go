@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/logins"
+	"github.com/tesd/tesd/internal/certs"
+)
+
+// DefaultEndpoints are the nodes that the Procfile and "tesd dev" start.
+const DefaultEndpoints = "http://127.0.0.1:8001,http://127.0.0.1:8002,http://127.0.0.1:8003"
+
+// connection says where a command connects, and as whom. Each setting comes from the first of these that has it: a flag,
+// the environment, tesd.yaml, a saved login.
+type connection struct {
+	endpoints       []string
+	registry        string
+	token, identity string // at most one is set; neither comes from a login
+	caFile, ca      string
+	insecure        bool
+
+	file   string // the tesd.yaml that the endpoints come from, if any
+	logins *logins.File
+	login  logins.Login // the one that applies, if any
+}
+
+// settings collects the settings, without deciding yet which credentials may be sent.
+func (r *remote) settings() (c connection, err error) {
+	c.registry = cmp.Or(r.registry, r.Getenv("TESD_REGISTRY"))
+	if list := cmp.Or(r.endpoints, r.Getenv("TESD_ENDPOINTS")); list != "" {
+		for endpoint := range strings.SplitSeq(list, ",") {
+			c.endpoints = append(c.endpoints, strings.TrimSpace(endpoint))
+		}
+	}
+	if c.endpoints == nil || c.registry == "" {
+		file, err := config.Find(r.Dir)
+		if err != nil {
+			return c, err
+		}
+		c.registry = cmp.Or(c.registry, file.Registry)
+		if c.endpoints == nil && len(file.Endpoints) > 0 {
+			c.endpoints, c.file = file.Endpoints, file.Path
+		}
+	}
+	if c.logins, err = logins.Load(r.Getenv); err != nil {
+		return c, err
+	}
+	if c.login = c.logins.Find(c.endpoints); c.endpoints == nil {
+		c.endpoints = c.login.Endpoints
+	}
+	if c.endpoints == nil {
+		c.endpoints = strings.Split(DefaultEndpoints, ",")
+	}
+	inherited, _ := strconv.ParseBool(r.Getenv("TESD_INSECURE_TOKEN")) // TESD_INSECURE is a setting of "tesd serve"
+	c.insecure = r.insecure || inherited && !r.given("insecure")
+	if c.caFile = cmp.Or(r.caFile, r.Getenv("TESD_CA_FILE")); c.caFile != "" {
+		if err := CheckValue(c.caFile); err != nil {
+			return c, Usagef("--ca-file %q: %v", c.caFile, err)
+		}
+		pem, err := r.read(c.caFile, "CA certificate")
+		if err != nil {
+			return c, err
+		}
+		c.ca = string(pem)
+	}
+	c.token, c.identity, err = r.credentials()
+	return c, err
+}
+
+// credentials returns the token or the CI identity that the flags or the environment supply.
+func (r *remote) credentials() (token, identity string, err error) {
+	switch token = strings.TrimSpace(r.Getenv("TESD_TOKEN")); {
+	case r.identity != "" && r.tokenFile != "":
+		return "", "", Usagef("--identity and --token-file are mutually exclusive")
+	case r.tokenFile != "":
+		text, err := r.read(r.tokenFile, "token")
+		if token = strings.TrimSpace(string(text)); err == nil && token == "" {
+			err = Usagef("the file %s has no token", r.tokenFile)
+		}
+		return token, "", err
+	case r.identity != "" || token == "":
+		return "", cmp.Or(r.identity, r.Getenv("TESD_IDENTITY")), nil
+	}
+	return token, "", nil
+}
+
+// resolve returns the connection of a command. Anyone can edit the tesd.yaml of a checkout, so credentials never go to an
+// endpoint that only that file names. A saved token goes only to the endpoints that it was saved for.
+func (r *remote) resolve() (connection, error) {
+	c, err := r.settings()
+	switch covered := c.login.Covered(c.endpoints); {
+	case err != nil, len(covered) == len(c.endpoints):
+	case c.file == "":
+		c.login = logins.Login{}
+	case len(covered) > 0:
+		c.endpoints = covered
+	case c.token != "" || c.identity != "":
+		c.token, c.identity = "", ""
+		r.tell("tesd: not sending your token to endpoints that only %s names. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
+			printable(c.file), printable(shellQuote(strings.Join(c.endpoints, ","))))
+	}
+	return c, err
+}
+
+// endpointList returns the URLs of the nodes.
+func (r *remote) endpointList() []string {
+	c, _ := r.connection() // client reports the error
+	return c.endpoints
+}
+
+// registryID returns the selected registry, or "" for the default one.
+func (r *remote) registryID() string {
+	c, _ := r.connection() // client reports the error
+	return c.registry
+}
+
+// security returns the client options for the credentials and the CA.
+func (r *remote) security() (options []client.Option, err error) {
+	c, err := r.connection()
+	if err != nil {
+		return nil, err
+	}
+	if c.insecure || c.login.Insecure {
+		options = append(options, client.WithInsecure())
+	}
+	if c.identity != "" {
+		source, err := r.identityTokens(c.identity)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, client.WithTokenSource(source))
+	} else if token := cmp.Or(c.token, c.login.Token); token != "" {
+		options = append(options, client.WithToken(token))
+	}
+	if c.caFile == "" && c.login.CA == "" {
+		return options, nil
+	}
+	pool, err := certs.Authorities([]byte(cmp.Or(c.ca, c.login.CA)))
+	if err != nil {
+		return nil, fmt.Errorf("reading the CA certificate: %s: %w", cmp.Or(c.caFile, c.logins.Path), err)
+	}
+	return append(options, client.WithTLS(&tls.Config{RootCAs: pool})), nil
+}
+
+// environ returns the variables that give a nested tesd the same connection in any directory. It finds a saved login itself.
+func (r *remote) environ() ([]string, error) {
+	c, err := r.connection()
+	if err == nil && c.caFile != "" {
+		c.caFile, err = filepath.Abs(c.caFile)
+	}
+	return []string{
+		"TESD_ENDPOINTS=" + strings.Join(c.endpoints, ","),
+		"TESD_REGISTRY=" + cmp.Or(c.registry, client.DefaultRegistry),
+		"TESD_CA_FILE=" + c.caFile,
+		"TESD_TOKEN=" + c.token,
+		"TESD_IDENTITY=" + c.identity,
+		"TESD_INSECURE_TOKEN=" + strconv.FormatBool(c.insecure),
+	}, err
+}

@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// connectionFlag is the annotation of the flags that all client commands share.
+const connectionFlag = "connection"
+
+// setUpHelp installs the help command, the usage text, and suggestions for mistyped commands and flags.
+func (a *App) setUpHelp(root *cobra.Command) {
+	root.SetUsageFunc(a.usage)
+	root.InitDefaultHelpCmd()
+	if help, _, err := root.Find([]string{"help"}); err == nil {
+		help.Example = "  tesd help node add"
+		help.Run = nil
+		a.Command(help, func(_ context.Context, topic []string) error { return showHelp(root, topic) }).Args = cobra.ArbitraryArgs
+	}
+	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
+		if c.HasSubCommands() {
+			c.Args = unknownCommand
+			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+			c.Flags().SetInterspersed(false) // report a mistyped command rather than its flags
+		}
+	}
+}
+
+// showHelp replaces cobra's help command, which exits with 0 for an unknown command.
+func showHelp(root *cobra.Command, topic []string) error {
+	command, rest, err := root.Find(topic)
+	if err != nil || len(rest) > 0 {
+		return Usagef("there is no command %q", "tesd "+strings.Join(topic, " "))
+	}
+	command.InitDefaultHelpFlag()
+	return command.Help()
+}
+
+// unknownCommand rejects the arguments of a command that only groups others.
+func unknownCommand(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	var names []string
+	for _, sub := range c.Commands() {
+		names = append(names, sub.Name())
+	}
+	hint := didYouMean(args[0], names)
+	for _, synonyms := range [][]string{
+		{"revert", "undo", "rollback"}, {"history", "log", "logs"}, {"list", "ls"}, {"versions", "releases", "tags"},
+		{"delete", "remove", "revoke", "rm"}, {"put", "create", "add", "new"}, {"migrate", "import"}, {"abandon", "cancel"},
+	} {
+		for _, name := range names {
+			if slices.Contains(synonyms, args[0]) && slices.Contains(synonyms, name) {
+				hint = "; did you mean " + name + "?"
+			}
+		}
+	}
+	return fmt.Errorf("unknown command %q for %q%s", args[0], c.CommandPath(), hint)
+}
+
+// usage prints the part of a command's help that follows its description.
+func (a *App) usage(c *cobra.Command) error {
+	section := func(title, body string) {
+		if body != "" {
+			c.Printf("\n%s\n%s\n", title, strings.TrimRight(body, "\n"))
+		}
+	}
+	use := c.UseLine()
+	if c.HasSubCommands() {
+		use = c.CommandPath() + " <COMMAND> [flags]"
+	}
+	c.Printf("Usage:\n  %s\n", use)
+	section("Examples:", c.Example)
+	lists := make(map[string]string) // by group
+	for _, sub := range c.Commands() {
+		if !sub.Hidden {
+			lists[sub.GroupID] += fmt.Sprintf("  %-*s  %s\n", sub.NamePadding(), sub.Name(), sub.Short)
+		}
+	}
+	ungrouped := "Commands:"
+	for _, group := range c.Groups() {
+		section(group.Title, lists[group.ID])
+		ungrouped = "Other commands:"
+	}
+	section(ungrouped, lists[""])
+	var own, shared pflag.FlagSet
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if _, ok := f.Annotations[connectionFlag]; ok {
+			shared.AddFlag(f)
+		} else {
+			own.AddFlag(f)
+		}
+	})
+	width := a.newPage().width
+	section("Flags:", own.FlagUsagesWrapped(width))
+	section("Connection flags:", shared.FlagUsagesWrapped(width))
+	section("Exit codes:", c.Annotations["exit codes"])
+	if c.HasSubCommands() {
+		c.Printf("\nRun \"%s <COMMAND> --help\" for more about a command.\n", c.CommandPath())
+	}
+	return nil
+}
+
+// hideFlags leaves flags out of a command's help.
+func hideFlags(c *cobra.Command, names ...string) {
+	for _, name := range names {
+		c.Flags().Lookup(name).Hidden = true
+	}
+}

@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/logins"
+	"github.com/tesd/tesd/internal/wire"
+	"golang.org/x/term"
+)
+
+// Login returns the command that saves a token.
+func Login(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "login [flags]",
+		Short: "Save a token for a cluster",
+		Long: `Reads a token from a prompt, standard input or --token-file, checks it, and
+saves it with the endpoints and the CA in ~/.config/tesd/logins.json. The token
+is sent only to those endpoints. The most recent login is the default cluster.`,
+		Example: `  tesd login --endpoints https://n1.example,https://n2.example --ca-file ca.pem
+  tesd login < token`,
+	}
+	r := a.remoteCluster(c)
+	hideFlags(c, "output", "identity")
+	return a.Command(c, func(ctx context.Context, _ []string) error {
+		if r.identity != "" {
+			return Usagef("the tokens of --identity expire within minutes, so they cannot be saved")
+		}
+		conn, err := r.settings()
+		if err != nil {
+			return err
+		}
+		where := printable(strings.Join(conn.endpoints, ", "))
+		if r.tokenFile == "" {
+			if conn.token, err = a.readToken(where); err != nil {
+				return err
+			}
+		}
+		conn.identity, conn.login.Insecure = "", false
+		r.connection = func() (connection, error) { return conn, nil }
+		if err := r.checkToken(ctx); err != nil {
+			return err
+		}
+		conn.logins.Add(logins.Login{Endpoints: conn.endpoints, Token: conn.token, CA: cmp.Or(conn.ca, conn.login.CA), Insecure: conn.insecure})
+		if err := saveLogins(conn.logins); err != nil {
+			return fmt.Errorf("saving the token: %w", err)
+		}
+		a.tell("Logged in to %s. The token is saved in %s.\n", where, conn.logins.Path)
+		if a.Getenv("TESD_TOKEN") != "" {
+			a.tell("TESD_TOKEN is set, and takes precedence over the saved token.\n")
+		}
+		return nil
+	})
+}
+
+// readToken reads a token from standard input. On a terminal, it prompts and does not echo.
+func (a *App) readToken(where string) (string, error) {
+	read := func() ([]byte, error) { return io.ReadAll(io.LimitReader(a.Stdin, 1<<16)) }
+	if file, ok := a.Stdin.(*os.File); ok {
+		fd := int(file.Fd())
+		if state, err := term.GetState(fd); err == nil {
+			a.tell("Token for %s: ", where)
+			defer a.tell("\n")
+			defer term.Restore(fd, state) // also after Ctrl-C
+			read = func() ([]byte, error) { return term.ReadPassword(fd) }
+		}
+	}
+	text, err := a.interruptible(read)
+	words := strings.Fields(strings.TrimPrefix(string(text), wire.ByteOrderMark))
+	if err != nil {
+		return "", fmt.Errorf("reading the token: %w", err)
+	} else if len(words) != 1 {
+		return "", Usagef("expected one token on standard input; \"tesd token create\" creates one")
+	}
+	return words[0], nil
+}
+
+// checkToken returns an error unless the cluster knows the token, whatever its rights.
+func (r *remote) checkToken(ctx context.Context) error {
+	c, err := r.client()
+	if err != nil {
+		return err
+	}
+	list, err := c.Tokens(ctx)
+	switch {
+	case hasCode(err, client.CodeForbidden):
+		return nil
+	case hasCode(err, client.CodeUnauthenticated):
+		return &codeError{ExitNotAllowed, "the token is unknown, expired or revoked; nothing was saved (UNAUTHENTICATED)"}
+	case err == nil && len(list.Tokens) == 1 && list.Tokens[0].Name == "anonymous":
+		r.tell("This cluster has no tokens yet, so it ignores this one.\n")
+	}
+	return err
+}
+
+// Logout returns the command that removes a saved token.
+func Logout(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "logout [flags]",
+		Short: "Remove a saved token",
+		Long: `Removes what "tesd login" saved for the cluster that other commands would use.
+The token stays valid until "tesd token revoke".`,
+		Example: `  tesd logout
+  tesd logout --endpoints https://n1.example`,
+	}
+	r := a.remoteCluster(c)
+	hideFlags(c, "output", "identity", "token-file", "ca-file", "insecure", "timeout")
+	return a.Command(c, func(context.Context, []string) error {
+		conn, err := r.settings()
+		if err != nil {
+			return err
+		}
+		where := printable(strings.Join(conn.endpoints, ", "))
+		if !conn.logins.Remove(conn.endpoints) {
+			a.tell("Not logged in to %s.\n", where)
+		} else if err := saveLogins(conn.logins); err != nil {
+			return fmt.Errorf("removing the token: %w", err)
+		} else {
+			a.tell("Logged out of %s.\n", where)
+		}
+		for _, l := range conn.logins.Logins {
+			a.tell("Still logged in to %s.\n", printable(strings.Join(l.Endpoints, ", ")))
+		}
+		return nil
+	})
+}
+
+func saveLogins(f *logins.File) error {
+	if f.Path == "" {
+		return errors.New("neither XDG_CONFIG_HOME nor HOME is set to an absolute path")
+	} else if len(f.Logins) == 0 {
+		return os.Remove(f.Path)
+	}
+	text, err := encodeJSON(f, "  ")
+	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(f.Path), 0o700)); err != nil {
+		return err
+	}
+	return replaceFile(f.Path, text, 0o600)
+}

@@ -1,0 +1,131 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// scopes returns the scopes, the most common first.
+func scopes() []string {
+	return []string{"major", "minor", "patch", "premajor", "preminor", "prepatch", "prerelease", "release", "next"}
+}
+
+// bumpArguments checks that args have the form "SCOPE [ENTITY]" or "ENTITY=SCOPE...". Neither an id nor a version can
+// contain "=".
+func bumpArguments(args []string) error {
+	isTarget := func(arg string) bool { return strings.Contains(arg, "=") }
+	if !slices.ContainsFunc(args, isTarget) {
+		return arguments("bump <SCOPE> [ENTITY]")(nil, args)
+	}
+	for _, arg := range args {
+		if id, how, _ := strings.Cut(arg, "="); id == "" || how == "" {
+			return fmt.Errorf("argument %q is not ENTITY=SCOPE", arg)
+		}
+	}
+	return nil
+}
+
+// readBump adds the arguments to a request, and validates it. A single target becomes a plain request, which nodes of
+// earlier releases understand.
+func readBump(req *client.BumpRequest, first string, rest []string) error {
+	targets, err := parseTargets(append([]string{first}, rest...))
+	switch {
+	case err != nil:
+		return Usagef("%v", err)
+	case len(targets) == 1:
+		t := targets[0]
+		req.EntityID, req.Scope, req.Version, req.From = t.EntityID, t.Scope, t.Version, cmp.Or(t.From, req.From)
+	case req.Once || req.ExpectedVersion != "":
+		return Usagef("--once and --expected-version need a single entity")
+	default:
+		isPre := func(t client.Target) bool { return strings.HasPrefix(string(t.Scope), "pre") }
+		if req.Preid != "" && !slices.ContainsFunc(targets, isPre) {
+			return Usagef("--preid needs a target with premajor, preminor, prepatch or prerelease")
+		}
+		for i, t := range targets {
+			targets[i].From = cmp.Or(t.From, req.From)
+			if isPre(t) {
+				targets[i].Preid = req.Preid
+			}
+		}
+		req.Targets, req.From, req.Preid = &targets, "", ""
+	}
+	return checkBump(req)
+}
+
+func parseTargets(args []string) (targets []client.Target, err error) {
+	if err := bumpArguments(args); err != nil {
+		return nil, err
+	}
+	if !strings.Contains(args[0], "=") {
+		t, err := parseTarget(strings.Join(args[1:], ""), args[0])
+		return []client.Target{t}, err
+	}
+	for _, arg := range args {
+		id, how, _ := strings.Cut(arg, "=")
+		how, from, hasFrom := strings.Cut(how, "@")
+		t, err := parseTarget(id, how)
+		if t.From = from; hasFrom && from == "" {
+			err = errors.New("the version after @ is empty")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", arg, err)
+		}
+		targets = append(targets, t)
+	}
+	return targets, nil
+}
+
+// parseTarget reads a scope or an exact version for an entity. Only the cluster knows which scheme the version must fit.
+func parseTarget(id, how string) (client.Target, error) {
+	t := client.Target{EntityID: id}
+	switch {
+	case slices.Contains(scopes(), how):
+		t.Scope = client.Scope(how)
+	case slices.Contains(scopes(), id) && !looksLikeVersion(how):
+		return t, fmt.Errorf("the arguments are swapped; write \"%s %s\" or \"%[2]s=%[1]s\"", id, how)
+	case looksLikeVersion(how):
+		t.Version = how
+	case id == "" && didYouMean(how, scopes()) == "":
+		return t, fmt.Errorf("the scope is missing; write \"patch %s\", or another scope or a version", how)
+	default:
+		return t, fmt.Errorf("%q is neither a version nor a scope (%s)%s", how, anyOf(scopes()), didYouMean(how, scopes()))
+	}
+	if id == "" {
+		return t, nil
+	}
+	return t, fsm.CheckEntityID(id)
+}
+
+func looksLikeVersion(s string) bool {
+	return version.Plausible(s) && s == strings.TrimSpace(s)
+}
+
+// checkBump validates a request as a node would, and names the flag or argument that is wrong.
+func checkBump(req *client.BumpRequest) error {
+	if req.Once && req.Ref == "" {
+		return Usagef("--once needs --ref, such as the commit that is being built")
+	}
+	if _, err := fsm.ParseVersion(req.ExpectedVersion); err != nil && req.ExpectedVersion != "" && !looksLikeVersion(req.ExpectedVersion) {
+		return Usagef("--expected-version: %v", err)
+	}
+	problems := (&fsm.Command{Registry: client.DefaultRegistry, Op: wire.Bump(req)}).Check()
+	if len(problems) == 0 {
+		return nil
+	}
+	path, n, field := problems[0].Path, 0, ""
+	if _, err := fmt.Sscanf(path, "targets[%d].%s", &n, &field); err == nil {
+		path = (*req.Targets)[n].EntityID + ": " + field
+	} else if slices.Contains([]string{"preid", "ref", "reason", "from", "once"}, path) {
+		path = "--" + path
+	}
+	return Usagef("%s %s", path, problems[0].Message)
+}
