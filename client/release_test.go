@@ -139,6 +139,40 @@ func TestReleaseReuse(t *testing.T) {
 	j.want("1.1.0 false", "1.1.0 false")
 }
 
+// TestReleaseKeepsVersionInDoubt checks that Reuse frees nothing that may have been published.
+func TestReleaseKeepsVersionInDoubt(t *testing.T) {
+	c, req := startA(t).Client(), client.BumpRequest{Scope: client.Minor, EntityID: "a"}
+	for key, publish := range map[string]func() error{
+		"canceled":  func() error { return context.Canceled },
+		"timed out": func() error { return fmt.Errorf("uploading: %w", context.DeadlineExceeded) },
+		"in doubt":  func() error { return client.ErrMaybePublished },
+		"shared": func() error {
+			_, err := c.Reserve(t.Context(), req, client.IdempotencyKey("shared"))
+			return errors.Join(err, errors.New("no compiler"))
+		},
+	} {
+		_, err := c.Release(t.Context(), req, client.ReleaseOptions{Key: key, Reuse: true},
+			func(context.Context, *client.ReserveResponse) error { return publish() })
+		failed, ok := errors.AsType[*client.ReleaseError](err)
+		if !ok || failed.Reusable || failed.AbandonErr != nil {
+			t.Fatalf("%s: the release failed with %#v", key, err)
+		}
+		if next, err := c.Reserve(t.Context(), req); err != nil || next.Version() == failed.Version {
+			t.Errorf("%s: the next reservation is %+v, %v", key, next, err)
+		}
+	}
+}
+
+// TestReservationIDWithOlderNode uses a node that neither checks nor returns the id of a reservation.
+func TestReservationIDWithOlderNode(t *testing.T) {
+	for id, want := range map[string]error{"ours": nil, "lost": client.ErrNotFound} {
+		c, _ := play(t, 1, answer(200, `{"reservation":7}`), answer(200, `{"events":[{"revision":7,"transactionId":"ours"}]}`), done)
+		if _, err := c.Commit(t.Context(), 7, client.CommitRequest{}, client.ReservationID(id)); !errors.Is(err, want) {
+			t.Errorf("the commit of %q returned %v, want %v", id, err, want)
+		}
+	}
+}
+
 // TestReleaseOfFamily gives a family two release candidates and the final release. One child is deleted after the first, and
 // another one is a final version.
 func TestReleaseOfFamily(t *testing.T) {

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
+	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/test/e2e"
 )
 
 // TestReleasesWhileLeadersDie has 200 clients release versions of ten entities through all nodes. A third of the jobs
@@ -19,7 +18,6 @@ import (
 func TestReleasesWhileLeadersDie(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	checkJobs(t, c)
 	const clients, entities = 200, 10
 	for i := range entities {
 		id := fmt.Sprintf("component:r%d", i)
@@ -96,28 +94,34 @@ func TestReleasesWhileLeadersDie(t *testing.T) {
 
 var errPublishing = errors.New("publishing failed")
 
-// checkJobs runs release jobs from the command line, as pipelines do. Two run at the same time and one of them fails. A third
-// is killed after it has published. Those that run again with their key get their versions again.
-func checkJobs(t *testing.T, c *e2e.Cluster) {
-	t.Helper()
-	const publish = `echo "$TESD_VERSION, $TESD_CURRENT_VERSION is current, rerun $TESD_RERUN"`
+// TestReleaseAcrossRestore restores a backup while three jobs run. The backup has only the reservation of the first, and
+// the numbers of the others go to new reservations, which they must leave alone.
+func TestReleaseAcrossRestore(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	kept := startRelease(t, c, binary, "kept", nil)
+	file := filepath.Join(t.TempDir(), "tesd.backup")
+	run(t, c, "backup", file)
+	succeeds, fails := startRelease(t, c, binary, "succeeds", nil), startRelease(t, c, binary, "fails", nil, "--reuse")
+	restore(t, c, c.Nodes[0], file)
+	run(t, c, "reserve", "major", hot)
+	run(t, c, "reserve", "major", hot)
+
 	for _, job := range []struct {
-		key, script string
-		code        int // -1 if a signal ended it
-		want        string
+		run        *releaseRun
+		step, want string
+		code       int
 	}{
-		{"1", publish + `; "$BINARY" release minor ` + hot + ` -- sh -c '` + publish + `'; exit 3`, 3,
-			"1.1.0, 1.0.0 is current, rerun \n1.2.0, 1.0.0 is current, rerun \n"},
-		{"1", publish, 0, "1.1.0, 1.2.0 is current, rerun 1\n"},
-		{"2", publish + `; kill -9 $PPID`, -1, "1.3.0, 1.2.0 is current, rerun \n"},
-		{"2", publish, 0, "1.3.0, 1.2.0 is current, rerun 1\n"},
-		{"2", publish, 0, ""},
+		{kept, "exit 0", "is at 1.0.1", 0},
+		{succeeds, "exit 0", "tesd record global:hot 1.0.2", 3},
+		{fails, `"$BINARY" commit "$TESD_RESERVATION"; exit`, "1.0.3 has lost its reservation", 3},
 	} {
-		cmd := exec.CommandContext(t.Context(), binary, "release", "minor", hot, "--idempotency-key", job.key, "--", "sh", "-c", job.script)
-		cmd.Env = append(os.Environ(), "BINARY="+binary, "TESD_ENDPOINTS="+c.Nodes[0].URL)
-		out, err := cmd.Output()
-		if code := cmd.ProcessState.ExitCode(); code != job.code || string(out) != job.want {
-			t.Errorf("job %s ended with %d (%v) and wrote %q, want %d and %q", job.key, code, err, out, job.code, job.want)
+		job.run.do(job.step)
+		if code, output := job.run.wait(); code != job.code || !strings.Contains(output, job.want) {
+			t.Errorf("%s exited with %d, want %d and %q:\n%s", job.run.name, code, job.code, job.want, output)
 		}
+	}
+	if open := run(t, c, "reservations"); strings.Count(open, " open ") != 2 {
+		t.Errorf("the new reservations should both be open:\n%s", open)
 	}
 }

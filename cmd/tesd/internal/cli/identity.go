@@ -14,10 +14,11 @@ import (
 	"github.com/tesd/tesd/internal/oidc"
 )
 
-// defaultAudience is the name of a cluster in the tokens of CI systems, unless its administrator chooses another one.
+// defaultAudience is the audience of OIDC tokens, unless the trust specifies another one.
 const defaultAudience = "tesd"
 
-// identityTokens returns a source of the tokens that a CI system signs for this job. They expire within minutes.
+// identityTokens returns a source of this CI job's OIDC tokens, which expire within minutes. The source retries
+// temporary failures for as long as the call that needs the token.
 func (a *App) identityTokens(identity string) (func(context.Context) (string, error), error) {
 	system, audience, named := strings.Cut(identity, ":")
 	if !named {
@@ -38,9 +39,9 @@ func (a *App) identityTokens(identity string) (func(context.Context) (string, er
 	query.Set("audience", audience)
 	u.RawQuery = query.Encode()
 	return func(ctx context.Context) (token string, err error) {
-		for wait := 100 * time.Millisecond; ; wait *= 2 {
+		for wait := 100 * time.Millisecond; ; wait = min(2*wait, time.Second) {
 			var again bool
-			if token, again, err = fetchToken(ctx, u.String(), secret); !again || wait > 2*time.Second {
+			if token, again, err = fetchToken(ctx, u.String(), secret); !again {
 				return token, err
 			}
 			select {
@@ -67,7 +68,7 @@ func fetchToken(ctx context.Context, from, secret string) (token string, again b
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return "", resp.StatusCode >= 500, fmt.Errorf("GitHub responded with %s", resp.Status)
+		return "", resp.StatusCode >= 500 || resp.StatusCode == http.StatusTooManyRequests, fmt.Errorf("GitHub responded with %s", resp.Status)
 	}
 	var answer struct {
 		Value string `json:"value"`

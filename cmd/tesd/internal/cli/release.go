@@ -5,53 +5,55 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/job"
 )
 
-// Release returns the command that runs a release job with a version of its own.
+// Release returns the command that reserves versions, runs a command to publish them, and commits them.
 func Release(a *App) *cobra.Command {
-	var (
-		req client.BumpRequest
-		o   client.ReleaseOptions
-	)
 	c := &cobra.Command{
 		Use:   "release <SCOPE> <ENTITY> [flags] -- <COMMAND> [ARG...]",
-		Short: "Take a version, publish it, and make it current",
-		Long: `Reserves the versions that "tesd bump SCOPE ENTITY" would give, and runs COMMAND to publish
-them. If COMMAND succeeds, they become current. If it fails, the current versions stay, and the
-exit code is that of COMMAND. Nobody else ever gets the reserved versions.
+		Short: "Reserve a version, publish it, and make it current",
+		Long: `Reserves the versions that "tesd bump SCOPE ENTITY" would allocate, and runs COMMAND to publish
+them. If COMMAND succeeds, they become current. If it fails, the current versions stay, and tesd
+exits with its exit code. To release several entities, write ENTITY=SCOPE for each.
 
-COMMAND finds these variables in its environment:
+COMMAND gets these environment variables:
 
-  TESD_VERSION          the new version of ENTITY
-  TESD_OLD_VERSION      the version that ENTITY had when the new one was reserved
-  TESD_CURRENT_VERSION  the version that ENTITY has now. If it is above TESD_VERSION, another
-                        release was faster: do not tag this one as the latest
-  TESD_RERUN            1 if an earlier run had this version already. Then "already published"
-                        is a success
-  TESD_ENTITY           ENTITY
+  TESD_ENTITY           ENTITY, or the first of several
+  TESD_VERSION          its new version
+  TESD_OLD_VERSION      its version when the new one was reserved
+  TESD_CURRENT_VERSION  its version when COMMAND starts; another release may change it later
+  TESD_ENTITIES         every ENTITY, one per line
+  TESD_CHANGES          a JSON file with the old and new versions of all reserved entities
+  TESD_RERUN            1 if an earlier run had this version; treat "already published" as success
   TESD_RESERVATION      the number of the reservation
-  TESD_CHANGES          a JSON file with the old and new versions of all entities
+  TESD_RESERVATION_ID   its transaction id
 
-A job that runs again with the same --idempotency-key gets the same version again. If an earlier run
-has finished the release, nothing is left to do. Each release needs a key of its own that stays the
-same when the job runs again, such as the id of the pipeline and the name of ENTITY.`,
+A tesd command inside COMMAND inherits the endpoints, registry, CA and credentials.
+A signal cancels the release: tesd stops all processes of COMMAND and abandons the reservation.
+
+A rerun with the same --idempotency-key gets the same version, and skips COMMAND if that version
+is already committed. Give each release its own key, such as the pipeline id plus ENTITY.`,
 		Example: `  tesd release minor component:booking-service -- ./publish.sh
   tesd release patch @harbor/ui --idempotency-key "$GITHUB_RUN_ID-ui" -- npm run release
-  tesd release preminor @harbor/ui --preid rc --reuse -- make image`,
+  tesd release preminor @harbor/ui --preid rc --reuse -- make image
+  tesd release patch api --from 1.4.x -- ./publish.sh
+  tesd release ui=minor core=patch --dry-run`,
 	}
-	r := a.remoteWrite(c)
-	addBumpFlags(c, &req)
-	c.Flags().BoolVar(&o.Reuse, "reuse", false, "if COMMAND fails, it has published nothing: the next release can get the version")
+	r := &releaser{remote: a.remoteWrite(c)}
+	addBumpFlags(c, &r.req)
+	c.Flags().BoolVar(&r.req.DryRun, "dry-run", false, "show what would be reserved, and do not run COMMAND")
+	c.Flags().BoolVar(&r.options.Reuse, "reuse", false, "assert that COMMAND publishes nothing if it fails, so the next release can get the version")
+	c.Flags().BoolVar(&r.options.AlwaysRun, "always-run", false, "run COMMAND even if a run with the same key has committed the version, as in a build matrix")
+	c.Flags().DurationVar(&r.spec.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
+	r.addVersionFormat(c)
 	c.Flags().Lookup("output").Hidden = true
 	c.ValidArgsFunction = r.completeBump(nil)
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
@@ -61,185 +63,202 @@ same when the job runs again, such as the id of the pipeline and the name of ENT
 		return err
 	})
 	a.Command(c, func(ctx context.Context, args []string) error {
-		if r.given("output") {
+		bump, command := splitAtDash(c, args)
+		if r.given("output") && !r.req.DryRun {
 			return Usagef("there is no --output, because standard output belongs to the command")
 		}
-		if err := readBump(&req, args[0], args[1:2]); err != nil {
+		if r.spec.grace <= 0 {
+			return Usagef("--kill-after must be positive")
+		}
+		if err := readBump(&r.req, bump[0], bump[1:]); err != nil {
 			return err
 		}
-		path, err := exec.LookPath(args[2])
-		if err != nil {
-			return Usagef("%v; nothing was reserved", err)
+		if len(command) > 0 {
+			if _, err := exec.LookPath(command[0]); err != nil {
+				return Usagef("%v; nothing was reserved", err)
+			}
+			r.command = exec.Command(command[0], command[1:]...)
 		}
-		job := &job{remote: r, command: exec.Command(path, args[3:]...)}
-		job.command.Args[0] = args[2]
-		o.Key = cmp.Or(r.key, r.Getenv("TESD_IDEMPOTENCY_KEY"))
-		return job.release(ctx, req, o)
+		if r.req.DryRun {
+			return r.reserve(ctx, r.req)
+		}
+		r.options.Key = cmp.Or(r.key, r.Getenv("TESD_IDEMPOTENCY_KEY"))
+		return r.release(ctx)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
-		dash := c.ArgsLenAtDash()
-		before := args
-		if dash >= 0 {
-			before = args[:dash]
-		}
+		bump, command := splitAtDash(c, args)
+		n := bumpLength(bump)
 		switch {
-		case len(before) < 2:
-			return fmt.Errorf("%s is missing", []string{"<SCOPE>", "<ENTITY>"}[len(before)])
-		case len(before) > 2 && dash < 0:
-			return fmt.Errorf("put -- before the command: tesd release %s %s -- %s", args[0], args[1], strings.Join(args[2:], " "))
-		case len(before) > 2:
-			return fmt.Errorf("unexpected argument %q", before[2])
-		case len(args) == 2:
+		case len(bump) < n:
+			return fmt.Errorf("%s is missing", []string{"<SCOPE>", "<ENTITY>"}[len(bump)])
+		case len(bump) > n && c.ArgsLenAtDash() < 0:
+			return fmt.Errorf("put -- before the command: tesd release %s -- %s", strings.Join(args[:n], " "), strings.Join(args[n:], " "))
+		case len(bump) > n:
+			return fmt.Errorf("unexpected argument %q", bump[n])
+		case len(command) == 0 && !r.req.DryRun:
 			return errors.New("-- <COMMAND> is missing")
 		}
-		return nil
+		return bumpArguments(bump)
 	}
 	return c
 }
 
-// job is the command that publishes a version.
-type job struct {
-	*remote
-	command  *exec.Cmd
-	reserved *client.ReserveResponse // nil until the command starts
+// splitAtDash returns the arguments before and after "--".
+func splitAtDash(c *cobra.Command, args []string) (before, after []string) {
+	if dash := c.ArgsLenAtDash(); dash >= 0 {
+		return args[:dash], args[dash:]
+	}
+	return args, nil
 }
 
-func (j *job) release(ctx context.Context, req client.BumpRequest, o client.ReleaseOptions) error {
-	c, _, err := j.writeClient()
-	if err != nil {
-		return err
+// bumpLength returns the number of leading ENTITY=SCOPE arguments, or 2 for SCOPE ENTITY.
+func bumpLength(args []string) int {
+	n := 0
+	for n < len(args) && strings.Contains(args[n], "=") {
+		n++
 	}
-	if _, err := c.Entity(ctx, req.EntityID); err != nil && !errors.Is(err, client.ErrNotFound) {
-		return err // run reads, too: a token that may not read must not use up a version
+	return cmp.Or(n, 2)
+}
+
+// namedEntities returns the entities that a request names.
+func namedEntities(req client.BumpRequest) (ids []string) {
+	if req.Targets == nil {
+		return []string{req.EntityID}
 	}
-	late := time.AfterFunc(time.Hour, func() {
-		j.tell("tesd: version %s is published, but the cluster does not take the commit. Trying for %v. To finish by hand: tesd commit %d%s\n",
-			j.reserved.Version(), client.DefaultPatience, j.reserved.Reservation, j.target())
-	})
-	defer late.Stop()
-	resp, err := c.Release(ctx, req, o, func(ctx context.Context, reserved *client.ReserveResponse) error {
-		late.Stop()
-		j.reserved = reserved
-		err := j.run(ctx, c, req.EntityID)
-		if err == nil {
-			late.Reset(5 * time.Second)
+	for _, target := range *req.Targets {
+		if !slices.Contains(ids, target.EntityID) {
+			ids = append(ids, target.EntityID)
 		}
-		return err
-	})
-	if failed, ok := errors.AsType[*client.ReleaseError](err); ok {
-		return j.explain(failed, req.EntityID, o.Reuse && !j.reserved.Replayed)
 	}
+	return ids
+}
+
+// A releaser is one run of "tesd release".
+type releaser struct {
+	*remote
+	req     client.BumpRequest
+	options client.ReleaseOptions
+	command *exec.Cmd
+	spec    jobSpec // spec.reserved stays nil if the command is skipped
+}
+
+func (r *releaser) release(ctx context.Context) error {
+	c, _, err := r.writeClient()
 	if err != nil {
 		return err
 	}
-	if j.reserved == nil {
-		j.tell("tesd: %s %s was released already, by an earlier run with this idempotency key.\n", req.EntityID, newVersion(resp.Reserved, req.EntityID))
-		return nil
+	named := namedEntities(r.req)
+	// Fail before reserving: a token that may not read would use up a version, and the refusal of a missing entity
+	// would be stored under the key and repeated to a rerun.
+	for _, id := range named {
+		if _, err := c.Entity(ctx, id); err != nil {
+			return err
+		}
 	}
-	if version := newVersion(resp.Changes, req.EntityID); version != "" {
-		j.tell("tesd: %s is at %s.\n", req.EntityID, version)
-	} else {
-		j.tell("tesd: %s %s is released. A higher version is current.\n", req.EntityID, j.reserved.Version())
+	if err := r.refuseNested(ctx, c, named); err != nil {
+		return err
+	}
+	var late *time.Timer
+	resp, err := c.Release(ctx, r.req, r.options, func(ctx context.Context, reserved *client.ReserveResponse) error {
+		r.spec.reserved = reserved
+		if err := r.run(ctx, c, named); err != nil {
+			return err
+		}
+		late = time.AfterFunc(5*time.Second, func() {
+			r.tell("tesd: version %s is published, but the commit has not gone through. Trying for %v. To finish by hand: %s\n",
+				r.version(), client.DefaultPatience, r.manualEnd("commit", ""))
+		})
+		return nil
+	})
+	if late != nil {
+		late.Stop()
+	}
+	if failed, ok := errors.AsType[*client.ReleaseError](err); ok && r.spec.reserved != nil {
+		if failed.Published {
+			return r.explainCommit(failed.Err)
+		}
+		return &codeError{jobExitCode(failed.Err), fmt.Sprintf("%s: %v\n%s", r.command.Args[0], failed.Err, r.advice(failed))}
+	} else if err != nil {
+		return err
+	}
+	for _, id := range named {
+		if r.spec.reserved == nil {
+			r.tell("tesd: %s %s was released already, by an earlier run with this idempotency key. The command was skipped.\n", id, newVersion(resp.Reserved, id))
+		} else if version := newVersion(resp.Changes, id); version != "" {
+			r.tell("tesd: %s is at %s.\n", id, version)
+		}
+	}
+	if r.spec.reserved != nil {
+		r.reportSkipped(ctx, c, resp)
 	}
 	return nil
 }
 
-// run runs the command to its end. Signals go to the command, which decides what they mean.
-func (j *job) run(ctx context.Context, c *client.Client, entity string) error {
-	current, err := c.Entity(ctx, entity)
+// run runs the command with the reserved versions.
+func (r *releaser) run(ctx context.Context, c *client.Client, named []string) error {
+	for _, change := range r.spec.reserved.Reserved {
+		if change.EntityID == named[0] {
+			r.spec.change = change
+		}
+		if slices.Contains(named, change.EntityID) {
+			r.tell("tesd: %s gets version %s, reservation %d.\n", change.EntityID, optional(change.NewVersion), r.spec.reserved.Reservation)
+		}
+	}
+	current, err := c.Entity(ctx, named[0])
 	if err != nil {
 		return fmt.Errorf("not started: %w", err)
 	}
-	changes, err := j.changesFile()
-	if err != nil {
-		return err
-	}
-	defer os.Remove(changes)
-	old := ""
-	if version := j.reserved.Reserved[0].OldVersion; version != nil {
-		old = *version
-	}
-	j.command.Env = append(j.Environ,
-		"TESD_ENTITY="+entity,
-		"TESD_VERSION="+j.reserved.Version(),
-		"TESD_OLD_VERSION="+old,
-		"TESD_CURRENT_VERSION="+current.Entity.CurrentVersion,
-		"TESD_RESERVATION="+number(j.reserved.Reservation),
-		"TESD_CHANGES="+changes,
-		"TESD_IDEMPOTENCY_KEY=", // it belongs to the reservation
-	)
-	if j.reserved.Replayed {
-		j.command.Env = append(j.command.Env, "TESD_RERUN=1")
-	}
-	j.command.Stdin, j.command.Stdout, j.command.Stderr = j.Stdin, j.Stdout, j.Stderr
-	j.tell("tesd: %s gets version %s, reservation %d.\n", entity, j.reserved.Version(), j.reserved.Reservation)
-	signals := make(chan os.Signal, 16)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
-	defer signal.Stop(signals)
-	j.passesSignals.Store(true)
-	defer j.passesSignals.Store(false)
-	if err := j.command.Start(); err != nil {
-		return err
-	}
-	ended := make(chan error)
-	go func() { ended <- j.command.Wait() }()
-	for {
-		select {
-		case s := <-signals:
-			if s == syscall.SIGTERM || !j.onTerminal() { // a terminal sends all others to the command itself
-				j.command.Process.Signal(s) // fails if the command has just ended
-			}
-		case err := <-ended:
-			return err
-		}
-	}
+	r.spec.current = current.Entity.CurrentVersion
+	r.spec.env = []string{"TESD_ENTITIES=" + strings.Join(named, "\n")}
+	return r.runJob(ctx, r.command, r.spec)
 }
 
-func (j *job) onTerminal() bool {
-	return terminal(j.Stderr) != nil || terminal(j.Stdout) != nil
+func (r *releaser) version() string { return optional(r.spec.change.NewVersion) }
+
+// manualEnd returns the command line that commits or abandons this reservation and no other.
+func (r *releaser) manualEnd(verb, flags string) string {
+	return fmt.Sprintf("tesd %s %d%s%s --reservation-id %s", verb, r.spec.reserved.Reservation, flags, r.target(), r.spec.reserved.TransactionID)
 }
 
-// changesFile writes all reserved versions to a new file.
-func (j *job) changesFile() (name string, err error) {
-	text, err := encodeJSON(j.reserved.Reserved, "  ")
-	if err != nil {
-		return "", err
+// explainCommit prints how to finish a release whose commit failed with err, and returns err.
+func (r *releaser) explainCommit(err error) error {
+	finish := r.manualEnd("commit", "")
+	if errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrNotFound) { // it was freed, or lost in a restore
+		finish = r.manualRecord()
 	}
-	f, err := os.CreateTemp("", "tesd-changes-*.json")
-	if err != nil {
-		return "", err
-	}
-	_, err = f.Write(text)
-	return f.Name(), errors.Join(err, f.Close())
+	r.tell("tesd: %s is published but not current. To finish the release: %s\n", r.version(), finish)
+	return err
 }
 
-// explain returns the error of a release that has a version but did not commit it.
-func (j *job) explain(e *client.ReleaseError, entity string, reuse bool) error {
-	finish := fmt.Sprintf("tesd commit %d%s", e.Reservation, j.target())
-	if e.Published {
-		if errors.Is(e.Err, client.ErrConflict) { // somebody ended the reservation
-			finish = fmt.Sprintf("tesd bump %s %s%s", e.Version, shellQuote(entity), j.target())
-		}
-		j.tell("tesd: %s is published but not current. To finish the release: %s\n", e.Version, finish)
-		return e.Err
+// manualRecord returns the command line that marks the reserved versions as released without the reservation.
+func (r *releaser) manualRecord() string {
+	var commands []string
+	for _, change := range r.spec.reserved.Reserved {
+		commands = append(commands, fmt.Sprintf("tesd record %s %s%s", shellQuote(change.EntityID), shellQuote(optional(change.NewVersion)), r.target()))
 	}
-	failed := &codeError{exitCode(e.Err), fmt.Sprintf("%s: %v", j.command.Args[0], e.Err)}
-	if exit, ok := errors.AsType[*exec.ExitError](e.Err); ok {
-		failed.code = exit.ExitCode()
-		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-			failed.code = 128 + int(status.Signal()) // as in a shell
-		}
-	}
+	return strings.Join(commands, " &&\n  ")
+}
+
+// advice describes the state of the version after the command failed, and what the user can do about it.
+func (r *releaser) advice(e *client.ReleaseError) string {
+	state := "Version " + r.version()
 	switch {
-	case e.AbandonErr != nil && reuse:
-		failed.message += fmt.Sprintf("\nVersion %s was not released, but the cluster could not be told. To let the next release get it: tesd abandon %d --reuse%s",
-			e.Version, e.Reservation, j.target())
 	case e.Reusable:
-		failed.message += fmt.Sprintf("\nVersion %s was not released. The next release can get it.", e.Version)
+		return state + " was not released. The next release can get it."
+	case errors.Is(e.AbandonErr, client.ErrConflict):
+		return state + " is already committed, but this run's part of it may be missing."
+	case errors.Is(e.AbandonErr, client.ErrNotFound):
+		return state + " has lost its reservation and can be allocated again. If it is published: " + r.manualRecord()
+	case e.AbandonErr != nil:
+		state += " was not released, but the cluster could not be told. If it is published after all: " + r.manualEnd("commit", "")
 	default:
-		failed.message += fmt.Sprintf("\nVersion %s was not released. If it is published after all: %s", e.Version, finish)
+		state += fmt.Sprintf(" was not released. If it is published after all: tesd commit %d%s", e.Reservation, r.target())
 	}
-	return failed
+	condition := "nothing was published"
+	if r.options.Key != "" {
+		condition = "no run with this key has published it or is still running"
+	}
+	return fmt.Sprintf("%s\nOther releases will skip it. To free it, if %s: %s", state, condition, r.manualEnd("abandon", " --reuse"))
 }
 
 // target returns the flags that name the cluster and the registry of this command, for another command.

@@ -1,8 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -27,15 +31,30 @@ the reservation exists.`,
 	addBumpFlags(c, &req)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reserved, and change nothing")
 	c.ValidArgsFunction = r.completeBump(nil)
-	return a.Command(c, func(ctx context.Context, args []string) error {
+	a.Command(c, func(ctx context.Context, args []string) error {
 		if err := readBump(&req, args[0], args[1:]); err != nil {
 			return err
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.ReserveResponse, error) {
-			resp, err := c.Reserve(ctx, req, key)
-			return resp, explainConflict(ctx, c, req, err)
-		}, (*Page).reserve)
+		return r.reserve(ctx, req)
 	})
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 && strings.Contains(args[0], "=") {
+			return bumpArguments(args)
+		}
+		return arguments(c.Use)(c, args)
+	}
+	return c
+}
+
+// reserve makes or previews a reservation, and prints it.
+func (r *remote) reserve(ctx context.Context, req client.BumpRequest) error {
+	if req.Targets != nil && r.format == formatVersion {
+		return Usagef("-o version needs a single entity; use -o json")
+	}
+	return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.ReserveResponse, error) {
+		resp, err := c.Reserve(ctx, req, key)
+		return resp, explainConflict(ctx, c, req, err)
+	}, (*Page).reserve)
 }
 
 func (p *Page) reserve(resp *client.ReserveResponse) {
@@ -56,14 +75,56 @@ To repeat the command does no harm.`,
 	r := a.remoteWrite(c)
 	c.Flags().StringVar(&req.Ref, "ref", "", "the git `commit` or digest that the versions stand for; the receipt signs it")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
-	return a.Command(c, func(ctx context.Context, args []string) error {
+	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
+		resp, err := c.Commit(ctx, n, req, options...)
+		if err == nil {
+			r.reportSkipped(ctx, c, resp)
+		}
+		return resp, err
+	}, (*Page).moved)
+}
+
+// reportSkipped explains why versions of a commit did not become current.
+func (a *App) reportSkipped(ctx context.Context, c *client.Client, resp *client.BumpResponse) {
+	const limit = 10
+	moved := make(map[string]bool)
+	for _, change := range resp.Changes {
+		moved[change.EntityID] = true
+	}
+	skipped := slices.DeleteFunc(slices.Clone(resp.Reserved), func(c client.Change) bool { return moved[c.EntityID] })
+	for _, change := range skipped[:min(len(skipped), limit)] {
+		version, why := optional(change.NewVersion), "A higher version is current"
+		switch now, err := c.Entity(ctx, change.EntityID); {
+		case errors.Is(err, client.ErrNotFound):
+			why = "The entity was deleted in the meantime"
+		case err != nil:
+			why = "It did not become current"
+		case now.Entity.CurrentVersion == version:
+			why = "It was already current"
+		}
+		a.tell("tesd: %s %s is released. %s.\n", change.EntityID, version, why)
+	}
+	if more := len(skipped) - limit; more > 0 {
+		a.tell("tesd: %s did not become current.\n", count(more, "more version", "more versions"))
+	}
+}
+
+// An ender commits or abandons reservation n.
+type ender func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error)
+
+// endReservation completes the commands commit and abandon. They ignore TESD_IDEMPOTENCY_KEY: a job's key belongs to
+// its reserve, and both are idempotent without one.
+func (r *remote) endReservation(c *cobra.Command, end ender, table func(*Page, *client.BumpResponse)) *cobra.Command {
+	id := c.Flags().String("reservation-id", "", "fail unless the reservation has this transaction `id`; a restored cluster reuses numbers")
+	c.Flags().Lookup("idempotency-key").Usage = "`key` of this request; the command is safe to repeat without one"
+	return r.Command(c, func(ctx context.Context, args []string) error {
 		n, err := readNumber("reservation", args[0])
 		if err != nil {
 			return err
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
-			return c.Commit(ctx, n, req, key)
-		}, (*Page).moved)
+		return showWrite(r, func(c *client.Client, _ client.WriteOption) (*client.BumpResponse, error) {
+			return end(ctx, c, n, client.IdempotencyKey(r.key), client.ReservationID(cmp.Or(*id, r.reservationID(n))))
+		}, table)
 	})
 }
 
@@ -84,17 +145,11 @@ this reservation is over.`,
 	r := a.remoteWrite(c)
 	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be given again")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
-	return a.Command(c, func(ctx context.Context, args []string) error {
-		n, err := readNumber("reservation", args[0])
-		if err != nil {
-			return err
-		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
-			return c.Abandon(ctx, n, req, key)
-		}, func(p *Page, resp *client.BumpResponse) {
-			p.Table([]string{"ENTITY", "OLD", "", "RESERVED", "NAME"}, changeRows(resp.Reserved))
-			p.outcome(resp, "")
-		})
+	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
+		return c.Abandon(ctx, n, req, options...)
+	}, func(p *Page, resp *client.BumpResponse) {
+		p.Table([]string{"ENTITY", "OLD", "", "RESERVED", "NAME"}, changeRows(resp.Reserved))
+		p.outcome(resp, "")
 	})
 }
 
@@ -164,6 +219,7 @@ If some of the entities have moved since, the command names them and changes not
   tesd revert 17 --rest --reason "wrong entity"`,
 	}
 	r := a.remoteWrite(c)
+	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted, and change nothing")
 	c.Flags().BoolVar(&req.Rest, "rest", false, "leave out the entities that have moved since")
 	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be given again; such a revert is final")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
