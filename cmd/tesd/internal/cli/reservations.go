@@ -12,14 +12,14 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// Reserve returns the command that takes versions before they become current.
+// Reserve returns the command that allocates versions without making them current.
 func Reserve(a *App) *cobra.Command {
 	var req client.BumpRequest
 	c := &cobra.Command{
 		Use:   "reserve <SCOPE | VERSION> <ENTITY> [flags]",
-		Short: "Take a version without making it current",
-		Long: `Reserves the versions that "tesd bump" would give. Nobody else gets them. "tesd commit" makes
-them current, and "tesd abandon" gives them up. "tesd release" does all of this for one command.
+		Short: "Allocate a version without making it current",
+		Long: `Reserves the versions that "tesd bump" would allocate, also for several ENTITY=SCOPE targets.
+Finish with "tesd commit" or "tesd abandon". "tesd release" does all of this around one command.
 
 A job that repeats the command with the same --idempotency-key gets the same versions, as long as
 the reservation exists.`,
@@ -69,11 +69,11 @@ func Commit(a *App) *cobra.Command {
 		Use:   "commit <RESERVATION> [flags]",
 		Short: "Make reserved versions current",
 		Long: `Makes the versions of a reservation current. Entities that have a higher version by now keep it.
-To repeat the command does no harm.`,
+The command is safe to repeat.`,
 		Example: `  tesd commit 12 --ref "$(git rev-parse HEAD)"`,
 	}
 	r := a.remoteWrite(c)
-	c.Flags().StringVar(&req.Ref, "ref", "", "the git `commit` or digest that the versions stand for; the receipt signs it")
+	c.Flags().StringVar(&req.Ref, "ref", "", "the git `commit` or digest that the versions were built from; the receipt signs it")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
 		resp, err := c.Commit(ctx, n, req, options...)
@@ -128,22 +128,22 @@ func (r *remote) endReservation(c *cobra.Command, end ender, table func(*Page, *
 	})
 }
 
-// Abandon returns the command that gives a reservation up.
+// Abandon returns the command that abandons a reservation.
 func Abandon(a *App) *cobra.Command {
 	var req client.AbandonRequest
 	c := &cobra.Command{
 		Use:   "abandon <RESERVATION> [flags]",
-		Short: "Give a reservation up",
-		Long: `Ends a reservation whose job has failed. Nobody else gets its versions, because the job may have
+		Short: "End the reservation of a failed job",
+		Long: `Ends a reservation whose job has failed. Its versions stay allocated, because the job may have
 published them, and "tesd commit" can still make them current.
 
-With --reuse you state that nothing was published. Then the next job can get the versions, and
-this reservation is over.`,
+--reuse asserts that nothing was published and that no job with these versions is still running.
+They can then be allocated again, and the reservation can no longer be committed.`,
 		Example: `  tesd abandon 12
   tesd abandon 12 --reuse --reason "the tests failed"`,
 	}
 	r := a.remoteWrite(c)
-	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be given again")
+	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
 		return c.Abandon(ctx, n, req, options...)
@@ -170,14 +170,14 @@ func Reservations(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reservations [flags]",
 		Short: "List the open reservations",
-		Long: `Lists the reservations that are neither committed nor abandoned, the oldest first. An old one
-belongs to a job that has died: commit it if the job has published its version, else abandon it.`,
+		Long: `Lists the reservations that are neither committed nor abandoned, oldest first. If the job of one
+has died, commit it if the version was published, and abandon it otherwise.`,
 		Example: `  tesd reservations
   tesd reservations --all --entity component:booking-service -o json`,
 	}
 	r := a.remote(c)
 	r.addStale(c)
-	c.Flags().BoolVar(&all, "all", false, "list also those that have ended")
+	c.Flags().BoolVar(&all, "all", false, "include reservations that have ended")
 	c.Flags().StringVar(&entity, "entity", "", "list only those with a version of this `entity`")
 	completeFlag(c, "entity", r.completeEntity())
 	return a.Command(c, func(ctx context.Context, _ []string) error {
@@ -204,15 +204,14 @@ belongs to a job that has died: commit it if the job has published its version, 
 	})
 }
 
-// Revert returns the command that takes a transaction back.
+// Revert returns the command that reverts a transaction.
 func Revert(a *App) *cobra.Command {
 	var req client.RevertRequest
 	c := &cobra.Command{
 		Use:   "revert <REVISION> [flags]",
-		Short: "Take a bump back",
-		Long: `Takes a bump, a batch or a commit back: every entity that it moved gets its previous version
-again. "tesd history" shows the revisions. The numbers stay taken, because somebody may have seen
-them. You can take a revert back, too.
+		Short: "Revert a bump",
+		Long: `Restores the versions from before a bump, batch, commit or revert. "tesd history" shows the
+revisions. The reverted versions stay allocated, because someone may have seen them.
 
 If some of the entities have moved since, the command names them and changes nothing (exit code 4).`,
 		Example: `  tesd revert 17
@@ -220,8 +219,8 @@ If some of the entities have moved since, the command names them and changes not
 	}
 	r := a.remoteWrite(c)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted, and change nothing")
-	c.Flags().BoolVar(&req.Rest, "rest", false, "leave out the entities that have moved since")
-	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be given again; such a revert is final")
+	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since")
+	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again; such a revert is final")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
 		if req.Revision, err = readNumber("revision", args[0]); err != nil {
@@ -237,7 +236,7 @@ If some of the entities have moved since, the command names them and changes not
 func readNumber(what, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return 0, Usagef("%s %q is not a number from 1 up", what, text)
+		return 0, Usagef("%s %q is not a positive integer", what, text)
 	}
 	return n, nil
 }
