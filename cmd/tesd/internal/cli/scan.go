@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/scan"
 )
 
 // Scan returns the command that makes a registry file for a checkout.
@@ -38,7 +38,7 @@ manifest has a range for the same package, this range decides "from".`,
 		if len(args) > 0 {
 			dir = args[0]
 		}
-		found, err := workspace.Scan(dir)
+		found, err := scan.Scan(dir)
 		for _, note := range found.Notes {
 			a.tell("%s\n", printable(note))
 		}

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/scan"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -16,7 +16,7 @@ func (a *App) updateRegistry(path string, found []fsm.Entity) error {
 	if err != nil {
 		return err
 	}
-	updated, notes, err := registryfile.Merge(text, found, workspace.IsManifest)
+	updated, notes, err := registryfile.Merge(text, found, scan.IsManifest)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

@@ -1,100 +1,162 @@
 package workspace
 
 import (
+	"cmp"
+	"errors"
 	"path"
 	"slices"
 	"strings"
 
-	"deps.dev/util/semver"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
-// cargo reads Cargo workspaces and single crates.
-func (s *scanner) cargo() {
-	for _, top := range s.tops("Cargo.toml", "") {
-		root := s.read(path.Join(top, "Cargo.toml"), (*manifest).readTOML)
-		if root == nil {
+// cargo reads Cargo.toml.
+type cargo struct{}
+
+func (cargo) String() string { return Cargo }
+
+func (cargo) spell(_ *member, v string) (string, error) {
+	if parsed := cargoSyntax.parse(v); parsed.String() != v {
+		return "", errors.New("a crate needs a strict SemVer version")
+	}
+	return v, nil
+}
+
+func (c cargo) load(l *loader) {
+	seen := make(map[string]bool)
+	for _, dir := range l.tree.dirs["Cargo.toml"] {
+		if seen[dir] || l.isOutside(dir) {
 			continue
 		}
-		workspace := root.top.get("workspace")
-		excluded := func(dir string) bool {
-			return slices.ContainsFunc(workspace.get("exclude").all(), func(v *value) bool { return within(dir, path.Join(top, v.text)) })
+		if root := l.parse(path.Join(dir, "Cargo.toml"), true); root.Get("package", "workspace") == nil {
+			c.loadWorkspace(l, dir, root, seen, false)
 		}
-		dirs := append([]string{top}, s.members(top, "Cargo.toml", workspace.get("members").all(), root, excluded)...)
-		for i := 0; i < len(dirs); i++ { // grows, because what members need by their paths are members, too
-			m := root
-			if i > 0 {
-				m = s.read(path.Join(dirs[i], "Cargo.toml"), (*manifest).readTOML)
+	}
+	for _, dir := range l.tree.dirs["Cargo.toml"] {
+		if !seen[dir] {
+			c.loadWorkspace(l, dir, l.parse(path.Join(dir, "Cargo.toml"), false), seen, true)
+		}
+	}
+}
+
+// loadWorkspace adds the crate or workspace at top with its members, which include the path dependencies below it.
+func (c cargo) loadWorkspace(l *loader, top string, root *manifest.Value, seen map[string]bool, outside bool) {
+	if root == nil {
+		return
+	}
+	workspace := root.Get("workspace")
+	excluded := func(dir string) bool {
+		return slices.ContainsFunc(workspace.All("exclude"), func(v *manifest.Value) bool { return within(dir, path.Join(top, v.Text)) })
+	}
+	dirs := []string{top}
+	for _, pattern := range workspace.All("members") {
+		var found []string
+		if outside {
+			found = l.tree.match(top, pattern.Text, "Cargo.toml")
+		} else {
+			found = l.expand(top, pattern, "Cargo.toml")
+		}
+		dirs = append(dirs, slices.DeleteFunc(found, func(dir string) bool { return isGlob(pattern.Text) && excluded(dir) })...)
+	}
+	settings := l.add(top, top, root.File, nil)
+	for _, table := range append([]*manifest.Value{workspace.Get("dependencies")}, root.All("patch")...) {
+		for _, v := range table.All() {
+			c.require(settings, v, root, Dev)
+		}
+	}
+	for i := 0; i < len(dirs); i++ {
+		dir := dirs[i]
+		if seen[dir] {
+			continue
+		}
+		content := l.parse(path.Join(dir, "Cargo.toml"), !outside)
+		if seen[dir], l.covered[dir] = true, true; content == nil {
+			continue
+		}
+		owner, ownerDir := root, top
+		if workspace == nil || content.Get("workspace") != nil {
+			owner, ownerDir = content, dir
+		}
+		m := c.add(l, dir, ownerDir, content, owner)
+		m.outside = outside || workspace == nil && dir != top && auxiliary(dir) && !l.wanted[dir]
+		for _, d := range m.requires {
+			if d.linked && within(d.dir, top) && !excluded(d.dir) && l.tree.has(d.dir, "Cargo.toml") {
+				dirs = append(dirs, d.dir)
 			}
-			if m == nil {
+		}
+	}
+}
+
+// add adds a crate. What it inherits is in root, the manifest of its workspace.
+func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *member {
+	field := func(name string) *manifest.Value {
+		if content.Str("package", name, "workspace") == "true" {
+			return root.Get("workspace", "package", name)
+		}
+		return content.Get("package", name)
+	}
+	m := l.add(dir, top, content.File, field("name"))
+	m.setVersion(field("version"))
+	publish := field("publish")
+	m.private = m.version == "" || publish != nil && publish.Text != "true" && len(publish.All()) == 0
+	for _, target := range append([]*manifest.Value{content}, content.All("target")...) {
+		for _, table := range target.All() {
+			kind := Runtime
+			switch strings.ReplaceAll(table.Key.Text, "_", "-") {
+			case "dev-dependencies":
+				kind = Dev
+			case "dependencies", "build-dependencies":
+			default:
 				continue
 			}
-			for _, n := range s.addCrate(m, root) {
-				dir := path.Join(dirs[i], n)
-				if workspace != nil && within(dir, top) && !excluded(dir) && slices.Contains(s.folders["Cargo.toml"], dir) && !slices.Contains(dirs, dir) {
-					dirs = append(dirs, dir)
-				}
+			for _, v := range table.All() {
+				c.require(m, v, root, kind)
+			}
+		}
+	}
+	return m
+}
+
+// require adds a dependency if a path or a patch makes it local. All others come from a registry or from git.
+func (cargo) require(m *member, v, root *manifest.Value, kind Kind) {
+	from := m.dir
+	if v.Str("workspace") == "true" {
+		if v, from = root.Get("workspace", "dependencies", v.Key.Text), m.root; v == nil {
+			return
+		}
+	}
+	d := &Dependency{Kind: kind, syntax: cargoSyntax, name: cmp.Or(v.Str("package"), v.Key.Text)}
+	d.at = cmp.Or(v.Get("version"), v).Span
+	d.Range = d.at.Text
+	source := cmp.Or(v.Str("git"), v.Str("registry"), "crates-io")
+	if dir := v.Get("path"); dir != nil {
+		d.dir, d.linked = path.Join(from, dir.Text), true
+	} else if dir := root.Get("patch", source, d.name, "path"); dir != nil {
+		d.dir = path.Join(m.root, dir.Text)
+	} else {
+		return
+	}
+	m.requires = append(m.requires, d)
+}
+
+func (c cargo) updateLock(e *editor, root string, _ []*member) {
+	lock := e.lockFile(root, "Cargo.lock")
+	for _, entry := range slices.Concat(lock.All("package"), lock.All("patch", "unused")) {
+		if entry.Get("source") == nil {
+			e.copyVersion(entry, e.find(c, root, entry.Str("name")))
+		}
+		// An ambiguous name is followed by the version and, if that is not enough, by a remote source.
+		for _, v := range entry.All("dependencies") {
+			name, version, _ := strings.Cut(v.Text, " ")
+			if m := e.find(c, root, name); e.moved[m] != "" && version == m.version && hasLocalCrate(lock, m) {
+				e.replace(v.Span, name+" "+e.moved[m], m.pkg)
 			}
 		}
 	}
 }
 
-// addCrate adds a crate, and returns the paths in its dependencies. What it inherits is in the manifest of the workspace.
-func (s *scanner) addCrate(m, root *manifest) (paths []string) {
-	p := &pkg{system: semver.Cargo}
-	read := func(tables *value) {
-		for _, kind := range []string{"dev-dependencies", "dependencies", "build-dependencies"} {
-			for _, v := range tables.get(kind).all() {
-				n := need{name: v.name, dev: kind == "dev-dependencies"}
-				in := m
-				if v.get("workspace").isTrue() {
-					if v = root.top.get("workspace", "dependencies", v.name); v == nil {
-						continue // cargo refuses it
-					}
-					in = root
-				}
-				if dir := v.get("path"); dir != nil {
-					paths = append(paths, relative(in, root, m, dir.text))
-				}
-				if renamed := v.get("package"); renamed != nil {
-					n.name = renamed.text
-				}
-				version := v
-				if v.kind == '{' {
-					version = v.get("version")
-				}
-				if version != nil { // else it is needed by its path or from git, whatever its version
-					n.text, n.at = version.text, in.whole(version)
-					n.at.named = v
-					p.needs = append(p.needs, n)
-				}
-			}
-		}
-	}
-	read(m.top)
-	for _, target := range m.top.get("target").all() {
-		read(target)
-	}
-	crate := m.top.get("package")
-	if crate == nil {
-		return paths
-	}
-	name, version, in := crate.get("name"), crate.get("version"), m
-	if version.get("workspace").isTrue() {
-		version, in, p.shared = root.top.get("workspace", "package", "version"), root, root.path
-	}
-	if p.id, p.version = name.str(), version.str(); version != nil {
-		p.at = in.whole(version)
-	}
-	publish := crate.get("publish")
-	s.add(p, m, name, version == nil || publish != nil && publish.kind == 'f')
-	return paths
-}
-
-// relative returns a path in the manifest of the workspace as one from the folder of a member.
-func relative(in, root, m *manifest, dir string) string {
-	if in == m || in != root {
-		return dir
-	}
-	up := strings.Repeat("../", strings.Count(strings.TrimPrefix(m.path, strings.TrimSuffix(root.path, "Cargo.toml")), "/"))
-	return up + dir
+func hasLocalCrate(lock *manifest.Value, m *member) bool {
+	return slices.ContainsFunc(lock.All("package"), func(entry *manifest.Value) bool {
+		return entry.Str("name") == m.name && entry.Get("source") == nil
+	})
 }

@@ -1,165 +1,202 @@
 package workspace
 
 import (
-	"bytes"
-	"os/exec"
+	"cmp"
+	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
-	"deps.dev/util/semver"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
-	gosemver "golang.org/x/mod/semver"
+	"golang.org/x/mod/semver"
 )
 
-// goModule is a module of the checkout, before its version is known.
-type goModule struct {
-	dir  string
-	in   *manifest
-	file *modfile.File
+// golang reads go.mod. The version of a module is in its tags, and sometimes in versions.yaml, the file of
+// OpenTelemetry's multimod.
+type golang struct{}
+
+func (golang) String() string { return Go }
+
+func (golang) spell(m *member, v string) (string, error) {
+	tag := "v" + v
+	if semver.Canonical(tag) != tag {
+		return "", errors.New("a Go module needs a strict SemVer version without build metadata")
+	}
+	if prefix, major, _ := module.SplitPathVersion(m.name); module.CheckPathMajor(tag, major) != nil {
+		if semver.Compare(semver.Major(tag), "v2") >= 0 {
+			prefix += (major + "/")[:1] + semver.Major(tag)
+		}
+		return "", fmt.Errorf("this major version needs the module path %s", prefix)
+	}
+	for _, r := range m.retracted {
+		if semver.Compare(r[0], tag) <= 0 && semver.Compare(tag, r[1]) <= 0 {
+			return "", errors.New("go.mod retracts it")
+		}
+	}
+	return v, nil
 }
 
-// goModules reads Go modules. Their versions are the tags of git. Without a tag it is that in versions.yaml, the file
-// of OpenTelemetry's multimod, or the highest one that another module requires.
-func (s *scanner) goModules() {
-	var modules []goModule
-	for _, dir := range s.folders["go.mod"] {
-		if ignored(dir) {
-			continue
-		}
-		var file *modfile.File
-		m := s.read(path.Join(dir, "go.mod"), func(m *manifest) (err error) {
-			file, err = modfile.Parse(m.path, m.text, nil)
-			return err // it has the file and the line
-		})
-		switch {
-		case m == nil:
-		case file.Module == nil:
-			s.fail(m, 0, "the module has no name")
-		default:
-			modules = append(modules, goModule{dir, m, file})
-		}
-	}
-	if len(modules) == 0 {
-		return
-	}
-	sets, required := s.moduleSets(), make(map[string]string)
-	for _, m := range modules {
-		for _, r := range m.file.Require {
-			if v := r.Mod; !module.IsPseudoVersion(v.Version) && gosemver.Compare(v.Version, required[v.Path]) > 0 {
-				required[v.Path] = v.Version
-			}
-		}
-	}
-	prefix, tags := gitTags(s.dir)
-	for _, m := range modules {
-		name := m.file.Module.Mod.Path
-		at := m.file.Module.Syntax.Start.Byte
-		set, inSet := sets[name]
-		if inSet && set.version == "" {
-			s.note(m.in, at, "%s is left out of the releases in versions.yaml", name)
-			continue
-		}
-		version := newestTag(tags, path.Join(prefix, m.dir), name)
-		if version == "" {
-			version = set.version
-		}
-		if version == "" {
-			if version = required[name]; version == "" {
-				version = "v0.0.0"
-			}
-			s.note(m.in, at, "%s has no tag with its version, so it starts at %s", name, version[1:])
-		}
-		p := &pkg{id: name, system: semver.Go, version: version[1:], at: set.at, shared: set.name}
-		for _, r := range m.file.Require {
-			if module.IsPseudoVersion(r.Mod.Version) { // a commit, or what stands there beside a replace directive
-				continue
-			}
-			line := m.in.text[r.Syntax.Start.Byte:r.Syntax.End.Byte]
-			start := r.Syntax.Start.Byte + bytes.LastIndex(line, []byte(r.Mod.Version))
-			major := gosemver.Major(r.Mod.Version)[1:]
-			if major == "0" || major == "1" { // all others have a path of their own
-				major = "[01]"
-			}
-			v := &value{key: r.Syntax.Start.Byte + bytes.Index(line, []byte(r.Mod.Path))}
-			p.needs = append(p.needs, need{name: r.Mod.Path, text: r.Mod.Version, dev: r.Indirect,
-				at: &place{m.in, v, v, start, start + len(r.Mod.Version), major + `\.`}})
-		}
-		s.add(p, m.in, &value{start: at}, false)
-	}
-}
+// updateLock does nothing: go.sum has no checksums of local modules.
+func (golang) updateLock(*editor, string, []*member) {}
 
-// ignored reports whether the go command ignores a folder.
-func ignored(dir string) bool {
-	return slices.ContainsFunc(strings.Split(dir, "/"), func(name string) bool {
-		return name == "vendor" || name == "testdata" || name[0] == '_'
-	})
-}
-
-// gitTags returns the tags of the repository that a folder is in, and the path of the folder there. Without git there
-// are none.
-func gitTags(dir string) (prefix string, tags []string) {
-	where, err := exec.Command("git", "-C", dir, "rev-parse", "--show-prefix").Output()
-	if err != nil {
-		return "", nil
-	}
-	list, err := exec.Command("git", "-C", dir, "tag", "--list").Output()
-	if err != nil {
-		return "", nil
-	}
-	return strings.TrimSpace(string(where)), strings.Fields(string(list))
-}
-
-// newestTag returns the highest version of the module in a folder; "" if it has no tag.
-func newestTag(tags []string, dir, name string) (newest string) {
-	_, major, _ := module.SplitPathVersion(name)
-	if base := path.Base(dir); major != "" && "/"+base == major { // a new major version can have a folder, which tags do not name
+// GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the repository.
+func GoTagPrefix(name, dir string) string {
+	if _, major, _ := module.SplitPathVersion(name); major == "/"+path.Base(dir) { // tags omit a major subdirectory
 		dir = path.Dir(dir)
 	}
-	prefix := ""
-	if dir != "." && dir != "" {
-		prefix = dir + "/"
-	}
-	for _, tag := range tags {
-		version, ok := strings.CutPrefix(tag, prefix)
-		if ok && gosemver.Canonical(version) == version && module.CheckPathMajor(version, major) == nil && gosemver.Compare(version, newest) > 0 {
-			newest = version
+	return path.Join(dir, "v")
+}
+
+func (g golang) load(l *loader) {
+	first := len(l.members)
+	var shared []goReplace
+	if f, err := l.dir.Read("go.work"); err == nil {
+		if work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil); err == nil {
+			shared = goReplaces(f, ".", work.Replace)
 		}
 	}
-	return newest
+	for _, dir := range l.tree.dirs["go.mod"] {
+		g.add(l, dir, shared)
+	}
+	modules := make(map[string]*member)
+	for _, m := range l.members[first:] {
+		if !m.outside {
+			modules[m.name] = m
+		}
+	}
+	// Until the tags are known, the best guess for a version is the highest that is required.
+	for _, m := range l.members[first:] {
+		for _, d := range m.requires {
+			to := modules[d.name]
+			if to == nil || m.outside || module.IsPseudoVersion(d.Range) || semver.Compare(d.Range, "v"+to.version) <= 0 {
+				continue
+			}
+			if v, err := to.spell(d.Range[1:]); err == nil {
+				to.version = v
+			}
+		}
+	}
+	if len(modules) > 0 {
+		g.loadModuleSets(l, modules)
+	}
 }
 
-// moduleSet is what versions.yaml says of a module. The version of one that is not released is empty.
-type moduleSet struct {
-	name, version string
-	at            *place
+func (g golang) add(l *loader, dir string, shared []goReplace) {
+	name := path.Join(dir, "go.mod")
+	outside := !l.wanted[dir] && dir != "." && slices.ContainsFunc(strings.Split(dir, "/"), func(name string) bool {
+		return name == "vendor" || name == "testdata" || name[0] == '_' || name[0] == '.' // as for the go command
+	})
+	required := !outside && !auxiliary(dir)
+	f, err := l.dir.Read(name)
+	if err != nil {
+		l.parse(name, required) // reports it
+		return
+	}
+	mod, err := modfile.Parse(name, []byte(f.Text), nil)
+	if err != nil && required {
+		l.Errors, l.broken = append(l.Errors, err), append(l.broken, f)
+	}
+	if err != nil || mod.Module == nil { // an empty go.mod only cuts a directory out of the module around it
+		return
+	}
+	m := l.add(dir, dir, f, nil)
+	m.name, m.at = mod.Module.Mod.Path, f.Span(mod.Module.Syntax.Start.Byte, mod.Module.Syntax.End.Byte)
+	_, major, _ := module.SplitPathVersion(m.name)
+	m.version = cmp.Or(module.PathMajorPrefix(major), "v0")[1:] + ".0.0"
+	m.tagsOnly, m.outside, m.private = true, outside, auxiliary(dir)
+	for _, r := range mod.Retract {
+		m.retracted = append(m.retracted, [2]string{r.Low, r.High})
+	}
+	replaces := make(map[module.Version]goReplace)
+	for _, r := range append(goReplaces(f, dir, mod.Replace), shared...) {
+		replaces[r.old] = r
+	}
+	downloaded := goChecksums(l, dir)
+	for _, r := range mod.Require {
+		d := &Dependency{syntax: goSyntax, name: r.Mod.Path, Range: r.Mod.Version, at: goVersion(f, r.Syntax, r.Mod)}
+		if r.Indirect {
+			d.Kind = Dev
+		}
+		replace, exact := replaces[r.Mod]
+		if exact {
+			d.copies = []manifest.Span{replace.at}
+		} else {
+			replace = replaces[module.Version{Path: d.name}]
+		}
+		d.dir = replace.dir
+		d.linked = d.dir != "" && !isPlaceholder(d.Range)
+		// A module that is downloaded cannot require a version before that is pushed.
+		d.remote = d.at.Text == "" || d.dir == "" && (replace.old.Path != "" || downloaded[d.name])
+		m.requires = append(m.requires, d)
+	}
 }
 
-// moduleSets reads versions.yaml, by the paths of the modules.
-func (s *scanner) moduleSets() map[string]moduleSet {
-	if !slices.Contains(s.folders["versions.yaml"], ".") {
-		return nil
+// isPlaceholder reports whether a version is one of those that people and the go command write for a replaced module.
+func isPlaceholder(v string) bool {
+	base, err := module.PseudoVersionBase(v)
+	return v == "v0.0.0" || err == nil && base == ""
+}
+
+// goChecksums returns the modules in a go.sum.
+func goChecksums(l *loader, dir string) map[string]bool {
+	names := make(map[string]bool)
+	if f, err := l.dir.Read(path.Join(dir, "go.sum")); err == nil {
+		for line := range strings.Lines(f.Text) {
+			name, _, _ := strings.Cut(line, " ")
+			names[name] = true
+		}
 	}
-	m := s.read("versions.yaml", (*manifest).readYAML)
-	if m == nil {
-		return nil
+	return names
+}
+
+// A goReplace is a replace directive.
+type goReplace struct {
+	old module.Version
+	at  manifest.Span // of old.Version
+	dir string        // empty if the replacement is another module
+}
+
+func goReplaces(f *manifest.File, dir string, directives []*modfile.Replace) (all []goReplace) {
+	for _, r := range directives {
+		replace := goReplace{old: r.Old, at: goVersion(f, r.Syntax, r.Old)}
+		if r.New.Version == "" {
+			replace.dir = path.Join(dir, r.New.Path)
+		}
+		all = append(all, replace)
 	}
-	sets := make(map[string]moduleSet)
-	for _, set := range m.top.get("module-sets").all() {
-		version := set.get("version")
-		if !gosemver.IsValid(version.str()) {
-			s.fail(m, set.start, "%s has no version such as v1.2.3", set.name)
+	return all
+}
+
+// goVersion returns the span of the version that follows a module path. It is empty unless the version is canonical.
+func goVersion(f *manifest.File, line *modfile.Line, mod module.Version) manifest.Span {
+	text, _, _ := strings.Cut(f.Text[line.Start.Byte:line.End.Byte], "=>")
+	i := strings.LastIndex(text, mod.Version)
+	if i < 0 {
+		return f.Span(line.Start.Byte, line.Start.Byte)
+	}
+	return f.Span(line.Start.Byte+i, line.Start.Byte+i+len(mod.Version))
+}
+
+func (golang) loadModuleSets(l *loader, modules map[string]*member) {
+	root := l.parse("versions.yaml", l.tree.has(".", "versions.yaml"))
+	for _, set := range root.All("module-sets") {
+		if !semver.IsValid(set.Str("version")) {
+			l.fail(set.Key, "%s has no version such as v1.2.3", set.Key.Text)
 			continue
 		}
-		at := m.whole(version)
-		at.start++ // after the v
-		for _, name := range set.get("modules").all() {
-			sets[name.text] = moduleSet{set.name, version.text, at}
+		for _, name := range set.All("modules") {
+			if m := modules[name.Text]; m != nil {
+				m.private = false
+				m.setVersion(set.Get("version"))
+			}
 		}
 	}
-	for _, name := range m.top.get("excluded-modules").all() {
-		sets[name.text] = moduleSet{}
+	for _, name := range root.All("excluded-modules") {
+		if m := modules[name.Text]; m != nil {
+			m.skip = m.name + " is excluded in versions.yaml, so it is left out"
+		}
 	}
-	return sets
 }

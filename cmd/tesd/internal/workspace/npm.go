@@ -1,64 +1,178 @@
 package workspace
 
 import (
+	"cmp"
 	"path"
 	"slices"
+	"strings"
 
 	"deps.dev/util/semver"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
-// npm reads the workspaces of npm, pnpm and Yarn, and single packages.
-func (s *scanner) npm() {
-	tops := s.tops("package.json", "")
-	for i := 0; i < len(tops); i++ {
-		top := tops[i]
-		root := s.read(path.Join(top, "package.json"), (*manifest).readJSON)
-		if root == nil {
+// npm reads package.json, and the workspaces of npm, pnpm, Yarn, Bun and Lerna.
+type npm struct{}
+
+func (npm) String() string { return NPM }
+
+func (npm) spell(_ *member, v string) (string, error) { return v, nil }
+
+func (n npm) load(l *loader) {
+	seen := make(map[string]bool)
+	for _, dir := range parentsFirst(l.tree.dirs["package.json"], l.tree.dirs["pnpm-workspace.yaml"]) {
+		if !seen[dir] && !l.isOutside(dir) {
+			n.loadWorkspace(l, dir, seen)
+		}
+	}
+	for _, dir := range l.tree.dirs["package.json"] {
+		if seen[dir] {
 			continue
 		}
-		patterns, in := root.top.get("workspaces"), root
-		if inner := patterns.get("packages"); inner != nil { // the form of Yarn
-			patterns = inner
+		if root := l.parse(path.Join(dir, "package.json"), false); root != nil {
+			n.add(l, dir, dir, root).outside = true
 		}
-		if slices.Contains(s.folders["pnpm-workspace.yaml"], top) {
-			if in = s.read(path.Join(top, "pnpm-workspace.yaml"), (*manifest).readYAML); in == nil {
-				continue
+	}
+}
+
+func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
+	read := func(base string) *manifest.Value { return l.parse(path.Join(top, base), l.tree.has(top, base)) }
+	root, pnpm, lerna := read("package.json"), read("pnpm-workspace.yaml"), read("lerna.json")
+	if cmp.Or(root, pnpm) == nil {
+		return
+	}
+	patterns := cmp.Or(pnpm.Get("packages"), npmPatterns(root), lerna.Get("packages"))
+	dirs := n.expand(l, top, patterns.All(), pnpm != nil)
+	if patterns == nil && lerna != nil {
+		dirs = l.tree.match(top, "packages/*", "package.json")
+	}
+	first := len(l.members)
+	m := n.add(l, top, top, cmp.Or(root, pnpm))
+	if len(dirs) > 0 && !slices.Contains(dirs, top) && !l.wanted[top] {
+		if m.private {
+			m.skip = "the root of the workspace is private, so it is left out"
+		} else if m.version == "" {
+			m.skip = "the root of the workspace has no version, so it is left out"
+		}
+	}
+	seen[top], l.covered[top] = true, len(dirs) > 0 || m.version != "" && !m.private
+	n.addSettings(l.add(top, top, m.at.File, nil), root, pnpm, l.parse(path.Join(top, ".yarnrc.yml"), false))
+	// Only Yarn follows the workspaces of members.
+	nested := pnpm == nil && !l.tree.has(top, "package-lock.json", "bun.lock")
+	for i := 0; i < len(dirs); i++ {
+		if dir := dirs[i]; !seen[dir] {
+			seen[dir], l.covered[dir] = true, true
+			if content := l.parse(path.Join(dir, "package.json"), true); content != nil {
+				if n.add(l, dir, top, content); nested {
+					dirs = append(dirs, n.expand(l, dir, npmPatterns(content).All(), false)...)
+				}
 			}
-			patterns = in.top.get("packages")
 		}
-		if patterns == nil && root.top.get("version") == nil { // it may be only for tools
-			s.note(root, 0, "it has no version, so it is left out")
-			tops = append(tops, s.tops("package.json", top)...)
+	}
+	locked := l.tree.has(top, "package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb")
+	fixed := !npmSyntax.parse(lerna.Str("version")).IsZero()
+	for _, m := range l.members[first:] {
+		if m.locked = locked; fixed && m.version != "" {
+			m.addLocation(location{Span: lerna.Get("version").Span, highest: true})
+		}
+	}
+}
+
+func npmPatterns(root *manifest.Value) *manifest.Value {
+	if list := root.Get("workspaces"); list != nil && list.Kind == manifest.Array {
+		return list
+	}
+	return root.Get("workspaces", "packages")
+}
+
+// expand returns the directories that a list of patterns selects. A negated pattern applies wherever it is in the
+// list, except that npm drops it if it matches a later pattern.
+func (npm) expand(l *loader, top string, patterns []*manifest.Value, pnpm bool) (dirs []string) {
+	var negated []string
+	for _, p := range patterns {
+		if pattern, ok := strings.CutPrefix(p.Text, "!"); ok {
+			negated = append(negated, pattern)
 			continue
 		}
-		members := s.members(top, "package.json", patterns.all(), in, func(string) bool { return false })
-		private := root.top.get("private").isTrue()
-		switch {
-		case patterns != nil && private:
-			s.note(root, 0, "the root of the workspace is private, so it is left out")
-		case patterns != nil && root.top.get("version") == nil:
-			s.note(root, 0, "the root of the workspace has no version, so it is left out")
-		default:
-			s.addNPM(root, private)
+		dirs = append(dirs, l.expand(top, p, "package.json")...)
+		negated = slices.DeleteFunc(negated, func(pattern string) bool { return !pnpm && matches(top, pattern, path.Join(top, p.Text)) })
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool {
+		return slices.ContainsFunc(negated, func(pattern string) bool { return matches(top, pattern, dir) })
+	})
+}
+
+func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
+	m := l.add(dir, top, root.File, root.Get("name"))
+	m.setVersion(root.Get("version"))
+	m.private = root.Str("private") == "true"
+	fields := []string{Runtime: "dependencies", Dev: "devDependencies", Peer: "peerDependencies", Optional: "optionalDependencies"}
+	for kind, field := range fields {
+		for _, v := range root.All(field) {
+			n.require(m, v, field, Kind(kind))
 		}
-		for _, dir := range members {
-			if m := s.read(path.Join(dir, "package.json"), (*manifest).readJSON); m != nil {
-				s.addNPM(m, m.top.get("private").isTrue())
+	}
+	return m
+}
+
+// The fields of the ranges that apply to a whole workspace. The name of a catalog follows catalogField.
+const (
+	overridesField = "overrides"
+	catalogField   = "catalog:"
+)
+
+// addSettings adds the overrides and catalogs of a workspace to a member without a name, so that they release nothing.
+func (n npm) addSettings(m *member, root, pnpm, yarn *manifest.Value) {
+	for _, settings := range []*manifest.Value{root, root.Get("pnpm"), root.Get("workspaces"), pnpm, yarn} {
+		for _, v := range slices.Concat(settings.All("overrides"), settings.All("resolutions")) {
+			n.require(m, v, overridesField, Dev)
+		}
+		for _, v := range settings.All("catalog") {
+			n.require(m, v, catalogField+"default", Dev)
+		}
+		for _, catalog := range settings.All("catalogs") {
+			for _, v := range catalog.All() {
+				n.require(m, v, catalogField+catalog.Key.Text, Dev)
 			}
 		}
 	}
 }
 
-func (s *scanner) addNPM(m *manifest, private bool) {
-	name, version := m.top.get("name"), m.top.get("version")
-	p := &pkg{id: name.str(), system: semver.NPM, version: version.str()}
-	if version != nil {
-		p.at = m.whole(version)
+func (npm) require(m *member, v *manifest.Value, field string, kind Kind) {
+	d := &Dependency{Kind: kind, at: v.Span, field: field, key: v.Key.Text, name: v.Key.Text}
+	m.requires = append(m.requires, d)
+	if d.Range, d.linked = strings.CutPrefix(v.Text, "workspace:"); !d.linked {
+		return
 	}
-	for _, field := range []string{"dependencies", "devDependencies", "peerDependencies", "optionalDependencies"} {
-		for _, v := range m.top.get(field).all() {
-			p.needs = append(p.needs, need{name: v.name, text: v.text, dev: field == "devDependencies", at: m.whole(v)})
+	if strings.HasPrefix(d.Range, ".") {
+		d.dir, d.Range = path.Join(m.dir, d.Range), "*"
+	} else if i := strings.LastIndexByte(d.Range, '@'); i > 0 && !strings.Contains(d.Range[i:], "/") { // an alias
+		d.name, d.Range = d.Range[:i], d.Range[i+1:]
+	}
+}
+
+// resolveNPM completes the requirements that refer to packages. The work would be wasted on all others.
+func (l *loader) resolveNPM() {
+	for _, m := range l.members {
+		if m.ecosystem != (npm{}) {
+			continue
+		}
+		last := make(map[string]*Dependency)
+		for _, d := range slices.Backward(m.requires) {
+			last[d.key] = cmp.Or(last[d.key], d)
+			d.last = last[d.key]
+			switch {
+			case d.linked && (d.Range == "^" || d.Range == "~"):
+				d.implicit = true
+			case d.linked && (d.Range == "*" || d.Range == "" || !isNPMRange(d.Range)): // or a path from the root
+				d.implicit, d.Range = true, ""
+			case !d.linked:
+				d.remote = d.remote || !isNPMRange(d.Range) || l.pnpmDownloads(m, d)
+			}
 		}
 	}
-	s.add(p, m, name, private)
+}
+
+func isNPMRange(text string) bool {
+	_, err := semver.NPM.ParseConstraint(text)
+	return err == nil
 }

@@ -1,107 +1,232 @@
 package workspace
 
 import (
+	"cmp"
+	"errors"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"deps.dev/util/pypi"
-	"deps.dev/util/semver"
-	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
-// python reads the workspaces of uv, and single packages.
-func (s *scanner) python() {
-	tops := s.tops("pyproject.toml", "")
-	for i := 0; i < len(tops); i++ {
-		top := tops[i]
-		root := s.read(path.Join(top, "pyproject.toml"), (*manifest).readTOML)
-		if root == nil {
+// python reads pyproject.toml, setup.cfg and the literals in setup.py, and the workspaces of uv.
+type python struct{}
+
+func (python) String() string { return Python }
+
+// spell also accepts the SemVer pre-releases that have a counterpart: 1.0.0-rc.1 is 1.0.0rc1.
+func (python) spell(_ *member, v string) (string, error) {
+	parsed := pythonSyntax.parse(v)
+	if parsed.IsZero() || !parsed.IsPrerelease() && npmSyntax.parse(v).IsPrerelease() { // 1.0.0-0 is a post-release
+		return "", errors.New("PEP 440 has only the pre-releases a, b, rc and dev")
+	}
+	if strings.Contains(v, "-") {
+		v = pypi.CanonVersion(v)
+	}
+	return v, nil
+}
+
+func (p python) load(l *loader) {
+	roots := make(map[string]string) // of the members that a workspace declares
+	l.sources = make(map[string]map[string]*manifest.Value)
+	first := len(l.members)
+	for _, dir := range parentsFirst(l.tree.dirs["pyproject.toml"], l.tree.dirs["setup.cfg"], l.tree.dirs["setup.py"]) {
+		outside := roots[dir] == "" && l.isOutside(dir)
+		root := l.parse(path.Join(dir, "pyproject.toml"), !outside && l.tree.has(dir, "pyproject.toml"))
+		m := p.add(l, dir, cmp.Or(roots[dir], dir), root)
+		if m == nil {
 			continue
 		}
-		workspace := root.top.get("tool", "uv", "workspace")
-		if workspace == nil && root.top.get("project") == nil { // only for tools
-			tops = append(tops, s.tops("pyproject.toml", top)...)
+		if m.outside = outside; outside {
 			continue
 		}
-		excluded := func(dir string) bool {
-			return slices.ContainsFunc(workspace.get("exclude").all(), func(v *value) bool {
-				return doublestar.MatchUnvalidated(path.Join(top, v.text), dir)
-			})
+		workspace := cmp.Or(root.Get("tool", "uv", "workspace"), root.Get("tool", "rye", "workspace"))
+		l.covered[dir] = workspace != nil || m.name != "" && !m.private
+		for _, pattern := range workspace.All("members") {
+			for _, found := range l.expand(dir, pattern, "pyproject.toml") {
+				if !slices.ContainsFunc(workspace.All("exclude"), func(v *manifest.Value) bool { return matches(dir, v.Text, found) }) {
+					roots[found] = dir
+				}
+			}
 		}
-		s.addPython(root)
-		for _, dir := range s.members(top, "pyproject.toml", workspace.get("members").all(), root, excluded) {
-			if m := s.read(path.Join(dir, "pyproject.toml"), (*manifest).readTOML); m != nil {
-				s.addPython(m)
+		for _, d := range m.requires {
+			if d.dir != "" && !auxiliary(d.dir) {
+				roots[d.dir] = cmp.Or(roots[d.dir], d.dir)
 			}
 		}
 	}
+	for _, m := range l.members[first:] {
+		if root := roots[m.dir]; root != "" { // it can come before the manifest that declares it
+			m.root, m.outside = root, false
+		}
+		m.locked = l.tree.has(m.root, "uv.lock", "poetry.lock", "pdm.lock")
+	}
 }
 
-func (s *scanner) addPython(m *manifest) {
-	project := m.top.get("project")
-	if project == nil { // only the settings of tools
+// add adds the project in a directory. Its pyproject.toml, root, can be nil.
+func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
+	project := &pythonProject{loader: l, root: root}
+	if l.tree.has(dir, "setup.cfg") {
+		project.cfg = l.parse(path.Join(dir, "setup.cfg"), false)
+	}
+	if l.tree.has(dir, "setup.py") {
+		project.script, _ = l.dir.Read(path.Join(dir, "setup.py"))
+	}
+	poetry := root.Get("tool", "poetry")
+	name := cmp.Or(root.Get("project", "name"), poetry.Get("name"), project.cfg.Get("metadata", "name"), project.setupArgument("name"))
+	if cmp.Or(name, root) == nil {
+		return nil
+	}
+	m := l.add(dir, top, cmp.Or(name, root).File, name)
+	classifiers := slices.Concat(root.All("project", "classifiers"), poetry.All("classifiers"))
+	m.private = root.Str("tool", "uv", "package") == "false" || poetry.Str("package-mode") == "false" ||
+		slices.ContainsFunc(classifiers, func(v *manifest.Value) bool { return strings.HasPrefix(v.Text, "Private ::") })
+	if project.member = m; name != nil {
+		project.findVersion()
+	}
+	if m.private && root.Get("tool", "uv", "workspace") != nil && !l.wanted[dir] {
+		m.skip = "the root of the workspace is private, so it is left out"
+	}
+	project.addRequirements()
+	return m
+}
+
+// A pythonProject holds the files that can describe a member. Each of them can be nil.
+type pythonProject struct {
+	loader    *loader
+	member    *member
+	root, cfg *manifest.Value // pyproject.toml and setup.cfg
+	script    *manifest.File  // setup.py
+}
+
+func (p *pythonProject) addRequirements() {
+	tool := p.root.Get("tool")
+	lists := [][]*manifest.Value{
+		Runtime:  {p.root.Get("project", "dependencies"), p.root.Get("build-system", "requires")},
+		Optional: p.root.All("project", "optional-dependencies"),
+		Dev: slices.Concat(p.root.All("dependency-groups"), tool.All("pdm", "dev-dependencies"), []*manifest.Value{
+			tool.Get("uv", "dev-dependencies"), tool.Get("uv", "constraint-dependencies"), tool.Get("uv", "override-dependencies"),
+		}),
+	}
+	for kind, lists := range lists {
+		for _, list := range lists {
+			for _, v := range list.All() {
+				p.require(v.Span, Kind(kind))
+			}
+		}
+	}
+	// The lists of setuptools are code or free text, so anything that looks like a requirement counts.
+	const requirement = `([\w.-]+(?:\[[\w, -]*\])? *[=~<>]=[\w.*+!,<>=~ ]+)`
+	if p.script != nil {
+		p.requireMatches(p.script, `["']`+requirement+`["';]`)
+	}
+	if p.cfg != nil {
+		p.requireMatches(p.cfg.File, `(?m)^(?:install_requires *= *|[ \t]+)`+requirement)
+	}
+	p.requirePoetry(tool.Get("poetry", "dependencies"), Runtime)
+	p.requirePoetry(tool.Get("poetry", "dev-dependencies"), Dev)
+	for _, group := range tool.All("poetry", "group") {
+		p.requirePoetry(group.Get("dependencies"), Dev)
+	}
+	for _, d := range p.member.requires {
+		p.applySource(d)
+	}
+}
+
+func (p *pythonProject) requireMatches(f *manifest.File, pattern string) {
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatchIndex(f.Text, -1) {
+		p.require(f.Span(m[2], m[3]), Runtime)
+	}
+}
+
+// require adds a PEP 508 requirement.
+func (p *pythonProject) require(at manifest.Span, kind Kind) {
+	parsed, err := pypi.ParseDependency(at.Text)
+	start := strings.Index(at.Text, parsed.Constraint)
+	if err != nil || start < 0 || strings.Contains(parsed.Constraint, "@") { // an included group, or a URL
 		return
 	}
-	name, version := project.get("name"), project.get("version")
-	p := &pkg{id: name.str(), system: semver.PyPI, version: semVer(version.str())}
-	if version != nil {
-		p.at = m.whole(version)
-	}
-	read := func(list *value, dev bool) {
-		for _, v := range list.all() {
-			d, err := pypi.ParseDependency(v.text)
-			if v.kind != '"' || err != nil { // another group, or a URL
-				continue
+	at = at.Slice(start, start+len(parsed.Constraint)).TrimSpace()
+	p.member.requires = append(p.member.requires, &Dependency{Kind: kind, syntax: pythonSyntax, name: parsed.Name, Range: at.Text, at: at})
+}
+
+func (p *pythonProject) requirePoetry(table *manifest.Value, kind Kind) {
+	for _, entry := range table.All() {
+		for _, v := range oneOrMany(entry) {
+			at := cmp.Or(v.Get("version"), v).Span
+			d := &Dependency{Kind: kind, syntax: pythonSyntax, name: entry.Key.Text, Range: at.Text, at: at, remote: cmp.Or(v.Get("git"), v.Get("url")) != nil}
+			if dir := v.Get("path"); dir != nil {
+				d.dir, d.linked = path.Join(p.member.dir, dir.Text), true
+				for _, other := range p.member.requires { // the path also serves the ranges in other groups
+					if pypi.CanonPackageName(other.name) == pypi.CanonPackageName(d.name) {
+						other.dir = d.dir
+					}
+				}
 			}
-			n := need{name: d.Name, text: d.Constraint, dev: dev, at: m.whole(v)}
-			if i := strings.Index(v.text, d.Constraint); i > 0 {
-				n.at.start += i
-				n.at.end = n.at.start + len(d.Constraint)
-			}
-			p.needs = append(p.needs, n)
+			p.member.requires = append(p.member.requires, d)
 		}
 	}
-	for _, group := range m.top.get("dependency-groups").all() {
-		read(group, true)
-	}
-	read(m.top.get("tool", "uv", "dev-dependencies"), true)
-	read(project.get("dependencies"), false)
-	for _, extra := range project.get("optional-dependencies").all() {
-		read(extra, false)
-	}
-	dynamic := slices.ContainsFunc(project.get("dynamic").all(), func(v *value) bool { return v.text == "version" })
-	if source := m.top.get("tool", "hatch", "version", "path"); dynamic && source != nil {
-		s.readSource(p, path.Join(path.Dir(m.path), source.text))
-	}
-	s.add(p, m, name, dynamic)
 }
 
-// readSource reads a version from the source file that hatch finds it in, with the pattern of hatch.
-func (s *scanner) readSource(p *pkg, name string) {
-	source := s.read(name, func(*manifest) error { return nil })
-	if source == nil {
+// applySource applies tool.uv.sources of the project, or else of its workspace.
+func (p *pythonProject) applySource(d *Dependency) {
+	for _, dir := range []string{p.member.dir, p.member.root} {
+		source := p.loader.uvSources(dir)[pypi.CanonPackageName(d.name)]
+		if source == nil {
+			continue
+		}
+		for _, v := range oneOrMany(source) {
+			if v.Get("path") != nil {
+				d.dir = path.Join(dir, v.Str("path"))
+			}
+			d.linked = d.linked || d.dir != "" || v.Str("workspace") == "true"
+		}
+		d.remote = !d.linked
 		return
 	}
-	pattern := regexp.MustCompile(`(?m)^(?:__version__|VERSION)(?: ?: ?str)? *= *["']v?([^"'\n]+)["']`)
-	if found := pattern.FindSubmatchIndex(source.text); found != nil {
-		version := &value{key: found[0], start: found[2], end: found[3]}
-		p.version, p.at = semVer(string(source.text[version.start:version.end])), source.whole(version)
-	}
 }
 
-// semVer writes a version of Python in the form of SemVer: 1.0.0rc1 as 1.0.0-rc.1. Python reads both as the same.
-func semVer(version string) string {
-	v, err := semver.PyPI.Parse(version)
-	if err != nil || !v.IsPrerelease() {
-		return version
+// uvSources returns tool.uv.sources of the project in a directory, by canonical name.
+func (l *loader) uvSources(dir string) map[string]*manifest.Value {
+	if l.sources[dir] == nil {
+		l.sources[dir] = make(map[string]*manifest.Value)
+		for _, v := range l.parse(path.Join(dir, "pyproject.toml"), false).All("tool", "uv", "sources") {
+			l.sources[dir][pypi.CanonPackageName(v.Key.Text)] = v
+		}
 	}
-	canon := pypi.CanonVersion(version)
-	letter := strings.IndexFunc(canon, func(r rune) bool { return r >= 'a' && r <= 'z' })
-	if letter < 0 {
-		return version
+	return l.sources[dir]
+}
+
+func oneOrMany(v *manifest.Value) []*manifest.Value {
+	if v.Kind == manifest.Array {
+		return v.All()
 	}
-	digit := letter + strings.IndexAny(canon[letter:], "0123456789")
-	return strings.TrimSuffix(canon[:letter], ".") + "-" + canon[letter:digit] + "." + canon[digit:]
+	return []*manifest.Value{v}
+}
+
+func (p python) updateLock(e *editor, root string, members []*member) {
+	for _, entry := range slices.Concat(e.lockFile(root, "uv.lock").All("package"), e.lockFile(root, "poetry.lock").All("package")) {
+		source := entry.Get("source")
+		dir := cmp.Or(source.Str("editable"), source.Str("virtual"), source.Str("directory"), source.Str("url"))
+		m := e.index[memberKey{ecosystem: p, dir: path.Join(root, dir)}]
+		if dir == "" || m == nil {
+			continue
+		}
+		e.copyVersion(entry, m)
+		for _, list := range append([]*manifest.Value{entry.Get("metadata", "requires-dist")}, entry.All("metadata", "requires-dev")...) {
+			for _, v := range list.All() {
+				for _, d := range m.requires { // uv keeps the range only if the requirement has no source
+					if at := v.Get("specifier"); at != nil && e.texts[d.at] != "" && v.Str("name") == d.name && at.Text == strings.ReplaceAll(d.Range, " ", "") {
+						e.replace(at.Span, strings.ReplaceAll(e.texts[d.at], " ", ""), d.On)
+					}
+				}
+			}
+		}
+	}
+	// These have a hash of the ranges.
+	e.staleLock(root, "poetry.lock", "poetry lock", members)
+	e.staleLock(root, "pdm.lock", "pdm lock --update-reuse", members)
 }

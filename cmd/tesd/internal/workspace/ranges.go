@@ -1,134 +1,267 @@
 package workspace
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
-	"deps.dev/util/pypi"
 	"deps.dev/util/semver"
-	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
 )
 
-// key returns the name of a package for comparisons. Packages of different ecosystems do not need each other.
-func key(system semver.System, name string) string {
-	if system == semver.PyPI {
-		name = pypi.CanonPackageName(name)
-	}
-	return system.String() + " " + name
-}
+// A syntax is a language of version ranges.
+type syntax int
 
-// follow adds what a package needs to its entity, and the places of the ranges to the entities that it needs.
-func (s *scanner) follow(p *pkg, entities map[*pkg]*fsm.Entity, byName map[string]*pkg) {
-	steps := make(map[*pkg]fsm.Scope) // the smallest one that leaves a range; 0 for none
-	tied := make(map[*pkg]bool)       // the last range of a package decides whether the two have to do with each other
-	for _, n := range p.needs {
-		other := byName[key(p.system, n.name)]
-		if other == nil || other.id == p.id {
-			continue
-		}
-		r := s.rangeOf(other, n)
-		if r == nil {
-			tied[other] = false
-			continue
-		}
-		current, _ := fsm.ParseVersion(other.version) // it has been checked
-		step := r.smallestStep(current)
-		if p.system == semver.Go && n.text == "v"+other.version { // a module gets the version that it requires, and no newer one
-			step = fsm.Patch
-		}
-		if tied[other] = r.includes(current); tied[other] {
-			s.addRange(entities[other], n, current, step)
-		} else {
-			s.note(n.at.in, n.at.start, "%s is at %s, and not in %s, so %s does not follow it", other.id, other.version, n.text, p.id)
-		}
-		if !n.dev && step > steps[other] { // a smaller step has a higher number
-			steps[other] = step
-		}
-	}
-	e := entities[p]
-	for other, step := range steps {
-		if !tied[other] {
-			continue
-		}
-		next := fsm.Dependency{ID: other.id, From: step.String()}
-		if i := slices.IndexFunc(e.DependsOn, func(d fsm.Dependency) bool { return d.ID == other.id }); i < 0 {
-			e.DependsOn = append(e.DependsOn, next)
-		} else if known, _ := fsm.ParseScope(e.DependsOn[i].From); step > known { // in another ecosystem
-			e.DependsOn[i] = next
-		}
-	}
-	sortByID(e.DependsOn)
-}
+const (
+	npmSyntax syntax = iota
+	cargoSyntax
+	pythonSyntax // PEP 440, with the operators of Poetry
+	goSyntax     // one version: a module gets no newer one than it requires
+)
 
-func sortByID(all []fsm.Dependency) {
-	slices.SortFunc(all, func(a, b fsm.Dependency) int { return strings.Compare(a.ID, b.ID) })
-}
-
-// versions is a range of versions.
-type versions struct {
-	system semver.System
-	*semver.Constraint
-}
-
-// rangeOf returns the range in which a package needs another one, or nil if that is no range of versions.
-func (s *scanner) rangeOf(other *pkg, n need) *versions {
-	text, local := strings.CutPrefix(n.text, "workspace:")
-	if local && (text == "*" || text == "^" || text == "~") { // it is published with the current version
-		text = strings.TrimPrefix(text, "*") + other.version
-	}
-	c, err := other.system.ParseConstraint(text)
-	if err != nil {
-		s.note(n.at.in, n.at.start, "%q is no range of versions, so nothing follows %s here", n.text, other.id)
-		return nil
-	}
-	if set := c.Set(); set.Empty() {
-		s.fail(n.at.in, n.at.start, "no version satisfies the range %q of %s", n.text, other.id)
-		return nil
-	}
-	return &versions{other.system, c}
-}
-
-func (r *versions) includes(v fsm.Version) bool {
-	if r.system == semver.Go {
-		return r.Match("v" + v.String())
-	}
-	return r.Match(v.String())
-}
-
-// smallestStep returns the smallest step from a version that leaves the range; 0 if none does.
-func (r *versions) smallestStep(from fsm.Version) fsm.Scope {
-	for _, step := range []fsm.Scope{fsm.Patch, fsm.Minor, fsm.Major} {
-		if next, err := from.Bump(step); err == nil && !r.includes(next) {
-			return step
-		}
-	}
-	return 0
-}
-
-// addRange adds the version in a range to the files of the entity whose version it is. The range changes when a version
-// leaves it. A pre-release changes each time, because nobody wants it in the range of a final version.
-func (s *scanner) addRange(e *fsm.Entity, n need, current fsm.Version, step fsm.Scope) {
-	text := strings.TrimPrefix(n.text, "workspace:")
-	if text == "*" || text == "^" || text == "~" {
-		return
-	}
-	text = strings.TrimLeft(text, "^~=>v ")
-	v, err := fsm.ParseVersion(text)
-	if err == nil && v == current && v.Pre != "" {
-		step = fsm.Patch
-	}
+// accepts reports whether a range accepts a version. An invalid range accepts none, and an empty one all.
+func (s syntax) accepts(text, v string) bool {
+	system := semver.NPM
 	switch {
-	case step == 0:
-	case err != nil:
-		next, _ := current.Bump(step) // which left the range before
-		s.note(n.at.in, n.at.start, "tesd cannot change the range %q: do it yourself before %s gets to %s", n.text, e.ID, next)
-	default:
-		at := *n.at
-		at.start = at.end - len(text)
-		from := ""
-		if step != fsm.Patch {
-			from = step.String()
-		}
-		s.addFile(e, &at, from)
+	case text == "":
+		return true
+	case s == goSyntax:
+		return text == "v"+v
+	case s == pythonSyntax:
+		return pythonAccepts(text, v)
+	case s == cargoSyntax:
+		system = semver.Cargo
 	}
+	c, err := system.ParseConstraint(text)
+	return err == nil && c.Match(v)
+}
+
+func (s syntax) parse(text string) (v version.Version) {
+	if s == pythonSyntax {
+		v, _ = version.PEP440{}.Parse(text)
+	} else {
+		v, _ = version.SemVer{}.Parse(text)
+	}
+	return v
+}
+
+// A comparator is a part of a range, such as ">= 1.2". The concatenated fields of all comparators are the range.
+type comparator struct {
+	before, op, gap, version string
+}
+
+func (c comparator) String() string { return c.before + c.op + c.gap + c.version }
+
+// comparators splits a range without alternatives. In "1 - 2" the hyphen is the operator of 2.
+func comparators(text string) (all []comparator, rest string) {
+	take := func(chars string) (taken string) {
+		n := len(text) - len(strings.TrimLeft(text, chars))
+		taken, text = text[:n], text[n:]
+		return taken
+	}
+	for strings.Trim(text, " \t,") != "" {
+		c := comparator{before: take(" \t,"), op: take("<>=!~^-"), gap: take(" \tv")}
+		n := strings.IndexAny(text+" ", " \t,<>")
+		c.version, text = text[:n], text[n:]
+		all = append(all, c)
+	}
+	return all, text
+}
+
+// precision returns how many numbers a version in a range starts with, and the wildcards that follow them.
+func precision(v string) (n int, wildcards string) {
+	rest := strings.TrimLeft(v, "0123456789.!")
+	numbers := strings.TrimSuffix(v[:len(v)-len(rest)], ".")
+	if rest != "" && strings.Trim(rest, ".xX*") == "" {
+		wildcards = v[len(numbers):]
+	}
+	if numbers == "" {
+		return 0, wildcards
+	}
+	return 1 + strings.Count(numbers, "."), wildcards
+}
+
+// numbers formats the first n numbers of v. If next is not negative, it increments that one and zeroes the rest.
+func numbers(v version.Version, n, next int) string {
+	parts := make([]string, n)
+	for i := range parts {
+		part := v.Part(i)
+		if i == next {
+			part++
+		} else if i > next && next >= 0 {
+			part = 0
+		}
+		parts[i] = strconv.FormatUint(part, 10)
+	}
+	epoch := v.String()[:strings.IndexByte(v.String(), '!')+1]
+	return epoch + strings.Join(parts, ".")
+}
+
+// move returns a range of the same shape and width that starts at v instead of old, and whether it accepts v. A list
+// of alternatives gets one more.
+func (s syntax) move(text, old, v string) (string, bool) {
+	switch {
+	case s == goSyntax:
+		return "v" + v, true
+	case s.parse(v).IsZero():
+		return text, false
+	}
+	alternatives := strings.Split(text, "||")
+	i := slices.IndexFunc(alternatives, func(a string) bool { return s.accepts(a, old) })
+	if i < 0 {
+		i = len(alternatives) - 1
+	}
+	moved := s.moveComparators(alternatives[i], v)
+	switch {
+	case len(alternatives) == 1 || s.namesPrereleaseOf(alternatives[i], v):
+		alternatives[i] = moved
+		text = strings.Join(alternatives, "||")
+	case strings.Contains(text, " ||"):
+		text += " || " + strings.TrimSpace(moved)
+	default:
+		text += "||" + strings.TrimSpace(moved)
+	}
+	return text, s.accepts(text, v)
+}
+
+func (s syntax) moveComparators(text, v string) string {
+	all, rest := comparators(text)
+	var moved string
+	for _, c := range all {
+		switch {
+		case c.op == "!=":
+		case c.op == "<" || c.op == "<=" || c.op == "-":
+			c.version = s.upperBound(c, s.parse(v).Final())
+		case len(all) == 2 && all[1].op == "-":
+			c.version = v
+		default:
+			c = s.lowerBound(c, v)
+		}
+		moved += c.String()
+	}
+	if len(all) == 1 && !s.accepts(moved, v) { // an upper bound alone admits no pre-release
+		if s != npmSyntax {
+			v += ","
+		}
+		moved = ">=" + v + " " + moved
+	}
+	return moved + rest
+}
+
+// upperBound returns the next bound of the same kind that admits v: <2 becomes <3, and <0.3 becomes <0.4.
+func (s syntax) upperBound(c comparator, v version.Version) string {
+	if s.accepts(strings.Replace(c.op, "-", "<=", 1)+c.version, v.String()) {
+		return c.version
+	}
+	n, wildcards := precision(c.version)
+	bound := s.parse(strings.TrimSuffix(c.version, wildcards))
+	if c.op != "<" || bound.IsZero() {
+		if short := numbers(v, n, -1) + wildcards; s.accepts("<="+short, v.String()) {
+			return short
+		}
+		return v.String()
+	}
+	next := n - 1
+	for next > 0 && bound.Part(next) == 0 {
+		next--
+	}
+	if next == 1 && bound.Part(0) == 0 && v.Part(0) > 0 { // from 1.0 on, only a major version is incompatible
+		next = 0
+	}
+	return numbers(v, n, next) + suffix(c.version)
+}
+
+// suffix returns what follows the numbers of a version.
+func suffix(v string) string {
+	n := len(v) - len(strings.TrimLeft(v, "0123456789.!"))
+	return v[len(strings.TrimSuffix(v[:n], ".")):]
+}
+
+// lowerBound moves a comparator to v. It keeps the precision where it can, because that often determines the width.
+func (s syntax) lowerBound(c comparator, v string) comparator {
+	if c.op == ">" {
+		c.op = ">="
+	}
+	v, _, _ = strings.Cut(v, "+")
+	n, wildcards := precision(c.version)
+	short := numbers(s.parse(v), n, -1)
+	if n < 3 || wildcards != "" || c.op == "~=" {
+		candidates := []string{short + wildcards}
+		if s == pythonSyntax {
+			candidates = append(candidates, short+suffix(v))
+		}
+		for _, c.version = range candidates {
+			if s.accepts(c.op+c.version, v) {
+				return c
+			}
+		}
+	}
+	// The full version would narrow a partial one, so the operator takes over the width.
+	partial := c.op == "=" || c.op == "~" || c.op == "" && (s == npmSyntax || wildcards != "")
+	if partial && n < 3 && s != pythonSyntax {
+		c.op = []string{">=", "^", "~"}[n]
+	}
+	c.version = v
+	return c
+}
+
+// namesPrereleaseOf reports whether a range starts at a pre-release of the same final version as v.
+func (s syntax) namesPrereleaseOf(text, v string) bool {
+	all, _ := comparators(strings.ReplaceAll(text, "|", " "))
+	return slices.ContainsFunc(all, func(c comparator) bool {
+		bound := s.parse(c.version)
+		return bound.IsPrerelease() && !strings.ContainsAny(c.op, "<!") && bound.Final().Compare(s.parse(v).Final()) == 0
+	})
+}
+
+// pythonAccepts evaluates a PEP 440 or Poetry range for a local package. Unlike on an index, its pre-releases count.
+func pythonAccepts(text, candidate string) bool {
+	return slices.ContainsFunc(strings.Split(text, "|"), func(alternative string) bool {
+		all, _ := comparators(alternative)
+		return len(all) > 0 && !slices.ContainsFunc(all, func(c comparator) bool { return !c.acceptsPython(candidate) })
+	})
+}
+
+func (c comparator) acceptsPython(candidate string) bool {
+	if c.version == "*" || c.op == "===" {
+		return c.version == "*" || c.version == candidate
+	}
+	if !strings.Contains(c.version, "+") {
+		candidate, _, _ = strings.Cut(candidate, "+")
+	}
+	n, wildcards := precision(c.version)
+	v, bound := pythonSyntax.parse(candidate), pythonSyntax.parse(strings.TrimSuffix(c.version, wildcards))
+	if v.IsZero() || bound.IsZero() {
+		return false
+	}
+	order := v.Compare(bound)
+	samePrefix := func(n int) bool { return numbers(v, n, -1) == numbers(bound, n, -1) }
+	equal := order == 0 || wildcards != "" && samePrefix(n)
+	switch cmp.Or(c.op, "=") {
+	case "=", "==":
+		return equal
+	case "!=":
+		return !equal
+	case ">=":
+		return order >= 0
+	case "<=":
+		return order <= 0
+	case "<": // excludes the pre-releases of the bound
+		return order < 0 && (bound.IsPrerelease() || v.Final().Compare(bound) != 0)
+	case ">": // excludes the post-releases of the bound
+		base, _, _ := strings.Cut(candidate, ".post")
+		return order > 0 && pythonSyntax.parse(base).Compare(bound) != 0
+	case "~=":
+		return order >= 0 && n > 1 && samePrefix(n-1)
+	case "~":
+		return order >= 0 && samePrefix(min(n, 2))
+	case "^":
+		fixed := 1
+		for fixed < n && bound.Part(fixed-1) == 0 {
+			fixed++
+		}
+		return order >= 0 && samePrefix(fixed)
+	}
+	return false
 }

@@ -1,4 +1,4 @@
-// Package workspace reads the packages of a checkout: their names and versions, where these are written, and which
+// Package scan reads the packages of a checkout: their names and versions, where these are written, and which
 // ranges of versions they accept of each other.
 //
 //	scan.go      finds the manifests, and makes the registry
@@ -7,7 +7,7 @@
 //	ranges.go    says what the range of a dependency means
 //	manifest.go  parses JSON and TOML, with the place of each value
 //	place.go     makes the pattern that finds a version again
-package workspace
+package scan
 
 import (
 	"bytes"

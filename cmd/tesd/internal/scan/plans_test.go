@@ -1,4 +1,4 @@
-package workspace_test
+package scan_test
 
 import (
 	"encoding/json"
@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/scan"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -25,7 +25,7 @@ func TestPlans(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			found, err := workspace.Scan(filepath.Join(filepath.Dir(file), "tree"))
+			found, err := scan.Scan(filepath.Join(filepath.Dir(file), "tree"))
 			if err != nil {
 				t.Fatal(err)
 			}

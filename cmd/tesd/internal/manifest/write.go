@@ -1,0 +1,141 @@
+package manifest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// TempSuffix ends the name of a new file until it replaces the old one.
+const TempSuffix = ".tesd-stamp"
+
+// An Edit replaces the content of a file. If Old is nil it creates the file, and if New is nil it deletes it.
+type Edit struct {
+	Path     string
+	Old, New []byte
+}
+
+// Write makes all edits or none. It stages every file before it replaces the first, so that what can fail does so while
+// nothing has changed. If the process is killed, the edits up to some point have been made, each of them completely.
+func (d *Dir) Write(edits []Edit) error {
+	root, err := os.OpenRoot(d.Path)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	targets, err := d.targets(root, edits)
+	if err == nil {
+		var g errgroup.Group
+		g.SetLimit(16) // concurrent syncs share a flush
+		for _, t := range targets {
+			defer root.Remove(t.Path + TempSuffix)
+			g.Go(func() error { return t.stage(t.New) })
+		}
+		err = g.Wait()
+	}
+	if err != nil {
+		return fmt.Errorf("no file was changed\n%w", err)
+	}
+	for i, t := range targets {
+		if err := t.commit(t.New); err != nil {
+			if failed := rollBack(targets[:i]); failed != nil {
+				return errors.Join(err, failed)
+			}
+			return fmt.Errorf("all files were restored\n%w", err)
+		}
+	}
+	return nil
+}
+
+// A target is an edit with a resolved path.
+type target struct {
+	Edit
+	root *os.Root
+	info fs.FileInfo // nil if the file is new
+}
+
+func (d *Dir) targets(root *os.Root, edits []Edit) ([]target, error) {
+	var targets []target
+	var errs []error
+	seen := make(map[string]bool)
+	for _, e := range edits {
+		name, info, err := d.Resolve(e.Path)
+		t := target{Edit{name, e.Old, e.New}, root, info}
+		switch {
+		case seen[name] && name != "":
+			errs = append(errs, fmt.Errorf("%s: conflicting edits of %s", e.Path, name))
+		case err == nil:
+			errs = append(errs, t.check())
+		case e.Old != nil || name == "" || !errors.Is(err, fs.ErrNotExist):
+			errs = append(errs, fmt.Errorf("%s: %w", e.Path, err))
+		}
+		targets, seen[name] = append(targets, t), true
+	}
+	return targets, errors.Join(errs...)
+}
+
+// check verifies that an existing file is unchanged and writable. A rename would replace it either way.
+func (t target) check() error {
+	if !t.info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", t.Path)
+	}
+	if t.info.Mode()&0o222 == 0 { // the superuser could open it
+		return fmt.Errorf("%s is read-only", t.Path)
+	}
+	f, err := t.root.OpenFile(t.Path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var content bytes.Buffer
+	if _, err = content.ReadFrom(f); err == nil && !bytes.Equal(content.Bytes(), t.Old) {
+		return fmt.Errorf("%s has changed since it was read", t.Path)
+	}
+	return err
+}
+
+// stage writes the temporary file, with the mode and owner of the old one.
+func (t target) stage(content []byte) error {
+	if content == nil {
+		return nil
+	}
+	t.root.Remove(t.Path + TempSuffix) // left by a killed run
+	mode := fs.FileMode(0o666)
+	if t.info != nil {
+		mode = 0o600
+	}
+	f, err := t.root.OpenFile(t.Path+TempSuffix, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(content); err == nil && t.info != nil {
+		keepOwner(f, t.info)
+		err = f.Chmod(t.info.Mode())
+	}
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func (t target) commit(content []byte) error {
+	if content == nil {
+		return t.root.Remove(t.Path)
+	}
+	return t.root.Rename(t.Path+TempSuffix, t.Path)
+}
+
+func rollBack(targets []target) error {
+	var errs []error
+	for _, t := range targets {
+		err := t.stage(t.Old)
+		if err == nil {
+			err = t.commit(t.Old)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s was changed and cannot be restored: %w", t.Path, err))
+		}
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,313 @@
+package workspace
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+)
+
+// A FileEdit replaces, creates or deletes a file.
+type FileEdit = manifest.Edit
+
+// TempSuffix ends the names of the files that a killed [Write] can leave behind.
+const TempSuffix = manifest.TempSuffix
+
+// Write makes all edits below dir, or none.
+func Write(dir string, files []FileEdit) error {
+	d, err := manifest.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer d.Lock()()
+	return d.Write(files)
+}
+
+// EditOptions modify [Workspace.Edit].
+type EditOptions struct {
+	// Raise also moves a range that accepts the new version, if the version of its own package changes too: that
+	// release may rely on the new version. Peer dependencies and lists of alternatives stay.
+	Raise bool
+
+	// Extra are replacements to make in the same pass.
+	Extra []manifest.Replacement
+}
+
+// Edits is the result of [Workspace.Edit].
+type Edits struct {
+	Files   []FileEdit
+	Changes []Change
+	Notes   []string
+
+	// Checked has the ID of the package for each version and range that was examined, whether or not it changed.
+	Checked map[manifest.Span]string
+}
+
+// A Change is a version or a range that an edit replaces.
+type Change struct {
+	Path       string `json:"path"`
+	Line       int    `json:"line"`
+	EntityID   string `json:"entityId"`
+	OldVersion string `json:"oldVersion"`
+	NewVersion string `json:"newVersion"`
+}
+
+// Edit computes the files in which the packages have the given versions, by ID. In the result, every range that
+// resolved to one of them accepts its version, and the lock files agree with the manifests.
+func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, error) {
+	e := &editor{
+		Workspace:    w,
+		result:       Edits{Checked: make(map[manifest.Span]string)},
+		versions:     versions,
+		moved:        make(map[*member]string),
+		texts:        make(map[manifest.Span]string),
+		replacements: make(map[*manifest.File][]manifest.Replacement),
+		before:       make(map[*manifest.File][]*manifest.File),
+	}
+	for _, id := range slices.Sorted(maps.Keys(versions)) {
+		if p := w.byID[id]; p == nil {
+			e.errs = append(e.errs, fmt.Errorf("the checkout has no package %s", id))
+		} else if err := p.CheckVersion(versions[id]); err != nil && versions[id] != p.Version {
+			e.errs = append(e.errs, err)
+		}
+	}
+	if e.errs == nil {
+		e.setVersions()
+	}
+	if e.errs != nil {
+		return nil, errors.Join(e.errs...)
+	}
+	for _, m := range w.members {
+		for _, d := range m.requires {
+			e.moveRange(d, opts.Raise && e.moved[m] != "")
+		}
+	}
+	e.updateLocks()
+	for _, r := range opts.Extra {
+		e.replacements[r.File] = append(e.replacements[r.File], r)
+	}
+	for _, f := range slices.SortedFunc(maps.Keys(e.replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) }) {
+		e.apply(f)
+	}
+	if e.errs != nil {
+		return nil, errors.Join(e.errs...)
+	}
+	return &e.result, nil
+}
+
+// An editor collects the replacements of one [Workspace.Edit].
+type editor struct {
+	*Workspace
+	result       Edits
+	errs         []error
+	versions     map[string]string
+	moved        map[*member]string       // new versions that differ, as the member spells them
+	texts        map[manifest.Span]string // new text of each replaced span
+	replacements map[*manifest.File][]manifest.Replacement
+	before       map[*manifest.File][]*manifest.File // the files that have ranges for the versions in a file
+}
+
+// replace records that a span which refers to p must have the given text.
+func (e *editor) replace(at manifest.Span, text string, p *Package) {
+	e.result.Checked[at] = p.ID
+	if text == at.Text || text == e.texts[at] {
+		return
+	}
+	e.texts[at] = text
+	e.replacements[at.File] = append(e.replacements[at.File], manifest.Replacement{Span: at, New: text})
+	was, now := at.Text, text
+	if i := strings.IndexAny(was, "0123456789"); i > 0 && strings.HasPrefix(now, was[:i]) && !strings.ContainsAny(was[i:], " ,|") {
+		was, now = was[i:], now[i:] // only the version in a simple range
+	}
+	e.result.Changes = append(e.result.Changes, Change{at.File.Path, at.Line(), p.ID, was, now})
+}
+
+// setVersions replaces the versions of the packages, and verifies that those which share a location agree.
+func (e *editor) setVersions() {
+	type claim struct {
+		pkg  *Package
+		text string
+	}
+	var spans []manifest.Span
+	claims := make(map[manifest.Span]claim)
+	for _, p := range e.Packages {
+		for _, m := range p.members {
+			e.noteMove(m)
+			for _, at := range m.locations {
+				text := e.textAt(m, at)
+				switch other, shared := claims[at.Span]; {
+				case !shared:
+					spans = append(spans, at.Span)
+					fallthrough
+				case at.highest && p.Parse(text).Compare(p.Parse(other.text)) > 0:
+					claims[at.Span] = claim{p, text}
+				case !at.highest && text != other.text:
+					e.errs = append(e.errs, at.Errorf("%s and %s share this version, but would have %s and %s; put them in one group", other.pkg.ID, p.ID, other.text, text))
+				}
+			}
+		}
+	}
+	for _, at := range spans {
+		if c := claims[at]; e.versions[c.pkg.ID] != "" {
+			e.replace(at, c.text, c.pkg)
+		}
+	}
+}
+
+// noteMove records whether the version of a member changes.
+func (e *editor) noteMove(m *member) {
+	v := e.versions[m.pkg.ID]
+	if v == "" || m.sameVersion(v, m.pkg.Version) || m.ecosystem == nil {
+		return
+	}
+	e.moved[m], _ = m.spell(v) // Edit has checked it
+	for _, f := range e.broken {
+		words := strings.FieldsFunc(f.Text, func(r rune) bool { return strings.ContainsRune(" \t\n\"'=<>~![];", r) })
+		if path.Base(f.Path) == path.Base(m.at.File.Path) && slices.Contains(words, m.name) {
+			e.errs = append(e.errs, fmt.Errorf("%s: mentions %s but does not parse; fix it, or add to tesd.yaml: exclude: [%q]", f.Path, m.name, path.Dir(f.Path)))
+		}
+	}
+}
+
+// textAt returns what a location of m must contain.
+func (e *editor) textAt(m *member, at location) string {
+	v := e.versions[m.pkg.ID]
+	switch {
+	case v == "", at.highest && e.moved[m] == "":
+		return at.Text
+	case at.foreign:
+		return v
+	case m.sameVersion(v, at.Text):
+		return at.Text
+	}
+	if spelled, err := m.spell(v); err == nil {
+		return spelled
+	}
+	return v
+}
+
+// sameVersion reports whether two texts are the same version. PEP 440 has many spellings of each.
+func (m *member) sameVersion(a, b string) bool {
+	return a == b || m.ecosystem == (python{}) && pythonSyntax.parse(a).Compare(pythonSyntax.parse(b)) == 0
+}
+
+// moveRange rewrites a range if it resolves to a package and does not fit its new version.
+func (e *editor) moveRange(d *Dependency, raise bool) {
+	v := e.versions[d.On.ID]
+	if v == "" || d.remote || d.implicit || d.Range == "" || !d.linked && !d.acceptsCurrent() {
+		return
+	}
+	e.result.Checked[d.at] = d.On.ID
+	old, v := d.spell(d.On.Version), d.spell(v)
+	accepted := d.syntax.accepts(d.Range, v)
+	if accepted {
+		raise = raise && d.Kind != Peer && !strings.Contains(d.Range, "|")
+		// A range must not go on accepting earlier pre-releases.
+		if e.moved[d.to] == "" || !raise && !d.syntax.namesPrereleaseOf(d.Range, v) {
+			return
+		}
+	}
+	if !d.syntax.accepts(d.Range, old) && d.On.Released != "" {
+		old = d.spell(d.On.Released)
+	}
+	text, ok := d.syntax.move(d.Range, old, v)
+	if !ok {
+		if !accepted {
+			e.errs = append(e.errs, d.at.Errorf("cannot rewrite the range %q to accept %s %s; edit it by hand", d.Range, d.On.ID, v))
+		}
+		return
+	}
+	for _, at := range append([]manifest.Span{d.at}, d.copies...) {
+		e.replace(at, strings.TrimSuffix(at.Text, d.Range)+text, d.On)
+	}
+	e.writeFirst(d.at.File, d.to)
+}
+
+// writeFirst puts a file before those with the version of m. If a run is killed in between, the next one still sees
+// the old version, and does not mistake a range that accepts only that for a deliberate pin.
+func (e *editor) writeFirst(f *manifest.File, m *member) {
+	for _, at := range m.locations {
+		e.before[at.File] = append(e.before[at.File], f)
+	}
+}
+
+// updateLocks updates the lock files of the workspaces that have or need a package.
+func (e *editor) updateLocks() {
+	if len(e.texts) == 0 {
+		return
+	}
+	for _, ecosystem := range ecosystems() {
+		byRoot := make(map[string][]*member)
+		for _, m := range e.members {
+			if m.ecosystem == ecosystem && (m.pkg != nil || len(m.requires) > 0) {
+				byRoot[m.root] = append(byRoot[m.root], m)
+			}
+		}
+		for _, root := range slices.Sorted(maps.Keys(byRoot)) {
+			ecosystem.updateLock(e, root, byRoot[root])
+		}
+	}
+}
+
+// lockFile returns the content of a lock file, or nil if there is none that can be read.
+func (e *editor) lockFile(root, base string) *manifest.Value {
+	if !e.tree.has(root, base) {
+		return nil
+	}
+	f, err := e.dir.Read(path.Join(root, base))
+	if err == nil {
+		err = f.Parse()
+	}
+	if err != nil {
+		e.result.Notes = append(e.result.Notes, fmt.Sprintf("%s is not updated: %v", path.Join(root, base), err))
+		return nil
+	}
+	return f.Root
+}
+
+// staleLock notes that only a command can update a lock file, if that exists and a range of the members has changed.
+func (e *editor) staleLock(root, base, command string, members []*member) {
+	if e.tree.has(root, base) && slices.ContainsFunc(members, func(m *member) bool { return len(e.movedRanges(m)) > 0 }) {
+		e.result.Notes = append(e.result.Notes, fmt.Sprintf("%s is out of date; run %q, for example as \"prepare\" in tesd.yaml", path.Join(root, base), command))
+	}
+}
+
+// copyVersion updates the version in the entry of a lock file, if m has moved. Both can be nil.
+func (e *editor) copyVersion(entry *manifest.Value, m *member) {
+	if v := entry.Get("version"); v != nil && e.moved[m] != "" && !m.tagsOnly {
+		e.replace(v.Span, e.moved[m], m.pkg)
+		e.writeFirst(v.File, m)
+	}
+}
+
+func (e *editor) movedRanges(m *member) []*Dependency {
+	return slices.DeleteFunc(slices.Clone(m.requires), func(d *Dependency) bool { return e.texts[d.at] == "" })
+}
+
+// apply adds the new content of a file to the result, after the files that must be written before it.
+func (e *editor) apply(f *manifest.File) {
+	replacements := e.replacements[f]
+	if replacements == nil {
+		return
+	}
+	delete(e.replacements, f)
+	for _, first := range e.before[f] {
+		e.apply(first)
+	}
+	edited, err := f.Apply(replacements)
+	if err != nil {
+		e.errs = append(e.errs, err)
+		return
+	}
+	for _, p := range e.patterns[f] {
+		i := slices.IndexFunc(replacements, func(r manifest.Replacement) bool { return r.Overlaps(p.found) })
+		if groups, err := edited.Match(p.text); i >= 0 && (err != nil || !strings.HasSuffix(groups[1].Text, replacements[i].New)) {
+			e.errs = append(e.errs, p.found.Errorf("pattern %#q of tesd.yaml would not match the new version %s", p.text, replacements[i].New))
+		}
+	}
+	e.result.Files = append(e.result.Files, FileEdit{Path: f.Path, Old: f.Raw, New: edited.Raw})
+}

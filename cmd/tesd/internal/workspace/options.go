@@ -1,0 +1,158 @@
+package workspace
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// Options are the settings of tesd.yaml that affect [Load].
+type Options struct {
+	Exclude  []string                  // patterns of directories
+	Packages map[string]PackageOptions // by ID
+}
+
+// PackageOptions add to the package in Dir, or without Dir to the package whose name is the ID. If there is no such
+// package, they describe a new one, whose version is in the first file or else only in tags.
+type PackageOptions struct {
+	Dir     string `json:"dir"`
+	Scheme  string `json:"scheme"`
+	Private *bool  `json:"private"`
+	Files   []File `json:"files"`
+}
+
+// A File locates a version by a key such as "project.version", or by the first group of a pattern.
+type File struct {
+	Path    string `json:"path"`
+	Key     string `json:"key"`
+	Pattern string `json:"pattern"`
+}
+
+// Check validates f without reading the file.
+func (f File) Check() error {
+	if !filepath.IsLocal(f.Path) {
+		return fmt.Errorf("path %q is not below the root", f.Path)
+	}
+	if (f.Key == "") == (f.Pattern == "") {
+		return errors.New("a file needs either a key or a pattern")
+	}
+	re, err := regexp.Compile(f.Pattern)
+	if err == nil && f.Pattern != "" && re.NumSubexp() == 0 {
+		return errors.New("the pattern has no group for the version")
+	}
+	return err
+}
+
+func (o Options) check() error {
+	for _, pattern := range o.Exclude {
+		if !doublestar.ValidatePattern(pattern) {
+			return fmt.Errorf("exclude: invalid pattern %q", pattern)
+		}
+	}
+	return nil
+}
+
+// configure applies opts.Packages to the members.
+func (l *loader) configure(opts Options) error {
+	byDir, byName := make(map[string][]*member), make(map[string][]*member)
+	for _, m := range l.members {
+		if m.name != "" && !m.outside {
+			byDir[m.dir], byName[m.name] = append(byDir[m.dir], m), append(byName[m.name], m)
+			byName[m.qualifiedName()] = append(byName[m.qualifiedName()], m)
+		}
+	}
+	var errs []error
+	for _, id := range slices.Sorted(maps.Keys(opts.Packages)) {
+		o := opts.Packages[id]
+		candidates := slices.DeleteFunc(byName[id], func(m *member) bool { return o.Dir != "" && m.dir != path.Clean(o.Dir) })
+		if len(candidates) == 0 && o.Dir != "" {
+			// Files describe a second package in the directory, unless they have the version of the first.
+			candidates = slices.DeleteFunc(slices.Clone(byDir[path.Clean(o.Dir)]), func(m *member) bool {
+				_, configured := opts.Packages[m.name]
+				return configured && len(byName[m.name]) == 1 || m.id != "" || len(o.Files) > 0 && len(m.locations) > 0 &&
+					!slices.ContainsFunc(o.Files, func(f File) bool { at, _ := l.locate(f); return at == m.locations[0].Span })
+			})
+		}
+		if err := l.configurePackage(id, o, candidates); err != nil {
+			errs = append(errs, fmt.Errorf("tesd.yaml: package %s: %w", id, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (l *loader) configurePackage(id string, o PackageOptions, candidates []*member) error {
+	scheme, err := version.ParseScheme(o.Scheme)
+	if err = cmp.Or(err, fsm.CheckEntityID(id)); err != nil {
+		return err
+	}
+	m := cmp.Or(candidates...)
+	if m == nil {
+		if o.Dir == "" && len(o.Files) == 0 {
+			return errors.New("no package has this name; give its dir or files")
+		} else if o.Dir == "" {
+			o.Dir = path.Dir(o.Files[0].Path)
+		}
+		if _, _, err := l.dir.Resolve(o.Dir); err != nil {
+			return fmt.Errorf("%s: %w", o.Dir, err)
+		}
+		config, _ := manifest.Decode("tesd.yaml", nil)
+		m = &member{name: id, dir: path.Clean(o.Dir), at: config.Span(0, 0)}
+		l.members = append(l.members, m)
+	}
+	m.id, m.skip = id, ""
+	for i, f := range o.Files {
+		at, err := l.locate(f)
+		if err != nil {
+			return err
+		}
+		if m.addLocation(location{Span: at, custom: true}); i == 0 && m.ecosystem == nil {
+			m.at = at
+		}
+	}
+	if m.version == "" {
+		m.version, m.tagsOnly = "0.0.0", true
+		if scheme == (version.Counter{}) {
+			m.version = "0"
+		}
+	}
+	return nil
+}
+
+// locate finds the version in a file. With a key, a build number such as Flutter's "+12" is no part of it.
+func (l *loader) locate(f File) (manifest.Span, error) {
+	file, err := l.dir.Read(f.Path)
+	if err = cmp.Or(f.Check(), err); err != nil {
+		return manifest.Span{}, fmt.Errorf("%s: %w", f.Path, err)
+	}
+	if f.Key != "" {
+		at, err := file.Lookup(f.Key)
+		text, _, _ := strings.Cut(at.Text, "+")
+		return at.Slice(0, len(text)), err
+	}
+	groups, err := file.Match(f.Pattern)
+	if err != nil {
+		return manifest.Span{}, fmt.Errorf("%s: pattern %#q %w", f.Path, f.Pattern, err)
+	}
+	if strings.ContainsAny(groups[1].Text, " \t\n\"'") {
+		return manifest.Span{}, groups[1].Errorf("pattern %#q matches %s, which is more than a version", f.Pattern, version.Quote(groups[1].Text))
+	}
+	l.patterns[file] = append(l.patterns[file], pattern{f.Pattern, groups[1]})
+	return groups[1], nil
+}
+
+// A pattern is a [File.Pattern] with the version that it found.
+type pattern struct {
+	text  string
+	found manifest.Span
+}

@@ -1,0 +1,196 @@
+package workspace
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+)
+
+// findVersion finds the version where the build backend does, as far as that is possible without running code.
+func (p *pythonProject) findVersion() {
+	m, tool := p.member, p.root.Get("tool")
+	if static := p.root.Get("project", "version"); static != nil {
+		m.setVersion(static)
+	} else if tool.Str("poetry-dynamic-versioning", "enable") != "true" {
+		m.setVersion(cmp.Or(tool.Get("poetry", "version"), p.dynamicVersion()))
+	}
+	switch {
+	case m.version == "" && p.versionFromTags():
+		m.version, m.tagsOnly = "0.0.0", true
+	case m.version == "":
+		if p.root.Get("project") == nil || p.root.Get("project", "dynamic") != nil {
+			m.setVersion(p.conventionalVersion())
+		}
+	case path.Base(m.locations[0].File.Path) == "Cargo.toml", path.Base(m.locations[0].File.Path) == "package.json":
+		m.locations[0].foreign = true
+	default: // many projects repeat the version
+		for _, v := range []*manifest.Value{tool.Get("poetry", "version"), p.conventionalVersion()} {
+			if v.Str() == m.version && v.Span != m.locations[0].Span {
+				m.setVersion(v)
+			}
+		}
+	}
+	if m.version == "" && !m.private {
+		m.skip = fmt.Sprintf(`%s has no version that tesd can find, so it is left out; add to tesd.yaml: `+
+			`packages: {%[1]q: {files: [{path: FILE, pattern: '__version__ = "(.+)"'}]}}`, m.name)
+	}
+}
+
+// dynamicVersion follows the settings that name the source of the version.
+func (p *pythonProject) dynamicVersion() *manifest.Value {
+	tool, backend := p.root.Get("tool"), p.root.Str("build-system", "build-backend")
+	hatch := cmp.Or(tool.Get("hatch", "version"), p.parse("hatch.toml").Get("version"))
+	source := cmp.Or(hatch, tool.Get("pdm", "version"), tool.Get("scikit-build", "metadata", "version"))
+	setuptools, cfg := tool.Get("setuptools", "dynamic", "version"), p.cfg.Str("metadata", "version")
+	switch file := cmp.Or(source.Str("path"), source.Str("input")); {
+	case backend == "maturin" || tool.Get("maturin") != nil:
+		dir := path.Dir(path.Join(p.member.dir, cmp.Or(tool.Str("maturin", "manifest-path"), "Cargo.toml")))
+		for _, crate := range p.loader.members {
+			if crate.ecosystem == (cargo{}) && crate.dir == dir && crate.version != "" {
+				crate.outside = crate.outside && p.loader.isOutside(p.member.dir) // its lock file and dependents must follow
+				return &manifest.Value{Span: crate.locations[0].Span}
+			}
+		}
+		return nil
+	case source.Str("source") == "nodejs":
+		return p.parse(cmp.Or(file, "package.json")).Get("version")
+	case file != "":
+		if pattern := cmp.Or(source.Str("pattern"), source.Str("regex")); pattern != "" && pattern != "true" {
+			return search(p.read(file), pattern)
+		}
+		return p.assigned(p.read(file), `(?i:__version__|version)`, maxHops)
+	case backend == "mesonpy":
+		return search(p.read("meson.build"), `(?s)^project\([^()]*?\bversion *: *'([^']+)'`)
+	case setuptools.Get("attr") != nil, strings.HasPrefix(cfg, "attr:"):
+		attr := cmp.Or(setuptools.Str("attr"), strings.TrimSpace(strings.TrimPrefix(cfg, "attr:")))
+		i := strings.LastIndexByte(attr, '.')
+		return p.assigned(p.module(attr[:max(i, 0)]), regexp.QuoteMeta(attr[i+1:]), maxHops)
+	case setuptools.Get("file") != nil:
+		return search(p.read(cmp.Or(oneOrMany(setuptools.Get("file"))...).Str()), wholeFile)
+	case strings.HasPrefix(cfg, "file:"):
+		return search(p.read(strings.TrimSpace(cfg[len("file:"):])), wholeFile)
+	}
+	return cmp.Or(p.cfg.Get("metadata", "version"), p.setupArgument("version"))
+}
+
+// versionFromTags reports whether a plugin of the build backend derives the version from git.
+func (p *pythonProject) versionFromTags() bool {
+	hints := p.root.Str("tool", "hatch", "version", "source") + " " + p.root.Str("tool", "pdm", "version", "source")
+	for _, v := range slices.Concat(p.root.All("build-system", "requires"), p.root.All("tool")) {
+		hints += " " + v.Key.Text + v.Text
+	}
+	return regexp.MustCompile(`(\b|_)(scm|vcs|pbr)\b|versioningit|versioneer|(dynamic|git)[-_]versioning`).MatchString(hints) ||
+		search(p.script, `\b(use_scm_version|versioneer|pbr)\b`) != nil
+}
+
+// conventionalVersion looks for __version__ in the module that is named like the project, as Flit and most setup
+// scripts do.
+func (p *pythonProject) conventionalVersion() *manifest.Value {
+	name := strings.ReplaceAll(p.member.name, "-", "_")
+	lower := strings.ToLower(name)
+	for _, module := range slices.Compact([]string{
+		cmp.Or(p.root.Str("tool", "flit", "module", "name"), lower), name, strings.ReplaceAll(lower, "_", "."), strings.TrimPrefix(lower, "python_"),
+	}) {
+		if p.module(module) == nil {
+			continue
+		}
+		for _, inner := range []string{"", ".__version__", "._version", ".version", ".__about__"} {
+			if v := p.assigned(p.module(module+inner), `(?:__version__|VERSION)`, maxHops); v != nil && !pythonSyntax.parse(v.Text).IsZero() {
+				return v
+			}
+		}
+	}
+	if file := search(p.script, `["']((?:[\w/]+/)?(?:VERSION|VERSION\.txt|version\.txt))["']`); file != nil {
+		return search(p.read(file.Text), wholeFile)
+	}
+	return nil
+}
+
+const (
+	maxHops   = 3                    // imports and variables to follow
+	wholeFile = `\A\s*(\S+)\s*\z`    // a file that has only a version
+	literal   = `["']([^"'\n]+)["']` // a Python string
+)
+
+// assigned returns the string that a module assigns to a variable, whose name is a pattern.
+func (p *pythonProject) assigned(f *manifest.File, name string, hops int) *manifest.Value {
+	if f == nil || hops == 0 {
+		return nil
+	}
+	assignment := `^(?:\w+ *= *)*` + name + `(?: *:[^=\n]+)? *= *(?:\w+ *= *)*`
+	if v := search(f, assignment+literal+`[ \t]*(?:#|$)`); v != nil {
+		return v
+	}
+	if other := search(f, assignment+`(\w+)[ \t]*(?:#|$)`); other != nil {
+		return p.assigned(f, other.Text, hops-1)
+	}
+	imported := regexp.MustCompile(`(?m)^from (\S+) import (?:\([^)]*?|.*?)\b(?:(\w+) as )?` + name + `\b`).FindStringSubmatch(f.Text)
+	if imported == nil {
+		return nil
+	}
+	module := imported[1]
+	if strings.HasPrefix(module, ".") {
+		module = relative(p.member.dir, path.Dir(f.Path)) + module
+	}
+	return p.assigned(p.module(module), cmp.Or(imported[2], name), hops-1)
+}
+
+// setupArgument returns a keyword argument of setup(), if it is a string or a variable that holds one.
+func (p *pythonProject) setupArgument(name string) *manifest.Value {
+	argument := `(?s)\bsetup\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*?\b` + name + ` *= *`
+	if variable := search(p.script, argument+`(\w+)\s*[,)]`); variable != nil {
+		return p.assigned(p.script, variable.Text, maxHops)
+	}
+	return search(p.script, argument+literal+`\s*[,)]`)
+}
+
+// module returns the source of a module, or nil.
+func (p *pythonProject) module(name string) *manifest.File {
+	setuptools := p.root.Get("tool", "setuptools")
+	dirs := []string{"src", ".", "lib", "python"}
+	for _, v := range slices.Concat(setuptools.All("package-dir"), setuptools.All("packages", "find", "where")) {
+		dirs = append(dirs, v.Text)
+	}
+	for _, dir := range dirs {
+		base := path.Join(dir, strings.ReplaceAll(name, ".", "/"))
+		if f := cmp.Or(p.read(base+"/__init__.py"), p.read(base+".py")); f != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+// read returns a file of the project, or nil. A file that git ignores is generated, so it is not the source of a version.
+func (p *pythonProject) read(name string) *manifest.File {
+	name = path.Join(p.member.dir, name)
+	if p.loader.tree.ignored[name] {
+		return nil
+	}
+	f, _ := p.loader.dir.Read(name)
+	return f
+}
+
+func (p *pythonProject) parse(name string) *manifest.Value {
+	return p.loader.parse(path.Join(p.member.dir, name), false)
+}
+
+// search returns the group "version" or "value", or else the first group, of the first match in a file that can be nil.
+func search(f *manifest.File, pattern string) *manifest.Value {
+	if f == nil {
+		return nil
+	}
+	re, err := regexp.Compile("(?m)" + pattern)
+	if err != nil || re.NumSubexp() == 0 {
+		return nil
+	}
+	i := 2 * max(re.SubexpIndex("version"), re.SubexpIndex("value"), 1)
+	if m := re.FindStringSubmatchIndex(f.Text); m != nil && m[i] >= 0 {
+		return &manifest.Value{Span: f.Span(m[i], m[i+1])}
+	}
+	return nil
+}

@@ -1,0 +1,174 @@
+// Package workspace reads the packages of a checkout, and computes the edits that give them new versions.
+//
+// [Load] lists the manifests once and lets each ecosystem turn them into members. Members that can be released become
+// a [Package]; the others only have ranges. [Workspace.Edit] rewrites versions, ranges and lock files in memory, and
+// [Write] stores the result. The package knows nothing about tags or the cluster.
+package workspace
+
+import (
+	"fmt"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// The names of the ecosystems.
+const (
+	NPM    = "npm"
+	Go     = "go"
+	Cargo  = "cargo"
+	Python = "python"
+)
+
+// An ecosystem is a family of package managers that share a manifest format.
+type ecosystem interface {
+	String() string
+
+	// load adds the members of the checkout to l.
+	load(l *loader)
+
+	// spell returns a version as the ecosystem writes it, or an error if m cannot have it.
+	spell(m *member, v string) (string, error)
+
+	// updateLock repeats the edits of e in the lock file of the workspace at root.
+	updateLock(e *editor, root string, members []*member)
+}
+
+// ecosystems returns all ecosystems. When they have packages with the same name, the first keeps it as its ID.
+func ecosystems() []ecosystem { return []ecosystem{npm{}, cargo{}, python{}, golang{}} }
+
+// A Workspace holds all packages of a checkout.
+type Workspace struct {
+	Packages    []*Package // sorted by ID
+	Skipped     []string   // names of members that cannot be released
+	SkippedDirs []string   // their directories
+	Notes       []string   // what was left out, and why
+	Errors      []error    // invalid members, which are left out
+
+	dir      *manifest.Dir
+	tree     *tree
+	members  []*member
+	index    map[memberKey]*member
+	byID     map[string]*Package
+	broken   []*manifest.File // manifests of members that do not parse
+	patterns map[*manifest.File][]pattern
+}
+
+// Package returns the package with the given ID, or nil.
+func (w *Workspace) Package(id string) *Package { return w.byID[id] }
+
+// A Package is a unit of release. Members of different ecosystems with the same name and version are one package.
+type Package struct {
+	ID        string // Name, unless [Options] renames it or another ecosystem has the name: then "cargo/NAME"
+	Name      string
+	Ecosystem string // empty if only [Options] describes the package
+	Dir       string
+	Dirs      []string // Dir, and its directories in other ecosystems
+	Manifest  string
+	Scheme    string // empty for SemVer
+	Version   string // without a leading "v"
+	TagsOnly  bool   // no file has the version, and Version is only a lower bound
+	TagPrefix string // of a Go module: "v" or "DIR/v"
+	Private   bool
+	Group     string // the same for all packages that share one version
+
+	// Dependencies has an element for each mention of another package.
+	Dependencies []*Dependency
+
+	// Released is the last release that the checkout contains. The caller sets it, if it knows.
+	Released string
+
+	members []*member
+}
+
+// A member is what one manifest describes.
+type member struct {
+	ecosystem ecosystem // nil if only [Options] describes it
+	name      string
+	at        manifest.Span // the name, or else the start of the manifest
+	dir       string
+	root      string // directory of its workspace
+	version   string
+	locations []location
+	tagsOnly  bool
+	private   bool
+	outside   bool   // no part of the project's workspaces, such as an example; only its path dependencies count
+	locked    bool   // a lock file pins what it needs from other workspaces to published versions
+	skip      string // why it is not released
+	retracted [][2]string
+	requires  []*Dependency
+
+	id  string   // from [Options]
+	pkg *Package // nil if it is not released
+}
+
+// A location is a place in a file that has the version of a member.
+type location struct {
+	manifest.Span
+	foreign bool // in the manifest of another ecosystem, so it has SemVer's spelling
+	highest bool // has the highest version of all members that share it
+	custom  bool // from [Options]
+}
+
+// setVersion takes the version of m from a value, if there is one.
+func (m *member) setVersion(v *manifest.Value) {
+	if v != nil && v.Kind == manifest.Scalar && v.Text != "" {
+		m.addLocation(location{Span: v.Span})
+	}
+}
+
+func (m *member) addLocation(at location) {
+	if len(at.Text) > 1 && at.Text[0] == 'v' {
+		at.Span = at.Slice(1, len(at.Text))
+	}
+	if m.locations = append(m.locations, at); len(m.locations) == 1 {
+		m.version, m.tagsOnly = at.Text, false
+	}
+}
+
+func (m *member) spell(v string) (string, error) {
+	if m.ecosystem == nil {
+		return v, nil
+	}
+	return m.ecosystem.spell(m, v)
+}
+
+// CheckVersion returns an error if an ecosystem of the package would reject the version.
+func (p *Package) CheckVersion(v string) error {
+	if !version.Plausible(v) {
+		return fmt.Errorf("%s: %q is not a version", p.ID, v)
+	}
+	for _, m := range p.members {
+		if _, err := m.spell(v); err != nil {
+			return m.at.Errorf("%s cannot have version %s: %w", p.ID, v, err)
+		}
+	}
+	return nil
+}
+
+// Locations returns where the ecosystems of the package store its version.
+func (p *Package) Locations() (spans []manifest.Span) {
+	for _, m := range p.members {
+		for _, at := range m.locations {
+			if !at.custom && !at.highest {
+				spans = append(spans, at.Span)
+			}
+		}
+	}
+	return spans
+}
+
+// Parse parses a version in the scheme of the package. It returns the zero Version if the text is invalid.
+func (p *Package) Parse(text string) version.Version {
+	scheme, _ := version.ParseScheme(p.Scheme) // Load has checked it
+	v, _ := scheme.Parse(text)
+	return v
+}
+
+// current returns the higher of Version and Released.
+func (p *Package) current() string {
+	if p.Released != "" && p.Parse(p.Released).Compare(p.Parse(p.Version)) > 0 {
+		return p.Released
+	}
+	return p.Version
+}
