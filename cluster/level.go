@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
@@ -23,7 +24,13 @@ func supportedLevel(m Member) uint64 {
 	return max(m.Status.MaxLevel, 1)
 }
 
-// raiseLevel raises the level of the state if all members support it. Only the leader calls it.
+// upgradeSlice limits how long raiseLevel works at a time, so that a long backfill delays neither
+// membership changes nor the rest of the leader's housekeeping.
+const upgradeSlice = time.Second
+
+// raiseLevel raises the feature level if all members support a higher one. Only the leader calls it.
+// One [fsm.Upgrade] converts a bounded part of the state, so a large state takes many commands, and
+// possibly several calls.
 func (n *Node) raiseLevel(ctx context.Context, c *consensus) {
 	current := n.state.view().Level()
 	if current >= n.cfg.maxLevel || !n.changing.TryLock() {
@@ -35,15 +42,20 @@ func (n *Node) raiseLevel(ctx context.Context, c *consensus) {
 	for _, member := range n.Members(ctx) {
 		level = min(level, supportedLevel(member))
 	}
-	if level <= current || m.checkTerm() != nil {
+	if level <= current {
 		return
 	}
 	command := fsm.EncodeCommand(nil, fsm.Command{Actor: "system", Op: fsm.Upgrade{Level: level}})
-	if _, err := n.commitEntry(ctx, c.raft, [][]byte{command}); err != nil {
-		n.log.Warn("the level of the cluster could not be raised", "level", level, "error", err)
-		return
+	for start := time.Now(); time.Since(start) < upgradeSlice && m.checkTerm() == nil; {
+		if _, err := n.commitEntry(ctx, c.raft, [][]byte{command}); err != nil {
+			n.log.Warn("cannot raise the feature level", "level", level, "error", err)
+			return
+		}
+		if n.state.view().Level() >= level {
+			n.log.Info("level_raised", "level", level)
+			return
+		}
 	}
-	n.log.Info("level_raised", "level", level)
 }
 
 // awaitLevel returns when the state has the level that a command needs. If it cannot rise yet, the error is
