@@ -349,7 +349,9 @@ func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.R
 	})
 	start := time.Now()
 	if err := c.authorize(ctx, call); err != nil {
-		return nil, call.failure("", err.Error(), OutcomeNotApplied, err)
+		failed := call.failure("", err.Error(), OutcomeNotApplied, err)
+		failed.retry = ctx.Err() != nil // the token source used up this attempt, but the call may have time left
+		return nil, failed
 	}
 	req, err := call.request(traced, endpoint)
 	if err != nil { // not expected, because New has checked the endpoint
