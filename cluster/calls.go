@@ -71,12 +71,12 @@ type (
 
 	// probeCall asks a node who it is and what it is part of. Decider is the node that would choose
 	// the founders; it is empty in the calls of a leader.
-	probeCall  struct{ Decider founder }
+	probeCall  struct{ Decider instance }
 	probeReply struct {
-		Self        founder
-		Initialised bool      // it is, or was, a member of a cluster
-		Founders    []founder // if it is a founding member
-		ClusterID   string    // empty until it knows
+		Self        instance
+		Initialised bool       // it is, or was, a member of a cluster
+		Founders    []instance // if it is a founding member
+		ClusterID   string     // empty until it knows
 		Members     []raft.Server
 		KnowsLeader bool `json:"Led"` // it may lead itself
 	}

@@ -17,7 +17,7 @@ import (
 
 // messages returns a pointer to one message of each kind, with every field set.
 func messages() []any {
-	n1 := founder{ID: "n1", Address: "10.0.0.1:9001", Incarnation: "0123456789abcdef"}
+	n1 := instance{ID: "n1", Address: "10.0.0.1:9001", Incarnation: "0123456789abcdef"}
 	return []any{
 		&proposeCall{To: "n1.a", From: "n2", Commands: [][]byte{{1}, bytes.Repeat([]byte("x"), 300)}, Reach: []int{0, 100_000}, Requests: []string{"", "r-1"}},
 		&proposeReply{Outcomes: []forwardedOutcome{{Result: []byte("result")}, {Code: codeBusy, Detail: "too many"}}},
@@ -32,7 +32,7 @@ func messages() []any {
 			Compared: Comparison{Checks: 1, Mismatches: 2, Index: 3},
 		}},
 		&probeCall{Decider: n1},
-		&probeReply{Self: n1, Initialised: true, Founders: []founder{n1, n1}, ClusterID: "c", KnowsLeader: true,
+		&probeReply{Self: n1, Initialised: true, Founders: []instance{n1, n1}, ClusterID: "c", KnowsLeader: true,
 			Members: []raft.Server{{Suffrage: raft.Nonvoter, ID: "n3.c", Address: "10.0.0.3:9001"}}},
 		&stateCall{Index: 1<<64 - 1, From: "n1.a", Hash: fsm.Hash{1, 31: 255}},
 		&stateReply{ID: "n1.a", ClusterID: "c", Format: 1, Index: 2, Hash: fsm.Hash{1, 31: 255}, Known: true, Term: 3, Leads: true},

@@ -14,7 +14,7 @@
 //
 //	config.go, node.go, raft.go  open, run and stop a node, and make requests of raft
 //	raftlog.go                   limits how often raft repeats itself in the log
-//	founding.go, restore.go      make a cluster out of empty nodes, or out of a backup
+//	bootstrap.go, restore.go     make a cluster out of empty nodes, or out of a backup
 //	leader.go                    knows who leads, and makes a new leader ready
 //	membership.go, promotion.go  add and remove nodes, and make new nodes voters
 //	transfer.go                  transfers leadership

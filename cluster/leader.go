@@ -110,7 +110,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	if _, err := n.applyOwn(ctx, c, fsm.Lead{Node: n.cfg.NodeID, Term: term}); err != nil {
 		return err
 	}
-	if reason := n.founding.awaited(); reason != "" {
+	if reason := n.bootstrap.awaited(); reason != "" {
 		return notReady("%s", reason)
 	}
 	if !n.state.view().Founded() {
@@ -123,10 +123,10 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	if !n.state.view().Begun() {
 		n.raiseLevel(ctx, c) // a new cluster, also one from a backup, has all capabilities from the first request on
 	}
-	if err := n.appointAdmin(ctx, c); err != nil {
+	if err := n.createAdmin(ctx, c); err != nil {
 		return err
 	}
-	if n.servingFault() == "" {
+	if n.servingProblem() == "" {
 		if err := n.seed(ctx, c); err != nil {
 			if !errors.Is(err, errNotLeader) && !errors.Is(err, ErrUnknownOutcome) {
 				n.seedError.Store(&err)
@@ -179,9 +179,9 @@ func (n *Node) genesis() fsm.Genesis {
 	return g
 }
 
-// appointAdmin closes a new cluster to callers without a token, if an administrator is configured. Both happen in one
+// createAdmin closes a new cluster to callers without a token, if an administrator is configured. Both happen in one
 // log entry, so that no leader can die in between.
-func (n *Node) appointAdmin(ctx context.Context, c *consensus) error {
+func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
 	view := n.state.view()
 	if n.cfg.Admin == nil || view.AccessChanges() > 0 {
 		return nil

@@ -107,25 +107,25 @@ func read(ctx context.Context, n *clustertest.Node, id string) (value string, re
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
 	shapes := []struct {
-		name     string
-		founders int
-		others   int // nodes beside the founders; with some, the membership changes
+		name   string
+		voters int
+		others int // nodes beside the founders; with some, the membership changes
 	}{{"3 nodes", 3, 0}, {"5 nodes", 5, 0}, {"3 nodes and one more", 3, 1}}
 	for i := range *histories {
 		seed := *firstHistory + uint64(i)
 		shape := shapes[seed%3]
 		t.Run(fmt.Sprintf("%d, %s", seed, shape.name), func(t *testing.T) {
 			var r record
-			synctest.Test(t, func(t *testing.T) { suffer(t, &r, seed, shape.founders, shape.others) })
+			synctest.Test(t, func(t *testing.T) { suffer(t, &r, seed, shape.voters, shape.others) })
 			r.check(t)
 		})
 	}
 }
 
 // suffer fills a record while the cluster has faults.
-func suffer(t *testing.T, r *record, seed uint64, founders, others int) {
+func suffer(t *testing.T, r *record, seed uint64, voters, others int) {
 	byID := make(map[string]*disk)
-	c := clustertest.New(t, founders, disks(byID))
+	c := clustertest.New(t, voters, disks(byID))
 	c.Ready()
 	for range others {
 		c.Start(c.Add())

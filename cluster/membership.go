@@ -78,7 +78,7 @@ func (n *Node) change(ctx context.Context, ch changeCall) error {
 func (n *Node) tryChange(ctx context.Context, ch changeCall) error {
 	c := n.started()
 	if c == nil {
-		return notReady("%s", n.servingFault())
+		return notReady("%s", n.servingProblem())
 	}
 	leader := c.leader.Load()
 	if c.raft.State() == raft.Leader {
@@ -124,7 +124,7 @@ func (n *Node) changeForwarded(from string, call changeCall) changeReply {
 	ctx, cancel := context.WithTimeout(n.life, changeTimeout)
 	defer cancel()
 	err := errNotLeader
-	if c := n.started(); c != nil && c.self == call.To && c.heeds(from) {
+	if c := n.started(); c != nil && c.self == call.To && c.acceptsFrom(from) {
 		err = n.changeHere(ctx, call)
 	}
 	if err != nil {
@@ -133,9 +133,9 @@ func (n *Node) changeForwarded(from string, call changeCall) changeReply {
 	return changeReply{}
 }
 
-// heeds reports whether the leader carries out what a node forwards. A node that was removed still has its certificate.
+// acceptsFrom reports whether the leader carries out what a node forwards. A node that was removed still has its certificate.
 // Without TLS, nobody knows who calls.
-func (c *consensus) heeds(from string) bool {
+func (c *consensus) acceptsFrom(from string) bool {
 	return from == "" || slices.ContainsFunc(c.servers(), func(s raft.Server) bool { return nodeIDOf(s.ID) == from })
 }
 
@@ -370,12 +370,12 @@ func (m *membership) removeServer(ctx context.Context, s *raft.Server) error {
 // removed after it was a member.
 func (n *Node) checkMembership(ctx context.Context, c *consensus) error {
 	member := isMember(c.servers(), c.self)
-	if id, _ := n.founding.state(); !id.wasMember() {
+	if id, _ := n.bootstrap.state(); !id.wasMember() {
 		if !member {
 			return nil
 		}
 		id.Member = true
-		if err := n.founding.adopt(id); err != nil {
+		if err := n.bootstrap.adopt(id); err != nil {
 			return err
 		}
 	}

@@ -25,13 +25,13 @@ type Node struct {
 	ownKeys     []*signing.Key          // those of cfg
 	lastKeyring atomic.Pointer[keyring] // see Node.keyring
 
-	disk     *disk.Disk
-	port     *peer.Port
-	founding *founding
-	state    *stateMachine
-	proposer *proposer
-	futures  *futures
-	metrics  *metrics
+	disk      *disk.Disk
+	port      *peer.Port
+	bootstrap *bootstrapper
+	state     *stateMachine
+	proposer  *proposer
+	futures   *futures
+	metrics   *metrics
 
 	consensus atomic.Pointer[consensus] // nil until this node is a member
 
@@ -49,7 +49,7 @@ type Node struct {
 	diverged        atomic.Bool                // it has another state than the others, and stops
 	snapshotsFailed atomic.Uint64              // since its start
 	unwritten       atomic.Pointer[unwritten]  // the last snapshot that it received; nil if it was written
-	seedError       atomic.Pointer[error]      // why it could not import the registry to start with; see seedingFault
+	seedError       atomic.Pointer[error]      // why it could not import the registry to start with; see seedProblem
 
 	behind   atomic.Pointer[string] // why it cannot keep up with the leader, or ""; see watchLag; never nil
 	silent   sync.Map               // when other nodes did not respond, by raft.ServerID; see askStatus
@@ -103,8 +103,8 @@ func Open(cfg Config) (*Node, error) {
 	n.state = newStateMachine(n.life, n.fail, n.metrics)
 	n.state.alter = cfg.altered
 	n.proposer, n.futures = newProposer(n), &futures{abandoned: make(chan struct{})}
-	n.founding = newFounding(cfg.Peers, cfg.RaftAddress, d, id)
-	n.founding.probe = n.probe
+	n.bootstrap = newBootstrapper(cfg.Peers, cfg.RaftAddress, d, id)
+	n.bootstrap.probe = n.probe
 	n.port, err = peer.Listen(peer.Config{
 		ID: serverID(id.NodeID, id.Incarnation), Listen: cfg.RaftListen, Address: cfg.RaftAddress, Network: cfg.Network,
 		Credentials: cfg.Credentials, RequireTLS: cfg.RequireTLS, MemberAt: n.memberAt, Handle: n.handleCall,
@@ -170,7 +170,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	joining, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(n.failed, stop)()
-	founders, err := n.founding.join(joining)
+	voters, err := n.bootstrap.join(joining)
 	if n.failed.Err() != nil {
 		return context.Cause(n.failed)
 	} else if ctx.Err() != nil {
@@ -181,7 +181,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 
 	leads := make(chan bool, 16) // raft waits when it is full
 	var c *consensus
-	if err := n.waitForDisk(func() (err error) { c, err = n.startRaft(founders, leads); return err }); err != nil {
+	if err := n.waitForDisk(func() (err error) { c, err = n.startRaft(voters, leads); return err }); err != nil {
 		return err
 	}
 	n.consensus.Store(c)
@@ -191,7 +191,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	group.Go(func() { n.watchLeader(n.life, c) })
 	group.Go(func() { n.lead(n.life, c, leads) })
 	group.Go(func() {
-		if err := n.keepHouse(n.life, c, group); err != nil {
+		if err := n.housekeeping(n.life, c, group); err != nil {
 			n.fail(err)
 		}
 	})
@@ -207,9 +207,9 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	return errors.Join(err, n.stopRaft(c))
 }
 
-// keepHouse does every half second what is due, until ctx ends. An error stops the node. Snapshots
+// housekeeping does every half second what is due, until ctx ends. An error stops the node. Snapshots
 // are taken in the group, because they may hang with the disk.
-func (n *Node) keepHouse(ctx context.Context, c *consensus, group *sync.WaitGroup) error {
+func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitGroup) error {
 	var promotion promotion
 	snapshots := snapshotTaker{node: n, consensus: c, group: group}
 	checkedSettings := false
@@ -222,7 +222,7 @@ func (n *Node) keepHouse(ctx context.Context, c *consensus, group *sync.WaitGrou
 			n.raiseLevel(ctx, c)
 		}
 		if view := n.state.view(); view.Founded() {
-			if err := n.founding.checkCluster(view.Cluster().ClusterID); err != nil {
+			if err := n.bootstrap.checkCluster(view.Cluster().ClusterID); err != nil {
 				return err
 			}
 			if !checkedSettings {

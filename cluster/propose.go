@@ -90,7 +90,7 @@ func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 	command, reach := fsm.EncodeCommand(nil, c), n.state.view().Reach(c)
 	retry := n.newRetry()
 	for {
-		if reason := n.servingFault(); reason != "" {
+		if reason := n.servingProblem(); reason != "" {
 			return fsm.Result{}, notReady("%s", reason)
 		}
 		if level := c.Level(); level > n.state.view().Level() {
@@ -358,7 +358,7 @@ func (q *proposer) forward(ctx context.Context, c *consensus, batch []*proposal)
 // proposeForwarded proposes the commands that a follower sent, and waits for the results.
 func (n *Node) proposeForwarded(from string, call proposeCall) []forwardedOutcome {
 	outcomes := make([]forwardedOutcome, len(call.Commands))
-	if c := n.started(); c == nil || c.self != call.To || c.raft.State() != raft.Leader || !c.heeds(from) {
+	if c := n.started(); c == nil || c.self != call.To || c.raft.State() != raft.Leader || !c.acceptsFrom(from) {
 		for i := range outcomes {
 			outcomes[i].Code = codeNotLeader
 		}

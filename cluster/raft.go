@@ -46,7 +46,7 @@ func (n *Node) raftConfig(id raft.ServerID, leads chan<- bool) *raft.Config {
 
 // startRaft loads the state from the disk and starts raft. A founder with an empty log begins it
 // with the founders. A node that was added gets its log from the others.
-func (n *Node) startRaft(founders []founder, leads chan<- bool) (*consensus, error) {
+func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, error) {
 	if err := n.loadState(); err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func (n *Node) startRaft(founders []founder, leads chan<- bool) (*consensus, err
 	done := make(chan struct{})
 	go func() { // ends in the middle if the disk fails
 		defer close(done)
-		if len(founders) > 0 {
-			if err = n.disk.Bootstrap(configuration(founders)); err != nil {
+		if len(voters) > 0 {
+			if err = n.disk.Bootstrap(configuration(voters)); err != nil {
 				err = fmt.Errorf("bootstrapping: %w", err)
 				return
 			}
@@ -87,7 +87,7 @@ func (n *Node) startRaft(founders []founder, leads chan<- bool) (*consensus, err
 
 func (n *Node) loadState() error {
 	began := time.Now()
-	id, _ := n.founding.state()
+	id, _ := n.bootstrap.state()
 	s, err := n.disk.Recover(id.wasMember())
 	if err != nil {
 		return err

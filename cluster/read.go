@@ -62,7 +62,7 @@ func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
 	if n.draining.Load() {
 		return fsm.View{}, ErrShuttingDown
 	}
-	if reason := n.servingFault(); reason != "" {
+	if reason := n.servingProblem(); reason != "" {
 		return fsm.View{}, notReady("%s", reason)
 	}
 	if o.Level > n.state.view().Level() {
@@ -136,9 +136,9 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 		if errors.Is(err, ErrShuttingDown) {
 			return 0, err
 		} else if errors.Is(err, errRemoved) { // this node may notice it only after it has lost the leader
-			return 0, notReady("%s", removedFault)
+			return 0, notReady("%s", removedProblem)
 		}
-		if reason := n.servingFault(); reason != "" { // this may have changed since the read began
+		if reason := n.servingProblem(); reason != "" { // this may have changed since the read began
 			return 0, notReady("%s", reason)
 		}
 		if err := retry.wait(ctx, err); err != nil {

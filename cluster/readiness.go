@@ -20,7 +20,7 @@ type Check struct {
 func (n *Node) Ready() []Check {
 	c := n.started()
 	if c == nil {
-		return []Check{{"member", false, n.servingFault()}}
+		return []Check{{"member", false, n.servingProblem()}}
 	}
 	check := func(name string, ok bool, reason string) Check {
 		if ok {
@@ -31,41 +31,41 @@ func (n *Node) Ready() []Check {
 	fault := func(name, reason string) Check { return Check{name, reason == "", reason} }
 
 	view := n.state.view()
-	notFounded := "the cluster has not been founded yet"
-	if id, _ := n.founding.state(); id.ClusterID != "" {
-		notFounded = "this node has not learned from a leader yet how much of its log is committed"
+	notBootstrapped := "the cluster has not been founded yet"
+	if id, _ := n.bootstrap.state(); id.ClusterID != "" {
+		notBootstrapped = "this node has not learned from a leader yet how much of its log is committed"
 	}
 	return []Check{
 		check("running", !n.draining.Load(), "the node is shutting down"),
 		check("member", !n.removed.Load() && isMember(c.servers(), c.self), "the node is not in the cluster's configuration"),
 		check("leader", c.leader.Load().id != "", "no leader is known"),
-		check("founded", view.Founded(), notFounded),
+		check("founded", view.Founded(), notBootstrapped),
 		fault("applied", *n.behind.Load()),
 		check("reads", n.heard.Load(), "this node has not caught up with the leader since its start"),
-		fault("storage", n.storageFault()),
-		fault("settings", n.servingFault()),
-		fault("registry-file", n.seedingFault()),
+		fault("storage", n.storageProblem()),
+		fault("settings", n.servingProblem()),
+		fault("registry-file", n.seedProblem()),
 	}
 }
 
-const removedFault = "this node was removed from the cluster; stop it, or add it again with an empty data directory"
+const removedProblem = "this node was removed from the cluster; stop it, or add it again with an empty data directory"
 
-// servingFault says why this node must not serve requests; "" if it may. A node with another
+// servingProblem says why this node must not serve requests; "" if it may. A node with another
 // signing key or default registry than the cluster still replicates and votes.
-func (n *Node) servingFault() string {
+func (n *Node) servingProblem() string {
 	if n.started() == nil {
-		if _, waiting := n.founding.state(); waiting != "" {
+		if _, waiting := n.bootstrap.state(); waiting != "" {
 			return waiting
 		}
 		return "the node is starting"
 	}
 	if n.removed.Load() {
-		return removedFault
+		return removedProblem
 	}
 	if n.diverged.Load() {
 		return ErrDiverged.Error() + "; it stops"
 	}
-	if reason := n.founding.awaited(); reason != "" {
+	if reason := n.bootstrap.awaited(); reason != "" {
 		return reason
 	}
 	view := n.state.view()
@@ -76,17 +76,17 @@ func (n *Node) servingFault() string {
 	if cluster.RegistryID != n.cfg.RegistryID {
 		return fmt.Sprintf("the cluster's default registry is %q, but this node was started with %q; correct --registry-id and restart it", cluster.RegistryID, n.cfg.RegistryID)
 	}
-	return n.keyFault(cluster.KeyID)
+	return n.keyProblem(cluster.KeyID)
 }
 
-// leadingFault says why this node should not lead; "" if it may.
-func (n *Node) leadingFault() string {
-	return cmp.Or(n.fullFault(), n.servingFault(), n.seedingFault())
+// leadingProblem says why this node should not lead; "" if it may.
+func (n *Node) leadingProblem() string {
+	return cmp.Or(n.spaceProblem(), n.servingProblem(), n.seedProblem())
 }
 
-// seedingFault says why this node could not import the registry that the cluster starts with. It is
+// seedProblem says why this node could not import the registry that the cluster starts with. It is
 // empty if the node did not fail, or if the registry has been imported since.
-func (n *Node) seedingFault() string {
+func (n *Node) seedProblem() string {
 	err := n.seedError.Load()
 	if r, ok := n.state.view().Registry(n.cfg.RegistryID); err == nil || ok && r.Revision() > 0 {
 		return ""
@@ -94,8 +94,8 @@ func (n *Node) seedingFault() string {
 	return (*err).Error()
 }
 
-// firstFault returns the reason of the first check that fails; "" if the node is ready.
-func (n *Node) firstFault() string {
+// firstProblem returns the reason of the first check that fails; "" if the node is ready.
+func (n *Node) firstProblem() string {
 	for _, check := range n.Ready() {
 		if !check.OK {
 			return check.Detail

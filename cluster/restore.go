@@ -66,7 +66,7 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 	if id.initialised() {
 		return fsm.View{}, fmt.Errorf("the data directory is that of node %s already", id.NodeID)
 	}
-	id.Founders = []founder{{nodeID, cfg.RaftAddress, id.Incarnation}}
+	id.Founders = []instance{{nodeID, cfg.RaftAddress, id.Incarnation}}
 	id.ClusterID = view.Cluster().ClusterID
 	id.Invited = slices.Delete(slices.Clone(peers), at, at+1)
 	if err := d.BeginWith(view, configuration(id.Founders)); err != nil {
@@ -78,26 +78,26 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 func newClusterID() string { return fmt.Sprintf("%x", randomBytes(16)) }
 
 // awaited says which nodes a restored cluster waits for before it serves; "" if for none.
-func (f *founding) awaited() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.identity.Invited) == 0 {
+func (b *bootstrapper) awaited() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.identity.Invited) == 0 {
 		return ""
 	}
-	ids := make([]string, len(f.identity.Invited))
-	for i, p := range f.identity.Invited {
+	ids := make([]string, len(b.identity.Invited))
+	for i, p := range b.identity.Invited {
 		ids[i] = p.ID
 	}
 	reason := fmt.Sprintf("waiting for %s to become voters of the restored cluster", strings.Join(ids, ", "))
-	if f.obstacle != "" {
-		reason += ": " + f.obstacle
+	if b.obstacle != "" {
+		reason += ": " + b.obstacle
 	}
 	return reason
 }
 
 // invite adds the peers of a restored cluster until all of them are voters.
 func (n *Node) invite(ctx context.Context, c *consensus) error {
-	id, _ := n.founding.state()
+	id, _ := n.bootstrap.state()
 	if len(id.Invited) == 0 {
 		return nil
 	}
@@ -119,16 +119,16 @@ func (n *Node) invite(ctx context.Context, c *consensus) error {
 		}
 	}
 	if voters < len(id.Invited) {
-		n.founding.setObstacle(obstacle)
+		n.bootstrap.setObstacle(obstacle)
 		return nil
 	}
 	n.log.Info("the restored cluster is complete", "voters", voters+1)
 	id.Invited = nil
-	return n.founding.adopt(id)
+	return n.bootstrap.adopt(id)
 }
 
-func (f *founding) setObstacle(obstacle string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.obstacle = obstacle
+func (b *bootstrapper) setObstacle(obstacle string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.obstacle = obstacle
 }

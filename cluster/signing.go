@@ -64,7 +64,7 @@ func (n *Node) keyIDs() string {
 // SigningKeys returns the keys with which the cluster has signed receipts, the current one first. The error is
 // [ErrNotReady] if this node has another key than the cluster, or does not know the cluster's key yet.
 func (n *Node) SigningKeys() ([]*signing.Key, error) {
-	if reason := n.servingFault(); reason != "" {
+	if reason := n.servingProblem(); reason != "" {
 		return nil, notReady("%s", reason)
 	}
 	if err := n.checkStateKnown(); err != nil {
@@ -148,10 +148,10 @@ func (n *Node) KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, erro
 	return rotation, nil
 }
 
-// keyFault says how the keys of this node differ from the one that the cluster signs with; "" if one of them is that.
+// keyProblem says how the keys of this node differ from the one that the cluster signs with; "" if one of them is that.
 // Keys are exact bytes. But files often end with a line break that is not part of the key, and only some programs
 // remove quotes from a file of variables.
-func (n *Node) keyFault(want string) string {
+func (n *Node) keyProblem(want string) string {
 	if len(n.keyring().used) > 0 {
 		return ""
 	}

@@ -71,7 +71,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		NodeID: n.cfg.NodeID, HTTPAddress: n.cfg.HTTPAddress, ClusterID: n.clusterID(view), Role: Nonvoter,
 		AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]), StorageFull: n.full.Load(),
-		SnapshotsFailed: n.snapshotsFailed.Load(), Fault: n.leadingFault(),
+		SnapshotsFailed: n.snapshotsFailed.Load(), Fault: n.leadingProblem(),
 		Diverged: n.diverged.Load(), Compared: *n.compared.Load(), KeyIDs: n.keyIDs(), MaxLevel: n.cfg.maxLevel,
 	}
 	if n.cfg.Warning != nil {
@@ -84,7 +84,7 @@ func (n *Node) Status() Status {
 	}
 	s.Leader, s.Term, s.CommitIndex = n.Leader(), c.raft.CurrentTerm(), c.raft.CommitIndex()
 	if s.Problem = s.Fault; s.Problem == "" && s.Leader != "" { // without a leader, the others fail for this reason
-		s.Problem = n.firstFault()
+		s.Problem = n.firstProblem()
 	}
 	if last, err := c.reads.lastCommand(s.CommitIndex); err == nil && view.Index() >= last {
 		s.AppliedIndex = max(s.AppliedIndex, s.CommitIndex) // entries after the last command change no state
@@ -115,7 +115,7 @@ func (n *Node) TakesWrites() bool { return !n.full.Load() && !n.diverged.Load() 
 // clusterID returns the id of the cluster that this node is part of. The data directory may know it
 // before the state does.
 func (n *Node) clusterID(view fsm.View) string {
-	id, _ := n.founding.state()
+	id, _ := n.bootstrap.state()
 	return cmp.Or(view.Cluster().ClusterID, id.ClusterID)
 }
 

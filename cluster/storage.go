@@ -108,20 +108,20 @@ func (n *Node) snapshotReceived(err error) {
 	n.log.Error("snapshot_failed", "error", err)
 }
 
-// storageFault says why this node cannot write what it must; "" if it can. A snapshot that could
+// storageProblem says why this node cannot write what it must; "" if it can. A snapshot that could
 // not be written is not needed any more once the log grows: the next leader may have had the
 // entries that the last one had compacted.
-func (n *Node) storageFault() string {
+func (n *Node) storageProblem() string {
 	if u := n.unwritten.Load(); u != nil {
 		if last, err := n.disk.LastIndex(); err == nil && last == u.last {
 			return fmt.Sprintf("a snapshot that the leader sent could not be written: %v", u.err)
 		}
 	}
-	return n.fullFault()
+	return n.spaceProblem()
 }
 
-// fullFault says that the disk is nearly full; "" if it is not.
-func (n *Node) fullFault() string {
+// spaceProblem says that the disk is nearly full; "" if it is not.
+func (n *Node) spaceProblem() string {
 	if n.full.Load() {
 		return ErrStorageFull.Error() + ": make room, and it takes writes again"
 	}

@@ -55,7 +55,7 @@ func (n *Node) transferBeforeStop(c *consensus) {
 // transferIfUnfit transfers leadership if this node leads but cannot serve, and another voter can. A
 // node that waits for the members of its restored cluster continues to lead.
 func (n *Node) transferIfUnfit(ctx context.Context, c *consensus) {
-	if c.raft.State() != raft.Leader || n.leadingFault() == "" || n.founding.awaited() != "" || !n.changing.TryLock() {
+	if c.raft.State() != raft.Leader || n.leadingProblem() == "" || n.bootstrap.awaited() != "" || !n.changing.TryLock() {
 		return
 	}
 	defer n.changing.Unlock()
@@ -68,7 +68,7 @@ func (n *Node) transferIfUnfit(ctx context.Context, c *consensus) {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		err := m.transfer(ctx, member.ID)
 		cancel()
-		n.log.Warn("leadership is given away", "reason", n.leadingFault(), "to", member.ID, "error", err)
+		n.log.Warn("leadership is given away", "reason", n.leadingProblem(), "to", member.ID, "error", err)
 		return
 	}
 }

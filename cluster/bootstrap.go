@@ -29,18 +29,18 @@ import (
 //     says which command makes it a member. It joins as soon as its incarnation is in the
 //     configuration of the cluster.
 //
-// The decider sends its own incarnation, and a node adopts only what was decided by the incarnation
-// that it responded to last. So a late response by a decider that has lost its disk since cannot
+// The coordinator sends its own incarnation, and a node adopts only what was decided by the incarnation
+// that it responded to last. So a late response by a coordinator that has lost its disk since cannot
 // create a second set of founders.
 
 // founder is a founding member with the incarnation of its data directory.
-type founder struct {
+type instance struct {
 	ID          string `json:"id"`
 	Address     string `json:"address"`
 	Incarnation string `json:"incarnation"`
 }
 
-func (f founder) serverID() raft.ServerID { return serverID(f.ID, f.Incarnation) }
+func (f instance) serverID() raft.ServerID { return serverID(f.ID, f.Incarnation) }
 
 const (
 	probeEvery   = 200 * time.Millisecond
@@ -48,38 +48,38 @@ const (
 )
 
 // founding is what this node knows about its membership.
-type founding struct {
+type bootstrapper struct {
 	peers   []Peer // sorted by id; a node that is not among them can only be added
 	address string // this node's own
 	store   raft.StableStore
 	probe   func(ctx context.Context, to peer.Node, call probeCall) (probeReply, error)
 
-	mu          sync.Mutex
-	identity    identity
-	lastDecider founder // the last decider that this node told that it is uninitialised
-	waiting     string  // why the node is not a member yet
-	obstacle    string  // why a node that is invited to a restored cluster is not
+	mu              sync.Mutex
+	identity        identity
+	lastCoordinator instance // the last coordinator that this node told that it is uninitialised
+	waiting         string   // why the node is not a member yet
+	obstacle        string   // why a node that is invited to a restored cluster is not
 }
 
-func newFounding(peers []Peer, address string, store raft.StableStore, id identity) *founding {
+func newBootstrapper(peers []Peer, address string, store raft.StableStore, id identity) *bootstrapper {
 	peers = slices.Clone(peers)
 	slices.SortFunc(peers, func(a, b Peer) int { return strings.Compare(a.ID, b.ID) })
-	return &founding{peers: peers, address: address, store: store, identity: id}
+	return &bootstrapper{peers: peers, address: address, store: store, identity: id}
 }
 
-func (f *founding) self() founder {
-	return founder{f.identity.NodeID, f.address, f.identity.Incarnation}
+func (b *bootstrapper) self() instance {
+	return instance{b.identity.NodeID, b.address, b.identity.Incarnation}
 }
 
 // reply returns what the data directory knows, for another node that asks.
-func (f *founding) reply(call probeCall) probeReply {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.identity.initialised() && call.Decider.ID == f.peers[0].ID {
-		f.lastDecider = call.Decider
+func (b *bootstrapper) reply(call probeCall) probeReply {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.identity.initialised() && call.Decider.ID == b.peers[0].ID {
+		b.lastCoordinator = call.Decider
 	}
 	return probeReply{
-		Self: f.self(), Initialised: f.identity.initialised(), Founders: f.identity.Founders, ClusterID: f.identity.ClusterID,
+		Self: b.self(), Initialised: b.identity.initialised(), Founders: b.identity.Founders, ClusterID: b.identity.ClusterID,
 	}
 }
 
@@ -95,7 +95,7 @@ func (n *Node) probe(ctx context.Context, to peer.Node, call probeCall) (probeRe
 
 // probed responds to the probe of another node.
 func (n *Node) probed(call probeCall) probeReply {
-	reply := n.founding.reply(call)
+	reply := n.bootstrap.reply(call)
 	if c := n.started(); c != nil {
 		reply.Members, reply.KnowsLeader = c.servers(), c.leader.Load().id != ""
 	}
@@ -103,22 +103,22 @@ func (n *Node) probed(call probeCall) probeReply {
 }
 
 // state returns the identity and, while the node waits to become a member, why.
-func (f *founding) state() (identity, string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.identity, f.waiting
+func (b *bootstrapper) state() (identity, string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.identity, b.waiting
 }
 
 // join waits until this node is a member. It returns the founders if this node is one of them, and
 // none if it was added. It returns an error if ctx ends first.
-func (f *founding) join(ctx context.Context) ([]founder, error) {
+func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
 	for {
-		id, waiting := f.round(ctx)
-		f.mu.Lock()
-		f.waiting = waiting
-		f.mu.Unlock()
+		id, waiting := b.round(ctx)
+		b.mu.Lock()
+		b.waiting = waiting
+		b.mu.Unlock()
 		if waiting == "" {
-			return id.Founders, f.adopt(id)
+			return id.Founders, b.adopt(id)
 		}
 		select {
 		case <-time.After(probeEvery):
@@ -130,20 +130,20 @@ func (f *founding) join(ctx context.Context) ([]founder, error) {
 
 // round asks every peer once. It returns the identity that makes this node a member, or why the
 // node has to wait.
-func (f *founding) round(ctx context.Context) (id identity, waiting string) {
-	id, _ = f.state()
+func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) {
+	id, _ = b.state()
 	if id.initialised() {
 		return id, ""
 	}
-	self := f.self()
-	replies, silent := f.probePeers(ctx, self)
+	self := b.self()
+	replies, silent := b.probePeers(ctx, self)
 	// A node that was removed may not know of this one, so members with a leader come first.
 	slices.SortStableFunc(replies, func(a, b probeReply) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, r := range replies {
 		if !r.Initialised {
 			break
 		}
-		next, why := f.consider(id, self, r)
+		next, why := b.consider(id, self, r)
 		if why == "" {
 			return next, ""
 		}
@@ -152,19 +152,19 @@ func (f *founding) round(ctx context.Context) (id identity, waiting string) {
 	if waiting != "" {
 		return id, waiting
 	}
-	switch decider := f.peers[0].ID; {
-	case !slices.ContainsFunc(f.peers, func(p Peer) bool { return p.ID == self.ID }):
+	switch coordinator := b.peers[0].ID; {
+	case !slices.ContainsFunc(b.peers, func(p Peer) bool { return p.ID == self.ID }):
 		return id, "this node is not among the peers that found the cluster; " + addCommand(self.ID, self.Address, false)
 	case len(silent) > 0:
 		return id, fmt.Sprintf("waiting for %s to answer, so that the cluster can be founded; start what does not run", strings.Join(silent, ", "))
-	case self.ID != decider:
-		return id, fmt.Sprintf("waiting for %s to found the cluster", decider)
+	case self.ID != coordinator:
+		return id, fmt.Sprintf("waiting for %s to found the cluster", coordinator)
 	}
-	id.Founders = []founder{self}
+	id.Founders = []instance{self}
 	for _, r := range replies {
 		id.Founders = append(id.Founders, r.Self)
 	}
-	slices.SortFunc(id.Founders, func(a, b founder) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(id.Founders, func(a, b instance) int { return strings.Compare(a.ID, b.ID) })
 	return id, ""
 }
 
@@ -181,20 +181,20 @@ func rank(r probeReply) int {
 
 // probePeers asks all other peers at once. It returns the replies, and the ids of those that did not
 // respond.
-func (f *founding) probePeers(ctx context.Context, self founder) (replies []probeReply, silent []string) {
-	all := make([]probeReply, len(f.peers)) // zero for those that do not respond
+func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies []probeReply, silent []string) {
+	all := make([]probeReply, len(b.peers)) // zero for those that do not respond
 	var group sync.WaitGroup
-	for i, p := range f.peers {
+	for i, p := range b.peers {
 		if p.ID != self.ID {
 			group.Go(func() {
-				if r, err := f.probe(ctx, peer.Node(p), probeCall{Decider: self}); err == nil {
+				if r, err := b.probe(ctx, peer.Node(p), probeCall{Decider: self}); err == nil {
 					all[i] = r
 				}
 			})
 		}
 	}
 	group.Wait()
-	for i, p := range f.peers {
+	for i, p := range b.peers {
 		if p.ID == self.ID {
 			continue
 		} else if all[i].Self.ID == p.ID {
@@ -208,18 +208,18 @@ func (f *founding) probePeers(ctx context.Context, self founder) (replies []prob
 
 // consider returns the identity with which this node is a member of a peer's cluster, or why it has
 // to wait.
-func (f *founding) consider(id identity, self founder, r probeReply) (_ identity, waiting string) {
-	f.mu.Lock()
-	lastDecider := f.lastDecider
-	f.mu.Unlock()
-	if slices.ContainsFunc(r.Founders, func(o founder) bool { return o.serverID() == self.serverID() }) {
-		if decider := r.Founders[0]; lastDecider.ID != "" && lastDecider != decider {
-			return id, fmt.Sprintf("waiting for %s to found the cluster", decider.ID)
+func (b *bootstrapper) consider(id identity, self instance, r probeReply) (_ identity, waiting string) {
+	b.mu.Lock()
+	lastCoordinator := b.lastCoordinator
+	b.mu.Unlock()
+	if slices.ContainsFunc(r.Founders, func(o instance) bool { return o.serverID() == self.serverID() }) {
+		if coordinator := r.Founders[0]; lastCoordinator.ID != "" && lastCoordinator != coordinator {
+			return id, fmt.Sprintf("waiting for %s to found the cluster", coordinator.ID)
 		}
 		id.Founders = r.Founders
 		return id, ""
 	}
-	known := slices.ContainsFunc(r.Founders, func(o founder) bool { return o.ID == self.ID }) && len(r.Members) == 0
+	known := slices.ContainsFunc(r.Founders, func(o instance) bool { return o.ID == self.ID }) && len(r.Members) == 0
 	for _, m := range r.Members {
 		if m.ID == self.serverID() {
 			id.Joined, id.ClusterID = true, r.ClusterID
@@ -240,33 +240,33 @@ func addCommand(id, address string, replace bool) string {
 }
 
 // adopt replaces the identity, also on the disk.
-func (f *founding) adopt(next identity) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if err := next.save(f.store); err != nil {
+func (b *bootstrapper) adopt(next identity) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err := next.save(b.store); err != nil {
 		return err
 	}
-	f.identity = next
+	b.identity = next
 	return nil
 }
 
 // checkCluster ties the data directory to a cluster. It returns an error if the directory belongs to
 // another one.
-func (f *founding) checkCluster(clusterID string) error {
-	next, _ := f.state()
+func (b *bootstrapper) checkCluster(clusterID string) error {
+	next, _ := b.state()
 	if next.ClusterID == clusterID {
 		return nil
 	} else if next.ClusterID != "" {
 		return fmt.Errorf("the data directory belongs to cluster %s, but the log is of cluster %s", next.ClusterID, clusterID)
 	}
 	next.ClusterID = clusterID
-	return f.adopt(next)
+	return b.adopt(next)
 }
 
 // configuration returns the first configuration of the cluster. It is the same on every founder.
-func configuration(founders []founder) raft.Configuration {
+func configuration(voters []instance) raft.Configuration {
 	var c raft.Configuration
-	for _, f := range founders {
+	for _, f := range voters {
 		c.Servers = append(c.Servers, raft.Server{
 			Suffrage: raft.Voter, ID: f.serverID(), Address: raft.ServerAddress(f.Address),
 		})
@@ -283,7 +283,7 @@ type identity struct {
 
 	// Founders are the members that the cluster was founded with. It is empty until this node has
 	// joined them.
-	Founders []founder `json:"founders,omitempty"`
+	Founders []instance `json:"founders,omitempty"`
 
 	// Joined says that this node was added after the founding.
 	Joined bool `json:"joined,omitempty"`

@@ -22,7 +22,7 @@ func waitsFor(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text st
 	})
 }
 
-func TestFoundingWaitsForAll(t *testing.T) {
+func TestBootstrapWaitsForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Prepare(t, 3, seeded)
 		c.Start(c.Nodes[1])
@@ -45,8 +45,8 @@ func TestFoundingWaitsForAll(t *testing.T) {
 	})
 }
 
-// TestFoundingIsRepeatable stops nodes at many moments of the first second.
-func TestFoundingIsRepeatable(t *testing.T) {
+// TestBootstrapIsRepeatable stops nodes at many moments of the first second.
+func TestBootstrapIsRepeatable(t *testing.T) {
 	for at := range 20 {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.New(t, 3, seeded)
