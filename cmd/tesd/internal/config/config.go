@@ -90,7 +90,9 @@ func Load(dir string) (*Config, error) {
 	}
 	c, d := &Config{Path: name}, &decoder{file: name}
 	for i, document := range documents {
-		if root := document.Content[0]; i == 0 {
+		if root := document.Content[0]; configuresNode(root) {
+			return &Config{}, nil
+		} else if i == 0 {
 			d.config(root, c)
 		} else if !isNull(root) {
 			d.errorf(root, "the file has more than one document")
@@ -100,6 +102,18 @@ func Load(dir string) (*Config, error) {
 		return nil, errors.Join(d.errs...)
 	}
 	return c, nil
+}
+
+// configuresNode reports whether a file is the configuration of "tesd serve", which may have the same name.
+func configuresNode(root *yaml.Node) bool {
+	if root.Kind == yaml.MappingNode {
+		for key := range yamlfile.Members(root) {
+			if slices.Contains([]string{"node-id", "data-dir", "peers", "http", "raft"}, key.Value) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (d *decoder) config(n *yaml.Node, c *Config) {

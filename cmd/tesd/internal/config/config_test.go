@@ -60,3 +60,9 @@ func TestErrorsNameTheLine(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeConfigurationIsNotRead(t *testing.T) {
+	if c, err := config.Load(checkout(t, "node-id: n1\nlog-level: debug\n")); err != nil || c.Path != "" {
+		t.Errorf("got %+v, %v; want no settings", c, err)
+	}
+}
