@@ -162,15 +162,17 @@ func (t *Trust) check(c *checker) {
 func (RevokeAccess) check(*checker) {}
 
 func (o AllowAccess) encode(e *encoder) {
-	e.since(5, true)
 	o.Grant.encode(e)
 }
 
+func decodeAllowAccess(d *decoder) Op { return AllowAccess{decodeGrant(d)} }
+
 func (o RevokeAccess) encode(e *encoder) {
-	e.since(5, true)
 	e.string(o.Name)
 	e.bool(o.Trust)
 }
+
+func decodeRevokeAccess(d *decoder) Op { return RevokeAccess{d.string(), d.bool()} }
 
 func (AllowAccess) appendRequest(dst []byte) []byte  { return dst }
 func (RevokeAccess) appendRequest(dst []byte) []byte { return dst }
@@ -262,7 +264,10 @@ func (a *access) hasAdmin() bool {
 	})
 }
 
-// changeAccess carries out an [AllowAccess] or a [RevokeAccess].
+func (AllowAccess) administer(m *Machine, c *Command) *Refusal  { return m.changeAccess(c) }
+func (RevokeAccess) administer(m *Machine, c *Command) *Refusal { return m.changeAccess(c) }
+
+// changeAccess executes an [AllowAccess] or a [RevokeAccess].
 func (m *Machine) changeAccess(c *Command) *Refusal {
 	var changes uint64
 	var grants []*Grant

@@ -14,21 +14,54 @@ type Apply struct {
 
 func (Apply) kind() Kind { return KindApply }
 
-func (a Apply) check(c *checker) { checkEntities(c, a.Entities) }
+func (op Apply) check(c *checker) { checkEntities(c, op.Entities) }
 
-func (a Apply) encode(e *encoder) {
-	e.since(5, true)
-	e.bool(a.Prune)
-	encodeEntities(e, a.Entities)
+func (op Apply) encode(e *encoder) {
+	e.bool(op.Prune)
+	encodeEntities(e, op.Entities)
 }
 
+func decodeApply(d *decoder) Op { return Apply{Prune: d.bool(), Entities: decodeEntities(d)} }
+
 // appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
-func (a Apply) appendRequest(dst []byte) []byte {
+func (op Apply) appendRequest(dst []byte) []byte {
 	o := openObject(dst)
-	o.uint("count", uint64(len(a.Entities)))
-	o.bool("prune", a.Prune)
-	o.string("sha256", hashEntities(a.Entities))
+	o.uint("count", uint64(len(op.Entities)))
+	o.bool("prune", op.Prune)
+	o.string("sha256", hashEntities(op.Entities))
 	return o.close()
+}
+
+// named returns the entities of the list, and those that the command deletes.
+func (op Apply) named(r Registry) (ids []string) {
+	listed := make(map[string]bool, len(op.Entities))
+	for i := range op.Entities {
+		ids, listed[op.Entities[i].ID] = append(ids, op.Entities[i].ID), true
+	}
+	if op.Prune {
+		r.r.slots.Scan(func(id string, s *slot) bool {
+			if !s.gone && !listed[id] {
+				ids = append(ids, id)
+			}
+			return true
+		})
+	}
+	return ids
+}
+
+func (op Apply) reach(r *registry) int {
+	if op.Prune {
+		return len(op.Entities) + r.entities
+	}
+	return len(op.Entities)
+}
+
+func (op Apply) plan(r Registry) (*Plan, *Refusal) {
+	plan, refusal := r.r.planApply(&op)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return &Plan{Changes: plan.changes}, nil
 }
 
 // applied is what an [Apply] changes.
@@ -135,15 +168,15 @@ func (r *registry) checkReturn(e *Entity, gone *slot) *Refusal {
 	return nil
 }
 
-func (m *Machine) applyEntities(c *Command, request []byte, r *registry, op Apply) (Result, *Refusal) {
-	plan, refusal := r.planApply(&op)
+func (op Apply) execute(d *draft) (Result, *Refusal) {
+	plan, refusal := d.r.planApply(&op)
 	if refusal != nil {
 		return Result{}, refusal
 	}
 	if len(plan.changes) == 0 {
-		return Result{Revision: r.revision}, nil
+		return Result{Revision: d.r.revision}, nil
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	d.t.Changes = plan.changes
 	for _, change := range plan.changes {
 		d.set(change.EntityID, plan.slots[change.EntityID])
@@ -151,20 +184,8 @@ func (m *Machine) applyEntities(c *Command, request []byte, r *registry, op Appl
 	return d.commit(), nil
 }
 
-// PlanApply returns the changes that an [Apply] would make, or why it would be refused. It ignores the idempotency key.
+// PlanApply returns the revision and the changes of [View.Plan].
 func (v View) PlanApply(c Command) (revision uint64, changes []Change, _ *Refusal) {
-	refusal := v.s.check(&c)
-	var r *registry
-	if refusal == nil {
-		r, refusal = v.s.lookup(&c)
-	}
-	var plan *applied
-	if refusal == nil {
-		op := c.Op.(Apply)
-		plan, refusal = r.planApply(&op)
-	}
-	if refusal != nil {
-		return 0, nil, refusal.about(&c)
-	}
-	return r.revision, plan.changes, nil
+	plan, refusal := v.Plan(c)
+	return plan.Revision, plan.Changes, refusal
 }

@@ -9,23 +9,12 @@ import (
 	"github.com/tesd/tesd/internal/glob"
 )
 
-// verb returns what a caller must be allowed to do to give the command.
-func (c *Command) verb() Verb {
-	switch c.Kind() {
-	case KindBump, KindBatch, KindReserve, KindCommit, KindAbandon, KindRevert:
-		return VerbBump
-	case KindPut, KindDelete, KindMigrate, KindApply:
-		return VerbWrite
-	}
-	return VerbAdmin
-}
-
 // authorize refuses a command that its caller may not give. What a cascade moves does not matter.
 func (s *state) authorize(c *Command) *Refusal {
 	if s.access == nil || c.Caller() == System {
 		return nil
 	}
-	verb := c.verb()
+	verb := c.Kind().spec().verb
 	g, refusal := s.grant(c.Caller(), s.stamp, verb, c.Registry)
 	if refusal != nil || g == nil || g.allows(verb, "") {
 		return refusal
@@ -84,72 +73,45 @@ func (g *Grant) refuse(verb Verb, entity string) *Refusal {
 	return refuse(CodeForbidden, entity, string(verb), g.Name)
 }
 
-// named returns the entities that a command names, and "" for the whole registry. A command about an earlier
-// transaction names what that one named.
+// A namingOp requires the right for a list of entities, in which "" stands for the whole registry. Any other operation
+// requires it for [Command.EntityID].
+type namingOp interface{ named(r Registry) []string }
+
+// named returns the entities for which the caller needs the right. A command that refers to an earlier transaction
+// needs the same rights as that one did.
 func (s *state) named(c *Command) []string {
-	r, _ := s.registries.Get(c.Registry)
-	switch op := c.Op.(type) {
-	case Batch:
-		ids := make([]string, len(op.Requests))
-		for i := range op.Requests {
-			ids[i] = op.Requests[i].EntityID
-		}
-		return ids
-	case Apply:
-		return r.namedByApply(&op)
-	case Commit:
-		return s.namedByReservation(r, op.Reservation)
-	case Abandon:
-		return s.namedByReservation(r, op.Reservation)
-	case Revert:
-		return s.namedByTransaction(r, op.Revision)
+	if op, ok := c.Op.(namingOp); ok {
+		return op.named(s.registryOrEmpty(c.Registry))
 	}
 	return []string{c.EntityID()}
 }
 
-// namedByApply returns the entities of the list, and those that the command deletes.
-func (r *registry) namedByApply(op *Apply) (ids []string) {
-	listed := make(map[string]bool, len(op.Entities))
-	for i := range op.Entities {
-		ids, listed[op.Entities[i].ID] = append(ids, op.Entities[i].ID), true
-	}
-	if r != nil && op.Prune {
-		r.slots.Scan(func(id string, s *slot) bool {
-			if !s.gone && !listed[id] {
-				ids = append(ids, id)
-			}
-			return true
-		})
-	}
-	return ids
-}
-
 // namedByReservation returns nothing for an unknown reservation: the command will be refused anyway. So does
 // namedByTransaction.
-func (s *state) namedByReservation(r *registry, number uint64) []string {
-	if r == nil || r.ledger == nil {
+func (r Registry) namedByReservation(number uint64) []string {
+	if r.r.holds == nil {
 		return nil
 	}
-	v, ok := r.ledger.reservations.Get(number)
+	v, ok := r.r.holds.reservations.Get(number)
 	if !ok {
 		return nil
 	}
-	t, err := r.reserved(r.origin(s.cluster.ClusterID), v)
+	t, err := r.r.reserved(r.origin(), v)
 	return namedByRequest(&t, err)
 }
 
-func (s *state) namedByTransaction(r *registry, revision uint64) []string {
-	if r == nil || revision < r.oldest || revision > r.revision {
+func (r Registry) namedByTransaction(revision uint64) []string {
+	if revision < r.r.oldest || revision > r.r.revision {
 		return nil
 	}
-	if r.ledger != nil {
-		if mark, _ := r.ledger.reverts.Get(revision); mark.original != 0 {
+	if r.r.holds != nil {
+		if mark, _ := r.r.holds.reverts.Get(revision); mark.original != 0 {
 			revision = mark.original // it may be older than the history: then a rule for all entities is needed
 		}
 	}
-	t, err := r.transaction(r.origin(s.cluster.ClusterID), revision)
+	t, err := r.Transaction(revision)
 	if err == nil && (t.Kind == KindCommit || t.Kind == KindAbandon) {
-		return s.namedByReservation(r, requestOf(&t).Reservation)
+		return r.namedByReservation(requestOf(&t).Reservation)
 	}
 	return namedByRequest(&t, err)
 }

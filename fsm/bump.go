@@ -3,8 +3,8 @@ package fsm
 import (
 	"errors"
 	"slices"
-	"strings"
 
+	"github.com/tesd/tesd/internal/version"
 	"github.com/tidwall/btree"
 )
 
@@ -26,20 +26,29 @@ type Batch struct{ Requests []Bump }
 func (Bump) kind() Kind  { return KindBump }
 func (Batch) kind() Kind { return KindBatch }
 
+func (b Bump) entityID() string { return b.EntityID }
+
+func (b Batch) named(Registry) (ids []string) {
+	for _, request := range b.Requests {
+		ids = append(ids, request.EntityID)
+	}
+	return ids
+}
+
 func (b Bump) check(c *checker) {
 	switch {
-	case b.Version == "" && !b.Scope.valid():
-		c.add("scope", "is not %s or release", strings.Join(scopes()[:Prerelease], ", "))
+	case b.Version == "" && (!b.Scope.Valid() || b.Scope > Release):
+		c.add("scope", "is not major, minor, patch, premajor, preminor, prepatch, prerelease or release")
 	case b.Version != "" && (b.Scope != 0 || b.Cascade || b.EntityID == ""):
 		c.add("version", "needs an entityId, and goes with neither a scope nor a cascade")
 	case b.Version != "":
 		_, err := ParseVersion(b.Version)
 		c.err("version", err)
 	}
-	if b.Preid != "" && !b.Scope.makesPre() {
+	if b.Preid != "" && !b.Scope.IsPre() {
 		c.add("preid", "goes only with premajor, preminor, prepatch and prerelease")
 	} else if b.Preid != "" {
-		c.err("preid", checkIdentifiers(b.Preid, true))
+		c.err("preid", version.CheckPreid(b.Preid))
 	}
 	if b.EntityID != "" {
 		c.err("entityId", CheckEntityID(b.EntityID))
@@ -88,7 +97,7 @@ func (b Bump) encode(e *encoder) {
 	}
 }
 
-func decodeBump(d *decoder) Bump {
+func decodeBump(d *decoder) Op {
 	scope, flags := Scope(d.byte()), d.flags(2)
 	b := Bump{Scope: scope, Cascade: flags&1 != 0, EntityID: d.string(), ExpectedVersion: d.string(), Reason: d.string()}
 	if flags&2 != 0 {
@@ -104,10 +113,10 @@ func (b Batch) encode(e *encoder) {
 	}
 }
 
-func decodeBatch(d *decoder) Batch {
+func decodeBatch(d *decoder) Op {
 	batch := Batch{Requests: make([]Bump, d.countTo(MaxBatch))}
 	for i := range batch.Requests {
-		batch.Requests[i] = decodeBump(d)
+		batch.Requests[i] = decodeBump(d).(Bump)
 	}
 	return batch
 }
@@ -166,25 +175,19 @@ type planner struct {
 	weight int
 }
 
-// plan makes the plan of a [Bump], a [Reserve] or a [Batch] by the rules of a level.
-func (r *registry) plan(op Op, level uint64) (*Plan, *Refusal) {
-	p := planner{Plan: Plan{Revision: r.revision}, r: r, level: level}
-	var batch Batch
-	switch op := op.(type) {
-	case Bump:
-		return &p.Plan, p.bump(&op)
-	case Reserve:
-		return &p.Plan, p.bump(&op.Bump)
-	case Batch:
-		batch = op
-	}
-	p.moved = make(map[string]string)
+func (b Bump) plan(r Registry) (*Plan, *Refusal) {
+	p := planner{r: r.r, level: r.s.level}
+	return &p.Plan, p.bump(&b)
+}
+
+func (b Batch) plan(r Registry) (*Plan, *Refusal) {
+	p := planner{r: r.r, level: r.s.level, moved: make(map[string]string)}
 	// One slice that grows with each request would leave several times its memory as garbage.
 	var changes [][]Change
 	var entities [][]Entity
-	for i := range batch.Requests {
+	for i := range b.Requests {
 		p.Changes, p.Entities = nil, nil
-		if refusal := p.bump(&batch.Requests[i]); refusal != nil {
+		if refusal := p.bump(&b.Requests[i]); refusal != nil {
 			refusal.Item = i
 			return nil, refusal
 		}
@@ -307,16 +310,18 @@ func (p *planner) version(s *slot) string {
 	return s.version
 }
 
-// bump carries out a [Bump] or a [Batch].
-func (m *Machine) bump(c *Command, request []byte, r *registry) (Result, *Refusal) {
-	plan, refusal := r.plan(c.Op, m.level)
+func (b Bump) execute(d *draft) (Result, *Refusal)  { return d.bump(b) }
+func (b Batch) execute(d *draft) (Result, *Refusal) { return d.bump(b) }
+
+func (d *draft) bump(op planningOp) (Result, *Refusal) {
+	plan, refusal := op.plan(d.view())
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	d.t.Changes, d.t.Items = plan.Changes, plan.Items
 	for _, change := range plan.Changes {
-		d.set(change.EntityID, d.r.live(change.EntityID).withVersion(r.id, change.NewVersion))
+		d.set(change.EntityID, d.r.live(change.EntityID).withVersion(d.r.id, change.NewVersion))
 	}
 	result := d.commit()
 	result.Entities = plan.Entities

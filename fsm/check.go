@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 // Limits of requests and registries. All nodes must have the same ones, so a change needs a new level, see
@@ -109,3 +111,9 @@ func CheckKey(key string) error {
 	}
 	return nil
 }
+
+func isAlnum(c byte) bool {
+	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+}
+
+func quoteShort(s string) string { return version.Quote(s) }

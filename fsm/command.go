@@ -2,8 +2,6 @@ package fsm
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 )
 
 // Command is one request to the registry: who asks, under which conditions, and for what.
@@ -21,8 +19,7 @@ type Command struct {
 // Caller returns who asks.
 func (c *Command) Caller() Caller { return Caller{Actor: c.Actor, Grant: c.Grant} }
 
-// Op is one of [Bump], [Batch], [Put], [Delete], [Migrate], [Reserve], [Commit], [Abandon], [Revert], [Apply], [Genesis], [Lead],
-// [Upgrade], [AllowAccess], [RevokeAccess] and [RotateKey].
+// An Op is the operation of a command, such as [Bump] or [Put]. There is one type for each [Kind].
 type Op interface {
 	kind() Kind
 	check(c *checker) // reports faults that need no state
@@ -34,94 +31,27 @@ type Op interface {
 	appendRequest(dst []byte) []byte
 }
 
-// Kind is the type of a command and of the transaction that it made.
-type Kind uint8
-
-// The kinds of commands. Those below kindGenesis change a registry. The log contains the numbers, so
-// they are never used again.
-const (
-	KindBump    Kind = 1
-	KindBatch   Kind = 2
-	KindMigrate Kind = 3
-	KindPut     Kind = 4
-	KindDelete  Kind = 5
-	KindReserve Kind = 6
-	KindCommit  Kind = 7
-	KindAbandon Kind = 8
-	KindRevert  Kind = 9
-	KindApply   Kind = 10
-	kindGenesis Kind = 16
-	kindLead    Kind = 17
-	kindUpgrade Kind = 18
-
-	kindAllowAccess  Kind = 19
-	kindRevokeAccess Kind = 20
-	kindRotateKey    Kind = 21
-)
-
-// Kinds returns the kinds that a transaction can have.
-func Kinds() (kinds []Kind) {
-	for k := KindBump; k < kindGenesis; k++ {
-		if !strings.HasPrefix(k.String(), "kind(") {
-			kinds = append(kinds, k)
-		}
-	}
-	return kinds
+// A registryOp changes one registry. It may also implement [entityOp], [namingOp], [reachingOp] and [planningOp].
+type registryOp interface {
+	// execute either refuses the command, or calls d.begin, makes its changes and returns d.commit().
+	execute(d *draft) (Result, *Refusal)
 }
 
-// String returns the name of the kind, as in receipts.
-func (k Kind) String() string {
-	switch k {
-	case KindBump:
-		return "bump"
-	case KindBatch:
-		return "batch"
-	case KindMigrate:
-		return "migrate"
-	case KindPut:
-		return "put"
-	case KindDelete:
-		return "delete"
-	case KindReserve:
-		return "reserve"
-	case KindCommit:
-		return "commit"
-	case KindAbandon:
-		return "abandon"
-	case KindRevert:
-		return "revert"
-	case KindApply:
-		return "apply"
-	case kindGenesis:
-		return "genesis"
-	case kindLead:
-		return "lead"
-	case kindUpgrade:
-		return "upgrade"
-	case kindAllowAccess:
-		return "allow"
-	case kindRevokeAccess:
-		return "revoke"
-	case kindRotateKey:
-		return "rotate"
-	}
-	return "kind(" + strconv.Itoa(int(k)) + ")"
+// A clusterOp changes the state outside the registries.
+type clusterOp interface {
+	administer(m *Machine, c *Command) *Refusal
 }
+
+// An entityOp is about a single entity.
+type entityOp interface{ entityID() string }
 
 // Kind returns the kind of the command.
 func (c *Command) Kind() Kind { return c.Op.kind() }
 
 // EntityID returns the entity that the command names, or "" if it does not name one.
 func (c *Command) EntityID() string {
-	switch op := c.Op.(type) {
-	case Bump:
-		return op.EntityID
-	case Put:
-		return op.Entity.ID
-	case Delete:
-		return op.EntityID
-	case Reserve:
-		return op.Bump.EntityID
+	if op, ok := c.Op.(entityOp); ok {
+		return op.entityID()
 	}
 	return ""
 }
@@ -130,7 +60,7 @@ func (c *Command) EntityID() string {
 // such a command with INVALID_REQUEST.
 func (c *Command) Check() []Problem {
 	ch := checker{}
-	if c.Kind() < kindGenesis {
+	if c.Kind().spec().target != onCluster {
 		ch.err("", CheckRegistryID(c.Registry))
 	}
 	if c.Key != "" {
@@ -145,7 +75,7 @@ func (c *Command) Check() []Problem {
 func EncodeCommand(dst []byte, c Command) []byte { return c.encode(dst).buf }
 
 func (c *Command) encode(dst []byte) encoder {
-	e := encoder{buf: dst}
+	e := encoder{buf: dst, level: c.Kind().spec().level}
 	if dst == nil {
 		e.buf = make([]byte, 0, 64+len(c.Registry)+len(c.Actor)+len(c.Key)) // enough for most bumps
 	}
@@ -181,47 +111,13 @@ func DecodeCommand(b []byte) (Command, error) {
 	if flags&2 != 0 {
 		c.Grant = d.uint()
 	}
-	switch kind {
-	case KindBump:
-		c.Op = decodeBump(&d)
-	case KindBatch:
-		c.Op = decodeBatch(&d)
-	case KindMigrate:
-		c.Op = decodeMigrate(&d)
-	case KindPut:
-		c.Op = Put{CreateOnly: d.bool(), Entity: decodeEntity(&d)}
-	case KindDelete:
-		c.Op = Delete{EntityID: d.string()}
-	case KindReserve:
-		c.Op = Reserve{Bump: decodeBump(&d)}
-	case KindCommit:
-		c.Op = Commit{Reservation: d.uint(), Ref: d.string(), Reason: d.string()}
-	case KindAbandon:
-		c.Op = Abandon{Reservation: d.uint(), Reuse: d.bool(), Reason: d.string()}
-	case KindApply:
-		c.Op = Apply{Prune: d.bool(), Entities: decodeEntities(&d)}
-	case KindRevert:
-		c.Op = Revert{Revision: d.uint(), Rest: d.bool(), Reuse: d.bool(), Reason: d.string()}
-	case kindGenesis:
-		c.Op = decodeGenesis(&d)
-	case kindLead:
-		c.Op = Lead{Node: d.string(), Term: d.uint()}
-	case kindUpgrade:
-		op := Upgrade{Level: d.uint()}
-		if op.Level > MaxLevel {
-			return Command{}, fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", op.Level, MaxLevel, ErrNewerFormat)
-		}
-		c.Op = op
-	case kindAllowAccess:
-		c.Op = AllowAccess{decodeGrant(&d)}
-	case kindRevokeAccess:
-		c.Op = RevokeAccess{Name: d.string(), Trust: d.bool()}
-	case kindRotateKey:
-		c.Op = RotateKey{OldID: d.string(), NewID: d.string(), Old: d.bytes()}
-	default:
-		if len(b) > 0 {
-			return Command{}, fmt.Errorf("unknown command type %d: %w", kind, ErrNewerFormat)
-		}
+	if decode := kind.spec().decode; decode != nil {
+		c.Op = decode(&d)
+	} else if len(b) > 0 {
+		return Command{}, fmt.Errorf("unknown command type %d: %w", kind, ErrNewerFormat)
+	}
+	if op, ok := c.Op.(Upgrade); ok && op.Level > MaxLevel {
+		return Command{}, fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", op.Level, MaxLevel, ErrNewerFormat)
 	}
 	if err := d.finish(); err != nil {
 		return Command{}, fmt.Errorf("decoding a %v command: %w", kind, err)

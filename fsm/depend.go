@@ -45,25 +45,25 @@ func checkStep(c *checker, from string) {
 	}
 }
 
-// follower is an entity that follows another one.
-type follower struct {
+// dependent is an entity that follows another one.
+type dependent struct {
 	def  *Entity // of its slot
 	from Scope   // the smallest step that it follows
 }
 
-// followersOf iterates over the entities that follow another one, in order.
-func (r *registry) followersOf(id string) iter.Seq[follower] {
-	return func(yield func(follower) bool) {
+// dependentsOf iterates over the entities that follow another one, in order.
+func (r *registry) dependentsOf(id string) iter.Seq[dependent] {
+	return func(yield func(dependent) bool) {
 		prefix := childKey(id, "")
-		r.dependents.Ascend(prefix, func(key string, f follower) bool { return strings.HasPrefix(key, prefix) && yield(f) })
+		r.dependents.Ascend(prefix, func(key string, f dependent) bool { return strings.HasPrefix(key, prefix) && yield(f) })
 	}
 }
 
-// setFollower adds an entity to the followers of what it depends on, or removes it there.
-func (r *registry) setFollower(def *Entity, follows bool) {
+// setDependent adds an entity to the followers of what it depends on, or removes it there.
+func (r *registry) setDependent(def *Entity, follows bool) {
 	for _, d := range def.DependsOn {
 		if key := childKey(d.ID, def.ID); follows {
-			r.dependents.Set(key, follower{def, d.from()})
+			r.dependents.Set(key, dependent{def, d.from()})
 		} else {
 			r.dependents.Delete(key)
 		}
@@ -134,7 +134,7 @@ func (p *planner) follow(top *slot, b *Bump) *Refusal {
 					}
 					cause = at
 					step := old.StepTo(next)
-					for f := range p.r.followersOf(id) {
+					for f := range p.r.dependentsOf(id) {
 						if step <= f.from && (next.Pre == "" || isPre(p.version(p.r.live(f.def.ID)))) {
 							reach(f.def, dependent, steps+1, at)
 						}
@@ -176,26 +176,4 @@ func (p *planner) addTree(first *reached) *Refusal {
 func isPre(version string) bool {
 	v, _ := ParseVersion(version) // versions in the state can be parsed
 	return v.Pre != ""
-}
-
-// StepTo returns how far a version moves to the next one, as npm's diff does: Major, Minor or Patch.
-func (v Version) StepTo(next Version) Scope {
-	same := v.Major == next.Major && v.Minor == next.Minor && v.Patch == next.Patch
-	if v.Pre != "" && next.Pre == "" { // the first release after a pre-release
-		switch {
-		case v.Minor == 0 && v.Patch == 0:
-			return Major
-		case same && v.Patch == 0:
-			return Minor
-		case same:
-			return Patch
-		}
-	}
-	switch {
-	case v.Major != next.Major:
-		return Major
-	case v.Minor != next.Minor:
-		return Minor
-	}
-	return Patch
 }

@@ -79,60 +79,6 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 	return e.buf, nil
 }
 
-// Reach returns how many entities a command may change, or more. A node limits with it how much work it
-// puts into one log entry. It is fast: a cascade of more than some hundred entities counts as the
-// whole registry.
-func (v View) Reach(c Command) int {
-	if op, ok := c.Op.(Migrate); ok { // often into a new registry
-		return len(op.Entities)
-	}
-	r, ok := v.s.registries.Get(c.Registry)
-	if op, apply := c.Op.(Apply); apply {
-		n := len(op.Entities)
-		if ok && op.Prune {
-			n += r.entities
-		}
-		return n
-	}
-	if !ok {
-		return 1
-	}
-	switch op := c.Op.(type) {
-	case Bump:
-		return r.reach(&op)
-	case Batch:
-		sum := 0
-		for i := range op.Requests {
-			sum += r.reach(&op.Requests[i])
-		}
-		return sum
-	case Reserve:
-		return r.reach(&op.Bump)
-	case Commit, Abandon, Revert: // the history knows how many; most have few
-		return min(r.entities, 256)
-	}
-	return 1
-}
-
-func (r *registry) reach(b *Bump) int {
-	const few = 256
-	if b.EntityID == "" {
-		return r.entities
-	}
-	raised := []string{b.EntityID}
-	if b.Cascade && r.dependents.Len() > 0 { // which may form cycles
-		return r.entities
-	}
-	for i := 0; b.Cascade && i < len(raised); i++ {
-		for child := range childrenOf(r.linked, raised[i]) {
-			if raised = append(raised, child); len(raised) > few {
-				return r.entities
-			}
-		}
-	}
-	return len(raised)
-}
-
 // DecodeEntry reads what [EncodeEntry] wrote. It returns [ErrChecksum], [ErrNewerFormat] or [ErrBadEntry].
 // If the checksum is right but a command or the body is malformed, there is no error: this is the same on
 // every node, and to stop would stop them all for ever. The entry then has a command that the machine

@@ -156,7 +156,7 @@ func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
 		return result, nil
 	}
 	r, _ := m.registries.Get(m.names[k.registry])
-	if r.ledger.reverted(k.revision) {
+	if r.holds.reverted(k.revision) {
 		return Result{Replayed: true}, refuse(CodeReverted, "", "", strconv.FormatUint(k.revision, 10))
 	}
 	t, err := r.transaction(r.origin(m.cluster.ClusterID), k.revision)

@@ -34,3 +34,5 @@ func (u Upgrade) encode(e *encoder) {
 	e.since(u.Level, true)
 	e.uint(u.Level)
 }
+
+func decodeUpgrade(d *decoder) Op { return Upgrade{d.uint()} }

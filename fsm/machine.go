@@ -107,10 +107,13 @@ func (m *Machine) apply(c *Command) Result {
 		if problems := c.Check(); problems != nil {
 			return Result{Refusal: refuseShape(problems).about(c)}
 		}
-		m.found(op)
+		m.bootstrap(op)
 		return Result{}
-	case AllowAccess, RevokeAccess, RotateKey:
-		refusal := m.administer(c)
+	case clusterOp:
+		refusal := m.admit(c)
+		if refusal == nil {
+			refusal = op.administer(m, c)
+		}
 		if refusal != nil {
 			refusal = refusal.about(c)
 		}
@@ -124,26 +127,17 @@ func (m *Machine) apply(c *Command) Result {
 	return result
 }
 
-// administer carries out a command about the whole cluster.
-func (m *Machine) administer(c *Command) *Refusal {
+// admit refuses a command that is invalid or unauthorized.
+func (m *Machine) admit(c *Command) *Refusal {
 	if refusal := m.check(c); refusal != nil {
 		return refusal
 	}
-	if refusal := m.authorize(c); refusal != nil {
-		return refusal
-	}
-	if op, ok := c.Op.(RotateKey); ok {
-		return m.rotateKey(op)
-	}
-	return m.changeAccess(c)
+	return m.authorize(c)
 }
 
 // applyOnce carries out a command, or returns the earlier result if its idempotency key is known.
 func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
-	if refusal := m.check(c); refusal != nil {
-		return Result{}, refusal
-	}
-	if refusal := m.authorize(c); refusal != nil {
+	if refusal := m.admit(c); refusal != nil {
 		return Result{}, refusal
 	}
 	request := c.Op.appendRequest(make([]byte, 0, 256))
@@ -196,27 +190,7 @@ func (m *Machine) execute(c *Command, request []byte) (Result, *Refusal) {
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	switch op := c.Op.(type) {
-	case Bump, Batch:
-		return m.bump(c, request, r)
-	case Put:
-		return m.put(c, request, r, op)
-	case Delete:
-		return m.delete(c, request, r, op)
-	case Migrate:
-		return m.migrate(c, request, r, op)
-	case Reserve:
-		return m.reserve(c, request, r, op)
-	case Commit:
-		return m.commitReservation(c, request, r, op)
-	case Abandon:
-		return m.abandon(c, request, r, op)
-	case Apply:
-		return m.applyEntities(c, request, r, op)
-	case Revert:
-		return m.revert(c, request, r, op)
-	}
-	panic(fmt.Sprintf("fsm: no execution for %T", c.Op))
+	return c.Op.(registryOp).execute(&draft{m: m, r: r, c: c, request: request})
 }
 
 // lookup returns the registry of a command if it has the revision that If-Match asks for. A put or a
@@ -224,7 +198,7 @@ func (m *Machine) execute(c *Command, request []byte) (Result, *Refusal) {
 func (s *state) lookup(c *Command) (*registry, *Refusal) {
 	r, ok := s.registries.Get(c.Registry)
 	if !ok {
-		if kind := c.Kind(); kind != KindPut && kind != KindMigrate && kind != KindApply {
+		if c.Kind().spec().target != onAnyRegistry {
 			return nil, refuse(CodeRegistryNotFound, "", "", "")
 		}
 		if s.registries.Len() >= MaxRegistries {
@@ -238,24 +212,25 @@ func (s *state) lookup(c *Command) (*registry, *Refusal) {
 	return r, nil
 }
 
-// draft is a transaction that is being made.
+// A draft is a command in execution and the transaction that it builds.
 type draft struct {
-	m *Machine
-	r *registry
-	t *Transaction
+	m       *Machine
+	r       *registry // read-only until begin
+	c       *Command
+	request []byte // see Op.appendRequest
+	t       *Transaction
 }
 
-// begin starts the next transaction of the registry. From here on it cannot fail.
-func (m *Machine) begin(c *Command, request []byte, r *registry) draft {
-	r = m.writable(r)
-	if kind := c.Kind(); kind >= KindReserve && kind != KindApply && r.ledger == nil {
-		r.ledger = newLedger()
+func (d *draft) view() Registry { return Registry{&d.m.state, d.r} }
+
+// begin starts the next transaction of the registry. After it, the command must not fail.
+func (d *draft) begin() {
+	d.r = d.m.writable(d.r)
+	d.t = &Transaction{
+		ClusterID: d.m.cluster.ClusterID, RegistryID: d.r.id, Revision: d.r.revision + 1,
+		Kind: d.c.Kind(), Timestamp: d.m.stamp, Actor: d.c.Actor, Request: d.request,
+		KeyID: d.m.cluster.KeyID, PreviousHash: d.r.lastHash,
 	}
-	return draft{m, r, &Transaction{
-		ClusterID: m.cluster.ClusterID, RegistryID: r.id, Revision: r.revision + 1,
-		Kind: c.Kind(), Timestamp: m.stamp, Actor: c.Actor, Request: request,
-		KeyID: m.cluster.KeyID, PreviousHash: r.lastHash,
-	}}
 }
 
 // set replaces a slot of the registry.

@@ -13,12 +13,12 @@ type Migrate struct {
 
 func (Migrate) kind() Kind { return KindMigrate }
 
-func (m Migrate) check(c *checker) {
-	if m.Source == "" {
+func (op Migrate) check(c *checker) {
+	if op.Source == "" {
 		c.add("source", "is empty")
 	}
-	c.text("source", m.Source, MaxText)
-	checkEntities(c, m.Entities)
+	c.text("source", op.Source, MaxText)
+	checkEntities(c, op.Entities)
 }
 
 func checkEntities(c *checker, entities []Entity) {
@@ -31,9 +31,9 @@ func checkEntities(c *checker, entities []Entity) {
 	}
 }
 
-func (m Migrate) encode(e *encoder) {
-	e.string(m.Source)
-	encodeEntities(e, m.Entities)
+func (op Migrate) encode(e *encoder) {
+	e.string(op.Source)
+	encodeEntities(e, op.Entities)
 }
 
 func encodeEntities(e *encoder, entities []Entity) {
@@ -43,7 +43,7 @@ func encodeEntities(e *encoder, entities []Entity) {
 	}
 }
 
-func decodeMigrate(d *decoder) Migrate {
+func decodeMigrate(d *decoder) Op {
 	return Migrate{Source: d.string(), Entities: decodeEntities(d)}
 }
 
@@ -56,11 +56,11 @@ func decodeEntities(d *decoder) []Entity {
 }
 
 // appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
-func (m Migrate) appendRequest(dst []byte) []byte {
+func (op Migrate) appendRequest(dst []byte) []byte {
 	o := openObject(dst)
-	o.uint("count", uint64(len(m.Entities)))
-	o.string("sha256", hashEntities(m.Entities))
-	o.string("source", m.Source)
+	o.uint("count", uint64(len(op.Entities)))
+	o.string("sha256", hashEntities(op.Entities))
+	o.string("source", op.Source)
 	return o.close()
 }
 
@@ -79,11 +79,12 @@ func hashEntities(entities []Entity) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// migrate checks again what [Validate] has checked before the log, as far as it is the same on every
-// node.
-func (m *Machine) migrate(c *Command, request []byte, r *registry, op Migrate) (Result, *Refusal) {
-	if r.revision > 0 {
-		return Result{Revision: r.revision}, nil
+func (op Migrate) reach(*registry) int { return len(op.Entities) }
+
+// execute repeats the deterministic checks of [Validate].
+func (op Migrate) execute(d *draft) (Result, *Refusal) {
+	if d.r.revision > 0 {
+		return Result{Revision: d.r.revision}, nil
 	}
 	if len(op.Entities) == 0 {
 		return Result{}, refuseContent("", []Finding{{FindingEmpty, "", "there are no entities to import"}})
@@ -93,10 +94,10 @@ func (m *Machine) migrate(c *Command, request []byte, r *registry, op Migrate) (
 	if !report.Valid() {
 		return Result{}, refuseContent("", report.Errors)
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	for i := range op.Entities {
 		e := &op.Entities[i]
-		d.set(e.ID, newSlot(r.id, e, revisions{}))
+		d.set(e.ID, newSlot(d.r.id, e, revisions{}))
 	}
 	d.t.Changes = make([]Change, 0, len(op.Entities))
 	d.r.below(d.r.children, "", func(s *slot) {

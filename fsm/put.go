@@ -13,45 +13,52 @@ type Delete struct{ EntityID string }
 func (Put) kind() Kind    { return KindPut }
 func (Delete) kind() Kind { return KindDelete }
 
-func (p Put) check(c *checker)    { c.problems = append(c.problems, p.Entity.Check()...) }
-func (d Delete) check(c *checker) { c.err("entityId", CheckEntityID(d.EntityID)) }
+func (op Put) entityID() string    { return op.Entity.ID }
+func (op Delete) entityID() string { return op.EntityID }
 
-func (p Put) encode(e *encoder) {
-	e.bool(p.CreateOnly)
-	p.Entity.encode(e)
+func (op Put) check(c *checker)    { c.problems = append(c.problems, op.Entity.Check()...) }
+func (op Delete) check(c *checker) { c.err("entityId", CheckEntityID(op.EntityID)) }
+
+func (op Put) encode(e *encoder) {
+	e.bool(op.CreateOnly)
+	op.Entity.encode(e)
 }
 
-func (d Delete) encode(e *encoder) { e.string(d.EntityID) }
+func decodePut(d *decoder) Op { return Put{CreateOnly: d.bool(), Entity: decodeEntity(d)} }
 
-func (p Put) appendRequest(dst []byte) []byte { return p.Entity.AppendJSON(dst) }
+func (op Delete) encode(e *encoder) { e.string(op.EntityID) }
 
-func (d Delete) appendRequest(dst []byte) []byte {
+func decodeDelete(d *decoder) Op { return Delete{d.string()} }
+
+func (op Put) appendRequest(dst []byte) []byte { return op.Entity.AppendJSON(dst) }
+
+func (op Delete) appendRequest(dst []byte) []byte {
 	o := openObject(dst)
-	o.string("entityId", d.EntityID)
+	o.string("entityId", op.EntityID)
 	return o.close()
 }
 
-func (m *Machine) put(c *Command, request []byte, r *registry, op Put) (Result, *Refusal) {
+func (op Put) execute(d *draft) (Result, *Refusal) {
 	e := op.Entity
-	old := r.live(e.ID)
-	if refusal := r.checkPut(&e, old, op.CreateOnly); refusal != nil {
+	old := d.r.live(e.ID)
+	if refusal := d.r.checkPut(&e, old, op.CreateOnly); refusal != nil {
 		return Result{}, refusal
 	}
 	change := Change{EntityID: e.ID, NewVersion: e.CurrentVersion, DisplayName: e.DisplayName, Type: e.Type}
 	var revs revisions
 	if old != nil {
 		e.CurrentVersion = old.version
-		if next := newSlot(r.id, &e, old.revs); next.digest == old.digest {
-			return Result{Revision: r.revision, Entities: []Entity{e}}, nil
+		if next := newSlot(d.r.id, &e, old.revs); next.digest == old.digest {
+			return Result{Revision: d.r.revision, Entities: []Entity{e}}, nil
 		}
 		change.OldVersion, change.NewVersion = old.version, old.version
 		revs = old.revs
-	} else if gone, ok := r.slots.Get(e.ID); ok {
+	} else if gone, ok := d.r.slots.Get(e.ID); ok {
 		revs = gone.revs
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	d.t.Changes = []Change{change}
-	d.set(e.ID, newSlot(r.id, &e, revs))
+	d.set(e.ID, newSlot(d.r.id, &e, revs))
 	result := d.commit()
 	result.Entities = []Entity{e}
 	return result, nil
@@ -124,19 +131,19 @@ func (r *registry) checkParent(report *Report, e *Entity, old *slot) {
 	}
 }
 
-func (m *Machine) delete(c *Command, request []byte, r *registry, op Delete) (Result, *Refusal) {
-	old := r.live(op.EntityID)
+func (op Delete) execute(d *draft) (Result, *Refusal) {
+	old := d.r.live(op.EntityID)
 	if old == nil {
 		return Result{}, refuse(CodeEntityNotFound, op.EntityID, "", "")
 	}
-	for child := range childrenOf(r.children, op.EntityID) {
+	for child := range childrenOf(d.r.children, op.EntityID) {
 		return Result{}, refuse(CodeHasChildren, op.EntityID, "", child)
 	}
-	for f := range r.followersOf(op.EntityID) {
+	for f := range d.r.dependentsOf(op.EntityID) {
 		return Result{}, refuse(CodeHasChildren, op.EntityID, "", f.def.ID)
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	d.t.Changes = []Change{{EntityID: op.EntityID, OldVersion: old.version, DisplayName: old.def.DisplayName, Type: old.def.Type}}
-	d.set(op.EntityID, old.deleted(r.id))
+	d.set(op.EntityID, old.deleted(d.r.id))
 	return d.commit(), nil
 }

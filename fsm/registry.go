@@ -24,10 +24,10 @@ type registry struct {
 	children *btree.Map[string, struct{}] // all children, by childKey
 	linked   *btree.Map[string, struct{}] // children that are linked to their parent, by childKey
 
-	dependents *btree.Map[string, follower] // by childKey, with what they follow as the parent
-	causes     bool                         // the history has changes with a cause
+	dependents *btree.Map[string, dependent] // by childKey, with what they follow as the parent
+	causes     bool                          // the history has changes with a cause
 
-	ledger  *ledger
+	holds   *holds
 	history history
 	eras    []era // oldest first; empty unless the cluster was made from a backup
 	keys    heldKeys
@@ -96,7 +96,7 @@ func newRegistry(id string, ordinal uint32) *registry {
 		children: btree.NewMap[string, struct{}](0),
 		linked:   btree.NewMap[string, struct{}](0),
 
-		dependents: btree.NewMap[string, follower](0),
+		dependents: btree.NewMap[string, dependent](0),
 	}
 	r.sum = r.hash()
 	return r
@@ -110,7 +110,7 @@ func (r *registry) clone(epoch uint64) *registry {
 	c.children = r.children.Copy()
 	c.linked = r.linked.Copy()
 	c.dependents = r.dependents.Copy()
-	c.ledger = r.ledger.clone()
+	c.holds = r.holds.clone()
 	return &c
 }
 
@@ -141,7 +141,7 @@ func (r *registry) set(id string, s *slot) (oldSum Hash) {
 		key := childKey(old.def.ParentVersionID, id)
 		r.children.Delete(key)
 		r.linked.Delete(key)
-		r.setFollower(old.def, false)
+		r.setDependent(old.def, false)
 		r.entities--
 	}
 	if !s.gone {
@@ -150,7 +150,7 @@ func (r *registry) set(id string, s *slot) (oldSum Hash) {
 		if s.def.UpdateStrategy == LinkedToParent {
 			r.linked.Set(key, struct{}{})
 		}
-		r.setFollower(s.def, true)
+		r.setDependent(s.def, true)
 		r.entities++
 	}
 	return oldSum

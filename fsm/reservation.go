@@ -37,81 +37,101 @@ func (Abandon) kind() Kind { return KindAbandon }
 // reserves reports whether transactions of the kind have reserved versions.
 func (k Kind) reserves() bool { return k == KindReserve || k == KindCommit || k == KindAbandon }
 
-func (r Reserve) check(c *checker) {
-	if r.Bump.EntityID == "" {
+func (op Reserve) entityID() string { return op.Bump.EntityID }
+
+func (op Reserve) reach(r *registry) int { return op.Bump.reach(r) }
+func (Commit) reach(r *registry) int     { return min(r.entities, typicalReach) }
+func (Abandon) reach(r *registry) int    { return min(r.entities, typicalReach) }
+
+func (op Commit) named(r Registry) []string  { return r.namedByReservation(op.Reservation) }
+func (op Abandon) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
+
+func (op Reserve) plan(r Registry) (*Plan, *Refusal) { return op.Bump.plan(r) }
+
+func (op Reserve) check(c *checker) {
+	if op.Bump.EntityID == "" {
 		c.add("entityId", "is required")
 		return
 	}
-	r.Bump.check(c)
+	op.Bump.check(c)
 }
 
-func (o Commit) check(c *checker) {
-	c.text("ref", o.Ref, MaxRef)
-	c.text("reason", o.Reason, MaxReason)
+func (op Commit) check(c *checker) {
+	c.text("ref", op.Ref, MaxRef)
+	c.text("reason", op.Reason, MaxReason)
 }
 
-func (o Abandon) check(c *checker) { c.text("reason", o.Reason, MaxReason) }
+func (op Abandon) check(c *checker) { c.text("reason", op.Reason, MaxReason) }
 
-func (r Reserve) encode(e *encoder) {
-	e.since(4, true)
-	r.Bump.encode(e)
+func (op Reserve) encode(e *encoder) {
+	op.Bump.encode(e)
 }
 
-func (o Commit) encode(e *encoder) {
-	e.since(4, true)
-	e.uint(o.Reservation)
-	e.string(o.Ref)
-	e.string(o.Reason)
+func decodeReserve(d *decoder) Op { return Reserve{decodeBump(d).(Bump)} }
+
+func (op Commit) encode(e *encoder) {
+	e.uint(op.Reservation)
+	e.string(op.Ref)
+	e.string(op.Reason)
 }
 
-func (o Abandon) encode(e *encoder) {
-	e.since(4, true)
-	e.uint(o.Reservation)
-	e.bool(o.Reuse)
-	e.string(o.Reason)
+func decodeCommit(d *decoder) Op { return Commit{d.uint(), d.string(), d.string()} }
+
+func (op Abandon) encode(e *encoder) {
+	e.uint(op.Reservation)
+	e.bool(op.Reuse)
+	e.string(op.Reason)
 }
 
-func (r Reserve) appendRequest(dst []byte) []byte { return r.Bump.appendRequest(dst) }
+func decodeAbandon(d *decoder) Op { return Abandon{d.uint(), d.bool(), d.string()} }
 
-func (o Commit) appendRequest(dst []byte) []byte {
+func (op Reserve) appendRequest(dst []byte) []byte { return op.Bump.appendRequest(dst) }
+
+func (op Commit) appendRequest(dst []byte) []byte {
 	j := openObject(dst)
-	j.optional("reason", o.Reason)
-	j.optional("ref", o.Ref)
-	j.uint("reservation", o.Reservation)
+	j.optional("reason", op.Reason)
+	j.optional("ref", op.Ref)
+	j.uint("reservation", op.Reservation)
 	return j.close()
 }
 
-func (o Abandon) appendRequest(dst []byte) []byte {
+func (op Abandon) appendRequest(dst []byte) []byte {
 	j := openObject(dst)
-	j.optional("reason", o.Reason)
-	j.uint("reservation", o.Reservation)
-	j.bool("reuse", o.Reuse)
+	j.optional("reason", op.Reason)
+	j.uint("reservation", op.Reservation)
+	j.bool("reuse", op.Reuse)
 	return j.close()
 }
 
-// ledger is what a registry knows about numbers that do not follow from the versions of its entities. It is nil until the
+// holds is what a registry knows about numbers that do not follow from the versions of its entities. It is nil until the
 // first reservation or revert.
-type ledger struct {
-	given        *btree.Map[string, uint64] // see run
+type holds struct {
+	runs         *btree.Map[string, uint64] // see run
 	reservations *btree.Map[uint64, *reservation]
 	open         *btree.Map[uint64, struct{}] // numbers of the open reservations
 	ended        *btree.Map[uint64, uint64]   // numbers of those that nobody can commit, by the revision of their end
 	reverts      *btree.Map[uint64, revertMark]
 }
 
-func newLedger() *ledger {
-	return &ledger{
+func newHolds() *holds {
+	return &holds{
 		btree.NewMap[string, uint64](0), btree.NewMap[uint64, *reservation](0), btree.NewMap[uint64, struct{}](0),
 		btree.NewMap[uint64, uint64](0), btree.NewMap[uint64, revertMark](0),
 	}
 }
 
+func (d *draft) needHolds() {
+	if d.r.holds == nil {
+		d.r.holds = newHolds()
+	}
+}
+
 // clone takes constant time.
-func (l *ledger) clone() *ledger {
+func (l *holds) clone() *holds {
 	if l == nil {
 		return nil
 	}
-	return &ledger{l.given.Copy(), l.reservations.Copy(), l.open.Copy(), l.ended.Copy(), l.reverts.Copy()}
+	return &holds{l.runs.Copy(), l.reservations.Copy(), l.open.Copy(), l.ended.Copy(), l.reverts.Copy()}
 }
 
 // ReservationState says what became of a reservation.
@@ -144,7 +164,7 @@ func (s ReservationState) String() string {
 // reservation is immutable. It is forgotten when it has ended and its end leaves the history.
 type reservation struct {
 	number   uint64
-	state    ReservationState // never Reverted, see ledger.stateOf
+	state    ReservationState // never Reverted, see holds.stateOf
 	end      uint64           // revision of the last commit or abandon
 	born     int64            // of that end, on the age clock
 	key      keyName          // idempotency key of the reserve; zero for none
@@ -184,7 +204,7 @@ func decodeReservation(d *decoder) *reservation {
 // final reports whether nobody can commit the reservation.
 func (r *reservation) final() bool { return r.state == Committed || r.state == Released }
 
-func (l *ledger) stateOf(v *reservation) ReservationState {
+func (l *holds) stateOf(v *reservation) ReservationState {
 	if v.state == Committed && l.reverted(v.end) {
 		return Reverted
 	}
@@ -203,15 +223,16 @@ func (r *registry) reserved(o origin, v *reservation) (Transaction, error) {
 	return t, d.finish()
 }
 
-func (m *Machine) reserve(c *Command, request []byte, r *registry, op Reserve) (Result, *Refusal) {
-	if r.ledger != nil && r.ledger.open.Len() >= MaxOpen {
+func (op Reserve) execute(d *draft) (Result, *Refusal) {
+	if d.r.holds != nil && d.r.holds.open.Len() >= MaxOpen {
 		return Result{}, refuse(CodeTooMany, "", fmt.Sprintf("%d open reservations", MaxOpen), "")
 	}
-	plan, refusal := r.plan(op, m.level)
+	plan, refusal := op.plan(d.view())
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	d := m.begin(c, request, r)
+	d.begin()
+	d.needHolds()
 	d.t.Reserved = plan.Changes
 	for _, change := range plan.Changes {
 		version, _ := ParseVersion(change.NewVersion) // as the plan wrote it
@@ -225,22 +246,21 @@ func (m *Machine) reserve(c *Command, request []byte, r *registry, op Reserve) (
 	return result, nil
 }
 
-// commitReservation carries out a [Commit].
-func (m *Machine) commitReservation(c *Command, request []byte, r *registry, op Commit) (Result, *Refusal) {
-	v, refusal := m.reservation(r, op.Reservation)
+func (op Commit) execute(d *draft) (Result, *Refusal) {
+	v, refusal := d.m.reservation(d.r, op.Reservation)
 	if refusal != nil {
 		return Result{}, refusal
 	}
 	switch v.state {
 	case Committed:
-		return m.endOf(r, v)
+		return d.m.endOf(d.r, v)
 	case Released:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	d.t.Reserved = v.versions()
 	for _, change := range d.t.Reserved {
-		s, _ := r.slots.Get(change.EntityID) // slots are never removed
+		s, _ := d.r.slots.Get(change.EntityID) // slots are never removed
 		now, _ := ParseVersion(s.version)
 		if next, _ := ParseVersion(change.NewVersion); s.gone || next.Compare(now) <= 0 {
 			d.touch(change.EntityID)
@@ -248,7 +268,7 @@ func (m *Machine) commitReservation(c *Command, request []byte, r *registry, op 
 		}
 		change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
 		d.t.Changes = append(d.t.Changes, change)
-		d.set(change.EntityID, s.withVersion(r.id, change.NewVersion))
+		d.set(change.EntityID, s.withVersion(d.r.id, change.NewVersion))
 	}
 	result := d.commit()
 	result.Entities = d.r.entitiesAfter(d.t.Changes)
@@ -256,18 +276,18 @@ func (m *Machine) commitReservation(c *Command, request []byte, r *registry, op 
 	return result, nil
 }
 
-func (m *Machine) abandon(c *Command, request []byte, r *registry, op Abandon) (Result, *Refusal) {
-	v, refusal := m.reservation(r, op.Reservation)
+func (op Abandon) execute(d *draft) (Result, *Refusal) {
+	v, refusal := d.m.reservation(d.r, op.Reservation)
 	if refusal != nil {
 		return Result{}, refusal
 	}
 	switch {
 	case v.state == Committed:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
-	case v.state == Released, v.state == Abandoned && !op.Reuse && v.end >= r.oldest:
-		return m.endOf(r, v)
+	case v.state == Released, v.state == Abandoned && !op.Reuse && v.end >= d.r.oldest:
+		return d.m.endOf(d.r, v)
 	}
-	d := m.begin(c, request, r)
+	d.begin()
 	d.t.Reserved = v.versions()
 	for _, change := range d.t.Reserved {
 		if op.Reuse {
@@ -288,8 +308,8 @@ func (m *Machine) abandon(c *Command, request []byte, r *registry, op Abandon) (
 // reservation returns a reservation, unless its commit was taken back.
 func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusal) {
 	name := strconv.FormatUint(number, 10)
-	if r.ledger != nil {
-		if v, ok := r.ledger.reservations.Get(number); ok && r.ledger.stateOf(v) == Reverted {
+	if r.holds != nil {
+		if v, ok := r.holds.reservations.Get(number); ok && r.holds.stateOf(v) == Reverted {
 			return nil, refuse(CodeReverted, "", "", strconv.FormatUint(v.end, 10))
 		} else if ok {
 			return v, nil
@@ -343,7 +363,7 @@ func (d *draft) end(v *reservation, state ReservationState) {
 
 // setReservation adds or replaces a reservation.
 func (d *draft) setReservation(v *reservation) {
-	l := d.r.ledger
+	l := d.r.holds
 	if old, ok := l.reservations.Set(v.number, v); ok {
 		d.m.sum.sub(old.hash(d.r.id))
 	}
@@ -351,7 +371,7 @@ func (d *draft) setReservation(v *reservation) {
 	l.index(v)
 }
 
-func (l *ledger) index(v *reservation) {
+func (l *holds) index(v *reservation) {
 	if v.state == Open {
 		l.open.Set(v.number, struct{}{})
 	} else {
@@ -364,17 +384,17 @@ func (l *ledger) index(v *reservation) {
 
 // forgetReservations removes the reservations whose end has left the history, with their idempotency keys.
 func (m *Machine) forgetReservations(r *registry) {
-	for r.ledger != nil {
-		end, number, ok := r.ledger.ended.Min()
+	for r.holds != nil {
+		end, number, ok := r.holds.ended.Min()
 		if !ok || end >= r.oldest {
 			return
 		}
-		v, _ := r.ledger.reservations.Get(number)
+		v, _ := r.holds.reservations.Get(number)
 		if m.age-v.born < KeyTTL {
 			return
 		}
-		r.ledger.ended.Delete(end)
-		r.ledger.reservations.Delete(number)
+		r.holds.ended.Delete(end)
+		r.holds.reservations.Delete(number)
 		delete(m.reservationKeys, v.key)
 		m.sum.sub(v.hash(r.id))
 	}
@@ -390,7 +410,7 @@ type reservationName struct {
 func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID string, number uint64) {
 	r, _ := m.registries.Get(registryID)
 	d := draft{m: m, r: m.writable(r)}
-	v, _ := d.r.ledger.reservations.Get(number)
+	v, _ := d.r.holds.reservations.Get(number)
 	named := *v
 	named.key, named.request = name, request
 	d.setReservation(&named)
@@ -400,7 +420,7 @@ func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID 
 // replayReserve returns the result of a [Reserve] again.
 func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result, *Refusal) {
 	r, _ := m.registries.Get(m.names[name.registry])
-	v, _ := r.ledger.reservations.Get(name.number)
+	v, _ := r.holds.reservations.Get(name.number)
 	if v.request != request {
 		return Result{}, refuse(CodeKeyReused, "", "", "")
 	}
@@ -423,18 +443,18 @@ type Reservation struct {
 
 // OpenReservations returns how many reservations are open, and the number of the oldest.
 func (r Registry) OpenReservations() (count int, oldest uint64) {
-	if r.r.ledger == nil {
+	if r.r.holds == nil {
 		return 0, 0
 	}
-	oldest, _, _ = r.r.ledger.open.Min()
-	return r.r.ledger.open.Len(), oldest
+	oldest, _, _ = r.r.holds.open.Min()
+	return r.r.holds.open.Len(), oldest
 }
 
 // Reservations iterates over the reservations with numbers above after, oldest first: the open ones, or all that the
 // registry remembers.
 func (r Registry) Reservations(after uint64, all bool) iter.Seq2[Reservation, error] {
 	return func(yield func(Reservation, error) bool) {
-		l := r.r.ledger
+		l := r.r.holds
 		if l == nil {
 			return
 		}
@@ -449,15 +469,15 @@ func (r Registry) Reservations(after uint64, all bool) iter.Seq2[Reservation, er
 
 // Reservation returns a reservation by its number. The error is [ErrNoReservation] if the registry does not know it.
 func (r Registry) Reservation(number uint64) (Reservation, error) {
-	if r.r.ledger == nil {
+	if r.r.holds == nil {
 		return Reservation{}, ErrNoReservation
 	}
-	v, ok := r.r.ledger.reservations.Get(number)
+	v, ok := r.r.holds.reservations.Get(number)
 	if !ok {
 		return Reservation{}, ErrNoReservation
 	}
 	made, err := r.r.reserved(r.origin(), v)
-	found := Reservation{State: r.r.ledger.stateOf(v), Made: made}
+	found := Reservation{State: r.r.holds.stateOf(v), Made: made}
 	if v.end >= r.r.oldest && err == nil {
 		var end Transaction
 		end, err = r.Transaction(v.end)

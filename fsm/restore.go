@@ -112,8 +112,8 @@ func (s *snapshotReader) take(kind byte, d *decoder) error {
 		return s.slots(d)
 	case sectionBlock:
 		return s.block(d)
-	case sectionLedger:
-		return s.ledger(d)
+	case sectionHolds:
+		return s.holds(d)
 	case sectionKeys:
 		return s.keys(d)
 	case sectionAccess:
@@ -136,7 +136,7 @@ func (s *snapshotReader) head(d *decoder) error {
 		}
 	}
 	m.index = d.uint()
-	m.cluster = decodeGenesis(d)
+	m.cluster = decodeGenesis(d).(Genesis)
 	m.stamp, m.age, m.malformed = int64(d.uint()), int64(d.uint()), d.uint()
 	m.keys.oldest = d.uint()
 	m.keys.base = m.keys.oldest
@@ -256,16 +256,14 @@ func (s *snapshotReader) block(d *decoder) error {
 	return nil
 }
 
-// ledger adds records to the ledger of the current registry, whose history is complete.
-func (s *snapshotReader) ledger(d *decoder) error {
+// holds adds records to the holds of the current registry, whose history is complete.
+func (s *snapshotReader) holds(d *decoder) error {
 	r := s.current
 	if r == nil || s.m.level < 4 {
-		return errors.New("a ledger in the wrong place")
-	}
-	if r.ledger == nil {
-		r.ledger = newLedger()
+		return errors.New("a holds in the wrong place")
 	}
 	draft := draft{m: s.m, r: r}
+	draft.needHolds()
 	for len(d.buf) > 0 && d.err == nil {
 		switch kind := d.byte(); kind {
 		case recordRun:

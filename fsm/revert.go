@@ -11,23 +11,26 @@ type Revert struct {
 	Reason   string
 }
 
-func (Revert) kind() Kind         { return KindRevert }
-func (o Revert) check(c *checker) { c.text("reason", o.Reason, MaxReason) }
+func (Revert) kind() Kind                   { return KindRevert }
+func (Revert) reach(r *registry) int        { return min(r.entities, typicalReach) }
+func (op Revert) named(r Registry) []string { return r.namedByTransaction(op.Revision) }
+func (op Revert) check(c *checker)          { c.text("reason", op.Reason, MaxReason) }
 
-func (o Revert) encode(e *encoder) {
-	e.since(4, true)
-	e.uint(o.Revision)
-	e.bool(o.Rest)
-	e.bool(o.Reuse)
-	e.string(o.Reason)
+func (op Revert) encode(e *encoder) {
+	e.uint(op.Revision)
+	e.bool(op.Rest)
+	e.bool(op.Reuse)
+	e.string(op.Reason)
 }
 
-func (o Revert) appendRequest(dst []byte) []byte {
+func decodeRevert(d *decoder) Op { return Revert{d.uint(), d.bool(), d.bool(), d.string()} }
+
+func (op Revert) appendRequest(dst []byte) []byte {
 	j := openObject(dst)
-	j.optional("reason", o.Reason)
-	j.bool("rest", o.Rest)
-	j.bool("reuse", o.Reuse)
-	j.uint("revision", o.Revision)
+	j.optional("reason", op.Reason)
+	j.bool("rest", op.Rest)
+	j.bool("reuse", op.Reuse)
+	j.uint("revision", op.Revision)
 	return j.close()
 }
 
@@ -59,7 +62,7 @@ func decodeRevertMark(d *decoder) revertMark {
 }
 
 // reverted reports whether a transaction was taken back.
-func (l *ledger) reverted(revision uint64) bool {
+func (l *holds) reverted(revision uint64) bool {
 	if l == nil {
 		return false
 	}
@@ -72,27 +75,28 @@ func (l *ledger) reverted(revision uint64) bool {
 }
 
 func (d *draft) mark(revision uint64, mark revertMark) {
-	if old, ok := d.r.ledger.reverts.Set(revision, mark); ok {
+	if old, ok := d.r.holds.reverts.Set(revision, mark); ok {
 		d.m.sum.sub(old.hash(d.r.id, revision))
 	}
 	d.m.sum.add(mark.hash(d.r.id, revision))
 }
 
-func (m *Machine) revert(c *Command, request []byte, r *registry, op Revert) (Result, *Refusal) {
-	t, refusal := m.revertible(r, op)
+func (op Revert) execute(d *draft) (Result, *Refusal) {
+	t, refusal := d.m.revertible(d.r, op)
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	back, moved := r.planRevert(t.Changes)
+	back, moved := d.r.planRevert(t.Changes)
 	if len(moved) > 0 && (!op.Rest || len(back) == 0) {
 		refusal := refuse(CodeVersionConflict, moved[0].EntityID, "", strconv.Itoa(len(back)))
 		refusal.Findings = moved
 		return Result{}, refusal
 	}
-	d := m.begin(c, request, r)
+	d.begin()
+	d.needHolds()
 	d.t.Changes = back
 	for _, change := range back {
-		d.set(change.EntityID, d.r.live(change.EntityID).withVersion(r.id, change.NewVersion))
+		d.set(change.EntityID, d.r.live(change.EntityID).withVersion(d.r.id, change.NewVersion))
 	}
 	for _, change := range append(t.Changes, t.Reserved...) {
 		version, _ := ParseVersion(change.NewVersion)
@@ -106,9 +110,9 @@ func (m *Machine) revert(c *Command, request []byte, r *registry, op Revert) (Re
 	result.Entities = d.r.entitiesAfter(back)
 	original, mark := op.Revision, revertMark{undone: true}
 	if t.Kind == KindRevert {
-		revert, _ := d.r.ledger.reverts.Get(op.Revision)
+		revert, _ := d.r.holds.reverts.Get(op.Revision)
 		original = revert.original
-		mark, _ = d.r.ledger.reverts.Get(original)
+		mark, _ = d.r.holds.reverts.Get(original)
 		mark.undone = !mark.undone
 	}
 	mark.last = result.Revision
@@ -131,14 +135,14 @@ func (m *Machine) revertible(r *registry, op Revert) (Transaction, *Refusal) {
 		panic("fsm: reading the transaction to revert: " + err.Error())
 	}
 	switch {
-	case r.ledger.reverted(op.Revision):
+	case r.holds.reverted(op.Revision):
 		return t, refuse(CodeReverted, "", "", revision)
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
 	case t.Kind != KindRevert:
 		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit and a revert can be taken back"}})
 	}
-	if mark, _ := r.ledger.reverts.Get(op.Revision); mark.final {
+	if mark, _ := r.holds.reverts.Get(op.Revision); mark.final {
 		return t, refuseShape([]Problem{{"revision", "is a revert that released its numbers, which is final"}})
 	}
 	if op.Reuse {

@@ -22,25 +22,26 @@ func (o RotateKey) check(c *checker) {
 }
 
 func (o RotateKey) encode(e *encoder) {
-	e.since(5, true)
 	e.string(o.OldID)
 	e.string(o.NewID)
 	e.bytes(o.Old)
 }
 
+func decodeRotateKey(d *decoder) Op { return RotateKey{d.string(), d.string(), d.bytes()} }
+
 func (RotateKey) appendRequest(dst []byte) []byte { return dst }
 
-func (m *Machine) rotateKey(op RotateKey) *Refusal {
+func (o RotateKey) administer(m *Machine, _ *Command) *Refusal {
 	switch {
-	case op.NewID == m.cluster.KeyID:
+	case o.NewID == m.cluster.KeyID:
 		return nil // a repeat
-	case op.OldID != m.cluster.KeyID:
+	case o.OldID != m.cluster.KeyID:
 		return refuseShape([]Problem{{"", "the cluster signs with another key since a moment ago"}})
-	case slices.ContainsFunc(m.replaced, func(k ReplacedKey) bool { return k.ID == op.NewID }):
-		return refuseShape([]Problem{{"", "the cluster has signed with key " + op.NewID + " before: make a new one"}})
+	case slices.ContainsFunc(m.replaced, func(k ReplacedKey) bool { return k.ID == o.NewID }):
+		return refuseShape([]Problem{{"", "the cluster has signed with key " + o.NewID + " before: make a new one"}})
 	}
-	m.cluster.KeyID, m.cluster.Key = op.NewID, nil
-	m.keepReplaced(ReplacedKey{op.OldID, slices.Clone(op.Old)})
+	m.cluster.KeyID, m.cluster.Key = o.NewID, nil
+	m.keepReplaced(ReplacedKey{o.OldID, slices.Clone(o.Old)})
 	return nil
 }
 

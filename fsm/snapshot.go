@@ -25,9 +25,9 @@ const (
 	sectionEnd      = 6
 	sectionAccess   = 8 // from level 5 on: tokens and trusts, after the head
 	sectionReplaced = 9 // from level 5 on: signing keys that were replaced, after those
-	sectionLedger   = 7 // from level 4 on: given numbers, reservations and reverts of a registry, after its blocks
+	sectionHolds    = 7 // from level 4 on: given numbers, reservations and reverts of a registry, after its blocks
 
-	// the records of a ledger
+	// the records of a holds
 	recordRun         = 1
 	recordReservation = 2
 	recordRevert      = 3
@@ -54,7 +54,7 @@ func (s *state) contentLevel() (level uint64) {
 		switch {
 		case r.dependents.Len() > 0 || r.causes:
 			level = 5
-		case r.ledger != nil:
+		case r.holds != nil:
 			level = max(level, 4)
 		}
 		return level < 5
@@ -168,34 +168,34 @@ func (s *snapshotWriter) registry(r *registry) {
 	if r.history.open.count > 0 {
 		s.block(&r.history.open)
 	}
-	if r.ledger != nil {
-		s.ledger(r.ledger)
+	if r.holds != nil {
+		s.holds(r.holds)
 	}
 }
 
-// ledger writes one record after the other. Each begins with a byte that says what it is.
-func (s *snapshotWriter) ledger(l *ledger) {
-	l.given.Scan(func(key string, last uint64) bool {
+// holds writes one record after the other. Each begins with a byte that says what it is.
+func (s *snapshotWriter) holds(l *holds) {
+	l.runs.Scan(func(key string, last uint64) bool {
 		s.byte(recordRun)
 		s.string(key)
 		s.uint(last)
-		s.endAbove(sectionTarget-1, sectionLedger)
+		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
 	l.reservations.Scan(func(_ uint64, v *reservation) bool {
 		s.byte(recordReservation)
 		v.encode(&s.encoder)
-		s.endAbove(sectionTarget-1, sectionLedger)
+		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
 	l.reverts.Scan(func(revision uint64, mark revertMark) bool {
 		s.byte(recordRevert)
 		s.uint(revision)
 		mark.encode(&s.encoder)
-		s.endAbove(sectionTarget-1, sectionLedger)
+		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
-	s.end(sectionLedger) // may be empty: it says that there is a ledger
+	s.end(sectionHolds) // may be empty: it says that there is a holds
 }
 
 func (s *snapshotWriter) access(a *access) {

@@ -1,161 +1,39 @@
 package fsm
 
-import (
-	"cmp"
-	"errors"
-	"fmt"
-	"math"
-	"slices"
-	"strconv"
-	"strings"
+import "github.com/tesd/tesd/internal/version"
+
+// Version is a semantic version.
+type Version = version.Semantic
+
+// Scope says how to increment a version.
+type Scope = version.Scope
+
+// The scopes of a bump.
+const (
+	Major      = version.Major
+	Minor      = version.Minor
+	Patch      = version.Patch
+	Premajor   = version.Premajor
+	Preminor   = version.Preminor
+	Prepatch   = version.Prepatch
+	Prerelease = version.Prerelease
+	Release    = version.Release
 )
 
-// maxPart is the largest number in a version. It fits into the signed integers of other languages.
-const maxPart = math.MaxInt64
+// Errors returned by Version.Inc.
+var (
+	ErrOverflow      = version.ErrOverflow
+	ErrNotPrerelease = version.ErrNotPrerelease
+)
 
-// Version is a semantic version. It is read leniently and written strictly.
-type Version struct {
-	Major, Minor, Patch uint64
-	Pre                 string // dot-separated pre-release identifiers, without the hyphen
-	Build               string // dot-separated build identifiers, without the plus
-}
+// ParseVersion parses a semantic version. It also accepts a leading "v", leading zeros and fewer than three numbers.
+func ParseVersion(s string) (Version, error) { return version.ParseSemantic(s) }
 
-// ParseVersion reads a version: an optional "v", one to three numbers, and optionally a pre-release and a
-// build as in SemVer 2.0.0. The numbers may have leading zeros, and missing ones are zero. Everything else
-// is an error.
-func ParseVersion(s string) (Version, error) {
-	v, err := parseVersion(s)
-	if err != nil {
-		return Version{}, fmt.Errorf("version %s: %w", quoteShort(s), err)
-	}
-	return v, nil
-}
+// ParseScope parses the name of a scope, such as "minor".
+func ParseScope(s string) (Scope, error) { return version.ParseScope(s) }
 
-func parseVersion(s string) (v Version, err error) {
-	s = strings.TrimPrefix(s, "v")
-	if rest, build, ok := strings.Cut(s, "+"); ok {
-		if err := checkIdentifiers(build, false); err != nil {
-			return v, fmt.Errorf("build: %w", err)
-		}
-		s, v.Build = rest, build
-	}
-	if rest, pre, ok := strings.Cut(s, "-"); ok {
-		if err := checkIdentifiers(pre, true); err != nil {
-			return v, fmt.Errorf("pre-release: %w", err)
-		}
-		s, v.Pre = rest, pre
-	}
-	parts := [3]*uint64{&v.Major, &v.Minor, &v.Patch}
-	for i := 0; ; i++ {
-		part, rest, more := strings.Cut(s, ".")
-		if i == len(parts) {
-			return v, errors.New("more than three numeric parts")
-		}
-		if *parts[i], err = parsePart(part); err != nil {
-			return v, err
-		}
-		if !more {
-			return v, nil
-		}
-		s = rest
-	}
-}
-
-// parsePart reads one of the numbers.
-func parsePart(s string) (uint64, error) {
-	n, err := strconv.ParseUint(s, 10, 63) // up to maxPart
-	switch {
-	case s == "":
-		return 0, errors.New("a numeric part is empty")
-	case errors.Is(err, strconv.ErrRange):
-		return 0, fmt.Errorf("part %s is above 9223372036854775807", quoteShort(s))
-	case err != nil:
-		return 0, fmt.Errorf("part %s is not a number", quoteShort(s))
-	}
-	return n, nil
-}
-
-// checkIdentifiers checks a pre-release or a build by items 9 and 10 of SemVer 2.0.0: identifiers of
-// [0-9A-Za-z-] that are not empty, and in a pre-release no numbers with leading zeros.
-func checkIdentifiers(s string, pre bool) error {
-	for id := range strings.SplitSeq(s, ".") {
-		if id == "" {
-			return errors.New("an identifier is empty")
-		}
-		for i := 0; i < len(id); i++ {
-			if !isAlnum(id[i]) && id[i] != '-' {
-				return fmt.Errorf("identifier %s has a character outside [0-9A-Za-z-]", quoteShort(id))
-			}
-		}
-		if pre && len(id) > 1 && id[0] == '0' && isNumeric(id) {
-			return fmt.Errorf("numeric identifier %s has a leading zero", quoteShort(id))
-		}
-	}
-	return nil
-}
-
-func isAlnum(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
-}
-
-func isNumeric(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
-
-// String writes the version as strict SemVer 2.0.0.
-func (v Version) String() string {
-	b := make([]byte, 0, 24)
-	b = strconv.AppendUint(b, v.Major, 10)
-	b = strconv.AppendUint(append(b, '.'), v.Minor, 10)
-	b = strconv.AppendUint(append(b, '.'), v.Patch, 10)
-	if v.Pre != "" {
-		b = append(append(b, '-'), v.Pre...)
-	}
-	if v.Build != "" {
-		b = append(append(b, '+'), v.Build...)
-	}
-	return string(b)
-}
-
-// Compare returns -1, 0 or +1 by the precedence of SemVer 2.0.0 (item 11), which ignores the build.
-func (v Version) Compare(w Version) int {
-	if c := cmp.Or(cmp.Compare(v.Major, w.Major), cmp.Compare(v.Minor, w.Minor), cmp.Compare(v.Patch, w.Patch)); c != 0 {
-		return c
-	}
-	switch {
-	case v.Pre == w.Pre:
-		return 0
-	case v.Pre == "":
-		return 1
-	case w.Pre == "":
-		return -1
-	}
-	return slices.CompareFunc(strings.Split(v.Pre, "."), strings.Split(w.Pre, "."), compareIdentifiers)
-}
-
-// compareIdentifiers orders the identifiers of pre-releases. Numbers are below words. They have no leading
-// zeros, so the longer number is the larger one.
-func compareIdentifiers(a, b string) int {
-	switch na, nb := isNumeric(a), isNumeric(b); {
-	case na && nb:
-		return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
-	case na:
-		return -1
-	case nb:
-		return 1
-	}
-	return strings.Compare(a, b)
-}
-
-// IsStrict reports whether s is a version in strict SemVer 2.0.0, as tesd writes it.
+// IsStrict reports whether s is a version in strict SemVer 2.0.0.
 func IsStrict(s string) bool {
-	v, err := parseVersion(s)
+	v, err := ParseVersion(s)
 	return err == nil && v.String() == s
-}
-
-// quoteShort quotes s for a message, and cuts it if it is long.
-func quoteShort(s string) string {
-	const limit = 64
-	if len(s) > limit {
-		return strconv.Quote(s[:limit]) + "…"
-	}
-	return strconv.Quote(s)
 }

@@ -56,8 +56,12 @@ func (v View) StateHash() Hash {
 	return d.sum()
 }
 
-// Plan returns what a [Bump] or [Batch] would do, or why it would be refused. It ignores the idempotency
-// key.
+// A planningOp supports dry runs.
+type planningOp interface {
+	plan(r Registry) (*Plan, *Refusal)
+}
+
+// Plan returns what a command would do, or why it would be refused. It ignores the idempotency key.
 func (v View) Plan(c Command) (Plan, *Refusal) {
 	plan, refusal := v.s.plan(&c)
 	if refusal != nil {
@@ -74,7 +78,23 @@ func (s *state) plan(c *Command) (*Plan, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	return r.plan(c.Op, s.level)
+	plan := &Plan{}
+	if op, ok := c.Op.(planningOp); ok {
+		if plan, refusal = op.plan(Registry{s, r}); refusal != nil {
+			return nil, refusal
+		}
+	}
+	plan.Revision = r.revision
+	return plan, nil
+}
+
+// registryOrEmpty returns a registry, or the empty one that a command would create.
+func (s *state) registryOrEmpty(id string) Registry {
+	r, ok := s.registries.Get(id)
+	if !ok {
+		r = newRegistry(id, uint32(len(s.names)))
+	}
+	return Registry{s, r}
 }
 
 // Registry returns a registry by its id.

@@ -40,7 +40,7 @@ func (g Genesis) encode(e *encoder) {
 	e.uint(g.HistoryKeep)
 }
 
-func decodeGenesis(d *decoder) Genesis {
+func decodeGenesis(d *decoder) Op {
 	g := Genesis{ClusterID: d.string(), RegistryID: d.string(), KeyID: d.string()}
 	if key := d.bytes(); len(key) > 0 {
 		g.Key = slices.Clone(key)
@@ -54,10 +54,12 @@ func (l Lead) encode(e *encoder) {
 	e.uint(l.Term)
 }
 
+func decodeLead(d *decoder) Op { return Lead{d.string(), d.uint()} }
+
 func (Genesis) appendRequest(dst []byte) []byte { return dst }
 func (Lead) appendRequest(dst []byte) []byte    { return dst }
 
-func (m *Machine) found(g Genesis) {
+func (m *Machine) bootstrap(g Genesis) {
 	if m.cluster.ClusterID != "" {
 		return
 	}

@@ -1,0 +1,102 @@
+package fsm
+
+import "strconv"
+
+// Kind identifies a command and the transaction that it produces.
+type Kind uint8
+
+// The kinds of commands. Their numbers are stored in the log and are never reused.
+const (
+	KindBump         Kind = 1
+	KindBatch        Kind = 2
+	KindMigrate      Kind = 3
+	KindPut          Kind = 4
+	KindDelete       Kind = 5
+	KindReserve      Kind = 6
+	KindCommit       Kind = 7
+	KindAbandon      Kind = 8
+	KindRevert       Kind = 9
+	KindApply        Kind = 10
+	kindGenesis      Kind = 16
+	kindLead         Kind = 17
+	kindUpgrade      Kind = 18
+	kindAllowAccess  Kind = 19
+	kindRevokeAccess Kind = 20
+	kindRotateKey    Kind = 21
+
+	maxKind Kind = 63 // the history uses the higher bits as flags
+)
+
+// A spec describes a kind of command.
+type spec struct {
+	name   string // as in receipts
+	level  uint64 // the feature level that introduced it
+	verb   Verb   // the right that it requires
+	target subject
+	decode func(*decoder) Op
+}
+
+type subject uint8
+
+const (
+	onCluster     subject = iota
+	onRegistry            // which must exist
+	onAnyRegistry         // which the command creates if necessary
+)
+
+// spec is the table of commands. It returns the zero spec for an unknown kind.
+func (k Kind) spec() spec {
+	switch k {
+	case KindBump:
+		return spec{"bump", 1, VerbBump, onRegistry, decodeBump}
+	case KindBatch:
+		return spec{"batch", 1, VerbBump, onRegistry, decodeBatch}
+	case KindMigrate:
+		return spec{"migrate", 1, VerbWrite, onAnyRegistry, decodeMigrate}
+	case KindPut:
+		return spec{"put", 1, VerbWrite, onAnyRegistry, decodePut}
+	case KindDelete:
+		return spec{"delete", 1, VerbWrite, onRegistry, decodeDelete}
+	case KindReserve:
+		return spec{"reserve", 4, VerbBump, onRegistry, decodeReserve}
+	case KindCommit:
+		return spec{"commit", 4, VerbBump, onRegistry, decodeCommit}
+	case KindAbandon:
+		return spec{"abandon", 4, VerbBump, onRegistry, decodeAbandon}
+	case KindRevert:
+		return spec{"revert", 4, VerbBump, onRegistry, decodeRevert}
+	case KindApply:
+		return spec{"apply", 5, VerbWrite, onAnyRegistry, decodeApply}
+	case kindGenesis:
+		return spec{"genesis", 1, VerbAdmin, onCluster, decodeGenesis}
+	case kindLead:
+		return spec{"lead", 1, VerbAdmin, onCluster, decodeLead}
+	case kindUpgrade:
+		return spec{"upgrade", 1, VerbAdmin, onCluster, decodeUpgrade}
+	case kindAllowAccess:
+		return spec{"allow", 5, VerbAdmin, onCluster, decodeAllowAccess}
+	case kindRevokeAccess:
+		return spec{"revoke", 5, VerbAdmin, onCluster, decodeRevokeAccess}
+	case kindRotateKey:
+		return spec{"rotate", 5, VerbAdmin, onCluster, decodeRotateKey}
+	}
+	return spec{}
+}
+
+// Kinds returns the kinds that a transaction can have.
+func Kinds() (kinds []Kind) {
+	for k := range maxKind + 1 {
+		if k.spec().target != onCluster {
+			kinds = append(kinds, k)
+		}
+	}
+	return kinds
+}
+
+// String returns the name of the kind, as in receipts.
+func (k Kind) String() string {
+	if name := k.spec().name; name != "" {
+		return name
+	}
+	return "kind(" + strconv.Itoa(int(k)) + ")"
+}
