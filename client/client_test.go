@@ -139,7 +139,7 @@ func TestRequests(t *testing.T) {
 		{"migrate sends no null", "", func(c *client.Client) error {
 			_, err := c.Migrate(t.Context(), client.MigrateRequest{Source: "s", Entities: []client.Entity{{ID: "a"}}}, key)
 			return err
-		}, request{"POST /version/migrate", `{"source":"s","entities":[{"id":"a","type":"","currentVersion":"",` +
+		}, request{"POST /version/migrate", `{"source":"s","entities":[{"id":"a","type":"",` +
 			`"updateStrategy":"","files":[],"displayInUi":false,"displayName":""}]}`, "k", "", jsonType}},
 		{"put", "", func(c *client.Client) error {
 			_, err := c.Put(t.Context(), client.Entity{ID: "@a/b", CurrentVersion: "1.0.0"}, key, client.CreateOnly())

@@ -79,11 +79,7 @@ func (c *Client) Apply(ctx context.Context, req ApplyRequest, options ...WriteOp
 // keeps the version, and a different one is refused with [CodeVersionConflict]. A new entity needs a
 // CurrentVersion. The first put into a registry creates the registry.
 func (c *Client) Put(ctx context.Context, entity Entity, options ...WriteOption) (*EntityWriteResponse, error) {
-	body := struct {
-		Entity
-		CurrentVersion string `json:"currentVersion,omitzero"` // the cluster keeps the version only if this is left out
-	}{entity.withFiles(), entity.CurrentVersion}
-	return c.writeEntity(ctx, http.MethodPut, entity.ID, body, options)
+	return c.writeEntity(ctx, http.MethodPut, entity.ID, entity.withFiles(), options)
 }
 
 // Delete removes an entity that has no children. An entity with the same id can only be created with a higher

@@ -23,9 +23,9 @@ const (
 // An Entity is something that has a version.
 type Entity struct {
 	ID              string `json:"id"`
-	Type            string `json:"type"` // global, component, api-scope, cli-tool or documentation
-	CurrentVersion  string `json:"currentVersion"`
-	UpdateStrategy  string `json:"updateStrategy"` // linked-to-parent or independent
+	Type            string `json:"type"`                    // global, component, api-scope, cli-tool or documentation
+	CurrentVersion  string `json:"currentVersion,omitzero"` // a put or an apply needs it only for a new entity
+	UpdateStrategy  string `json:"updateStrategy"`          // linked-to-parent or independent
 	ParentVersionID string `json:"parentVersionId,omitzero"`
 
 	// Files are the places that contain the version. Nil is sent as an empty list.

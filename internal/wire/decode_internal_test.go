@@ -141,7 +141,7 @@ func BenchmarkDecode(b *testing.B) {
 func TestEntityHasOneJSON(t *testing.T) {
 	names := func(v any) (names []string) {
 		for _, field := range reflect.VisibleFields(reflect.TypeOf(v)) {
-			names = append(names, field.Tag.Get("json"))
+			names = append(names, strings.TrimSuffix(field.Tag.Get("json"), ",omitzero"))
 		}
 		return names
 	}
