@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
@@ -62,34 +61,18 @@ type ReleasesOptions struct {
 // Releases iterates over the versions that o selects, by entity and highest first, fetching pages as needed.
 // The sequence ends after the first error.
 func (c *Client) Releases(ctx context.Context, o ReleasesOptions, options ...ReadOption) iter.Seq2[ReleaseInfo, error] {
-	return func(yield func(ReleaseInfo, error) bool) {
-		for got, after := 0, ""; ; {
-			q := url.Values{}
-			set(q, "entityId", o.EntityID)
-			set(q, "version", o.Version)
-			set(q, "ref", o.Ref)
-			set(q, "state", o.State)
-			set(q, "after", after)
-			set(q, "limit", pageLimit(o.Limit, got))
-			page, err := read[ReleasesResponse](ctx, c, c.path("/releases"), q, options)
-			if err == nil && page.Next != "" && page.Next == after {
-				err = fmt.Errorf("tesd: pagination did not advance past %q", after)
-			}
-			if err != nil {
-				yield(ReleaseInfo{}, err)
-				return
-			}
-			for _, r := range page.Releases {
-				if !yield(r, nil) {
-					return
-				}
-			}
-			if got += len(page.Releases); page.Next == "" || got == o.Limit && got > 0 {
-				return
-			}
-			after = page.Next
-		}
+	fetch := func(after string, limit int) (*ReleasesResponse, error) {
+		q := url.Values{}
+		set(q, "entityId", o.EntityID)
+		set(q, "version", o.Version)
+		set(q, "ref", o.Ref)
+		set(q, "state", o.State)
+		set(q, "after", after)
+		set(q, "limit", limit)
+		return read[ReleasesResponse](ctx, c, c.path("/releases"), q, options)
 	}
+	contents := func(r *ReleasesResponse) ([]ReleaseInfo, string) { return r.Releases, r.Next }
+	return items(pages("", o.Limit, fetch, contents), contents)
 }
 
 // An AtResponse lists the versions that were current at a revision, sorted by entity.

@@ -170,38 +170,13 @@ func (c *Client) Registry(ctx context.Context, o RegistryOptions, options ...Rea
 // change between two pages, but an entity that exists all the time comes exactly once. Limit is the total number of
 // entities. The sequence ends after the first error.
 func (c *Client) Entities(ctx context.Context, o RegistryOptions, options ...ReadOption) iter.Seq2[Entity, error] {
-	return func(yield func(Entity, error) bool) {
-		o, total := o, o.Limit // each loop over the sequence starts again
-		for got := 0; ; {
-			o.Limit = pageLimit(total, got)
-			page, err := c.Registry(ctx, o, options...)
-			if err == nil && page.Next != "" && page.Next <= o.After {
-				err = fmt.Errorf("tesd: pages go in circles: after entity %q comes %q", o.After, page.Next)
-			}
-			if err != nil {
-				yield(Entity{}, err)
-				return
-			}
-			for _, e := range page.Entities {
-				if !yield(e, nil) {
-					return
-				}
-			}
-			if got += len(page.Entities); page.Next == "" || got == total {
-				return
-			}
-			o.After = page.Next
-		}
+	fetch := func(after string, limit int) (*RegistryResponse, error) {
+		page := o
+		page.After, page.Limit = after, limit
+		return c.Registry(ctx, page, options...)
 	}
-}
-
-// pageLimit returns how many items to ask for if got of total came already. A total of 0 is no limit.
-func pageLimit(total, got int) int {
-	const pageSize = 1000 // the most that a server returns at once
-	if total > 0 {
-		return min(pageSize, total-got)
-	}
-	return pageSize
+	contents := func(r *RegistryResponse) ([]Entity, string) { return r.Entities, r.Next }
+	return items(pages(o.After, o.Limit, fetch, contents), contents)
 }
 
 // Entity reads one entity.
@@ -246,44 +221,20 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, options ...ReadO
 // one at the time of the last page. Limit is the total number of transactions. The sequence ends after the first
 // error.
 func (c *Client) Events(ctx context.Context, o HistoryOptions, options ...ReadOption) iter.Seq2[Event, error] {
-	return func(yield func(Event, error) bool) {
-		for page, err := range c.HistoryPages(ctx, o, options...) {
-			if err != nil {
-				yield(Event{}, err)
-				return
-			}
-			for _, e := range page.Events {
-				if !yield(e, nil) {
-					return
-				}
-			}
-		}
-	}
+	return items(c.HistoryPages(ctx, o, options...), eventsOf)
 }
+
+func eventsOf(r *HistoryResponse) ([]Event, uint64) { return r.Events, r.Next }
 
 // HistoryPages is like [Client.Events], but returns whole pages. They also have the revision of the registry.
 func (c *Client) HistoryPages(ctx context.Context, o HistoryOptions, options ...ReadOption) iter.Seq2[*HistoryResponse, error] {
-	return func(yield func(*HistoryResponse, error) bool) {
-		o, total := o, max(o.Limit, o.Last) // each loop over the sequence starts again
-		for got := 0; ; {
-			if o.Limit = pageLimit(total, got); o.Last > 0 {
-				o.Limit = 0
-			}
-			page, err := c.History(ctx, o, options...)
-			if err == nil && page.Next != 0 && page.Next <= o.After {
-				err = fmt.Errorf("tesd: pages go in circles: after revision %d comes %d", o.After, page.Next)
-			}
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			got += len(page.Events)
-			if !yield(page, nil) || page.Next == 0 || got == total {
-				return
-			}
-			o.After, o.Last = page.Next, 0 // the rest of the newest follows like any other page
+	return pages(o.After, max(o.Limit, o.Last), func(after uint64, limit int) (*HistoryResponse, error) {
+		page := o
+		if page.Limit = 0; o.Last == 0 || after != o.After { // Last only positions the first page
+			page.After, page.Limit, page.Last = after, limit, 0
 		}
-	}
+		return c.History(ctx, page, options...)
+	}, eventsOf)
 }
 
 // Receipt reads the receipt of the transaction with this revision.
