@@ -144,8 +144,8 @@ func TestRequests(t *testing.T) {
 		{"put", "", func(c *client.Client) error {
 			_, err := c.Put(t.Context(), client.Entity{ID: "@a/b", CurrentVersion: "1.0.0"}, key, client.CreateOnly())
 			return err
-		}, request{"PUT /version/entities/@a%2Fb", `{"id":"@a/b","type":"","updateStrategy":"",` +
-			`"files":[],"displayInUi":false,"displayName":"","currentVersion":"1.0.0"}`, "k", "", jsonType}},
+		}, request{"PUT /version/entities/@a%2Fb", `{"id":"@a/b","type":"","currentVersion":"1.0.0","updateStrategy":"",` +
+			`"files":[],"displayInUi":false,"displayName":""}`, "k", "", jsonType}},
 		{"delete", "other", func(c *client.Client) error {
 			_, err := c.Delete(t.Context(), "@a/b", key, client.IfMatch(7))
 			return err
