@@ -108,33 +108,16 @@ type ReservationOptions struct {
 // Reservations iterates over the reservations that o selects, oldest first, and reads them page by page. The sequence
 // ends after the first error.
 func (c *Client) Reservations(ctx context.Context, o ReservationOptions, options ...ReadOption) iter.Seq2[Reservation, error] {
-	return func(yield func(Reservation, error) bool) {
-		after := o.After // each loop over the sequence starts again
-		for got := 0; ; {
-			q := url.Values{}
-			set(q, "after", after)
-			set(q, "limit", pageLimit(o.Limit, got))
-			set(q, "entityId", o.EntityID)
-			set(q, "state", o.State)
-			page, err := read[ReservationsResponse](ctx, c, c.path("/reservations"), q, options)
-			if err == nil && page.Next != 0 && page.Next <= after {
-				err = fmt.Errorf("tesd: pagination did not advance: after reservation %d comes %d", after, page.Next)
-			}
-			if err != nil {
-				yield(Reservation{}, err)
-				return
-			}
-			for _, r := range page.Reservations {
-				if !yield(r, nil) {
-					return
-				}
-			}
-			if got += len(page.Reservations); page.Next == 0 || got == o.Limit && got > 0 {
-				return
-			}
-			after = page.Next
-		}
+	fetch := func(after uint64, limit int) (*ReservationsResponse, error) {
+		q := url.Values{}
+		set(q, "after", after)
+		set(q, "limit", limit)
+		set(q, "entityId", o.EntityID)
+		set(q, "state", o.State)
+		return read[ReservationsResponse](ctx, c, c.path("/reservations"), q, options)
 	}
+	contents := func(r *ReservationsResponse) ([]Reservation, uint64) { return r.Reservations, r.Next }
+	return items(pages(o.After, o.Limit, fetch, contents), contents)
 }
 
 // DefaultPatience is how long [Client.Release] tries to commit.
