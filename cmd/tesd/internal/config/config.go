@@ -12,8 +12,10 @@ import (
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -51,15 +53,18 @@ type Pattern struct {
 
 // A Package adds to what tesd finds about a package, or describes one that it cannot find.
 type Package struct {
-	Dir       string
-	Scheme    string
-	Private   *bool
-	Files     []File
+	workspace.PackageOptions
 	TagPrefix *string // what precedes the version in a tag
 }
 
-// A File says where a file has the version of a package.
-type File struct{ Path, Key, Pattern string }
+// Workspace returns the settings that decide which packages the checkout has.
+func (c *Config) Workspace() workspace.Options {
+	o := workspace.Options{Exclude: c.Exclude, Packages: make(map[string]workspace.PackageOptions)}
+	for id, p := range c.Packages {
+		o.Packages[id] = p.PackageOptions
+	}
+	return o
+}
 
 // Find loads the nearest tesd.yaml in dir or above it. It does not look beyond the root of a git work tree.
 func Find(dir string) (*Config, error) {
@@ -151,7 +156,7 @@ func (d *decoder) folderPattern(n *yaml.Node) string {
 func (d *decoder) pkg(n *yaml.Node) (p Package) {
 	d.object(n, fields{
 		"dir":     func(n *yaml.Node) { p.Dir = d.path(n) },
-		"scheme":  func(n *yaml.Node) { p.Scheme = d.string(n) },
+		"scheme":  func(n *yaml.Node) { p.Scheme = d.checked(n, checkScheme) },
 		"private": func(n *yaml.Node) { p.Private = new(d.bool(n)) },
 		"files":   func(n *yaml.Node) { p.Files = list(d, n, d.versionFile) },
 		"tag": func(n *yaml.Node) {
@@ -164,12 +169,20 @@ func (d *decoder) pkg(n *yaml.Node) (p Package) {
 	return p
 }
 
-func (d *decoder) versionFile(n *yaml.Node) (f File) {
+func checkScheme(name string) error {
+	_, err := version.ParseScheme(name)
+	return err
+}
+
+func (d *decoder) versionFile(n *yaml.Node) (f workspace.File) {
 	d.object(n, fields{
 		"path":    func(n *yaml.Node) { f.Path = d.path(n) },
 		"key":     func(n *yaml.Node) { f.Key = d.string(n) },
 		"pattern": func(n *yaml.Node) { f.Pattern = d.string(n) },
 	})
+	if err := f.Check(); err != nil {
+		d.errorf(n, "%v", err)
+	}
 	return f
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
 func checkout(t *testing.T, text string) string {
@@ -28,7 +29,7 @@ func TestFind(t *testing.T) {
 		"a": {
 			Path: filepath.Join(dir, config.FileName), Endpoints: []string{"https://n1.example"}, Registry: "ui",
 			Groups:   [][]config.Pattern{{{Text: "a", Line: 3}}},
-			Packages: map[string]config.Package{"a": {Dir: "a", TagPrefix: new("v")}},
+			Packages: map[string]config.Package{"a": {PackageOptions: workspace.PackageOptions{Dir: "a"}, TagPrefix: new("v")}},
 		},
 	} {
 		got, err := config.Find(filepath.Join(dir, from))
@@ -40,19 +41,21 @@ func TestFind(t *testing.T) {
 
 func TestErrorsNameTheLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"dependants: never":           `unknown key "dependants"`,
-		"dependents: often":           `dependents is "often"`,
-		"token: x":                    "holds no secrets",
-		"registry: b":                 "is duplicated",
-		"groups: [a, b]":              "expected a list",
-		"groups: [[@a/b]]":            "needs quotes",
-		"exclude: ['[']":              "not a valid pattern",
-		"prepare: [make]":             "expected a non-empty string",
-		"packages: [a]":               "expected a mapping",
-		"packages: {a: {dir: ../a}}":  "outside the checkout",
-		"packages: {a: {private: 1}}": "true or false",
-		"packages: {a: {tag: v}}":     "{version}",
-		"--- {}":                      "more than one document",
+		"dependants: never":                        `unknown key "dependants"`,
+		"dependents: often":                        `dependents is "often"`,
+		"token: x":                                 "holds no secrets",
+		"registry: b":                              "is duplicated",
+		"groups: [a, b]":                           "expected a list",
+		"groups: [[@a/b]]":                         "needs quotes",
+		"exclude: ['[']":                           "not a valid pattern",
+		"prepare: [make]":                          "expected a non-empty string",
+		"packages: [a]":                            "expected a mapping",
+		"packages: {a: {dir: ../a}}":               "outside the checkout",
+		"packages: {a: {private: 1}}":              "true or false",
+		"packages: {a: {tag: v}}":                  "{version}",
+		"packages: {a: {scheme: roman}}":           "roman",
+		"packages: {a: {files: [{path: x.json}]}}": "key",
+		"--- {}":                                   "more than one document",
 	} {
 		_, err := config.Load(checkout(t, "registry: a\n"+text))
 		if err == nil || !strings.Contains(err.Error(), "tesd.yaml:2: ") || !strings.Contains(err.Error(), want) {
