@@ -1,0 +1,109 @@
+// Package git reads and writes a repository through the git program.
+//
+// Lists of paths, commits and tags go through standard input, so the number of processes does not depend on their length,
+// and no name is ever read as an option or by a shell.
+package git
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ErrNoRepository means that a directory is not in a git work tree.
+var ErrNoRepository = errors.New("not a git repository")
+
+// A Repo is a work tree. All paths are relative to its root, with slashes.
+type Repo struct {
+	Root   string
+	GitDir string // private to this work tree
+
+	shallowFile string
+	env         []string
+}
+
+// Open finds the work tree that contains dir. git runs with the environment env.
+func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
+	probe := (&Repo{Root: dir, env: env}).with("LC_ALL=C")
+	out, err := probe.run(ctx, "", "rev-parse", "--show-toplevel", "--absolute-git-dir", "--git-path", "shallow")
+	if err != nil {
+		if strings.Contains(err.Error(), "not a git repository") {
+			return nil, ErrNoRepository
+		}
+		return nil, err
+	}
+	paths := strings.Split(out, "\n")
+	if len(paths) != 3 {
+		return nil, fmt.Errorf("git rev-parse: unexpected output %q", out)
+	}
+	if !filepath.IsAbs(paths[2]) {
+		paths[2] = filepath.Join(dir, paths[2])
+	}
+	return &Repo{Root: filepath.Clean(paths[0]), GitDir: paths[1], shallowFile: paths[2], env: env}, nil
+}
+
+// with returns the repository with more variables in the environment of git.
+func (r Repo) with(env ...string) *Repo {
+	r.env = slices.Concat(r.env, env)
+	return &r
+}
+
+// stream runs git and passes its output to read.
+func (r *Repo) stream(ctx context.Context, stdin string, args []string, read func(*bufio.Reader) error) error {
+	// By default git maps whole packs and caches 96 MB of them, although tesd reads each object once.
+	limits := []string{"-c", "core.packedGitLimit=32m", "-c", "core.packedGitWindowSize=8m", "-c", "core.deltaBaseCacheLimit=32m"}
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, "git", append(limits, args...)...)
+	cmd.Dir, cmd.Env = r.Root, r.with("GIT_OPTIONAL_LOCKS=0", "GIT_FLUSH=0").env
+	cmd.Stdin, cmd.Stderr = strings.NewReader(stdin), &stderr
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets git remove its lock files
+	cmd.WaitDelay = 2 * time.Second
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	readErr := read(bufio.NewReaderSize(stdout, 64<<10))
+	stdout.Close()
+	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a hook may leave a daemon behind
+		return cmp.Or(ctx.Err(), fmt.Errorf("git %s: %s", args[0], cmp.Or(strings.TrimSpace(stderr.String()), err.Error())))
+	}
+	return readErr
+}
+
+// run returns the output of git without the final newline.
+func (r *Repo) run(ctx context.Context, stdin string, args ...string) (string, error) {
+	var out strings.Builder
+	err := r.stream(ctx, stdin, args, func(in *bufio.Reader) error {
+		_, err := in.WriteTo(&out)
+		return err
+	})
+	return strings.TrimSuffix(out.String(), "\n"), err
+}
+
+// records passes each NUL-terminated part of the output of git to visit.
+func (r *Repo) records(ctx context.Context, stdin string, args []string, visit func(string)) error {
+	return r.stream(ctx, stdin, args, func(in *bufio.Reader) error {
+		for {
+			record, err := in.ReadString(0)
+			if err == io.EOF {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			visit(record[:len(record)-1])
+		}
+	})
+}

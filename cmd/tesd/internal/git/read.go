@@ -1,0 +1,172 @@
+package git
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Commit is one commit of the history.
+type Commit struct {
+	ID      string
+	Parents []string
+	Message string
+}
+
+// Log visits the commits that rev contains, children before their parents, and at most limit of them unless that is
+// negative. A branch without commits has none.
+func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit)) error {
+	args := []string{"rev-list", "--ignore-missing", "--date-order", "--parents", "--encoding=UTF-8", "--format=%B%x00", "-n", strconv.Itoa(limit), rev, "--"}
+	return r.records(ctx, "", args, func(record string) {
+		header, message, _ := strings.Cut(strings.TrimPrefix(record, "\n"), "\n")
+		ids := strings.Fields(strings.Clone(header)) // "commit", the commit, its parents
+		visit(Commit{ids[1], ids[2:], message})
+	})
+}
+
+// Shallow returns the commits whose parents a shallow clone lacks.
+func (r *Repo) Shallow() ([]string, error) {
+	text, err := os.ReadFile(r.shallowFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return strings.Fields(string(text)), err
+}
+
+// ChangedFiles visits each file in which one of the commits differs from its first parent, in the order of commits.
+func (r *Repo) ChangedFiles(ctx context.Context, commits []Commit, visit func(commit, path string)) error {
+	var stdin strings.Builder
+	for _, c := range commits {
+		stdin.WriteString(c.ID)
+		if len(c.Parents) > 1 {
+			stdin.WriteString(" " + c.Parents[0])
+		}
+		stdin.WriteByte('\n')
+	}
+	commit, isPath := "", false
+	return r.records(ctx, stdin.String(), []string{"diff-tree", "--stdin", "-r", "-z", "--root", "--no-renames"}, func(record string) {
+		switch {
+		case isPath:
+			visit(commit, record)
+			isPath = false
+		case strings.HasPrefix(record, ":"):
+			isPath = true
+		default:
+			commit = record
+		}
+	})
+}
+
+// Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do not exist.
+func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })
+	blobs := make(map[string][]byte)
+	return blobs, r.stream(ctx, strings.Join(names, "\n"), []string{"cat-file", "--batch=%(objectsize)"}, func(in *bufio.Reader) error {
+		for _, name := range names {
+			header, err := in.ReadString('\n')
+			if err != nil {
+				return err
+			}
+			if size, missing := strconv.Atoi(strings.TrimSpace(header)); missing == nil {
+				blob := make([]byte, size+1)
+				if _, err := io.ReadFull(in, blob); err != nil {
+					return err
+				}
+				blobs[name] = blob[:size]
+			}
+		}
+		return nil
+	})
+}
+
+// A Tag names a commit.
+type Tag struct {
+	Name   string
+	Commit string
+	Time   time.Time // of the tag if it is annotated, else of the commit
+}
+
+// Tags returns all tags by name.
+func (r *Repo) Tags(ctx context.Context) (map[string]Tag, error) {
+	const format = "--format=%(refname:strip=2) %(if)%(object)%(then)%(object)%(else)%(objectname)%(end) %(type) %(creatordate:unix)"
+	out, err := r.run(ctx, "", "for-each-ref", format, "refs/tags")
+	if err != nil {
+		return nil, err
+	}
+	tags := make(map[string]Tag)
+	var nested strings.Builder // tags of tags, which "git tag -a v2 v2-rc" creates
+	for line := range strings.Lines(out) {
+		field := strings.Split(strings.TrimSuffix(line, "\n"), " ")
+		tag := Tag{Name: field[0], Commit: field[1]}
+		if seconds, err := strconv.ParseInt(field[3], 10, 64); err == nil {
+			tag.Time = time.Unix(seconds, 0).UTC()
+		}
+		if field[2] == "tag" {
+			fmt.Fprintf(&nested, "%s^{} %s\n", tag.Commit, tag.Name)
+		}
+		tags[tag.Name] = tag
+	}
+	if nested.Len() == 0 {
+		return tags, nil
+	}
+	out, err = r.run(ctx, nested.String(), "cat-file", "--batch-check=%(objectname) %(rest)")
+	for line := range strings.Lines(out) {
+		commit, name, _ := strings.Cut(strings.TrimSpace(line), " ")
+		tags[name] = Tag{name, commit, tags[name].Time}
+	}
+	return tags, err
+}
+
+// A Change is a path in which the index or the work tree differs from HEAD.
+type Change struct {
+	Path      string
+	Untracked bool
+}
+
+// Status returns the uncommitted changes, without ignored files.
+func (r *Repo) Status(ctx context.Context) (changes []Change, err error) {
+	err = r.records(ctx, "", []string{"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all"}, func(record string) {
+		changes = append(changes, Change{Path: record[3:], Untracked: record[0] == '?'})
+	})
+	return changes, err
+}
+
+// OnDefaultBranch reports whether head, the commit of HEAD, is checked out as the default branch. That is the branch that
+// GitLab CI or origin/HEAD names, or else main, master or trunk.
+func (r *Repo) OnDefaultBranch(ctx context.Context, head string) (bool, error) {
+	const origin = "refs/remotes/origin/"
+	out, err := r.run(ctx, "", "for-each-ref", "--format=%(refname):%(objectname):%(symref):%(HEAD)", "refs/heads", origin)
+	current, defaults, tips := r.getenv("CI_COMMIT_BRANCH"), []string{"main", "master", "trunk"}, make(map[string]string)
+	for line := range strings.Lines(out) {
+		field := strings.Split(strings.TrimSpace(line), ":")
+		tips[field[0]] = field[1]
+		if field[3] == "*" {
+			current = strings.TrimPrefix(field[0], "refs/heads/")
+		} else if field[0] == origin+"HEAD" && field[2] != "" {
+			defaults = []string{strings.TrimPrefix(field[2], origin)}
+		}
+	}
+	if name := r.getenv("CI_DEFAULT_BRANCH"); name != "" {
+		defaults = []string{name}
+	}
+	return slices.ContainsFunc(defaults, func(name string) bool {
+		return current == name || current == "" && tips[origin+name] == head
+	}), err
+}
+
+func (r *Repo) getenv(name string) string {
+	for _, pair := range slices.Backward(r.env) {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}

@@ -1,0 +1,119 @@
+package git
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// CheckWritable returns an error if git would refuse to commit or to tag.
+func (r *Repo) CheckWritable(ctx context.Context) error {
+	for _, role := range []string{"GIT_AUTHOR_IDENT", "GIT_COMMITTER_IDENT"} {
+		if _, err := r.run(ctx, "", "var", role); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			return errors.New(`git has no identity to commit and tag with; run "git config user.name NAME" and "git config user.email ADDRESS"`)
+		}
+	}
+	for _, name := range []string{"index.lock", "MERGE_HEAD", "CHERRY_PICK_HEAD", "rebase-merge", "rebase-apply"} {
+		if _, err := os.Stat(filepath.Join(r.GitDir, name)); err == nil {
+			return fmt.Errorf("another git operation is in progress or was killed: %s exists", filepath.Join(r.GitDir, name))
+		}
+	}
+	return nil
+}
+
+// At returns the repository with a fixed date for new commits and tags, which makes their ids reproducible.
+func (r *Repo) At(t time.Time) *Repo {
+	date := fmt.Sprintf("@%d +0000", t.Unix())
+	return r.with("GIT_AUTHOR_DATE="+date, "GIT_COMMITTER_DATE="+date)
+}
+
+// CommitAll commits the whole work tree and returns the new commit. Hooks run as usual.
+func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
+	if _, err := r.run(ctx, "", "add", "--all"); err != nil {
+		return "", err
+	}
+	if _, err := r.run(ctx, message, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-"); err != nil {
+		return "", err
+	}
+	return r.run(ctx, "", "rev-parse", "HEAD")
+}
+
+// FastForward moves HEAD and the work tree to a descendant.
+func (r *Repo) FastForward(ctx context.Context, commit string) error {
+	_, err := r.run(ctx, "", "merge", "--quiet", "--ff-only", commit)
+	return err
+}
+
+// Discard makes the changed paths match HEAD again.
+func (r *Repo) Discard(ctx context.Context, changes []Change) error {
+	var tracked strings.Builder
+	for _, c := range changes {
+		if !c.Untracked {
+			tracked.WriteString(":(literal)" + c.Path + "\x00")
+		} else if err := os.Remove(filepath.Join(r.Root, c.Path)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	if tracked.Len() == 0 {
+		return nil
+	}
+	_, err := r.run(ctx, tracked.String(), "restore", "--source=HEAD", "--staged", "--worktree", "--pathspec-from-file=-", "--pathspec-file-nul")
+	return err
+}
+
+// ValidTag reports whether git accepts a name for a tag. See git-check-ref-format(1).
+func ValidTag(name string) bool {
+	for part := range strings.SplitSeq(name, "/") {
+		if part == "" || part[0] == '.' || strings.HasSuffix(part, ".lock") {
+			return false
+		}
+	}
+	forbidden := func(r rune) bool { return r <= ' ' || strings.ContainsRune("~^:?*[\\\x7f", r) }
+	return name[0] != '-' && !strings.HasSuffix(name, ".") && !strings.Contains(name, "..") && !strings.Contains(name, "@{") &&
+		!strings.ContainsFunc(name, forbidden)
+}
+
+// CreateTags creates annotated tags of a commit from their messages by name. It never moves a tag: one that names another
+// commit is an error. Signed tags (tag.gpgSign) take one process each.
+func (r *Repo) CreateTags(ctx context.Context, commit string, messages map[string]string) error {
+	existing, err := r.Tags(ctx)
+	if err != nil {
+		return err
+	}
+	tagger, err := r.run(ctx, "", "var", "GIT_COMMITTER_IDENT")
+	if err != nil {
+		return err
+	}
+	sign, err := r.run(ctx, "", "config", "--type=bool", "--default=false", "tag.gpgSign")
+	if err != nil {
+		return err
+	}
+	var (
+		script strings.Builder
+		errs   []error
+	)
+	for _, name := range slices.Sorted(maps.Keys(messages)) {
+		switch tag, exists := existing[name]; {
+		case !ValidTag(name):
+			errs = append(errs, fmt.Errorf("%q is not a valid name for a tag", name))
+		case exists && tag.Commit != commit:
+			errs = append(errs, fmt.Errorf("tag %s already names commit %.12s", name, tag.Commit))
+		case exists:
+		case sign == "true":
+			_, err := r.run(ctx, messages[name], "tag", "--sign", "--cleanup=verbatim", "--file=-", name, commit)
+			errs = append(errs, err)
+		default:
+			fmt.Fprintf(&script, "tag %s\nfrom %s\ntagger %s\ndata %d\n%s\n", name, commit, tagger, len(messages[name]), messages[name])
+		}
+	}
+	_, err = r.run(ctx, script.String(), "fast-import", "--quiet")
+	return errors.Join(append(errs, err)...)
+}
