@@ -1,0 +1,197 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A base says where a package stands on the branch of HEAD.
+type base struct {
+	manifest version.Version // what the files say
+	past     []*pastRelease  // lowest first
+	last     version.Version // the highest of past; zero if it was never released
+
+	// pending is the version of the files if that still awaits its release: somebody raised it, or a release failed.
+	pending version.Version
+	failed  bool
+
+	candidate bool // last is a pre-release that publish made, and its intents still apply
+
+	// A scope counts from the version from, and gives at least floor. So the intents of a candidate or of a failed
+	// release do not count twice.
+	from, floor version.Version
+}
+
+// A pastRelease is a release on the branch of HEAD.
+type pastRelease struct {
+	version version.Version
+	commit  *commit // nil if unknown
+
+	// lostCommand is the command line of a release that left neither a tag nor a commit here. Then commit is its source.
+	lostCommand string
+	notes       []note // of such a release
+}
+
+func higher(a, b version.Version) version.Version {
+	if b.Compare(a) > 0 {
+		return b
+	}
+	return a
+}
+
+func orElse(v, fallback version.Version) version.Version {
+	if v.IsZero() {
+		return fallback
+	}
+	return v
+}
+
+// locate sets the base of a package. For a rerun, it is the base that the first run saw.
+func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
+	if p.manifest, err = p.scheme.Parse(p.Version); err != nil {
+		return fmt.Errorf("%s: %w", p.Manifest, err)
+	}
+	add := func(r pastRelease) {
+		if rerun != nil && !rerun.versions[p].IsZero() && r.version.Compare(rerun.versions[p]) >= 0 {
+			return
+		}
+		p.past, p.last = append(p.past, &r), higher(p.last, r.version)
+	}
+	for _, tag := range p.tags {
+		if commit := c.history.byID[tag.Commit]; commit != nil {
+			add(pastRelease{version: tag.version, commit: commit})
+		}
+	}
+	var planned version.Version
+	if p.TagsOnly || p.untagged || p.last.IsZero() {
+		log, err := c.changelog(p)
+		if err != nil {
+			return err
+		}
+		if v, err := p.scheme.Parse(log.planned()); err == nil && p.CheckVersion(v.String()) == nil {
+			planned = v
+		}
+	}
+	if p.TagsOnly {
+		p.manifest = orElse(higher(p.last, planned), p.manifest)
+		p.Version = p.manifest.String()
+	}
+	if err := c.untaggedReleases(ctx, p, add); err != nil {
+		return err
+	}
+	slices.SortStableFunc(p.past, func(a, b *pastRelease) int { return a.version.Compare(b.version) })
+
+	// Old tags of a package that no longer gets any do not show that its version was raised.
+	released := !p.last.IsZero() && (!p.untagged || p.tags == nil || p.ledger[p.last.Key()].reserved())
+	written := c.written(p, p.manifest) != nil
+	if p.manifest.Compare(p.last) > 0 && !p.ignored && (released || written || planned.Compare(p.manifest) == 0) {
+		p.pending = p.manifest
+		p.failed = released && (written || p.ledger[p.manifest.Key()].is(stateAbandoned))
+	}
+	if p.last.IsPrerelease() {
+		command, err := c.commandOf(ctx, p.ledger[p.last.Key()])
+		if err != nil {
+			return err
+		}
+		p.candidate = command != "" || c.written(p, p.last) != nil
+	}
+	if p.from = higher(p.manifest, p.last); p.failed || p.candidate && p.pending.IsZero() {
+		p.from, p.floor = orElse(p.lastFinal(), p.last), p.from.Final()
+	}
+	if released || p.last.Compare(p.manifest) >= 0 {
+		p.Released = p.last.String()
+	}
+	return nil
+}
+
+// reserved reports whether the version was allocated by a reservation.
+func (a *allocatedVersion) reserved() bool { return a != nil && a.Reservation != 0 }
+
+// written returns the release commit that wrote a version, if HEAD contains it.
+func (c *checkout) written(p *pkg, v version.Version) *commit {
+	return c.history.written[p.ID+"@"+v.String()]
+}
+
+// untaggedReleases passes the releases to add that belong to this branch although HEAD does not contain their tags.
+func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRelease)) error {
+	var (
+		tagged, taggedFinal = p.last, p.lastFinal()
+		older               pastRelease // the highest final release below the manifest, from any branch
+	)
+	for _, a := range p.ledger {
+		if !a.is(stateReleased) || a.version.Compare(taggedFinal) <= 0 || a.version.Compare(tagged) == 0 {
+			continue
+		}
+		source, written, order := c.history.byID[a.Ref], c.written(p, a.version), a.version.Compare(p.manifest)
+		switch {
+		case written != nil: // its tag was not pushed, or the commit was rebased
+			add(pastRelease{version: a.version, commit: cmp.Or(source, written)})
+		case order < 0:
+			if !a.version.IsPrerelease() && a.version.Compare(older.version) > 0 && (source != nil || taggedFinal.IsZero()) {
+				older = pastRelease{version: a.version, commit: source}
+			}
+		case source != nil || order == 0:
+			command, err := c.commandOf(ctx, a)
+			if err != nil {
+				return err
+			}
+			if command != "" && source != nil {
+				add(pastRelease{version: a.version, commit: source, lostCommand: command})
+			} else if order == 0 && (command == "" || c.history.shallow) { // else another branch wants the same version
+				add(pastRelease{version: a.version, commit: source})
+			}
+		}
+	}
+	if older.version.Compare(p.lastFinal()) > 0 {
+		add(older)
+	}
+	if p.ledger[p.manifest.Key()] == nil && p.manifest.Compare(p.last) > 0 {
+		// Without the word of the cluster, a tag on another commit counts, or the commit of a package that gets no tags.
+		if _, ok := p.tag(p.manifest); ok || p.untagged && p.entity == nil && c.written(p, p.manifest) != nil {
+			add(pastRelease{version: p.manifest, commit: c.written(p, p.manifest)})
+		}
+	}
+	return nil
+}
+
+func (b *base) lastFinal() (v version.Version) {
+	for _, r := range b.past {
+		if !r.version.IsPrerelease() {
+			v = higher(v, r.version)
+		}
+	}
+	return v
+}
+
+// lost returns the releases whose commit never reached this branch, lowest first.
+func (b *base) lost() (lost []*pastRelease) {
+	for _, r := range b.past {
+		if r.lostCommand != "" {
+			lost = append(lost, r)
+		}
+	}
+	return lost
+}
+
+// raised reports whether the version of the files is to be released as it is.
+func (b *base) raised() bool { return !b.pending.IsZero() && !b.failed }
+
+// checkDepth returns an error if a shallow clone may hide the last release of a package.
+func (c *checkout) checkDepth(p *pkg) error {
+	if !c.history.shallow || p.ignored || len(p.past) > 0 && p.past[len(p.past)-1].commit != nil {
+		return nil
+	}
+	vouched := !p.TagsOnly && p.last.Compare(p.manifest) == 0 // by the ledger, or by a tag whose commit is hidden
+	if (vouched || p.untagged) && p.highestFinal().Compare(p.manifest) <= 0 {
+		return nil
+	}
+	return errShallow("the last release of " + p.ID)
+}
+
+func errShallow(what string) error {
+	return fmt.Errorf(`this shallow clone may hide %s; run "git fetch --unshallow --tags"`, what)
+}

@@ -1,0 +1,225 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
+	"golang.org/x/sync/errgroup"
+)
+
+// Options say which checkout to release, and how.
+type Options struct {
+	Dir     string         // any directory of the checkout
+	Environ []string       // for git
+	Client  *client.Client // nil plans without the cluster
+	Now     time.Time      // for calendar versions
+	Logf    func(format string, args ...any)
+
+	Args     []string // each is PACKAGE=SCOPE or PACKAGE=VERSION; "PACKAGE=" is optional for a single package
+	Preid    string   // makes every version a pre-release
+	NextFree bool     // skips the versions of other commits instead of failing
+}
+
+// A checkout is what one plan is made from.
+type checkout struct {
+	Options
+	root       string
+	repo       *git.Repo // nil outside a repository
+	config     *config.Config
+	workspace  *workspace.Workspace
+	changesets *changesetFolder // nil without one
+	packages   []*pkg           // sorted by id
+	byID       map[string]*pkg
+
+	history       history
+	tags          map[string]git.Tag
+	defaultBranch bool
+	commands      map[uint64]string // caches commandOf
+}
+
+// A pkg is a package with what git and the cluster know about it.
+type pkg struct {
+	*workspace.Package
+	scheme  version.Scheme
+	ignored bool // by the settings of Changesets
+	group   *group
+
+	tagPrefix string
+	untagged  bool         // its releases get no tags
+	tags      []versionTag // on all branches, lowest first
+
+	changelogPath   string
+	sharesChangelog bool
+
+	entity *client.Entity               // nil if the registry lacks it
+	ledger map[string]*allocatedVersion // by the key of the version
+
+	base
+}
+
+func (p *pkg) String() string { return p.ID }
+
+// findCheckout finds the root of the checkout and reads its settings.
+func findCheckout(ctx context.Context, o Options) (c *checkout, err error) {
+	if o.Dir, err = filepath.Abs(o.Dir); err != nil {
+		return nil, err
+	}
+	if o.Dir, err = filepath.EvalSymlinks(o.Dir); err != nil { // as git does
+		return nil, err
+	}
+	c = &checkout{Options: o, root: o.Dir}
+	if c.config, err = config.Find(o.Dir); err != nil {
+		return nil, err
+	} else if c.config.Path != "" {
+		c.root = filepath.Dir(c.config.Path)
+	}
+	switch c.repo, err = git.Open(ctx, o.Dir, o.Environ); {
+	case errors.Is(err, git.ErrNoRepository):
+	case err != nil:
+		return nil, err
+	case c.config.Path != "" && c.root != c.repo.Root:
+		return nil, fmt.Errorf("%s: the file belongs in the root of the checkout, %s", c.config.Path, c.repo.Root)
+	default:
+		c.root = c.repo.Root
+	}
+	if _, err := os.Stat(filepath.Join(c.root, "tesd.yml")); err == nil && c.config.Path == "" {
+		return nil, fmt.Errorf("tesd.yml: rename the file to %s", config.FileName)
+	}
+	return c, nil
+}
+
+// read reads the packages, git and the ledger. It can be called again.
+func (c *checkout) read(ctx context.Context) error {
+	var g errgroup.Group
+	g.Go(c.readPackages)
+	if c.repo != nil {
+		g.Go(func() (err error) {
+			c.tags, err = c.repo.Tags(ctx)
+			return err
+		})
+		g.Go(func() (err error) {
+			c.history, err = readHistory(ctx, c.repo, func(g git.Commit) *intent { return parseConventional(g, c.config.PatchTypes) })
+			if err == nil {
+				c.defaultBranch, err = c.repo.OnDefaultBranch(ctx, c.history.head())
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if err := c.readLedger(ctx); err != nil {
+		return err
+	}
+	if err := c.assignGroups(); err != nil {
+		return err
+	}
+	c.assignTags()
+	return nil
+}
+
+func (c *checkout) readPackages() (err error) {
+	if c.workspace, err = workspace.Load(c.root, c.config.Workspace()); err != nil {
+		return err
+	}
+	for _, note := range c.workspace.Notes {
+		c.Logf("%s", note)
+	}
+	for _, err := range c.workspace.Errors {
+		c.Logf("%v", err)
+	}
+	if len(c.workspace.Packages) == 0 {
+		return fmt.Errorf("found no package with a version in %s. To release by tags alone, add this line to %s:\n  packages: {%q: {dir: .}}",
+			c.root, config.FileName, filepath.Base(c.root))
+	}
+	if c.changesets, err = findChangesets(c.root, c.workspace.Packages); err != nil {
+		return err
+	}
+	c.packages, c.byID = nil, make(map[string]*pkg)
+	changelogs := make(map[string]*pkg)
+	for _, member := range c.workspace.Packages {
+		p := &pkg{Package: member, ledger: make(map[string]*allocatedVersion), changelogPath: c.changelogPath(member.Dir)}
+		if p.scheme, err = version.ParseScheme(p.Scheme); err != nil {
+			return fmt.Errorf("%s: %w", p, err)
+		}
+		if f := c.changesets; f != nil {
+			p.ignored = selects(f.Ignore, p.ID) || p.Private && !f.Private.Version
+			p.untagged = p.Private && !f.Private.Tag && !p.TagsOnly
+		}
+		if other := changelogs[p.changelogPath]; other != nil {
+			p.sharesChangelog, other.sharesChangelog = true, true
+		}
+		c.packages, c.byID[p.ID], changelogs[p.changelogPath] = append(c.packages, p), p, p
+	}
+	return nil
+}
+
+// changelogPath returns the changelog of a folder. That is often a link to the one in the root.
+func (c *checkout) changelogPath(dir string) string {
+	name := path.Join(dir, "CHANGELOG.md")
+	if target, err := os.Readlink(filepath.Join(c.root, name)); err == nil && !filepath.IsAbs(target) {
+		return path.Join(dir, filepath.ToSlash(target))
+	}
+	return name
+}
+
+// changelog reads the changelog of a package. It is empty if there is none.
+func (c *checkout) changelog(p *pkg) (changelog, error) {
+	text, err := c.readFile(p.changelogPath)
+	return p.changelog(text), err
+}
+
+func (p *pkg) changelog(text []byte) changelog {
+	if p.sharesChangelog {
+		return changelog{string(text), p.ID + " "}
+	}
+	return changelog{text: string(text)}
+}
+
+// readFile returns the content of a file, or nil if it does not exist. It follows no link out of the checkout, because
+// the content ends up in changelogs and pull requests.
+func (c *checkout) readFile(name string) ([]byte, error) {
+	root, err := os.OpenRoot(c.root)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	text, err := root.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return text, err
+}
+
+// single returns the packages that stand for the whole repository: the only one, the only public one, or a group that has
+// all public ones. Otherwise it returns nil.
+func (c *checkout) single() []*pkg {
+	public := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return p.Private || p.ignored })
+	if len(public) == 0 {
+		public = c.packages
+	}
+	return soleGroup(public)
+}
+
+// unknownPackage explains that no package has a name.
+func (c *checkout) unknownPackage(name string) string {
+	if slices.Contains(c.workspace.Skipped, name) {
+		return fmt.Sprintf("package %q is left out, so it cannot be released", name)
+	}
+	similar := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return !strings.Contains(p.ID, path.Base(name)) })
+	return fmt.Sprintf("unknown package %q; the checkout has %s", name, cmp.Or(enumerate(similar), enumerate(c.packages)))
+}

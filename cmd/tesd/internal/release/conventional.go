@@ -1,0 +1,196 @@
+package release
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
+)
+
+var (
+	conventionalSubject = regexp.MustCompile(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
+	footerStart         = regexp.MustCompile(`^(BREAKING CHANGES?|[\w-]+)(?::(?: |$)| #)`)
+)
+
+// parseConventional returns the intent of a conventional commit, or nil if it asks for no release.
+func parseConventional(c git.Commit, patchTypes []string) *intent {
+	subject, body, _ := strings.Cut(strings.ReplaceAll(strings.TrimPrefix(c.Message, byteOrderMark), "\r\n", "\n"), "\n")
+	var (
+		i          intent
+		kind, bang string
+	)
+	if m := conventionalSubject.FindStringSubmatch(subject); m != nil {
+		if kind, bang, subject = strings.ToLower(m[1]), m[3], m[4]; m[2] != "" {
+			subject = "**" + m[2] + ":** " + subject
+		}
+	} else if strings.HasPrefix(subject, `Revert "`) { // as git writes it
+		kind = "revert"
+	}
+	explanation, breaking, releaseAs := parseFooters(body)
+	switch i.exact = releaseAs; {
+	case breaking || bang != "":
+		i.level, i.note.heading = major, headingBreaking
+	case kind == "feat":
+		i.level, i.note.heading = minor, headingFeatures
+	case kind == "fix":
+		i.level, i.note.heading = patch, headingFixes
+	case kind == "perf":
+		i.level, i.note.heading = patch, headingPerformance
+	case kind == "revert", kind == "deps", slices.ContainsFunc(patchTypes, func(t string) bool { return strings.EqualFold(t, kind) }):
+		i.level, i.note.heading = patch, headingOther
+	case releaseAs != "":
+		i.note.heading = headingOther
+	default:
+		return nil
+	}
+	i.note.text = strings.TrimSpace(strings.ToValidUTF8(fmt.Sprintf("%s (%.7s)\n\n%s", strings.TrimSpace(subject), c.ID, explanation), "\uFFFD"))
+	return &i
+}
+
+// parseFooters returns the values of the footers BREAKING CHANGE and Release-As.
+func parseFooters(body string) (explanation string, breaking bool, releaseAs string) {
+	var text strings.Builder
+	inBreaking := false
+	for line := range strings.SplitSeq(body, "\n") {
+		if m := footerStart.FindStringSubmatch(line); m != nil {
+			line = strings.TrimSpace(line[len(m[0]):])
+			inBreaking = strings.HasPrefix(m[1], "BREAKING CHANGE") || m[1] == "BREAKING-CHANGE"
+			breaking = breaking || inBreaking
+			if strings.EqualFold(m[1], "Release-As") {
+				releaseAs = strings.TrimPrefix(line, "v")
+			}
+		}
+		if inBreaking {
+			text.WriteString(line + "\n")
+		}
+	}
+	return strings.TrimSpace(text.String()), breaking, releaseAs
+}
+
+// commitIntents returns the intents of the commits since the last release of each package. The notes of the commits that a
+// lost release covers go to that release.
+func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
+	// A package has one position in the walk, followed by one for each of its lost releases.
+	position, anchors, n := make(map[*pkg]int), make(map[*commit][]int), 0
+	lost := make(map[*pkg][]*pastRelease)
+	for _, p := range c.packages {
+		position[p] = n
+		for _, r := range c.anchors(p) {
+			if r.lostCommand == "" {
+				anchors[r.commit] = append(anchors[r.commit], position[p])
+			} else {
+				n++
+				anchors[r.commit], lost[p] = append(anchors[r.commit], n), append(lost[p], r)
+			}
+		}
+		n++
+	}
+	var (
+		candidates []git.Commit
+		err        error
+	)
+	c.history.walk(n, anchors, func(commit *commit, isNew func(int) bool) {
+		if commit.truncated {
+			i := slices.IndexFunc(c.packages, func(p *pkg) bool { return isNew(position[p]) })
+			if i >= 0 && len(c.Args) == 0 { // with arguments, commits give only notes
+				err = errShallow("commits of " + c.packages[i].ID)
+			}
+		} else if commit.intent != nil {
+			candidates = append(candidates, git.Commit{ID: commit.id, Parents: commit.parents})
+		}
+	})
+	in := make(intents)
+	if err != nil || candidates == nil {
+		return in, err
+	}
+	touched, err := c.touchedPackages(ctx, candidates)
+	c.history.walk(n, anchors, func(commit *commit, isNew func(int) bool) {
+		for _, p := range touched[commit.id] {
+			covered := 0
+			for covered < len(lost[p]) && isNew(position[p]+1+covered) {
+				covered++
+			}
+			switch {
+			case !isNew(position[p]):
+			case covered < len(lost[p]):
+				lost[p][covered].notes = append(lost[p][covered].notes, commit.intent.note)
+			default:
+				in[p] = append(in[p], c.intentFor(p, commit))
+			}
+		}
+	})
+	return in, err
+}
+
+// anchors returns the releases whose commits no longer count for a package. A final release repeats the notes of its
+// pre-releases, so these are left out, unless the package has only pre-releases that another tool made.
+func (c *checkout) anchors(p *pkg) []*pastRelease {
+	known := slices.DeleteFunc(slices.Clone(p.past), func(r *pastRelease) bool { return r.commit == nil })
+	finals := slices.DeleteFunc(slices.Clone(known), func(r *pastRelease) bool { return r.version.IsPrerelease() })
+	if len(finals) > 0 || p.candidate {
+		return finals
+	}
+	if shared := c.history.byID[c.tags["v"+p.Version].Commit]; shared != nil && len(known) == 0 {
+		return []*pastRelease{{commit: shared}} // one tag for several packages
+	}
+	return known
+}
+
+// intentFor returns what a commit means for a package.
+func (c *checkout) intentFor(p *pkg, commit *commit) intent {
+	i := *commit.intent
+	if i.level == major && p.from.Part(0) == 0 {
+		i.level = minor
+	}
+	if i.exact != "" { // a commit cannot be corrected, so a bad footer must not block all releases
+		if v, err := p.scheme.Parse(i.exact); err != nil || v.Compare(p.last) <= 0 || v.Compare(p.from) < 0 && p.pending.IsZero() && !p.TagsOnly {
+			c.Logf("commit %.7s: ignoring \"Release-As: %s\", which is not a version above %s@%s", commit.id, i.exact, p, higher(p.last, p.manifest))
+			i.exact = ""
+		}
+	}
+	return i
+}
+
+// touchedPackages returns the innermost packages of the files of each commit. A commit without files counts for the
+// package that stands for the repository.
+func (c *checkout) touchedPackages(ctx context.Context, commits []git.Commit) (map[string][]*pkg, error) {
+	byDir := map[string][]*pkg{".": {}}
+	for _, dir := range c.workspace.SkippedDirs {
+		byDir[dir] = []*pkg{}
+	}
+	for _, p := range c.packages {
+		for _, dir := range p.Dirs {
+			byDir[dir] = append(byDir[dir], p)
+		}
+	}
+	touched, lastCommit := make(map[string][]*pkg), make(map[*pkg]string)
+	err := c.repo.ChangedFiles(ctx, commits, func(commit, name string) {
+		for byDir[name] == nil {
+			name = path.Dir(name)
+		}
+		list := touched[commit]
+		for _, p := range byDir[name] {
+			if lastCommit[p] != commit {
+				list, lastCommit[p] = append(list, p), commit
+			}
+		}
+		touched[commit] = list
+	})
+	whole := c.single()
+	if whole == nil {
+		whole = byDir["."]
+	}
+	for _, commit := range commits {
+		if _, hasFiles := touched[commit.ID]; !hasFiles {
+			touched[commit.ID] = whole
+		}
+		if len(touched[commit.ID]) == 0 && c.history.byID[commit.ID].intent.exact != "" {
+			c.Logf("commit %.7s: ignoring Release-As, because the commit touches no package", commit.ID)
+		}
+	}
+	return touched, err
+}

@@ -1,0 +1,122 @@
+package release
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// edits returns the files that the plan changes, including what lost releases would have changed. needed is false if the
+// checkout can be published without them, as after the merge of a pull request that raised the versions.
+func (p *Plan) edits() (files []workspace.FileEdit, needed bool, err error) {
+	c := p.checkout
+	versions, entries := make(map[string]string), make(map[*pkg][]entry)
+	for _, pkg := range c.packages {
+		for _, r := range pkg.lost() {
+			behind := r.version.Compare(pkg.manifest) > 0
+			if behind {
+				versions[pkg.ID] = pkg.last.String()
+				c.Logf("catching up with %s@%s, which was released from commit %.7s but not pushed", pkg, r.version, r.commit.id)
+			}
+			if !r.version.IsPrerelease() && (behind || r.notes != nil) {
+				entries[pkg] = append(entries[pkg], c.lostEntry(pkg, r))
+			}
+		}
+	}
+	released := make(map[*pkg]*Release)
+	for _, r := range p.Releases {
+		e := entry{version: r.NewVersion, notes: r.notes, marked: r.pkg.TagsOnly || r.pkg.untagged || !r.pkg.hasTagBelow(r.new)}
+		if !r.pkg.pending.IsZero() {
+			e.replaces = r.pkg.pending.String()
+		}
+		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
+		needed = needed || r.new.Compare(r.pkg.pending) != 0
+	}
+	if len(entries) == 0 && len(versions) == 0 {
+		return nil, false, nil
+	}
+	manifests, err := c.workspace.Edit(versions, workspace.EditOptions{Raise: true})
+	if err != nil {
+		return nil, false, err
+	}
+	if c.config.Prepare == "" { // they are about lock files
+		for _, note := range manifests.Notes {
+			c.Logf("%s", note)
+		}
+	}
+	files = manifests.Files
+	for _, s := range p.changesets {
+		if s.consumed || p.command == plainCommand && s.isReleased(released) {
+			files = append(files, workspace.FileEdit{Path: s.path, Old: s.content})
+		}
+	}
+	needed = needed || len(files) > 0
+	if keep := c.placeholder(files); keep != nil {
+		files = append(files, *keep)
+	}
+	changelogs, err := c.changelogEdits(entries)
+	return append(files, changelogs...), needed, err
+}
+
+// isReleased reports whether a changeset has served its purpose after these releases.
+func (s *changeset) isReleased(released map[*pkg]*Release) bool {
+	waiting := s.deferred
+	for p := range s.levels {
+		if r := released[p]; r != nil && !r.new.IsPrerelease() {
+			return true
+		} else if r != nil {
+			waiting = true
+		}
+	}
+	return !waiting
+}
+
+// lostEntry returns the changelog entry of a lost release.
+func (c *checkout) lostEntry(p *pkg, r *pastRelease) entry {
+	e := entry{version: r.version.String(), notes: slices.Clone(r.notes), marked: p.TagsOnly}
+	if p.ledger[p.manifest.Key()].is(stateAbandoned) {
+		e.replaces = p.manifest.String()
+	}
+	for _, d := range p.Dependencies {
+		for _, other := range c.byID[d.On.ID].lost() {
+			if other.commit == r.commit && other.lostCommand == r.lostCommand && d.Kind != workspace.Dev && d.Tied() {
+				e.notes = append(e.notes, dependencyNote(d.On.ID, other.version))
+			}
+		}
+	}
+	return e
+}
+
+func (c *checkout) changelogEdits(entries map[*pkg][]entry) ([]workspace.FileEdit, error) {
+	edits := make(map[string]workspace.FileEdit)
+	for _, p := range c.packages {
+		for _, e := range entries[p] {
+			edit, ok := edits[p.changelogPath]
+			if !ok {
+				old, err := c.readFile(p.changelogPath)
+				if err != nil {
+					return nil, err
+				}
+				edit = workspace.FileEdit{Path: p.changelogPath, Old: old, New: []byte(cmp.Or(string(old), "# Changelog\n"))}
+			}
+			edit.New = []byte(p.changelog(edit.New).with(e))
+			edits[edit.Path] = edit
+		}
+	}
+	maps.DeleteFunc(edits, func(_ string, e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
+	return slices.SortedFunc(maps.Values(edits), func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) }), nil
+}
+
+// placeholder returns a file for the .changeset folder if the edits leave it empty. git would drop the folder, and the
+// next clone would release from commits instead.
+func (c *checkout) placeholder(files []workspace.FileEdit) *workspace.FileEdit {
+	removed := slices.DeleteFunc(slices.Clone(files), func(f workspace.FileEdit) bool { return !c.changesets.has(f.Path) })
+	if len(removed) == 0 || len(removed) < c.changesets.files {
+		return nil
+	}
+	return &workspace.FileEdit{Path: c.changesets.dir + "/config.json", New: []byte("{}\n")}
+}

@@ -1,0 +1,160 @@
+package release
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rogpeppe/go-internal/lockedfile"
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// A journal records the uncommitted edits of a run, so that this run or the next can undo them and nothing else.
+//
+// The files that tesd writes are known by their content. Those that prepare and git hooks write are known by their
+// modification time, which lies between that of the journal and that of a heartbeat.
+type journal struct{ repo *git.Repo }
+
+// The files of a journal.
+const (
+	journalEdits     = "edits.json"
+	journalHeartbeat = "heartbeat"
+	journalDiscarded = "discarded" // keeps the files that were undone without knowing their content
+)
+
+const heartbeatInterval = 5 * time.Millisecond
+
+type journalRecord struct {
+	Source string            `json:"source"` // the commit that was edited
+	Files  map[string]string `json:"files"`  // digests of the new contents, by path
+}
+
+func (j journal) path(name string) string { return filepath.Join(j.repo.GitDir, "tesd", name) }
+
+func digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// lock waits until no other run edits the work tree. unlock can be called more than once.
+func (j journal) lock() (unlock func(), err error) {
+	if err := os.MkdirAll(j.path(""), 0o777); err != nil {
+		return nil, err
+	}
+	if unlock, err = lockedfile.MutexAt(j.path("lock")).Lock(); err != nil {
+		return nil, err
+	}
+	return sync.OnceFunc(unlock), nil
+}
+
+// transact writes files and calls commit. If either fails, it restores the work tree of source, which must have been clean.
+func (j journal) transact(ctx context.Context, source string, files []workspace.FileEdit, commit func() error) error {
+	record := journalRecord{source, make(map[string]string)}
+	for _, f := range files {
+		record.Files[f.Path] = digest(f.New)
+	}
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(j.path(journalEdits), text, 0o666); err != nil {
+		return err
+	}
+	if err = workspace.Write(j.repo.Root, files); err == nil {
+		stop := j.beat()
+		err = commit()
+		stop()
+	}
+	if err != nil {
+		return errors.Join(err, j.undo(context.WithoutCancel(ctx), record, func(string) bool { return true }))
+	}
+	return j.clear()
+}
+
+// beat touches the heartbeat until stop is called.
+func (j journal) beat() (stop func()) {
+	// A write uses the clock of the file system. If it fails, the next run undoes less and reports a dirty tree.
+	touch := func() { os.WriteFile(j.path(journalHeartbeat), nil, 0o666) }
+	touch()
+	done := make(chan struct{})
+	go func() {
+		for tick := time.Tick(heartbeatInterval); ; {
+			select {
+			case <-tick:
+				touch()
+			case <-done:
+				return
+			}
+		}
+	}()
+	return func() { done <- struct{}{} }
+}
+
+// recover undoes the edits of a run that was killed.
+func (j journal) recover(ctx context.Context) error {
+	began, err := os.Stat(j.path(journalEdits))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	text, readErr := os.ReadFile(j.path(journalEdits))
+	head := ""
+	if err := errors.Join(err, readErr, j.repo.Log(ctx, "HEAD", 1, func(c git.Commit) { head = c.ID })); err != nil {
+		return err
+	}
+	var record journalRecord
+	if json.Unmarshal(text, &record) != nil || record.Source != head { // killed before its first edit, or after the commit
+		return j.clear()
+	}
+	alive, neverPrepared := os.Stat(j.path(journalHeartbeat))
+	return j.undo(ctx, record, func(name string) bool {
+		info, err := os.Lstat(filepath.Join(j.repo.Root, name))
+		if err != nil || neverPrepared != nil || info.ModTime().Before(began.ModTime()) {
+			return false
+		}
+		return info.ModTime().Before(alive.ModTime()) || isLockFile(name) // prepare can outlive tesd
+	})
+}
+
+func isLockFile(name string) bool {
+	return slices.ContainsFunc([]string{".lock", ".lockb", "-lock.json", "-lock.yaml", "-shrinkwrap.json", ".sum"}, func(suffix string) bool {
+		return strings.HasSuffix(name, suffix)
+	})
+}
+
+// undo discards the recorded edits, and the changes for which prepared returns true.
+func (j journal) undo(ctx context.Context, record journalRecord, prepared func(path string) bool) error {
+	changes, err := j.repo.Status(ctx)
+	if err != nil {
+		return err
+	}
+	var own []git.Change
+	for _, c := range changes {
+		content, _ := os.ReadFile(filepath.Join(j.repo.Root, c.Path)) // nil if deleted, as in a FileEdit
+		if record.Files[c.Path] != digest(content) && !strings.HasSuffix(c.Path, workspace.TempSuffix) {
+			if !prepared(c.Path) {
+				continue
+			}
+			backup := j.path(path.Join(journalDiscarded, c.Path)) // a person may have saved it while prepare ran
+			if err := errors.Join(os.MkdirAll(filepath.Dir(backup), 0o777), os.WriteFile(backup, content, 0o600)); err != nil {
+				return err
+			}
+		}
+		own = append(own, c)
+	}
+	if err := j.repo.Discard(ctx, own); err != nil {
+		return err
+	}
+	return j.clear()
+}
+
+func (j journal) clear() error {
+	return errors.Join(os.RemoveAll(j.path(journalHeartbeat)), os.RemoveAll(j.path(journalEdits)))
+}

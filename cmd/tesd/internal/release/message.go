@@ -1,0 +1,94 @@
+package release
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+const (
+	releaseSubject     = "chore(release): "
+	reservationTrailer = "Tesd-Reservation: "
+)
+
+// commitMessage returns the message of the release commit. Later runs read its list and its trailer.
+func commitMessage(releases []*Release, reservation uint64) string {
+	var names []string
+	for _, r := range releases {
+		names = append(names, r.String())
+	}
+	subject := releaseSubject + strings.Join(names, ", ")
+	if len(subject) > 72 && len(names) > 1 {
+		subject = fmt.Sprintf("%spublish %d packages", releaseSubject, len(names))
+	}
+	return fmt.Sprintf("%s\n\n- %s\n\n%s%d\n", subject, strings.Join(names, "\n- "), reservationTrailer, reservation)
+}
+
+// A squash merge may indent the lines, and join several messages.
+var releaseLine = regexp.MustCompile(`(?m)^ *(?:- (\S+@\S+)|` + reservationTrailer + `(\d+))\r?$`)
+
+// parseCommitMessage is the inverse of commitMessage. For any other message, reservation is 0.
+func parseCommitMessage(message string) (reservation uint64, versions []string) {
+	if !strings.Contains(message, reservationTrailer) {
+		return 0, nil
+	}
+	for _, m := range releaseLine.FindAllStringSubmatch(message, -1) {
+		if n, err := strconv.ParseUint(m[2], 10, 64); err == nil {
+			reservation = n
+		} else {
+			versions = append(versions, m[1])
+		}
+	}
+	return reservation, versions
+}
+
+// Markdown describes the plan for a pull request.
+func (p *Plan) Markdown() string {
+	if len(p.Releases) == 0 {
+		return "Nothing to release.\n"
+	}
+	var b strings.Builder
+	b.WriteString("| Package | Old | New | Why |\n| --- | --- | --- | --- |\n")
+	for _, r := range p.Releases {
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.EntityID, r.OldVersion, r.NewVersion, r.Why)
+	}
+	for _, r := range p.Releases {
+		if len(r.notes) > 0 {
+			fmt.Fprintf(&b, "\n## `%s` %s\n%s", r.EntityID, r.NewVersion, formatNotes(r.notes))
+		}
+	}
+	return b.String()
+}
+
+// A ConflictError reports that the checkout wants a version that it cannot have.
+type ConflictError struct{ message string }
+
+func (e *ConflictError) Error() string { return e.message }
+
+func conflictf(format string, args ...any) error { return &ConflictError{fmt.Sprintf(format, args...)} }
+
+// A UsageError reports a mistake in the [Options].
+type UsageError struct {
+	message  string
+	NotFound bool // an argument names no package
+}
+
+func (e *UsageError) Error() string { return e.message }
+
+func usagef(format string, args ...any) error {
+	return &UsageError{message: fmt.Sprintf(format, args...)}
+}
+
+// enumerate lists the first few items.
+func enumerate[T any](items []T) string {
+	const limit = 8
+	var texts []string
+	for _, item := range items[:min(limit, len(items))] {
+		texts = append(texts, fmt.Sprint(item))
+	}
+	if len(items) > limit {
+		texts = append(texts, fmt.Sprintf("and %d more", len(items)-limit))
+	}
+	return strings.Join(texts, ", ")
+}

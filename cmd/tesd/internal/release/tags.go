@@ -1,0 +1,204 @@
+package release
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A versionTag is the tag of a release.
+type versionTag struct {
+	git.Tag
+	prefix  string // what precedes the version
+	version version.Version
+}
+
+// A tagForm is a way to derive the prefix of tags from a package.
+type tagForm struct {
+	name      int // index into tagNames
+	separator string
+}
+
+// tagNames returns what tags may call a package, the most specific first. release-please leaves out the scope.
+func (p *pkg) tagNames() [4]string {
+	return [...]string{p.ID, path.Base(p.ID), p.Dir, path.Base(p.Dir)}
+}
+
+func (f tagForm) prefix(p *pkg) string { return p.tagNames()[f.name] + f.separator }
+
+// tagForms returns the forms that tesd recognizes. The first is the default.
+func tagForms() (forms []tagForm) {
+	for name := range 4 {
+		for _, separator := range []string{"@", "-v", "@v", "/v", "-", "/", "==", "_v"} {
+			forms = append(forms, tagForm{name, separator})
+		}
+	}
+	return forms
+}
+
+// A tagIndex lists tags under each prefix that a digit follows.
+type tagIndex map[string][]git.Tag
+
+func indexTags(tags map[string]git.Tag) tagIndex {
+	index := make(tagIndex)
+	for _, name := range slices.Sorted(maps.Keys(tags)) {
+		for i, c := range name {
+			if '0' <= c && c <= '9' && (i == 0 || !strings.Contains("0123456789", name[i-1:i])) {
+				index[name[:i]] = append(index[name[:i]], tags[name])
+			}
+		}
+	}
+	return index
+}
+
+// of returns the tags that consist of one of the prefixes and a version that p can have.
+func (index tagIndex) of(p *pkg, prefixes ...string) (tags []versionTag) {
+	for _, prefix := range prefixes {
+		for _, tag := range index[prefix] {
+			text := tag.Name[len(prefix):]
+			v, err := p.scheme.Parse(text)
+			floating := err == nil && (v.String() != text || v.HasLines() && !strings.Contains(text, ".")) // such as v1
+			if err == nil && !floating && p.CheckVersion(text) == nil {
+				tags = append(tags, versionTag{tag, prefix, v})
+			}
+		}
+	}
+	return tags
+}
+
+// fixedTagPrefix returns the prefix that tesd.yaml or the ecosystem prescribes.
+func (c *checkout) fixedTagPrefix(p *pkg) (string, bool) {
+	if prefix := c.config.Packages[p.ID].TagPrefix; prefix != nil {
+		return *prefix, true
+	}
+	return p.TagPrefix, p.TagPrefix != ""
+}
+
+// assignTags finds the release tags of each package, and the prefix of its next one: that of its highest tag, or else
+// the form that most packages use.
+func (c *checkout) assignTags() {
+	index, forms, owners := indexTags(c.tags), tagForms(), c.tagOwners()
+	taken := make(map[string]bool)
+	var free []*pkg
+	for _, p := range c.packages {
+		if prefix, ok := c.fixedTagPrefix(p); ok {
+			p.tags, taken[prefix] = index.of(p, prefix), true
+		} else {
+			free = append(free, p)
+		}
+	}
+	owns := func(p *pkg, f tagForm) bool { return owners[p.tagNames()[f.name]] == p && !taken[f.prefix(p)] }
+	uses := make(map[tagForm]int)
+	for _, p := range c.packages {
+		seen, names := make(map[string]bool), p.tagNames()
+		for _, f := range forms {
+			if prefix := names[f.name] + f.separator; index[prefix] != nil && p.TagPrefix == "" && owns(p, f) {
+				tags := index.of(p, prefix)
+				if uses[f] += min(1, len(tags)); !seen[prefix] {
+					p.tags, seen[prefix] = append(p.tags, tags...), true
+				}
+			}
+		}
+	}
+	usual := slices.MaxFunc(forms, func(a, b tagForm) int { return uses[a] - uses[b] })
+	for _, p := range free {
+		if p.tagPrefix = forms[0].prefix(p); owns(p, usual) {
+			p.tagPrefix = usual.prefix(p)
+		}
+	}
+	if !taken["v"] && !taken[""] {
+		for _, p := range c.plainTagOwners(index, free) {
+			p.tags = append(p.tags, index.of(p, "v", "")...)
+		}
+		if len(c.packages) == 1 {
+			c.packages[0].tagPrefix = "v"
+		}
+	}
+	for _, p := range c.packages {
+		slices.SortStableFunc(p.tags, func(a, b versionTag) int { return cmp.Or(a.version.Compare(b.version), len(a.prefix)-len(b.prefix)) })
+		if prefix, ok := c.fixedTagPrefix(p); ok {
+			p.tagPrefix = prefix
+		} else if len(p.tags) > 0 {
+			p.tagPrefix = p.tags[len(p.tags)-1].prefix
+		}
+	}
+}
+
+// tagOwners maps the names that tags may have to packages. An ambiguous name maps to nil.
+func (c *checkout) tagOwners() map[string]*pkg {
+	owners := make(map[string]*pkg)
+	for i := 3; i >= 0; i-- { // more specific names overwrite
+		level := make(map[string]*pkg)
+		for _, p := range c.packages {
+			name := p.tagNames()[i]
+			if _, ambiguous := level[name]; ambiguous {
+				p = nil
+			}
+			level[name] = p
+		}
+		maps.Copy(owners, level)
+	}
+	return owners
+}
+
+// plainTagOwners returns those of the candidates that tags without a name, such as v1.2.3, belong to.
+func (c *checkout) plainTagOwners(index tagIndex, candidates []*pkg) []*pkg {
+	var root, matching, tagsOnly []*pkg
+	highest := c.highestPlainTag(index)
+	for _, p := range candidates {
+		if p.Dir == "." {
+			root = append(root, p)
+		}
+		if p.tags == nil && p.Version == highest {
+			matching = append(matching, p)
+		} else if p.tags == nil && p.TagsOnly {
+			tagsOnly = append(tagsOnly, p)
+		}
+	}
+	public := func(list []*pkg) []*pkg {
+		return slices.DeleteFunc(slices.Clone(list), func(p *pkg) bool { return p.Private })
+	}
+	for _, list := range [][]*pkg{public(root), c.single(), public(matching), root, tagsOnly, matching} {
+		if owners := soleGroup(list); owners != nil {
+			return slices.DeleteFunc(slices.Clone(owners), func(p *pkg) bool { return p.TagPrefix != "" })
+		}
+	}
+	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
+		c.Logf("the tag of %s has no package name. If %s are released together, list them under \"groups\" in tesd.yaml; "+
+			"if it belongs to one of them, add this line:\n  packages: {%q: {tag: \"v{version}\"}}", highest, enumerate(shared), shared[0].ID)
+	}
+	return nil
+}
+
+// highestPlainTag returns the highest version among the tags without a name that HEAD contains, or "".
+func (c *checkout) highestPlainTag(index tagIndex) (text string) {
+	var top version.Version
+	for _, tag := range slices.Concat(index["v"], index[""]) {
+		v, err := version.SemVer{}.Parse(tag.Name)
+		if err != nil {
+			v, err = version.PEP440{}.Parse(tag.Name)
+		}
+		if err == nil && strings.Contains(tag.Name, ".") && c.history.byID[tag.Commit] != nil && v.Compare(top) > 0 {
+			top, text = v, strings.TrimPrefix(tag.Name, "v")
+		}
+	}
+	return text
+}
+
+// tag returns the tag of a version, on any branch.
+func (p *pkg) tag(v version.Version) (versionTag, bool) {
+	i, ok := slices.BinarySearchFunc(p.tags, v, func(t versionTag, v version.Version) int { return t.version.Compare(v) })
+	if !ok {
+		return versionTag{}, false
+	}
+	return p.tags[i], true
+}
+
+func (p *pkg) hasTagBelow(v version.Version) bool {
+	return len(p.tags) > 0 && p.tags[0].version.Compare(v) < 0
+}
