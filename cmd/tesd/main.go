@@ -66,11 +66,13 @@ machines. The other commands call any node in --endpoints.`,
 		graceful(cli.Release(a)),
 		cli.Get(a),
 		cli.List(a),
+		cli.Versions(a),
 		cli.Revert(a),
 	)
 	group("Working in a checkout:", cli.CheckoutCommands(a)...)
 	group("History:",
 		cli.History(a),
+		cli.Show(a),
 		cli.Diff(a),
 		cli.Watch(a),
 		cli.Verify(a),

@@ -31,7 +31,7 @@ FILE is a registry file in JSON or YAML, as "tesd export" writes it, or only a l
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would change, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		entities, err := readFile(r.App, args[0], "registry", func(text []byte) ([]fsm.Entity, error) {
-			entities, report := registryfile.Read(text)
+			entities, report := registryfile.ReadPartial(text)
 			if req.Prune {
 				return entities, report.Err()
 			}

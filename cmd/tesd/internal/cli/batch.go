@@ -42,18 +42,28 @@ standard input. A bump has a "scope" and, if needed, "entityId", "cascade", "exp
 	})
 }
 
+func requestText(req client.BumpRequest) string {
+	if req.Targets != nil {
+		return count(len(*req.Targets), "target", "targets")
+	}
+	return cmp.Or(string(req.Scope), req.Version) + " " + cmp.Or(req.EntityID, "all entities")
+}
+
 func (p *Page) batch(req client.BatchRequest, resp *client.BatchResponse) {
 	moves := 0
 	for i, result := range resp.Results {
 		p.gap()
 		if i < len(req.Requests) {
-			p.line("requests[%d]: %s %s", i, req.Requests[i].Scope, cmp.Or(req.Requests[i].EntityID, "all entities"))
+			p.line("requests[%d]: %s", i, requestText(req.Requests[i]))
 		}
-		if resp.DryRun {
-			p.tree(result.Bumped, result.Changes)
+		if versions := allVersions(result.Allocated, result.Changes); resp.DryRun {
+			p.tree(result.Bumped, versions)
+		} else if p.isTerminal() {
+			p.changes("NEW", versions)
 		} else {
-			p.Table(nil, changeRows(result.Changes))
+			p.Table(nil, changeRows(versions))
 		}
+		p.notCurrent(result.Allocated, result.Changes)
 		moves += len(result.Changes)
 	}
 	p.outcome(resp, count(moves, "move", "moves"))

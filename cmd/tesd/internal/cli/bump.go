@@ -108,7 +108,7 @@ func explainConflict(ctx context.Context, c *client.Client, req client.BumpReque
 		return err
 	}
 	resp, readErr := c.Entity(ctx, req.EntityID)
-	if readErr != nil {
+	if readErr != nil || resp.Entity.Scheme != "" {
 		return err
 	}
 	expected, _ := fsm.ParseVersion(req.ExpectedVersion)
@@ -119,10 +119,14 @@ func explainConflict(ctx context.Context, c *client.Client, req client.BumpReque
 }
 
 func (p *Page) bump(resp *client.BumpResponse) {
+	versions := allVersions(resp.Allocated, resp.Changes)
 	if resp.DryRun {
-		p.tree(resp.Bumped, resp.Changes)
+		p.tree(resp.Bumped, versions)
 	} else {
-		p.Table([]string{"ENTITY", "OLD", "", "NEW", "NAME"}, changeRows(resp.Changes))
+		p.changes("NEW", versions)
+	}
+	if !resp.Replayed {
+		p.notCurrent(resp.Allocated, resp.Changes)
 	}
 	p.outcome(resp, count(len(resp.Changes), "entity would move", "entities would move"))
 }

@@ -1,14 +1,16 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/glob"
 )
 
-// changeRows returns a row for each entity that a transaction changed.
+// changeRows returns a row for each change.
 func changeRows(changes []client.Change) [][]string {
 	var rows [][]string
 	for _, c := range changes {
@@ -17,7 +19,41 @@ func changeRows(changes []client.Change) [][]string {
 	return rows
 }
 
-// newVersion returns the version that one of the changes gives to an entity, or "".
+// changes writes a table of changes. heading is that of the new versions.
+func (p *Page) changes(heading string, changes []client.Change) {
+	p.Table([]string{"ENTITY", "OLD", "", heading, "NAME"}, changeRows(changes), "NAME")
+}
+
+// allVersions returns the first list that is not empty. Responses omit allocated[] when it equals changes[].
+func allVersions(lists ...[]client.Change) []client.Change {
+	for _, list := range lists {
+		if len(list) > 0 {
+			return list
+		}
+	}
+	return nil
+}
+
+// eventVersions returns all versions of a transaction, whether or not they became current.
+func eventVersions(e client.Event) []client.Change {
+	return allVersions(e.Allocated, e.Reserved, e.Changes)
+}
+
+// notCurrent names the allocated versions that are below the current one.
+func (p *Page) notCurrent(allocated, changes []client.Change) {
+	moved := make(map[string]bool, len(changes))
+	for _, c := range changes {
+		moved[c.EntityID] = true
+	}
+	for _, c := range allocated {
+		if !moved[c.EntityID] {
+			moved[c.EntityID] = true // one line for each entity
+			p.line("%s keeps its current version, which is higher.", c.EntityID)
+		}
+	}
+}
+
+// newVersion returns the new version of an entity, or "" if it is not among the changes.
 func newVersion(changes []client.Change, entity string) string {
 	for _, c := range changes {
 		if c.EntityID == entity && c.NewVersion != nil {
@@ -27,64 +63,87 @@ func newVersion(changes []client.Change, entity string) string {
 	return ""
 }
 
-// versionOf returns the version of the entity that a command is about.
+// versionOf returns what -o version prints for a response.
 func versionOf(resp any) string {
 	switch r := resp.(type) {
 	case *client.EntityResponse:
 		return r.Entity.CurrentVersion
+	case *pastEntity:
+		return r.Entity.CurrentVersion
 	case *client.BumpResponse: // the named entity comes first
-		return optional(r.Changes[0].NewVersion)
+		return optional(allVersions(r.Allocated, r.Changes)[0].NewVersion)
 	case *client.ReserveResponse:
 		return r.Version()
+	case *client.ReleasesResponse:
+		var lines []string
+		for _, v := range r.Releases {
+			lines = append(lines, v.Version)
+		}
+		return strings.Join(lines, "\n")
 	}
-	panic(fmt.Sprintf("%T is not about one entity", resp))
+	panic(fmt.Sprintf("%T has no version", resp))
 }
 
-// changesText returns the changes of a transaction as one line: one change, and how many more
-// there are. It prefers a change of an entity that matches wanted, which may be a glob.
+// pick returns the change that stands for a transaction in one line, and a suffix that counts the others. It prefers an
+// entity that matches the glob wanted.
+func pick(changes []client.Change, wanted string) (shown client.Change, more string) {
+	if len(changes) > 1 {
+		more = fmt.Sprintf(" (+%d)", len(changes)-1)
+	}
+	return changes[max(0, slices.IndexFunc(changes, func(c client.Change) bool { return glob.Match(wanted, c.EntityID) }))], more
+}
+
+// moveText describes what a change did to the version.
+func moveText(c client.Change) string {
+	switch {
+	case c.OldVersion == nil:
+		return "created at " + optional(c.NewVersion)
+	case c.NewVersion == nil:
+		return "removed at " + *c.OldVersion
+	case *c.OldVersion == *c.NewVersion:
+		return "replaced at " + *c.NewVersion
+	}
+	return *c.OldVersion + " → " + *c.NewVersion
+}
+
+// changesText summarizes changes in one line; see [pick].
 func changesText(changes []client.Change, wanted string) string {
 	if len(changes) == 0 {
 		return "-"
 	}
-	shown := changes[0]
-	for _, c := range changes {
-		if glob.Match(wanted, c.EntityID) {
-			shown = c
-			break
-		}
+	shown, more := pick(changes, wanted)
+	return shown.EntityID + " " + moveText(shown) + more
+}
+
+// eventText summarizes a transaction in one line.
+func eventText(e client.Event, wanted string) string {
+	versions := allVersions(e.Allocated, e.Changes, e.Reserved)
+	text := changesText(versions, wanted)
+	if len(versions) == 0 {
+		return text
 	}
-	text := shown.EntityID + " "
-	switch {
-	case shown.OldVersion == nil:
-		text += "created at " + optional(shown.NewVersion)
-	case shown.NewVersion == nil:
-		text += "removed at " + *shown.OldVersion
-	case *shown.OldVersion == *shown.NewVersion:
-		text += "replaced at " + *shown.NewVersion
-	default:
-		text += *shown.OldVersion + " → " + *shown.NewVersion
-	}
-	if more := len(changes) - 1; more > 0 {
-		text += fmt.Sprintf(" (+%d)", more)
+	switch shown, _ := pick(versions, wanted); {
+	case e.Kind == "reserve" || e.Kind == "abandon":
+		return "reserved " + text
+	case !slices.ContainsFunc(e.Changes, func(c client.Change) bool { return c.EntityID == shown.EntityID }):
+		return "not current: " + text
 	}
 	return text
 }
 
-// eventText returns what a transaction did as one line.
-func eventText(e client.Event, wanted string) string {
-	switch {
-	case len(e.Changes) > 0 || len(e.Reserved) == 0:
-		return changesText(e.Changes, wanted)
-	case e.Kind == "commit": // of versions that are below the current ones
-		return "not current: " + changesText(e.Reserved, wanted)
+// why combines the cause and the reason of a version in one line.
+func why(cause, reason string) string {
+	if reason = strings.Join(strings.Fields(reason), " "); cause == "" {
+		return reason
 	}
-	return "reserved " + changesText(e.Reserved, wanted)
+	return strings.TrimSuffix("because of "+cause+": "+reason, ": ")
 }
 
-// outcome writes the facts about a transaction. For a dry run, moves says what would change.
+// outcome writes the footer of a write: one line on a terminal, and all facts otherwise. For a dry run, moves says what
+// would change.
 func (p *Page) outcome(resp any, moves string) {
 	o := outcomeOf(resp)
-	if o.transactionID != "" {
+	if o.transactionID != "" || o.replayed {
 		moves = ""
 	} else if moves != "" {
 		moves += "; nothing was changed"
@@ -94,54 +153,58 @@ func (p *Page) outcome(resp any, moves string) {
 		reservation = number(r.Reservation)
 	}
 	p.gap()
-	p.facts("registry", o.registry, "revision", number(o.revision), "reservation", reservation, "transaction", o.transactionID, "signed by key", o.keyID, "dry run", moves)
+	switch {
+	case !p.isTerminal():
+		p.facts("registry", o.registry, "revision", number(o.revision), "reservation", reservation, "transaction", o.transactionID, "signed by key", o.keyID, "dry run", moves)
+	case moves != "":
+		p.line("dry run: %s", moves)
+	case reservation != "":
+		p.line("reservation %s in %s", reservation, o.registry)
+	default:
+		p.line("revision %d of %s", o.revision, o.registry)
+	}
 }
 
-// deepest is the level below which a tree is not indented any more. A chain of parents can be as long as the
-// registry is large.
+// deepest is the level at which a tree stops indenting. A chain of parents can be as long as the registry is large.
 const deepest = 10
 
-// tree writes the entities that a bump raises as a tree: each below the one that brought it along. Where the changes do
-// not name that, it is the parent, if that is raised too.
+// tree writes each change below the one that caused it. If no change names a cause, the parents in bumped stand in.
 func (p *Page) tree(bumped []client.Entity, changes []client.Change) {
-	raised := make(map[string]client.Change, len(changes))
-	for _, c := range changes {
-		raised[c.EntityID] = c
+	parents := make(map[string]string)
+	if !slices.ContainsFunc(changes, func(c client.Change) bool { return c.Cause != "" }) {
+		for _, e := range bumped {
+			parents[e.ID] = e.ParentVersionID
+		}
 	}
-	hasCauses := slices.ContainsFunc(changes, func(c client.Change) bool { return c.Cause != "" })
-	children := make(map[string][]string) // by the entity above; "" for those without one
-	for _, e := range bumped {
-		parent := e.ParentVersionID
-		if hasCauses {
-			parent = raised[e.ID].Cause
-		}
-		if _, ok := raised[parent]; !ok {
-			parent = ""
-		}
-		children[parent] = append(children[parent], e.ID)
+	// A batch can move an entity several times, so a cause is its latest change so far, or else its first. Changes are
+	// numbered from 1, and 0 is the root.
+	latest, children := make(map[string]int), make([][]int, len(changes)+1)
+	for i, c := range slices.Backward(changes) {
+		latest[c.EntityID] = i + 1
+	}
+	for i, c := range changes {
+		cause := latest[cmp.Or(c.Cause, parents[c.EntityID])]
+		children[cause] = append(children[cause], i+1)
+		latest[c.EntityID] = i + 1
 	}
 	var rows [][]string
-	drawn := make(map[string]bool, len(bumped)) // a loop in a faulty response must not draw forever
-	var draw func(level int, id, branch, indent string)
-	draw = func(level int, id, branch, indent string) {
-		if drawn[id] {
-			return
-		}
-		drawn[id] = true
-		rows = append(rows, []string{branch + id, optional(raised[id].OldVersion), "→", optional(raised[id].NewVersion)})
+	var draw func(level, n int, branch, indent string)
+	draw = func(level, n int, branch, indent string) {
+		c := changes[n-1]
+		rows = append(rows, []string{branch + c.EntityID, optional(c.OldVersion), "→", optional(c.NewVersion)})
 		level++
-		for i, child := range children[id] {
+		for i, child := range children[n] {
 			switch {
 			case level > deepest:
 				draw(level, child, fmt.Sprintf("%s(%d) ", indent, level), indent)
-			case i == len(children[id])-1:
+			case i == len(children[n])-1:
 				draw(level, child, indent+"└─ ", indent+"   ")
 			default:
 				draw(level, child, indent+"├─ ", indent+"│  ")
 			}
 		}
 	}
-	for _, root := range children[""] {
+	for _, root := range children[0] {
 		draw(0, root, "", "")
 	}
 	p.Table(nil, rows)

@@ -39,9 +39,10 @@ func TestTree(t *testing.T) {
 				"└─ e     1  →  2\n" +
 				"   └─ f  1  →  2\n",
 		},
-		{"an entity that stands twice", []client.Entity{entity("a", ""), entity("b", "a"), entity("b", "a")}, "" +
+		{"an entity that moves twice", []client.Entity{entity("a", ""), entity("b", "a"), entity("b", "a")}, "" +
 			"a     1  →  2\n" +
-			"├─ b  1  →  2\n"},
+			"├─ b  1  →  2\n" +
+			"└─ b  1  →  2\n"},
 		{"a loop below no root", []client.Entity{entity("r", ""), entity("a", "b"), entity("b", "a")}, "r  1  →  2\n"},
 		{"a chain, which is not indented for ever", chain, "" +
 			"a                                     1  →  2\n" +

@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"reflect"
 	"slices"
@@ -18,7 +21,7 @@ import (
 // Diff returns the command that compares a registry file with the cluster.
 func Diff(a *App) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "diff FILE [flags]",
+		Use:   "diff <FILE | POINT> [POINT] [flags]",
 		Short: "Compare a registry file with the cluster",
 		Long: `Lists the entities that only FILE or only the cluster has, and each field that differs. The order
 of the entities does not matter. FILE is a registry file in JSON or YAML, as "tesd export" writes
@@ -34,10 +37,25 @@ for another error that is 1 elsewhere.`,
   tesd diff registry.json -o json | jq -r '.changed[].id'`,
 	}
 	r := a.remote(c)
+	r.addMarkdownFormat(c)
 	r.addStale(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
+		if len(args) == 2 {
+			table := (*Page).pointDiff
+			if r.format == formatMarkdown {
+				table = func(p *Page, d *pointDiff) { p.releaseNotes(d, args) }
+			}
+			if err := show(r, func(c *client.Client) (*pointDiff, error) { return r.diffPoints(ctx, c, args) }, table); err != nil {
+				return &diffError{err}
+			}
+			return nil
+		} else if r.format == formatMarkdown {
+			return Usagef("-o markdown needs two points")
+		}
 		d, err := r.diff(ctx, args[0])
 		switch {
+		case errors.Is(err, fs.ErrNotExist) && checkPoints(args[0]) == nil:
+			return Usagef("%v; to compare points, name two", err)
 		case err != nil:
 			return &diffError{err}
 		case !d.Same:
@@ -50,7 +68,7 @@ for another error that is 1 elsewhere.`,
 // diff compares the file at path with the cluster, and prints the difference.
 func (r *remote) diff(ctx context.Context, path string) (d difference, err error) {
 	entities, err := readFile(r.App, path, "registry", func(text []byte) ([]fsm.Entity, error) {
-		entities, report := registryfile.Read(text)
+		entities, report := registryfile.ReadPartial(text)
 		return entities, report.Err(fsm.FindingEmpty) // an import needs entities, a comparison does not
 	})
 	if err != nil {
@@ -109,13 +127,22 @@ func compare(file, cluster []client.Entity) difference {
 		case e.file == nil:
 			d.OnlyInCluster = append(d.OnlyInCluster, *e.cluster)
 		default:
-			if fields := changedFields("", reflect.ValueOf(*e.file), reflect.ValueOf(*e.cluster)); len(fields) > 0 {
+			if fields := changedFields("", reflect.ValueOf(inherit(*e.file, e.cluster)), reflect.ValueOf(*e.cluster)); len(fields) > 0 {
 				d.Changed = append(d.Changed, changedEntity{id, fields})
 			}
 		}
 	}
 	d.Same = len(d.OnlyInFile)+len(d.OnlyInCluster)+len(d.Changed) == 0
 	return d
+}
+
+// inherit fills in the fields that an entity keeps when a file omits them.
+func inherit(e client.Entity, stored *client.Entity) client.Entity {
+	e.CurrentVersion, e.Group = cmp.Or(e.CurrentVersion, stored.CurrentVersion), cmp.Or(e.Group, stored.Group)
+	if e.Scheme == "" || e.Scheme == "semver" && stored.Scheme == "" {
+		e.Scheme = stored.Scheme
+	}
+	return e
 }
 
 // changedFields compares two values of the same type; at is their JSON path. It uses reflection,
@@ -131,6 +158,9 @@ func changedFields(at string, file, cluster reflect.Value) []changedField {
 			}
 			changed = append(changed, changedFields(name, file.Field(i), cluster.Field(i))...)
 		}
+	case reflect.Pointer:
+		zero := reflect.Zero(file.Type().Elem())
+		return changedFields(at, cmp.Or(file.Elem(), zero), cmp.Or(cluster.Elem(), zero))
 	case reflect.Slice:
 		for i := range max(file.Len(), cluster.Len()) {
 			changed = append(changed, changedFields(fmt.Sprintf("%s[%d]", at, i), element(file, i), element(cluster, i))...)

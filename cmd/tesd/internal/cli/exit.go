@@ -166,7 +166,9 @@ func refusalText(e *client.Error) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "tesd: %s\n", printable(reasonOf(e)))
 	for _, d := range e.Details {
-		fmt.Fprintf(&b, "  %s: %s\n", printable(cmp.Or(d.Path, "request")), printable(d.Message))
+		if line := cmp.Or(d.Path, "request") + ": " + d.Message; line != e.Message {
+			fmt.Fprintf(&b, "  %s\n", printable(line))
+		}
 	}
 	if e.Validation != nil {
 		for _, row := range findingRows(*e.Validation) {
@@ -178,6 +180,9 @@ func refusalText(e *client.Error) string {
 	}
 	for _, other := range e.Others {
 		fmt.Fprintf(&b, "  %s\n", printable(reasonOf(other)))
+	}
+	if e.Replayed {
+		fmt.Fprintf(&b, "This is the stored response to an earlier request with the idempotency key %s. To try again, use a new key.\n", shellQuote(e.IdempotencyKey))
 	}
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](e)
 	switch {

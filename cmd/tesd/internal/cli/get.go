@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
-	"deps.dev/util/semver"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/constraint"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -28,7 +26,7 @@ const (
 
 // Get returns the command that shows one entity.
 func Get(a *App) *cobra.Command {
-	var constraint string
+	var constraint, at string
 	c := &cobra.Command{
 		Use:   "get ENTITY [flags]",
 		Short: "Show an entity, or wait for a version of it",
@@ -48,6 +46,7 @@ Quote the constraint, because > and < mean something to the shell. ENTITY must e
 code is 5 if the version does not meet the constraint within --timeout, by default 5 minutes.`,
 		Example: `  tesd get component:booking-service
   tesd get @harbor/ui -o version
+  tesd get @harbor/ui --at global:platform@4.2.0
   tesd get component:booking-service --wait '>=4.3.0' --timeout 10m`,
 	}
 	r := a.remote(c)
@@ -56,10 +55,16 @@ code is 5 if the version does not meet the constraint within --timeout, by defau
 	c.ValidArgsFunction = completeOne(r.completeEntity())
 	c.Flags().Lookup("timeout").Usage += "; with --wait, time limit for the whole command, 5m by default"
 	c.Flags().StringVar(&constraint, "wait", "", "wait until the version meets this `constraint`")
+	c.Flags().StringVar(&at, "at", "", "show the version at this `point`: a revision, a time or ENTITY@VERSION")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		id := args[0]
 		if err := fsm.CheckEntityID(id); err != nil {
 			return Usagef("%v", err)
+		}
+		if at != "" && constraint != "" {
+			return Usagef("--at and --wait are mutually exclusive")
+		} else if at != "" {
+			return show(r, func(c *client.Client) (*pastEntity, error) { return r.entityAt(ctx, c, id, at) }, (*Page).pastEntity)
 		}
 		read := func(c *client.Client) (*client.EntityResponse, error) { return c.Entity(ctx, id, r.freshness()...) }
 		if r.given("wait") {
@@ -81,6 +86,8 @@ func (p *Page) entity(resp *client.EntityResponse) {
 	p.facts(
 		"id", e.ID,
 		"version", e.CurrentVersion,
+		"scheme", e.Scheme,
+		"group", groupOf(e),
 		"name", e.DisplayName,
 		"description", e.Description,
 		"type", e.Type,
@@ -100,8 +107,10 @@ func (p *Page) entity(resp *client.EntityResponse) {
 	for _, f := range e.Files {
 		rows = append(rows, []string{f.Path, f.Pattern, yesNo(f.Required), f.Description})
 	}
-	p.Table([]string{"FILE", "PATTERN", "REQUIRED", "DESCRIPTION"}, rows)
+	p.Table([]string{"FILE", "PATTERN", "REQUIRED", "DESCRIPTION"}, rows, "DESCRIPTION", "REQUIRED")
 }
+
+func groupOf(e client.Entity) string { return *cmp.Or(e.Group, new("")) }
 
 func dependenciesText(all []client.Dependency) string {
 	var texts []string
@@ -115,47 +124,30 @@ func dependenciesText(all []client.Dependency) string {
 	return strings.Join(texts, ", ")
 }
 
-// alternatives is what --wait waits for: a version that meets one of them.
-type alternatives []alternative
-
-// alternative is a constraint of npm, and the versions that != excludes, which npm does not know.
-type alternative struct {
-	wanted   *semver.Constraint
-	excluded []*semver.Constraint
+// parseConstraint parses the value of a flag for the versions of a scheme.
+func parseConstraint(flag, text, scheme string) (func(version string) bool, error) {
+	matches, err := constraint.Parse(text, scheme)
+	if err != nil {
+		return nil, Usagef("%s %q is not a constraint that a version can meet, such as '>=1.4.0' or '^2'", flag, text)
+	}
+	return matches, nil
 }
 
-func parseConstraint(text string) (all alternatives, err error) {
-	parse := func(text string) *semver.Constraint {
-		parsed, fault := semver.NPM.ParseConstraint(text)
-		err = errors.Join(err, fault)
-		return parsed
+// checkConstraint rejects a constraint that fits no scheme, before the cluster is called.
+func checkConstraint(flag, text string) error {
+	_, err := parseConstraint(flag, text, "semver")
+	if err != nil {
+		_, err = parseConstraint(flag, text, "pep440")
 	}
-	not := regexp.MustCompile(`!=\s*(\S*)`)
-	for text := range strings.SplitSeq(strings.ReplaceAll(text, ",", " "), "||") {
-		if strings.TrimSpace(text) == "" { // any version to npm, but rather a mistake
-			return nil, errors.New("an alternative is empty")
-		}
-		a := alternative{wanted: parse(not.ReplaceAllString(text, ""))}
-		for _, found := range not.FindAllStringSubmatch(text, -1) {
-			a.excluded = append(a.excluded, parse(cmp.Or(found[1], "?")))
-		}
-		all = append(all, a)
-	}
-	return all, err
-}
-
-func (all alternatives) meets(version string) bool {
-	meets := func(c *semver.Constraint) bool { return c.Match(version) }
-	return slices.ContainsFunc(all, func(a alternative) bool { return meets(a.wanted) && !slices.ContainsFunc(a.excluded, meets) })
+	return err
 }
 
 // waitFor reads an entity again and again, and returns it as soon as its version meets the
 // constraint. After limit, it returns an error. It continues while the cluster is unavailable,
 // but if no read succeeds, the error is that of the last read.
 func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint string, limit time.Duration) (*client.EntityResponse, error) {
-	wanted, err := parseConstraint(constraint)
-	if err != nil {
-		return nil, Usagef("--wait %q is not a constraint that a version can meet, such as '>=1.4.0' or '^2'", constraint)
+	if err := checkConstraint("--wait", constraint); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -163,12 +155,8 @@ func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint s
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		resp, readErr := c.Entity(ctx, id, r.freshness()...)
 		if readErr == nil {
-			v, err := fsm.ParseVersion(resp.Entity.CurrentVersion)
-			if err != nil {
-				return nil, fmt.Errorf("entity %s: %w", id, err)
-			}
-			if wanted.meets(v.String()) {
-				return resp, nil
+			if matches, err := parseConstraint("--wait", constraint, resp.Entity.Scheme); err != nil || matches(resp.Entity.CurrentVersion) {
+				return resp, err
 			}
 			if version == "" {
 				r.tell("Waiting up to %v: %s has version %s, not %s.\n", limit, id, printable(resp.Entity.CurrentVersion), constraint)

@@ -26,6 +26,7 @@ With --receipts, each transaction comes with its signed receipt. "tesd verify FI
 a history that was saved with --receipts -o json.`,
 		Example: `  tesd history --last 10
   tesd history component:booking-service
+  tesd history --since 2026-12-01
   tesd history --after 100 --limit 20
   tesd history --receipts -o json > history.json`,
 		Args: cobra.MaximumNArgs(1),
@@ -35,6 +36,8 @@ a history that was saved with --receipts -o json.`,
 	c.ValidArgsFunction = completeOne(r.completeEntity())
 	c.Flags().IntVar(&o.Last, "last", 0, "only the newest `N`, at most 1000")
 	c.Flags().Uint64Var(&o.After, "after", 0, "only those after this `revision`")
+	c.Flags().StringVar(&o.Since, "since", "", "only those after this `point`")
+	c.Flags().StringVar(&o.Until, "until", "", "only those up to and including this `point`")
 	c.Flags().IntVar(&o.Limit, "limit", 0, "only the first `N`")
 	c.Flags().BoolVar(&o.Receipts, "receipts", false, "include the receipts")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -45,6 +48,9 @@ a history that was saved with --receipts -o json.`,
 			return Usagef("--last is %d, not between 1 and %d", o.Last, maxPage)
 		case r.given("limit") && o.Limit < 1:
 			return Usagef("--limit is %d, not above 0", o.Limit)
+		}
+		if err := checkPoints(o.Since, o.Until); err != nil {
+			return err
 		}
 		o.All = r.given("after")
 		if len(args) == 1 {
@@ -77,6 +83,8 @@ func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
 		last, page.Events = page, []client.Event{}
 		if r.format == formatJSON {
 			err = elements(p, page, events, shown)
+		} else if p.isTerminal() && !o.Receipts {
+			p.digest(events, o.EntityID)
 		} else {
 			widths = p.transactions(events, o, widths)
 		}
@@ -114,7 +122,25 @@ func (p *Page) transactions(events []client.Event, o client.HistoryOptions, widt
 		}
 		rows = append(rows, append(row, e.Reason))
 	}
-	return p.tablePart(widths, header, rows)
+	return (&Page{out: p.out, colour: p.colour}).tablePart(widths, header, rows) // hashes are of no use when cut
+}
+
+// digest writes transactions for a terminal, with what people look for first. "tesd show" has the rest.
+func (p *Page) digest(events []client.Event, entity string) {
+	var rows [][]string
+	for _, e := range events {
+		shown, more := pick(allVersions(eventVersions(e), []client.Change{{}}), entity)
+		name := shown.EntityID + more
+		if entity != "" {
+			name = ""
+		}
+		rows = append(rows, []string{
+			number(e.Revision), p.time(e.Timestamp), e.Kind, name, optional(shown.NewVersion), p.ref(e.Ref), e.Actor, why(shown.Cause, e.Reason),
+		})
+	}
+	if len(rows) > 0 {
+		p.Table([]string{"REV", "TIME", "KIND", "ENTITY", "VERSION", "REF", "ACTOR", "REASON"}, rows, "ACTOR", "REASON")
+	}
 }
 
 func (p *Page) endOfHistory(h *client.HistoryResponse, shown int) {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -12,11 +13,13 @@ import (
 // List returns the command that lists entities.
 func List(a *App) *cobra.Command {
 	var o client.RegistryOptions
+	var at string
 	c := &cobra.Command{
 		Use:   "list [flags]",
 		Short: "List the entities of a registry",
 		Long:  "Lists the entities of a registry in the order of their ids. Flags select some of them.",
 		Example: `  tesd list
+  tesd list --at global:platform@4.2.0
   tesd list --type component --parent global:platform
   tesd list --query tariff -o json`,
 		Args: cobra.NoArgs,
@@ -27,22 +30,43 @@ func List(a *App) *cobra.Command {
 	c.Flags().StringVar(&o.Parent, "parent", "", "only children of this `entity`")
 	completeFlag(c, "parent", r.completeEntity())
 	c.Flags().StringVar(&o.Query, "query", "", "only entities that contain this `text`")
+	c.Flags().StringVar(&at, "at", "", "list the versions at this `point`: a revision, a time or ENTITY@VERSION")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.RegistryResponse, error) { return c.Registry(ctx, o, r.freshness()...) }, (*Page).entities)
+		if at != "" && o != (client.RegistryOptions{}) {
+			return Usagef("--at cannot be combined with --type, --parent or --query, because the history keeps only ids and versions")
+		} else if at != "" {
+			return show(r, func(c *client.Client) (*client.AtResponse, error) { return r.at(ctx, c, at) }, (*Page).versionsAt)
+		}
+		return show(r, func(c *client.Client) (*client.RegistryResponse, error) {
+			return c.Registry(ctx, o, r.freshness()...)
+		}, func(p *Page, resp *client.RegistryResponse) {
+			if len(resp.Entities) == 0 && o == (client.RegistryOptions{}) {
+				a.tell("The registry is empty. Run \"tesd apply FILE\", or \"tesd publish\" in a checkout.\n")
+			}
+			p.entities(resp)
+		})
 	})
 }
 
 func (p *Page) entities(resp *client.RegistryResponse) {
-	if len(resp.Entities) > 0 {
-		var rows [][]string
-		for _, e := range resp.Entities {
-			rows = append(rows, []string{e.ID, e.CurrentVersion, e.Type, e.UpdateStrategy, cmp.Or(e.ParentVersionID, "-"), e.DisplayName})
-		}
-		p.Table([]string{"ENTITY", "VERSION", "TYPE", "STRATEGY", "PARENT", "NAME"}, rows)
+	header := []string{"ENTITY", "VERSION", "TYPE", "STRATEGY", "PARENT", "NAME"}
+	if slices.ContainsFunc(resp.Entities, func(e client.Entity) bool { return e.Scheme != "" || e.Group != nil }) {
+		header = append(header, "SCHEME", "GROUP")
+	}
+	var rows [][]string
+	for _, e := range resp.Entities {
+		row := []string{e.ID, e.CurrentVersion, e.Type, e.UpdateStrategy, cmp.Or(e.ParentVersionID, "-"), e.DisplayName, cmp.Or(e.Scheme, "semver"), optional(e.Group)}
+		rows = append(rows, row[:len(header)])
+	}
+	if len(rows) > 0 {
+		p.Table(header, rows, "STRATEGY", "TYPE", "NAME", "PARENT", "GROUP", "SCHEME")
 	}
 	p.gap()
-	p.line("%s of registry %s, %s, at revision %d",
-		count(len(resp.Entities), "entity", "entities"), resp.RegistryID, resp.Lifecycle, resp.Revision)
+	if total := count(len(rows), "entity", "entities"); p.isTerminal() {
+		p.line("%s at revision %d of %s", total, resp.Revision, resp.RegistryID)
+	} else {
+		p.line("%s of registry %s, %s, at revision %d", total, resp.RegistryID, resp.Lifecycle, resp.Revision)
+	}
 }
 
 // addType adds the flag --type, which selects what has to do with entities of a type.

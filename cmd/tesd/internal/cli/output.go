@@ -18,7 +18,6 @@ import (
 	jsonv2 "github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	jsonv1 "github.com/go-json-experiment/json/v1"
-	"github.com/mattn/go-runewidth"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 )
@@ -41,7 +40,6 @@ func addFormat(c *cobra.Command, format *string) {
 func (r *remote) addVersionFormat(c *cobra.Command) {
 	output := c.Flags().Lookup("output")
 	output.Value = &choice{&r.format, "table|json|version", []string{FormatTable, formatJSON, formatVersion}}
-	output.Usage += "; version prints only the version of ENTITY"
 }
 
 // addMarkdownFormat lets --output be markdown, which the command's table function writes.
@@ -101,6 +99,9 @@ func (a *App) newPage() *Page {
 	if file := terminal(a.Stdout); file != nil {
 		p.colour = a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
 		p.width, _, _ = term.GetSize(int(file.Fd())) // 0 if the terminal does not tell
+	}
+	if width, err := strconv.Atoi(a.Getenv("TESD_FORCE_TTY")); err == nil {
+		p.width = max(0, width)
 	}
 	return p
 }
@@ -195,55 +196,30 @@ func (p *Page) facts(pairs ...string) {
 	(&Page{out: p.out}).Table(nil, rows)
 }
 
-// Table writes rows in aligned columns. The header may be nil. Wide cells are cut if the table
-// does not fit the terminal.
-func (p *Page) Table(header []string, rows [][]string) { p.tablePart(nil, header, rows) }
+func (p *Page) isTerminal() bool { return p.width > 0 }
 
-// tablePart writes rows in columns that are at least as wide as in the part before, and returns their widths.
-func (p *Page) tablePart(widths []int, header []string, rows [][]string) []int {
-	if header != nil {
-		rows = append([][]string{header}, rows...)
+// time formats Unix milliseconds in UTC for a table. A terminal gets only the date, or the time of day if that is today.
+func (p *Page) time(ms int64) string {
+	t := time.UnixMilli(ms).UTC()
+	switch date := t.Format(time.DateOnly); {
+	case !p.isTerminal():
+		return timeText(ms)
+	case date != time.Now().UTC().Format(time.DateOnly):
+		return date
 	}
-	text := runewidth.Condition{} // the same widths in all locales, unlike runewidth's default
-	for _, row := range rows {
-		widths = append(widths, make([]int, max(0, len(row)-len(widths)))...)
-		for i, cell := range row {
-			widths[i] = max(widths[i], text.StringWidth(printable(cell)))
-		}
-	}
-	fit(widths, p.width)
-	for n, row := range rows {
-		var line strings.Builder
-		for i, cell := range row {
-			cell = text.Truncate(printable(cell), widths[i], "…")
-			line.WriteString(text.FillRight(cell, widths[i]) + "  ")
-		}
-		trimmed := strings.TrimRight(line.String(), " ")
-		if p.colour && n == 0 && header != nil {
-			trimmed = "\x1b[1m" + trimmed + "\x1b[0m"
-		}
-		p.out.WriteString(trimmed + "\n")
-	}
-	return widths
+	return t.Format("15:04 UTC")
 }
 
-// fit makes the widest columns narrower until the table fits the terminal. It leaves each at
-// least 12 columns wide; a terminal that is even narrower wraps the lines.
-func fit(widths []int, terminal int) {
-	if terminal == 0 || len(widths) == 0 {
-		return
+// ref formats a ref for a table. On a terminal, a hash is abbreviated as git does.
+func (p *Page) ref(ref string) string {
+	hash := ref[strings.IndexByte(ref, ':')+1:]
+	switch {
+	case !p.isTerminal():
+		return cmp.Or(ref, "-")
+	case len(hash) >= 40 && strings.Trim(hash, "0123456789abcdef") == "":
+		return ref[:len(ref)-len(hash)+7]
 	}
-	total := 2 * (len(widths) - 1)
-	for _, w := range widths {
-		total += w
-	}
-	for ; total > terminal; total-- {
-		widest := slices.Index(widths, slices.Max(widths))
-		if widths[widest] <= 12 {
-			return
-		}
-		widths[widest]--
-	}
+	return ref
 }
 
 // printable replaces characters that could move the cursor of a terminal or disguise other text,

@@ -58,7 +58,7 @@ func (r *remote) reserve(ctx context.Context, req client.BumpRequest) error {
 }
 
 func (p *Page) reserve(resp *client.ReserveResponse) {
-	p.Table([]string{"ENTITY", "OLD", "", "RESERVED", "NAME"}, changeRows(resp.Reserved))
+	p.changes("RESERVED", resp.Reserved)
 	p.outcome(resp, count(len(resp.Reserved), "version would be reserved", "versions would be reserved"))
 }
 
@@ -148,7 +148,7 @@ They can then be allocated again, and the reservation can no longer be committed
 	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
 		return c.Abandon(ctx, n, req, options...)
 	}, func(p *Page, resp *client.BumpResponse) {
-		p.Table([]string{"ENTITY", "OLD", "", "RESERVED", "NAME"}, changeRows(resp.Reserved))
+		p.changes("RESERVED", resp.Reserved)
 		p.outcome(resp, "")
 	})
 }

@@ -138,7 +138,7 @@ func (p *Page) tokens(list *client.TokensResponse) {
 		}
 		rows = append(rows, []string{t.Name, allowText(t.Allow), registryText(t.Registry), expires, created})
 	}
-	p.Table([]string{"NAME", "ALLOWS", "REGISTRIES", "EXPIRES", "CREATED"}, rows)
+	p.Table([]string{"NAME", "ALLOWS", "REGISTRIES", "EXPIRES", "CREATED"}, rows, "CREATED")
 }
 
 func allowText(allow []string) string {

@@ -89,5 +89,5 @@ func (p *Page) trusts(list *client.TrustsResponse) {
 			timeText(t.CreatedAt) + " by " + t.CreatedBy,
 		})
 	}
-	p.Table([]string{"NAME", "ISSUER", "AUDIENCE", "CLAIMS", "ALLOWS", "REGISTRIES", "CREATED"}, rows)
+	p.Table([]string{"NAME", "ISSUER", "AUDIENCE", "CLAIMS", "ALLOWS", "REGISTRIES", "CREATED"}, rows, "CREATED", "AUDIENCE")
 }

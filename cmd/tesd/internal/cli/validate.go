@@ -55,7 +55,8 @@ only a list of entities; "-" is standard input.`,
 // findings writes a table of findings and a gap, or nothing if there are none.
 func (p *Page) findings(v client.Validation) {
 	if rows := findingRows(v); len(rows) > 0 {
-		p.Table([]string{"SEVERITY", "CODE", "ENTITY", "MESSAGE"}, rows)
+		whole := Page{out: p.out, colour: p.colour} // a message that is cut off does not help
+		whole.Table([]string{"SEVERITY", "CODE", "ENTITY", "MESSAGE"}, rows)
 		p.gap()
 	}
 }

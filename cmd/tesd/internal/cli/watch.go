@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 type watchOptions struct {
 	client.WatchOptions
 	limit  int
+	kinds  []string
 	exec   string
 	verify bool
 }
@@ -52,13 +54,23 @@ reached that revision yet, or is another cluster.`,
 	c.Flags().Uint64Var(&o.Since, "since", 0, "start after this `revision`; 0 for the whole history (default now)")
 	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that changed an entity with an id like this `glob`: * is any text, ? any character")
 	addType(c, &o.Type, "only transactions that changed an entity")
+	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "abandon", "put", "delete", "apply", "migrate"}
+	c.Flags().StringSliceVar(&o.kinds, "kind", nil, "only transactions of these comma-separated `kinds`: "+anyOf(kinds))
+	completeFlag(c, "kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
 	c.Flags().IntVar(&o.limit, "limit", 0, "end after `N` transactions")
 	c.Flags().StringVar(&o.exec, "exec", "", "run this shell `command` for each transaction")
 	c.Flags().BoolVar(&o.verify, "verify", false, "check the receipts, and with a key their signatures")
 	r.addKeyFlags(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		o.Now = !r.given("since")
+		for _, kind := range o.kinds {
+			if !slices.Contains(kinds, kind) {
+				return Usagef("--kind %q is not %s", kind, anyOf(kinds))
+			}
+		}
 		switch {
+		case r.given("kind") && len(o.kinds) == 0:
+			return Usagef("--kind is empty")
 		case r.given("limit") && o.limit < 1:
 			return Usagef("--limit is %d, not above 0", o.limit)
 		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.given("signing-key-env")):
@@ -116,6 +128,8 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 			return &codeError{ExitUnavailable, text}
 		case err != nil:
 			return err
+		case len(o.kinds) > 0 && !slices.Contains(o.kinds, e.Kind):
+			continue
 		}
 		if err := r.showEvent(e, o); err != nil {
 			return err

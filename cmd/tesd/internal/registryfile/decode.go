@@ -21,11 +21,12 @@ func Decode(text []byte, read func(json []byte, f *wire.Faults)) Report {
 
 // file is a parsed file. YAML is converted to JSON, so that both formats get the same checks.
 type file struct {
-	list   string // the path of a top-level array
-	json   []byte
-	yaml   *yaml.Node // the document; nil for JSON
-	faults wire.Faults
-	places map[string]wire.Place // the paths to locate
+	list    string // the path of a top-level array
+	partial bool   // entities may omit what the registry has already
+	json    []byte
+	yaml    *yaml.Node // the document; nil for JSON
+	faults  wire.Faults
+	places  map[string]wire.Place // the paths to locate
 }
 
 func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {

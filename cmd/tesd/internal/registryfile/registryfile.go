@@ -4,9 +4,11 @@ package registryfile
 
 import (
 	"cmp"
+
 	"fmt"
 	"regexp"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
@@ -15,9 +17,22 @@ import (
 // Read decodes a registry file and validates it as an import would. The entities are nil if the file is malformed.
 func Read(text []byte) ([]fsm.Entity, Report) { return new(file).registry(text) }
 
+// ReadPartial is like [Read] for a file that is applied to a registry, where existing entities keep their version and scheme.
+func ReadPartial(text []byte) ([]fsm.Entity, Report) { return (&file{partial: true}).registry(text) }
+
 func (f *file) registry(text []byte) (entities []fsm.Entity, r Report) {
 	f.list = "entities"
-	r = f.decode(text, func(json []byte, faults *wire.Faults) { entities = wire.ReadRegistryFile(json, faults) })
+	r = f.decode(text, func(json []byte, faults *wire.Faults) {
+		entities = wire.ReadRegistryFile(json, faults)
+		if f.partial || !jsontext.Value(json).IsValid(jsontext.AllowDuplicateNames(true)) {
+			return
+		}
+		for i := range entities {
+			if entities[i].CurrentVersion == "" {
+				faults.Add(fmt.Sprintf("entities[%d].currentVersion", i), "is required")
+			}
+		}
+	})
 	for i := range r.Errors {
 		n := 0
 		if _, err := fmt.Sscanf(r.Errors[i].path, "entities[%d]", &n); err == nil && n < len(entities) {
@@ -27,16 +42,12 @@ func (f *file) registry(text []byte) (entities []fsm.Entity, r Report) {
 	if r.Errors != nil {
 		return nil, r
 	}
-	paths := make(map[string]string, len(entities)) // a duplicate id is reported at its last occurrence
-	for i := range entities {
-		paths[entities[i].ID] = fmt.Sprintf("entities[%d].", i)
-	}
-	return entities, f.report(fsm.Validate(entities), paths)
+	return entities, f.report(fsm.Validate(entities), entities)
 }
 
 // ReadEntity decodes a file with one entity, and runs the checks that need no registry.
 func ReadEntity(text []byte) (client.Entity, Report) {
-	var f file
+	f := file{partial: true}
 	var entity fsm.Entity
 	r := f.decode(text, func(json []byte, faults *wire.Faults) {
 		if put, ok := wire.ReadPut(json, faults); ok {
@@ -45,7 +56,7 @@ func ReadEntity(text []byte) (client.Entity, Report) {
 		}
 	})
 	if r.Errors == nil {
-		r = f.report(fsm.ValidateEntity(&entity), nil)
+		r = f.report(fsm.ValidateEntity(&entity), []fsm.Entity{entity})
 	}
 	return wire.Entity(&entity), r
 }
@@ -71,8 +82,12 @@ func addAll(f *wire.Faults, problems []fsm.Problem) {
 	}
 }
 
-// report adds positions to a report. paths maps the id of an entity to the path prefix of its fields.
-func (f *file) report(report fsm.Report, paths map[string]string) Report {
+// report adds positions to the findings about entities.
+func (f *file) report(report fsm.Report, entities []fsm.Entity) Report {
+	index := make(map[string]int, len(entities)) // a duplicate id is reported at its last occurrence
+	for i := range entities {
+		index[entities[i].ID] = i
+	}
 	inFiles := regexp.MustCompile(`^files\[\d+\]\.\w+`)
 	fields := map[string]string{
 		fsm.FindingBadVersion:    "currentVersion",
@@ -81,13 +96,20 @@ func (f *file) report(report fsm.Report, paths map[string]string) Report {
 		fsm.FindingCycle:         "parentVersionId",
 	}
 	list := func(findings []fsm.Finding) []Finding {
-		all := make([]Finding, len(findings))
-		for i, found := range findings {
-			field := cmp.Or(inFiles.FindString(found.Message), fields[found.Code], "id")
-			all[i] = Finding{Finding: client.Finding(found), path: paths[found.EntityID] + field}
+		all := []Finding{}
+		for _, found := range findings {
+			i, path := index[found.EntityID], cmp.Or(inFiles.FindString(found.Message), fields[found.Code], "id")
+			if f.partial && path == "currentVersion" && entities[i].CurrentVersion == "" {
+				continue
+			}
+			if f.list != "" {
+				path = fmt.Sprintf("%s[%d].%s", f.list, i, path)
+			}
+			all = append(all, Finding{Finding: client.Finding(found), path: path})
 		}
 		f.locate(all)
 		return all
 	}
-	return Report{report.Valid(), list(report.Errors), list(report.Warnings), list(report.Info)}
+	errs := list(report.Errors)
+	return Report{len(errs) == 0, errs, list(report.Warnings), list(report.Info)}
 }

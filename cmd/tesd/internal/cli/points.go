@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/client"
+)
+
+// checkPoints rejects arguments that cannot be points, such as file names. The cluster checks the details.
+func checkPoints(points ...string) error {
+	for _, point := range points {
+		if point != "" && strings.LastIndexByte(point, '@') < 1 && (point[0] < '0' || point[0] > '9') {
+			return Usagef("%q is not a revision (12), a time (2026-12-01) or a release (ENTITY@VERSION)", point)
+		}
+	}
+	return nil
+}
+
+// at returns the versions that were current at a point.
+func (r *remote) at(ctx context.Context, c *client.Client, point string) (*client.AtResponse, error) {
+	if err := checkPoints(point); err != nil {
+		return nil, err
+	}
+	return c.At(ctx, point, r.freshness()...)
+}
+
+// entityAt returns the version that an entity had at a point. Its other fields are not kept in the history.
+func (r *remote) entityAt(ctx context.Context, c *client.Client, id, point string) (*pastEntity, error) {
+	at, err := r.at(ctx, c, point)
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for _, v := range at.Versions {
+		if v.EntityID == id {
+			past := &pastEntity{Revision: at.Revision}
+			past.Entity.ID, past.Entity.CurrentVersion = id, v.Version
+			return past, nil
+		}
+		ids = append(ids, v.EntityID)
+	}
+	return nil, &codeError{ExitNotFound, fmt.Sprintf("entity %q did not exist at revision %d%s", id, at.Revision, didYouMean(id, ids))}
+}
+
+// pastEntity is the part of a [client.EntityResponse] that is known for the past.
+type pastEntity struct {
+	Entity struct {
+		ID             string `json:"id"`
+		CurrentVersion string `json:"currentVersion"`
+	} `json:"entity"`
+	Revision uint64 `json:"revision"`
+}
+
+func (p *Page) pastEntity(e *pastEntity) {
+	p.facts("id", e.Entity.ID, "version", e.Entity.CurrentVersion, "revision", number(e.Revision))
+}
+
+func (p *Page) versionsAt(at *client.AtResponse) {
+	var rows [][]string
+	for _, v := range at.Versions {
+		rows = append(rows, []string{v.EntityID, v.Version})
+	}
+	if len(rows) > 0 {
+		p.Table([]string{"ENTITY", "VERSION"}, rows)
+	}
+	p.gap()
+	p.line("%s at revision %d", count(len(rows), "entity", "entities"), at.Revision)
+}
+
+// pointDiff lists the current versions that differ between two revisions, sorted by entity.
+type pointDiff struct {
+	From    uint64        `json:"from"`
+	To      uint64        `json:"to"`
+	Changes []pointChange `json:"changes"`
+}
+
+type pointChange struct {
+	EntityID   string               `json:"entityId"`
+	OldVersion *string              `json:"oldVersion"` // null if the entity did not exist
+	NewVersion *string              `json:"newVersion"`
+	Releases   []client.ReleaseInfo `json:"releases"` // above the old version up to the new one, highest first
+}
+
+func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []string) (*pointDiff, error) {
+	var revisions [2]uint64
+	versions := make(map[string][2]*string)
+	for side, point := range points {
+		at, err := r.at(ctx, c, point)
+		if err != nil {
+			return nil, err
+		}
+		revisions[side] = at.Revision
+		for _, v := range at.Versions {
+			pair := versions[v.EntityID]
+			pair[side] = &v.Version
+			versions[v.EntityID] = pair
+		}
+	}
+	d := &pointDiff{revisions[0], revisions[1], []pointChange{}}
+	for _, id := range slices.Sorted(maps.Keys(versions)) {
+		change := pointChange{id, versions[id][0], versions[id][1], []client.ReleaseInfo{}}
+		if optional(change.OldVersion) == optional(change.NewVersion) {
+			continue
+		}
+		if r.format != FormatTable && change.NewVersion != nil {
+			if err := r.addReleases(ctx, c, d, &change); err != nil {
+				return nil, err
+			}
+		}
+		d.Changes = append(d.Changes, change)
+	}
+	return d, nil
+}
+
+// addReleases looks up the releases that led to a change.
+func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange) error {
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}, r.freshness()...) {
+		if err != nil || v.Version == optional(change.OldVersion) {
+			return err
+		}
+		if d.From < v.Revision && v.Revision <= d.To && (v.State == "released" || v.Version == *change.NewVersion) {
+			change.Releases = append(change.Releases, v)
+		}
+	}
+	return nil
+}
+
+func (p *Page) pointDiff(d *pointDiff) {
+	var rows [][]string
+	for _, c := range d.Changes {
+		rows = append(rows, []string{c.EntityID, optional(c.OldVersion), "→", optional(c.NewVersion)})
+	}
+	if len(rows) > 0 {
+		p.Table([]string{"ENTITY", "OLD", "", "NEW"}, rows)
+	}
+	p.gap()
+	p.line("%s between revisions %d and %d", count(len(rows), "entity differs", "entities differ"), d.From, d.To)
+}
+
+// releaseNotes writes a difference as Markdown. Reasons may use inline Markdown, but no HTML, and stay in their list item.
+func (p *Page) releaseNotes(d *pointDiff, points []string) {
+	p.line("## Changes from `%s` to `%s`", points[0], points[1])
+	p.gap()
+	if len(d.Changes) == 0 {
+		p.line("No versions changed.")
+	}
+	for _, c := range d.Changes {
+		p.line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
+		for _, v := range c.Releases {
+			if v.Cause != "" {
+				v.Cause = "`" + v.Cause + "`"
+			}
+			text := why(v.Cause, v.Reason)
+			if v.Ref != "" {
+				text += " (" + v.Ref + ")"
+			}
+			if text != "" {
+				p.line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))
+			}
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mattn/go-runewidth"
+)
+
+// minColumn is the narrowest that a column is cut to.
+const minColumn = 12
+
+// Table writes rows in aligned columns. The header may be nil. On a terminal, empty columns are dropped. expendable
+// names those to cut or drop first if the table is too wide. They are also dropped if they only repeat the first column.
+func (p *Page) Table(header []string, rows [][]string, expendable ...string) {
+	p.tablePart(nil, header, rows, expendable...)
+}
+
+// tablePart writes rows in columns that are at least as wide as those of the previous part, and returns their widths.
+func (p *Page) tablePart(widths []int, header []string, rows [][]string, expendable ...string) []int {
+	all := rows
+	if header != nil {
+		all = append([][]string{header}, rows...)
+	}
+	text := runewidth.Condition{} // the same widths in all locales, unlike runewidth's default
+	for _, row := range all {
+		widths = append(widths, make([]int, max(0, len(row)-len(widths)))...)
+		for i, cell := range row {
+			widths[i] = max(widths[i], text.StringWidth(printable(cell)))
+		}
+	}
+	if p.isTerminal() {
+		p.fit(widths, header, rows, expendable)
+	}
+	for n, row := range all {
+		var line strings.Builder
+		for i, cell := range row {
+			if widths[i] > 0 || !p.isTerminal() {
+				line.WriteString(text.FillRight(text.Truncate(printable(cell), widths[i], "…"), widths[i]) + "  ")
+			}
+		}
+		trimmed := strings.TrimRight(line.String(), " ")
+		if p.colour && n == 0 && header != nil {
+			trimmed = "\x1b[1m" + trimmed + "\x1b[0m"
+		}
+		p.out.WriteString(trimmed + "\n")
+	}
+	return widths
+}
+
+// fit narrows columns until the table fits the terminal: first the expendable ones, then the widest. A dropped column gets
+// width 0. Versions are never cut; if nothing else helps, the terminal wraps the lines.
+func (p *Page) fit(widths []int, header []string, rows [][]string, expendable []string) {
+	excess := func() int {
+		total := -2
+		for _, w := range widths {
+			if w > 0 {
+				total += w + 2
+			}
+		}
+		return max(0, total-p.width)
+	}
+	for i, name := range header {
+		optional := slices.Contains(expendable, name)
+		informative := func(row []string) bool {
+			return i < len(row) && row[i] != "" && !(optional && (row[i] == "-" || row[i] == row[0]))
+		}
+		if len(rows) > 0 && !slices.ContainsFunc(rows, informative) {
+			widths[i] = 0
+		}
+	}
+	for _, name := range expendable {
+		if i := slices.Index(header, name); i >= 0 && excess() > 0 {
+			if widths[i] -= excess(); widths[i] < minColumn {
+				widths[i] = 0
+			}
+		}
+	}
+	for range excess() {
+		widest, width := -1, minColumn
+		for i, w := range widths {
+			if w > width && (i >= len(header) || !slices.Contains([]string{"VERSION", "NEW", "RESERVED"}, header[i])) {
+				widest, width = i, w
+			}
+		}
+		if widest >= 0 {
+			widths[widest]--
+		}
+	}
+}

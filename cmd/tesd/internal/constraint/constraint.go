@@ -1,0 +1,107 @@
+// Package constraint matches versions of any scheme against ranges in npm's syntax, extended by != and commas.
+package constraint
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"deps.dev/util/semver"
+	"github.com/tesd/tesd/internal/version"
+)
+
+type predicate func(version.Version) bool
+
+// Parse returns a function that reports whether a version of the named scheme satisfies the constraint.
+func Parse(text, schemeName string) (func(string) bool, error) {
+	scheme, err := version.ParseScheme(schemeName)
+	if err != nil {
+		return nil, err
+	}
+	var alternatives [][]predicate
+	for text := range strings.SplitSeq(strings.ReplaceAll(text, ",", " "), "||") {
+		var terms []predicate
+		if strings.TrimSpace(text) == "" { // npm accepts any version, but this is more likely an unset variable
+			err = errors.New("an alternative is empty")
+		} else if scheme.String() == "semver" {
+			terms, err = npmTerms(text)
+		} else {
+			terms, err = otherTerms(text, scheme)
+		}
+		if err != nil {
+			return nil, err
+		}
+		alternatives = append(alternatives, terms)
+	}
+	return func(text string) bool {
+		v := version.Adopt(scheme, text)
+		fails := func(term predicate) bool { return !term(v) }
+		return slices.ContainsFunc(alternatives, func(terms []predicate) bool { return !slices.ContainsFunc(terms, fails) })
+	}, nil
+}
+
+func npmTerms(text string) (terms []predicate, err error) {
+	add := func(text string, want bool) {
+		c, invalid := semver.NPM.ParseConstraint(text)
+		err = cmp.Or(err, invalid)
+		terms = append(terms, func(v version.Version) bool { return c.Match(v.String()) == want })
+	}
+	not := regexp.MustCompile(`!=\s*(\S*)`)
+	add(not.ReplaceAllString(text, ""), true)
+	for _, found := range not.FindAllStringSubmatch(text, -1) {
+		add(cmp.Or(found[1], "?"), false)
+	}
+	return terms, err
+}
+
+// otherTerms applies the same operators to a scheme that npm cannot read. Pre-releases match only if a term names one.
+func otherTerms(text string, scheme version.Scheme) (terms []predicate, err error) {
+	text = regexp.MustCompile(`(\S+)\s+-\s+`).ReplaceAllString(text, ">=$1 <=")
+	prereleases := false
+	for _, m := range regexp.MustCompile(`([<>=]=?|!=|\^|~)?\s*(\S+?)((?:\.[xX*])*)(?:\s+|$)`).FindAllStringSubmatch(text, -1) {
+		operator, operand, wildcard := m[1], m[2], m[3] != ""
+		if operator+operand == "*" {
+			continue
+		}
+		bound, err := scheme.Parse(operand)
+		if err != nil { // it may be a prefix, and PEP 440 reads any number of parts
+			if bound, err = (version.PEP440{}).Parse(operand); err != nil {
+				return nil, err
+			}
+		}
+		parts := strings.Count(operand, ".") + 1
+		isPrefix := wildcard || operator != "==" && strings.Trim(operand, "v0123456789.") == ""
+		terms = append(terms, term(operator, bound, parts, isPrefix))
+		prereleases = prereleases || bound.IsPrerelease()
+	}
+	return append(terms, func(v version.Version) bool { return prereleases || !v.IsPrerelease() }), nil
+}
+
+// term compares with a bound of so many parts. A prefix equals every version that starts with it, as 1.4 does in npm.
+func term(operator string, bound version.Version, parts int, isPrefix bool) predicate {
+	return func(v version.Version) bool {
+		shares := func(parts int) bool {
+			low, high := bound.Line(parts).Bounds()
+			return low < v.Key() && v.Key() < high
+		}
+		order := v.Compare(bound)
+		if isPrefix && shares(parts) && !v.IsPrerelease() {
+			order = 0
+		}
+		switch operator {
+		case "~":
+			return order >= 0 && shares(min(2, parts))
+		case "^":
+			fixed := 1
+			for fixed < parts && bound.Part(fixed-1) == 0 {
+				fixed++
+			}
+			return order >= 0 && shares(fixed)
+		case "!=":
+			return order != 0
+		}
+		return strings.Contains(cmp.Or(operator, "="), []string{"<", "=", ">"}[order+1])
+	}
+}

@@ -1,0 +1,99 @@
+package constraint
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestConstraints has results of npm's semver.satisfies, and at the end what only tesd accepts.
+func TestConstraints(t *testing.T) {
+	versions := strings.Fields("0.0.0 0.0.1 0.1.0 0.9.2 1.0.0 1.4.0-rc.1 1.4.0 1.4.9 1.5.0-0 1.5.0 2.0.0-beta.1 2.0.0 10.0.0")
+	for _, c := range []struct{ constraint, want string }{
+		{"~0.0.0", "0.0.0 0.0.1"},
+		{"~0", "0.0.0 0.0.1 0.1.0 0.9.2"},
+		{"^0.0.0", "0.0.0"},
+		{"^0.0", "0.0.0 0.0.1"},
+		{"^0", "0.0.0 0.0.1 0.1.0 0.9.2"},
+		{"^0.1.0", "0.1.0"},
+		{"*", "0.0.0 0.0.1 0.1.0 0.9.2 1.0.0 1.4.0 1.4.9 1.5.0 2.0.0 10.0.0"},
+		{"1.4", "1.4.0 1.4.9"},
+		{"1.X", "1.0.0 1.4.0 1.4.9 1.5.0"},
+		{"=1.4.0", "1.4.0"},
+		{"v1.4.0", "1.4.0"},
+		{"~1.4.2", "1.4.9"},
+		{"~>1", "1.0.0 1.4.0 1.4.9 1.5.0"},
+		{"^1.4", "1.4.0 1.4.9 1.5.0"},
+		{"^1.4.0-0", "1.4.0-rc.1 1.4.0 1.4.9 1.5.0"},
+		{">=1.4.0-0", "1.4.0-rc.1 1.4.0 1.4.9 1.5.0 2.0.0 10.0.0"},
+		{">1.4.0-rc.1", "1.4.0 1.4.9 1.5.0 2.0.0 10.0.0"},
+		{"<2.0.0-rc", "0.0.0 0.0.1 0.1.0 0.9.2 1.0.0 1.4.0 1.4.9 1.5.0 2.0.0-beta.1"},
+		{">1.4", "1.5.0 2.0.0 10.0.0"},
+		{"<=1.4", "0.0.0 0.0.1 0.1.0 0.9.2 1.0.0 1.4.0 1.4.9"},
+		{">= 1.4.0 < 2", "1.4.0 1.4.9 1.5.0"},
+		{"1.2 - 1.4", "1.4.0 1.4.9"},
+		{"^1.4 || ^2", "1.4.0 1.4.9 1.5.0 2.0.0"},
+		{"0.9.2||>=10", "0.9.2 10.0.0"},
+		{">=1.4, <2", "1.4.0 1.4.9 1.5.0"},
+		{">=1.4 != 1.4.9 <2 || !=1.4.0 1.4", "1.4.0 1.4.9 1.5.0"},
+		{"^1 !=1.4", "1.0.0 1.5.0"},
+	} {
+		wanted, err := Parse(c.constraint, "")
+		if err != nil {
+			t.Errorf("%s: %v", c.constraint, err)
+			continue
+		}
+		var met []string
+		for _, v := range versions {
+			if wanted(v) {
+				met = append(met, v)
+			}
+		}
+		if got := strings.Join(met, " "); got != c.want {
+			t.Errorf("%s accepts %s, want %s", c.constraint, got, c.want)
+		}
+	}
+	for _, constraint := range []string{"", " ", "1 ||", "latest", "1.x.y", ">=", "!=", "^1 !=latest", "2 - 1"} {
+		if _, err := Parse(constraint, ""); err == nil {
+			t.Errorf("%q is accepted", constraint)
+		}
+	}
+}
+
+func TestOtherSchemes(t *testing.T) {
+	versions := map[string]string{
+		"counter":              "9 41 100",
+		"numeric":              "1.4.0.9 1.4.0.27 1.5.0.0 2.0.0.0",
+		"pep440":               "0.9 1.0rc1 1.0 1.0.post1 1.0.5 1.1 2.0",
+		"calver:YYYY.0M.MICRO": "2025.12.3 2026.02.0 2026.02.1 2026.10.0",
+	}
+	for _, c := range []struct{ scheme, constraint, want string }{
+		{"counter", ">9", "41 100"},
+		{"counter", "9 - 41", "9 41"},
+		{"counter", "!= 41", "9 100"},
+		{"numeric", ">=1.4.0.27, <2", "1.4.0.27 1.5.0.0"},
+		{"numeric", "1.4.x || 2", "1.4.0.9 1.4.0.27 2.0.0.0"},
+		{"numeric", "~1.4.0.10", "1.4.0.27"},
+		{"numeric", "^1.4.0.10", "1.4.0.27 1.5.0.0"},
+		{"pep440", "==1.0.0", "1.0"},
+		{"pep440", "==1.0.*", "1.0 1.0.post1 1.0.5"},
+		{"pep440", ">=1.0a1 <1.0.post1", "1.0rc1 1.0"},
+		{"pep440", "*", "0.9 1.0 1.0.post1 1.0.5 1.1 2.0"},
+		{"calver:YYYY.0M.MICRO", "2026.02", "2026.02.0 2026.02.1"},
+		{"calver:YYYY.0M.MICRO", ">2026.02.0", "2026.02.1 2026.10.0"},
+	} {
+		matches, err := Parse(c.constraint, c.scheme)
+		if err != nil {
+			t.Fatalf("%s: %v", c.constraint, err)
+		}
+		met := slices.DeleteFunc(strings.Fields(versions[c.scheme]), func(v string) bool { return !matches(v) })
+		if got := strings.Join(met, " "); got != c.want {
+			t.Errorf("in %s, %s accepts %s, want %s", c.scheme, c.constraint, got, c.want)
+		}
+	}
+	for _, text := range []string{"latest", ">=", "1.x.y", "~=1.4", "=>1", "1 -"} {
+		if _, err := Parse(text, "pep440"); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
