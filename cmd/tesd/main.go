@@ -1,7 +1,5 @@
-// Command tesd is a replicated registry of versions, and the tool to raise and read them.
-//
-// This file has the table of commands. Those that run nodes are in internal/server. All others are
-// in internal/cli, together with what commands share: input, output, exit codes.
+// Command tesd is a replicated version registry and its command-line client. The commands that run nodes are in
+// internal/server, and all others in internal/cli.
 package main
 
 import (
@@ -16,7 +14,7 @@ import (
 )
 
 // timerSlack is how late the kernel may wake a thread of a node. With the kernel's default of 50 µs,
-// three busy nodes on two cores spent a quarter of the processor time on waking threads.
+// three busy nodes on two cores spent a quarter of the CPU time waking threads.
 const timerSlack = time.Millisecond
 
 func main() {
@@ -36,7 +34,7 @@ var exampleRegistry []byte
 func commands(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "tesd",
-		Short: "A replicated registry of versions",
+		Short: "A replicated version registry",
 		Long: `tesd allocates version numbers from a replicated registry. A bump moves an
 entity and everything linked to it in one signed transaction.
 

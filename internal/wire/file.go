@@ -69,7 +69,7 @@ func Locate(text []byte, list string, places map[string]Place) {
 	_ = walk([]byte(list))
 }
 
-// PlaceIn returns the place of an offset in a text.
+// PlaceIn returns the position of an offset in a text.
 func PlaceIn(text []byte, offset int) Place {
 	return Place{1, 1}.after(text[:min(offset, len(text))])
 }
@@ -84,7 +84,7 @@ func (p Place) after(text []byte) Place {
 	return p
 }
 
-// addSyntax adds the fault of a text that is not valid JSON.
+// addSyntax adds a JSON syntax error.
 func (f *Faults) addSyntax(text []byte, path string, offset int, err error) {
 	if what := OtherFormat(text); what != "" {
 		f.Add("", "%s", what)
@@ -102,7 +102,7 @@ func (f *Faults) addSyntax(text []byte, path string, offset int, err error) {
 	f.AddAt(PlaceIn(text, offset), path, "is not valid JSON: %s", syntaxText(rest, err))
 }
 
-// syntaxText says what is wrong where JSON ends to be valid, for the mistakes that people make.
+// syntaxText explains the most common syntax errors. rest starts at the error.
 func syntaxText(rest []byte, err error) string {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return "the text ends too early"
@@ -118,15 +118,15 @@ func syntaxText(rest []byte, err error) string {
 	case (next == '"' || next == '{') && strings.Contains(err.Error(), "expecting ','"):
 		return "a comma is missing before this"
 	case next == ',':
-		return "there is a comma too many"
+		return "unexpected comma"
 	case strings.ContainsRune("'`“”„‘’«»", next):
 		return fmt.Sprintf("it has %c where a straight double quote belongs", next)
 	case next == '\n' || next == '\r' || next == '\t':
-		return `a text has a line break or a tab; write it as \n or \t`
+		return `a string has a line break or a tab; write it as \n or \t`
 	case next == '\\' && strings.Contains(err.Error(), "escape"):
-		return `a backslash in a text must be written as \\`
+		return `a backslash in a string must be written as \\`
 	case next >= 'A' && next <= 'Z' || next >= 'a' && next <= 'z' || next == '_':
-		return "only numbers, true, false and null can be without double quotes"
+		return "only numbers, true, false and null may be unquoted"
 	}
 	return err.Error()
 }
@@ -135,8 +135,7 @@ func syntaxText(rest []byte, err error) string {
 // processors has such characters.
 func Hidden(r rune) bool { return r > ' ' && (unicode.IsSpace(r) || unicode.Is(unicode.Cf, r)) }
 
-// OtherFormat says what a text is that is neither JSON nor YAML in UTF-8, and what to do. It returns ""
-// if it does not know.
+// OtherFormat recognizes common formats other than UTF-8 JSON and YAML, and says what to do. Otherwise it returns "".
 func OtherFormat(text []byte) string {
 	begins := func(with string) bool { return bytes.HasPrefix(text, []byte(with)) }
 	head := text[:min(len(text), 1024)]
@@ -160,7 +159,7 @@ func OtherFormat(text []byte) string {
 	}
 	line, _, _ := bytes.Cut(bytes.TrimLeft(text, "\r\n"), []byte("\n"))
 	if !bytes.ContainsAny(line, ":{[#") && bytes.ContainsAny(line, ",;\t") && !begins("-") {
-		return "is a table, as spreadsheets save it; convert it to JSON first"
+		return "looks like CSV; convert it to JSON first"
 	}
 	return ""
 }

@@ -27,7 +27,7 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// App is what a command may use of its process.
+// App is the process environment of a command.
 type App struct {
 	Environ []string // name=value pairs, as os.Environ returns them
 	Dir     string   // where to look for tesd.yaml; empty for the working directory
@@ -36,7 +36,7 @@ type App struct {
 	Stderr  io.Writer // for everything else
 
 	args    []string // the command line
-	started bool     // the command line was valid, and the command runs
+	started bool     // the command line was valid, and the command has started
 
 	suggest func(context.Context, *client.Error) string // see suggestID; nil until there is a client
 
@@ -55,12 +55,12 @@ func (a *App) Getenv(name string) string {
 	return ""
 }
 
-// CheckValue returns an error for a path or a name that nobody can mean. Such values come from files with
-// Windows line ends, and from places where no shell replaces ~ and variables or removes quotes.
+// CheckValue returns an error for a path or name that is almost certainly a mistake. Such values come from files with
+// Windows line endings, and from places where no shell expands ~ and variables or removes quotes.
 func CheckValue(s string) error {
 	switch {
 	case strings.ContainsFunc(s, unicode.IsControl):
-		return errors.New("has a control character; Windows line ends look like this")
+		return errors.New("has a control character; check for Windows line endings")
 	case strings.TrimFunc(s, func(r rune) bool { return r == ' ' || wire.Hidden(r) }) != s:
 		return errors.New("begins or ends with a space or an invisible character")
 	case strings.HasPrefix(s, "~"), strings.HasPrefix(s, "$"):
@@ -71,8 +71,7 @@ func CheckValue(s string) error {
 	return nil
 }
 
-// Run runs the command below root that args name, and returns its exit code. When ctx ends,
-// the command stops early and in good order.
+// Run runs the command below root that args name, and returns its exit code. Canceling ctx stops it gracefully.
 func (a *App) Run(ctx context.Context, root *cobra.Command, args []string) int {
 	a.args, a.interrupted = args, ctx.Done()
 	root.SilenceErrors, root.SilenceUsage = true, true // exit prints errors
@@ -89,19 +88,17 @@ func (a *App) Run(ctx context.Context, root *cobra.Command, args []string) int {
 	return a.exit(command, err)
 }
 
-// checkFlags refuses empty texts. A script may pass a variable that is empty by mistake, and the command
-// would then do without a filter, a key or a check that the script asks for.
+// checkFlags rejects empty strings. Otherwise an unset variable in a script would silently disable a filter, key or check.
 func checkFlags(flags *pflag.FlagSet) (err error) {
 	flags.Visit(func(f *pflag.Flag) {
 		if f.Value.Type() == "string" && f.Value.String() == "" && f.Name != "reason" { // a bump needs no reason
-			err = Usagef("--%s is empty; leave it out if that is meant", f.Name)
+			err = Usagef("--%s is empty; give it a value or omit it", f.Name)
 		}
 	})
 	return err
 }
 
-// Command makes do the function of a command. Errors from before do runs are errors of usage, such as a number of
-// arguments that does not fit the usage line.
+// Command sets the function that a command runs. Errors before that point, such as missing arguments, are usage errors.
 func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []string) error) *cobra.Command {
 	c.DisableFlagsInUseLine = true
 	completeByName(c)
@@ -116,8 +113,8 @@ func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []stri
 	return c
 }
 
-// arguments returns the check that a command gets the arguments in its usage line, and none is empty. Those in brackets are optional, and so
-// are those that a flag can replace, such as <FILE | --history>. [ENTITY...] is any number of them.
+// arguments returns a check that the arguments match a usage line and are not empty. [NAME] and <NAME | --flag> are
+// optional, and [NAME...] can be repeated.
 func arguments(use string) cobra.PositionalArgs {
 	names := regexp.MustCompile(`<.*?>|\[.*?\]|\S+`).FindAllString(use, -1)[1:] // after that of the command
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "[flags]" })

@@ -17,12 +17,11 @@ func Apply(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "apply <FILE> [flags]",
 		Short: "Make a registry match a file",
-		Long: `Creates the entities in FILE that the registry lacks, and updates those that differ, in one
-transaction. Entities that exist keep their versions, whatever FILE says: only bumps change them.
-To apply the same file again changes nothing, so a pipeline can do it after each merge.
+		Long: `Creates and updates the entities in FILE in one transaction. Existing entities
+keep their version, and also their scheme and group if FILE omits them. Applying
+a file twice changes nothing, so a pipeline can run this after every merge.
 
-FILE is a registry file in JSON or YAML, as "tesd export" writes it, or only a list of entities;
-"-" is standard input. "tesd diff" shows the fields that differ.`,
+` + fileHelp,
 		Example: `  tesd apply registry.yaml --dry-run
   tesd apply registry.yaml --prune`,
 	}

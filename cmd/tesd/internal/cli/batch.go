@@ -9,22 +9,21 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 )
 
-// Batch returns the command that makes several bumps in one transaction.
+// Batch returns the command that runs several bumps in one transaction.
 func Batch(a *App) *cobra.Command {
 	var dryRun bool
 	c := &cobra.Command{
 		Use:   "batch FILE [flags]",
-		Short: "Make several bumps in one transaction",
-		Long: `Makes the bumps in FILE in one transaction: all of them or none, in order.
-
-FILE is a list of bumps in JSON or YAML, or an object with such a list as "requests"; "-" is
-standard input. A bump has a "scope" and, if needed, "entityId", "cascade", "expectedVersion" and "reason".`,
+		Short: "Run a sequence of bumps in one transaction",
+		Long: `Runs the bumps in FILE in order, atomically. FILE is a JSON or YAML list of bump
+requests, or an object with that list as "requests"; "-" is standard input. A
+request has a "scope" or "version", an "entityId", and options such as "from",
+"cascade", "expectedVersion" and "reason".`,
 		Example: `  tesd batch release.json --dry-run
-  echo '[{"scope":"minor","entityId":"component:booking-service"},{"scope":"patch","entityId":"@harbor/ui"}]' | tesd batch -`,
-		Args: cobra.ExactArgs(1),
+  echo '[{"scope":"patch","entityId":"@harbor/ui"}]' | tesd batch -`,
 	}
 	r := a.remoteWrite(c)
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be raised, and change nothing")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be bumped, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req, err := readFile(a, args[0], "batch", registryfile.ReadBatch)
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Bump returns the command that raises a version.
+// Bump returns the command that increments a version.
 func Bump(a *App) *cobra.Command {
 	var (
 		req client.BumpRequest
@@ -18,32 +18,30 @@ func Bump(a *App) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "bump <SCOPE | VERSION> [ENTITY] [flags]",
-		Short: "Raise the version of an entity and of everything linked to it",
-		Long: `Raises the version of ENTITY and of every entity that is linked to it, in one
-transaction. Each entity is raised from its own version. SCOPE says how, as in npm:
+		Short: "Increment the version of an entity and everything linked to it",
+		Long: `Bumps ENTITY and every entity linked to it in one transaction, each from its own
+version. Versions that are already allocated are skipped. SCOPE works as in npm:
 
-  major, minor, patch           1.2.3 moves to 2.0.0, 1.3.0 or 1.2.4
+  major, minor, patch           1.2.3 becomes 2.0.0, 1.3.0 or 1.2.4
   premajor, preminor, prepatch  the first pre-release of that version: 1.3.0-0
-  prerelease                    the next pre-release: 1.3.0-rc.0 moves to 1.3.0-rc.1
-  release                       finishes a pre-release: 1.3.0-rc.1 moves to 1.3.0
+  prerelease                    1.3.0-rc.0 becomes 1.3.0-rc.1
+  release                       1.3.0-rc.1 becomes 1.3.0
+  next                          the next build number, calendar version or patch
 
-A linked pre-release stays one, except with release: 1.0.0-beta.0 moves to 1.0.0-beta.1.
-With an exact VERSION, only ENTITY moves. Numbers that were given before are left out.
-
-With --dry-run, nothing changes. The command shows the entities that would be raised as
-a tree, with the versions before and after.`,
+A linked pre-release stays one unless SCOPE is release. An exact VERSION and
+--from do not cascade. To bump several entities, each at most once, list them as
+ENTITY=SCOPE, ENTITY=VERSION or ENTITY=SCOPE@FROM.`,
 		Example: `  tesd bump patch component:booking-service
-  tesd bump minor component:booking-service --dry-run
-  tesd bump preminor @harbor/ui --preid rc
-  VERSION=$(tesd bump patch @harbor/ui -o version)
-  tesd bump major global:platform --expected-version 4.2.0 --reason "new tariff model"
-  tesd bump patch --all`,
+  tesd bump @harbor/ui=minor component:booking-service=patch --dry-run
+  tesd bump preminor @harbor/ui --preid rc --reason "new tariff model"
+  tesd bump patch api --from 1.4.x
+  BUILD=$(tesd bump next app:build --ref "$SHA" --once -o version)`,
 	}
 	r := a.remoteWrite(c)
 	r.addVersionFormat(c)
 	addBumpFlags(c, &req)
-	c.Flags().BoolVar(&all, "all", false, "raise every entity of the registry")
-	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be raised, and change nothing")
+	c.Flags().BoolVar(&all, "all", false, "bump every entity in the registry")
+	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show the cascade as a tree, and change nothing")
 	c.Flags().BoolVar(&req.Once, "once", false, "if this bump was already made for --ref, return that version")
 	c.ValidArgsFunction = r.completeBump(&all)
 	a.Command(c, func(ctx context.Context, args []string) error {
@@ -71,9 +69,9 @@ a tree, with the versions before and after.`,
 	return c
 }
 
-// addBumpFlags adds the flags that say how to raise an entity.
+// addBumpFlags adds the flags that bump, reserve and release share.
 func addBumpFlags(c *cobra.Command, req *client.BumpRequest) {
-	c.Flags().BoolFunc("no-cascade", "raise only ENTITY, and nothing that is linked to it", func(text string) error {
+	c.Flags().BoolFunc("no-cascade", "do not bump linked entities", func(text string) error {
 		no, err := strconv.ParseBool(text)
 		if req.Cascade = nil; no {
 			req.Cascade = new(false)
@@ -82,8 +80,8 @@ func addBumpFlags(c *cobra.Command, req *client.BumpRequest) {
 	})
 	c.Flags().StringVar(&req.ExpectedVersion, "expected-version", "", "fail unless ENTITY has this `version`")
 	c.Flags().StringVar(&req.From, "from", "", "count from this `version` or line, such as 1.4.x, instead of the current one")
-	c.Flags().StringVar(&req.Preid, "preid", "", "`name` of pre-releases, such as rc")
-	c.Flags().StringVar(&req.Ref, "ref", "", "the git `commit` or digest that the version stands for; the receipt signs it")
+	c.Flags().StringVar(&req.Preid, "preid", "", "pre-release `identifier`, such as rc")
+	c.Flags().StringVar(&req.Ref, "ref", "", "git `commit` or digest to store in the signed receipt")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 }
 
@@ -100,8 +98,7 @@ func (r *remote) completeBump(all *bool) cobra.CompletionFunc {
 	}
 }
 
-// explainConflict returns another error if the entity cannot have had the expected version, such as v1.4.0 for
-// 1.4.0. Otherwise somebody else may have raised it.
+// explainConflict reports a usage error instead of a conflict if --expected-version is only misspelled, as v1.4.0 for 1.4.0.
 func explainConflict(ctx context.Context, c *client.Client, req client.BumpRequest, err error) error {
 	refused, _ := errors.AsType[*client.Error](err)
 	if refused == nil || refused.Code != client.CodeVersionConflict || fsm.IsStrict(req.ExpectedVersion) {

@@ -18,16 +18,16 @@ import (
 func Completion(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "completion <bash|zsh|fish|powershell> [flags]",
-		Short: "Write a completion script for a shell",
-		Long: `Writes a script that lets a shell complete commands, flags and ids. Ids come from the cluster
-in --endpoints or TESD_ENDPOINTS. To try it in the current shell:
+		Short: "Generate a shell completion script",
+		Long: `Prints a script that completes commands, flags, and ids from the cluster.
+To try it in the current shell:
 
-  bash        source <(tesd completion bash)      needs the package bash-completion
-  zsh         source <(tesd completion zsh)       after: autoload -U compinit; compinit
+  bash        source <(tesd completion bash)      needs bash-completion
+  zsh         source <(tesd completion zsh)       after compinit
   fish        tesd completion fish | source
   powershell  tesd completion powershell | Out-String | Invoke-Expression
 
-To have it in every shell, save the script as in the examples.`,
+To install it, save the script as in the examples.`,
 		Example: `  tesd completion bash > /etc/bash_completion.d/tesd
   tesd completion zsh > "${fpath[1]}/_tesd"
   tesd completion fish > ~/.config/fish/completions/tesd.fish`,
@@ -46,14 +46,14 @@ To have it in every shell, save the script as in the examples.`,
 		}
 		var script bytes.Buffer
 		if err := generate(&script); err != nil {
-			return fmt.Errorf("making the script: %w", err)
+			return fmt.Errorf("generating the script: %w", err)
 		}
 		return a.write(script.Bytes())
 	})
 }
 
 // complete returns a completion with what list finds in the cluster. The user waits for it while
-// typing, so it takes a second at most, accepts old data, and hides errors.
+// typing, so it takes a second at most, accepts stale data, and hides errors.
 func (r *remote) complete(list func(ctx context.Context, c *client.Client, typed string) []cobra.Completion) cobra.CompletionFunc {
 	return func(c *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)

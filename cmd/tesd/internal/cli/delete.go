@@ -12,10 +12,9 @@ import (
 func Delete(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete ENTITY [flags]",
-		Short: "Remove an entity",
-		Long: `Removes ENTITY from the registry. The command fails (exit code 4) while ENTITY is the parent of
-another entity. The history keeps its transactions, and a new entity with the same id needs a
-version above the last one.`,
+		Short: "Delete an entity",
+		Long: `Deletes ENTITY. Fails with exit code 4 while it has children or dependents. Its
+history is kept, and its versions stay allocated if the id is used again.`,
 		Example: `  tesd delete docs:booking-guide
   tesd delete docs:booking-guide --registry staging -o json`,
 	}

@@ -18,23 +18,22 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// Diff returns the command that compares a registry file with the cluster.
+// Diff returns the command that compares two points, or a file with the registry.
 func Diff(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff <FILE | POINT> [POINT] [flags]",
-		Short: "Compare a registry file with the cluster",
-		Long: `Lists the entities that only FILE or only the cluster has, and each field that differs. The order
-of the entities does not matter. FILE is a registry file in JSON or YAML, as "tesd export" writes
-it, or only a list of entities; "-" is standard input.
+		Short: "Compare two points in time, or a file with the registry",
+		Long: `With two points, lists the versions that differ and exits with 0. -o markdown
+adds the reason for each release.
 
-With -o json, "changed" has the id of each entity and its "fields", each with "field", "file" and
-"cluster". There null means absent or empty.
+With a registry FILE ("-" is standard input), lists the entities and fields that
+differ from the cluster. As with diff(1), the exit code is 1 for a difference
+and 2 for a general error. In -o json, null means absent or empty.
 
-The exit code is 0 if there is no difference, 1 if there is one, and 2 if FILE is faulty or
-for another error that is 1 elsewhere.`,
-		Example: `  tesd diff registry.json
-  tesd export --registry staging | tesd diff -
-  tesd diff registry.json -o json | jq -r '.changed[].id'`,
+` + pointHelp,
+		Example: `  tesd diff global:platform@4.2.0 global:platform@4.3.0 -o markdown
+  tesd diff registry.json
+  tesd export --registry staging | tesd diff -`,
 	}
 	r := a.remote(c)
 	r.addMarkdownFormat(c)

@@ -40,7 +40,7 @@ type codeError struct {
 
 func (e *codeError) Error() string { return e.message }
 
-// Usagef returns the error of a wrong command line.
+// Usagef returns a usage error.
 func Usagef(format string, args ...any) error {
 	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
 }
@@ -103,7 +103,7 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	if !a.started { // it is from cobra, and may have several lines
 		message := strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n\n", "; ")
 		if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-			message = fmt.Sprintf("--%s %q is %s", invalid.GetFlag().Name, invalid.GetValue(), faultOfValue(invalid))
+			message = fmt.Sprintf("--%s %q is %s", invalid.GetFlag().Name, invalid.GetValue(), invalidValue(invalid))
 		} else if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 			var names []string
 			command.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
@@ -127,8 +127,8 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	return exitCode(err)
 }
 
-// faultOfValue says what is wrong with the value of a flag.
-func faultOfValue(e *pflag.InvalidValueError) string {
+// invalidValue says what is wrong with the value of a flag.
+func invalidValue(e *pflag.InvalidValueError) string {
 	switch e.GetFlag().Value.Type() {
 	case "duration":
 		return "not a duration such as 30s or 5m"
@@ -137,15 +137,14 @@ func faultOfValue(e *pflag.InvalidValueError) string {
 	case "uint16":
 		return "not a number from 0 to 65535"
 	case "uint64":
-		return "not a number from 0 up"
+		return "not a non-negative integer"
 	case "bool":
 		return "not true or false"
 	}
 	return e.Unwrap().Error() // our own types of flags say what they accept
 }
 
-// escape makes the names printable that the user gave to the command, such as that of a file. The other line
-// breaks of an error are its own.
+// escape makes the user's arguments printable where they appear in a message, and keeps the message's own line breaks.
 func (a *App) escape(message string) string {
 	for _, arg := range slices.Concat(a.args, a.Environ) {
 		_, value, _ := strings.Cut(arg, "=")
@@ -161,7 +160,7 @@ func (a *App) escape(message string) string {
 // tell writes to standard error. It ignores errors, because there is no other place to report them.
 func (a *App) tell(format string, args ...any) { fmt.Fprintf(a.Stderr, format, args...) }
 
-// refusalText returns all that is known about the error of a call.
+// refusalText formats a failed call with its details and advice.
 func refusalText(e *client.Error) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "tesd: %s\n", printable(reasonOf(e)))
@@ -188,20 +187,20 @@ func refusalText(e *client.Error) string {
 	switch {
 	case e.Endpoint == "" || errors.Is(e, context.Canceled):
 	case untrusted:
-		b.WriteString("If the cluster has an authority of its own, name its certificate with --ca-file or TESD_CA_FILE.\n")
+		b.WriteString("If the cluster uses a private CA, pass its certificate with --ca-file or TESD_CA_FILE.\n")
 	case e.Status == 0:
-		b.WriteString("No node has responded. \"tesd dev\" starts a cluster to try; --endpoints or TESD_ENDPOINTS names the nodes of another one.\n")
+		b.WriteString("No node has responded. \"tesd dev\" starts a local cluster; use --endpoints or TESD_ENDPOINTS for another one.\n")
 	case e.Code == client.CodeUnauthenticated:
 		b.WriteString("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
 	case e.Code == client.CodeNoLeader:
-		b.WriteString("\"tesd status\" says which nodes to start. Until then, commands that read work with --stale.\n")
+		b.WriteString("\"tesd status\" says which nodes to start. Until then, reads work with --stale.\n")
 	}
 	switch {
 	case e.Outcome != client.OutcomeUnknown:
 	case e.IdempotencyKey == "":
 		b.WriteString("It may have been applied. To repeat it does no harm.\n")
 	default:
-		fmt.Fprintf(&b, "It may have been applied. To learn whether it was, repeat the command within 24 hours with\n  --idempotency-key %s\n",
+		fmt.Fprintf(&b, "It may have been applied. To find out, repeat the command within 24 hours with\n  --idempotency-key %s\n",
 			shellQuote(e.IdempotencyKey))
 	}
 	return b.String()

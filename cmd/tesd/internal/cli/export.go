@@ -11,12 +11,11 @@ import (
 func Export(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export [flags]",
-		Short: "Write a registry as JSON",
-		Long: `Writes all entities of a registry at one revision, without the history. "tesd validate", "tesd
-diff" and "tesd migrate" read such files.`,
+		Short: "Print a registry as JSON",
+		Long: `Prints all entities at one revision as a registry file. It has neither the
+history nor earlier versions; "tesd backup" saves those.`,
 		Example: `  tesd export > registry.json
   tesd export | tesd migrate - --registry copy`,
-		Args: cobra.NoArgs,
 	}
 	r := a.remote(c)
 	r.addStale(c)

@@ -15,11 +15,10 @@ import (
 )
 
 const (
-	// defaultWait is the time limit of --wait without --timeout. It is longer than that of a call
-	// to the cluster, because release jobs take minutes.
+	// defaultWait is the default timeout of --wait. Release jobs take minutes.
 	defaultWait = 5 * time.Minute
 
-	// --wait reads the entity again and again. The pause between two reads grows from firstPause to longestPause.
+	// --wait polls, backing off from firstPause to longestPause.
 	firstPause   = 250 * time.Millisecond
 	longestPause = 2 * time.Second
 )
@@ -29,21 +28,20 @@ func Get(a *App) *cobra.Command {
 	var constraint, at string
 	c := &cobra.Command{
 		Use:   "get ENTITY [flags]",
-		Short: "Show an entity, or wait for a version of it",
-		Long: `Shows one entity: its version, its parent, and the files that contain its version.
-
-With --wait, the command first waits until the version meets a constraint:
+		Short: "Show an entity, or wait for it to reach a version",
+		Long: `Shows an entity's version, parent, dependencies and files. With --wait, first
+waits until the version of the existing ENTITY satisfies a constraint:
 
   1.4.0               this version
   >=1.4.0 <2          all of these
-  ^1.4 || ^2          one of these
+  ^1.4 || ^2          any of these
   ~1.4, 1.4.x, 1.4    any 1.4 version
   1.2 - 1.4           a range
   !=1.4.0             any other version
-  >=1.4.0-0           also pre-releases of 1.4.0, which other constraints exclude
+  >=1.4.0-0           includes pre-releases of 1.4.0, which the others exclude
 
-Quote the constraint, because > and < mean something to the shell. ENTITY must exist. The exit
-code is 5 if the version does not meet the constraint within --timeout, by default 5 minutes.`,
+Quote the constraint to protect it from the shell. The exit code is 5 if it is
+not satisfied within --timeout, which defaults to 5 minutes here.`,
 		Example: `  tesd get component:booking-service
   tesd get @harbor/ui -o version
   tesd get @harbor/ui --at global:platform@4.2.0
@@ -53,7 +51,7 @@ code is 5 if the version does not meet the constraint within --timeout, by defau
 	r.addVersionFormat(c)
 	r.addStale(c)
 	c.ValidArgsFunction = completeOne(r.completeEntity())
-	c.Flags().Lookup("timeout").Usage += "; with --wait, time limit for the whole command, 5m by default"
+	c.Flags().Lookup("timeout").Usage += "; with --wait, for the whole command"
 	c.Flags().StringVar(&constraint, "wait", "", "wait until the version meets this `constraint`")
 	c.Flags().StringVar(&at, "at", "", "show the version at this `point`: a revision, a time or ENTITY@VERSION")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -142,9 +140,8 @@ func checkConstraint(flag, text string) error {
 	return err
 }
 
-// waitFor reads an entity again and again, and returns it as soon as its version meets the
-// constraint. After limit, it returns an error. It continues while the cluster is unavailable,
-// but if no read succeeds, the error is that of the last read.
+// waitFor polls an entity until its version satisfies the constraint, for at most limit. It keeps trying while the cluster
+// is unavailable; if no read succeeds, it returns the last error.
 func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint string, limit time.Duration) (*client.EntityResponse, error) {
 	if err := checkConstraint("--wait", constraint); err != nil {
 		return nil, err

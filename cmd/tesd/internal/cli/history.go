@@ -18,18 +18,16 @@ func History(a *App) *cobra.Command {
 	var o client.HistoryOptions
 	c := &cobra.Command{
 		Use:   "history [ENTITY] [flags]",
-		Short: "Show the transactions of a registry",
-		Long: `Shows the transactions of a registry, oldest first. With ENTITY, it shows only those that
-changed this entity.
+		Short: "List the transactions of a registry",
+		Long: `Lists all transactions, or those that changed ENTITY, oldest first. "tesd verify
+FILE" checks a history that was saved with --receipts -o json.
 
-With --receipts, each transaction comes with its signed receipt. "tesd verify FILE" checks
-a history that was saved with --receipts -o json.`,
+` + pointHelp,
 		Example: `  tesd history --last 10
   tesd history component:booking-service
   tesd history --since 2026-12-01
   tesd history --after 100 --limit 20
   tesd history --receipts -o json > history.json`,
-		Args: cobra.MaximumNArgs(1),
 	}
 	r := a.remote(c)
 	r.addStale(c)
@@ -43,11 +41,11 @@ a history that was saved with --receipts -o json.`,
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {
 		case r.given("last") && (r.given("after") || r.given("limit")):
-			return Usagef("--last excludes --after and --limit")
+			return Usagef("--last cannot be combined with --after or --limit")
 		case r.given("last") && (o.Last < 1 || o.Last > maxPage):
-			return Usagef("--last is %d, not between 1 and %d", o.Last, maxPage)
+			return Usagef("--last must be between 1 and %d, not %d", maxPage, o.Last)
 		case r.given("limit") && o.Limit < 1:
-			return Usagef("--limit is %d, not above 0", o.Limit)
+			return Usagef("--limit must be positive, not %d", o.Limit)
 		}
 		if err := checkPoints(o.Since, o.Until); err != nil {
 			return err
@@ -63,7 +61,7 @@ a history that was saved with --receipts -o json.`,
 	})
 }
 
-// history prints the pages of a history as if they were one, each as it comes: all together may not fit into memory.
+// history streams the pages of a history as one list, because they may not all fit in memory.
 func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
 	c, err := r.client()
 	if err != nil {

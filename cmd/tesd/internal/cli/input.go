@@ -16,8 +16,10 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// read reads the file at path. All commands read their files with it. The path "-" is standard input. kind says
-// in errors what the file should hold.
+const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "tesd export".
+"-" is standard input.`
+
+// read reads a file, or standard input for "-". kind describes the content in errors.
 func (a *App) read(path, kind string) (text []byte, err error) {
 	text, err = a.interruptible(func() ([]byte, error) {
 		if path == "-" {
@@ -46,7 +48,7 @@ func readFile[T any](a *App, path, kind string, decode func(text []byte) (T, err
 	return v, nil
 }
 
-// ReadRegistry reads a registry file for an import. If source is empty, it is the name of the file.
+// ReadRegistry reads a registry file for an import. If source is empty, it defaults to the file name.
 func (a *App) ReadRegistry(path, kind, source string) (fsm.Migrate, error) {
 	if source == "" {
 		source = "file:" + filepath.Base(path)
@@ -57,8 +59,7 @@ func (a *App) ReadRegistry(path, kind, source string) (fsm.Migrate, error) {
 	return readFile(a, path, kind, func(text []byte) (fsm.Migrate, error) { return DecodeRegistry(text, source) })
 }
 
-// DecodeRegistry decodes a registry file for an import, and checks it by the rules for registries.
-// The receipt of the import will name source.
+// DecodeRegistry decodes and validates a registry file for an import, whose receipt will name source.
 func DecodeRegistry(text []byte, source string) (fsm.Migrate, error) {
 	entities, report := registryfile.Read(text)
 	return fsm.Migrate{Source: source, Entities: entities}, report.Err()
@@ -68,12 +69,12 @@ func DecodeRegistry(text []byte, source string) (fsm.Migrate, error) {
 func checkSize(registry client.MigrateRequest) error {
 	body, err := json.Marshal(registry)
 	if err == nil && len(body) > wire.MaxMigrateBody {
-		err = fmt.Errorf("the entities take %d MiB, and an import can have %d MiB; split them into several registries", len(body)>>20, wire.MaxMigrateBody>>20)
+		err = fmt.Errorf("the entities take %d MiB, but an import is limited to %d MiB; split them into several registries", len(body)>>20, wire.MaxMigrateBody>>20)
 	}
 	return err
 }
 
-// ReadConfig reads a configuration file. decode gets its members, and adds a fault for each that is wrong.
+// ReadConfig reads a configuration file. decodeMembers adds an error for each invalid member.
 func (a *App) ReadConfig(path string, decodeMembers func(members map[string]jsontext.Value, f *wire.Faults)) error {
 	text, err := a.read(path, "configuration")
 	if err != nil {
@@ -84,9 +85,9 @@ func (a *App) ReadConfig(path string, decodeMembers func(members map[string]json
 			decodeMembers(members, f)
 		}
 	})
-	var faults []error
+	var errs []error
 	for _, f := range report.Errors {
-		faults = append(faults, fmt.Errorf("%s: %s", path, f))
+		errs = append(errs, fmt.Errorf("%s: %s", path, f))
 	}
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }

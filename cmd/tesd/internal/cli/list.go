@@ -16,13 +16,12 @@ func List(a *App) *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:   "list [flags]",
-		Short: "List the entities of a registry",
-		Long:  "Lists the entities of a registry in the order of their ids. Flags select some of them.",
+		Short: "List entities and their current versions",
+		Long:  `Lists the entities of a registry, sorted by id.`,
 		Example: `  tesd list
   tesd list --at global:platform@4.2.0
   tesd list --type component --parent global:platform
   tesd list --query tariff -o json`,
-		Args: cobra.NoArgs,
 	}
 	r := a.remote(c)
 	r.addStale(c)
@@ -69,7 +68,7 @@ func (p *Page) entities(resp *client.RegistryResponse) {
 	}
 }
 
-// addType adds the flag --type, which selects what has to do with entities of a type.
+// addType adds the flag --type, which filters by entity type.
 func addType(c *cobra.Command, value *string, selected string) {
 	var types []string
 	for _, t := range fsm.EntityTypes() {

@@ -15,15 +15,15 @@ func Migrate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "migrate FILE [flags]",
 		Short: "Import a registry file into an empty registry",
-		Long: `Imports the entities in FILE into a registry without transactions. If the registry has some, the
-command changes nothing, says so, and exits with 0. FILE is a registry file in JSON or YAML, as
-"tesd export" writes it, or only a list of entities; "-" is standard input.`,
+		Long: `Imports FILE into a registry that has no transactions yet. Otherwise it changes
+nothing, says so, and exits with 0.
+
+` + fileHelp,
 		Example: `  tesd migrate registry.json
   tesd migrate registry.json --registry staging --source "git:4f2a91c"`,
-		Args: cobra.ExactArgs(1),
 	}
 	r := a.remoteWrite(c)
-	c.Flags().StringVar(&source, "source", "", "`name` of the origin of the entities, to store in the receipt (default file:FILE)")
+	c.Flags().StringVar(&source, "source", "", "source `name` to store in the receipt (default file:FILE)")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		registry, err := a.ReadRegistry(args[0], "registry", source)
 		if err != nil {

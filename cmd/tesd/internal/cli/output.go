@@ -47,10 +47,10 @@ func (r *remote) addMarkdownFormat(c *cobra.Command) {
 	c.Flags().Lookup("output").Value = &choice{&r.format, "table|json|markdown", []string{FormatTable, formatJSON, formatMarkdown}}
 }
 
-// choice is the value of a flag that accepts only some texts.
+// choice is the value of a flag that accepts a fixed set of strings.
 type choice struct {
 	value   *string
-	kind    string // how help calls the value
+	kind    string // the name of the value in help
 	choices []string
 }
 
@@ -98,7 +98,7 @@ func (a *App) newPage() *Page {
 	p := &Page{out: new(bytes.Buffer)}
 	if file := terminal(a.Stdout); file != nil {
 		p.colour = a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
-		p.width, _, _ = term.GetSize(int(file.Fd())) // 0 if the terminal does not tell
+		p.width, _, _ = term.GetSize(int(file.Fd())) // 0 if unknown
 	}
 	if width, err := strconv.Atoi(a.Getenv("TESD_FORCE_TTY")); err == nil {
 		p.width = max(0, width)
@@ -133,8 +133,7 @@ func encodeJSON(value any, indent string) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// elements writes elements of the list with which an indented JSON object begins, after so many others. The list in
-// object is empty.
+// elements streams part of the array that is the first member of object, where it is empty. before counts earlier elements.
 func elements[T any](p *Page, object any, list []T, before int) error {
 	if before == 0 {
 		text, err := encodeJSON(object, "  ")
@@ -169,7 +168,7 @@ func (p *Page) endOfObject(object any, elements int) error {
 	return err
 }
 
-// Page is the text that a command writes for people.
+// Page collects the human-readable output of a command.
 type Page struct {
 	out    *bytes.Buffer
 	colour bool
@@ -223,7 +222,7 @@ func (p *Page) ref(ref string) string {
 }
 
 // printable replaces characters that could move the cursor of a terminal or disguise other text,
-// except for those in allowed. Anyone may have written the texts in a registry.
+// except for those in allowed. Registry content is untrusted.
 func printable(s string, allowed ...rune) string {
 	return strings.Map(func(r rune) rune {
 		unsafe := unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'

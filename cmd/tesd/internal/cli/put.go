@@ -14,19 +14,18 @@ func Put(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "put FILE [flags]",
 		Short: "Create or replace an entity",
-		Long: `Creates the entity in FILE, or replaces the one with the same id. FILE is an object in JSON or
-YAML, like those in "entities" of "tesd export"; "-" is standard input.
+		Long: `Creates or replaces the entity in FILE, a JSON or YAML object; "-" is standard
+input. The registry is created if it does not exist.
 
-A new entity needs an id and a currentVersion. For an existing one, leave the version out: only
-"tesd bump" changes versions, and another version is refused (exit code 4). Other fields that
-FILE leaves out get their defaults. If the registry does not exist, the command creates it.`,
+A new entity needs an id and a currentVersion. An existing one keeps its version
+(a different one fails with exit code 4), and its scheme and group if FILE omits
+them. Other omitted fields are reset to their defaults.`,
 		Example: `  tesd put berth-planner.json
   tesd put berth-planner.json --create
   tesd get component:booking-rules -o json | jq '.entity | .displayInUi = true' | tesd put -`,
-		Args: cobra.ExactArgs(1),
 	}
 	r := a.remoteWrite(c)
-	c.Flags().BoolVar(&create, "create", false, "fail if the entity exists already")
+	c.Flags().BoolVar(&create, "create", false, "fail if the entity already exists")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		var report registryfile.Report
 		entity, err := readFile(a, args[0], "entity", func(text []byte) (entity client.Entity, err error) {

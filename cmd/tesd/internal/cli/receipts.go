@@ -76,7 +76,7 @@ func (a *App) verifyFile(v client.Verifier, path string, each bool) (done client
 		done, err = v.VerifyReceipt(r.alone[0])
 		return done, keyID, err
 	case len(r.alone) > 0:
-		return done, keyID, fmt.Errorf("%s: it has several receipts, of which nothing says that they follow each other; --each checks each by itself", path)
+		return done, keyID, fmt.Errorf("%s: it has several separate receipts, not a history; --each verifies them individually", path)
 	}
 	done, err = v.VerifyHistory(r.events)
 	if err == nil {
@@ -110,21 +110,21 @@ func (r receipts) checkFrame(done client.Verified) error {
 func decodeReceipts(text []byte) (r receipts, err error) {
 	err = registryfile.Decode(text, func(json []byte, f *wire.Faults) { wire.ReadValues(json, f, r.add) }).Err()
 	if err == nil && len(r.events)+len(r.alone) == 0 && r.end == 0 {
-		return r, errors.New("there are no transactions in it")
+		return r, errors.New("it contains no transactions")
 	}
 	return r, err
 }
 
 // add adds a receipt, a transaction, a history, or an array of these. It returns what is wrong with the
 // value, or "".
-func (r *receipts) add(value jsontext.Value) (fault string) {
+func (r *receipts) add(value jsontext.Value) (problem string) {
 	if value.Kind() == '[' {
 		var list []jsontext.Value
 		_ = json.Unmarshal(value, &list) // it is an array
-		for i := 0; i < len(list) && fault == ""; i++ {
-			fault = r.add(list[i])
+		for i := 0; i < len(list) && problem == ""; i++ {
+			problem = r.add(list[i])
 		}
-		return fault
+		return problem
 	}
 	var v struct {
 		client.Event
@@ -134,7 +134,7 @@ func (r *receipts) add(value jsontext.Value) (fault string) {
 		Next       uint64         `json:"next"` // of a history that is not complete
 		Type       string         `json:"type"` // of the message of a watch
 	}
-	err := json.Unmarshal(value, &v, json.RejectUnknownMembers(true)) // nothing would vouch for these
+	err := json.Unmarshal(value, &v, json.RejectUnknownMembers(true)) // they would not be signed
 	if errors.Is(err, json.ErrUnknownName) && json.Unmarshal(value, &v) == nil && v.Events == nil && v.Kind == "" && v.Payload == "" {
 		err = nil // it is something else altogether
 	}

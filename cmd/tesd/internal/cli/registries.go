@@ -13,11 +13,10 @@ func Registries(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "registries [flags]",
 		Short: "List the registries of the cluster",
-		Long: `Lists the registries of the cluster. Other commands choose one with --registry. The first
-"tesd migrate" or "tesd put" into a registry creates it.`,
+		Long: `Lists the registries of the cluster. Other commands select one with --registry.
+The first apply, put or migrate creates a registry.`,
 		Example: `  tesd registries
   tesd registries -o json`,
-		Args: cobra.NoArgs,
 	}
 	r := a.remoteCluster(c)
 	r.addStale(c)

@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// remote has the flags that commands need to call a cluster, and makes the client from them.
+// remote holds the connection flags of a command, and creates the client from them.
 type remote struct {
 	*App
 	endpoints, registry string
@@ -57,7 +57,7 @@ func (a *App) remote(c *cobra.Command) *remote {
 func (a *App) remoteWrite(c *cobra.Command) *remote {
 	r := a.remote(c)
 	c.Flags().StringVar(&r.key, "idempotency-key", "",
-		"`key` that lets you repeat the command safely: the cluster applies it once; also TESD_IDEMPOTENCY_KEY (default a new key)")
+		"`key` that makes retries safe; also TESD_IDEMPOTENCY_KEY (default random)")
 	return r
 }
 
@@ -68,12 +68,12 @@ func (a *App) remoteCluster(c *cobra.Command) *remote {
 	return r
 }
 
-// addStale adds the flag of commands that can read without a majority.
+// addStale adds the flag of commands that can read without a quorum.
 func (r *remote) addStale(c *cobra.Command) {
-	c.Flags().BoolVar(&r.stale, "stale", false, "read what one node has, which may be old; works without a majority")
+	c.Flags().BoolVar(&r.stale, "stale", false, "allow a stale read, which works without a quorum")
 }
 
-// freshness returns how recent the state must be that a command reads.
+// freshness returns the read options for --stale.
 func (r *remote) freshness() []client.ReadOption {
 	if r.stale {
 		return []client.ReadOption{client.Stale()}
@@ -81,7 +81,7 @@ func (r *remote) freshness() []client.ReadOption {
 	return nil
 }
 
-// client makes the client for the flags and the environment.
+// client creates a client for the connection.
 func (r *remote) client() (*client.Client, error) {
 	options, err := r.security()
 	if err != nil {
@@ -96,7 +96,7 @@ func (r *remote) client() (*client.Client, error) {
 	return c, nil
 }
 
-// writeClient makes the client, and the option that gives a write its idempotency key.
+// writeClient creates the client, and the option that gives a write its idempotency key.
 func (r *remote) writeClient() (*client.Client, client.WriteOption, error) {
 	key := cmp.Or(r.key, r.Getenv("TESD_IDEMPOTENCY_KEY"))
 	if key != "" {
@@ -133,14 +133,14 @@ func showWrite[T any](r *remote, send func(*client.Client, client.WriteOption) (
 	}
 	o := outcomeOf(resp)
 	if o.replayed {
-		r.tell("The cluster had this request already, and repeats its first response.\n")
+		r.tell("This request was already applied; showing the original result.\n")
 	} else if o.revision == 1 && o.transactionID != "" && r.namesRegistry() { // the id may be a typo
 		r.tell("Created the new registry %s.\n", printable(o.registry))
 	} else if o.revision == 0 && r.namesRegistry() {
 		r.tell("This would create the new registry %s.\n", printable(o.registry))
 	}
 	if err := r.Print(r.format, resp, func(p *Page) { table(p, resp) }); err != nil {
-		return fmt.Errorf("it is done, registry %s is at revision %d, but %w", o.registry, o.revision, err)
+		return fmt.Errorf("the write succeeded and registry %s is at revision %d, but %w", o.registry, o.revision, err)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ type outcome struct {
 	revision      uint64
 	transactionID string
 	keyID         string
-	replayed      bool // the cluster had the idempotency key already, and repeats its first response
+	replayed      bool // this is the stored response to an earlier request
 }
 
 func outcomeOf(resp any) outcome {

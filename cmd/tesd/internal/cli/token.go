@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -13,13 +14,13 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// Token returns the command that says who may do what.
+// Token returns the command that manages API tokens.
 func Token(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "token",
-		Short: "Say who may do what",
-		Long: `Creates, lists and revokes tokens. Requests without a token have the rights of "anonymous", which
-may do everything until you revoke it. First create a token that allows admin.`,
+		Short: "Manage API tokens",
+		Long: `Requests without a token have the rights of "anonymous", which may do everything
+until you revoke it. Create an admin token first.`,
 		Example: `  tesd token create admin --allow admin > admin-token
   export TESD_TOKEN=$(cat admin-token)
   tesd token revoke anonymous`,
@@ -36,24 +37,24 @@ func tokenCreate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create <NAME> [flags]",
 		Short: "Create a token",
-		Long: `Creates a token and prints it. Keep it: the cluster only has its hash. Receipts name it as the
-actor. VERB is one of these:
+		Long: `Creates a token and prints it once; the cluster stores only its hash. Receipts
+record NAME as the actor. --allow takes VERB or VERB:GLOB:
 
   read   reads, watches and dry runs
-  bump   bumps, releases, reservations and reverts
-  write  put, delete and migrate
-  admin  everything, also members, tokens and backups
+  bump   bumps, releases, reservations, reverts and record
+  write  put, delete, apply and migrate
+  admin  everything, including membership, tokens and backups
 
-A GLOB limits bump and write to the entities that match. "create anonymous" sets the rights of
-requests without a token, and prints nothing.`,
+A GLOB limits bump or write to matching entities. "create anonymous" sets the
+rights of requests without a token, and prints nothing.`,
 		Example: `  tesd token create ci --allow read --allow 'bump:component:*' --expires 720h
   tesd token create anonymous --allow read`,
 	}
 	r := a.remoteCluster(c)
 	registry := c.Flags().Lookup("registry")
 	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the token to registries that match this `glob` (default all)"
-	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` that the token allows, alone or with a glob; can be repeated")
-	c.Flags().DurationVar(&expires, "expires", 0, "how long the token works (default for ever)")
+	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` to allow, optionally as VERB:GLOB; repeatable")
+	c.Flags().DurationVar(&expires, "expires", 0, "lifetime of the token (default unlimited)")
 	completeFlag(c, "allow", completeVerb())
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req.Name, req.Registry = args[0], r.registryGlob("token")
@@ -61,7 +62,7 @@ requests without a token, and prints nothing.`,
 			return Usagef("--allow is missing: say what the token allows, such as --allow read --allow bump")
 		}
 		if expires < 0 {
-			return Usagef("--expires %v is not above zero", expires)
+			return Usagef("--expires must be positive, not %v", expires)
 		} else if expires > 0 {
 			req.ExpiresAt = time.Now().Add(expires).UnixMilli()
 		}
@@ -75,12 +76,10 @@ requests without a token, and prints nothing.`,
 		if err != nil {
 			return err
 		}
-		if _, err := c.CreateToken(ctx, req); errors.Is(err, client.ErrUnknownOutcome) {
-			_, err = c.CreateToken(ctx, req) // the same token again is no other token
-			if err != nil {
-				return err
-			}
-		} else if err != nil {
+		if _, err = c.CreateToken(ctx, req); errors.Is(err, client.ErrUnknownOutcome) {
+			_, err = c.CreateToken(ctx, req) // creating the same token is idempotent
+		}
+		if err != nil {
 			return err
 		}
 		return r.Print(r.format, struct {
@@ -101,8 +100,8 @@ func completeVerb() cobra.CompletionFunc {
 func tokenList(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list [flags]",
-		Short:   "List the tokens",
-		Long:    `Lists the tokens with their rights, but not the tokens themselves, which only their owners have.`,
+		Short:   "List tokens",
+		Long:    `Lists the names and rights of all tokens, but not their secrets.`,
 		Example: `  tesd token list`,
 	}
 	r := a.remoteCluster(c)
@@ -115,8 +114,8 @@ func tokenRevoke(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke <NAME> [flags]",
 		Short: "Revoke a token",
-		Long: `Makes a token useless: at once for changes, and within a second for reads and watches. "anonymous"
-is the token of requests without one.`,
+		Long: `Revokes a token: immediately for writes, and within a second for reads and
+watches. "anonymous" stands for requests without a token.`,
 		Example: `  tesd token revoke ci`,
 	}
 	r := a.remoteCluster(c)
@@ -136,23 +135,9 @@ func (p *Page) tokens(list *client.TokensResponse) {
 		if t.CreatedAt != 0 {
 			created = timeText(t.CreatedAt) + " by " + t.CreatedBy
 		}
-		rows = append(rows, []string{t.Name, allowText(t.Allow), registryText(t.Registry), expires, created})
+		rows = append(rows, []string{t.Name, cmp.Or(strings.Join(t.Allow, " "), "nothing"), cmp.Or(t.Registry, "all"), expires, created})
 	}
 	p.Table([]string{"NAME", "ALLOWS", "REGISTRIES", "EXPIRES", "CREATED"}, rows, "CREATED")
-}
-
-func allowText(allow []string) string {
-	if len(allow) == 0 {
-		return "nothing"
-	}
-	return strings.Join(allow, " ")
-}
-
-func registryText(glob string) string {
-	if glob == "" {
-		return "all"
-	}
-	return glob
 }
 
 // registryGlob takes the value of --registry, which limits a token or trust instead of selecting a registry.

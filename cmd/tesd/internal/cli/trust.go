@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -8,13 +9,14 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// Trust returns the command that lets CI jobs in without a secret.
+// Trust returns the command that manages OIDC access for CI jobs.
 func Trust(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "trust",
-		Short: "Let CI jobs in without a secret",
-		Long: `GitHub Actions, GitLab and others are OIDC issuers: they sign a token for each job, which says what
-runs there. A trust lets the cluster accept these tokens. Receipts name the job as the actor.`,
+		Short: "Manage OIDC access for CI jobs",
+		Long: `GitHub Actions, GitLab and other OIDC issuers sign a token for each job. A trust
+makes the cluster accept these, so jobs need no secret. Receipts record the job
+as the actor.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
     --claim repository=harbor/ui --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust list`,
@@ -27,10 +29,10 @@ func trustAdd(a *App) *cobra.Command {
 	var req client.TrustRequest
 	c := &cobra.Command{
 		Use:   "add <NAME> [flags]",
-		Short: "Accept the tokens of an issuer",
-		Long: `Accepts the tokens of an issuer whose claims all match. Everybody can have an account at a public
-issuer, so name your repository or your group. If several trusts accept a token, the first by name
-counts. "tesd token create --help" explains --allow.`,
+		Short: "Accept tokens from an OIDC issuer",
+		Long: `Accepts an issuer's tokens if all given claims match. Anyone can get a token
+from a public issuer, so require your repository or group. If several trusts
+match, the first by name applies. See "tesd token create --help" for --allow.`,
 		Example: `  tesd trust add github --issuer https://token.actions.githubusercontent.com \
     --claim repository=harbor/ui --claim ref=refs/heads/main --allow read --allow 'bump:@harbor/ui'
   tesd trust add gitlab --issuer https://gitlab.com \
@@ -39,10 +41,10 @@ counts. "tesd token create --help" explains --allow.`,
 	r := a.remoteCluster(c)
 	registry := c.Flags().Lookup("registry")
 	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the trust to registries that match this `glob` (default all)"
-	c.Flags().StringVar(&req.Issuer, "issuer", "", "`URL` of the issuer, as in the claim iss of its tokens")
-	c.Flags().StringVar(&req.Audience, "audience", defaultAudience, "`name` of the cluster that the tokens must be for, as in their claim aud")
-	c.Flags().StringArrayVar(&req.Claims, "claim", nil, "`name=glob` of a claim that must match; can be repeated")
-	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` that the trust allows, alone or with a glob; can be repeated")
+	c.Flags().StringVar(&req.Issuer, "issuer", "", "issuer `URL`, as in the iss claim")
+	c.Flags().StringVar(&req.Audience, "audience", defaultAudience, "required `value` of the aud claim")
+	c.Flags().StringArrayVar(&req.Claims, "claim", nil, "`name=glob` of a claim that must match; repeatable")
+	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` to allow, optionally as VERB:GLOB; repeatable")
 	completeFlag(c, "allow", completeVerb())
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req.Name, req.Registry = args[0], r.registryGlob("trust")
@@ -70,9 +72,10 @@ func trustList(a *App) *cobra.Command {
 
 func trustRemove(a *App) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "remove <NAME> [flags]",
-		Short:   "Accept the tokens of an issuer no longer",
-		Long:    "Makes the tokens useless that the trust has accepted: at once for changes, and within a second for reads and watches.",
+		Use:   "remove <NAME> [flags]",
+		Short: "Remove a trust",
+		Long: `Stops accepting the tokens that match a trust: immediately for writes, and
+within a second for reads and watches.`,
 		Example: "  tesd trust remove github",
 	}
 	r := a.remoteCluster(c)
@@ -85,7 +88,7 @@ func (p *Page) trusts(list *client.TrustsResponse) {
 	var rows [][]string
 	for _, t := range list.Trusts {
 		rows = append(rows, []string{
-			t.Name, t.Issuer, t.Audience, strings.Join(t.Claims, " "), allowText(t.Allow), registryText(t.Registry),
+			t.Name, t.Issuer, t.Audience, strings.Join(t.Claims, " "), strings.Join(t.Allow, " "), cmp.Or(t.Registry, "all"),
 			timeText(t.CreatedAt) + " by " + t.CreatedBy,
 		})
 	}

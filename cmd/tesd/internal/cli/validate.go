@@ -18,12 +18,11 @@ func Validate(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "validate FILE [flags]",
 		Short: "Check a registry file without a cluster",
-		Long: `Checks a registry file by the same rules as an import. The exit code is 1 if there are errors;
-warnings do not count. FILE is a registry file in JSON or YAML, as "tesd export" writes it, or
-only a list of entities; "-" is standard input.`,
+		Long: `Checks FILE as an import would. Exits with 1 on errors, but not on warnings.
+
+` + fileHelp,
 		Example: `  tesd validate registry.json
   tesd export | tesd validate - -o json`,
-		Args: cobra.ExactArgs(1),
 	}
 	addFormat(c, &format)
 	return a.Command(c, func(_ context.Context, args []string) error {

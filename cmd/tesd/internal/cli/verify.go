@@ -27,41 +27,35 @@ func Verify(a *App) *cobra.Command {
 	var seen string
 	c := &cobra.Command{
 		Use:   "verify <FILE | --history> [flags]",
-		Short: "Check what the cluster has signed",
-		Long: `Checks that nobody changed a transaction, and that none is missing. The exit code is 8 if
-something is wrong.
+		Short: "Verify signed receipts",
+		Long: `Verifies that no transaction was altered or removed, and exits with 8 otherwise.
+FILE is the output of "tesd history --receipts -o json", "tesd watch --verify -o
+json" or the API; "-" is standard input.
 
---history checks the whole history in the cluster. FILE has the output of "tesd history
---receipts -o json", "tesd watch --verify -o json" or the API; "-" is standard input.
-
-Without a key, the command finds damage, but not a forged history. By default, the signing key
-is in the environment variable VERSION_SIGNING_KEY, and the next one in VERSION_SIGNING_KEY_NEXT.
---public-key takes a key that "tesd key list" shows. Each transaction vouches for those before it,
-so a key that signed the last one is enough.
-
-With --seen, the command writes into a file which transaction was the last, and refuses a history
-without it later. So it notices if the cluster was set back.`,
+Without a key, this detects corruption but not forgery. The signing key is read
+from VERSION_SIGNING_KEY and VERSION_SIGNING_KEY_NEXT; --public-key takes a key
+from "tesd key list" instead. Receipts form a hash chain, so the key that signed
+the last one is enough. --seen detects a cluster that was rolled back.`,
 		Example: `  tesd verify --history
   tesd history --receipts -o json > history.json && tesd verify history.json
   curl -s http://127.0.0.1:8001/version/receipts/12 | tesd verify - --key-file key
   tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`,
-		Args: cobra.MaximumNArgs(1),
 	}
 	r := a.remote(c)
 	r.addStale(c)
 	c.Flags().BoolVar(&history, "history", false, "check the whole history of the registry")
-	c.Flags().BoolVar(&each, "each", false, "check each transaction alone, and not whether some are missing")
-	c.Flags().StringVar(&seen, "seen", "", "refuse a history without the last transaction in this `file`, and update the file")
+	c.Flags().BoolVar(&each, "each", false, "verify transactions individually, allowing gaps")
+	c.Flags().StringVar(&seen, "seen", "", "require the transaction saved in this `file`, then save the newest one there")
 	r.addKeyFlags(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if history == (len(args) == 1) {
-			return Usagef("name a file, or give --history")
+			return Usagef("name a file, or use --history")
 		} else if history && each {
-			return Usagef("--each is for a file")
+			return Usagef("--each needs a file")
 		} else if each && seen != "" {
-			return Usagef("--seen is for a history without gaps, and --each for others")
+			return Usagef("--seen and --each are mutually exclusive")
 		} else if !history && r.stale {
-			return Usagef("--stale is for --history")
+			return Usagef("--stale needs --history")
 		}
 		v, err := r.verifier()
 		if err != nil {
@@ -113,25 +107,21 @@ func readSeen(path string) (client.Verified, error) {
 		err = json.Unmarshal(text, &v)
 	}
 	if err == nil && v.Head == "" {
-		err = errors.New("it is not what --seen writes")
+		err = errors.New("it was not written by --seen")
 	}
 	if err != nil {
-		return client.Verified{}, fmt.Errorf("reading what was seen before, in %s: %w", path, err)
+		return client.Verified{}, fmt.Errorf("reading the --seen file %s: %w", path, err)
 	}
 	return client.Verified{RegistryID: v.RegistryID, Last: v.Last, Head: v.Head}, nil
 }
 
-// writeSeen replaces the file at once, so that an interruption does not leave half of it.
 func writeSeen(path string, v verification) error {
 	text, err := encodeJSON(v, "  ")
 	if err == nil {
-		err = os.WriteFile(path+".tmp", text, 0o644)
-	}
-	if err == nil {
-		err = os.Rename(path+".tmp", path)
+		err = replaceFile(path, text, 0o644)
 	}
 	if err != nil {
-		return fmt.Errorf("writing what was seen: %w", err)
+		return fmt.Errorf("writing the --seen file: %w", err)
 	}
 	return nil
 }
@@ -140,7 +130,7 @@ func writeSeen(path string, v verification) error {
 func (r *remote) addKeyFlags(c *cobra.Command) {
 	c.Flags().StringVar(&r.keyEnv, "signing-key-env", DefaultKeyEnv, "`name` of the environment variable with the signing key")
 	c.Flags().StringVar(&r.keyFile, "key-file", "", "`file` with the signing key")
-	c.Flags().StringArrayVar(&r.publicKeys, "public-key", nil, "a public `key` of the cluster instead of the signing key; can be repeated")
+	c.Flags().StringArrayVar(&r.publicKeys, "public-key", nil, "a public `key` of the cluster instead of the signing key; repeatable")
 }
 
 // verifier returns a verifier with the keys. If there is none, it warns the user.
@@ -153,7 +143,7 @@ func (r *remote) verifier() (v client.Verifier, err error) {
 	}
 	switch {
 	case given > 1:
-		return v, Usagef("--signing-key-env, --key-file and --public-key exclude each other")
+		return v, Usagef("--signing-key-env, --key-file and --public-key are mutually exclusive")
 	case r.keyFile != "":
 		v.Key, err = r.read(r.keyFile, "signing key")
 		if err == nil && len(v.Key) == 0 {
@@ -179,7 +169,7 @@ func (r *remote) verifier() (v client.Verifier, err error) {
 	} else if r.given("signing-key-env") { // the user expects that signatures are checked
 		return v, Usagef("--signing-key-env names %s, which is not set", r.keyEnv)
 	}
-	r.tell("No signing key is given: only hashes and the chain are checked, not the signatures. Set %s, or give --key-file.\n", r.keyEnv)
+	r.tell("No signing key is given: only hashes and the chain are checked, not the signatures. Set %s, or use --key-file.\n", r.keyEnv)
 	return v, nil
 }
 

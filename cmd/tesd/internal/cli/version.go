@@ -9,8 +9,8 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// release is the newest release in CHANGELOG.md. Builds of later commits have the same version and another revision.
-const release = "0.1.0"
+// releaseVersion is the newest release in CHANGELOG.md. Builds of later commits have the same version and another revision.
+const releaseVersion = "0.1.0"
 
 // build describes how the binary was built.
 type build struct {
@@ -27,8 +27,8 @@ func Version(a *App) *cobra.Command {
 	var format string
 	c := &cobra.Command{
 		Use:   "version [flags]",
-		Short: "Show how this binary was built",
-		Long:  "Shows the version of this binary, its source revision, and the Go version.",
+		Short: "Show the version of tesd",
+		Long:  `Shows the version of this binary, its source revision, and the Go version.`,
 		Example: `  tesd version
   tesd version -o json`,
 	}
@@ -47,7 +47,7 @@ func Version(a *App) *cobra.Command {
 
 // ReadBuild returns the release, and what the Go toolchain recorded in the binary.
 func ReadBuild() build {
-	b := build{Version: release, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := build{Version: releaseVersion, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return b
@@ -57,7 +57,7 @@ func ReadBuild() build {
 		settings[s.Key] = s.Value
 	}
 	b.Revision, b.Time, b.Modified = settings["vcs.revision"], settings["vcs.time"], settings["vcs.modified"] == "true"
-	if b.Revision == "" { // "go install" of a commit that is no release records it only in the version
+	if b.Revision == "" { // "go install" of a commit without a tag records it only in the version
 		b.Revision, _ = module.PseudoVersionRev(info.Main.Version)
 	}
 	return b

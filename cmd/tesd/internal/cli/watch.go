@@ -28,38 +28,35 @@ func Watch(a *App) *cobra.Command {
 	var o watchOptions
 	c := &cobra.Command{
 		Use:   "watch [flags]",
-		Short: "Show transactions as they commit",
-		Long: `Shows the transactions of a registry as they commit, each once and in order, until you
-interrupt it. With --since, it starts after an earlier revision. If a node fails, it continues
-at another one.
+		Short: "Stream transactions, or run a command for each",
+		Long: `Prints transactions as they commit, in order and exactly once, until
+interrupted. If a node fails, the watch resumes on another.
 
---exec runs a shell command for each transaction, one after the other. The command gets the
-transaction as JSON on standard input, and its revision in TESD_REVISION. If the command
-fails, the watch ends and prints the --since that continues at the same transaction.
+--exec runs a shell command for one transaction at a time, with JSON on standard
+input and the revision in TESD_REVISION. If it fails, the watch stops and prints
+the --since that retries that transaction.
 
-The exit code is 5 after --timeout, 8 if --verify finds a fault, and 3 if the watch cannot
-continue without a gap: the cluster no longer has the transactions after --since, has not
-reached that revision yet, or is another cluster.`,
+The exit code is 5 after --timeout, 8 if --verify fails, and 3 if the watch
+would have a gap: --since is compacted, in the future, or from another cluster.`,
 		Example: `  tesd watch
   tesd watch --since 0 -o json
   tesd watch --filter 'component:*' --exec 'jq -r .changes[].newVersion'
   tesd watch --since 41 --limit 1 --timeout 10m
   tesd watch --since "$(cat seen)" --exec 'notify && echo $TESD_REVISION > seen'  # misses nothing`,
-		Args: cobra.NoArgs,
 	}
 	r := a.remote(c)
 	timeout := c.Flags().Lookup("timeout")
-	timeout.Usage = "time limit for the whole watch (default none)"
+	timeout.Usage = "timeout for the whole watch (default none)"
 	timeout.DefValue = "0s" // which help does not show
 	c.Flags().Uint64Var(&o.Since, "since", 0, "start after this `revision`; 0 for the whole history (default now)")
-	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that changed an entity with an id like this `glob`: * is any text, ? any character")
+	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that changed an entity matching this `glob` (* and ?)")
 	addType(c, &o.Type, "only transactions that changed an entity")
 	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "abandon", "put", "delete", "apply", "migrate"}
 	c.Flags().StringSliceVar(&o.kinds, "kind", nil, "only transactions of these comma-separated `kinds`: "+anyOf(kinds))
 	completeFlag(c, "kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
-	c.Flags().IntVar(&o.limit, "limit", 0, "end after `N` transactions")
+	c.Flags().IntVar(&o.limit, "limit", 0, "exit after `N` transactions")
 	c.Flags().StringVar(&o.exec, "exec", "", "run this shell `command` for each transaction")
-	c.Flags().BoolVar(&o.verify, "verify", false, "check the receipts, and with a key their signatures")
+	c.Flags().BoolVar(&o.verify, "verify", false, "verify the receipts, and their signatures if there is a key")
 	r.addKeyFlags(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		o.Now = !r.given("since")
@@ -72,7 +69,7 @@ reached that revision yet, or is another cluster.`,
 		case r.given("kind") && len(o.kinds) == 0:
 			return Usagef("--kind is empty")
 		case r.given("limit") && o.limit < 1:
-			return Usagef("--limit is %d, not above 0", o.limit)
+			return Usagef("--limit must be positive, not %d", o.limit)
 		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.given("signing-key-env")):
 			return Usagef("a key is given without --verify")
 		}
@@ -87,7 +84,7 @@ reached that revision yet, or is another cluster.`,
 	})
 }
 
-// watch shows transactions. The user's interruption is its normal end, and no error.
+// watch shows transactions. Being interrupted is not an error.
 func (r *remote) watch(ctx context.Context, o watchOptions) error {
 	c, err := r.client()
 	if err != nil {
@@ -98,7 +95,7 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		text := printable(err.Error())
 		if now := time.Now(); now.Sub(told[text]) > time.Minute {
 			told[text] = now
-			r.tell("The watch has no connection and tries again: %s\n", text)
+			r.tell("Disconnected, retrying: %s\n", text)
 		}
 	}
 	if terminal(r.Stderr) != nil { // else it looks as if nothing happened until the next transaction
@@ -106,7 +103,7 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		o.Progress = func(revision uint64) {
 			if !started {
 				started = true
-				r.tell("Watching %s after revision %d. Press Ctrl-C to end.\n", cmp.Or(r.registryID(), "the default registry"), revision)
+				r.tell("Watching %s after revision %d. Press Ctrl-C to stop.\n", cmp.Or(r.registryID(), "the default registry"), revision)
 			}
 		}
 		if !o.Now {
@@ -166,7 +163,7 @@ func (a *App) execute(command string, revision uint64, event []byte) error {
 	cmd.Env = append(a.Environ, "TESD_REVISION="+number(revision))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("the command for revision %d failed: %w; to go on with it: --since %d", revision, err, revision-1)
+		return fmt.Errorf("the command for revision %d failed: %w; to retry it: --since %d", revision, err, revision-1)
 	}
 	return nil
 }
