@@ -36,8 +36,9 @@ func (op Apply) appendRequest(dst []byte) []byte {
 func (op Apply) named(r Registry) (ids []string) {
 	listed := make(map[string]bool, len(op.Entities))
 	for i := range op.Entities {
-		ids, listed[op.Entities[i].ID] = append(ids, op.Entities[i].ID), true
+		listed[op.Entities[i].ID] = true
 	}
+	ids = r.namedByWrite(op.Entities...)
 	if op.Prune {
 		r.r.slots.Scan(func(id string, s *slot) bool {
 			if !s.gone && !listed[id] {
@@ -57,7 +58,7 @@ func (op Apply) reach(r *registry) int {
 }
 
 func (op Apply) plan(r Registry) (*Plan, *Refusal) {
-	plan, refusal := r.r.planApply(&op)
+	plan, refusal := r.r.planApply(r.s.level, &op)
 	if refusal != nil {
 		return nil, refusal
 	}
@@ -71,7 +72,7 @@ type applied struct {
 }
 
 // planApply finds out what an [Apply] changes, and checks the registry as it would be afterwards.
-func (r *registry) planApply(op *Apply) (*applied, *Refusal) {
+func (r *registry) planApply(level uint64, op *Apply) (*applied, *Refusal) {
 	if len(op.Entities) == 0 {
 		return nil, refuseContent("", []Finding{{FindingEmpty, "", "there are no entities to apply"}})
 	}
@@ -80,7 +81,7 @@ func (r *registry) planApply(op *Apply) (*applied, *Refusal) {
 	listed := make(map[string]bool, len(op.Entities))
 	ids := r.slots.Len()
 	for i := range op.Entities {
-		e := op.Entities[i]
+		e := r.inherit(op.Entities[i])
 		old, known := r.slots.Get(e.ID)
 		exists := known && !old.gone
 		next := newSlot(r.id, &e, revisions{})
@@ -92,7 +93,7 @@ func (r *registry) planApply(op *Apply) (*applied, *Refusal) {
 			return nil, refuseContent(e.ID, []Finding{{FindingBadVersion, e.ID, "a new entity needs a currentVersion"}})
 		case known:
 			next.revs = old.revs
-			if refusal := r.checkReturn(&e, old); refusal != nil {
+			if refusal := r.checkReturn(level, &e, old, true); refusal != nil {
 				return nil, refusal
 			}
 		default:
@@ -109,7 +110,7 @@ func (r *registry) planApply(op *Apply) (*applied, *Refusal) {
 		case s.gone || listed[id]:
 		case op.Prune:
 			plan.slots[id] = s.deleted(r.id)
-			deleted = append(deleted, Change{EntityID: id, OldVersion: s.version, DisplayName: s.def.DisplayName, Type: s.def.Type})
+			deleted = append(deleted, s.change(""))
 		default:
 			after = append(after, s.entity())
 		}
@@ -150,26 +151,8 @@ func (a *applied) addChanges(r *registry, after []Entity) {
 	}
 }
 
-// checkReturn refuses to create a deleted entity again with a version below its last one, or with one that was given.
-func (r *registry) checkReturn(e *Entity, gone *slot) *Refusal {
-	v, err := ParseVersion(e.CurrentVersion)
-	if err != nil {
-		return nil // which checkStructure reports
-	}
-	last, _ := ParseVersion(gone.version) // versions in the state can be parsed
-	switch order := v.Compare(last); {
-	case order < 0:
-		refusal := refuse(CodeVersionConflict, e.ID, e.CurrentVersion, gone.version)
-		refusal.Deleted = true
-		return refusal
-	case order > 0 && r.isGiven(e.ID, v):
-		return refuse(CodeVersionTaken, e.ID, "", e.CurrentVersion)
-	}
-	return nil
-}
-
 func (op Apply) execute(d *draft) (Result, *Refusal) {
-	plan, refusal := d.r.planApply(&op)
+	plan, refusal := d.r.planApply(d.m.level, &op)
 	if refusal != nil {
 		return Result{}, refusal
 	}

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -19,16 +18,40 @@ func (s *state) authorize(c *Command) *Refusal {
 	if refusal != nil || g == nil || g.allows(verb, "") {
 		return refusal
 	}
-	for i, id := range s.named(c) {
-		if !g.allows(verb, id) {
-			refusal := g.refuse(verb, id)
-			if c.Kind() == KindBatch {
-				refusal.Item = i
-			}
+	r := s.registryOrEmpty(c.Registry)
+	batch, ok := c.Op.(Batch)
+	if !ok {
+		return g.require(verb, r.named(c.Op))
+	}
+	for i, request := range batch.Requests {
+		if refusal := g.require(verb, r.named(request)); refusal != nil {
+			refusal.Item = i
 			return refusal
 		}
 	}
 	return nil
+}
+
+func (g *Grant) require(verb Verb, ids []string) *Refusal {
+	for _, id := range ids {
+		if !g.allows(verb, id) {
+			return g.refuse(verb, id)
+		}
+	}
+	return nil
+}
+
+// mayFree reports whether Reuse frees a version of an entity. A caller cannot know that nothing was published for an
+// entity that it may not bump.
+func (d *draft) mayFree(id string) bool {
+	if d.m.level < LedgerLevel || d.c.Caller() == System {
+		return true
+	}
+	if g, _ := d.m.grant(d.c.Caller(), d.m.stamp, VerbBump, d.r.id); g == nil || g.allows(VerbBump, id) {
+		return true
+	}
+	d.r.ledger.essential = true // the history does not show this decision
+	return false
 }
 
 // grant returns the grant of a caller, which allows a verb for at least some entities of the registry. It is nil
@@ -79,69 +102,37 @@ type namingOp interface{ named(r Registry) []string }
 
 // named returns the entities for which the caller needs the right. A command that refers to an earlier transaction
 // needs the same rights as that one did.
-func (s *state) named(c *Command) []string {
-	if op, ok := c.Op.(namingOp); ok {
-		return op.named(s.registryOrEmpty(c.Registry))
+func (r Registry) named(op Op) []string {
+	ids := []string{(&Command{Op: op}).EntityID()}
+	if op, ok := op.(namingOp); ok {
+		ids = op.named(r)
 	}
-	return []string{c.EntityID()}
+	if op.kind().spec().verb == VerbBump {
+		return r.r.withGroups(ids)
+	}
+	return ids
 }
 
-// namedByReservation returns nothing for an unknown reservation: the command will be refused anyway. So does
+// namedByReservation returns nothing for an unknown reservation, since the command will be refused anyway. So does
 // namedByTransaction.
 func (r Registry) namedByReservation(number uint64) []string {
-	if r.r.holds == nil {
+	v := r.r.holds.reservation(number)
+	if v == nil {
 		return nil
 	}
-	v, ok := r.r.holds.reservations.Get(number)
-	if !ok {
-		return nil
-	}
-	t, err := r.r.reserved(r.origin(), v)
-	return namedByRequest(&t, err)
+	return requestOf(new(intact(v.read(r.reader())))).named()
 }
 
 func (r Registry) namedByTransaction(revision uint64) []string {
 	if revision < r.r.oldest || revision > r.r.revision {
 		return nil
 	}
-	if r.r.holds != nil {
-		if mark, _ := r.r.holds.reverts.Get(revision); mark.original != 0 {
-			revision = mark.original // it may be older than the history: then a rule for all entities is needed
-		}
+	if revision = cmp.Or(r.r.holds.mark(revision).original, revision); revision < r.r.oldest {
+		return []string{""}
 	}
-	t, err := r.Transaction(revision)
-	if err == nil && (t.Kind == KindCommit || t.Kind == KindAbandon) {
+	t := intact(r.reader().transaction(revision))
+	if t.Kind == KindCommit || t.Kind == KindAbandon {
 		return r.namedByReservation(requestOf(&t).Reservation)
 	}
-	return namedByRequest(&t, err)
-}
-
-// request is the part of a transaction's request that says what it is about.
-type request struct {
-	EntityID    string    `json:"entityId"`
-	ID          string    `json:"id"` // of a put
-	Requests    []request `json:"requests"`
-	Reservation uint64    `json:"reservation"`
-}
-
-func requestOf(t *Transaction) (r request) {
-	if json.Unmarshal(t.Request, &r) != nil {
-		return request{}
-	}
-	return r
-}
-
-func namedByRequest(t *Transaction, err error) []string {
-	r := request{}
-	if err == nil {
-		r = requestOf(t)
-	}
-	if t.Kind != KindBatch {
-		return []string{cmp.Or(r.EntityID, r.ID)}
-	}
-	ids := make([]string, len(r.Requests))
-	for i := range r.Requests {
-		ids[i] = r.Requests[i].EntityID
-	}
-	return ids
+	return requestOf(&t).named()
 }

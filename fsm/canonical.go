@@ -73,6 +73,13 @@ func (o *object) bool(name string, value bool) {
 	o.dst = strconv.AppendBool(o.dst, value)
 }
 
+// flag adds a boolean only if it is true.
+func (o *object) flag(name string, value bool) {
+	if value {
+		o.bool(name, true)
+	}
+}
+
 func (o *object) uint(name string, value uint64) {
 	o.name(name)
 	o.dst = strconv.AppendUint(o.dst, value, 10)

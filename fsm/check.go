@@ -33,7 +33,10 @@ type Problem struct {
 }
 
 // checker collects problems.
-type checker struct{ problems []Problem }
+type checker struct {
+	problems   []Problem
+	semverOnly bool // the feature level has no other schemes
+}
 
 func (c *checker) add(path, format string, args ...any) {
 	c.problems = append(c.problems, Problem{path, fmt.Sprintf(format, args...)})
@@ -57,6 +60,53 @@ func (c *checker) text(path, s string, limit int) {
 		c.add(path, "has %d bytes, the limit is %d", len(s), limit)
 	} else if !utf8.ValidString(s) {
 		c.add(path, "is not valid UTF-8")
+	}
+}
+
+func (c *checker) require(ok bool, path, message string) {
+	if !ok {
+		c.problems = append(c.problems, Problem{path, message})
+	}
+}
+
+// version checks a version whose scheme is not known yet.
+func (c *checker) version(path, s string) {
+	if _, err := ParseVersion(s); c.semverOnly || !version.Plausible(s) {
+		c.err(path, err)
+	}
+	c.text(path, s, MaxText)
+}
+
+func (c *checker) from(s string) {
+	if s == "" {
+		return
+	}
+	if _, line := version.ParseLine(s); !line && !version.Plausible(s) {
+		c.add("from", "%s is neither a version such as 1.4.2 nor a line such as 1.4.x", quoteShort(s))
+	}
+	c.text("from", s, MaxText)
+}
+
+func (c *checker) preid(s string, allowed bool) {
+	if s != "" && !allowed {
+		c.add("preid", "goes only with premajor, preminor, prepatch and prerelease")
+	} else if s != "" {
+		c.err("preid", version.CheckPreid(s))
+	}
+	c.text("preid", s, MaxRef)
+}
+
+// checkList checks a list that must have 1 to limit elements.
+func checkList[T any](c *checker, name string, list []T, limit int, check func(T, *checker)) {
+	c.require(len(list) > 0, name, "is empty")
+	if len(list) > limit {
+		c.add(name, "has %d %s, the limit is %d", len(list), name, limit)
+		return
+	}
+	for i := range list {
+		element := checker{semverOnly: c.semverOnly}
+		check(list[i], &element)
+		c.element(name, i, element.problems)
 	}
 }
 

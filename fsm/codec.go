@@ -81,6 +81,9 @@ func (d *decoder) flags(n int) byte {
 }
 
 func (d *decoder) uint() uint64 {
+	if len(d.buf) > 0 && d.buf[0] < 0x80 {
+		return uint64(d.byte())
+	}
 	n, size := binary.Uvarint(d.buf)
 	if size <= 0 || size > 1 && d.buf[size-1] == 0 { // a longer form than needed
 		d.fail()
@@ -116,6 +119,26 @@ func (d *decoder) string() string {
 	}
 	end := len(d.text) - len(d.buf) // after a fault buf is empty, and so is b
 	return d.text[end-len(b) : end]
+}
+
+// optional reads a string if a flag says that it is present, in which case it must not be empty.
+func (d *decoder) optional(present bool) (s string) {
+	if present {
+		if s = d.string(); s == "" {
+			d.fail()
+		}
+	}
+	return s
+}
+
+func (d *decoder) skipStrings(n int) {
+	buf := d.buf
+	for ; n > 0 && len(buf) > 0 && buf[0] < 0x80 && int(buf[0]) < len(buf); n-- { // short strings
+		buf = buf[1+buf[0]:]
+	}
+	for d.buf = buf; n > 0; n-- {
+		d.bytes()
+	}
 }
 
 // count reads the length of a list whose elements take at least one byte each.

@@ -58,8 +58,10 @@ func (c *Command) EntityID() string {
 
 // Check returns the faults of the command that can be found without the state. The machine refuses
 // such a command with INVALID_REQUEST.
-func (c *Command) Check() []Problem {
-	ch := checker{}
+func (c *Command) Check() []Problem { return c.checkAt(MaxLevel) }
+
+func (c *Command) checkAt(level uint64) []Problem {
+	ch := checker{semverOnly: level < LedgerLevel}
 	if c.Kind().spec().target != onCluster {
 		ch.err("", CheckRegistryID(c.Registry))
 	}

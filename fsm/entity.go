@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 // EntityType is the type of an entity.
@@ -75,7 +78,7 @@ type File struct {
 //
 // docs/decisions/0026-changing-the-state-machine.md says how to write it, and how to add a level.
 type Entity struct {
-	ID                string     `json:"id"`
+	ID                string     `json:"id" format:"entityId"`
 	Type              EntityType `json:"type" default:"component" doc:"What kind of thing it is."`
 	CurrentVersion    string     `json:"currentVersion" doc:"The version, as it was given until the first bump, then strict SemVer."`
 	UpdateStrategy    Strategy   `json:"updateStrategy" default:"independent, or linked-to-parent if there is a parent" doc:"Whether it moves with its parent."`
@@ -88,6 +91,9 @@ type Entity struct {
 	CLICommandName    string     `json:"cliCommandName,omitzero" empty:"allowed" doc:"Of a cli-tool: its command."`
 
 	DependsOn []Dependency `json:"dependsOn,omitzero" doc:"The entities whose moves it follows with a patch."`
+
+	Scheme string  `json:"scheme,omitzero" doc:"The version scheme: semver (the default), counter, numeric, pep440 or calver:FORMAT. If omitted, an existing entity keeps its scheme."`
+	Group  *string `json:"group,omitzero" empty:"allowed" doc:"Entities of the same group share one version. If omitted, an existing entity keeps its group; an empty string clears it."`
 }
 
 // SetDefaults sets the fields that a request has left out. given reports whether it has a field.
@@ -112,6 +118,32 @@ func (e *Entity) SetDefaults(given func(name string) bool) {
 	}
 }
 
+// scheme returns the entity's scheme. [Entity.Check] reports an unknown one.
+func (e *Entity) scheme() version.Scheme {
+	if scheme, err := version.ParseScheme(e.Scheme); err == nil {
+		return scheme
+	}
+	return version.SemVer{}
+}
+
+// Inherit returns e as a put or an apply would store it: an omitted scheme or group is that of the existing entity.
+func (r Registry) Inherit(e Entity) Entity { return r.r.inherit(e) }
+
+func (r *registry) inherit(e Entity) Entity {
+	if old := r.live(e.ID); old != nil {
+		e.Scheme, e.Group = cmp.Or(e.Scheme, old.def.Scheme), cmp.Or(e.Group, old.def.Group)
+	}
+	if e.group() == "" {
+		e.Group = nil
+	}
+	if scheme := e.scheme(); scheme == (version.SemVer{}) {
+		e.Scheme = ""
+	} else if v, err := scheme.Parse(e.CurrentVersion); err == nil {
+		e.CurrentVersion = v.String() // without surrounding white space
+	}
+	return e
+}
+
 // AppendJSON appends the entity as canonical JSON (RFC 8785), absent fields left out.
 func (e *Entity) AppendJSON(dst []byte) []byte {
 	o := openObject(dst)
@@ -132,8 +164,12 @@ func (e *Entity) AppendJSON(dst []byte) []byte {
 	o.string("displayName", e.DisplayName)
 	o.name("files")
 	o.dst = appendArray(o.dst, len(e.Files), func(dst []byte, i int) []byte { return e.Files[i].appendJSON(dst) })
+	if e.Group != nil {
+		o.string("group", *e.Group)
+	}
 	o.string("id", e.ID)
 	o.optional("parentVersionId", e.ParentVersionID)
+	o.optional("scheme", e.Scheme)
 	o.string("type", string(e.Type))
 	o.string("updateStrategy", string(e.UpdateStrategy))
 	return o.close()
@@ -147,9 +183,7 @@ func (f *File) appendJSON(dst []byte) []byte {
 	o.string("path", f.Path)
 	o.string("pattern", f.Pattern)
 	o.string("replacement", f.Replacement)
-	if f.Required {
-		o.bool("required", true)
-	}
+	o.flag("required", f.Required)
 	return o.close()
 }
 
@@ -162,7 +196,7 @@ func (x *Entity) encode(e *encoder) {
 	// Files above the limit of the first release follow in a list of their own. So a log in which it refused a longer list
 	// keeps its meaning.
 	more := e.since(5, len(x.Files) > MaxFiles)
-	e.flags(x.DisplayInUI, e.since(5, len(x.DependsOn) > 0), more)
+	e.flags(x.DisplayInUI, e.since(5, len(x.DependsOn) > 0), more, e.since(6, x.Scheme != ""), e.since(6, x.Group != nil))
 	e.string(x.DisplayName)
 	e.string(x.Description)
 	e.string(x.APIEndpointPrefix)
@@ -178,6 +212,12 @@ func (x *Entity) encode(e *encoder) {
 			e.string(d.ID)
 			e.string(d.From)
 		}
+	}
+	if x.Scheme != "" {
+		e.string(x.Scheme)
+	}
+	if x.Group != nil {
+		e.string(*x.Group)
 	}
 }
 
@@ -201,7 +241,7 @@ func decodeEntity(d *decoder) Entity {
 		ID: d.string(), Type: EntityType(d.string()), CurrentVersion: d.string(), UpdateStrategy: Strategy(d.string()),
 		ParentVersionID: d.string(),
 	}
-	flags := d.flags(3)
+	flags := d.flags(5)
 	x.DisplayInUI = flags&1 != 0
 	x.DisplayName, x.Description, x.APIEndpointPrefix, x.CLICommandName = d.string(), d.string(), d.string(), d.string()
 	x.Files = decodeFiles(d, MaxFiles)
@@ -221,6 +261,10 @@ func decodeEntity(d *decoder) Entity {
 			d.fail()
 		}
 	}
+	x.Scheme = d.optional(flags&8 != 0)
+	if flags&16 != 0 {
+		x.Group = new(d.string())
+	}
 	return x
 }
 
@@ -235,11 +279,7 @@ func decodeFiles(d *decoder, limit int) []File {
 		*f = File{Path: d.string(), Pattern: d.string(), Replacement: d.string(), Description: d.string(), DefaultVersion: d.string()}
 		flags := d.flags(2)
 		f.Required = flags&1 != 0
-		if flags&2 != 0 {
-			if f.From = d.string(); f.From == "" {
-				d.fail()
-			}
-		}
+		f.From = d.optional(flags&2 != 0)
 	}
 	return files
 }
@@ -256,6 +296,10 @@ func (e *Entity) Check() []Problem {
 	if e.ParentVersionID != "" {
 		c.err("parentVersionId", CheckEntityID(e.ParentVersionID))
 	}
+	_, err := version.ParseScheme(e.Scheme)
+	c.err("scheme", err)
+	c.text("group", e.group(), MaxEntityID)
+	c.require(!strings.ContainsFunc(e.group(), func(r rune) bool { return r < ' ' || r == 0x7f }), "group", "contains a control character")
 	checkDependencies(&c, e.DependsOn)
 	c.text("currentVersion", e.CurrentVersion, MaxText)
 	c.text("displayName", e.DisplayName, MaxText)

@@ -28,6 +28,8 @@ func (d digest) bool(b bool) digest {
 	return d.uint(0)
 }
 
+func (d digest) hashSum(s hashSum) digest { return d.uint(s[0]).uint(s[1]).uint(s[2]).uint(s[3]) }
+
 // hashSum is the sum of the hashes of all records, modulo 2^256. A record that changes is subtracted
 // and added again, so an update costs the same however large the state is, and order does not matter.
 type hashSum [4]uint64

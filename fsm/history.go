@@ -59,14 +59,15 @@ func (b *block) compress() {
 	b.compressed = true
 }
 
-func (b *block) decompress() ([]byte, error) {
+// decompress returns the transactions of the block, in spare if that is large enough.
+func (b *block) decompress(spare []byte) ([]byte, error) {
 	if !b.compressed {
 		return b.data, nil
 	}
 	if size, err := s2.DecodedLen(b.data); err != nil || size != b.size || size > maxBody {
 		return nil, errMalformed
 	}
-	return s2.Decode(nil, b.data)
+	return s2.Decode(spare, b.data)
 }
 
 // drop frees the blocks whose transactions are all older than the oldest revision to keep.
@@ -186,7 +187,7 @@ func (h *history) prove(i int, o origin) error {
 func (b *block) read(o origin, hashed bool) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		fail := func(err error) { yield(Transaction{}, fmt.Errorf("history block of revision %d: %w", b.first, err)) }
-		data, err := b.decompress()
+		data, err := b.decompress(nil)
 		if err != nil {
 			fail(err)
 			return

@@ -19,7 +19,7 @@ func compressed(data []byte) block {
 func TestDecompress(t *testing.T) {
 	whole := bytes.Repeat([]byte("a record of the history, "), 100)
 	b := compressed(whole)
-	if got, err := b.decompress(); err != nil || !bytes.Equal(got, whole) {
+	if got, err := b.decompress(nil); err != nil || !bytes.Equal(got, whole) {
 		t.Fatalf("%d bytes came back as %d, %v", len(whole), len(got), err)
 	}
 	huge := binary.AppendUvarint(nil, 1<<32-1)
@@ -40,7 +40,7 @@ func TestDecompress(t *testing.T) {
 		"damaged in front": {data: append([]byte{b.data[0] ^ 1}, b.data[1:]...), size: len(whole)},
 	} {
 		forged.compressed = true
-		if got, err := forged.decompress(); err == nil {
+		if got, err := forged.decompress(nil); err == nil {
 			t.Errorf("%s: %d bytes came back", name, len(got))
 		}
 	}

@@ -148,28 +148,25 @@ func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
 		return Result{Replayed: true}, k.saved.refusal.whole(c)
 	}
 	result := Result{Revision: k.revision, Replayed: true}
+	r, _ := m.registries.Get(m.names[k.registry])
 	if k.saved != nil {
 		if put, ok := c.Op.(Put); ok {
 			put.Entity.CurrentVersion = k.saved.version
-			result.Entities = []Entity{put.Entity}
+			result.Entities = []Entity{r.inherit(put.Entity)}
 		}
 		return result, nil
 	}
-	r, _ := m.registries.Get(m.names[k.registry])
 	if r.holds.reverted(k.revision) {
 		return Result{Replayed: true}, refuse(CodeReverted, "", "", strconv.FormatUint(k.revision, 10))
 	}
-	t, err := r.transaction(r.origin(m.cluster.ClusterID), k.revision)
-	if err != nil { // the history keeps what keys refer to, so the memory is damaged
-		panic("fsm: reading the transaction of an idempotency key: " + err.Error())
-	}
+	t := intact(Registry{&m.state, r}.Transaction(k.revision)) // the history keeps what keys refer to
 	result.Transaction = &t
 	switch op := c.Op.(type) {
-	case Bump, Batch, Commit, Revert:
+	case Bump, Batch, Commit, Revert, Record:
 		result.Entities = r.entitiesAfter(t.Changes)
 	case Put:
 		op.Entity.CurrentVersion = t.Changes[0].NewVersion
-		result.Entities = []Entity{op.Entity}
+		result.Entities = []Entity{r.inherit(op.Entity)}
 	}
 	return result, nil
 }
@@ -179,8 +176,7 @@ func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
 func (r *registry) entitiesAfter(changes []Change) []Entity {
 	entities := make([]Entity, len(changes))
 	for i, c := range changes {
-		s, _ := r.slots.Get(c.EntityID) // slots are never removed
-		entities[i] = *s.def
+		entities[i] = *r.slot(c.EntityID).def
 		entities[i].CurrentVersion = c.NewVersion
 	}
 	return entities

@@ -23,6 +23,7 @@ const (
 	kindAllowAccess  Kind = 19
 	kindRevokeAccess Kind = 20
 	kindRotateKey    Kind = 21
+	KindRecord       Kind = 22
 
 	maxKind Kind = 63 // the history uses the higher bits as flags
 )
@@ -67,6 +68,8 @@ func (k Kind) spec() spec {
 		return spec{"revert", 4, VerbBump, onRegistry, decodeRevert}
 	case KindApply:
 		return spec{"apply", 5, VerbWrite, onAnyRegistry, decodeApply}
+	case KindRecord:
+		return spec{"record", 6, VerbBump, onRegistry, decodeRecord}
 	case kindGenesis:
 		return spec{"genesis", 1, VerbAdmin, onCluster, decodeGenesis}
 	case kindLead:

@@ -13,12 +13,23 @@ package fsm
 //	3  0.1.0    a cascade does not finish pre-releases; ETags name the cluster
 //	4  0.1.0    all scopes of npm, exact versions, reservations, reverts
 //	5  0.1.0    tokens and trusts; the signing key can change; dependencies; apply; more than 64 files, and their steps
+//	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire
 //
 // A level that was released does not change any more. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
-const MaxLevel = 5
+const MaxLevel = 6
+
+// The feature levels at which a rule changed. The earlier rules remain for old log entries and mixed clusters.
+const (
+	keepPrereleasesLevel = 3
+
+	// LedgerLevel is the feature level from which every registry has a complete ledger.
+	LedgerLevel = 6
+)
 
 // Upgrade raises the level of the state. It never lowers it. The leader proposes it when all members
 // support the new level. A build that does not support the level stops at this command.
+//
+// Reaching [LedgerLevel] takes one Upgrade for each step of the backfill, so the leader repeats the command.
 type Upgrade struct{ Level uint64 }
 
 // Level returns the level that the state must have before a node may propose the command. Older builds
@@ -36,3 +47,10 @@ func (u Upgrade) encode(e *encoder) {
 }
 
 func decodeUpgrade(d *decoder) Op { return Upgrade{d.uint()} }
+
+func (m *Machine) upgrade(level uint64) {
+	if m.level < LedgerLevel && level >= LedgerLevel && !m.backfill() {
+		level = LedgerLevel - 1
+	}
+	m.level = max(m.level, level)
+}

@@ -208,7 +208,7 @@ func TestReach(t *testing.T) {
 		want int
 	}{
 		{bump("", true), 401},
-		{bump("root", true), 401}, // 391 in fact, but so many count as the whole registry
+		{bump("root", true), 391},
 		{bump("root", false), 1},
 		{bump("e5", true), 1},
 		{bump("none", true), 1},

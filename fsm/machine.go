@@ -30,8 +30,9 @@ type Machine struct {
 
 	reservationKeys map[keyName]reservationName // the keys that made reservations
 
-	epoch   uint64 // grows with each view: what is older is copied before it is changed
-	maxKeys uint64 // MaxKeys, except in tests
+	epoch        uint64 // grows with each view: what is older is copied before it is changed
+	maxKeys      uint64 // MaxKeys, except in tests
+	backfillStep int    // likewise
 }
 
 // New returns the machine of a cluster that has not been founded.
@@ -42,6 +43,7 @@ func New() *Machine {
 
 		reservationKeys: make(map[keyName]reservationName),
 		maxKeys:         MaxKeys,
+		backfillStep:    backfillStep,
 		epoch:           1,
 	}
 }
@@ -101,7 +103,7 @@ func (m *Machine) apply(c *Command) Result {
 	case Lead:
 		return Result{}
 	case Upgrade:
-		m.level = max(m.level, op.Level)
+		m.upgrade(op.Level)
 		return Result{}
 	case Genesis:
 		if problems := c.Check(); problems != nil {
@@ -162,7 +164,7 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	switch {
 	case refusal == nil && c.Kind() == KindReserve:
 		m.keepReservationKey(name, hash, c.Registry, result.Revision)
-	case refusal == nil && result.Replayed: // a commit or an abandon that was repeated: the reservation knows its end
+	case refusal == nil && result.Replayed: // the reservation or the ledger remembers the result
 	case refusal == nil || refusal.kept():
 		m.keepKey(name, hash, c, &result, refusal)
 	}
@@ -179,7 +181,7 @@ func (s *state) check(c *Command) *Refusal {
 			return refuse(CodeNotReady, "", strconv.FormatUint(level, 10), strconv.FormatUint(s.level, 10))
 		}
 	}
-	if problems := c.Check(); problems != nil {
+	if problems := c.checkAt(s.level); problems != nil {
 		return refuseShape(problems)
 	}
 	return nil
@@ -248,12 +250,16 @@ func (d *draft) commit() Result {
 	r.revision, r.lastHash, r.stamp = t.Revision, t.Hash, t.Timestamp
 	r.causes = r.causes || t.causes()
 	r.history.append(t)
+	if l := r.ledger; l != nil && (l.backfill == nil || l.backfill.next == t.Revision) {
+		l.essential = l.essential || d.c.Level() >= LedgerLevel
+		posting{l, d.view(), t, d.mayFree}.post()
+	}
 	m.trim(r)
 	m.rehash(r)
 	return Result{Revision: t.Revision, Transaction: t}
 }
 
-// trim drops the history that the cluster need not keep, except for what idempotency keys refer to.
+// trim drops the history that the cluster need not keep, except for what idempotency keys or a backfill need.
 func (m *Machine) trim(r *registry) {
 	keep := m.cluster.HistoryKeep
 	if keep == 0 || r.revision <= keep {
@@ -263,15 +269,21 @@ func (m *Machine) trim(r *registry) {
 	if r.keys.living > 0 {
 		oldest = min(oldest, r.keys.floor+1)
 	}
+	if r.ledger != nil && r.ledger.backfill != nil {
+		return
+	}
 	if oldest > r.oldest {
 		r.oldest = oldest
 		r.history.drop(oldest)
-		m.forgetReservations(r)
+		m.expireHolds(r)
 	}
 }
 
 // insert makes a registry part of the state.
 func (m *Machine) insert(r *registry) {
+	if m.level >= LedgerLevel {
+		r.ledger = newLedger()
+	}
 	m.names = append(m.names, r.id)
 	m.registries.Set(r.id, r)
 	m.sum.add(r.sum)
@@ -289,9 +301,9 @@ func (m *Machine) writable(r *registry) *registry {
 	return r
 }
 
-// rehash updates the state hash after the registry's own fields have changed.
-func (m *Machine) rehash(r *registry) {
-	m.sum.sub(r.sum)
+// rehash updates the state hash after the registry's own fields or its ledger have changed.
+func (s *state) rehash(r *registry) {
+	s.sum.sub(r.sum)
 	r.sum = r.hash()
-	m.sum.add(r.sum)
+	s.sum.add(r.sum)
 }

@@ -96,12 +96,12 @@ func (op Migrate) execute(d *draft) (Result, *Refusal) {
 	}
 	d.begin()
 	for i := range op.Entities {
-		e := &op.Entities[i]
+		e := new(d.r.inherit(op.Entities[i]))
 		d.set(e.ID, newSlot(d.r.id, e, revisions{}))
 	}
 	d.t.Changes = make([]Change, 0, len(op.Entities))
-	d.r.below(d.r.children, "", func(s *slot) {
+	for s := range d.r.descendants() {
 		d.t.Changes = append(d.t.Changes, Change{EntityID: s.def.ID, NewVersion: s.version, DisplayName: s.def.DisplayName, Type: s.def.Type})
-	})
+	}
 	return d.commit(), nil
 }

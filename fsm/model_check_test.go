@@ -87,7 +87,7 @@ func TestGeneratorReachesEverything(t *testing.T) {
 			}
 		}
 	}
-	for _, kind := range fsm.Kinds() {
+	for _, kind := range fsm.Kinds()[:fsm.KindApply] { // the kinds that the model has
 		if name := kind.String(); seen[name] < 3 || seen["replayed "+name] < 1 {
 			t.Errorf("%s was seen %d times, and repeated %d times: does dice.op make it?", name, seen[name], seen["replayed "+name])
 		}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/tesd/tesd/internal/version"
+
 // Put creates or replaces an entity. With an empty CurrentVersion the entity keeps its version.
 type Put struct {
 	Entity     Entity
@@ -15,6 +17,8 @@ func (Delete) kind() Kind { return KindDelete }
 
 func (op Put) entityID() string    { return op.Entity.ID }
 func (op Delete) entityID() string { return op.EntityID }
+
+func (op Put) named(r Registry) []string { return r.namedByWrite(op.Entity) }
 
 func (op Put) check(c *checker)    { c.problems = append(c.problems, op.Entity.Check()...) }
 func (op Delete) check(c *checker) { c.err("entityId", CheckEntityID(op.EntityID)) }
@@ -39,9 +43,9 @@ func (op Delete) appendRequest(dst []byte) []byte {
 }
 
 func (op Put) execute(d *draft) (Result, *Refusal) {
-	e := op.Entity
+	e := d.r.inherit(op.Entity)
 	old := d.r.live(e.ID)
-	if refusal := d.r.checkPut(&e, old, op.CreateOnly); refusal != nil {
+	if refusal := d.r.checkPut(d.m.level, &e, old, op.CreateOnly); refusal != nil {
 		return Result{}, refusal
 	}
 	change := Change{EntityID: e.ID, NewVersion: e.CurrentVersion, DisplayName: e.DisplayName, Type: e.Type}
@@ -66,7 +70,7 @@ func (op Put) execute(d *draft) (Result, *Refusal) {
 
 // checkPut compares the new entity with the one that it replaces, if there is one, and with the rest
 // of the registry.
-func (r *registry) checkPut(e *Entity, old *slot, createOnly bool) *Refusal {
+func (r *registry) checkPut(level uint64, e *Entity, old *slot, createOnly bool) *Refusal {
 	gone, known := r.slots.Get(e.ID)
 	switch {
 	case old != nil && createOnly:
@@ -85,6 +89,14 @@ func (r *registry) checkPut(e *Entity, old *slot, createOnly bool) *Refusal {
 	var report Report
 	if old == nil {
 		report.checkVersion(e)
+	} else if _, err := e.scheme().Parse(old.version); err != nil {
+		report.fail(FindingBadVersion, e.ID, "the new scheme must be able to read the current version, but %v", err)
+	}
+	for id := range childrenOf(r.groups, e.group()) {
+		if id != e.ID {
+			report.checkSameScheme(e, r.live(id).def)
+			break
+		}
 	}
 	report.checkLink(e)
 	report.checkFiles(e)
@@ -94,14 +106,25 @@ func (r *registry) checkPut(e *Entity, old *slot, createOnly bool) *Refusal {
 		return refuseContent(e.ID, report.Errors)
 	}
 	if known && old == nil {
-		last, _ := ParseVersion(gone.version) // versions in the state can be parsed
-		if v, _ := ParseVersion(e.CurrentVersion); v.Compare(last) <= 0 {
-			refusal := refuse(CodeVersionConflict, e.ID, e.CurrentVersion, gone.version)
-			refusal.Deleted = true
-			return refusal
-		} else if r.isGiven(e.ID, v) {
-			return refuse(CodeVersionTaken, e.ID, "", e.CurrentVersion)
-		}
+		return r.checkReturn(level, e, gone, false)
+	}
+	return nil
+}
+
+// checkReturn checks the version at which a deleted entity is created again. It must be free and above the last one,
+// or, if resume is set, equal to it.
+func (r *registry) checkReturn(level uint64, e *Entity, gone *slot, resume bool) *Refusal {
+	v, err := e.scheme().Parse(e.CurrentVersion)
+	if err != nil {
+		return nil // checkVersion reports it
+	}
+	switch order := v.Compare(version.Adopt(e.scheme(), gone.version)); {
+	case order < 0, order == 0 && !resume:
+		refusal := refuse(CodeVersionConflict, e.ID, e.CurrentVersion, gone.version)
+		refusal.Deleted = true
+		return refusal
+	case order > 0 && r.allocated(level, gone, gone.parse(e.CurrentVersion)):
+		return refuse(CodeVersionTaken, e.ID, "", e.CurrentVersion)
 	}
 	return nil
 }
@@ -143,7 +166,7 @@ func (op Delete) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refuse(CodeHasChildren, op.EntityID, "", f.def.ID)
 	}
 	d.begin()
-	d.t.Changes = []Change{{EntityID: op.EntityID, OldVersion: old.version, DisplayName: old.def.DisplayName, Type: old.def.Type}}
+	d.t.Changes = []Change{old.change("")}
 	d.set(op.EntityID, old.deleted(d.r.id))
 	return d.commit(), nil
 }

@@ -21,17 +21,30 @@ func (b Batch) reach(r *registry) (sum int) {
 	return sum
 }
 
-// reach counts a cascade of more than a few hundred entities as the whole registry.
+// reach counts a cascade of more than maxReach entities as the whole registry.
 func (b Bump) reach(r *registry) int {
-	if b.EntityID == "" || b.Cascade && r.dependents.Len() > 0 {
+	const maxReach = 1024
+	if b.EntityID == "" && b.Targets == nil {
 		return r.entities
 	}
-	moved := []string{b.EntityID}
-	for i := 0; b.Cascade && i < len(moved); i++ {
-		for child := range childrenOf(r.linked, moved[i]) {
-			if moved = append(moved, child); len(moved) > typicalReach {
-				return r.entities
+	var moved []string
+	seen := make(map[string]bool)
+	add := func(id string) bool {
+		if s := r.live(id); s != nil && !seen[id] {
+			for _, member := range r.members(s) {
+				moved, seen[member.def.ID] = append(moved, member.def.ID), true
 			}
+		}
+		return len(moved) <= maxReach
+	}
+	for _, t := range b.targets() {
+		add(t.EntityID)
+	}
+	for i := 0; b.Cascade && i < len(moved); i++ {
+		childrenOf(r.linked, moved[i])(add)
+		r.dependentsOf(moved[i])(func(d dependent) bool { return add(d.def.ID) })
+		if len(moved) > maxReach {
+			return r.entities
 		}
 	}
 	return len(moved)

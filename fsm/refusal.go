@@ -12,31 +12,33 @@ type Code string
 
 // The codes of refusals.
 const (
-	CodeInvalidRequest   Code = "INVALID_REQUEST"        // the command's shape is wrong
-	CodeRegistryNotFound Code = "REGISTRY_NOT_FOUND"     // no registry of that id
-	CodeEntityNotFound   Code = "ENTITY_NOT_FOUND"       // no entity of that id, or none at all
-	CodeVersionConflict  Code = "VERSION_CONFLICT"       // the version is not the expected one
-	CodeEntityExists     Code = "ENTITY_EXISTS"          // a create-only put of what exists
-	CodeHasChildren      Code = "HAS_CHILDREN"           // a delete of a parent
-	CodeRevisionMismatch Code = "REVISION_MISMATCH"      // the registry is not at the expected revision
-	CodeKeyReused        Code = "IDEMPOTENCY_KEY_REUSED" // the key was used for another request
-	CodeRegistryInvalid  Code = "REGISTRY_INVALID"       // the content breaks the rules; see the findings
-	CodeVersionOverflow  Code = "VERSION_OVERFLOW"       // a bump would exceed 2^63-1
-	CodeVersionTaken     Code = "VERSION_TAKEN"          // the version was given before, or is not above the current one
-	CodeNotPrerelease    Code = "NOT_A_PRERELEASE"       // a release of a final version
-	CodeReverted         Code = "REVERTED"               // the transaction was taken back
-	CodeNoReservation    Code = "RESERVATION_NOT_FOUND"  // no reservation of that number
-	CodeReservationEnded Code = "RESERVATION_ENDED"      // the reservation was committed or released
-	CodeNoRevision       Code = "REVISION_NOT_FOUND"     // no transaction of that revision
-	CodeCompacted        Code = "REVISION_COMPACTED"     // the transaction is older than the history that is kept
-	CodeTooLarge         Code = "PAYLOAD_TOO_LARGE"      // a limit of the registry or cluster is reached
-	CodeTooMany          Code = "TOO_MANY_REQUESTS"      // the idempotency table is full of young keys
-	CodeUnauthenticated  Code = "UNAUTHENTICATED"        // the caller has no valid token
-	CodeForbidden        Code = "FORBIDDEN"              // the token does not allow it
-	CodeNameTaken        Code = "NAME_TAKEN"             // another token or trust has the name
-	CodeNoGrant          Code = "NOT_FOUND"              // no token or trust of that name
-	CodeLastAdmin        Code = "LAST_ADMIN"             // nobody could administer the cluster any more
-	CodeNotReady         Code = "NOT_READY"              // the cluster is not founded yet, or its level is too low
+	CodeInvalidRequest    Code = "INVALID_REQUEST"        // the command's shape is wrong
+	CodeRegistryNotFound  Code = "REGISTRY_NOT_FOUND"     // no registry of that id
+	CodeEntityNotFound    Code = "ENTITY_NOT_FOUND"       // no entity of that id, or none at all
+	CodeVersionConflict   Code = "VERSION_CONFLICT"       // the version is not the expected one
+	CodeEntityExists      Code = "ENTITY_EXISTS"          // a create-only put of what exists
+	CodeHasChildren       Code = "HAS_CHILDREN"           // a delete of a parent
+	CodeRevisionMismatch  Code = "REVISION_MISMATCH"      // the registry is not at the expected revision
+	CodeKeyReused         Code = "IDEMPOTENCY_KEY_REUSED" // the key was used for another request
+	CodeRegistryInvalid   Code = "REGISTRY_INVALID"       // the content breaks the rules; see the findings
+	CodeVersionOverflow   Code = "VERSION_OVERFLOW"       // a bump would exceed 2^63-1
+	CodeVersionTaken      Code = "VERSION_TAKEN"          // the version was given before, or is not above the current one
+	CodeNotPrerelease     Code = "NOT_A_PRERELEASE"       // a release of a final version
+	CodeReverted          Code = "REVERTED"               // the transaction was taken back
+	CodeNoReservation     Code = "RESERVATION_NOT_FOUND"  // no reservation of that number
+	CodeReservationEnded  Code = "RESERVATION_ENDED"      // the reservation was committed or released
+	CodeReservationShared Code = "RESERVATION_SHARED"     // another run may hold the reservation's versions
+	CodeLineNotFound      Code = "LINE_NOT_FOUND"         // a line such as 1.4.x has no release
+	CodeNoRevision        Code = "REVISION_NOT_FOUND"     // no transaction of that revision
+	CodeCompacted         Code = "REVISION_COMPACTED"     // the transaction is older than the history that is kept
+	CodeTooLarge          Code = "PAYLOAD_TOO_LARGE"      // a limit of the registry or cluster is reached
+	CodeTooMany           Code = "TOO_MANY_REQUESTS"      // the idempotency table is full of young keys
+	CodeUnauthenticated   Code = "UNAUTHENTICATED"        // the caller has no valid token
+	CodeForbidden         Code = "FORBIDDEN"              // the token does not allow it
+	CodeNameTaken         Code = "NAME_TAKEN"             // another token or trust has the name
+	CodeNoGrant           Code = "NOT_FOUND"              // no token or trust of that name
+	CodeLastAdmin         Code = "LAST_ADMIN"             // nobody could administer the cluster any more
+	CodeNotReady          Code = "NOT_READY"              // the cluster is not founded yet, or its level is too low
 )
 
 // Refusal says why a command was refused. The command changed nothing, except that its idempotency key
@@ -55,6 +57,9 @@ type Refusal struct {
 
 // Error describes the refusal.
 func (r *Refusal) Error() string {
+	if len(r.Findings) == 1 && r.Findings[0].Code == string(r.Code) { // see because
+		return r.Findings[0].Message
+	}
 	switch r.Code {
 	case CodeInvalidRequest:
 		if len(r.Problems) == 0 {
@@ -95,7 +100,7 @@ func (r *Refusal) Error() string {
 	case CodeVersionOverflow:
 		return fmt.Sprintf("version %q of %q cannot be raised: %v", r.Actual, r.EntityID, ErrOverflow)
 	case CodeVersionTaken:
-		return fmt.Sprintf("version %s of %q was given before, or is not above the current version: choose a higher one", r.Actual, r.EntityID)
+		return fmt.Sprintf("version %s of %q is already allocated or is not above the current version: choose a higher one, or use --from for an older line", r.Actual, r.EntityID)
 	case CodeNotPrerelease:
 		if r.Actual == "" {
 			return "there is no pre-release to finish"
@@ -107,6 +112,8 @@ func (r *Refusal) Error() string {
 		return fmt.Sprintf("registry %q has no reservation %s", r.Registry, r.Actual)
 	case CodeReservationEnded:
 		return fmt.Sprintf("reservation %s has ended: make a new one, or revert its commit", r.Actual)
+	case CodeReservationShared:
+		return fmt.Sprintf("another run may have received the versions of reservation %s, so they cannot be reused", r.Actual)
 	case CodeNoRevision:
 		return fmt.Sprintf("registry %q has no revision %s", r.Registry, r.Actual)
 	case CodeCompacted:
@@ -156,6 +163,20 @@ func refuseShape(problems []Problem) *Refusal {
 	return &Refusal{Code: CodeInvalidRequest, Item: -1, Problems: problems}
 }
 
+// because replaces the general message of the code. It is stored as a finding, so that idempotency keys keep it.
+// Use it only for refusals that cannot occur below [LedgerLevel].
+func (r *Refusal) because(format string, args ...any) *Refusal {
+	r.Findings = []Finding{{string(r.Code), r.EntityID, fmt.Sprintf(format, args...)}}
+	return r
+}
+
+// refuseField refuses a field that does not suit an entity.
+func refuseField(s *slot, path string, err error) *Refusal {
+	refusal := refuse(CodeInvalidRequest, s.def.ID, "", "")
+	refusal.Problems = []Problem{{path, err.Error()}}
+	return refusal
+}
+
 func refuseContent(entityID string, findings []Finding) *Refusal {
 	return &Refusal{Code: CodeRegistryInvalid, EntityID: entityID, Item: -1, Findings: findings}
 }
@@ -182,7 +203,7 @@ func (r *Refusal) kept() bool {
 		return slices.Equal(r.Problems, versionIsRequired())
 	case CodeRegistryNotFound, CodeEntityNotFound, CodeVersionConflict, CodeEntityExists, CodeHasChildren,
 		CodeRevisionMismatch, CodeRegistryInvalid, CodeVersionOverflow, CodeVersionTaken, CodeNotPrerelease, CodeReverted,
-		CodeNoReservation, CodeReservationEnded, CodeNoRevision:
+		CodeNoReservation, CodeReservationEnded, CodeNoRevision, CodeLineNotFound:
 		return true
 	}
 	return false

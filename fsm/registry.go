@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/version"
 	"github.com/tidwall/btree"
 )
 
@@ -23,11 +24,13 @@ type registry struct {
 	slots    *btree.Map[string, *slot]    // by entity id
 	children *btree.Map[string, struct{}] // all children, by childKey
 	linked   *btree.Map[string, struct{}] // children that are linked to their parent, by childKey
+	groups   *btree.Map[string, struct{}] // members, by childKey with the group as the parent
 
 	dependents *btree.Map[string, dependent] // by childKey, with what they follow as the parent
 	causes     bool                          // the history has changes with a cause
 
 	holds   *holds
+	ledger  *ledger // nil until the upgrade to LedgerLevel begins
 	history history
 	eras    []era // oldest first; empty unless the cluster was made from a backup
 	keys    heldKeys
@@ -46,6 +49,7 @@ type slot struct {
 	def     *Entity // without CurrentVersion
 	gone    bool    // the entity was deleted
 	digest  Hash    // of def
+	scheme  version.Scheme
 	version string
 	revs    revisions
 	sum     Hash // what the slot adds to the state hash
@@ -55,7 +59,7 @@ func newSlot(registryID string, e *Entity, revs revisions) *slot {
 	def := *e
 	def.CurrentVersion = ""
 	digest := newDigest("tesd entity").bytes(def.AppendJSON(nil)).sum()
-	s := &slot{def: &def, digest: digest, version: e.CurrentVersion, revs: revs}
+	s := &slot{def: &def, digest: digest, scheme: e.scheme(), version: e.CurrentVersion, revs: revs}
 	s.sum = s.hash(registryID)
 	return s
 }
@@ -70,6 +74,20 @@ func (s *slot) entity() Entity {
 	return e
 }
 
+// parse parses a version that the entity has or has had.
+func (s *slot) parse(text string) version.Version { return version.Adopt(s.scheme, text) }
+
+// advances reports whether a released version would become the current one.
+func (s *slot) advances(text string) bool {
+	v, err := s.scheme.Parse(text)
+	return !s.gone && err == nil && v.Compare(s.parse(s.version)) > 0
+}
+
+// change returns the change from the current version to next.
+func (s *slot) change(next string) Change {
+	return Change{EntityID: s.def.ID, OldVersion: s.version, NewVersion: next, DisplayName: s.def.DisplayName, Type: s.def.Type}
+}
+
 func (s *slot) withVersion(registryID, version string) *slot {
 	next := *s
 	next.version = version
@@ -81,7 +99,7 @@ func (s *slot) withVersion(registryID, version string) *slot {
 // limit on how many entities come and go.
 func (s *slot) deleted(registryID string) *slot {
 	def := *s.def
-	def.Files, def.Description, def.DependsOn = nil, "", nil
+	def.Files, def.Description, def.DependsOn, def.Group = nil, "", nil, nil
 	def.CurrentVersion = s.version
 	next := newSlot(registryID, &def, s.revs)
 	next.gone = true
@@ -95,6 +113,7 @@ func newRegistry(id string, ordinal uint32) *registry {
 		slots:    btree.NewMap[string, *slot](0),
 		children: btree.NewMap[string, struct{}](0),
 		linked:   btree.NewMap[string, struct{}](0),
+		groups:   btree.NewMap[string, struct{}](0),
 
 		dependents: btree.NewMap[string, dependent](0),
 	}
@@ -111,12 +130,28 @@ func (r *registry) clone(epoch uint64) *registry {
 	c.linked = r.linked.Copy()
 	c.dependents = r.dependents.Copy()
 	c.holds = r.holds.clone()
+	c.groups = r.groups.Copy()
+	c.ledger = r.ledger.clone()
 	return &c
 }
 
 func (r *registry) hash() Hash {
-	return newDigest("tesd registry").string(r.id).uint(uint64(r.ordinal)).uint(r.revision).bytes(r.lastHash[:]).
-		uint(uint64(r.stamp)).uint(r.oldest).uint(r.keys.living).uint(r.keys.floor).sum()
+	d := newDigest("tesd registry").string(r.id).uint(uint64(r.ordinal)).uint(r.revision).bytes(r.lastHash[:]).
+		uint(uint64(r.stamp)).uint(r.oldest).uint(r.keys.living).uint(r.keys.floor)
+	if r.needsLedger() {
+		d = d.bytes(new(r.ledger.hash())[:])
+	}
+	return d.sum()
+}
+
+// needsLedger reports whether the ledger holds more than a backfill could rebuild. Until then it is an index of the
+// history, which neither backups nor the state hash include.
+func (r *registry) needsLedger() bool { return r.ledger != nil && (r.ledger.essential || r.oldest > 1) }
+
+// slot returns the slot of an entity that exists or has been deleted, or nil.
+func (r *registry) slot(id string) *slot {
+	s, _ := r.slots.Get(id)
+	return s
 }
 
 // live returns the slot of an entity, or nil if the entity does not exist.
@@ -137,10 +172,14 @@ func (r *registry) set(id string, s *slot) (oldSum Hash) {
 			return oldSum
 		}
 	}
+	if ok && old.def.Scheme != s.def.Scheme {
+		r.ledger.rekey(s)
+	}
 	if ok && !old.gone {
 		key := childKey(old.def.ParentVersionID, id)
 		r.children.Delete(key)
 		r.linked.Delete(key)
+		r.groups.Delete(childKey(old.def.group(), id))
 		r.setDependent(old.def, false)
 		r.entities--
 	}
@@ -149,6 +188,9 @@ func (r *registry) set(id string, s *slot) (oldSum Hash) {
 		r.children.Set(key, struct{}{})
 		if s.def.UpdateStrategy == LinkedToParent {
 			r.linked.Set(key, struct{}{})
+		}
+		if s.def.Group != nil {
+			r.groups.Set(childKey(*s.def.Group, id), struct{}{})
 		}
 		r.setDependent(s.def, true)
 		r.entities++
@@ -175,19 +217,18 @@ func childrenOf(index *btree.Map[string, struct{}], parent string) iter.Seq[stri
 	}
 }
 
-// below visits all descendants that an index has for an entity: parents before their children, and
-// siblings by id. It does not recurse, because a chain may be as long as the registry is large.
-func (r *registry) below(index *btree.Map[string, struct{}], parent string, visit func(s *slot)) {
-	var stack []string
-	push := func(id string) {
-		top := len(stack)
-		stack = slices.AppendSeq(stack, childrenOf(index, id))
-		slices.Reverse(stack[top:])
-	}
-	for push(parent); len(stack) > 0; {
-		id := stack[len(stack)-1]
-		stack = stack[:len(stack)-1]
-		visit(r.live(id))
-		push(id)
+// descendants iterates over all entities: parents before their children, siblings by id. It does not recurse, because
+// a chain can be as long as the registry is large.
+func (r *registry) descendants() iter.Seq[*slot] {
+	return func(yield func(*slot) bool) {
+		for stack := []string{""}; len(stack) > 0; {
+			top := len(stack) - 1
+			id := stack[top]
+			if id != "" && !yield(r.live(id)) {
+				return
+			}
+			stack = slices.AppendSeq(stack[:top], childrenOf(r.children, id))
+			slices.Reverse(stack[top:])
+		}
 	}
 }

@@ -45,6 +45,8 @@ type snapshotReader struct {
 	current *registry // to which slots and blocks belong
 	next    uint64    // revision with which its next block must start
 	last    Hash      // of the transaction before; zero if it was not computed
+
+	ledgerHash Hash // that its ledger must have
 }
 
 func (s *snapshotReader) read() error {
@@ -114,6 +116,10 @@ func (s *snapshotReader) take(kind byte, d *decoder) error {
 		return s.block(d)
 	case sectionHolds:
 		return s.holds(d)
+	case sectionLedger:
+		return s.ledger(d)
+	case sectionPages:
+		return s.pages(d)
 	case sectionKeys:
 		return s.keys(d)
 	case sectionAccess:
@@ -243,12 +249,12 @@ func (s *snapshotReader) block(d *decoder) error {
 		if err != nil {
 			return err
 		}
-		for _, changes := range [][]Change{t.Changes, t.Reserved} {
-			for i := range changes {
-				if sl, ok := r.slots.Get(changes[i].EntityID); ok {
-					sl.revs.append(t.Revision, r.oldest)
-				}
+		for _, c := range t.Versions() {
+			sl := r.slot(c.EntityID)
+			if sl == nil {
+				return fmt.Errorf("revision %d has an unknown entity", t.Revision)
 			}
+			sl.revs.append(t.Revision, r.oldest)
 		}
 		r.causes = r.causes || t.causes()
 		s.next, s.last = t.Revision+1, t.Hash
@@ -260,7 +266,7 @@ func (s *snapshotReader) block(d *decoder) error {
 func (s *snapshotReader) holds(d *decoder) error {
 	r := s.current
 	if r == nil || s.m.level < 4 {
-		return errors.New("a holds in the wrong place")
+		return errors.New("reservations in the wrong place")
 	}
 	draft := draft{m: s.m, r: r}
 	draft.needHolds()
@@ -273,8 +279,10 @@ func (s *snapshotReader) holds(d *decoder) error {
 				return errMalformed
 			}
 			draft.addRun(run{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last})
-		case recordReservation:
-			if err := s.reservation(&draft, decodeReservation(d)); err != nil {
+		case recordReservation, recordExclusive:
+			v := decodeReservation(d)
+			v.exclusive = kind == recordExclusive
+			if err := s.reservation(&draft, v); err != nil {
 				return err
 			}
 		case recordRevert:
@@ -296,7 +304,7 @@ func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	case v.data == nil && v.number < d.r.oldest:
 		return fmt.Errorf("the transaction of reservation %d is missing", v.number)
 	case v.data != nil:
-		t, err := d.r.reserved(d.r.origin(s.m.cluster.ClusterID), v)
+		t, err := v.transaction()
 		if err != nil {
 			return fmt.Errorf("reservation %d: %w", v.number, err)
 		}
@@ -313,10 +321,45 @@ func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	return nil
 }
 
+func (s *snapshotReader) ledger(d *decoder) error {
+	r := s.current
+	if r == nil || r.ledger != nil || s.m.level < LedgerLevel-1 {
+		return errors.New("a ledger in the wrong place")
+	}
+	r.ledger, s.ledgerHash = newLedger(), d.hash()
+	if r.ledger.ordinals, r.ledger.essential = d.uint(), d.bool(); d.bool() {
+		b := &backfill{d.uint(), d.uint(), d.string(), d.uint()}
+		if s.m.level >= LedgerLevel || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
+			return errors.New("the backfill does not match the history")
+		}
+		r.ledger.backfill = b
+	}
+	return d.err
+}
+
+func (s *snapshotReader) pages(d *decoder) (err error) {
+	r := s.current
+	if r == nil || r.ledger == nil {
+		return errors.New("pages without a ledger")
+	}
+	for len(d.buf) > 0 && err == nil {
+		err = r.ledger.records.appendPage(d.string(), bytes.Clone(d.bytes()), func(key string, value []byte) {
+			r.ledger.sum.add(hashRecord(key, value))
+		})
+	}
+	return err
+}
+
 // endRegistry checks the current registry, which is complete.
 func (s *snapshotReader) endRegistry() error {
 	r := s.current
-	if r == nil || r.revision == 0 {
+	if r == nil {
+		return nil
+	}
+	if r.ledger == nil && s.m.level >= LedgerLevel || r.ledger != nil && r.ledger.hash() != s.ledgerHash {
+		return fmt.Errorf("the ledger of registry %s is missing or does not match its hash", quoteShort(r.id))
+	}
+	if s.m.rehash(r); r.revision == 0 {
 		return nil
 	}
 	if s.next != r.revision+1 || s.last != r.lastHash {
@@ -332,7 +375,7 @@ func (r *registry) checkContent() error {
 	r.slots.Scan(func(id string, s *slot) bool {
 		if problems := s.def.Check(); problems != nil {
 			fault = fmt.Errorf("entity %s: %s: %s", quoteShort(id), problems[0].Path, problems[0].Message)
-		} else if _, err := ParseVersion(s.version); err != nil {
+		} else if _, err := s.scheme.Parse(s.version); err != nil {
 			fault = fmt.Errorf("entity %s: %w", quoteShort(id), err)
 		}
 		if !s.gone {

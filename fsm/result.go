@@ -8,6 +8,10 @@ type Result struct {
 	Entities    []Entity     // of a bump, batch or put: the entities after each change
 	Refusal     *Refusal     // nil if the command succeeded
 	Replayed    bool         // the result is that of an earlier command with the same idempotency key
+
+	// Allocated holds the earlier version if a [Bump] with Once was repeated. Revision is then that of the first bump,
+	// Replayed is set, and there is no Transaction.
+	Allocated []Change
 }
 
 // resultFormat is the first byte of an encoded result.
@@ -46,6 +50,9 @@ func EncodeResult(dst []byte, r *Result) []byte {
 			e.string(p.Message)
 		}
 	}
+	if r.Allocated != nil {
+		encodeChanges(&e, r.Allocated, false)
+	}
 	return e.buf
 }
 
@@ -67,6 +74,11 @@ func DecodeResult(b []byte) (Result, error) {
 		r.Refusal = decodeRefusal(&d)
 		r.Refusal.Registry, r.Refusal.Expected = d.string(), d.string()
 		r.Refusal.Problems = decodeList(&d, func() Problem { return Problem{Path: d.string(), Message: d.string()} })
+	}
+	if len(d.buf) > 0 {
+		if r.Allocated = decodeChanges(&d, false); r.Allocated == nil {
+			d.fail()
+		}
 	}
 	if err := d.finish(); err != nil {
 		return Result{}, err

@@ -1,6 +1,10 @@
 package fsm
 
-import "strconv"
+import (
+	"cmp"
+	"slices"
+	"strconv"
+)
 
 // Revert takes a bump, a batch or a commit back: the entities that it moved get the versions from before. The numbers stay
 // taken, unless Reuse says that nothing was published. A revert without Reuse can be taken back, too.
@@ -61,15 +65,19 @@ func decodeRevertMark(d *decoder) revertMark {
 	return k
 }
 
-// reverted reports whether a transaction was taken back.
-func (l *holds) reverted(revision uint64) bool {
-	if l == nil {
-		return false
+// mark returns the zero mark for a transaction that has no part in reverts.
+func (h *holds) mark(revision uint64) (mark revertMark) {
+	if h != nil {
+		mark, _ = h.reverts.Get(revision)
 	}
-	mark, ok := l.reverts.Get(revision)
-	if ok && mark.original != 0 {
-		original, _ := l.reverts.Get(mark.original)
-		return original.last != revision
+	return mark
+}
+
+// reverted reports whether a transaction has been reverted.
+func (h *holds) reverted(revision uint64) bool {
+	mark := h.mark(revision)
+	if mark.original != 0 {
+		return h.mark(mark.original).last != revision
 	}
 	return mark.undone
 }
@@ -81,68 +89,65 @@ func (d *draft) mark(revision uint64, mark revertMark) {
 	d.m.sum.add(mark.hash(d.r.id, revision))
 }
 
-func (op Revert) execute(d *draft) (Result, *Refusal) {
-	t, refusal := d.m.revertible(d.r, op)
+func (op Revert) plan(r Registry) (*Plan, *Refusal) {
+	t, refusal := op.target(r)
 	if refusal != nil {
-		return Result{}, refusal
+		return nil, refusal
 	}
-	back, moved := d.r.planRevert(t.Changes)
-	if len(moved) > 0 && (!op.Rest || len(back) == 0) {
-		refusal := refuse(CodeVersionConflict, moved[0].EntityID, "", strconv.Itoa(len(back)))
+	back, moved := r.r.planRevert(t.Changes)
+	plan := &Plan{Changes: back}
+	if t.Allocated != nil {
+		plan.Allocated = slices.Clone(back)
+		for _, c := range t.notCurrent() {
+			c.OldVersion, c.NewVersion, c.Cause = c.NewVersion, c.OldVersion, ""
+			plan.Allocated = append(plan.Allocated, c)
+		}
+	}
+	if rest := max(len(back), len(plan.Allocated)); len(moved) > 0 && (!op.Rest || rest == 0) {
+		refusal := refuse(CodeVersionConflict, moved[0].EntityID, "", strconv.Itoa(rest))
 		refusal.Findings = moved
+		return nil, refusal
+	}
+	return plan.finish(r.r), nil
+}
+
+func (op Revert) execute(d *draft) (Result, *Refusal) {
+	plan, refusal := op.plan(d.view())
+	if refusal != nil {
 		return Result{}, refusal
 	}
 	d.begin()
 	d.needHolds()
-	d.t.Changes = back
-	for _, change := range back {
-		d.set(change.EntityID, d.r.live(change.EntityID).withVersion(d.r.id, change.NewVersion))
-	}
+	t := intact(d.view().reader().transaction(op.Revision))
 	for _, change := range append(t.Changes, t.Reserved...) {
-		version, _ := ParseVersion(change.NewVersion)
 		if op.Reuse {
-			d.free(change.EntityID, version)
+			d.free(change)
 		} else {
-			d.take(change.EntityID, version)
+			d.take(change)
 		}
 	}
-	result := d.commit()
-	result.Entities = d.r.entitiesAfter(back)
-	original, mark := op.Revision, revertMark{undone: true}
-	if t.Kind == KindRevert {
-		revert, _ := d.r.holds.reverts.Get(op.Revision)
-		original = revert.original
-		mark, _ = d.r.holds.reverts.Get(original)
-		mark.undone = !mark.undone
-	}
-	mark.last = result.Revision
-	d.mark(original, mark)
-	d.mark(result.Revision, revertMark{original: original, final: op.Reuse})
-	return result, nil
+	original := cmp.Or(d.r.holds.mark(op.Revision).original, op.Revision)
+	d.mark(original, revertMark{last: d.t.Revision, undone: !d.r.holds.mark(original).undone})
+	d.mark(d.t.Revision, revertMark{original: original, final: op.Reuse})
+	return d.commitPlan(plan), nil
 }
 
-// revertible returns the transaction that op takes back.
-func (m *Machine) revertible(r *registry, op Revert) (Transaction, *Refusal) {
-	t, err := r.transaction(r.origin(m.cluster.ClusterID), op.Revision)
-	revision := strconv.FormatUint(op.Revision, 10)
-	switch err {
-	case nil:
-	case ErrNoRevision:
+// target returns the transaction to revert.
+func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
+	switch revision := strconv.FormatUint(op.Revision, 10); {
+	case op.Revision == 0 || op.Revision > r.r.revision:
 		return t, refuse(CodeNoRevision, "", "", revision)
-	case ErrCompacted:
+	case op.Revision < r.r.oldest:
 		return t, refuse(CodeCompacted, "", "", revision)
-	default:
-		panic("fsm: reading the transaction to revert: " + err.Error())
-	}
-	switch {
-	case r.holds.reverted(op.Revision):
+	case r.r.holds.reverted(op.Revision):
 		return t, refuse(CodeReverted, "", "", revision)
+	}
+	switch t = intact(r.Transaction(op.Revision)); {
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
 	case t.Kind != KindRevert:
 		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit and a revert can be taken back"}})
-	}
-	if mark, _ := r.holds.reverts.Get(op.Revision); mark.final {
+	case r.r.holds.mark(op.Revision).final:
 		return t, refuseShape([]Problem{{"revision", "is a revert that released its numbers, which is final"}})
 	}
 	if op.Reuse {
@@ -169,18 +174,21 @@ func (r *registry) planRevert(changes []Change) (back []Change, moved []Finding)
 	}
 	kept := back[:0]
 	for _, change := range back {
-		s, _ := r.slots.Get(change.EntityID) // slots are never removed
-		if !s.gone && s.version == change.OldVersion {
+		s := r.slot(change.EntityID)
+		_, err := s.scheme.Parse(change.NewVersion)
+		if !s.gone && s.version == change.OldVersion && err == nil {
 			change.DisplayName, change.Type = s.def.DisplayName, s.def.Type
 			kept = append(kept, change)
 			continue
 		}
-		now := "it is at " + s.version
+		now := "it is at " + s.version + ", not at " + change.OldVersion
 		if s.gone {
-			now = "it was deleted"
+			now = "it was deleted, not at " + change.OldVersion
+		} else if err != nil {
+			now = "its scheme has changed: " + err.Error()
 		}
 		if len(moved) < maxMoved {
-			moved = append(moved, Finding{FindingMoved, change.EntityID, now + ", not at " + change.OldVersion})
+			moved = append(moved, Finding{FindingMoved, change.EntityID, now})
 		}
 	}
 	return kept, moved

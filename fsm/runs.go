@@ -7,46 +7,9 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// No number is given twice. Versions only rise, so most numbers need no record. A registry remembers those that were
-// reserved and those that a revert took back. With them it knows every number above an entity's version that was given.
-//
-// Each version has a number in a series: 1.2.4 is number 4 of "1.2.#", 1.3.0 number 3 of "1.#.0", and 1.3.0-rc.1 number 1
-// of "1.3.0-rc.#". The registry keeps runs of consecutive numbers, so thousands of reservations of one entity are
-// usually a single run.
-
-// held implements version.Allocations for one entity.
-type held struct {
-	r  *registry
-	id string
-}
-
-func (h held) Has(v version.Version) bool { return h.r.isGiven(h.id, semantic(v)) }
-
-func (h held) Skip(v version.Version) (version.Version, error) {
-	if run, ok := h.r.runOf(h.id, semantic(v)); ok {
-		return v.WithNumber(run.last + 1)
-	}
-	return v, nil
-}
-
-func (r *registry) next(id string, v Version, scope Scope, preid string) (Version, error) {
-	next, err := generic(v).NextFree(version.Step{Scope: scope, Preid: preid}, held{r, id})
-	return semantic(next), err
-}
-
-func generic(v Version) version.Version { return version.Adopt(version.SemVer{}, v.String()) }
-
-func semantic(v version.Version) Version {
-	s, _ := ParseVersion(v.String())
-	return s
-}
-
-func (r *registry) isGiven(id string, v Version) bool {
-	_, ok := r.runOf(id, v)
-	return ok
-}
-
-// run is a run of numbers of one series that were given. Its key in the holds is the series and the first number.
+// A run is a range of consecutive numbers in one series (see version.Version.Series) that were reserved or reverted.
+// Runs let the planner skip thousands of reservations at once. Below [LedgerLevel] they are also the only record of the
+// allocated numbers above an entity's current version.
 type run struct {
 	series      string // with the entity in front
 	first, last uint64
@@ -54,13 +17,13 @@ type run struct {
 
 func (r run) key() string { return string(binary.BigEndian.AppendUint64([]byte(r.series), r.first)) }
 
-func seriesOf(id string, v Version) (series string, number uint64) {
-	name, number := generic(v).Series()
+func seriesOf(id string, v version.Version) (series string, number uint64) {
+	name, number := v.Series()
 	return id + separator + name + separator, number
 }
 
 // runOf returns the run that has this version.
-func (r *registry) runOf(id string, v Version) (run, bool) {
+func (r *registry) runOf(id string, v version.Version) (run, bool) {
 	if r.holds == nil {
 		return run{}, false
 	}
@@ -80,9 +43,9 @@ func (l *holds) runBefore(series string, number uint64) (found run, ok bool) {
 	return found, ok
 }
 
-// take notes that a number was given. It does nothing if that is known.
-func (d *draft) take(id string, v Version) {
-	series, number := seriesOf(id, v)
+// take adds the new version of a change to the runs.
+func (d *draft) take(c Change) {
+	series, number := seriesOf(c.EntityID, d.r.slot(c.EntityID).parse(c.NewVersion))
 	taken := run{series, number, number}
 	if before, ok := d.r.holds.runBefore(series, number); ok && before.last >= number {
 		return
@@ -97,13 +60,14 @@ func (d *draft) take(id string, v Version) {
 	d.addRun(taken)
 }
 
-// free makes a number available again.
-func (d *draft) free(id string, v Version) {
-	found, ok := d.r.runOf(id, v)
-	if !ok {
+// free removes the new version of a change from the runs, if the caller may free it.
+func (d *draft) free(c Change) {
+	v := d.r.slot(c.EntityID).parse(c.NewVersion)
+	found, ok := d.r.runOf(c.EntityID, v)
+	if !ok || !d.mayFree(c.EntityID) {
 		return
 	}
-	_, number := generic(v).Series()
+	_, number := v.Series()
 	d.dropRun(found)
 	if found.first < number {
 		d.addRun(run{found.series, found.first, number - 1})

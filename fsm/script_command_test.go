@@ -32,10 +32,13 @@ func newStage(t *testing.T) *stage {
 //	found [keeping N]                        the cluster's first entry
 //	put ENTITY                               ENTITY is: ID [VERSION] [linked-to-parent PARENT | linked-to-nothing | independent below PARENT]
 //	                                         [after ID STEP]… [type TYPE] [named NAME] [file PATH [pattern RE]] [create-only]
+//	                                         [scheme SCHEME] [group GROUP]
 //	bump SCOPE ID|everything [alone] [expecting VERSION] [because REASON] [preid PREID] [ref REF]
 //	bump to VERSION ID                       an exact version
+//	bump ID=SCOPE|ID=VERSION…                several targets; any bump may have [from VERSION] [once]
+//	record ID VERSION… [ref REF]
 //	reserve …                                like bump
-//	commit N [ref REF], abandon N [reuse]    end a reservation
+//	commit N [ref REF], abandon N [reuse] [exclusive] end a reservation
 //	revert N [rest] [reuse]                  takes revision N back
 //	batch, migrate SOURCE                    with an indented line for each bump or entity, without its verb
 //	apply [pruning]                          likewise
@@ -48,7 +51,7 @@ func newStage(t *testing.T) *stage {
 //	rotate NEW [from OLD], signing-keys      another key signs from then on; shows which signed what
 //	advance DURATION, jump DURATION          time passes, in entries ten minutes apart or at once; jump may go back
 //	snapshot-and-restore, show, history [ID] [after N], receipt N, registries, keys,
-//	reservations [all]
+//	reservations [all], versions [ID] [ref PREFIX], at REVISION
 //
 // Any of them may end with: in REGISTRY, by ACTOR, with-key KEY, if-match REVISION.
 func (s *stage) run(lines []string) {
@@ -75,7 +78,7 @@ func (s *stage) run(lines []string) {
 			s.t.Fatal(err)
 		}
 		s.applyEntry(entry)
-	case "show", "history", "receipt", "registries", "keys", "reservations", "signing-keys":
+	case "show", "history", "receipt", "registries", "keys", "reservations", "versions", "at", "signing-keys":
 		s.tell(verb)
 	case "plan":
 		s.plan(s.command(s.next(), lines[1:]))
@@ -133,7 +136,14 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		c.Op = fsm.Commit{Reservation: s.number(s.next()), Ref: ref}
 	case "abandon":
 		reuse := s.has("reuse")
-		c.Op = fsm.Abandon{Reservation: s.number(s.next()), Reuse: reuse}
+		c.Op = fsm.Abandon{Reservation: s.number(s.next()), Reuse: reuse, Exclusive: s.has("exclusive")}
+	case "record":
+		ref, _ := s.named("ref")
+		var op fsm.Record
+		for id := s.next(); len(s.words) > 0; {
+			op.Versions = append(op.Versions, fsm.Recorded{EntityID: id, Version: s.next(), Ref: ref})
+		}
+		c.Op = op
 	case "revert":
 		rest, reuse := s.has("rest"), s.has("reuse")
 		c.Op = fsm.Revert{Revision: s.number(s.next()), Rest: rest, Reuse: reuse}
@@ -195,6 +205,19 @@ func (s *stage) bump() fsm.Bump {
 	b.Reason, _ = s.named("because")
 	b.Preid, _ = s.named("preid")
 	b.Ref, _ = s.named("ref")
+	b.From, _ = s.named("from")
+	b.Once = s.has("once")
+	if len(s.words) > 0 && strings.Contains(s.words[0], "=") {
+		for b.Targets = new([]fsm.Target); len(s.words) > 0; {
+			id, text, _ := strings.Cut(s.next(), "=")
+			target := fsm.Target{EntityID: id}
+			if target.Scope, _ = fsm.ParseScope(text); target.Scope == 0 {
+				target.Version = text
+			}
+			*b.Targets = append(*b.Targets, target)
+		}
+		return b
+	}
 	var exact bool
 	if b.Version, exact = s.named("to"); exact {
 		b.Cascade = false
@@ -233,6 +256,10 @@ func (s *stage) entity() fsm.Entity {
 	}
 	if kind, ok := s.named("type"); ok {
 		e.Type = fsm.EntityType(kind)
+	}
+	e.Scheme, _ = s.named("scheme")
+	if group, ok := s.named("group"); ok {
+		e.Group = &group
 	}
 	name, named := s.named("named")
 	if path, ok := s.named("file"); ok {

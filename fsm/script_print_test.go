@@ -26,7 +26,12 @@ func (s *stage) answer(result fsm.Result) {
 		s.print("%srevision %d: %s%s", replayed, result.Revision, result.Transaction.Kind, elsewhere(result.Registry))
 		s.changes(result.Transaction.Changes, result.Transaction.Items)
 		s.reserved(result.Transaction.Reserved)
+		for _, c := range result.Transaction.Allocated {
+			s.print("  allocated %s %s → %s", c.EntityID, c.OldVersion, c.NewVersion)
+		}
 		s.checkEntities(result.Transaction.Changes, result.Entities)
+	case result.Allocated != nil:
+		s.print("%s%s from revision %d", replayed, result.Allocated[0].NewVersion, result.Revision)
 	case result.Registry == "":
 		s.print("done")
 	default:
@@ -51,7 +56,9 @@ func (s *stage) refusal(replayed string, r *fsm.Refusal) {
 		s.print("  and %s: %s", r.Problems[i].Path, r.Problems[i].Message)
 	}
 	for _, f := range r.Findings {
-		s.print("  %s %s: %s", f.Code, f.EntityID, f.Message)
+		if f.Message != r.Error() {
+			s.print("  %s %s: %s", f.Code, f.EntityID, f.Message)
+		}
 	}
 }
 
@@ -156,6 +163,25 @@ func (s *stage) tell(what string) {
 		s.history(r)
 	case what == "reservations":
 		s.reservations(r)
+	case what == "versions":
+		s.versions(r)
+	case what == "at":
+		versions, err := r.VersionsAt(s.number(s.next()))
+		s.print("%v %v", versions, err)
+	}
+}
+
+func (s *stage) versions(r fsm.Registry) {
+	var f fsm.VersionFilter
+	if f.Ref, _ = s.named("ref"); len(s.words) > 0 {
+		f.EntityID = s.next()
+	}
+	s.print("versions")
+	for v, err := range r.Versions(f) {
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		s.print("  %s %s %v", v.EntityID, v.Version, strings.Fields(fmt.Sprintln(v.State, v.Revision, v.Ref, v.Reason, v.Cause)))
 	}
 }
 

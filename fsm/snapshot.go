@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+
+	"github.com/tidwall/btree"
 )
 
 // A snapshot begins with snapshotMagic, the digit of the format and a newline. Sections follow. Each has a
@@ -23,14 +25,17 @@ const (
 	sectionBlock    = 4 // a block of its history
 	sectionKeys     = 5 // many idempotency keys
 	sectionEnd      = 6
-	sectionAccess   = 8 // from level 5 on: tokens and trusts, after the head
-	sectionReplaced = 9 // from level 5 on: signing keys that were replaced, after those
-	sectionHolds    = 7 // from level 4 on: given numbers, reservations and reverts of a registry, after its blocks
+	sectionAccess   = 8  // from level 5 on: tokens and trusts, after the head
+	sectionReplaced = 9  // from level 5 on: signing keys that were replaced, after those
+	sectionHolds    = 7  // from level 4 on: given numbers, reservations and reverts of a registry, after its blocks
+	sectionLedger   = 10 // from level 6 on, and during the backfill: the ledger of a registry, after its holds
+	sectionPages    = 11 // many pages of that ledger
 
-	// the records of a holds
+	// the records of sectionHolds
 	recordRun         = 1
 	recordReservation = 2
 	recordRevert      = 3
+	recordExclusive   = 4 // an exclusive reservation; never in a backup
 
 	sectionTarget = 64 << 10  // bytes of a section with many records
 	maxSection    = 512 << 20 // bytes of a section; a forged length may say more
@@ -40,31 +45,48 @@ const (
 // releases can read it too. The new cluster that it becomes raises its level before the first request.
 func (v View) WriteTo(w io.Writer) (int64, error) {
 	s := *v.s
-	s.level = s.contentLevel()
-	return View{&s}.WriteSnapshot(w)
+	if s.level = s.contentLevel(); s.level < LedgerLevel {
+		s.dropLedgers()
+	}
+	return View{&s}.write(w, true)
 }
 
 // contentLevel returns the lowest level that can have the content of the state. Levels 2 and 3 added none.
 func (s *state) contentLevel() (level uint64) {
 	if s.access != nil || s.replaced != nil {
-		return 5
+		level = 5
 	}
-	level = 1
 	s.registries.Scan(func(_ string, r *registry) bool {
 		switch {
+		case s.level >= LedgerLevel && r.needsLedger():
+			level = LedgerLevel
 		case r.dependents.Len() > 0 || r.causes:
-			level = 5
+			level = max(level, 5)
 		case r.holds != nil:
 			level = max(level, 4)
 		}
-		return level < 5
+		return true
 	})
-	return level
+	return max(level, 1)
+}
+
+// dropLedgers removes the ledgers from a copy of a view's state. The backfill rebuilds them after a restore.
+func (s *state) dropLedgers() {
+	registries := s.registries.Values()
+	s.registries = btree.NewMap[string, *registry](0)
+	for _, r := range registries {
+		bare := *r
+		bare.ledger = nil
+		s.rehash(&bare)
+		s.registries.Set(r.id, &bare)
+	}
 }
 
 // WriteSnapshot writes the view with its level, for nodes of the same cluster.
-func (v View) WriteSnapshot(w io.Writer) (int64, error) {
-	s := snapshotWriter{w: bufio.NewWriterSize(w, 128<<10)}
+func (v View) WriteSnapshot(w io.Writer) (int64, error) { return v.write(w, false) }
+
+func (v View) write(w io.Writer, backup bool) (int64, error) {
+	s := snapshotWriter{w: bufio.NewWriterSize(w, 128<<10), backup: backup}
 	format := snapshotFormat
 	if v.s.level == 1 {
 		format = 3
@@ -95,6 +117,7 @@ func (v View) WriteSnapshot(w io.Writer) (int64, error) {
 type snapshotWriter struct {
 	encoder
 	w       *bufio.Writer
+	backup  bool
 	written int64
 	err     error
 }
@@ -171,6 +194,30 @@ func (s *snapshotWriter) registry(r *registry) {
 	if r.holds != nil {
 		s.holds(r.holds)
 	}
+	if r.ledger != nil {
+		s.ledger(r.ledger)
+	}
+}
+
+func (s *snapshotWriter) ledger(l *ledger) {
+	s.fixed(new(l.hash())[:])
+	s.uint(l.ordinals)
+	s.bool(l.essential)
+	s.bool(l.backfill != nil)
+	if b := l.backfill; b != nil {
+		s.uint(b.start)
+		s.uint(b.next)
+		s.string(b.entity)
+		s.uint(b.reservation)
+	}
+	s.end(sectionLedger)
+	l.records.pages.Scan(func(bound string, page []byte) bool {
+		s.string(bound)
+		s.bytes(page)
+		s.endAbove(sectionTarget-1, sectionPages)
+		return s.err == nil
+	})
+	s.endAbove(0, sectionPages)
 }
 
 // holds writes one record after the other. Each begins with a byte that says what it is.
@@ -183,7 +230,11 @@ func (s *snapshotWriter) holds(l *holds) {
 		return s.err == nil
 	})
 	l.reservations.Scan(func(_ uint64, v *reservation) bool {
-		s.byte(recordReservation)
+		if v.exclusive && !s.backup { // its key may be replayed after the backup
+			s.byte(recordExclusive)
+		} else {
+			s.byte(recordReservation)
+		}
 		v.encode(&s.encoder)
 		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
@@ -195,7 +246,7 @@ func (s *snapshotWriter) holds(l *holds) {
 		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
-	s.end(sectionHolds) // may be empty: it says that there is a holds
+	s.end(sectionHolds) // may be empty: it says that there are holds
 }
 
 func (s *snapshotWriter) access(a *access) {

@@ -23,6 +23,35 @@ type Transaction struct {
 	KeyID        string
 	PreviousHash Hash // of the registry's previous transaction; zero at revision 1
 	Hash         Hash // SHA-256 of the payload
+
+	// Allocated lists all new versions if some of them did not become current, and is nil otherwise. The OldVersion of
+	// a hotfix is the version that it counted from. A revert lists them in the opposite direction.
+	Allocated      []Change
+	AllocatedItems []int // like Items
+}
+
+// Versions returns all versions that the transaction is about: Allocated, or else Reserved, or else Changes.
+func (t *Transaction) Versions() []Change {
+	switch {
+	case t.Allocated != nil:
+		return t.Allocated
+	case t.Reserved != nil:
+		return t.Reserved
+	}
+	return t.Changes
+}
+
+// notCurrent returns the versions that are not among the changes, which are a subsequence of them.
+func (t *Transaction) notCurrent() (rest []Change) {
+	changes := t.Changes
+	for _, c := range t.Versions() {
+		if len(changes) > 0 && changes[0].EntityID == c.EntityID && changes[0].NewVersion == c.NewVersion {
+			changes = changes[1:]
+		} else {
+			rest = append(rest, c)
+		}
+	}
+	return rest
 }
 
 // Change says how a transaction changed the version of one entity.
@@ -36,8 +65,8 @@ type Change struct {
 	// part of the payload. Watchers use it to select changes.
 	Type EntityType
 
-	// Cause is the entity whose move brought this one along, if the registry had dependencies; empty for an entity
-	// that the request named.
+	// Cause is the entity whose move brought this one along, or empty for an entity that the request named. It is
+	// stored only if the request had targets, or the registry had dependencies or groups.
 	Cause string
 }
 
@@ -46,21 +75,26 @@ type Change struct {
 func (t *Transaction) Payload() []byte {
 	dst := make([]byte, 0, 400+len(t.Request)+128*len(t.Changes))
 	dst = appendString(append(dst, `{"actor":`...), t.Actor)
-	dst = append(dst, `,"changes":`...)
-	dst = appendArray(dst, len(t.Changes), func(dst []byte, i int) []byte { return t.Changes[i].AppendJSON(dst) })
+	if t.Allocated != nil {
+		dst = appendChanges(append(dst, `,"allocated":`...), t.Allocated)
+	}
+	dst = appendChanges(append(dst, `,"changes":`...), t.Changes)
 	dst = appendString(append(dst, `,"clusterId":`...), t.ClusterID)
 	dst = appendString(append(dst, `,"kind":`...), t.Kind.String())
 	dst = hex.AppendEncode(append(dst, `,"previousHash":"`...), t.PreviousHash[:])
 	dst = appendString(append(dst, `","registryId":`...), t.RegistryID)
 	dst = append(append(dst, `,"request":`...), t.Request...)
 	if t.Kind.reserves() {
-		dst = append(dst, `,"reserved":`...)
-		dst = appendArray(dst, len(t.Reserved), func(dst []byte, i int) []byte { return t.Reserved[i].AppendJSON(dst) })
+		dst = appendChanges(append(dst, `,"reserved":`...), t.Reserved)
 	}
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), t.Revision, 10)
 	dst = strconv.AppendInt(append(dst, `,"timestamp":`...), t.Timestamp, 10)
 	dst = appendString(append(dst, `,"transactionId":`...), t.ID)
 	return append(dst, '}')
+}
+
+func appendChanges(dst []byte, changes []Change) []byte {
+	return appendArray(dst, len(changes), func(dst []byte, i int) []byte { return changes[i].AppendJSON(dst) })
 }
 
 // AppendJSON appends the change as canonical JSON (RFC 8785). A version that does not exist is null.
@@ -112,32 +146,37 @@ func transactionID(clusterID, registryID string, revision uint64) string {
 // encode writes what a history block keeps of the transaction: all that does not follow from its
 // place in the block.
 func (t *Transaction) encode(e *encoder) {
-	causes := t.causes()
+	kind, causes := byte(t.Kind), t.causes()
 	if causes {
-		e.byte(byte(t.Kind) | withCauses)
-	} else {
-		e.byte(byte(t.Kind))
+		kind |= withCauses
 	}
+	if t.Allocated != nil {
+		kind |= withAllocated
+	}
+	e.byte(kind)
 	e.uint(uint64(t.Timestamp))
 	e.string(t.Actor)
 	e.string(t.KeyID)
 	e.bytes(t.Request)
 	encodeChanges(e, t.Changes, causes)
-	e.uint(uint64(len(t.Items)))
-	for _, n := range t.Items {
-		e.uint(uint64(n))
+	encodeItems(e, t.Items)
+	if t.Allocated != nil {
+		encodeChanges(e, t.Allocated, causes)
+		encodeItems(e, t.AllocatedItems)
 	}
 	if t.Kind.reserves() {
 		encodeChanges(e, t.Reserved, causes)
 	}
 }
 
-// withCauses is a flag of the kind of a transaction. It says that each change has a cause, which may be empty.
-const withCauses = 0x80
+// Flags in the kind of an encoded transaction.
+const (
+	withCauses    = 0x80 // each change has a cause, which may be empty
+	withAllocated = 0x40
+)
 
 func (t *Transaction) causes() bool {
-	has := func(c Change) bool { return c.Cause != "" }
-	return slices.ContainsFunc(t.Changes, has) || slices.ContainsFunc(t.Reserved, has)
+	return slices.ContainsFunc(t.Versions(), func(c Change) bool { return c.Cause != "" })
 }
 
 func encodeChanges(e *encoder, changes []Change, causes bool) {
@@ -158,9 +197,13 @@ func encodeChanges(e *encoder, changes []Change, causes bool) {
 func (t *Transaction) decode(d *decoder) {
 	kind := d.byte()
 	causes := kind&withCauses != 0
-	t.Kind, t.Timestamp, t.Actor, t.KeyID, t.Request = Kind(kind&^withCauses), int64(d.uint()), d.string(), d.string(), d.bytes()
+	t.Kind, t.Timestamp, t.Actor, t.KeyID, t.Request = Kind(kind)&maxKind, int64(d.uint()), d.string(), d.string(), d.bytes()
 	t.Changes = decodeChanges(d, causes)
-	t.Items = decodeList(d, func() int { return int(d.uint()) })
+	t.Items = decodeItems(d, len(t.Changes))
+	if kind&withAllocated != 0 {
+		t.Allocated = decodeChanges(d, causes)
+		t.AllocatedItems = decodeItems(d, len(t.Allocated))
+	}
 	if t.Kind.reserves() {
 		t.Reserved = decodeChanges(d, causes)
 	}
@@ -176,4 +219,48 @@ func decodeChanges(d *decoder, causes bool) []Change {
 		}
 		return c
 	})
+}
+
+func encodeItems(e *encoder, items []int) {
+	e.uint(uint64(len(items)))
+	for _, n := range items {
+		e.uint(uint64(n))
+	}
+}
+
+func decodeItems(d *decoder, changes int) []int {
+	return decodeList(d, func() int {
+		n := d.uint()
+		if n > uint64(changes) {
+			d.fail()
+		}
+		changes -= int(n)
+		return int(n)
+	})
+}
+
+// decodeTransaction decodes a transaction that shares its memory with data.
+func decodeTransaction(revision uint64, data []byte) (Transaction, error) {
+	d, t := decoder{buf: data, text: string(data)}, Transaction{Revision: revision}
+	t.decode(&d)
+	return t, d.finish()
+}
+
+// skipTransaction consumes what [Transaction.decode] would, without allocating.
+func skipTransaction(d *decoder) {
+	kind, fields := d.byte(), 5
+	if kind&withCauses != 0 {
+		fields++
+	}
+	d.uint()
+	d.skipStrings(3)
+	for lists := 1 + kind&withAllocated/withAllocated; lists > 0; lists-- {
+		d.skipStrings(fields * d.count())
+		for range d.count() {
+			d.uint()
+		}
+	}
+	if (Kind(kind) & maxKind).reserves() {
+		d.skipStrings(fields * d.count())
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 // The codes of findings.
@@ -21,6 +23,7 @@ const (
 	FindingBadPath       = "BAD_PATH"           // error: a path that is absolute or leaves the root
 	FindingEmpty         = "NO_ENTITIES"        // error: a registry to import has no entities
 	FindingMoved         = "MOVED_SINCE"        // error: a revert of an entity that has another version by now
+	FindingMixedSchemes  = "MIXED_SCHEMES"      // error: the members of a group have different schemes
 	FindingNoGlobal      = "NO_GLOBAL_ANCESTOR" // warning: the chain of parents does not end at a global
 	FindingNoPrefix      = "NO_ENDPOINT_PREFIX" // warning: api-scope without apiEndpointPrefix
 	FindingNoCommand     = "NO_COMMAND_NAME"    // warning: cli-tool without cliCommandName
@@ -106,7 +109,7 @@ func ValidateEntity(e *Entity) Report {
 // checkSpelling says how a version is read that is not strict SemVer. A date may have been meant, for example.
 func (r *Report) checkSpelling(e *Entity) {
 	v, err := ParseVersion(e.CurrentVersion)
-	if err != nil || IsStrict(e.CurrentVersion) {
+	if err != nil || IsStrict(e.CurrentVersion) || e.scheme() != (version.SemVer{}) {
 		return
 	}
 	if next, err := v.Bump(Patch); err == nil {
@@ -153,8 +156,13 @@ func (r *Report) checkStructure(entities []Entity) map[string]*Entity {
 		}
 		byID[e.ID] = e
 	}
+	groups := make(map[string]*Entity) // the first member of each
 	for i := range entities {
 		e := &entities[i]
+		if group := e.group(); group != "" {
+			groups[group] = cmp.Or(groups[group], e)
+			r.checkSameScheme(e, groups[group])
+		}
 		r.checkVersion(e)
 		r.checkLink(e)
 		r.checkFiles(e)
@@ -168,7 +176,7 @@ func (r *Report) checkStructure(entities []Entity) map[string]*Entity {
 }
 
 func (r *Report) checkVersion(e *Entity) {
-	if _, err := ParseVersion(e.CurrentVersion); err != nil {
+	if _, err := e.scheme().Parse(e.CurrentVersion); err != nil {
 		r.fail(FindingBadVersion, e.ID, "%v", err)
 	}
 }
@@ -227,7 +235,7 @@ func (r *Report) checkFiles(e *Entity) {
 			r.fail(FindingBadPath, e.ID, "files[%d].path %s %s", i, quoteShort(f.Path), reason)
 		}
 		if f.DefaultVersion != "" {
-			if _, err := ParseVersion(f.DefaultVersion); err != nil {
+			if _, err := e.scheme().Parse(f.DefaultVersion); err != nil {
 				r.fail(FindingBadVersion, e.ID, "files[%d].defaultVersion: %v", i, err)
 			}
 		}

@@ -18,6 +18,7 @@ const (
 	Prepatch   = version.Prepatch
 	Prerelease = version.Prerelease
 	Release    = version.Release
+	Next       = version.Next
 )
 
 // Errors returned by Version.Inc.

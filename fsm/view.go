@@ -50,10 +50,14 @@ func (v View) StateHash() Hash {
 	s := v.s
 	d := newDigest("tesd state").string(s.cluster.RegistryID).string(s.cluster.KeyID).bytes(s.cluster.Key).
 		uint(s.cluster.HistoryKeep).uint(s.malformed).uint(s.keys.oldest)
-	for _, word := range s.sum {
-		d = d.uint(word)
-	}
-	return d.sum()
+	return d.hashSum(s.sum).sum()
+}
+
+// WithTime returns the view as a log entry would find it at a time in Unix milliseconds, for planning calendar versions.
+func (v View) WithTime(now int64) View {
+	s := *v.s
+	s.stamp = max(s.stamp, now)
+	return View{&s}
 }
 
 // A planningOp supports dry runs.

@@ -1,0 +1,210 @@
+package fsm
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"sort"
+	"strconv"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A unit is what gets one version: a group, or an entity outside any group.
+type unit struct {
+	members []*slot
+	named   bool            // by the request
+	exact   version.Version // zero unless the request has one
+	from    version.Version // zero to count from the current version
+	lines   map[string]bool // that the request counts from
+}
+
+func (u *unit) String() string {
+	if e := u.members[0].def; e.Group != nil {
+		return "group " + strconv.Quote(*e.Group)
+	}
+	return strconv.Quote(u.members[0].def.ID)
+}
+
+// highest returns the member with the highest current version, and that version.
+func (p *planner) highest(u *unit) (top *slot, current version.Version) {
+	for _, s := range u.members {
+		if v := s.parse(p.version(s)); v.Compare(current) > 0 {
+			top, current = s, v
+		}
+	}
+	return top, current
+}
+
+// allocate returns the version that a step gives to a unit. withParent says that its parent moves, too.
+func (p *planner) allocate(u *unit, step version.Step, withParent bool) (version.Version, *Refusal) {
+	if !u.exact.IsZero() {
+		return u.exact, p.checkExact(u)
+	}
+	s, base := p.highest(u)
+	id, old := s.def.ID, p.version(s)
+	if !u.from.IsZero() {
+		if u.lines != nil || u.from.Compare(base) < 0 {
+			step.Time = 0 // the hotfix of a calendar version stays in its period
+		}
+		base, old = u.from, u.from.String()
+	}
+	// A cascade does not finish a pre-release: that is for its owners to decide.
+	if base.IsPrerelease() && !u.named && step.Scope != Release && p.level >= keepPrereleasesLevel {
+		step.Scope, step.Preid = Prerelease, ""
+	}
+	adapted, err := s.scheme.Adapt(step)
+	if err != nil && step.Scope == Release && !withParent {
+		return base, refuse(CodeNotPrerelease, id, "", old)
+	}
+	next, err := base.NextFree(adapted, allocations{p, u})
+	switch {
+	case errors.Is(err, ErrNotPrerelease):
+		return next, refuse(CodeNotPrerelease, id, "", old)
+	case errors.Is(err, version.ErrPeriodUsed):
+		return next, refuse(CodeVersionTaken, id, "", old).
+			because("%s already has a version for this period, and %v allows only one: wait for the next period, or use a format with MICRO", u, s.scheme)
+	case err != nil:
+		return next, refuse(CodeVersionOverflow, id, "", old)
+	case step.Preid != "" && next.Compare(base) <= 0:
+		return next, refuse(CodeVersionTaken, id, "", next.String())
+	case !u.from.IsZero():
+		return next, cmp.Or(p.checkJump(u, adapted, next), p.checkHorizon(u, next))
+	}
+	return next, nil
+}
+
+func (p *planner) checkExact(u *unit) *Refusal {
+	s, current := p.highest(u)
+	taken := refuse(CodeVersionTaken, s.def.ID, "", u.exact.String())
+	owner := allocations{p, u}.owner(u.exact)
+	switch {
+	case owner != nil && u.from.IsZero():
+		taken.EntityID = owner.def.ID
+		return taken
+	case owner != nil:
+		taken.EntityID = owner.def.ID
+		return taken.because("version %v of %q is already allocated: choose another one", u.exact, owner.def.ID)
+	case u.from.IsZero() && u.exact.Compare(current) <= 0:
+		return taken
+	case u.from.IsZero():
+		return nil
+	case u.exact.Compare(u.from) <= 0:
+		return taken.because("version %v of %s is not above %v, which it counts from: choose a higher version or a lower --from", u.exact, u, u.from)
+	}
+	return p.checkHorizon(u, u.exact)
+}
+
+// checkJump refuses a minor or major step that would enter or skip a line with a release.
+func (p *planner) checkJump(u *unit, step version.Step, next version.Version) *Refusal {
+	depth := slices.Index([]Scope{Major, Minor}, step.Scope.Part()) + 1
+	first, err := u.from.Increment(step)
+	if err != nil || depth == 0 || !next.HasLines() {
+		return nil
+	}
+	low, _ := first.Line(depth).Bounds()
+	_, high := next.Line(depth).Bounds()
+	if release := p.highestRelease(u, low, high); !release.IsZero() {
+		return refuse(CodeVersionTaken, u.members[0].def.ID, "", first.String()).
+			because("a %v bump of %s from %v would be %v, but %v is released: use patch, or count from the newer line", step.Scope, u, u.from, first, release)
+	}
+	return nil
+}
+
+// checkHorizon refuses a version that may have been lost with the history. Above the current version, the runs know
+// every allocated number.
+func (p *planner) checkHorizon(u *unit, v version.Version) *Refusal {
+	for _, s := range u.members {
+		if id := s.def.ID; v.Compare(s.parse(s.version)) < 0 && p.r.ledger.mayBeLost(s, v) {
+			return refuse(CodeVersionTaken, id, "", v.String()).
+				because("version %v of %q may have been allocated in history that history-keep dropped before the upgrade: "+
+					"first enter all releases of its line with \"tesd record %s VERSION...\" or \"tesd record --tags\"", v, id, id)
+		}
+	}
+	return nil
+}
+
+// highestRelease returns the highest released final version of any member within the bounds of lines, or zero.
+func (p *planner) highestRelease(u *unit, low, high string) (highest version.Version) {
+	for _, s := range u.members {
+		candidates := slices.Clone(p.planned[s.def.ID])
+		for e := range p.r.ledger.between(s.def.ID, low, high) {
+			if e.state == VersionReleased && !s.parse(e.text).IsPrerelease() {
+				candidates = append(candidates, s.parse(e.text))
+				break
+			}
+		}
+		for _, v := range candidates {
+			if low < v.Key() && v.Key() < high && !v.IsPrerelease() && v.Compare(highest) > 0 {
+				highest = v
+			}
+		}
+	}
+	return highest
+}
+
+// allocated reports whether an entity has had a version. Below [LedgerLevel] the answer is reliable only above the
+// current version.
+func (r *registry) allocated(level uint64, s *slot, v version.Version) bool {
+	if _, held := r.runOf(s.def.ID, v); held || level < LedgerLevel {
+		return held
+	}
+	for range r.ledger.equal(s.def.ID, v.Key()) {
+		return true
+	}
+	if s.def.Scheme == "" || r.holds == nil {
+		return false
+	}
+	// A version that was reverted before the ledger existed may be known only by its SemVer spelling.
+	_, held := r.runOf(s.def.ID, version.Adopt(version.SemVer{}, v.String()))
+	return held
+}
+
+// allocations implements [version.Allocations] for a unit.
+type allocations struct {
+	*planner
+	unit *unit
+}
+
+// owner returns a member that has had the version, or nil.
+func (a allocations) owner(v version.Version) *slot {
+	for _, s := range a.unit.members {
+		if a.r.allocated(a.level, s, v) || slices.ContainsFunc(a.planned[s.def.ID], func(w version.Version) bool { return w.Compare(v) == 0 }) {
+			return s
+		}
+	}
+	return nil
+}
+
+func (a allocations) Has(v version.Version) bool { return a.owner(v) != nil }
+
+// maxProbes is how many allocated versions Skip visits one by one.
+const maxProbes = 256
+
+// Skip jumps over a run at once. After maxProbes other versions it switches to an exponential search, which may miss a
+// gap but bounds the cost.
+func (a allocations) Skip(v version.Version) (_ version.Version, err error) {
+	for range maxProbes {
+		s := a.owner(v)
+		if s == nil {
+			return v, nil
+		}
+		if run, ok := a.r.runOf(s.def.ID, v); ok {
+			return v.WithNumber(run.last + 1)
+		}
+		_, n := v.Series()
+		if v, err = v.WithNumber(n + 1); err != nil {
+			return v, err
+		}
+	}
+	_, n := v.Series()
+	free := func(i int) bool {
+		w, err := v.WithNumber(n + uint64(i))
+		return err != nil || !a.Has(w)
+	}
+	distance := 1
+	for !free(distance) && distance < 1<<30 {
+		distance *= 2
+	}
+	return v.WithNumber(n + uint64(sort.Search(distance, free)))
+}

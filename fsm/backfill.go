@@ -1,0 +1,155 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A backfill is the progress of filling a ledger from the state of an older feature level. It advances in bounded
+// steps, one per [Upgrade], so that no log entry stalls the cluster.
+type backfill struct {
+	start uint64 // oldest revision in the history when the backfill began
+	next  uint64 // revision to post next
+
+	// If history was dropped, entities and reservations supply what they still know. These are the next ones to visit.
+	entity      string
+	reservation uint64
+}
+
+// backfillStep is roughly how many versions one step enters.
+const backfillStep = 10_000
+
+// backfill runs one step and reports whether all ledgers are complete.
+func (m *Machine) backfill() bool {
+	budget := m.backfillStep
+	for _, id := range m.names {
+		r, _ := m.registries.Get(id)
+		if r.ledger != nil && r.ledger.backfill == nil {
+			continue
+		}
+		if r = m.writable(r); r.ledger == nil {
+			r.ledger = newLedger()
+			r.ledger.backfill = &backfill{start: r.oldest, next: r.oldest}
+		}
+		f := filler{Registry{&m.state, r}, r.ledger.backfill, budget}
+		done := f.history() && (f.start == 1 || f.entities() && f.reservations())
+		if m.rehash(r); !done {
+			return false
+		}
+		r.ledger.backfill, budget = nil, f.budget
+	}
+	return true
+}
+
+// A filler runs one step for one registry. Its methods report whether they finished within the budget.
+type filler struct {
+	Registry
+	*backfill
+	budget int
+}
+
+func (f *filler) history() bool {
+	for reader := f.reader(); f.next <= f.r.revision && f.budget > 0; {
+		t := intact(reader.transaction(f.next))
+		posting{f.r.ledger, f.Registry, &t, func(string) bool { return true }}.post()
+		f.budget -= 1 + len(t.Versions())
+	}
+	return f.next > f.r.revision
+}
+
+func (f *filler) entities() (done bool) {
+	done = true
+	f.r.slots.Ascend(f.entity, func(id string, s *slot) bool {
+		if f.entity, done = id, f.budget > 0; done {
+			f.r.ledger.setHorizon(s, s.version)
+			f.r.ledger.assumeReleased(s, s.version)
+			f.budget--
+		}
+		return done
+	})
+	if done {
+		f.entity = "\xff" // above every id
+	}
+	return done
+}
+
+func (f *filler) reservations() bool {
+	for v := range f.r.holds.after(f.reservation) {
+		if v.number >= f.start {
+			break
+		} else if f.budget <= 0 {
+			return false
+		}
+		f.reservation = v.number
+		f.budget--
+		state, ok := map[ReservationState]VersionState{
+			Open: VersionReserved, Abandoned: VersionAbandoned, Committed: VersionReleased,
+		}[f.r.holds.stateOf(v)]
+		if !ok {
+			continue
+		}
+		t := intact(v.transaction())
+		ref := requestOf(&t).Ref
+		for _, c := range t.Reserved {
+			e := f.r.ledger.find(f.r.slot(c.EntityID), c.NewVersion)
+			if e.revision == 0 {
+				if e.state, e.revision, e.reservation = state, v.number, v.number; state == VersionReleased {
+					e.revision = v.end
+				}
+			}
+			e.timestamp, e.ref = cmp.Or(e.timestamp, t.Timestamp), cmp.Or(e.ref, ref)
+			f.r.ledger.put(e)
+			f.budget--
+		}
+	}
+	return true
+}
+
+// setHorizons notes the versions at which the entities of a transaction first appear in a truncated history.
+func (p posting) setHorizons() {
+	for _, c := range p.t.Changes {
+		s := p.r.r.slot(c.EntityID)
+		if p.setHorizon(s, cmp.Or(c.OldVersion, c.NewVersion)); c.OldVersion != "" {
+			p.assumeReleased(s, c.OldVersion)
+		}
+	}
+}
+
+// setHorizon keeps the first horizon of an entity.
+func (l *ledger) setHorizon(s *slot, text string) {
+	if key := tableHorizons + s.def.ID; l.records.get(key) == nil {
+		l.set(key, []byte(text))
+	}
+}
+
+// horizon returns the version below which the ledger may lack versions of an entity. It is zero if none are missing.
+func (l *ledger) horizon(s *slot) version.Version {
+	if text := l.records.get(tableHorizons + s.def.ID); text != nil {
+		return s.parse(string(text))
+	}
+	return version.Version{}
+}
+
+// assumeReleased enters a version that has been current, if the transaction that released it is unknown.
+func (l *ledger) assumeReleased(s *slot, text string) {
+	if e := l.find(s, text); e.state == 0 {
+		e.state = VersionReleased
+		l.put(e)
+	}
+}
+
+// mayBeLost reports whether v may have been allocated in the history that was dropped before the backfill. Whoever
+// records a version vouches for the rest of its line.
+func (l *ledger) mayBeLost(s *slot, v version.Version) bool {
+	if v.Compare(l.horizon(s)) >= 0 {
+		return false
+	}
+	low, _ := v.ParentLine().Bounds()
+	for e := range l.between(s.def.ID, low, v.Key()) {
+		if e.recorded {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A cascade finds everything that moves with the targets of a bump. A parent passes its scope to its linked children,
+// a dependent gets a patch, and a group moves as one. Each entity moves once, by the highest scope that reaches it:
+// entities are decided by descending scope, then by distance from a target, then by id.
+type cascade struct {
+	*planner
+	spreads bool // to children and dependents
+	causes  bool // are stored in the changes
+
+	size  int     // number of nodes
+	roots []*node // the targets, by id
+	waves []wave  // by descending scope; the last one is the dependents' patch
+}
+
+// A wave is the spread of one scope.
+type wave struct {
+	step   version.Step
+	fronts [][]*node // by distance from a target
+}
+
+// A node is an entity that the cascade has reached.
+type node struct {
+	request int // of the batch
+	slot    *slot
+	unit    *unit
+	named   bool
+	from    string // of its target
+
+	offers  [2]offer // from the running wave and from the last one
+	next    version.Version
+	refusal *Refusal // reported when the entity's turn comes in the output
+
+	cause   *node
+	effects []*node
+}
+
+// An offer says how a wave reaches an entity.
+type offer struct {
+	wave, distance int
+	cause          *node // the first to make the offer; nil if there is none
+}
+
+// node returns the node of an entity. The nodes of a group are created together, and a batch recycles them.
+func (c *cascade) node(s *slot) *node {
+	n, request := c.nodes[s], len(c.Items)
+	if n != nil && n.request == request {
+		return n
+	}
+	if n == nil {
+		u := &unit{members: c.r.members(s)}
+		for _, member := range u.members {
+			c.nodes[member] = &node{unit: u}
+		}
+		n = c.nodes[s]
+	}
+	*n.unit = unit{members: n.unit.members}
+	for _, s := range n.unit.members {
+		member := c.nodes[s]
+		*member = node{request: request, slot: s, unit: n.unit, effects: member.effects[:0]}
+		c.size++
+	}
+	return n
+}
+
+// seed starts a wave at a target.
+func (c *cascade) seed(n *node, step version.Step) {
+	rank := []Scope{Major, Premajor, Minor, Preminor, Patch, Next, Prepatch, Release, Prerelease}
+	i, found := slices.BinarySearchFunc(c.waves, step, func(w wave, step version.Step) int {
+		return cmp.Or(slices.Index(rank, w.step.Scope)-slices.Index(rank, step.Scope), strings.Compare(step.Preid, w.step.Preid))
+	})
+	if !found {
+		c.waves = slices.Insert(c.waves, i, wave{step: step})
+	}
+	c.waves[i].add(n, 0)
+}
+
+func (w *wave) add(n *node, distance int) {
+	for len(w.fronts) <= distance {
+		w.fronts = append(w.fronts, nil)
+	}
+	w.fronts[distance] = append(w.fronts[distance], n)
+}
+
+// offerTo returns where a node keeps the offer of a wave.
+func (c *cascade) offerTo(n *node, wave int) *offer {
+	if wave == len(c.waves)-1 {
+		return &n.offers[1]
+	}
+	return &n.offers[0]
+}
+
+func (c *cascade) reach(s *slot, next offer) {
+	n := c.node(s)
+	switch o := c.offerTo(n, next.wave); {
+	case !n.next.IsZero():
+		return
+	case o.cause == nil || o.wave != next.wave:
+		*o = next
+	case o.distance > next.distance:
+		o.distance = next.distance
+	default:
+		return
+	}
+	c.waves[next.wave].add(n, next.distance)
+}
+
+func (c *cascade) run() *Refusal {
+	if n := len(c.waves); n > 0 && c.waves[n-1].step.Scope != Patch && c.r.dependents.Len() > 0 {
+		c.waves = append(c.waves, wave{step: c.step(Patch, "")})
+	}
+	for i := range c.waves {
+		w := &c.waves[i]
+		for distance := 0; distance < len(w.fronts); distance++ {
+			slices.SortFunc(w.fronts[distance], compareNodes)
+			for _, n := range w.fronts[distance] {
+				if refusal := c.visit(n, offer{i, distance, c.offerTo(n, i).cause}); refusal != nil {
+					return refusal
+				}
+			}
+		}
+	}
+	for _, n := range c.roots {
+		if n.next.IsZero() && n.refusal == nil { // an exact version that no wave reached
+			if refusal := c.checkExact(n.unit); refusal != nil {
+				return refusal
+			}
+			c.decide(n, nil, n.unit.exact)
+		}
+	}
+	return c.output()
+}
+
+func compareNodes(a, b *node) int { return strings.Compare(a.slot.def.ID, b.slot.def.ID) }
+
+// visit decides an entity and its group, and passes the wave on.
+func (c *cascade) visit(n *node, o offer) *Refusal {
+	if !n.next.IsZero() {
+		return nil
+	}
+	withParent := o.cause != nil && !o.cause.next.IsZero() && o.cause.slot.def.ID == n.slot.def.ParentVersionID
+	next, refusal := c.allocate(n.unit, c.waves[o.wave].step, withParent)
+	switch {
+	case refusal == nil:
+		c.decide(n, o.cause, next)
+		for _, s := range n.unit.members {
+			c.spread(c.nodes[s], offer{o.wave, o.distance + 1, c.nodes[s]})
+		}
+	case refusal.Code == CodeNotPrerelease && o.distance > 0:
+		// Release skips a final version and continues below it. A dependency may still move the entity.
+		if !c.causes { // the output follows the parent links
+			n.attach(o.cause)
+			o.cause = n
+		}
+		c.spread(n, offer{o.wave, o.distance + 1, o.cause})
+	case c.causes:
+		return refusal
+	default:
+		n.attach(o.cause)
+		n.refusal = refusal
+	}
+	return nil
+}
+
+func (c *cascade) decide(n, cause *node, next version.Version) {
+	n.attach(cause)
+	for _, s := range n.unit.members {
+		member := c.nodes[s]
+		if member.next = next; member != n {
+			member.attach(n)
+		}
+	}
+}
+
+func (n *node) attach(cause *node) {
+	if !n.named {
+		n.cause, cause.effects = cause, append(cause.effects, n)
+	}
+}
+
+func (c *cascade) spread(n *node, o offer) {
+	if !c.spreads {
+		return
+	}
+	if !n.next.IsZero() && c.r.dependents.Len() > 0 {
+		step := n.slot.parse(c.version(n.slot)).StepTo(n.next)
+		for d := range c.r.dependentsOf(n.slot.def.ID) {
+			if step > d.from {
+				continue
+			}
+			// A pre-release moves only the dependents that are pre-releases themselves.
+			if s := c.r.live(d.def.ID); !n.next.IsPrerelease() || s.parse(c.version(s)).IsPrerelease() {
+				c.reach(s, offer{len(c.waves) - 1, o.distance, n})
+			}
+		}
+	}
+	for child := range childrenOf(c.r.linked, n.slot.def.ID) {
+		c.reach(c.r.live(child), o)
+	}
+}
+
+// output adds each target and its effects to the plan: depth first, siblings by id.
+func (c *cascade) output() *Refusal {
+	c.Changes = slices.Grow(c.Changes, c.size)
+	stack := c.roots
+	for slices.Reverse(stack); len(stack) > 0; {
+		n, cause := stack[len(stack)-1], ""
+		if c.causes && n.cause != nil {
+			cause = n.cause.slot.def.ID
+		}
+		if !n.next.IsZero() {
+			n.refusal = c.add(n.slot, n.unit.from, n.next, cause)
+		}
+		if n.refusal != nil {
+			return n.refusal
+		}
+		slices.SortFunc(n.effects, func(a, b *node) int { return compareNodes(b, a) })
+		stack = append(stack[:len(stack)-1], n.effects...)
+	}
+	return nil
+}

@@ -1,0 +1,222 @@
+package fsm
+
+import (
+	"fmt"
+	"iter"
+	"strconv"
+	"strings"
+)
+
+// A ledger lists every version that the entities of a registry have had. It outlives both the history and the
+// entities. See docs/decisions/0027-the-ledger.md.
+type ledger struct {
+	records  packedMap
+	sum      hashSum   // of the records
+	ordinals uint64    // number of entities in the ref index
+	backfill *backfill // nil once the ledger is complete
+
+	essential bool // a transaction has used a feature of LedgerLevel; see registry.needsLedger
+}
+
+// The first byte of a record's key. Version keys are inverted, so that the highest version comes first.
+const (
+	tableVersions = "v" // entity, version key, spelling → ledgerEntry
+	tableRefs     = "r" // abbreviated ref, ordinal, bump signature, version key → nothing
+	tableOrdinals = "o" // entity → ordinal
+	tableEntities = "e" // ordinal → entity
+	tableFreed    = "f" // entity, bump signature, ref → revision of a bump that was reverted with Reuse
+	tableHorizons = "h" // entity → version below which the ledger may be incomplete
+)
+
+func newLedger() *ledger { return &ledger{records: newPackedMap()} }
+
+// clone takes constant time.
+func (l *ledger) clone() *ledger {
+	if l == nil {
+		return nil
+	}
+	c := *l
+	c.records = l.records.clone()
+	if l.backfill != nil {
+		c.backfill = new(*l.backfill)
+	}
+	return &c
+}
+
+// set writes a record, or deletes it if value is nil.
+func (l *ledger) set(key string, value []byte) {
+	if old := l.records.swap(key, value); old != nil {
+		l.sum.sub(hashRecord(key, old))
+	}
+	if value != nil {
+		l.sum.add(hashRecord(key, value))
+	}
+}
+
+func (l *ledger) hash() Hash {
+	return newDigest("tesd ledger sum").hashSum(l.sum).uint(l.ordinals).sum()
+}
+
+func hashRecord(key string, value []byte) Hash {
+	return newDigest("tesd ledger").string(key).bytes(value).sum()
+}
+
+// VersionState says what became of an allocated version.
+type VersionState uint8
+
+// The states of a version. Snapshots contain their numbers.
+const (
+	VersionReleased VersionState = iota + 1
+	VersionReserved
+	VersionAbandoned
+	VersionReverted
+)
+
+// String returns the name of the state in the API.
+func (s VersionState) String() string {
+	if s < VersionReleased || s > VersionReverted {
+		return "state(" + strconv.Itoa(int(s)) + ")"
+	}
+	return [...]string{"released", "reserved", "abandoned", "reverted"}[s-1]
+}
+
+// ParseVersionState is the inverse of [VersionState.String].
+func ParseVersionState(name string) (VersionState, error) {
+	for s := VersionReleased; s <= VersionReverted; s++ {
+		if s.String() == name {
+			return s, nil
+		}
+	}
+	return 0, fmt.Errorf("state %s is not released, reserved, abandoned or reverted", quoteShort(name))
+}
+
+// A ledgerEntry is one version of an entity.
+type ledgerEntry struct {
+	id   string
+	key  string // see version.Version.Key
+	text string
+
+	state       VersionState // 0 if the entry is not in the ledger
+	recorded    bool         // by a [Record]
+	initial     bool         // the entity was created with it
+	revision    uint64       // of the release, or else of the reservation; 0 if unknown
+	timestamp   int64
+	reservation uint64
+	ref         string
+	signature   string // of the bump that named the entity, if it had a ref; see Bump.signature
+}
+
+// pending reports whether the version has never been released.
+func (e *ledgerEntry) pending() bool { return e.state != VersionReleased && e.state != VersionReverted }
+
+func (e *ledgerEntry) recordKey() string {
+	return tableVersions + e.id + separator + invert(e.key) + e.text
+}
+
+// invert reverses the order of strings of which none is a prefix of another.
+func invert(key string) string {
+	b := []byte(key)
+	for i := range b {
+		b[i] = ^b[i]
+	}
+	return string(b)
+}
+
+func (e *ledgerEntry) value() []byte {
+	w := encoder{buf: make([]byte, 0, 32+len(e.ref))}
+	w.uint(uint64(len(e.text)))
+	w.byte(byte(e.state))
+	w.flags(e.recorded, e.initial)
+	w.uint(e.revision)
+	w.uint(uint64(e.timestamp))
+	w.uint(e.reservation)
+	w.string(e.signature)
+	return append(w.buf, e.ref...)
+}
+
+// entries iterates over the versions whose record keys, without the table, start with prefix and are at least
+// prefix+start.
+func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
+	return func(yield func(ledgerEntry) bool) {
+		for key, value := range l.records.scan(tableVersions+prefix, start) {
+			id, rest, _ := strings.Cut(prefix+key, separator)
+			d := decoder{buf: value}
+			split := len(rest) - int(min(d.uint(), uint64(len(rest))))
+			state, flags := VersionState(d.byte()), d.flags(2)
+			e := ledgerEntry{
+				id: id, key: invert(rest[:split]), text: rest[split:], state: state, recorded: flags&1 != 0, initial: flags&2 != 0,
+				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), signature: d.string(),
+			}
+			if e.ref = string(d.buf); !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// between iterates over the versions of an entity within the bounds of lines, highest first.
+func (l *ledger) between(id, low, high string) iter.Seq[ledgerEntry] {
+	return func(yield func(ledgerEntry) bool) {
+		for e := range l.entries(id+separator, invert(high)) {
+			if e.key < low || !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// equal iterates over the entries for a version key. There are several only if a change of scheme made them equal.
+func (l *ledger) equal(id, key string) iter.Seq[ledgerEntry] {
+	return l.entries(id+separator+invert(key), "")
+}
+
+// find returns the entry for a version of an entity, which has no state if the version is not in the ledger.
+func (l *ledger) find(s *slot, text string) ledgerEntry {
+	found := s.ledgerEntry(text)
+	for e := range l.equal(found.id, found.key) {
+		if found = e; e.text == text {
+			break
+		}
+	}
+	return found
+}
+
+func (s *slot) ledgerEntry(text string) ledgerEntry {
+	return ledgerEntry{id: s.def.ID, key: s.parse(text).Key(), text: text}
+}
+
+// put adds or updates an entry. Use setRef to change its ref.
+func (l *ledger) put(e ledgerEntry) {
+	l.set(e.recordKey(), e.value())
+	l.indexRef(e, []byte{})
+}
+
+func (l *ledger) remove(e ledgerEntry) {
+	l.set(e.recordKey(), nil)
+	l.indexRef(e, nil)
+}
+
+// setRef replaces the ref of an entry that is about to be put, unless ref is empty.
+func (l *ledger) setRef(e *ledgerEntry, ref string) {
+	if ref != "" && ref != e.ref {
+		l.indexRef(*e, nil)
+		e.ref = ref
+	}
+}
+
+// rekey sorts the versions of an entity by its new scheme.
+func (l *ledger) rekey(s *slot) {
+	var moved []ledgerEntry
+	for e := range l.entries(s.def.ID+separator, "") {
+		if e.key != s.parse(e.text).Key() {
+			moved = append(moved, e)
+		}
+	}
+	for _, e := range moved {
+		l.remove(e)
+	}
+	for _, e := range moved {
+		e.key = s.parse(e.text).Key()
+		l.put(e)
+	}
+}

@@ -1,0 +1,162 @@
+package fsm
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+
+	"github.com/tidwall/btree"
+)
+
+// A packedMap is an ordered map of byte strings that costs few bytes per record. It is a copy-on-write B-tree of
+// immutable pages. Within a page, each key omits the prefix that it shares with the one before it, as in an SSTable.
+type packedMap struct {
+	pages *btree.Map[string, []byte] // by a lower bound of their keys
+}
+
+const (
+	maxPage    = 1280 // bytes; each write copies one page
+	pageDegree = 8    // of the B-tree; the first write after a view copies a path of nodes
+)
+
+func newPackedMap() packedMap { return packedMap{btree.NewMap[string, []byte](pageDegree)} }
+
+// clone takes constant time.
+func (m packedMap) clone() packedMap { return packedMap{m.pages.Copy()} }
+
+// page returns the page that key belongs in.
+func (m packedMap) page(key string) (bound string, page []byte) {
+	m.pages.Descend(key, func(b string, p []byte) bool {
+		bound, page = b, p
+		return false
+	})
+	return bound, page
+}
+
+// A pageReader iterates over the records of a page.
+type pageReader struct {
+	decoder
+	key, value []byte // key is overwritten by next
+}
+
+func readPage(page []byte) pageReader {
+	return pageReader{decoder: decoder{buf: page}, key: make([]byte, 0, 64)}
+}
+
+func (r *pageReader) next() bool {
+	if len(r.buf) == 0 {
+		return false
+	}
+	shared := r.uint()
+	if shared > uint64(len(r.key)) {
+		r.fail()
+		return false
+	}
+	r.key = append(r.key[:shared], r.bytes()...)
+	r.value = r.bytes()
+	return r.err == nil
+}
+
+func appendRecord(page, previous, key, value []byte) []byte {
+	shared := 0
+	for shared < min(len(previous), len(key)) && previous[shared] == key[shared] {
+		shared++
+	}
+	e := encoder{buf: page}
+	e.uint(uint64(shared))
+	e.bytes(key[shared:])
+	e.bytes(value)
+	return e.buf
+}
+
+// scan iterates in order over the records whose keys start with prefix and are at least prefix+start. It yields the
+// keys without the prefix.
+func (m packedMap) scan(prefix, start string) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		first := prefix + start
+		bound, _ := m.page(first)
+		m.pages.Ascend(bound, func(_ string, page []byte) bool {
+			for r := readPage(page); r.next(); {
+				if string(r.key) >= first && !(bytes.HasPrefix(r.key, []byte(prefix)) && yield(string(r.key[len(prefix):]), r.value)) {
+					return false
+				}
+			}
+			return true
+		})
+	}
+}
+
+// get returns the value of key, or nil.
+func (m packedMap) get(key string) []byte {
+	_, page := m.page(key)
+	for r := readPage(page); r.next(); {
+		if string(r.key) == key {
+			return r.value
+		}
+	}
+	return nil
+}
+
+// swap sets the value of key and returns the previous one. A nil value means that there is no record.
+func (m packedMap) swap(key string, value []byte) (old []byte) {
+	bound, page := m.page(key)
+	r, previous, offset := readPage(page), make([]byte, 0, 64), 0
+	more := r.next()
+	for ; more && string(r.key) < key; more = r.next() {
+		previous, offset = append(previous[:0], r.key...), len(page)-len(r.buf)
+	}
+	if more && string(r.key) == key {
+		old = r.value
+		more = r.next()
+	}
+	middle := make([]byte, 0, 128)
+	if value != nil {
+		middle = appendRecord(middle, previous, []byte(key), value)
+		previous = append(previous[:0], key...)
+	}
+	if more { // the next record has a new predecessor
+		middle = appendRecord(middle, previous, r.key, r.value)
+	}
+	m.store(bound, slices.Concat(page[:offset], middle, r.buf))
+	return old
+}
+
+// store replaces a page, splitting it if it is too large.
+func (m packedMap) store(bound string, page []byte) {
+	if len(page) == 0 {
+		m.pages.Delete(bound)
+		return
+	}
+	if len(page) > maxPage {
+		r := readPage(page)
+		for r.next() && len(r.buf) > len(page)/2 {
+		}
+		if half := len(page) - len(r.buf); r.next() {
+			m.pages.Set(string(r.key), slices.Concat(appendRecord(nil, nil, r.key, r.value), r.buf))
+			page = bytes.Clone(page[:half])
+		}
+	}
+	m.pages.Set(bound, page)
+}
+
+// appendPage adds a page from a snapshot and visits its records, which must sort after all others.
+func (m packedMap) appendPage(bound string, page []byte, visit func(key string, value []byte)) error {
+	_, last, found := m.pages.Max()
+	r := readPage(last)
+	for r.next() {
+	}
+	if len(page) == 0 || found && bound <= string(r.key) {
+		return errMalformed
+	}
+	previous := ""
+	for r = readPage(page); r.next(); {
+		key := string(r.key)
+		if key < bound || key <= previous {
+			return errMalformed
+		}
+		visit(key, r.value)
+		previous = key
+	}
+	m.pages.Set(bound, page)
+	return r.err
+}

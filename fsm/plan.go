@@ -1,0 +1,181 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// Plan is what a command would do.
+type Plan struct {
+	Revision uint64   // of the registry for which the plan was made
+	Changes  []Change // causes before their effects, siblings by id; for a [Reserve], all that it would reserve
+	Entities []Entity // after each change
+	Items    []int    // for a batch, the number of changes that each request makes
+
+	Allocated      []Change // see [Transaction]
+	AllocatedItems []int
+
+	repeats uint64 // revision of the earlier bump that a bump with Once repeats
+}
+
+// finish completes a plan whose Allocated includes its Changes.
+func (p *Plan) finish(r *registry) *Plan {
+	if len(p.Allocated) == len(p.Changes) {
+		p.Allocated, p.AllocatedItems = nil, nil
+	}
+	p.Entities = r.entitiesAfter(p.Changes)
+	return p
+}
+
+// commitPlan makes the changes of a plan and commits the transaction.
+func (d *draft) commitPlan(plan *Plan) Result {
+	d.t.Changes, d.t.Items, d.t.Allocated, d.t.AllocatedItems = plan.Changes, plan.Items, plan.Allocated, plan.AllocatedItems
+	for _, c := range plan.Changes {
+		d.set(c.EntityID, d.r.slot(c.EntityID).withVersion(d.r.id, c.NewVersion))
+	}
+	for _, c := range d.t.notCurrent() { // the transaction is part of their history, too
+		d.set(c.EntityID, new(*d.r.slot(c.EntityID)))
+	}
+	result := d.commit()
+	result.Entities = plan.Entities
+	return result
+}
+
+// A change weighs changeWeight plus the length of its strings, and a transaction at most maxPlan. Without a limit, a
+// batch could name a large registry 256 times and fit neither in memory nor in a history block. One bump of the
+// largest registry fits.
+const (
+	maxPlan      = 256 << 20
+	changeWeight = 256
+)
+
+// A planner plans bumps without changing the registry. It resolves their targets (target.go), finds the entities that
+// move with them (cascade.go), and picks a free version for each (allocate.go).
+type planner struct {
+	Plan
+	r      *registry
+	level  uint64
+	now    int64
+	weight int
+	nodes  map[*slot]*node
+
+	// hotfixes is set if a request counts from an older version. Only then can Allocated differ from Changes.
+	hotfixes bool
+
+	// The effect of the earlier requests of a batch.
+	current map[string]string
+	planned map[string][]version.Version // only with hotfixes
+}
+
+func (r Registry) planner(hotfixes bool) planner {
+	return planner{r: r.r, level: r.s.level, now: r.s.stamp, hotfixes: hotfixes, nodes: make(map[*slot]*node)}
+}
+
+func (b Bump) plan(r Registry) (*Plan, *Refusal) {
+	if b.Once {
+		if plan, refusal := r.r.repeat(&b); plan != nil || refusal != nil {
+			return plan, refusal
+		}
+	}
+	p := r.planner(b.hasFrom())
+	if refusal := p.bump(&b); refusal != nil {
+		return nil, refusal
+	}
+	return p.finish(r.r), nil
+}
+
+func (b Batch) plan(r Registry) (*Plan, *Refusal) {
+	p := r.planner(slices.ContainsFunc(b.Requests, Bump.hasFrom))
+	p.current, p.planned = make(map[string]string), make(map[string][]version.Version)
+	// A single growing slice would leave several times its size as garbage.
+	var changes, allocated [][]Change
+	for i := range b.Requests {
+		p.Changes, p.Allocated = nil, nil
+		if refusal := p.bump(&b.Requests[i]); refusal != nil {
+			refusal.Item = i
+			return nil, refusal
+		}
+		changes, p.Items = append(changes, p.Changes), append(p.Items, len(p.Changes))
+		if p.hotfixes {
+			allocated, p.AllocatedItems = append(allocated, p.Allocated), append(p.AllocatedItems, len(p.Allocated))
+		}
+	}
+	p.Changes, p.Allocated = slices.Concat(changes...), slices.Concat(allocated...)
+	return p.finish(r.r), nil
+}
+
+func (p *planner) bump(b *Bump) *Refusal {
+	if b.EntityID == "" && b.Targets == nil {
+		return p.bumpAll(p.step(b.Scope, b.Preid))
+	}
+	c := cascade{planner: p, spreads: b.Cascade && !b.hasFrom()}
+	// Where only parent links can move an entity, its cause is implied.
+	c.causes = b.Targets != nil || p.r.dependents.Len() > 0 || p.r.groups.Len() > 0
+	if refusal := c.aim(b); refusal != nil {
+		return refusal
+	}
+	return c.run()
+}
+
+// bumpAll bumps every entity as if the request named it. Release skips what has no pre-release to finish.
+func (p *planner) bumpAll(step version.Step) *Refusal {
+	if p.r.entities == 0 {
+		return refuse(CodeEntityNotFound, "", "", "")
+	}
+	p.Changes = slices.Grow(p.Changes, p.r.entities)
+	c := cascade{planner: p}
+	for s := range p.r.descendants() {
+		n := c.node(s)
+		if n.next.IsZero() {
+			n.unit.named = true
+			withParent := step.Scope == Release && s.def.UpdateStrategy == LinkedToParent && !c.node(p.r.live(s.def.ParentVersionID)).next.IsZero()
+			next, refusal := p.allocate(n.unit, step, withParent)
+			if refusal != nil && refusal.Code == CodeNotPrerelease {
+				continue
+			} else if refusal != nil {
+				return refusal
+			}
+			for _, member := range n.unit.members {
+				p.nodes[member].next = next
+			}
+		}
+		if refusal := p.add(s, version.Version{}, n.next, ""); refusal != nil {
+			return refusal
+		}
+	}
+	if len(p.Changes) == 0 {
+		return refuse(CodeNotPrerelease, "", "", "")
+	}
+	return nil
+}
+
+func (p *planner) step(scope Scope, preid string) version.Step {
+	return version.Step{Scope: scope, Preid: preid, Time: p.now}
+}
+
+// add appends the new version of an entity to the plan. from is zero unless the request counted from it.
+func (p *planner) add(s *slot, from, next version.Version, cause string) *Refusal {
+	c := s.change(next.String())
+	c.OldVersion, c.Cause = p.version(s), cause
+	if p.weight += changeWeight + len(c.EntityID) + len(c.OldVersion) + len(c.NewVersion) + len(c.DisplayName); p.weight > maxPlan {
+		return refuse(CodeTooLarge, "", "256 MiB of changes in one transaction", "")
+	}
+	p.weight += len(cause)
+	if !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0 {
+		c.OldVersion = from.String()
+	} else if p.Changes = append(p.Changes, c); p.current != nil {
+		p.current[c.EntityID] = c.NewVersion
+	}
+	if p.hotfixes {
+		p.weight += len(c.EntityID) + len(c.OldVersion) + len(c.NewVersion) + len(c.DisplayName) + len(cause)
+		if p.Allocated = append(p.Allocated, c); p.planned != nil {
+			p.planned[c.EntityID] = append(p.planned[c.EntityID], next)
+		}
+	}
+	return nil
+}
+
+// version returns the current version of an entity at this point of the plan.
+func (p *planner) version(s *slot) string { return cmp.Or(p.current[s.def.ID], s.version) }

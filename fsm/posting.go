@@ -1,0 +1,142 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A posting enters one transaction into the ledger. New transactions and the backfill share this code, so a ledger does
+// not depend on when its cluster was upgraded.
+type posting struct {
+	*ledger
+	r       Registry
+	t       *Transaction
+	mayFree func(id string) bool // whether Reuse applies to an entity
+}
+
+func (p posting) post() {
+	if p.backfill != nil {
+		if p.backfill.next++; p.backfill.start > 1 {
+			p.setHorizons()
+		}
+	}
+	switch p.t.Kind {
+	case KindBump, KindBatch:
+		p.bumps()
+	case KindReserve:
+		p.reserve()
+	case KindCommit, KindAbandon:
+		p.endReservation()
+	case KindRevert:
+		p.revert()
+	case KindPut, KindMigrate, KindApply:
+		p.create()
+	}
+}
+
+func (p posting) entry(c Change) ledgerEntry { return p.find(p.r.r.slot(c.EntityID), c.NewVersion) }
+
+// enter puts an entry that got its state from this transaction.
+func (p posting) enter(e ledgerEntry, state VersionState) {
+	e.state, e.revision, e.timestamp = state, p.t.Revision, p.t.Timestamp
+	p.put(e)
+}
+
+func (p posting) create() {
+	for _, c := range p.t.Changes {
+		if c.OldVersion != "" {
+			continue
+		}
+		if e := p.entry(c); e.state == 0 { // a deleted entity can return at its last version
+			e.initial = true
+			p.enter(e, VersionReleased)
+		}
+	}
+}
+
+func (p posting) bumps() {
+	var all request
+	if p.t.has("ref") {
+		all = requestOf(p.t)
+	}
+	for request, changes := range all.split(p.t) {
+		for _, c := range changes {
+			e := p.r.r.slot(c.EntityID).ledgerEntry(c.NewVersion)
+			if e.ref = request.Ref; e.ref != "" && c.EntityID == request.EntityID {
+				scope, _ := ParseScope(request.Scope) // 0 for an exact version
+				e.signature = (&Bump{Scope: scope, Version: request.Version, Preid: request.Preid, From: request.From}).signature()
+			}
+			p.enter(e, VersionReleased)
+		}
+	}
+}
+
+func (p posting) reserve() {
+	ref := requestOf(p.t).Ref
+	for _, c := range p.t.Reserved {
+		e := p.r.r.slot(c.EntityID).ledgerEntry(c.NewVersion)
+		e.ref, e.reservation = ref, p.t.Revision
+		p.enter(e, VersionReserved)
+	}
+}
+
+func (p posting) endReservation() {
+	request := requestOf(p.t)
+	for _, c := range p.t.Reserved {
+		e := p.entry(c)
+		e.reservation = request.Reservation
+		switch {
+		case !e.pending(): // it was recorded in the meantime
+		case p.t.Kind == KindCommit:
+			p.setRef(&e, request.Ref)
+			p.enter(e, VersionReleased)
+		case request.Reuse && p.mayFree(e.id):
+			p.remove(e)
+		default:
+			e.state, e.revision = VersionAbandoned, e.reservation
+			p.put(e)
+		}
+	}
+}
+
+// revert switches the versions of the original transaction between released and reverted.
+func (p posting) revert() {
+	mark := p.r.r.holds.mark(p.t.Revision)
+	for _, c := range p.revertedVersions(mark.original) {
+		switch e := p.entry(c); {
+		case e.revision != mark.original && e.revision != 0: // another transaction released it
+		case mark.final && !e.recorded && p.mayFree(e.id):
+			if p.remove(e); e.signature != "" {
+				p.set(freedKey(e.id, e.signature, e.ref), binary.AppendUvarint(nil, e.revision))
+			}
+		case e.state == VersionReleased:
+			e.state = VersionReverted
+			p.put(e)
+		default:
+			e.state = VersionReleased
+			p.put(e)
+		}
+	}
+	for _, c := range p.t.Changes {
+		p.assumeReleased(p.r.r.slot(c.EntityID), c.NewVersion)
+	}
+}
+
+// revertedVersions returns what the original transaction released, except for the entities that this revert leaves out.
+func (p posting) revertedVersions(original uint64) []Change {
+	if original < p.r.r.oldest { // only the revert itself is left
+		versions := slices.Clone(p.t.Versions())
+		for i, c := range versions {
+			if s := p.r.r.slot(c.EntityID); s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {
+				versions[i].NewVersion = c.OldVersion
+			}
+		}
+		return versions
+	}
+	t := intact(p.r.reader().transaction(original))
+	back := make(map[string]bool, len(p.t.Changes))
+	for _, c := range p.t.Changes {
+		back[c.EntityID] = true
+	}
+	return append(t.notCurrent(), slices.DeleteFunc(t.Changes, func(c Change) bool { return !back[c.EntityID] })...)
+}

@@ -1,0 +1,65 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+)
+
+// A historyReader reads transactions by revision, without their ids and hashes. Skipping the hash chain makes it far
+// cheaper than [Registry.Transaction], but its results cannot be signed.
+type historyReader struct {
+	history *history
+	recent  [4]blockReader // most recently used first
+}
+
+func (r Registry) reader() *historyReader { return &historyReader{history: &r.r.history} }
+
+// A blockReader holds a decompressed block and the offsets of the transactions found so far.
+type blockReader struct {
+	block   *block
+	data    []byte
+	offsets []int
+}
+
+// transaction returns a transaction that the history keeps.
+func (h *historyReader) transaction(revision uint64) (Transaction, error) {
+	b, err := h.open(h.history.block(h.history.find(revision)))
+	if err != nil {
+		return Transaction{}, fmt.Errorf("history block of revision %d: %w", revision, err)
+	}
+	i := int(revision - b.block.first)
+	for d := (decoder{buf: b.data[b.offsets[len(b.offsets)-1]:]}); len(b.offsets) <= i+1; {
+		skipTransaction(&d)
+		b.offsets = append(b.offsets, len(b.data)-len(d.buf))
+	}
+	return decodeTransaction(revision, bytes.Clone(b.data[b.offsets[i]:b.offsets[i+1]]))
+}
+
+func (h *historyReader) open(b *block) (*blockReader, error) {
+	i := slices.IndexFunc(h.recent[:], func(r blockReader) bool { return r.block == b })
+	if i < 0 {
+		i = len(h.recent) - 1
+		var spare []byte
+		if old := h.recent[i]; old.block != nil && old.block.compressed {
+			spare = old.data[:cap(old.data)]
+		}
+		data, err := b.decompress(spare)
+		if err != nil {
+			return nil, err
+		}
+		h.recent[i] = blockReader{b, data, append(h.recent[i].offsets[:0], 0)}
+	}
+	found := h.recent[i]
+	copy(h.recent[1:], h.recent[:i])
+	h.recent[0] = found
+	return &h.recent[0], nil
+}
+
+// intact returns a transaction that the machine has read back from its own state. An error means corrupt memory.
+func intact(t Transaction, err error) Transaction {
+	if err != nil {
+		panic("fsm: reading a stored transaction: " + err.Error())
+	}
+	return t
+}

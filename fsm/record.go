@@ -1,0 +1,145 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Record enters versions that were released elsewhere into the ledger. An entity's highest one becomes current if it is
+// above the current version, and nothing cascades. Versions that are already released or reverted are skipped,
+// unless the ledger lacks their origin: the version that an entity was created with takes a ref and a date once, and
+// one from dropped history vouches for its line.
+type Record struct{ Versions []Recorded }
+
+// Recorded is one version of a [Record].
+type Recorded struct {
+	EntityID   string
+	Version    string
+	Ref        string
+	ReleasedAt int64 // Unix milliseconds; 0 for now
+}
+
+// maxReleasedAt is the end of the year 9999, the limit of RFC 3339.
+const maxReleasedAt = 253402300799999
+
+func (Record) kind() Kind             { return KindRecord }
+func (op Record) reach(*registry) int { return len(op.Versions) }
+
+func (op Record) named(Registry) (ids []string) {
+	for _, v := range op.Versions {
+		ids = append(ids, v.EntityID)
+	}
+	return ids
+}
+
+func (op Record) check(c *checker) {
+	checkList(c, "versions", op.Versions, MaxTargets, func(v Recorded, c *checker) {
+		c.err("entityId", CheckEntityID(v.EntityID))
+		c.version("version", v.Version)
+		c.text("ref", v.Ref, MaxRef)
+		if v.ReleasedAt < 0 || v.ReleasedAt > maxReleasedAt {
+			c.add("releasedAt", "is not between the years 1970 and 9999")
+		}
+	})
+}
+
+func (op Record) encode(e *encoder) {
+	e.uint(uint64(len(op.Versions)))
+	for _, v := range op.Versions {
+		e.string(v.EntityID)
+		e.string(v.Version)
+		e.string(v.Ref)
+		e.uint(uint64(v.ReleasedAt))
+	}
+}
+
+func decodeRecord(d *decoder) Op {
+	return Record{decodeList(d, func() Recorded { return Recorded{d.string(), d.string(), d.string(), int64(d.uint())} })}
+}
+
+func (op Record) appendRequest(dst []byte) []byte {
+	o := openObject(dst)
+	o.name("versions")
+	o.dst = appendArray(o.dst, len(op.Versions), func(dst []byte, i int) []byte {
+		v, o := op.Versions[i], openObject(dst)
+		o.string("entityId", v.EntityID)
+		o.optional("ref", v.Ref)
+		if v.ReleasedAt != 0 {
+			o.uint("releasedAt", uint64(v.ReleasedAt))
+		}
+		o.string("version", v.Version)
+		return o.close()
+	})
+	return o.close()
+}
+
+// A recording is a version that a [Record] does not skip.
+type recording struct {
+	Recorded
+	entry ledgerEntry
+}
+
+// resolve returns the versions to enter, by entity and in ascending order. The first of equal versions wins.
+func (op Record) resolve(r *registry) (all []recording, _ *Refusal) {
+	for i, v := range op.Versions {
+		s := r.live(v.EntityID)
+		if s == nil {
+			return nil, refuse(CodeEntityNotFound, v.EntityID, "", "")
+		}
+		parsed, err := s.scheme.Parse(v.Version)
+		if err != nil {
+			return nil, refuseField(s, fmt.Sprintf("versions[%d].version", i), err)
+		}
+		e := r.ledger.find(s, parsed.String())
+		vouches := e.state == VersionReleased && !e.recorded && parsed.Compare(r.ledger.horizon(s)) < 0
+		dates := e.initial && e.ref == "" && v.Ref != "" && v.ReleasedAt != 0
+		if e.pending() || vouches || dates {
+			v.Version = parsed.String()
+			all = append(all, recording{v, e})
+		}
+	}
+	compare := func(a, b recording) int {
+		return cmp.Or(strings.Compare(a.EntityID, b.EntityID), strings.Compare(a.entry.key, b.entry.key))
+	}
+	slices.SortStableFunc(all, compare)
+	return slices.CompactFunc(all, func(a, b recording) bool { return compare(a, b) == 0 }), nil
+}
+
+func (r *registry) planRecord(all []recording) *Plan {
+	plan := &Plan{}
+	for i, v := range all {
+		s := r.live(v.EntityID)
+		plan.Allocated = append(plan.Allocated, s.change(v.Version))
+		if highest := i+1 == len(all) || all[i+1].EntityID != v.EntityID; highest && s.advances(v.Version) {
+			plan.Changes = append(plan.Changes, s.change(v.Version))
+		}
+	}
+	return plan.finish(r)
+}
+
+func (op Record) plan(r Registry) (*Plan, *Refusal) {
+	all, refusal := op.resolve(r.r)
+	return r.r.planRecord(all), refusal
+}
+
+func (op Record) execute(d *draft) (Result, *Refusal) {
+	all, refusal := op.resolve(d.r)
+	if refusal != nil {
+		return Result{}, refusal
+	} else if len(all) == 0 {
+		return Result{Revision: d.r.revision}, nil
+	}
+	d.begin()
+	for _, v := range all {
+		e := v.entry
+		if e.pending() {
+			e.revision, e.timestamp = d.t.Revision, d.t.Timestamp
+		}
+		e.state, e.recorded, e.timestamp = VersionReleased, true, cmp.Or(v.ReleasedAt, e.timestamp)
+		d.r.ledger.setRef(&e, v.Ref)
+		d.r.ledger.put(e)
+	}
+	return d.commitPlan(d.r.planRecord(all)), nil
+}

@@ -1,0 +1,105 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The ref index leads from a ref to candidates in the ledger, whose entries hold the complete ref.
+
+// abbreviate cuts a ref after the start of the first hash in it, so that the index need not store hashes in full.
+// The abbreviation of a prefix is a prefix of the abbreviation.
+func abbreviate(ref string) string {
+	const enough = 8 // hex digits, not counting repeats such as leading zeros
+	run, letter := 0, false
+	for i := range len(ref) {
+		switch {
+		case ref[i] == separator[0], run >= enough && letter: // without a letter it may be a date
+			return ref[:i]
+		case strings.IndexByte(hexDigits, ref[i]) < 0:
+			run, letter = 0, false
+		case run == 0 || ref[i] != ref[i-1]:
+			run, letter = run+1, letter || ref[i] > '9'
+		}
+	}
+	return ref
+}
+
+func refPrefix(ref string, ordinal []byte, signature string) string {
+	e := encoder{buf: []byte(tableRefs + abbreviate(ref) + separator)}
+	e.fixed(ordinal)
+	e.string(signature)
+	return string(e.buf)
+}
+
+// indexRef adds an entry to the index, or removes it if value is nil. Ordinals stand in for the longer entity ids.
+func (l *ledger) indexRef(e ledgerEntry, value []byte) {
+	if e.ref == "" {
+		return
+	}
+	ordinal := l.records.get(tableOrdinals + e.id)
+	if ordinal == nil {
+		ordinal = binary.AppendUvarint(nil, l.ordinals)
+		l.ordinals++
+		l.set(tableOrdinals+e.id, ordinal)
+		l.set(tableEntities+string(ordinal), []byte(e.id))
+	}
+	l.set(refPrefix(e.ref, ordinal, e.signature)+e.key, value)
+}
+
+// candidates returns, in order, prefixes for [ledger.entries] that cover all versions whose refs start with prefix.
+func (l *ledger) candidates(prefix string) (found []string) {
+	prefix = abbreviate(prefix)
+	for key := range l.records.scan(tableRefs+prefix, "") {
+		_, rest, _ := strings.Cut(key, separator)
+		d := decoder{buf: []byte(rest)}
+		id := l.records.get(string(binary.AppendUvarint([]byte(tableEntities), d.uint())))
+		d.bytes() // the signature
+		found = append(found, string(id)+separator+invert(string(d.buf)))
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
+// signature tells apart the bumps of one entity with the same ref.
+func (b *Bump) signature() string {
+	if b.Version == "" && b.Preid == "" && b.From == "" {
+		return string(rune(b.Scope))
+	}
+	sum := newDigest("tesd bump").uint(uint64(b.Scope)).string(b.Version).string(b.Preid).string(b.From).sum()
+	return string(sum[:4])
+}
+
+func freedKey(id, signature, ref string) string {
+	return tableFreed + id + separator + string(rune(len(signature))) + signature + ref
+}
+
+// repeat returns the plan of a bump with Once that was made before, or nil if it is new.
+func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
+	l, s := r.ledger, r.live(b.EntityID)
+	ordinal := l.records.get(tableOrdinals + b.EntityID)
+	if s == nil || ordinal == nil {
+		return nil, nil
+	}
+	reverted, _ := binary.Uvarint(l.records.get(freedKey(b.EntityID, b.signature(), b.Ref)))
+	for key := range l.records.scan(refPrefix(b.Ref, ordinal, b.signature()), "") {
+		for e := range l.equal(b.EntityID, key) {
+			if e.ref != b.Ref {
+				continue
+			}
+			if e.state == VersionReleased {
+				allocated := []Change{s.change(e.text)}
+				allocated[0].OldVersion = e.text
+				return &Plan{Allocated: allocated, Entities: r.entitiesAfter(allocated), repeats: e.revision}, nil
+			}
+			reverted = e.revision
+		}
+	}
+	if reverted != 0 {
+		return nil, refuse(CodeReverted, b.EntityID, "", strconv.FormatUint(reverted, 10)).
+			because("the bump of %q for this ref was revision %d, which was reverted: bump without once to allocate a new version", b.EntityID, reverted)
+	}
+	return nil, nil
+}

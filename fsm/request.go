@@ -1,0 +1,62 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"iter"
+	"slices"
+)
+
+// A request holds the fields of [Transaction.Request] that are needed after the command has run.
+type request struct {
+	EntityID, ID                string // ID is that of a put
+	Scope, Version, Preid, From string
+	Ref, Reason                 string
+	Requests, Targets           []request
+	Reservation                 uint64
+	Reuse                       bool
+}
+
+func requestOf(t *Transaction) (r request) {
+	if json.Unmarshal(t.Request, &r) != nil {
+		return request{}
+	}
+	return r
+}
+
+// has reports whether the request has a field at any depth, without parsing it.
+func (t *Transaction) has(field string) bool {
+	return bytes.Contains(t.Request, []byte(`,"`+field+`":`)) || bytes.Contains(t.Request, []byte(`{"`+field+`":`))
+}
+
+// named returns the entities that the request names, with "" for the whole registry.
+func (r request) named() (ids []string) {
+	for _, part := range slices.Concat(r.Requests, r.Targets) {
+		ids = append(ids, part.named()...)
+	}
+	if ids == nil {
+		return []string{cmp.Or(r.EntityID, r.ID)}
+	}
+	return ids
+}
+
+// split pairs each request of a batch, or else r itself, with its share of the versions of t.
+func (r request) split(t *Transaction) iter.Seq2[request, []Change] {
+	return func(yield func(request, []Change) bool) {
+		versions, counts := t.Versions(), t.Items
+		if t.Allocated != nil {
+			counts = t.AllocatedItems
+		}
+		if len(r.Requests) == 0 || len(r.Requests) != len(counts) {
+			yield(r, versions)
+			return
+		}
+		for i, n := range counts {
+			if !yield(r.Requests[i], versions[:n]) {
+				return
+			}
+			versions = versions[n:]
+		}
+	}
+}

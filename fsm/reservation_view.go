@@ -1,0 +1,140 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+)
+
+// ReservationState says what became of a reservation.
+type ReservationState uint8
+
+// The states of a reservation. The snapshot contains the numbers.
+const (
+	Open      ReservationState = iota + 1
+	Abandoned                  // its versions stay taken, and it can be committed
+	Released                   // abandoned, and its versions can be given again
+	Committed
+	Reverted // committed, and the commit was taken back
+)
+
+// String returns the name of the state in the API.
+func (s ReservationState) String() string {
+	switch s {
+	case Open:
+		return "open"
+	case Abandoned, Released:
+		return "abandoned"
+	case Committed:
+		return "committed"
+	case Reverted:
+		return "reverted"
+	}
+	return "state(" + strconv.Itoa(int(s)) + ")"
+}
+
+// Reservation is a reservation and its transactions.
+type Reservation struct {
+	State ReservationState
+	Made  Transaction
+	End   *Transaction // the last commit or abandon; nil if there is none, or if it has left the history
+}
+
+// OpenReservations returns how many reservations are open, and the number of the oldest.
+func (r Registry) OpenReservations() (count int, oldest uint64) {
+	if r.r.holds == nil {
+		return 0, 0
+	}
+	oldest, _, _ = r.r.holds.open.Min()
+	return r.r.holds.open.Len(), oldest
+}
+
+// A ReservationFilter selects reservations. Zero fields match everything.
+type ReservationFilter struct {
+	After    uint64
+	EntityID string
+	State    string // see [ReservationState.String]
+}
+
+// FindReservations iterates over reservations, oldest first. Their transactions have ids but no hashes, which makes it
+// much faster than [Registry.Reservations].
+func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, error] {
+	return func(yield func(Reservation, error) bool) {
+		reader := r.reader()
+		for v := range r.candidates(f) {
+			found := Reservation{State: r.r.holds.stateOf(v)}
+			if f.State != "" && f.State != found.State.String() {
+				continue
+			}
+			var err error
+			found.Made, err = v.read(reader)
+			if err == nil && f.EntityID != "" && !slices.ContainsFunc(found.Made.Reserved, func(c Change) bool { return c.EntityID == f.EntityID }) {
+				continue
+			}
+			if r.identify(&found.Made); v.end >= r.r.oldest && err == nil {
+				found.End = new(Transaction)
+				*found.End, err = reader.transaction(v.end)
+				r.identify(found.End)
+			}
+			if !yield(found, err) {
+				return
+			}
+		}
+	}
+}
+
+func (r Registry) identify(t *Transaction) {
+	t.ClusterID, t.RegistryID = r.origin().cluster(t.Revision), r.r.id
+	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
+}
+
+// candidates narrows the reservations down by the best index for a filter.
+func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
+	h := r.r.holds
+	return func(yield func(*reservation) bool) {
+		visit := func(number uint64) bool {
+			v := h.reservation(number)
+			return v == nil || number == f.After || yield(v)
+		}
+		if h != nil && f.State == Open.String() {
+			h.open.Ascend(f.After, func(number uint64, _ struct{}) bool { return visit(number) })
+			return
+		}
+		for v := range h.after(f.After) {
+			if f.EntityID != "" && v.number >= r.r.oldest {
+				r.EntityRevisions(f.EntityID, f.After)(visit)
+				return
+			}
+			if !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// Reservations iterates over the reservations with numbers above after, oldest first: the open ones, or all that the
+// registry remembers.
+func (r Registry) Reservations(after uint64, all bool) iter.Seq2[Reservation, error] {
+	f := ReservationFilter{After: after}
+	if !all {
+		f.State = Open.String()
+	}
+	return func(yield func(Reservation, error) bool) {
+		r.candidates(f)(func(v *reservation) bool { return yield(r.Reservation(v.number)) })
+	}
+}
+
+// Reservation returns a reservation by its number, or [ErrNoReservation].
+func (r Registry) Reservation(number uint64) (Reservation, error) {
+	v := r.r.holds.reservation(number)
+	if v == nil {
+		return Reservation{}, ErrNoReservation
+	}
+	made, err := r.sealed(v)
+	found := Reservation{State: r.r.holds.stateOf(v), Made: made}
+	if v.end >= r.r.oldest && err == nil {
+		found.End = new(Transaction)
+		*found.End, err = r.Transaction(v.end)
+	}
+	return found, err
+}

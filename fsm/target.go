@@ -1,0 +1,155 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// MaxTargets limits the targets of a [Bump] and the versions of a [Record].
+const MaxTargets = 10_000
+
+// A Target is one of several entities that a [Bump] names. Its fields are those of a Bump.
+type Target struct {
+	EntityID string
+	Scope    Scope
+	Version  string
+	Preid    string
+	From     string
+}
+
+func (t Target) check(c *checker) {
+	switch {
+	case t.Version == "" && !t.Scope.Valid():
+		c.add("scope", "is not major, minor, patch, premajor, preminor, prepatch, prerelease, release or next")
+	case t.Version != "" && t.Scope != 0:
+		c.add("version", "cannot be combined with a scope")
+	case t.Version != "":
+		c.version("version", t.Version)
+	}
+	c.preid(t.Preid, t.Scope.IsPre())
+	c.from(t.From)
+}
+
+func (t Target) appendJSON(dst []byte) []byte {
+	o := openObject(dst)
+	o.string("entityId", t.EntityID)
+	o.optional("from", t.From)
+	o.optional("preid", t.Preid)
+	if t.Scope != 0 {
+		o.string("scope", t.Scope.String())
+	}
+	o.optional("version", t.Version)
+	return o.close()
+}
+
+// targets returns what the bump names, without the defaults of the request.
+func (b *Bump) targets() []Target {
+	if b.Targets != nil {
+		return *b.Targets
+	}
+	return []Target{{b.EntityID, b.Scope, b.Version, b.Preid, b.From}}
+}
+
+func (b Bump) hasFrom() bool {
+	return b.From != "" || slices.ContainsFunc(b.targets(), func(t Target) bool { return t.From != "" })
+}
+
+// aim adds the targets of a bump to the cascade. It sorts them first, so that their order has no effect.
+func (c *cascade) aim(b *Bump) *Refusal {
+	targets := b.targets()
+	order := make([]int, len(targets))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(i, j int) int {
+		s, t := &targets[i], &targets[j]
+		return cmp.Or(cmp.Compare(s.EntityID, t.EntityID), cmp.Compare(s.Version, t.Version), cmp.Compare(s.From, t.From),
+			cmp.Compare(s.Scope, t.Scope), cmp.Compare(s.Preid, t.Preid))
+	})
+	for _, i := range order {
+		t, path := targets[i], ""
+		if b.Targets != nil {
+			path = fmt.Sprintf("targets[%d].", i)
+		}
+		if t.From = cmp.Or(t.From, b.From); t.Scope.IsPre() {
+			t.Preid = cmp.Or(t.Preid, b.Preid)
+		}
+		s := c.r.live(t.EntityID)
+		if s == nil {
+			return refuse(CodeEntityNotFound, t.EntityID, "", "")
+		}
+		if actual := c.version(s); b.ExpectedVersion != "" && b.ExpectedVersion != actual {
+			return refuse(CodeVersionConflict, t.EntityID, b.ExpectedVersion, actual)
+		}
+		if refusal := c.addTarget(c.node(s), t, path); refusal != nil {
+			return refusal
+		}
+	}
+	return nil
+}
+
+func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
+	s, u := n.slot, n.unit
+	if n.named && n.from != t.From || u.named && u.from.IsZero() != (t.From == "") {
+		return refuseField(s, path+"from", fmt.Errorf("the targets for %s count from different versions: use one request for each line", u))
+	}
+	if !n.named {
+		c.roots = append(c.roots, n)
+	}
+	n.named, u.named, n.from = true, true, t.From
+	if t.From != "" {
+		if refusal := c.countFrom(u, t.From, path); refusal != nil {
+			return refusal
+		}
+	}
+	if t.Version == "" {
+		step, err := s.scheme.Adapt(c.step(t.Scope, t.Preid))
+		if err != nil && step.Scope == t.Scope {
+			return refuseField(s, path+"preid", err)
+		} else if err != nil {
+			return refuseField(s, path+"scope", err)
+		}
+		c.seed(n, step)
+		return nil
+	}
+	exact, err := s.scheme.Parse(t.Version)
+	if err == nil && !u.exact.IsZero() && u.exact.Compare(exact) != 0 {
+		err = fmt.Errorf("%s cannot get both %v and %v: name one version", u, u.exact, exact)
+	}
+	if err != nil {
+		return refuseField(s, path+"version", err)
+	}
+	u.exact = exact
+	return nil
+}
+
+// countFrom resolves the From of a target. A group counts from the highest among its targets.
+func (p *planner) countFrom(u *unit, from, path string) *Refusal {
+	s := u.members[0]
+	base, err := s.scheme.Parse(from)
+	if line, ok := version.ParseLine(from); ok {
+		if u.lines[from] {
+			return nil
+		}
+		low, high := line.Bounds()
+		if base = p.highestRelease(u, low, high); base.IsZero() {
+			return refuse(CodeLineNotFound, s.def.ID, "", from).
+				because("%s has no release in line %s: count from an exact version, or enter earlier releases with \"tesd record\"", u, from)
+		}
+		if u.lines == nil {
+			u.lines = make(map[string]bool)
+		}
+		u.lines[from] = true
+		base, err = s.scheme.Parse(base.String()) // it may date from another scheme
+	}
+	if err != nil {
+		return refuseField(s, path+"from", err)
+	}
+	if base.Compare(u.from) > 0 {
+		u.from = base
+	}
+	return nil
+}
