@@ -64,6 +64,7 @@ const (
 	CodeNotFound         Code = "NOT_FOUND"          // 404: the route or the node does not exist
 
 	CodeReservationNotFound Code = "RESERVATION_NOT_FOUND" // 404: the registry has no such reservation
+	CodeLineNotFound        Code = "LINE_NOT_FOUND"        // 404: the line in From has no released version
 
 	CodeMethodNotAllowed     Code = "METHOD_NOT_ALLOWED"     // 405: the route does not have that method
 	CodePayloadTooLarge      Code = "PAYLOAD_TOO_LARGE"      // 413: the body, or the registry after it, would exceed a limit

@@ -198,7 +198,6 @@ type HistoryOptions struct {
 
 	Since string // after this point, unless empty; see [Client.At]
 	Until string // up to and including this point, unless empty
-	Ref   string // whose ref has this prefix, unless empty
 }
 
 // History reads one page of the registry's transactions, oldest first.
@@ -212,7 +211,6 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, options ...ReadO
 	set(q, "entityId", o.EntityID)
 	set(q, "since", o.Since)
 	set(q, "until", o.Until)
-	set(q, "ref", o.Ref)
 	set(q, "receipts", o.Receipts)
 	return read[HistoryResponse](ctx, c, c.path("/history"), q, options)
 }

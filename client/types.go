@@ -75,10 +75,10 @@ type File struct {
 // A BumpRequest asks for a bump or a reservation. It needs one of Scope, Version and Targets, which is a pointer to keep
 // the struct comparable.
 type BumpRequest struct {
-	Scope           Scope     `json:"scope,omitzero" or:"version" doc:"How to increment the version, as in npm."`
+	Scope           Scope     `json:"scope,omitzero" or:"version targets" doc:"How to increment the version, as in npm."`
 	EntityID        string    `json:"entityId,omitzero" doc:"The entity to bump. Without it or targets, every entity is bumped."`
 	DryRun          bool      `json:"dryRun,omitzero" doc:"Return the result without applying it. In a batch, set it on the batch."`
-	Cascade         *bool     `json:"cascade,omitzero" doc:"Whether to bump linked children and dependents. Default: true, unless version or from is set."`
+	Cascade         *bool     `json:"cascade,omitzero" doc:"Whether to bump linked children and dependents. Default: true. A request with version or from never cascades."`
 	ExpectedVersion string    `json:"expectedVersion,omitzero" doc:"Fail unless entityId has this version, compared as text."`
 	Reason          string    `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
 	Preid           string    `json:"preid,omitzero" format:"preid" doc:"The pre-release identifier, such as rc."`

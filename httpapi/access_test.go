@@ -41,6 +41,9 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"history":      {"GET", "/version/history", ""},
 	"receipt":      {"GET", "/version/receipts/1", ""},
 	"access":       {"GET", "/version/access", ""},
+	"record":       {"POST", "/version/record", `{"versions":[{"entityId":"component:shop","version":"0.1.0"}]}`},
+	"releases":     {"GET", "/version/releases", ""},
+	"at":           {"GET", "/version/at?point=1", ""},
 	"keys":         {"GET", "/version/keys", ""},
 	"watch":        {"GET", "/version/ws", ""}, // without an upgrade, which is refused later
 	"events":       {"HEAD", "/version/events", ""},
@@ -68,9 +71,9 @@ var routeRequests = map[string]struct{ method, path, body string }{
 
 // verbs has the verb that each route needs, as docs/api.md says.
 var verbs = map[string][]string{
-	"bump":  {"bump", "batch", "revert", "reserve", "commit", "abandon"},
+	"bump":  {"bump", "batch", "revert", "reserve", "commit", "abandon", "record"},
 	"write": {"migrate", "apply", "put", "delete"},
-	"read":  {"reservations", "reservation", "registry", "entity", "history", "receipt", "access", "keys", "watch", "events", "registries", "cluster", "metrics"},
+	"read":  {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "access", "keys", "watch", "events", "registries", "cluster", "metrics"},
 	"admin": {"addNode", "removeNode", "transfer", "rotateKey", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "backup"},
 	"":      {"health", "livez", "readyz", "openapi", "page", "pageFile"},
 }

@@ -14,7 +14,11 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-const maxBody = 1 << 20 // bytes
+// Body size limits, in bytes.
+const (
+	maxBody     = 1 << 20
+	maxListBody = 8 << 20 // enough for 10,000 targets or recorded versions
+)
 
 // body decodes the JSON body of a request. If T has no required fields, the body may be absent.
 func body[T any](in *input) *T {
@@ -23,14 +27,26 @@ func body[T any](in *input) *T {
 	return v
 }
 
-// largeBody is body for a request that can contain a whole registry.
-func largeBody[T any](in *input) *T {
+// largeBody is body with a higher limit, for a request that counts against the quota of large requests.
+func largeBody[T any](in *input, limit int64) *T {
 	if in.describing == nil {
 		in.err = in.c.enterLarge()
 	}
 	v := new(T)
-	in.decode(v, wire.MaxMigrateBody)
+	in.decode(v, limit)
 	return v
+}
+
+// listBody is body for a request that is usually small, but may declare a length of up to maxListBody.
+func listBody[T any](in *input) *T {
+	if in.c.r.ContentLength > maxBody {
+		return largeBody[T](in, maxListBody)
+	}
+	return body[T](in)
+}
+
+func tooLarge(limit int64) error {
+	return &failure{code: client.CodePayloadTooLarge, message: fmt.Sprintf("the body exceeds the limit of %d bytes", limit)}
 }
 
 func (in *input) decode(v any, limit int64) {
@@ -82,9 +98,8 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 	if err := checkContentType(c.r.Header); err != nil {
 		return nil, err
 	}
-	tooLarge := &failure{code: client.CodePayloadTooLarge, message: fmt.Sprintf("the body exceeds the limit of %d bytes", limit)}
 	if c.r.ContentLength > limit {
-		return nil, tooLarge
+		return nil, tooLarge(limit)
 	}
 	pace := http.NewResponseController(c.w)
 	in := &patientReader{r: c.r.Body, pace: pace}
@@ -98,7 +113,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 		body, err = io.ReadAll(http.MaxBytesReader(c.w, in, limit))
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return nil, tooLarge
+		return nil, tooLarge(limit)
 	} else if err != nil {
 		// The deadline stays: net/http reads the rest of the body up to it, and closes the connection.
 		return nil, &failure{code: client.CodeInvalidRequest, message: "the body could not be read to its end in time"}

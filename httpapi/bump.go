@@ -16,7 +16,10 @@ import (
 // A bump passes through this file from top to bottom. Other writes share plan, execute and propose.
 
 func parseBump(in *input) (fsm.Op, bool) {
-	r := body[client.BumpRequest](in)
+	r := listBody[client.BumpRequest](in)
+	if in.c.size > maxBody && r.Targets == nil {
+		in.err = tooLarge(maxBody)
+	}
 	return wire.Bump(r), r.DryRun
 }
 
@@ -37,7 +40,7 @@ func (c *call) bump(cmd command) (*response, error) {
 		return nil, err
 	}
 	c.setRevision(done.Revision)
-	if len(done.Changes) <= maxPage {
+	if done.Len() <= maxPage {
 		return &response{body: done.JSON(nil)}, nil
 	}
 	return &response{stream: func(w io.Writer) (err error) {
@@ -81,14 +84,14 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if cmd.Kind() == fsm.KindApply {
 		plan.Revision, plan.Changes, refusal = view.PlanApply(cmd)
 	} else {
-		plan, refusal = view.Plan(cmd)
+		plan, refusal = view.WithTime(c.s.now().UnixMilli()).Plan(cmd)
 	}
 	if refusal != nil {
 		return wire.Result{}, refusal
 	}
 	done := wire.Result{
 		Kind: cmd.Kind(), DryRun: true, Registry: cmd.Registry, Revision: plan.Revision,
-		Changes: plan.Changes, Entities: plan.Entities, Items: plan.Items,
+		Changes: plan.Changes, Entities: plan.Entities, Items: plan.Items, Allocated: plan.Allocated, AllocatedItems: plan.AllocatedItems,
 	}
 	if cmd.Kind() == fsm.KindReserve {
 		done.Reserved = plan.Changes
@@ -106,9 +109,9 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Revision: result.Revision, Entities: result.Entities}
+	done := wire.Result{Kind: cmd.Kind(), Registry: cmd.Registry, Revision: result.Revision, Entities: result.Entities, Allocated: result.Allocated}
 	t := result.Transaction
-	if t == nil && verb == fsm.VerbBump {
+	if t == nil && cmd.Kind() == fsm.KindBump && len(done.Allocated) == 0 {
 		return wire.Result{}, errors.New("a bump succeeded without a transaction")
 	} else if t == nil {
 		return done, nil
@@ -118,6 +121,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 		return wire.Result{}, fmt.Errorf("%w: signing the response: %w", cluster.ErrUnknownOutcome, err)
 	}
 	done.Revision, done.Changes, done.Reserved, done.Items = t.Revision, t.Changes, t.Reserved, t.Items
+	done.Allocated, done.AllocatedItems = t.Allocated, t.AllocatedItems
 	done.Seal = wire.Seal{TransactionID: t.ID, Signature: key.Sign(t.Payload()), KeyID: t.KeyID, Timestamp: t.Timestamp}
 	c.w.Header().Set("Tes-Sig", done.Signature)
 	return done, nil
@@ -162,7 +166,7 @@ func (c *call) reportBump(cmd fsm.Command, bumped int, start time.Time, err erro
 	scope, hsl := cmd.Kind().String(), wire.SuccessColour
 	if op, ok := cmd.Op.(fsm.Bump); ok && op.Version != "" {
 		scope = op.Version
-	} else if ok {
+	} else if ok && op.Targets == nil {
 		scope = op.Scope.String()
 	}
 	if err != nil {

@@ -35,6 +35,7 @@ var codeInfos = map[client.Code]codeInfo{
 	client.CodeRegistryNotFound:     {404, client.OutcomeRejected, 0, false},
 	client.CodeRevisionNotFound:     {404, client.OutcomeRejected, 0, false},
 	client.CodeReservationNotFound:  {404, client.OutcomeRejected, 0, false},
+	client.CodeLineNotFound:         {404, client.OutcomeRejected, 0, false},
 	client.CodeNotFound:             {404, client.OutcomeRejected, 0, false},
 	client.CodeMethodNotAllowed:     {405, client.OutcomeRejected, 0, false},
 	client.CodeVersionConflict:      {409, client.OutcomeRejected, 0, false},
@@ -106,6 +107,11 @@ type failure struct {
 }
 
 func (f *failure) Error() string { return f.message }
+
+// failureAt returns a failure that is caused by one field, header or parameter.
+func failureAt(code client.Code, path, message string) *failure {
+	return &failure{code: code, message: message, details: []client.Detail{{Path: path, Message: message}}}
+}
 
 // failureOf returns the failure that describes an error. Without a known code, it has only the cause.
 func failureOf(err error) *failure {

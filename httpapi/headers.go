@@ -106,7 +106,7 @@ func (c *call) checkExists(id string) error {
 		}
 	}
 	message := fmt.Sprintf("If-Match: * needs an entity that exists, and %q does not", id)
-	return &failure{code: client.CodeRevisionMismatch, message: message, details: []client.Detail{{Path: "If-Match", Message: message}}}
+	return failureAt(client.CodeRevisionMismatch, "If-Match", message)
 }
 
 // parseRevision reads a decimal number without leading zeros or a sign.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"strconv"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -22,6 +23,9 @@ type page struct {
 	last     int    // only this many of the newest; 0 for all
 	entityID string // "" for any
 	receipts bool
+
+	since, until *point // or nil
+	end          uint64 // the last revision that the page may contain
 }
 
 func parsePage(in *input) (p page) {
@@ -32,6 +36,11 @@ func parsePage(in *input) (p page) {
 	}
 	p.limit = cmp.Or(p.limit, maxPage)
 	p.entityID = in.entityID("entityId", "Only transactions that changed this entity or allocated a version of it.")
+	p.since = in.point("since", "Only transactions after this point")
+	if p.since != nil && p.since.time != nil {
+		p.since.time = new(p.since.time.Add(-time.Nanosecond)) // a day includes its first millisecond
+	}
+	p.until = in.point("until", "Only transactions up to this point")
 	p.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
 	return p
 }
@@ -45,18 +54,19 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 	}
 	return numbered[fsm.Transaction]{
 		after: p.after, limit: p.limit,
-		items: func(after uint64) iter.Seq2[fsm.Transaction, error] {
-			if p.entityID == "" {
-				return r.History(after)
-			}
-			return r.EntityHistory(p.entityID, after)
-		},
+		items: func(after uint64) iter.Seq2[fsm.Transaction, error] { return p.transactions(r, after) },
 		encode: func(t *fsm.Transaction) (uint64, any, error) {
 			event, err := c.s.eventOf(t, p.receipts)
 			return t.Revision, event, err
 		},
 		head: `{"events":[`, tail: fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision()),
 	}.page(c)
+}
+
+// readHistory waits for one of the few slots for decoding transactions, which can be large.
+func (s *Server) readHistory() (release func()) {
+	s.reading <- struct{}{}
+	return func() { <-s.reading }
 }
 
 // numbered is a list of items with rising numbers.
@@ -72,8 +82,7 @@ type numbered[T any] struct {
 func (l numbered[T]) page(c *call) (*response, error) {
 	count, size := 0, 0
 	return inParts(func() (part []byte, last bool, err error) {
-		c.s.reading <- struct{}{}
-		defer func() { <-c.s.reading }()
+		defer c.s.readHistory()()
 		if count == 0 {
 			part = append(part, l.head...)
 		}
@@ -108,42 +117,63 @@ func (l numbered[T]) page(c *call) (*response, error) {
 	})
 }
 
-// begin finds out after which revision the page begins.
-func (p *page) begin(r fsm.Registry) error {
-	p.after = min(p.after, r.Revision())
-	if p.explicit && p.after+1 < r.OldestRevision() {
+// transactions iterates over the selected transactions after a revision.
+func (p *page) transactions(r fsm.Registry, after uint64) iter.Seq2[fsm.Transaction, error] {
+	all := r.History(after)
+	if p.entityID != "" {
+		all = r.EntityHistory(p.entityID, after)
+	}
+	return func(yield func(fsm.Transaction, error) bool) {
+		all(func(t fsm.Transaction, err error) bool { return t.Revision <= p.end && yield(t, err) })
+	}
+}
+
+// begin computes the revisions between which the page lies.
+func (p *page) begin(r fsm.Registry) (err error) {
+	p.after, p.end = min(p.after, r.Revision()), r.Revision()
+	if p.since != nil {
+		since, err := p.since.resolve(r)
+		if err != nil {
+			return err
+		}
+		if p.after = max(p.after, since); p.after+1 < r.OldestRevision() {
+			return p.since.dropped(r)
+		}
+	}
+	if p.until != nil {
+		if p.end, err = p.until.resolve(r); err != nil {
+			return err
+		}
+		if p.end > 0 && p.end < r.OldestRevision() {
+			return p.until.dropped(r)
+		}
+	}
+	switch {
+	case p.explicit && p.after+1 < r.OldestRevision():
 		return compacted("?after", p.after+1, r)
-	}
-	if p.entityID == "" {
-		p.after = max(p.after, r.OldestRevision()-1)
-		if p.last > 0 {
-			p.after = max(p.after, r.Revision()-min(r.Revision(), uint64(p.last)))
-		}
-		return nil
-	}
-	if _, exists := r.Entity(p.entityID); !exists && !moved(r, p.entityID) {
+	case p.entityID != "" && !r.Knows(p.entityID):
 		return unknownEntity(p.entityID, r.ID())
-	}
-	if p.last > 0 {
-		var newest []uint64 // and the one before them
-		for revision := range r.EntityRevisions(p.entityID, p.after) {
-			if newest = append(newest, revision); len(newest) > p.last+1 {
-				newest = newest[1:]
-			}
-		}
-		if len(newest) > p.last {
-			p.after = newest[0]
-		}
+	case p.last > 0:
+		p.skipToLast(r)
 	}
 	return nil
 }
 
-// moved reports whether the history contains the entity, which may have been deleted.
-func moved(r fsm.Registry, entityID string) bool {
-	for range r.EntityRevisions(entityID, 0) {
-		return true
+// skipToLast advances the start of the page so that at most p.last transactions follow.
+func (p *page) skipToLast(r fsm.Registry) {
+	if p.entityID == "" {
+		p.after = max(p.after, p.end-min(p.end, uint64(p.last)))
+		return
 	}
-	return false
+	var newest []uint64
+	for revision := range r.EntityRevisions(p.entityID, p.after) {
+		if revision > p.end {
+			break
+		}
+		if newest = append(newest, revision); len(newest) > p.last {
+			p.after, newest = newest[0], newest[1:]
+		}
+	}
 }
 
 // compacted returns the error for a revision that is no longer kept.
@@ -202,6 +232,9 @@ func (s *Server) eventOf(t *fsm.Transaction, receipt bool) (client.Event, error)
 	}
 	if len(t.Reserved) > 0 {
 		e.Reserved = wire.Changes(t.Reserved)
+	}
+	if len(t.Allocated) > 0 {
+		e.Allocated = wire.Changes(t.Allocated)
 	}
 	if receipt {
 		e.Payload, e.Hash, e.PublicSignature = string(payload), hex.EncodeToString(t.Hash[:]), key.SignPublic(payload)

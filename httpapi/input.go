@@ -83,6 +83,15 @@ func (in *input) declare(where, name, format, doc string) {
 	}
 }
 
+// require makes the query parameter that was read last mandatory.
+func (in *input) require(given bool, name string) {
+	if o := in.describing; o != nil {
+		o.Parameters[len(o.Parameters)-1].Required = true
+	} else if !given {
+		in.Add("?"+name, "is required")
+	}
+}
+
 func (in *input) path(name, format, doc string) string {
 	in.declare("path", name, format, doc)
 	return in.c.r.PathValue(name)

@@ -37,7 +37,7 @@ func newMetrics(s *Server, version string) *metrics {
 			Name: "tesd_http_requests_total", Help: "HTTP requests that got a response, by operation and status.",
 		}, []string{"operation", "code"}),
 		bumps: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, their ends, and reverts that this node handed to the cluster, by outcome.",
+			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, commits, abandons, reverts and records that this node proposed, by outcome.",
 		}, []string{"outcome"}),
 		bumpDuration: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "tesd_bump_duration_seconds", Help: "Time that what tesd_bumps_total counts took, whatever its outcome.",

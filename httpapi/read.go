@@ -23,7 +23,7 @@ const (
 
 // read returns a state that is as fresh as o asks for.
 func (c *call) read(o cluster.ReadOptions) (fsm.View, error) {
-	o.Registry = c.registry
+	o.Registry, o.Level = c.registry, max(o.Level, c.level)
 	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
 	defer cancel()
 	life := c.s.connections.life

@@ -44,6 +44,7 @@ type call struct {
 	entityID  string // that the request is about; "" for none
 	lifecycle string // of the registry, if the response contains it
 	protocol  string // HTTP or WEBSOCKET, for errors
+	level     uint64 // the feature level that reads need
 	size      int    // of the body that was read
 	received  bool   // the body was read, or the client was too slow
 	proposed  bool   // a command was given to the cluster, so that its outcome may be unknown

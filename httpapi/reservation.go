@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
 	"strconv"
 
 	"github.com/tesd/tesd/client"
@@ -15,8 +14,8 @@ import (
 )
 
 func parseReserve(in *input) (fsm.Op, bool) {
-	r := body[client.BumpRequest](in)
-	return fsm.Reserve{Bump: wire.Bump(r)}, r.DryRun
+	op, dryRun := parseBump(in)
+	return fsm.Reserve{Bump: op.(fsm.Bump)}, dryRun
 }
 
 func parseReservation(in *input) uint64 {
@@ -44,7 +43,7 @@ func parseCommit(in *input) (fsm.Op, bool) {
 
 func parseAbandon(in *input) (fsm.Op, bool) {
 	number, r := parseEnd(in), body[client.AbandonRequest](in)
-	return fsm.Abandon{Reservation: number, Reuse: r.Reuse, Reason: r.Reason}, false
+	return fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason}, false
 }
 
 // endReservation serves a commit or an abandon.
@@ -124,30 +123,23 @@ func parseReservations(in *input) (p reservationFilter) {
 	p.limit = cmp.Or(in.limit(), maxPage)
 	p.entityID = in.entityID("entityId", "Only reservations that include this entity.")
 	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|all", "Only reservations in this state. Default: open."), "open")
+	if p.state == "all" {
+		p.state = ""
+	}
 	return p
 }
 
 func (c *call) reservations(r fsm.Registry, p reservationFilter) (*response, error) {
-	if _, exists := r.Entity(p.entityID); p.entityID != "" && !exists && !moved(r, p.entityID) {
+	if p.entityID != "" && !r.Knows(p.entityID) {
 		return nil, unknownEntity(p.entityID, r.ID())
 	}
 	if c.isKnown(r.Revision()) {
 		return notModified(), nil
 	}
-	selects := func(v *fsm.Reservation) bool {
-		return (p.state == "all" || p.state == v.State.String()) && (p.entityID == "" ||
-			slices.ContainsFunc(v.Made.Reserved, func(c fsm.Change) bool { return c.EntityID == p.entityID }))
-	}
 	return numbered[fsm.Reservation]{
 		after: p.after, limit: p.limit,
 		items: func(after uint64) iter.Seq2[fsm.Reservation, error] {
-			return func(yield func(fsm.Reservation, error) bool) {
-				for v, err := range r.Reservations(after, p.state != fsm.Open.String()) {
-					if err = cmp.Or(err, c.r.Context().Err()); (err != nil || selects(&v)) && !yield(v, err) {
-						return
-					}
-				}
-			}
+			return r.FindReservations(fsm.ReservationFilter{After: after, EntityID: p.entityID, State: p.state})
 		},
 		encode: func(v *fsm.Reservation) (uint64, any, error) { return v.Made.Revision, reservationOf(v), nil },
 		head:   `{"reservations":[`, tail: fmt.Sprintf(`],"revision":%d`, r.Revision()),

@@ -25,7 +25,7 @@ const open fsm.Verb = ""
 // routes returns the route table. The routes under /version also exist under /registries/{registry}.
 func routes() []route {
 	const (
-		bumpErrors = "ENTITY_NOT_FOUND VERSION_CONFLICT VERSION_TAKEN VERSION_OVERFLOW NOT_A_PRERELEASE REVERTED"
+		bumpErrors = "ENTITY_NOT_FOUND LINE_NOT_FOUND VERSION_CONFLICT VERSION_TAKEN VERSION_OVERFLOW NOT_A_PRERELEASE REVERTED"
 		endErrors  = "RESERVATION_NOT_FOUND RESERVATION_ENDED RESERVATION_SHARED REVERTED"
 		pastErrors = "REVISION_NOT_FOUND REVISION_COMPACTED"
 	)
@@ -37,6 +37,9 @@ func routes() []route {
 		{"POST", "/version/revert", "revert", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRevert, (*call).bump),
 			"Revert a transaction. Each entity returns to its previous version. A revert without reuse can itself be reverted.",
 			pastErrors + " VERSION_CONFLICT REVERTED"},
+		{"POST", "/version/record", "record", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRecord, (*call).bump),
+			"Record versions that were released elsewhere. The highest becomes current, and nothing cascades. " +
+				"Released and reverted versions are skipped.", "ENTITY_NOT_FOUND"},
 
 		{"POST", "/version/reservations", "reserve", fsm.VerbBump, writeRegistry[client.ReserveResponse](parseReserve, (*call).bump),
 			"Reserve the versions that a bump would allocate. The request must name its entities. No current version changes.",
@@ -66,6 +69,10 @@ func routes() []route {
 		{"DELETE", "/version/entities/{id...}", "delete", fsm.VerbWrite, writeRegistry[client.EntityWriteResponse](parseDelete, (*call).writeEntity),
 			"Delete an entity. It must have no children or dependents. Its versions stay allocated.", "ENTITY_NOT_FOUND HAS_CHILDREN"},
 
+		{"GET", "/version/releases", "releases", fsm.VerbRead, readRegistry[client.ReleasesResponse](parseReleases, (*call).releases),
+			"List allocated versions. Sorted by entity, highest first, paginated.", "ENTITY_NOT_FOUND"},
+		{"GET", "/version/at", "at", fsm.VerbRead, readRegistry[client.AtResponse](parseAt, (*call).at),
+			"Get the versions that were current at a point. A date means its start in UTC.", pastErrors + " ENTITY_NOT_FOUND"},
 		{"GET", "/version/history", "history", fsm.VerbRead, readRegistry[client.HistoryResponse](parsePage, (*call).history),
 			"List transactions. Oldest first, paginated.", pastErrors + " ENTITY_NOT_FOUND"},
 		{"GET", "/version/receipts/{revision}", "receipt", fsm.VerbRead, readRegistry[client.Receipt](parseReceipt, (*call).receipt),

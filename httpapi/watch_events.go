@@ -57,7 +57,7 @@ func (w *watch) selects(t *fsm.Transaction) bool {
 	matches := func(c fsm.Change) bool {
 		return (w.entityType == "" || string(c.Type) == w.entityType) && (w.entity == "" || glob.Match(w.entity, c.EntityID))
 	}
-	return !w.filtered() || slices.ContainsFunc(t.Changes, matches) || slices.ContainsFunc(t.Reserved, matches)
+	return !w.filtered() || slices.ContainsFunc(t.Changes, matches) || slices.ContainsFunc(t.Versions(), matches)
 }
 
 // filtered reports whether a client sees only some transactions.

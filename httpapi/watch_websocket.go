@@ -80,7 +80,7 @@ func (c *call) openWebSocket(w watch) (*response, error) {
 // checkUpgrade refuses a request that cannot become a WebSocket of tesd (RFC 6455, section 4.2.1).
 func (c *call) checkUpgrade() error {
 	bad := func(header, message string) error {
-		return &failure{code: client.CodeInvalidRequest, message: message, details: []client.Detail{{Path: header, Message: message}}}
+		return failureAt(client.CodeInvalidRequest, header, message)
 	}
 	h := c.r.Header
 	if offers := h.Values("Sec-WebSocket-Protocol"); len(offers) > 1 {

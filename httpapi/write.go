@@ -3,8 +3,10 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -31,8 +33,8 @@ func parsePut(in *input) (fsm.Op, bool) {
 
 func (c *call) putEntity(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Put)
-	if report := fsm.ValidateEntity(&op.Entity); !report.Valid() {
-		return nil, invalidRegistry(report)
+	if err := c.validate(op.Entity); err != nil {
+		return nil, err
 	}
 	if err := c.checkExists(op.Entity.ID); err != nil {
 		return nil, err
@@ -73,7 +75,7 @@ func (c *call) writeEntity(cmd command) (*response, error) {
 }
 
 func parseMigrate(in *input) (fsm.Op, bool) {
-	r := largeBody[wire.MigrateInput](in)
+	r := largeBody[wire.MigrateInput](in, wire.MaxMigrateBody)
 	return fsm.Migrate{Source: r.Source, Entities: r.Entities}, false
 }
 
@@ -100,21 +102,14 @@ func (c *call) migrate(cmd command) (*response, error) {
 }
 
 func parseApply(in *input) (fsm.Op, bool) {
-	r := largeBody[wire.ApplyInput](in)
+	r := largeBody[wire.ApplyInput](in, wire.MaxMigrateBody)
 	return fsm.Apply{Entities: wire.Values(r.Entities), Prune: r.Prune}, r.DryRun
 }
 
 func (c *call) apply(cmd command) (*response, error) {
 	op := cmd.Op.(fsm.Apply)
-	var report fsm.Report
-	for i := range op.Entities { // the state machine checks the rest
-		if err := c.r.Context().Err(); err != nil { // this can take long, and the caller may have disconnected
-			return nil, err
-		}
-		report.Errors = append(report.Errors, fsm.ValidateEntity(&op.Entities[i]).Errors...)
-	}
-	if !report.Valid() {
-		return nil, invalidRegistry(report)
+	if err := c.validate(op.Entities...); err != nil {
+		return nil, err
 	}
 	var done wire.Result
 	var err error
@@ -143,6 +138,35 @@ func (c *call) apply(cmd command) (*response, error) {
 	resp.Unchanged = len(op.Entities) - len(resp.Created) - len(resp.Updated)
 	c.setRevision(resp.Revision)
 	return jsonResponse(resp)
+}
+
+// validate checks each entity of a put or an apply on its own. The state machine checks their relations.
+func (c *call) validate(entities ...fsm.Entity) error {
+	current := sync.OnceValues(func() (fsm.View, error) { return c.read(cluster.ReadOptions{Mode: cluster.Linearizable}) })
+	var all fsm.Report
+	for _, e := range entities {
+		if err := c.r.Context().Err(); err != nil { // this can take long, and the caller may have disconnected
+			return err
+		}
+		report := fsm.ValidateEntity(&e)
+		if !report.Valid() && e.Scheme == "" { // the version may be valid in the scheme that the entity already has
+			view, err := current()
+			if err != nil {
+				return err
+			}
+			if r, ok := view.Registry(c.registry); ok {
+				report = fsm.ValidateEntity(new(r.Inherit(e)))
+			}
+		}
+		if !report.Valid() {
+			all.Errors, all.Warnings = append(all.Errors, report.Errors...), append(all.Warnings, report.Warnings...)
+			all.Info = append(all.Info, report.Info...)
+		}
+	}
+	if !all.Valid() {
+		return invalidRegistry(all)
+	}
+	return nil
 }
 
 // invalidRegistry returns the error for a registry that fails validation. The message quotes the first finding.

@@ -8,6 +8,7 @@ export const bump: Body<'bump'> = { scope: 'patch', entityId: 'a' }
 export const reserve: Body<'reserve'> = { targets: [{ entityId: 'a', version: '1.0.0' }] }
 export const batch: Body<'batch'> = { requests: [{ scope: 'minor' }] }
 export const revert: Body<'revert'> = { revision: 2 }
+export const record: Body<'record'> = { versions: [{ entityId: 'a', version: '1.0.0', releasedAt: '2026-12-01' }] }
 export const abandon: Body<'abandon'> = {}
 export const rotate: Body<'rotateKey'> = {}
 export const put: Body<'put'> = { id: 'a', files: [{ path: 'p', pattern: '(.*)' }], dependsOn: [{ id: 'b' }] }

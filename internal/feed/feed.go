@@ -95,7 +95,8 @@ func (i *Item) Share(encode func(*fsm.Transaction) any) any {
 
 // weight returns about how much memory an item takes, with what is encoded of it.
 func (i *Item) weight() int {
-	return 512 + 2*len(i.Transaction.Request) + 400*len(i.Transaction.Changes)
+	t := i.Transaction
+	return 512 + 2*len(t.Request) + 400*(len(t.Changes)+len(t.Reserved)+len(t.Allocated))
 }
 
 func (f *Feed) topic(registry string) *topic {

@@ -24,7 +24,13 @@ type Result struct {
 	Reserved []fsm.Change // of a reservation and of its end
 	Items    []int        // of a batch: how many changes each request made
 	Seal                  // zero without a transaction
+
+	Allocated      []fsm.Change // every allocated version, or nil if Changes has them all
+	AllocatedItems []int        // as Items
 }
+
+// Len returns the number of versions in the response.
+func (b *Result) Len() int { return len(b.Changes) + len(b.Reserved) + len(b.Allocated) }
 
 // Seal is the part of a receipt that responses contain.
 type Seal struct {
@@ -51,7 +57,7 @@ func (b *Result) JSON(send Sender) []byte {
 	case fsm.KindBatch:
 		return b.batchJSON(send)
 	}
-	dst := b.appendMoves(append(b.appendHead(send), ','), 0, len(b.Changes), send)
+	dst := appendMoves(append(b.appendHead(send), ','), b.Entities, b.Changes, b.Allocated, send)
 	if b.Reserved != nil {
 		dst = b.appendReserved(dst, send)
 	}
@@ -60,7 +66,7 @@ func (b *Result) JSON(send Sender) []byte {
 
 func (b *Result) reserveJSON(send Sender) []byte {
 	dst := b.appendHead(send)
-	if !b.DryRun {
+	if b.TransactionID != "" {
 		dst = strconv.AppendUint(append(dst, `,"reservation":`...), b.Revision, 10)
 	}
 	return append(b.appendSeal(b.appendReserved(dst, send)), '}')
@@ -68,13 +74,17 @@ func (b *Result) reserveJSON(send Sender) []byte {
 
 func (b *Result) batchJSON(send Sender) []byte {
 	dst := append(b.appendHead(send), `,"results":[`...)
-	first := 0
+	entities, changes, allocated := b.Entities, b.Changes, b.Allocated
 	for i, n := range b.Items {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = append(b.appendMoves(append(dst, '{'), first, first+n, send), '}')
-		first += n
+		m := 0
+		if len(b.AllocatedItems) > 0 {
+			m = b.AllocatedItems[i]
+		}
+		dst = append(appendMoves(append(dst, '{'), entities[:n], changes[:n], allocated[:m], send), '}')
+		entities, changes, allocated = entities[n:], changes[n:], allocated[m:]
 	}
 	return append(b.appendSeal(append(dst, ']')), ending...)
 }
@@ -83,7 +93,7 @@ func (b *Result) batchJSON(send Sender) []byte {
 const ending = `,"hsl":"` + SuccessColour + `"}`
 
 func (b *Result) appendHead(send Sender) []byte {
-	size := (1 + len(b.Changes) + len(b.Reserved)) * sizeStep
+	size := (1 + b.Len()) * sizeStep
 	if send != nil {
 		size = min(size, 2*partBytes)
 	}
@@ -91,16 +101,20 @@ func (b *Result) appendHead(send Sender) []byte {
 	dst = strconv.AppendBool(append(dst, `{"success":true,"dryRun":`...), b.DryRun)
 	dst = append(append(append(dst, `,"registryId":"`...), b.Registry...), `","revision":`...)
 	dst = strconv.AppendUint(dst, b.Revision, 10)
-	if !b.DryRun {
-		dst = append(append(append(dst, `,"transactionId":"`...), b.Seal.TransactionID...), '"')
+	if b.TransactionID != "" {
+		dst = append(append(append(dst, `,"transactionId":"`...), b.TransactionID...), '"')
 	}
 	return dst
 }
 
 // appendMoves appends the entities and changes of one request.
-func (b *Result) appendMoves(dst []byte, from, to int, send Sender) []byte {
-	dst = appendList(append(dst, `"bumped":`...), b.Entities[from:to], (*fsm.Entity).AppendJSON, send)
-	return appendList(append(dst, `,"changes":`...), b.Changes[from:to], (*fsm.Change).AppendJSON, send)
+func appendMoves(dst []byte, entities []fsm.Entity, changes, allocated []fsm.Change, send Sender) []byte {
+	dst = appendList(append(dst, `"bumped":`...), entities, (*fsm.Entity).AppendJSON, send)
+	dst = appendList(append(dst, `,"changes":`...), changes, (*fsm.Change).AppendJSON, send)
+	if len(allocated) > len(changes) {
+		dst = appendList(append(dst, `,"allocated":`...), allocated, (*fsm.Change).AppendJSON, send)
+	}
+	return dst
 }
 
 func (b *Result) appendReserved(dst []byte, send Sender) []byte {
@@ -108,10 +122,10 @@ func (b *Result) appendReserved(dst []byte, send Sender) []byte {
 }
 
 func (b *Result) appendSeal(dst []byte) []byte {
-	if !b.DryRun {
-		dst = append(append(append(dst, `,"signature":"`...), b.Seal.Signature...), `","keyId":"`...)
-		dst = append(append(dst, b.Seal.KeyID...), `","timestamp":`...)
-		dst = strconv.AppendInt(dst, b.Seal.Timestamp, 10)
+	if b.TransactionID != "" {
+		dst = append(append(append(dst, `,"signature":"`...), b.Signature...), `","keyId":"`...)
+		dst = append(append(dst, b.KeyID...), `","timestamp":`...)
+		dst = strconv.AppendInt(dst, b.Timestamp, 10)
 	}
 	return dst
 }

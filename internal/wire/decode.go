@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
@@ -39,8 +40,8 @@ func MaxElements(element reflect.Type) int {
 		return fsm.MaxDependencies
 	case reflect.TypeFor[BatchItem]():
 		return fsm.MaxBatch
-	case reflect.TypeFor[client.Target]():
-		return 10_000
+	case reflect.TypeFor[client.Target](), reflect.TypeFor[client.RecordedVersion]():
+		return fsm.MaxTargets
 	case reflect.TypeFor[string]():
 		return fsm.MaxRules
 	}
@@ -52,24 +53,17 @@ type member struct {
 	name     string
 	index    []int // for [reflect.Value.FieldByIndex]
 	optional bool
-	empty    bool   // an optional string may be given as ""
-	or       string // the field that can be given instead of this one
-}
-
-// unsupported reports whether a field exists only in the client so far. The server refuses it as unknown.
-func unsupported(t reflect.Type, name string) bool {
-	_, bump := t.FieldByName("Targets")
-	return bump && (name == "from" || name == "once" || name == "targets") || name == "exclusive" ||
-		name == "dryRun" && t == reflect.TypeFor[client.RevertRequest]()
+	empty    bool     // an optional string may be given as ""
+	or       []string // the fields that can replace this one
 }
 
 func membersOf(t reflect.Type) (members []member) {
 	for _, field := range reflect.VisibleFields(t) {
 		name, optional := strings.CutSuffix(field.Tag.Get("json"), ",omitzero")
 		_, hasDefault := field.Tag.Lookup("default")
-		if name != "" && name != "-" && !unsupported(t, name) {
-			or := field.Tag.Get("or")
-			optional = or == "" && (optional || hasDefault)
+		if name != "" && name != "-" {
+			or := strings.Fields(field.Tag.Get("or"))
+			optional = len(or) == 0 && (optional || hasDefault)
 			members = append(members, member{name, field.Index, optional, field.Tag.Get("empty") == "allowed", or})
 		}
 	}
@@ -206,6 +200,9 @@ func (d *decoder) value(v reflect.Value) error {
 		}
 		want = "an array"
 	case reflect.Struct:
+		if t, ok := v.Addr().Interface().(*time.Time); ok {
+			return d.time(t)
+		}
 		if got == '{' {
 			return d.object(v)
 		}
@@ -245,6 +242,36 @@ func (d *decoder) number(v reflect.Value) error {
 		d.fault("must be a whole number")
 	}
 	v.SetInt(n)
+	return nil
+}
+
+// ParseTime parses an RFC 3339 time, or a date, which means its start in UTC.
+func ParseTime(text string) (t time.Time, ok bool) {
+	t, err := time.Parse(time.RFC3339, strings.ToUpper(text))
+	if err != nil {
+		t, err = time.Parse(time.DateOnly, text)
+	}
+	return t, err == nil
+}
+
+// time reads a string for [ParseTime], or Unix milliseconds. The lower bound catches Unix seconds.
+func (d *decoder) time(t *time.Time) error {
+	const want = "must be an RFC 3339 time, a date or Unix milliseconds, from 1971 on"
+	kind := d.json.PeekKind()
+	if kind != '"' && kind != '0' {
+		return d.refuse(want)
+	}
+	token, err := d.json.ReadToken()
+	if err != nil {
+		return err
+	}
+	*t, _ = ParseTime(token.String())
+	if ms, err := strconv.ParseInt(token.String(), 10, 64); kind == '0' && err == nil {
+		*t = time.UnixMilli(ms)
+	}
+	if year := t.UTC().Year(); year < 1971 || year > 9999 {
+		d.fault(want)
+	}
 	return nil
 }
 
@@ -311,7 +338,7 @@ func (d *decoder) object(v reflect.Value) error {
 		return i >= 0 && given&(1<<i) != 0
 	}
 	for i := range members {
-		if !members[i].optional && given&(1<<i) == 0 && !has(members[i].or) {
+		if !members[i].optional && given&(1<<i) == 0 && !slices.ContainsFunc(members[i].or, has) {
 			d.path = AppendName(d.path, members[i].name)
 			d.fault("is required")
 			d.path = d.path[:end]

@@ -146,7 +146,7 @@ func TestEntityHasOneJSON(t *testing.T) {
 		return names
 	}
 	for _, pair := range [][2]any{{fsm.Entity{}, client.Entity{}}, {fsm.File{}, client.File{}}} {
-		if diff := cmp.Diff(names(pair[0]), names(pair[1])[:len(names(pair[0]))]); diff != "" {
+		if diff := cmp.Diff(names(pair[0]), names(pair[1])); diff != "" {
 			t.Errorf("%T (-fsm +client):\n%s", pair[0], diff)
 		}
 	}

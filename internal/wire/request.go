@@ -54,30 +54,50 @@ const (
 
 // Bump returns the operation that a request asks for, with defaults for absent fields.
 func Bump(r *client.BumpRequest) fsm.Bump {
-	scope, err := fsm.ParseScope(string(r.Scope))
-	if err != nil && r.Scope != "" {
-		scope = math.MaxUint8 // which the check of the command reports
+	b := fsm.Bump{
+		Scope: parseScope(r.Scope), EntityID: r.EntityID, Cascade: r.Version == "", ExpectedVersion: r.ExpectedVersion,
+		Reason: r.Reason, Preid: r.Preid, Version: r.Version, Ref: r.Ref, From: r.From, Once: r.Once,
 	}
-	cascade := r.Version == ""
 	if r.Cascade != nil {
-		cascade = *r.Cascade
+		b.Cascade = *r.Cascade
 	}
-	return fsm.Bump{
-		Scope: scope, EntityID: r.EntityID, Cascade: cascade, ExpectedVersion: r.ExpectedVersion, Reason: r.Reason,
-		Preid: r.Preid, Version: r.Version, Ref: r.Ref,
+	if r.Targets != nil {
+		b.Targets = new(make([]fsm.Target, len(*r.Targets)))
+		for i, t := range *r.Targets {
+			(*b.Targets)[i] = fsm.Target{EntityID: t.EntityID, Scope: parseScope(t.Scope), Version: t.Version, Preid: t.Preid, From: t.From}
+		}
 	}
+	return b
 }
 
-// BumpRequest returns the request for an operation.
+// BumpRequest is the inverse of [Bump].
 func BumpRequest(b fsm.Bump) client.BumpRequest {
 	r := client.BumpRequest{
-		EntityID: b.EntityID, Cascade: &b.Cascade, ExpectedVersion: b.ExpectedVersion, Reason: b.Reason,
-		Preid: b.Preid, Version: b.Version, Ref: b.Ref,
+		Scope: formatScope(b.Scope), EntityID: b.EntityID, Cascade: &b.Cascade, ExpectedVersion: b.ExpectedVersion,
+		Reason: b.Reason, Preid: b.Preid, Version: b.Version, Ref: b.Ref, From: b.From, Once: b.Once,
 	}
-	if b.Version == "" {
-		r.Scope = client.Scope(b.Scope.String())
+	if b.Targets != nil {
+		r.Targets = new(make([]client.Target, len(*b.Targets)))
+		for i, t := range *b.Targets {
+			(*r.Targets)[i] = client.Target{EntityID: t.EntityID, Scope: formatScope(t.Scope), Version: t.Version, Preid: t.Preid, From: t.From}
+		}
 	}
 	return r
+}
+
+func parseScope(name client.Scope) fsm.Scope {
+	scope, err := fsm.ParseScope(string(name))
+	if err != nil && name != "" {
+		return math.MaxUint8 // Command.Check reports it
+	}
+	return scope
+}
+
+func formatScope(scope fsm.Scope) client.Scope {
+	if scope == 0 {
+		return ""
+	}
+	return client.Scope(scope.String())
 }
 
 // Value returns the operation that the request asks for.

@@ -200,7 +200,7 @@ func (d *document) addEnums() {
 	d.schemas["Code"] = object{"type": "string", "enum": codes, "description": doc}
 	d.schemas["Outcome"] = enum(client.OutcomeRejected, client.OutcomeNotApplied, client.OutcomeUnknown)
 	d.schemas["Scope"] = enum(client.Major, client.Minor, client.Patch,
-		client.Premajor, client.Preminor, client.Prepatch, client.Prerelease, client.Release)
+		client.Premajor, client.Preminor, client.Prepatch, client.Prerelease, client.Release, client.Next)
 }
 
 // headerRefs refers to the named headers and to those of every response.

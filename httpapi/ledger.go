@@ -1,0 +1,114 @@
+package httpapi
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+func parseRecord(in *input) (fsm.Op, bool) {
+	r := listBody[client.RecordRequest](in)
+	op := fsm.Record{Versions: make([]fsm.Recorded, len(r.Versions))}
+	for i, v := range r.Versions {
+		op.Versions[i] = fsm.Recorded{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref}
+		if !v.ReleasedAt.IsZero() {
+			op.Versions[i].ReleasedAt = v.ReleasedAt.UnixMilli()
+		}
+	}
+	return op, r.DryRun
+}
+
+type releaseFilter struct {
+	fsm.VersionFilter
+	limit int
+}
+
+func parseReleases(in *input) (p releaseFilter) {
+	in.c.level = fsm.LedgerLevel
+	p.EntityID = in.entityID("entityId", "Only versions of this entity, which may have been deleted.")
+	p.Version = in.checked("version", "string", "Only this version of entityId.", notEmpty)
+	if p.Version != "" && p.EntityID == "" {
+		in.Add("?version", "requires entityId")
+	}
+	p.Ref = in.checked("ref", "string", "Only versions whose ref has this prefix.", notEmpty)
+	state := in.choice("state", "released|reserved|abandoned|reverted|all", "Only versions in this state. Default: released.")
+	p.State, _ = fsm.ParseVersionState(cmp.Or(state, "released")) // zero for all
+	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
+		if _, _, ok := splitRelease(after); !ok {
+			return errors.New("must be the value of next in the previous page")
+		}
+		return nil
+	})
+	p.limit = cmp.Or(in.limit(), maxPage)
+	return p
+}
+
+// notEmpty rejects an empty filter, which probably comes from an unset variable and would match everything.
+func notEmpty(value string) error {
+	if value == "" {
+		return errors.New("is empty; give a value or leave it out")
+	}
+	return nil
+}
+
+func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
+	if p.EntityID != "" && !r.Knows(p.EntityID) {
+		return nil, unknownEntity(p.EntityID, r.ID())
+	}
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
+	}
+	defer c.s.readHistory()()
+	var resp client.ReleasesResponse
+	for v, err := range r.Versions(p.VersionFilter) {
+		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
+			return nil, fmt.Errorf("reading the ledger: %w", err)
+		}
+		if len(resp.Releases) == p.limit {
+			last := resp.Releases[p.limit-1]
+			resp.Next = last.EntityID + "@" + last.Version
+			break
+		}
+		info := client.ReleaseInfo{
+			EntityID: v.EntityID, Version: v.Version, State: v.State.String(), Revision: v.Revision, Reservation: v.Reservation,
+			Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause,
+		}
+		if v.Timestamp != 0 {
+			info.ReleaseTimestamp = time.UnixMilli(v.Timestamp).UTC().Format("2006-01-02T15:04:05.000Z")
+		}
+		resp.Releases = append(resp.Releases, info)
+	}
+	return jsonResponse(resp)
+}
+
+func parseAt(in *input) *point {
+	p := in.point("point", "The point in the history")
+	in.require(p != nil, "point")
+	return p
+}
+
+func (c *call) at(r fsm.Registry, p *point) (*response, error) {
+	revision, err := p.resolve(r)
+	if err != nil {
+		return nil, err
+	}
+	defer c.s.readHistory()()
+	versions, err := r.VersionsAt(revision)
+	switch {
+	case errors.Is(err, fsm.ErrCompacted):
+		return nil, p.dropped(r)
+	case err != nil:
+		return nil, fmt.Errorf("reading the history: %w", err)
+	case c.isKnown(r.Revision()):
+		return notModified(), nil
+	}
+	resp := client.AtResponse{Revision: revision, Versions: make([]client.EntityVersion, len(versions))}
+	for i, v := range versions {
+		resp.Versions[i] = client.EntityVersion(v)
+	}
+	return jsonResponse(resp)
+}

@@ -1,0 +1,92 @@
+package httpapi_test
+
+import (
+	"context"
+	"crypto/sha1"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/httpapi"
+	"github.com/tesd/tesd/internal/solo"
+)
+
+// BenchmarkPast queries a registry with 10,000 entities and a million transactions over loopback HTTP. It reports each
+// query as a multiple of reading one entity, and a bump during continuous queries as a multiple of an undisturbed one.
+func BenchmarkPast(b *testing.B) {
+	const entities, transactions = 10_000, 1_000_000
+	id := func(i int) string { return fmt.Sprint("component:c", i%entities) }
+	ref := func(i int) string { return fmt.Sprintf("%x", sha1.Sum(fmt.Append(nil, i%transactions))) }
+	node := solo.New(solo.Config{NodeID: "n1", ClusterID: clusterID, Registry: defaultRegistry, Key: signingKey(), Now: time.Now})
+	send := serveOnLoopback(b, node)
+	send("POST", "migrate", `{"source":"test","entities":`+components(entities)+`}`)
+	for i := 0; i < transactions; {
+		entry := fsm.Entry{Stamp: time.Now().UnixMilli()}
+		for ; len(entry.Commands) < 100; i++ {
+			op := fsm.Bump{Scope: fsm.Patch, EntityID: id(i), Ref: ref(i), Reason: "nightly build"}
+			entry.Commands = append(entry.Commands, fsm.Command{Registry: defaultRegistry, Actor: fsm.Anonymous, Op: op})
+		}
+		if refusal := node.Apply(entry)[0].Refusal; refusal != nil {
+			b.Fatal(refusal)
+		}
+	}
+	run := func(name string, base float64, request func(i int)) (cost float64) {
+		b.Run(name, func(b *testing.B) {
+			for i := 0; b.Loop(); i += 7919 {
+				request(i)
+			}
+			if cost = float64(b.Elapsed()) / float64(b.N); base > 0 {
+				b.ReportMetric(cost/base, "ratio")
+			}
+		})
+		return cost
+	}
+	read := run("entity", 0, func(i int) { send("GET", "entities/"+id(i), "") })
+	run("versions", read, func(i int) { send("GET", "releases?entityId="+id(i), "") })
+	run("ref", read, func(i int) { send("GET", "releases?ref="+ref(i)[:10], "") })
+	for _, revision := range []int{1, transactions / 2, transactions} {
+		run(fmt.Sprint("at/", revision), 0, func(int) { send("GET", fmt.Sprint("at?point=", revision), "") })
+	}
+
+	bump := func(i int) { send("POST", "bump", `{"scope":"patch","entityId":"`+id(i)+`"}`) }
+	alone := run("bump", 0, bump)
+	ctx, stop := context.WithCancel(b.Context())
+	var queries sync.WaitGroup
+	queries.Go(func() {
+		for ctx.Err() == nil {
+			send("GET", fmt.Sprint("at?point=", transactions/2), "")
+		}
+	})
+	run("bump during at", alone, bump)
+	stop()
+	queries.Wait()
+}
+
+func serveOnLoopback(b *testing.B, node httpapi.Node) (send func(method, route, body string)) {
+	s, err := httpapi.New(httpapi.Config{Node: node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
+	if err != nil {
+		b.Fatal(err)
+	}
+	web := httptest.NewServer(s.Handler())
+	b.Cleanup(web.Close)
+	b.Cleanup(s.Close)
+	return func(method, route, body string) {
+		req, _ := http.NewRequest(method, web.URL+"/version/"+route, strings.NewReader(body))
+		req.Header.Set("Content-Type", "application/json")
+		resp, err := web.Client().Do(req)
+		if err != nil {
+			b.Error(err)
+			return
+		}
+		defer resp.Body.Close()
+		if n, err := io.Copy(io.Discard, resp.Body); err != nil || resp.StatusCode != http.StatusOK || n < 100 {
+			b.Errorf("%s: status %d, %d bytes, %v", route, resp.StatusCode, n, err)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// A point is a position in the history of a registry: a revision, a time or a release.
+type point struct {
+	param, text string // as in the request
+
+	revision          uint64
+	time              *time.Time
+	entityID, version string
+}
+
+const pointForms = "a revision (12), a date (2026-12-01), an RFC 3339 time (2026-12-01T09:00:00Z) or a release (platform@4.3.0)"
+
+// point returns a query parameter that is a point, or nil.
+func (in *input) point(name, doc string) *point {
+	text, given := in.param(name, "string", doc+": "+pointForms+".")
+	if !given {
+		return nil
+	}
+	p := &point{param: "?" + name, text: wire.Shorten(text)}
+	if revision, ok := parseRevision(text); ok {
+		p.revision = revision
+	} else if t, ok := wire.ParseTime(text); ok {
+		p.time = &t
+	} else if p.entityID, p.version, ok = splitRelease(text); ok {
+		in.c.level = fsm.LedgerLevel
+	} else if _, ok := wire.ParseTime(text + "Z"); ok {
+		in.Add(p.param, "%q is ambiguous without a time zone; add Z or an offset", p.text)
+	} else if _, ok := wire.ParseTime(strings.Replace(text, " ", "+", 1)); ok {
+		in.Add(p.param, "%q contains a space; in a URL, write + as %%2B", p.text)
+	} else {
+		in.Add(p.param, "%q is not %s", p.text, pointForms)
+	}
+	return p
+}
+
+// splitRelease splits ENTITY@VERSION. An entity id can contain @, but a version cannot.
+func splitRelease(text string) (entityID, version string, ok bool) {
+	i := strings.LastIndexByte(text, '@')
+	if i < 0 {
+		return "", "", false
+	}
+	return text[:i], text[i+1:], fsm.CheckEntityID(text[:i]) == nil && i+1 < len(text)
+}
+
+// resolve returns the revision that the registry had at the point.
+func (p *point) resolve(r fsm.Registry) (uint64, error) {
+	switch {
+	case p.entityID != "":
+		return p.resolveRelease(r)
+	case p.time != nil:
+		revision, err := r.RevisionAt(p.time.UnixMilli())
+		if errors.Is(err, fsm.ErrCompacted) {
+			err = p.dropped(r)
+		}
+		return revision, err
+	case p.revision > r.Revision():
+		return 0, p.fail(client.CodeRevisionNotFound, "registry %q has no revision %d; the latest is %d", r.ID(), p.revision, r.Revision())
+	}
+	return p.revision, nil
+}
+
+func (p *point) resolveRelease(r fsm.Registry) (uint64, error) {
+	if !r.Knows(p.entityID) {
+		return 0, unknownEntity(p.entityID, r.ID())
+	}
+	e, _ := r.Entity(p.entityID)
+	for v, err := range r.Versions(fsm.VersionFilter{EntityID: p.entityID, Version: p.version}) {
+		switch {
+		case err != nil:
+			return 0, fmt.Errorf("reading the ledger: %w", err)
+		case e.Scheme == "" && strings.HasPrefix(v.Version, strings.TrimPrefix(p.version, "v")+"."): // 4.3 could mean the whole line
+			return 0, p.fail(client.CodeInvalidRequest, "%q is ambiguous; give the full version, such as %s@%s", p.text, v.EntityID, v.Version)
+		case v.State == fsm.VersionReserved || v.State == fsm.VersionAbandoned:
+			return 0, p.fail(client.CodeRevisionNotFound, "%q was not released: it is %s (reservation %d)", p.text, v.State, v.Reservation)
+		case v.Revision == 0:
+			return 0, p.dropped(r)
+		}
+		return v.Revision, nil
+	}
+	return 0, p.fail(client.CodeRevisionNotFound, "%q has no version %q; list them with: tesd versions %[1]s", p.entityID, wire.Shorten(p.version))
+}
+
+func (p *point) dropped(r fsm.Registry) error {
+	return p.fail(client.CodeRevisionCompacted, "%q is older than the retained history of registry %q, which starts at revision %d",
+		p.text, r.ID(), r.OldestRevision())
+}
+
+func (p *point) fail(code client.Code, format string, args ...any) error {
+	return failureAt(code, p.param, fmt.Sprintf(format, args...))
+}
