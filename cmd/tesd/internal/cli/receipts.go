@@ -40,7 +40,7 @@ func (r *remote) verifyHistory(ctx context.Context, v client.Verifier) (whole cl
 		return whole, keyID, err
 	case wanted != "" && whole.Receipts > 0 && whole.RegistryID != wanted:
 		return whole, keyID, &client.VerificationError{Revision: whole.First,
-			Reason: fmt.Sprintf("it is of registry %q, not %q", whole.RegistryID, wanted)}
+			Reason: fmt.Sprintf("it belongs to registry %q, not %q", whole.RegistryID, wanted)}
 	case whole.Receipts > 0 && whole.First > max(first.OldestRevision, 1):
 		return whole, keyID, &client.VerificationError{Revision: whole.First - 1,
 			Reason: fmt.Sprintf("it is missing: the cluster keeps the history from revision %d on", first.OldestRevision)}
@@ -178,7 +178,7 @@ func (r receipts) verifyEach(v client.Verifier) (whole client.Verified, err erro
 			return whole, err
 		case one.RegistryID != whole.RegistryID:
 			return whole, &client.VerificationError{Revision: one.First,
-				Reason: fmt.Sprintf("it is of registry %q, those before it of %q", one.RegistryID, whole.RegistryID)}
+				Reason: fmt.Sprintf("it belongs to registry %q, but earlier ones to %q", one.RegistryID, whole.RegistryID)}
 		}
 		whole.Receipts, whole.ClusterID = i+1, one.ClusterID
 		whole.First, whole.Last = min(whole.First, one.First), max(whole.Last, one.Last)
