@@ -372,6 +372,10 @@ func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.R
 	most := int64(4 << 10) // of another server, whose response may never end
 	if resp.Header.Get(mark) != "" {
 		c.reached.Store(true)
+		if err := c.checkCluster(ctx, endpoint, resp); err != nil {
+			resp.Body.Close()
+			return nil, call.failure(endpoint, err.Error(), OutcomeUnknown, err)
+		}
 		if resp.StatusCode/100 == 2 {
 			return resp, nil
 		}

@@ -40,6 +40,9 @@ type Client struct {
 
 	// reached says that tesd has responded to this client.
 	reached atomic.Bool
+
+	// clusterID is the cluster that has served this client; nil before the first response.
+	clusterID atomic.Pointer[string]
 }
 
 // An Option changes how [New] creates a client.
