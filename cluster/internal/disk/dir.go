@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -111,48 +113,60 @@ func checkDir(dir string) error {
 	return nil
 }
 
-// CreateDir makes a data directory with what fill writes to it. The directory must be empty or
-// not exist. It appears complete or not at all.
+// IsDataDir reports whether dir has a log. It leaves errors, such as missing permissions, to OpenDir.
+func IsDataDir(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, logFile))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// CreateDir creates a data directory with the content that fill writes. The directory must be empty
+// or missing. If CreateDir is interrupted, no node can start from partial content.
 func CreateDir(dir string, logger hclog.Logger, fill func(*Storage) error) error {
 	dir = filepath.Clean(dir)
-	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
-		return fmt.Errorf("the data directory %s is not empty", dir)
-	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("looking at the data directory: %w", err)
+	// An existing directory may be a mount point, so it is filled rather than replaced. The log
+	// moves last, because checkDir rejects snapshots without a log.
+	parent, names := dir, []string{snapshotDir, logFile}
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		parent, names = filepath.Dir(dir), []string{"."}
+	} else if err != nil {
+		return fmt.Errorf("reading the data directory: %w", err)
 	}
-	if err := makeDir(filepath.Dir(dir)); err != nil {
-		return fmt.Errorf("making the data directory: %w", err)
+	for _, e := range entries {
+		if name := e.Name(); name != "lost+found" && !strings.HasPrefix(name, ".") { // volumes come with such entries
+			return fmt.Errorf("the data directory %s is not empty: it contains %s", dir, name)
+		}
 	}
-	building, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+".restoring-*")
+	if err := makeDir(parent); err != nil {
+		return fmt.Errorf("creating the data directory: %w", err)
+	}
+	staging, err := os.MkdirTemp(parent, ".restoring-")
 	if err != nil {
-		return fmt.Errorf("making the data directory: %w", err)
+		return fmt.Errorf("creating the data directory: %w", err)
 	}
-	defer os.RemoveAll(building) // finds nothing after the rename
-	storage, err := OpenDir(building, logger)
+	defer os.RemoveAll(staging)
+	storage, err := OpenDir(staging, logger)
 	if err != nil {
 		return err
 	}
 	if err := errors.Join(fill(storage), storage.Close()); err != nil {
 		return err
 	}
-	err = syncDir(building)
-	if err == nil {
-		err = os.Rename(building, dir) // over an empty directory, or none
-		if err != nil && !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.ENOSPC) {
-			return fmt.Errorf("installing the data directory: %w", err) // not the disk's fault: dir may be a mount point
+	for _, name := range names {
+		if err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name)); errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("data directory %s is in use by another process", dir)
+		} else if err = errors.Join(err, syncDir(parent)); err != nil {
+			return fmt.Errorf("%w: installing the data directory: %w", ErrFailed, err)
 		}
-	}
-	if err == nil {
-		err = syncDir(filepath.Dir(dir))
-	}
-	if err != nil {
-		return fmt.Errorf("%w: installing the data directory: %w", ErrFailed, err)
 	}
 	return nil
 }
 
-// syncDir makes the names in a directory survive a power loss.
+// syncDir makes the entries of a directory durable. Windows cannot sync directories.
 func syncDir(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
 	f, err := os.Open(dir)
 	if err != nil {
 		return err

@@ -3,10 +3,8 @@ package disk
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"os"
-	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -123,7 +121,7 @@ func readSnapshot(store raft.SnapshotStore, id string) (*fsm.Machine, int64, err
 func Salvage(dir string, logger hclog.Logger) (fsm.View, error) {
 	if _, err := os.Stat(dir); err != nil {
 		return fsm.View{}, fmt.Errorf("looking at the data directory: %w", err)
-	} else if _, err := os.Stat(filepath.Join(dir, logFile)); errors.Is(err, fs.ErrNotExist) { // OpenDir would make it
+	} else if !IsDataDir(dir) { // OpenDir would make it
 		return fsm.View{}, errNoState
 	}
 	storage, err := OpenDir(dir, logger)
