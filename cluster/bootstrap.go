@@ -54,11 +54,16 @@ type bootstrapper struct {
 	store   raft.StableStore
 	probe   func(ctx context.Context, to peer.Node, call probeCall) (probeReply, error)
 
+	joinOnly  bool          // see Config.Join
+	listenFor time.Duration // how long it takes an existing cluster to dial this node
+
 	mu              sync.Mutex
 	identity        identity
-	lastCoordinator instance // the last coordinator that this node told that it is uninitialised
-	waiting         string   // why the node is not a member yet
-	obstacle        string   // why a node that is invited to a restored cluster is not
+	lastCoordinator instance  // the last coordinator that this node told that it is uninitialised
+	waiting         string    // why the node is not a member yet
+	obstacle        string    // why a node that is invited to a restored cluster is not
+	added           bool      // a cluster has dialed this incarnation
+	claimed         time.Time // when a cluster last dialed another incarnation of this node
 }
 
 func newBootstrapper(peers []Peer, address string, store raft.StableStore, id identity) *bootstrapper {
@@ -71,12 +76,22 @@ func (b *bootstrapper) self() instance {
 	return instance{b.identity.NodeID, b.address, b.identity.Incarnation}
 }
 
+// mustJoin reports whether this node refuses to bootstrap a cluster. b.mu must be held.
+func (b *bootstrapper) mustJoin() bool {
+	isSelf := func(p Peer) bool { return p.ID == b.identity.NodeID }
+	return b.joinOnly || !b.claimed.IsZero() || !slices.ContainsFunc(b.peers, isSelf)
+}
+
 // reply returns what the data directory knows, for another node that asks.
 func (b *bootstrapper) reply(call probeCall) probeReply {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.identity.initialised() && call.Decider.ID == b.peers[0].ID {
-		b.lastCoordinator = call.Decider
+	if !b.identity.initialised() && call.Decider.ID != "" {
+		if b.mustJoin() {
+			return probeReply{Joining: b.identity.NodeID} // older releases treat it as no response
+		} else if call.Decider.ID == b.peers[0].ID {
+			b.lastCoordinator = call.Decider
+		}
 	}
 	return probeReply{
 		Self: b.self(), Initialised: b.identity.initialised(), Founders: b.identity.Founders, ClusterID: b.identity.ClusterID,
@@ -112,7 +127,10 @@ func (b *bootstrapper) state() (identity, string) {
 // join waits until this node is a member. It returns the founders if this node is one of them, and
 // none if it was added. It returns an error if ctx ends first.
 func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
-	for {
+	if id, _ := b.state(); !id.initialised() && len(b.peers) == 1 && b.peers[0].ID == id.NodeID {
+		pause(ctx, b.listenFor+probeEvery) // there is no peer to ask whether a cluster exists
+	}
+	for ; ctx.Err() == nil; pause(ctx, probeEvery) {
 		id, waiting := b.round(ctx)
 		b.mu.Lock()
 		b.waiting = waiting
@@ -120,12 +138,8 @@ func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
 		if waiting == "" {
 			return id.Founders, b.adopt(id)
 		}
-		select {
-		case <-time.After(probeEvery):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
 	}
+	return nil, ctx.Err()
 }
 
 // round asks every peer once. It returns the identity that makes this node a member, or why the
@@ -149,16 +163,22 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 		}
 		waiting = cmp.Or(waiting, why)
 	}
-	if waiting != "" {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch joining := slices.IndexFunc(replies, func(r probeReply) bool { return r.Joining != "" }); {
+	case b.mustJoin() && b.added:
+		id.Joined = true
+		return id, ""
+	case waiting != "":
 		return id, waiting
-	}
-	switch coordinator := b.peers[0].ID; {
-	case !slices.ContainsFunc(b.peers, func(p Peer) bool { return p.ID == self.ID }):
-		return id, "this node is not among the peers that found the cluster; " + addCommand(self.ID, self.Address, false)
+	case b.mustJoin():
+		return id, "this node is waiting to join an existing cluster; " + addCommand(self.ID, self.Address, !b.claimed.IsZero())
+	case joining >= 0:
+		return id, fmt.Sprintf("%s expects an existing cluster; to bootstrap a new one, stop the old one and restart %[1]s without --join", replies[joining].Joining)
 	case len(silent) > 0:
-		return id, fmt.Sprintf("waiting for %s to answer, so that the cluster can be founded; start what does not run", strings.Join(silent, ", "))
-	case self.ID != coordinator:
-		return id, fmt.Sprintf("waiting for %s to found the cluster", coordinator)
+		return id, fmt.Sprintf("waiting for %s to answer; all peers must be running to bootstrap the cluster", strings.Join(silent, ", "))
+	case self.ID != b.peers[0].ID:
+		return id, fmt.Sprintf("waiting for %s to bootstrap the cluster", b.peers[0].ID)
 	}
 	id.Founders = []instance{self}
 	for _, r := range replies {
@@ -197,7 +217,7 @@ func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies [
 	for i, p := range b.peers {
 		if p.ID == self.ID {
 			continue
-		} else if all[i].Self.ID == p.ID {
+		} else if all[i].Self.ID == p.ID || all[i].Joining == p.ID {
 			replies = append(replies, all[i])
 		} else { // or another node has the address
 			silent = append(silent, p.ID)
@@ -287,6 +307,9 @@ type identity struct {
 
 	// Joined says that this node was added after the founding.
 	Joined bool `json:"joined,omitempty"`
+
+	// Restored reports whether the directory was created from a backup.
+	Restored bool `json:"restored,omitempty"`
 
 	// Member says that a node that was added has read a configuration that it is in.
 	Member bool `json:"belonged,omitempty"`

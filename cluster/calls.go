@@ -74,6 +74,7 @@ type (
 	probeCall  struct{ Decider instance }
 	probeReply struct {
 		Self        instance
+		Joining     string     // the id of a node that refuses to bootstrap; all other fields are empty
 		Initialised bool       // it is, or was, a member of a cluster
 		Founders    []instance // if it is a founding member
 		ClusterID   string     // empty until it knows

@@ -41,7 +41,12 @@ type Config struct {
 
 	// Peers are the founding members, the same on every node. A node that is not among them finds
 	// the cluster through them, and waits to be added.
+	// They may be omitted with Join, and once the node is a member.
 	Peers []Peer
+
+	// Join makes a node with empty storage wait to be added to an existing cluster. It never
+	// bootstraps one, whatever Peers says.
+	Join bool
 
 	RegistryID  string // the default registry; fixed when the cluster is founded
 	HistoryKeep uint64 // transactions kept per registry, 0 for all; fixed when the cluster is founded
@@ -178,9 +183,7 @@ func (c *Config) Validate() error {
 		seen[p.ID], seen[p.Address] = true, true
 	}
 	self := slices.IndexFunc(c.Peers, func(p Peer) bool { return p.ID == c.NodeID })
-	if len(c.Peers) == 0 {
-		fault("there are no peers")
-	} else if err := CheckAddress(c.RaftAddress); err != nil {
+	if err := CheckAddress(c.RaftAddress); err != nil {
 		fault("raft address: %w", err)
 	} else if self >= 0 && c.Peers[self].Address != c.RaftAddress {
 		fault("the raft address of node %q is %s but its peers know it at %s", c.NodeID, c.RaftAddress, c.Peers[self].Address)

@@ -244,6 +244,11 @@ func (m *membership) add(ctx context.Context, ch changeCall) error {
 			return membershipError("%v", err)
 		}
 	}
+	if only := m.servers[0]; len(m.servers) == 1 && nodeIDOf(only.ID) != ch.NodeID {
+		if err := CheckReachable(string(only.Address), ch.Address); err != nil {
+			return membershipError("change the address of node %s first: %v", nodeIDOf(only.ID), err)
+		}
+	}
 	server, err := m.newServer(ctx, ch)
 	if err != nil {
 		return err

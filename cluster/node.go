@@ -88,6 +88,9 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !id.initialised() && len(cfg.Peers) == 0 && !cfg.Join {
+		return nil, errors.New("the data directory is not part of a cluster yet; start the node with --init, --peers or --join")
+	}
 	if err := checkDiverged(d); err != nil {
 		return nil, err
 	}
@@ -104,10 +107,11 @@ func Open(cfg Config) (*Node, error) {
 	n.state.alter = cfg.altered
 	n.proposer, n.futures = newProposer(n), &futures{abandoned: make(chan struct{})}
 	n.bootstrap = newBootstrapper(cfg.Peers, cfg.RaftAddress, d, id)
-	n.bootstrap.probe = n.probe
+	n.bootstrap.probe, n.bootstrap.joinOnly = n.probe, cfg.Join
+	n.bootstrap.listenFor = dialedWithinTimeouts * cfg.Timing.Heartbeat
 	n.port, err = peer.Listen(peer.Config{
 		ID: serverID(id.NodeID, id.Incarnation), Listen: cfg.RaftListen, Address: cfg.RaftAddress, Network: cfg.Network,
-		Credentials: cfg.Credentials, RequireTLS: cfg.RequireTLS, MemberAt: n.memberAt, Handle: n.handleCall,
+		Credentials: cfg.Credentials, RequireTLS: cfg.RequireTLS, MemberAt: n.memberAt, Dialed: n.bootstrap.dialed, Handle: n.handleCall,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("listening on the raft port: %w", err)

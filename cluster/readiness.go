@@ -65,7 +65,7 @@ func (n *Node) servingProblem() string {
 	if n.diverged.Load() {
 		return ErrDiverged.Error() + "; it stops"
 	}
-	if reason := n.bootstrap.awaited(); reason != "" {
+	if reason := cmp.Or(n.bootstrap.awaited(), n.bootstrap.splitBrain()); reason != "" {
 		return reason
 	}
 	view := n.state.view()

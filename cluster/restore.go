@@ -67,7 +67,7 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 		return fsm.View{}, fmt.Errorf("the data directory is that of node %s already", id.NodeID)
 	}
 	id.Founders = []instance{{nodeID, cfg.RaftAddress, id.Incarnation}}
-	id.ClusterID = view.Cluster().ClusterID
+	id.ClusterID, id.Restored = view.Cluster().ClusterID, true
 	id.Invited = slices.Delete(slices.Clone(peers), at, at+1)
 	if err := d.BeginWith(view, configuration(id.Founders)); err != nil {
 		return fsm.View{}, err

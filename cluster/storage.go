@@ -28,6 +28,9 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	return (*Storage)(s), err
 }
 
+// IsDataDir reports whether a node has used dir, or a backup was restored into it.
+func IsDataDir(dir string) bool { return disk.IsDataDir(dir) }
+
 // Salvage reads the state in the data directory of a node that does not run, for a backup when the
 // majority of a cluster is gone for good. It returns all that has reached the disk of the node: it
 // lacks what the node had not received yet, and may have entries at the end that the cluster had

@@ -73,6 +73,9 @@ type Config struct {
 	// MemberAt returns the member that the cluster's configuration has at an address.
 	MemberAt func(raft.ServerAddress) (raft.ServerID, error)
 
+	// Dialed is called with the server id that each incoming raft connection expects. May be nil.
+	Dialed func(expected raft.ServerID)
+
 	// Handle carries out a call. from is the node that calls, by its certificate; empty without TLS.
 	Handle func(from string, m Method, request []byte) (response any, err error)
 }
@@ -174,6 +177,9 @@ func (p *Port) checkExpected(conn net.Conn) error {
 	id := make([]byte, size)
 	if _, err := io.ReadFull(conn, id); err != nil {
 		return err
+	}
+	if p.config.Dialed != nil {
+		p.config.Dialed(raft.ServerID(id))
 	}
 	if raft.ServerID(id) != p.config.ID {
 		return errors.New("the caller expects another node")

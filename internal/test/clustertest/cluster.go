@@ -299,7 +299,10 @@ func (c *Cluster) Ready() {
 	c.t.Helper()
 	c.Wait("not all nodes are ready", time.Minute, func() bool {
 		for _, n := range c.Nodes {
-			if _, unready := n.Check(); unready && n.Running() {
+			if !n.Running() {
+				continue
+			}
+			if _, unready := n.Check(); unready {
 				return false
 			}
 		}

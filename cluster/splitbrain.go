@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A cluster may have grown beyond its initial peers. If all of those lose their disks, probing them
+// finds no cluster, and they would bootstrap a second one that allocates the same versions. But the
+// surviving members keep dialing them, and every raft connection names the server that it expects.
+// So a node that is dialed under an earlier incarnation knows that another cluster exists.
+
+// A surviving member dials within two election timeouts, for a heartbeat or to ask for a vote.
+const dialedWithinTimeouts = 2
+
+// dialed records that another node opened a raft connection to this one, expecting the given server.
+func (b *bootstrapper) dialed(expected raft.ServerID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if expected == b.self().serverID() {
+		b.added = true
+	} else if nodeIDOf(expected) == b.identity.NodeID {
+		b.claimed = time.Now()
+	}
+}
+
+// splitBrain explains why this node must not serve the cluster that it bootstrapped, or returns "".
+//
+// Nodes that were added are exempt, because a member with a stale configuration may dial the server
+// that they replaced. A restore supersedes the old cluster on purpose, so a restored node serves
+// again once the old nodes are silent.
+func (b *bootstrapper) splitBrain() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.claimed.IsZero() || len(b.identity.Founders) == 0:
+	case !b.identity.Restored:
+		return "another cluster has a member with this node's id and address, and both could allocate the same versions; " +
+			"if this node lost its disk, start it with an empty data directory and --join; otherwise stop the other cluster and restart this node"
+	case time.Since(b.claimed) < 3*b.listenFor:
+		return "nodes of the cluster from before the restore are still running; stop them"
+	}
+	return ""
+}
