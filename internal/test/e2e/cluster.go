@@ -46,6 +46,7 @@ type Node struct {
 	DataDir string
 	Binary  string   // the command that it runs; empty for that of the cluster
 	Args    []string // of its own, for its serve command
+	Env     []string // added to its environment
 
 	host   *Host
 	ports  *loopback.Ports // nil if it has a host
@@ -133,7 +134,17 @@ func (c *Cluster) Start(n *Node) {
 	c.t.Helper()
 	args := append([]string{"serve", "--node-id", n.ID, "--data-dir", n.DataDir, "--http", n.HTTP, "--raft", n.Raft,
 		"--peers", c.Peers()}, slices.Concat(c.args, n.Args)...)
+	c.StartWith(n, args...)
+}
+
+// Dir returns a directory that is removed after the nodes have exited.
+func (c *Cluster) Dir() string { return c.dir }
+
+// StartWith starts a node's process with exactly the given arguments.
+func (c *Cluster) StartWith(n *Node, args ...string) {
+	c.t.Helper()
 	cmd := exec.Command(cmp.Or(n.Binary, c.binary), args...)
+	cmd.Env = append(os.Environ(), n.Env...)
 	cmd.Stdout, cmd.Stderr = n.log, n.log
 	start := (*exec.Cmd).Start
 	if n.host != nil {

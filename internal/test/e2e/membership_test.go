@@ -31,6 +31,12 @@ func join(t *testing.T, c *e2e.Cluster, n *e2e.Node) (command string) {
 		return command != ""
 	})
 	run(t, c, strings.Fields(command)...)
+	waitForVoter(t, c, n)
+	return command
+}
+
+func waitForVoter(t *testing.T, c *e2e.Cluster, n *e2e.Node) {
+	t.Helper()
 	c.Wait(n.ID+" does not vote", 30*time.Second, func() bool {
 		status, err := c.Client().Cluster(t.Context())
 		if err != nil {
@@ -43,7 +49,6 @@ func join(t *testing.T, c *e2e.Cluster, n *e2e.Node) (command string) {
 		}
 		return false
 	})
-	return command
 }
 
 // TestMembership adds a node, replaces one that lost its disk, and removes one.

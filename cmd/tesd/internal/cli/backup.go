@@ -3,11 +3,10 @@ package cli
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
-	"path/filepath"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -73,33 +72,21 @@ func (r *remote) backup(ctx context.Context, w io.Writer, dataDir string) error 
 	return err
 }
 
-// writeBackup writes a backup to a temporary file, checks it, and then gives it its name.
-func writeBackup(path string, write func(io.Writer) error) (backupState, error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp-*") // only the owner can read it
-	if err != nil {
-		return backupState{}, fmt.Errorf("writing the backup: %w", err)
-	}
-	defer os.Remove(f.Name()) // does nothing after a success
-	defer f.Close()
-	if err := write(f); err != nil {
-		return backupState{}, err
-	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return backupState{}, err
-	}
-	m, err := fsm.Restore(f)
-	if err != nil {
-		return backupState{}, fmt.Errorf("checking the backup: %w", err)
-	}
-	if err = errors.Join(f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return backupState{}, fmt.Errorf("writing the backup: %w", err)
-	}
-	state := newBackupState(m.View())
+// writeBackup replaces the file at path with a backup, after verifying it.
+func writeBackup(path string, write func(io.Writer) error) (state backupState, err error) {
+	err = fillFile(path, func(f *os.File) error {
+		if err := write(f); err != nil {
+			return err
+		}
+		m, err := fsm.Restore(io.NewSectionReader(f, 0, math.MaxInt64))
+		if err != nil {
+			return fmt.Errorf("checking the backup: %w", err)
+		}
+		state = newBackupState(m.View())
+		return nil
+	})
 	state.File = path
-	return state, nil
+	return state, err
 }
 
 // backupState is what backup and restore print about the state that they wrote.

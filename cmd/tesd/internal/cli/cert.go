@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,6 +71,7 @@ key can join the cluster: keep it in a safe place, and on no node.`,
 func certNode(a *App) *cobra.Command {
 	var f certFlags
 	var hosts []string
+	var caDir string
 	c := &cobra.Command{
 		Use:   "node ID [flags]",
 		Short: "Create the certificate of a node",
@@ -81,6 +84,7 @@ while it runs.`,
 		Args:    cobra.ExactArgs(1),
 	}
 	f.add(c)
+	c.Flags().StringVar(&caDir, "ca-dir", "", "`dir` with ca.crt and ca.key, if not --dir; only ca.crt is copied to --dir")
 	c.Flags().StringSliceVar(&hosts, "host", nil, "`name` or IP address by which clients reach the node; may be repeated")
 	return a.Command(c, func(_ context.Context, args []string) error {
 		id := args[0]
@@ -96,13 +100,16 @@ while it runs.`,
 				return Usagef("--host %q is no name or IP address; leave out the scheme and the port", host)
 			}
 		}
-		authority, err := f.authority()
+		authority, err := readCA(cmp.Or(caDir, f.dir))
 		if err != nil {
 			return err
 		}
 		node, err := authority.NewNode(id, hosts)
 		if err != nil {
-			return fmt.Errorf("signing with the authority in %s: %w", f.dir, err)
+			return fmt.Errorf("signing with the CA in %s: %w", cmp.Or(caDir, f.dir), err)
+		}
+		if err := f.copyCA(authority.Cert); err != nil {
+			return err
 		}
 		return f.write(a, id, node, func(p *Page) {
 			p.line("Copy both files and ca.crt to the node, and start it with these settings, too:")
@@ -112,15 +119,29 @@ while it runs.`,
 	})
 }
 
-// authority reads what certCA has written.
-func (f *certFlags) authority() (authority certs.PEM, err error) {
-	if authority.Cert, err = os.ReadFile(filepath.Join(f.dir, "ca.crt")); err == nil {
-		authority.Key, err = os.ReadFile(filepath.Join(f.dir, "ca.key"))
+// readCA reads the files that certCA wrote.
+func readCA(dir string) (ca certs.PEM, err error) {
+	if ca.Cert, err = os.ReadFile(filepath.Join(dir, "ca.crt")); err == nil {
+		ca.Key, err = os.ReadFile(filepath.Join(dir, "ca.key"))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return authority, fmt.Errorf("there is no authority in %s; create one with: tesd cert ca --dir %[1]s", shellQuote(f.dir))
+		return ca, fmt.Errorf("there is no CA in %s; create one with: tesd cert ca --dir %[1]s", shellQuote(dir))
 	}
-	return authority, err
+	return ca, err
+}
+
+// copyCA makes sure that ca.crt in the directory contains the CA's certificate.
+func (f *certFlags) copyCA(cert []byte) error {
+	path := filepath.Join(f.dir, "ca.crt")
+	if old, err := os.ReadFile(path); bytes.Contains(old, cert) {
+		return nil
+	} else if err == nil {
+		return fmt.Errorf("%s belongs to a different CA; remove it, or append the new CA's certificate", path)
+	}
+	if err := os.MkdirAll(f.dir, 0o755); err != nil {
+		return err
+	}
+	return replaceFile(path, cert, 0o644)
 }
 
 // write writes a certificate and its key to files, and says what to do next.
@@ -145,18 +166,4 @@ func (f *certFlags) write(a *App, name string, c certs.PEM, next func(*Page)) er
 		p.line("Created %s and %s, valid until %s.", cert, key, c.Until.Format(time.DateOnly))
 		next(p)
 	})
-}
-
-// replaceFile writes a file, whole or not at all.
-func replaceFile(path string, text []byte, mode fs.FileMode) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // does nothing after a success
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }

@@ -3,8 +3,11 @@ package cli
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,19 +15,37 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
+// What "tesd restore" and "tesd serve" must agree on.
+const (
+	DefaultNodeID      = "n1" // of a single-node cluster
+	DefaultRaftAddress = "127.0.0.1:9001"
+	SettingsFile       = "settings.json" // in the data directory
+)
+
+// SaveSettings stores settings in a data directory, so that "tesd serve" needs only --data-dir.
+func SaveSettings(dataDir string, values map[string]string) error {
+	text, _ := json.MarshalIndent(values, "", "  ") // cannot fail for strings
+	return replaceFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'), 0o600)
+}
+
 // Restore returns the command that makes a data directory from a backup.
 func Restore(a *App) *cobra.Command {
 	var format, nodeID, dataDir, peers string
 	c := &cobra.Command{
 		Use:   "restore FILE [flags]",
 		Short: "Start a new cluster from a backup",
-		Long: `Makes the data directory of one node from the backup in FILE; "-" is standard input. Then start
-this node with "tesd serve", and the other --peers with empty directories: they join by
-themselves. The cluster serves requests once all have the data.
+		Long: `Creates the data directory of one node from the backup in FILE; "-" is standard input. Stop the
+old cluster first. Then start this node with "tesd serve", and the other --peers with empty
+directories; they join automatically. The cluster serves once all have the data. Without
+--node-id and --peers, the result is a single-node cluster.
 
-The registries keep their revisions, receipts and idempotency keys; only the id of the cluster is
-new. If the old nodes were given a signing key, the new ones need the same key.`,
-		Example: `  tesd restore tesd.backup --node-id n1 --data-dir /var/lib/tesd \
+Versions that were allocated after the backup can be allocated again. Before releases resume,
+run "tesd record --tags" in each checkout, or "tesd record ENTITY VERSION", to skip them.
+
+Revisions, receipts and idempotency keys are preserved; only the cluster id changes. If the old
+nodes had a signing key, the new ones need the same key.`,
+		Example: `  tesd restore tesd.backup --data-dir data
+  tesd restore tesd.backup --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -33,8 +54,13 @@ new. If the old nodes were given a signing key, the new ones need the same key.`
 	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or missing")
 	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
 	return a.Command(c, func(_ context.Context, args []string) error {
-		if nodeID == "" || dataDir == "" || peers == "" {
-			return Usagef("--node-id, --data-dir and --peers are needed")
+		switch {
+		case dataDir == "":
+			return Usagef("--data-dir is required")
+		case nodeID == "" && peers == "":
+			nodeID, peers = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
+		case nodeID == "" || peers == "":
+			return Usagef("--node-id and --peers must be given together")
 		}
 		if err := CheckValue(dataDir); err != nil {
 			return Usagef("--data-dir %q: %v", dataDir, err)
@@ -53,11 +79,21 @@ new. If the old nodes were given a signing key, the new ones need the same key.`
 		if err != nil {
 			return err
 		}
+		self := members[slices.IndexFunc(members, func(p cluster.Peer) bool { return p.ID == nodeID })]
+		if err := SaveSettings(dataDir, map[string]string{"node-id": nodeID, "raft": self.Address, "registry-id": view.Cluster().RegistryID}); err != nil {
+			return err
+		}
+		fmt.Fprintf(a.Stderr, "tesd: warning: versions allocated after the backup can be allocated again; before releases resume, skip them with %q or %q\n",
+			"tesd record --tags", "tesd record ENTITY VERSION")
 		state := newBackupState(view)
 		state.DataDir = dataDir
 		return a.Print(format, state, func(p *Page) {
 			p.backup(state)
 			p.gap()
+			if len(members) == 1 {
+				p.line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, shellQuote(dataDir))
+				return
+			}
 			p.line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
 		})
 	})

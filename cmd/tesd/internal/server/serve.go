@@ -1,6 +1,7 @@
 // Package server has the commands that run nodes: "tesd serve" runs one, and "tesd dev" three.
 //
 //	settings.go  the settings of a node, and where their values come from
+//	start.go     --init, and the settings that a data directory remembers
 //	serve.go     tesd serve
 //	dev.go       tesd dev
 //	member.go    a node with its HTTP server
@@ -23,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
 )
@@ -33,24 +35,27 @@ func Serve(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve [flags]",
 		Short: "Run one node of a cluster",
-		Long: `Runs one node of a cluster until it gets SIGINT or SIGTERM. A second signal ends it at once.
-Start all nodes with the same --peers. When all of them run, they form a cluster, which then
-works as long as more than half of them do.
+		Long: `Runs a node until it receives SIGINT or SIGTERM. A second signal exits immediately.
 
-Each flag can also be an environment variable, or a key in the file --config. A flag wins over
-the environment, and the environment over the file. An empty value counts as absent.
+An empty data directory needs one of these flags:
+  --init   create a single-node cluster, which can grow later
+  --peers  bootstrap a cluster once all the listed nodes are running
+  --join   wait to be added to an existing cluster with "tesd node add"
+Later starts need only --data-dir, which remembers the node's id, addresses and certificate paths.
 
-The signing key comes from the environment variable that --signing-key-env names. It must be the
-same on every node. Without one, the cluster makes a key and stores it in the data directories.
+Each flag can also be an environment variable or a key in the --config file. Flags override the
+environment, which overrides the file. Empty values are ignored.
 
-Without TLS, the node refuses addresses that other machines can reach, unless you give --insecure.
-"tesd cert" creates certificates. A cluster that is founded with --tls-cert only accepts callers
-with a token. One node writes that of the administrator to the file admin-token in its data
-directory, and says so in its log. Other clusters accept everybody until you run "tesd token revoke
-anonymous".
+The signing key is read from the variable named by --signing-key-env and must be the same on every
+node. Without one, the cluster generates a key and stores it in the data directories.
 
-SIGUSR1 changes the log level to debug, and SIGUSR2 back to --log-level.`,
-		Example: `  tesd serve --node-id n1 --data-dir /var/lib/tesd --http 127.0.0.1:8001 --raft 127.0.0.1:9001 \
+Non-loopback addresses require TLS or --insecure; "tesd cert" creates certificates. A cluster that
+is bootstrapped with --tls-cert requires tokens: one node writes the admin token to admin-token in
+its data directory and logs that. Other clusters are open until "tesd token revoke anonymous".
+
+SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
+		Example: `  tesd serve --data-dir data --init
+  tesd serve --node-id n1 --data-dir /var/lib/tesd --http 127.0.0.1:8001 --raft 127.0.0.1:9001 \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003 --registry-file registry.json
   tesd serve --config /etc/tesd.json --print-config`,
 		Args: cobra.NoArgs,
@@ -85,7 +90,7 @@ SIGUSR1 changes the log level to debug, and SIGUSR2 back to --log-level.`,
 		if show {
 			return nil
 		}
-		return serve(ctx, a, o)
+		return serve(ctx, a, o, o.remembered(all))
 	})
 }
 
@@ -94,7 +99,7 @@ SIGUSR1 changes the log level to debug, and SIGUSR2 back to --log-level.`,
 const gcPercent = 400
 
 // serve runs a node until ctx ends.
-func serve(ctx context.Context, a *cli.App, o options) error {
+func serve(ctx context.Context, a *cli.App, o options, remembered map[string]string) error {
 	if a.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
@@ -107,12 +112,18 @@ func serve(ctx context.Context, a *cli.App, o options) error {
 		if o.security.keepers["http"] != nil {
 			o.cluster.Admin = func() (fsm.Grant, error) { return newAdmin(o.dataDir, "admin", log) }
 		}
+		if o.init && cluster.IsDataDir(o.dataDir) {
+			log.Warn("the data directory exists; remove --init, so that a missing volume cannot start a second cluster")
+		}
 		m, err := openMember(o, log)
 		if err != nil {
 			return err
 		}
 		if err := addRaftMetrics(m.api.Metrics()); err != nil {
 			return errors.Join(err, m.run(endedContext())) // closes what openMember opened
+		}
+		if err := cli.SaveSettings(o.dataDir, remembered); err != nil {
+			log.Warn("cannot save the settings for the next start", "error", err)
 		}
 		m.notifyAt = a.Getenv("NOTIFY_SOCKET")
 		log.Info("serving", "node", o.cluster.NodeID, "http", m.listener.Addr().String(), "raft", o.cluster.RaftAddress, "dataDir", o.dataDir)

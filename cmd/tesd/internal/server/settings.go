@@ -33,6 +33,7 @@ type options struct {
 	signingKeyEnv string
 	logJSON       bool
 	logLevel      hclog.Level
+	init          bool
 	insecure      bool
 	newAdminToken bool
 	security      security
@@ -45,6 +46,7 @@ type setting struct {
 	kind     string // what kind of value it takes, for the help
 	fallback string // the default, or "" for none
 	required bool
+	remember bool // saved in the data directory for later starts
 	help     string
 	set      func(text string) error // parses a value and stores it in the options
 
@@ -52,45 +54,56 @@ type setting struct {
 	origin string // where the value comes from: "flag", "env TESD_NAME", "file PATH" or "default"
 }
 
+type settings []setting
+
+// named returns the setting with the given name, which must exist.
+func (all settings) named(name string) *setting {
+	return &all[slices.IndexFunc(all, func(s setting) bool { return s.name == name })]
+}
+
 // settings returns the settings of a node, which store their values in o. No other place defines
 // them. Help, --print-config and docs/configuration.md list them in this order.
-func (o *options) settings() []setting {
-	return []setting{
-		{name: "node-id", kind: "id", required: true, set: store(&o.cluster.NodeID, text),
+func (o *options) settings() settings {
+	return settings{
+		{name: "node-id", kind: "id", required: true, remember: true, set: store(&o.cluster.NodeID, text),
 			help: "name of this node in the cluster"},
 		{name: "data-dir", kind: "dir", required: true, set: store(&o.dataDir, text),
 			help: "directory for the data of this node; created if it does not exist"},
-		{name: "http", kind: "address", fallback: "127.0.0.1:8001", set: store(&o.http, text),
+		{name: "http", kind: "address", fallback: "127.0.0.1:8001", remember: true, set: store(&o.http, text),
 			help: "host:port of the HTTP API"},
-		{name: "http-advertise", kind: "address|URL", set: store(&o.httpAdvertise, advertisedHTTP),
+		{name: "http-advertise", kind: "address|URL", remember: true, set: store(&o.httpAdvertise, advertisedHTTP),
 			help: "how others reach the HTTP API, such as https://n1.example; default the address in http"},
 		{name: "allowed-origins", kind: "URL,...", set: store(&o.api.AllowedOrigins, origins),
 			help: "web pages that may use this node, besides those of the cluster's own nodes, such as https://ci.example"},
-		{name: "raft", kind: "address", fallback: "127.0.0.1:9001", set: store(&o.cluster.RaftListen, text),
+		{name: "raft", kind: "address", fallback: cli.DefaultRaftAddress, remember: true, set: store(&o.cluster.RaftListen, text),
 			help: "host:port for the connections between nodes"},
-		{name: "raft-advertise", kind: "address", set: store(&o.cluster.RaftAddress, advertisedRaft),
+		{name: "raft-advertise", kind: "address", remember: true, set: store(&o.cluster.RaftAddress, advertisedRaft),
 			help: "host:port that the other nodes dial; default the address in raft, or that in peers if raft means all interfaces"},
-		{name: "peers", kind: "id=address,...", required: true, set: store(&o.cluster.Peers, cli.ParsePeers),
+		{name: "peers", kind: "id=address,...", set: store(&o.cluster.Peers, cli.ParsePeers),
 			help: "first nodes of the cluster with their raft addresses; the same on every node"},
-		{name: "tls-cert", kind: "file", set: store(&o.security.http.Cert, text),
+		{name: "init", kind: "bool", fallback: "false", set: store(&o.init, trueOrFalse),
+			help: "if the data directory is empty, create a single-node cluster; node-id defaults to n1"},
+		{name: "join", kind: "bool", fallback: "false", set: store(&o.cluster.Join, trueOrFalse),
+			help: "if the data directory is empty, wait to be added to an existing cluster and never bootstrap one"},
+		{name: "tls-cert", kind: "file", remember: true, set: store(&o.security.http.Cert, text),
 			help: "certificate of the HTTP API, in PEM format; a changed file is taken while the node runs"},
-		{name: "tls-key", kind: "file", set: store(&o.security.http.Key, text),
+		{name: "tls-key", kind: "file", remember: true, set: store(&o.security.http.Key, text),
 			help: "private key of tls-cert"},
-		{name: "raft-tls-cert", kind: "file", set: store(&o.security.raft.Cert, text),
+		{name: "raft-tls-cert", kind: "file", remember: true, set: store(&o.security.raft.Cert, text),
 			help: "certificate for the connections between nodes; its common name is the node-id"},
-		{name: "raft-tls-key", kind: "file", set: store(&o.security.raft.Key, text),
+		{name: "raft-tls-key", kind: "file", remember: true, set: store(&o.security.raft.Key, text),
 			help: "private key of raft-tls-cert"},
-		{name: "raft-tls-ca", kind: "file", set: store(&o.security.raft.CA, text),
+		{name: "raft-tls-ca", kind: "file", remember: true, set: store(&o.security.raft.CA, text),
 			help: "certificates of the authorities that sign those of the nodes"},
-		{name: "raft-tls-required", kind: "bool", fallback: "false", set: store(&o.cluster.RequireTLS, trueOrFalse),
+		{name: "raft-tls-required", kind: "bool", fallback: "false", remember: true, set: store(&o.cluster.RequireTLS, trueOrFalse),
 			help: "refuse nodes without a certificate; set it when all nodes have one"},
 		{name: "registry-file", kind: "file", set: store(&o.registryFile, text),
 			help: "registry to import into a new cluster"},
-		{name: "registry-id", kind: "id", fallback: "tes-registry-v1", set: store(&o.cluster.RegistryID, text),
+		{name: "registry-id", kind: "id", fallback: "tes-registry-v1", remember: true, set: store(&o.cluster.RegistryID, text),
 			help: "id of the default registry; cannot change after the first start"},
-		{name: "history-keep", kind: "N", fallback: "0", set: store(&o.cluster.HistoryKeep, wholeNumber[uint64](math.MaxUint64)),
+		{name: "history-keep", kind: "N", fallback: "0", remember: true, set: store(&o.cluster.HistoryKeep, wholeNumber[uint64](math.MaxUint64)),
 			help: "number of transactions to keep per registry, 0 for all; cannot change after the first start"},
-		{name: "signing-key-env", kind: "name", fallback: cli.DefaultKeyEnv, set: store(&o.signingKeyEnv, text),
+		{name: "signing-key-env", kind: "name", fallback: cli.DefaultKeyEnv, remember: true, set: store(&o.signingKeyEnv, text),
 			help: "environment variable with the signing key; with _NEXT appended, that of the next key"},
 		{name: "cache-ttl", kind: "duration", fallback: "60s", set: store(&o.api.CacheTTL, duration),
 			help: "how long unused responses stay in the cache"},
@@ -156,7 +169,7 @@ func addFlags(flags *pflag.FlagSet) {
 // resolve finds the value of each setting. A flag wins over the environment, the environment over
 // the configuration file, and the file over the default. An empty value counts as absent. If the
 // file has faults, resolve returns them and uses the rest of it.
-func resolve(a *cli.App, all []setting, flags *pflag.FlagSet) error {
+func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
 	path := cmp.Or(flags.Lookup(configName).Value.String(), a.Getenv("TESD_CONFIG"))
 	file, err := readConfigFile(a, path, all[:len(all)-1]) // the last one is --config itself
 	for i := range all {
@@ -173,12 +186,12 @@ func resolve(a *cli.App, all []setting, flags *pflag.FlagSet) error {
 			}
 		}
 	}
-	return err
+	return errors.Join(err, all.recall(a))
 }
 
 // readConfigFile reads a configuration file: an object with strings, numbers and booleans, in JSON or YAML.
 // If it has faults, the result has the other values, or is nil if nothing could be read.
-func readConfigFile(a *cli.App, path string, all []setting) (values map[string]string, err error) {
+func readConfigFile(a *cli.App, path string, all settings) (values map[string]string, err error) {
 	if path == "" {
 		return nil, nil
 	} else if err := cli.CheckValue(path); err != nil {
@@ -205,7 +218,7 @@ func readConfigFile(a *cli.App, path string, all []setting) (values map[string]s
 }
 
 // suggestion returns the setting that a wrong name probably means, such as registry-id for registryId.
-func suggestion(name string, all []setting) string {
+func suggestion(name string, all settings) string {
 	letters := func(s string) string { return strings.ToLower(strings.NewReplacer("-", "", "_", "").Replace(s)) }
 	given := letters(name)
 	for _, s := range all {
@@ -217,15 +230,13 @@ func suggestion(name string, all []setting) string {
 }
 
 // parse parses the resolved settings and checks how they fit together. It returns all faults at once.
-func (o *options) parse(ctx context.Context, all []setting, getenv func(string) string) error {
+func (o *options) parse(ctx context.Context, all settings, getenv func(string) string) error {
 	var faults []error
 	fault := func(s setting, err error) {
 		faults = append(faults, fmt.Errorf("--%s %q (%s): %w", s.name, s.text, s.origin, err))
 	}
 	for _, s := range all {
-		if s.text == "" && s.required {
-			faults = append(faults, fmt.Errorf("--%s is required (or %s)", s.name, s.envName()))
-		} else if s.text != "" {
+		if s.text != "" {
 			if err := s.set(s.text); err != nil {
 				fault(s, err)
 			}
@@ -252,18 +263,22 @@ func (o *options) parse(ctx context.Context, all []setting, getenv func(string) 
 		}
 	}
 	o.advertise()
-	for _, s := range all {
-		if s.name == "http-advertise" && o.httpAdvertise != "" {
-			address := hostPort(o.httpAdvertise)
-			if err := cluster.CheckReachable(address, o.cluster.RaftAddress); err != nil {
-				fault(s, err)
-			}
-			if cluster.CheckReachable(address, "another.example:1") == nil { // a proxy passes on what other machines send
-				o.security.public = true
-			}
+	if o.httpAdvertise != "" {
+		address := hostPort(o.httpAdvertise)
+		if err := cluster.CheckReachable(address, o.cluster.RaftAddress); err != nil {
+			fault(*all.named("http-advertise"), err)
+		}
+		if cluster.CheckReachable(address, "another.example:1") == nil { // a proxy forwards requests from other machines
+			o.security.public = true
 		}
 	}
-	if o.cluster.NodeID != "" && o.cluster.Peers != nil { // otherwise that is a fault already
+	faults = append(faults, o.checkStart(all))
+	for _, s := range all {
+		if s.text == "" && s.required {
+			faults = append(faults, fmt.Errorf("--%s is required (or %s)", s.name, s.envName()))
+		}
+	}
+	if o.cluster.NodeID != "" && (o.cluster.Peers != nil || all.named("peers").text == "") { // otherwise that is a fault already
 		o.cluster.Storage = new(cluster.Storage) // Validate wants one; openMember opens it
 		if err := o.cluster.Validate(); err != nil {
 			faults = append(faults, err)

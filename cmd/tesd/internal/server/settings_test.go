@@ -1,14 +1,19 @@
 package server
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the table of settings in docs")
@@ -40,7 +45,7 @@ func TestConfigurationDocs(t *testing.T) {
 
 func settingsTable() string {
 	var b strings.Builder
-	b.WriteString("| setting | value | default | what it is |\n| --- | --- | --- | --- |\n")
+	b.WriteString("| setting | value | default | description |\n| --- | --- | --- | --- |\n")
 	for _, s := range new(options).settings() {
 		standard := "`" + s.fallback + "`"
 		switch {
@@ -49,7 +54,11 @@ func settingsTable() string {
 		case s.fallback == "":
 			standard = "none"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", s.name, strings.ReplaceAll(s.kind, "|", " or "), standard, s.help)
+		name := "`" + s.name + "`"
+		if s.remember {
+			name += " †"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", name, strings.ReplaceAll(s.kind, "|", " or "), standard, s.help)
 	}
 	return b.String()
 }
@@ -104,4 +113,47 @@ func TestDefaultsAreValid(t *testing.T) {
 	if _, err := defaultOptions(); err != nil {
 		t.Error(err)
 	}
+}
+
+// FuzzConfigFile feeds arbitrary files to the reader and their values to the parsers. Accepted
+// values must survive being saved and read again.
+func FuzzConfigFile(f *testing.F) {
+	for _, seed := range []string{
+		`{"node-id": "n1", "peers": "n1=127.0.0.1:9001,n2=[::1]:2", "history-keep": 12, "insecure": true}`,
+		"http-advertise: https://n1.example\nallowed-origins: &a http://a:1,b\ncache-ttl: *a\n",
+		`{"http": "a", "http": "b", "registryId": []}`,
+		"&a\n<<: *a\n", "a: &a [*a]\n", "\xff\xfe{\x00}\x00", "---\n---\n", "", strings.Repeat("[", 20000),
+		aliasBomb(),
+	} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		all := new(options).settings()
+		read := func(text []byte) (map[string]string, error) {
+			return readConfigFile(&cli.App{Stdin: bytes.NewReader(text)}, "-", all)
+		}
+		values, err := read(text)
+		if values == nil && err == nil {
+			t.Fatal("neither values nor an error")
+		}
+		for name, value := range values {
+			_ = all.named(name).set(value) // must not panic
+		}
+		if err != nil {
+			return
+		}
+		saved, _ := json.Marshal(values)
+		if again, err := read(saved); err != nil || !maps.Equal(values, again) {
+			t.Errorf("%s is read as %q, %v", saved, again, err)
+		}
+	})
+}
+
+// aliasBomb returns a short YAML document that expands to 10^12 values.
+func aliasBomb() string {
+	text := "a0: &a0 x\n"
+	for i := range 12 {
+		text += fmt.Sprintf("a%d: &a%[1]d [%s]\n", i+1, strings.Repeat(fmt.Sprintf("*a%d,", i), 10))
+	}
+	return text
 }
