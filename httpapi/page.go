@@ -11,7 +11,7 @@ import (
 	"github.com/tesd/tesd/httpapi/web"
 )
 
-// wantsPage reports whether a browser asks for the web page. Others find nothing at its path.
+// wantsPage reports whether r is a browser's request for the web page. Other clients get a 404 at that path.
 func wantsPage(r *http.Request) bool {
 	if r.URL.Path != "/" || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
@@ -25,8 +25,8 @@ func wantsPage(r *http.Request) bool {
 	return false
 }
 
-// page returns the web page, or a file that it loads. The page may send requests to all nodes, because it goes on with
-// another one when this one dies.
+// page serves the web page or one of its assets. The content security policy allows requests to every node, so that
+// the page can fail over.
 func (s *Server) page(c *call) (*response, error) {
 	name := c.r.PathValue("file")
 	if name == "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/tesd/tesd/httpapi/web"
 )
 
-// TestPage fetches the web page and its files as a browser does, and checks that others find nothing at its path.
+// TestPage fetches the web page and its files as a browser does, and checks that other clients get a 404.
 func TestPage(t *testing.T) {
 	node := newFakeNode(0)
 	node.members = []cluster.Member{{ID: "n2", Status: &cluster.Status{HTTPAddress: "https://n2.example"}}}

@@ -1,7 +1,7 @@
-// Requests to the cluster. Any node serves any request, so if one does not answer, the next one gets it.
+// The HTTP client. Any node can serve any request, so requests fail over to the next node.
 
-/** An error that the cluster returned. */
-export class Refusal extends Error {
+/** An error response from the cluster. */
+export class APIError extends Error {
   /** @param {{code: string, message: string}} error */
   constructor(error) {
     super(error.message)
@@ -16,14 +16,14 @@ class API {
   nodes = [...new Set(this.#allowed)].filter((node) => node && (node.startsWith('https:') || location.protocol === 'http:'))
   /** The registry that the page shows; "" is the default one. */
   registry = ''
-  /** Asks the user for a token. The page sets it. @type {(problem: string) => Promise<string>} */
+  /** Prompts for a token. Set by app.js. @type {(problem: string) => Promise<string>} */
   askToken = async () => ''
   /** @type {Promise<string> | undefined} */
   #asking
-  /** Whether the user had no token to give. */
+  /** Whether the user dismissed the token prompt. */
   declined = false
 
-  /** The path of a route about the registry. @param {string} route */
+  /** Returns the path of a route in the selected registry. @param {string} route */
   path(route) {
     return (this.registry && `/registries/${encodeURIComponent(this.registry)}`) + '/version/' + route
   }
@@ -33,12 +33,12 @@ class API {
     return this.#allowed.includes(new URL(address.includes('://') ? address : `http://${address}`).origin)
   }
 
-  /** Greets the other nodes: they only serve this page after its own node has died if they have met it before. */
+  /** Contacts the other nodes so that they learn this page's origin, which they cannot look up once its node is down. */
   greet() {
     for (const node of this.nodes.slice(1)) fetch(`${node}/livez`).catch(() => {})
   }
 
-  /** Sends a request to the first node that answers within 5 s. @param {string} path @param {RequestInit} options */
+  /** Sends a request to the first node that responds within 5 s. @param {string} path @param {RequestInit} options */
   async send(path, options = {}) {
     let problem
     for (let tries = 0; tries <= this.nodes.length; tries++) {
@@ -47,10 +47,10 @@ class API {
         const headers = { ...options.headers, ...this.#authorization() }
         const response = await fetch(node + path, { signal: AbortSignal.timeout(5000), ...options, headers })
         if (response.headers.has('Tes-Request-Id') && response.status !== 503) return response
-        problem = response.headers.has('Tes-Request-Id') ? new Refusal((await response.json()).error) : new Error(`${node} is not tesd`)
+        problem = response.headers.has('Tes-Request-Id') ? new APIError((await response.json()).error) : new Error(`${node} is not tesd`)
       } catch (error) {
         if (options.signal?.aborted) throw error
-        problem = new Error('No node answers.')
+        problem = new Error('The cluster is unreachable.')
       }
       if (this.nodes[0] === node) this.nodes.push(/** @type {string} */ (this.nodes.shift()))
     }
@@ -58,7 +58,7 @@ class API {
   }
 
   /**
-   * Returns the JSON of a response. Asks for a token if the cluster wants one.
+   * Returns the JSON of a response. Prompts for a token if one is required.
    * @param {string} path @param {object} [body] makes it a POST @param {Record<string, string>} [headers]
    * @returns {Promise<any>}
    */
@@ -70,8 +70,8 @@ class API {
       const content = await response.json()
       if (response.ok) return content
       const wanted = response.status === 401 || (response.status === 403 && !token)
-      if (!wanted || (this.declined && !body)) throw new Refusal(content.error)
-      if (!(await this.newToken(token, token ? content.error.message : ''))) throw new Refusal(content.error)
+      if (!wanted || (this.declined && !body)) throw new APIError(content.error)
+      if (!(await this.newToken(token, token ? content.error.message : ''))) throw new APIError(content.error)
     }
   }
 
@@ -84,7 +84,7 @@ class API {
     return this.json(this.path(route), body, { 'Idempotency-Key': key, ...headers })
   }
 
-  /** Asks for a token once, however many requests need it. @param {string | null} old @param {string} problem */
+  /** Prompts for a token once, however many requests need it. @param {string | null} old @param {string} problem */
   async newToken(old, problem) {
     if (sessionStorage.getItem('token') !== old) return true
     this.#asking ??= this.askToken(problem).finally(() => { this.#asking = undefined })
@@ -106,7 +106,7 @@ class API {
    */
   async *events(path, signal) {
     const response = await this.send(path, { signal, headers: { Accept: 'text/event-stream' } })
-    if (!response.ok || !response.body) throw new Refusal((await response.json()).error)
+    if (!response.ok || !response.body) throw new APIError((await response.json()).error)
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
     let text = ''
     for (;;) {

@@ -1,7 +1,7 @@
 // The frame of the page: views by address, the menu of registries, and the token.
 
 import { api } from './api.js'
-import { address, el, patch, updateTimes } from './dom.js'
+import { href, el, patch, updateTimes } from './dom.js'
 import { store } from './store.js'
 import { Bump } from './bump.js'
 import { History } from './history.js'
@@ -25,7 +25,7 @@ function show() {
   store.open(parameters.get('registry') ?? '')
   const title = (/** @type {string} */ name) => name[0].toUpperCase() + name.slice(1)
   document.title = `${title(view)} · tesd`
-  patch(find('nav'), Object.keys(views).map((name) => el('a', { href: address(name), 'aria-current': name === view && 'page' }, title(name))))
+  patch(find('nav'), Object.keys(views).map((name) => el('a', { href: href(name), 'aria-current': name === view && 'page' }, title(name))))
   if (!(shown instanceof views[view])) {
     shown = new views[view]()
     find('main').replaceChildren(shown)
@@ -43,7 +43,7 @@ function showRegistries() {
   menu.value = api.registry || store.registryId
 }
 find('#registries').addEventListener('change', (event) => {
-  location.hash = address('registry', { registry: /** @type {HTMLSelectElement} */ (event.target).value })
+  location.hash = href('registry', { registry: /** @type {HTMLSelectElement} */ (event.target).value })
 })
 
 api.askToken = (problem) => new Promise((resolve) => {

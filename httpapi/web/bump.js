@@ -1,7 +1,7 @@
 // A bump: first what it would do, then exactly that.
 
-import { api, Refusal } from './api.js'
-import { address, copyButtons, el, patch, quote } from './dom.js'
+import { api, APIError } from './api.js'
+import { href, copyButtons, el, patch, quote } from './dom.js'
 import { List } from './list.js'
 import { store } from './store.js'
 
@@ -57,7 +57,7 @@ export class Bump extends HTMLElement {
 
   /** @param {Record<string, string>} parameters */
   #go(parameters) {
-    history.replaceState(null, '', address('bump', { ...Object.fromEntries(this.#query), ...parameters }))
+    history.replaceState(null, '', href('bump', { ...Object.fromEntries(this.#query), ...parameters }))
     this.show(new URLSearchParams(location.hash.split('?')[1]))
   }
 
@@ -135,10 +135,10 @@ export class Bump extends HTMLElement {
           this.#reason.value = ''
           this.#show(`Done: ${done.changes[0].displayName} is at ${done.changes[0].newVersion}. This is revision ${done.revision}.`)
           patch(this.#actions, el('button', { type: 'button', onclick: () => this.#preview() }, 'Bump again'),
-            el('a', { class: 'button', href: address('history') }, 'History'))
+            el('a', { class: 'button', href: href('history') }, 'History'))
           return
         } catch (error) {
-          if (!(error instanceof Refusal) || error.code !== 'REVISION_MISMATCH') throw error
+          if (!(error instanceof APIError) || error.code !== 'REVISION_MISMATCH') throw error
           plan = await api.json(api.path('bump'), { ...request, dryRun: true })
         }
       }

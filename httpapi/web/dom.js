@@ -1,4 +1,4 @@
-// Helpers to build the page. Text always becomes a text node, never HTML.
+// DOM helpers. Text always becomes a text node, never HTML.
 
 import { api } from './api.js'
 
@@ -14,20 +14,20 @@ export function el(tag, attributes = {}, ...children) {
     if (typeof value === 'function') Object.assign(element, { [name]: value })
     else if (value !== undefined && value !== false) element.setAttribute(name, value === true ? '' : value)
   }
-  element.append(...given(children))
+  element.append(...present(children))
   return element
 }
 
-/** Leaves out what a condition has not given. @param {any[]} children */
-const given = (children) => children.flat(3).filter((child) => child !== undefined && child !== null && child !== false && child !== '')
+/** Flattens children and drops those whose condition was false. @param {any[]} children */
+const present = (children) => children.flat(3).filter((child) => child !== undefined && child !== null && child !== false && child !== '')
 
 /**
- * Gives an element new children. What is the same stays, with its focus and its selection. Children with an id are
- * found again at another place.
+ * Reconciles an element's children with new ones. Matching nodes are updated in place, which preserves focus and
+ * selection. An id acts as a key.
  * @param {Element} parent @param {...any} children
  */
 export function patch(parent, ...children) {
-  const next = given(children).map((child) => (child instanceof Node ? child : new Text(child)))
+  const next = present(children).map((child) => (child instanceof Node ? child : new Text(child)))
   const ids = new Set(next.map((node) => /** @type {Element} */ (node).id))
   for (const child of Array.from(parent.children)) if (child.id && !ids.has(child.id)) child.remove()
   let old = parent.firstChild
@@ -49,7 +49,7 @@ export function patch(parent, ...children) {
 /** @param {any} old @param {any} node */
 const alike = (old, node) => old.nodeName === node.nodeName && old.id === node.id
 
-/** Makes an element like another one. @param {any} old @param {any} node */
+/** Updates a node in place to match another. @param {any} old @param {any} node */
 export function update(old, node) {
   if (node instanceof Text) {
     if (old.data !== node.data) old.data = node.data
@@ -61,18 +61,18 @@ export function update(old, node) {
   patch(old, ...node.childNodes)
 }
 
-/** The head of a table. @param {...string} titles */
+/** Returns a table header. @param {...string} titles */
 export const columns = (...titles) =>
   el('thead', {}, el('tr', { 'aria-rowindex': 1 }, titles.map((title) => el('th', { scope: 'col', class: title.toLowerCase() }, title))))
 
-/** The address of a view. @param {string} view @param {Record<string, any>} [parameters] */
-export function address(view, parameters = {}) {
+/** Returns the URL of a view. @param {string} view @param {Record<string, any>} [parameters] */
+export function href(view, parameters = {}) {
   const some = Object.entries({ registry: api.registry, ...parameters }).filter(([, value]) => value)
   const query = new URLSearchParams(some).toString().replace(/%(3A|2F|40)/g, decodeURIComponent)
   return `#/${view}${query && '?'}${query}`
 }
 
-/** How long something takes or took. @param {number} milliseconds */
+/** Formats a duration. @param {number} milliseconds */
 export function duration(milliseconds) {
   const minutes = Math.floor(milliseconds / 60_000)
   if (minutes < 1) return `${Math.max(0, Math.round(milliseconds / 1000))} s`
@@ -84,13 +84,13 @@ export function duration(milliseconds) {
 /** @param {number} time */
 const ago = (time) => (Date.now() - time < 60_000 ? 'just now' : `${duration(Date.now() - time)} ago`)
 
-/** An element that says how long ago a time was. The page keeps it right. @param {number} time */
+/** Returns a relative time such as "5 min ago". @param {number} time */
 export function when(time) {
   const date = new Date(time)
   return el('time', { datetime: date.toISOString(), title: date.toLocaleString() }, ago(time))
 }
 
-/** Updates all elements that `when` made. */
+/** Refreshes all relative times. */
 export function updateTimes() {
   for (const element of document.querySelectorAll('time')) {
     const text = ago(Date.parse(element.dateTime))

@@ -1,7 +1,7 @@
 // The transactions of the registry or of one entity, newest first. The page shows what the signed receipts say.
 
 import { api } from './api.js'
-import { address, el, patch, when } from './dom.js'
+import { href, el, patch, when } from './dom.js'
 import { store } from './store.js'
 import { verify } from './verify.js'
 
@@ -43,8 +43,8 @@ export class History extends HTMLElement {
   show(query) {
     this.#entity = query.get('entity') ?? ''
     patch(this.#title, this.#entity
-      ? [store.entities.get(this.#entity)?.displayName ?? this.#entity, el('a', { href: address('registry', { entity: this.#entity }) }, 'Details'),
-          el('a', { href: address('history') }, 'History of all entities')]
+      ? [store.entities.get(this.#entity)?.displayName ?? this.#entity, el('a', { href: href('registry', { entity: this.#entity }) }, 'Details'),
+          el('a', { href: href('history') }, 'History of all entities')]
       : 'History')
     this.#start(page)
   }
@@ -66,9 +66,9 @@ export class History extends HTMLElement {
     const after = this.#revision > 0 ? `&after=${this.#revision}` : ''
     try {
       const { events, revision } = await api.json(api.path(`history?receipts=true&last=${this.#count}${entity}${after}`))
-      const faults = await verify(events)
+      const problems = await verify(events)
       if (wanted === this.#wanted) {
-        const items = events.map((/** @type {any} */ event, /** @type {number} */ i) => this.#item(event, faults[i])).reverse()
+        const items = events.map((/** @type {any} */ event, /** @type {number} */ i) => this.#item(event, problems[i])).reverse()
         if (!after) this.#list.replaceChildren()
         this.#list.prepend(...items)
         while (this.#list.children.length > this.#count) this.#list.lastElementChild?.remove()
@@ -93,7 +93,7 @@ export class History extends HTMLElement {
     const rest = moved.filter((c) => c !== first)
     const reasons = new Set([request, ...(request?.requests ?? [])].map((r) => r?.reason).filter(Boolean))
     const line = (/** @type {Change} */ c) => el('p', { class: 'change' },
-      el('a', { href: address('registry', { entity: c.entityId }) }, c.displayName),
+      el('a', { href: href('registry', { entity: c.entityId }) }, c.displayName),
       el('span', { class: 'old', title: c.oldVersion ?? '' }, c.oldVersion ?? 'new'), el('span', { class: 'version' }, c.newVersion ?? 'deleted'))
     const open = () => patch(details, details.firstChild, rest.slice(0, 200).map(line), rest.length > 200 && `and ${rest.length - 200} more`)
     const details = el('details', { ontoggle: open }, el('summary', {}, `and ${rest.length} more`))

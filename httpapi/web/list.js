@@ -1,9 +1,9 @@
-// A table that can be long. It draws only the rows near the window, so that 100,000 are as quick as ten.
+// A virtualized table. It renders only the rows near the viewport, so 100,000 rows cost as much as ten.
 
 import { columns, el, patch, update } from './dom.js'
 
-const height = 56 // pixels of each row, as in page.css
-const spare = 4 // rows that are drawn above and below the window, so that the next one can always get the focus
+const height = 56 // row height in pixels, as in page.css
+const spare = 4 // rows rendered beyond each edge of the viewport, so that the next row is always focusable
 
 /** @template T */
 export class List extends HTMLElement {
@@ -11,7 +11,7 @@ export class List extends HTMLElement {
   #items = []
   #first = 0
   #count = 0
-  /** The rows that are drawn, and from what. @type {Map<string, {from: string, row?: HTMLTableRowElement}>} */
+  /** The rendered rows and their inputs. @type {Map<string, {from: string, row?: HTMLTableRowElement}>} */
   #rows = new Map()
   #describe
   #draw
@@ -49,7 +49,7 @@ export class List extends HTMLElement {
     this.#render()
   }
 
-  /** Finds out which rows are near the window. Only this reads the layout, because that takes long after a change. */
+  /** Computes the visible range. Nothing else reads the layout, because that forces a reflow. */
   #scroll = () => {
     const first = Math.floor(-this.getBoundingClientRect().top / height / spare) * spare - spare // changes every few rows
     const count = Math.ceil(innerHeight / height) + 3 * spare
@@ -84,7 +84,7 @@ export class List extends HTMLElement {
     this.style.height = `${(this.#items.length + 1) * height}px`
     this.style.paddingTop = `${first * height}px`
     patch(this.#body, rows)
-    // Tab enters the list once; the arrows move in it.
+    // Tab enters the list once; the arrow keys move within it.
     const links = this.#links()
     const stop = links.find((link) => link === document.activeElement) ?? links[first && spare]
     for (const link of links) link.tabIndex = link === stop ? 0 : -1

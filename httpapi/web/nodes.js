@@ -1,7 +1,7 @@
 // The nodes of the cluster: their state in the header, and a view with the details.
 
 import { api } from './api.js'
-import { address, columns, duration, el, patch } from './dom.js'
+import { href, columns, duration, el, patch } from './dom.js'
 import { store } from './store.js'
 
 /** @typedef {import('./store.js').Member} Member */
@@ -10,7 +10,7 @@ import { store } from './store.js'
 const fault = (node) => node.problem || (!node.reachable ? 'no answer' : node.ready === false ? 'not ready' : '')
 
 /** What is wrong with the cluster, one sentence each. */
-function faults() {
+function problems() {
   const { cluster, problem } = store
   if (problem) return [`${problem.replace(/\.$/, '')}. The page keeps trying.`]
   return [
@@ -33,12 +33,12 @@ export class Status extends HTMLElement {
     const token = sessionStorage.getItem('token')
     document.body.classList.toggle('stale', old)
     patch(this,
-      el('a', { href: address('nodes') }, (cluster?.nodes ?? []).map((node) =>
+      el('a', { href: href('nodes') }, (cluster?.nodes ?? []).map((node) =>
         el('span', { class: fault(node) ? 'node bad' : 'node' }, node.id, node.id === cluster?.leader && el('span', {}, ' leader')))),
       el('span', { class: old && 'bad' }, currentAt > 0 ? `as of ${new Date(currentAt).toLocaleTimeString()}` : 'Loading …',
         old && `, ${duration(age)} ago`),
       (token || api.declined) && el('button', { type: 'button', onclick: () => api.newToken(token, '') }, 'Token'),
-      faults().length > 0 && el('p', { role: 'status' }, faults().join(' ')))
+      problems().length > 0 && el('p', { role: 'status' }, problems().join(' ')))
   }
 }
 customElements.define('tes-status', Status)
@@ -57,7 +57,7 @@ export class Nodes extends HTMLElement {
   show() {
     const nodes = store.cluster?.nodes ?? []
     const newest = Math.max(...nodes.map((node) => node.commitIndex ?? 0))
-    const wrong = faults()
+    const wrong = problems()
     patch(this, el('h2', {}, 'Nodes'),
       wrong.map((text) => el('p', { class: 'bad' }, text)),
       wrong.length === 0 && el('p', {}, 'The cluster takes changes, and all its nodes are ready.'),

@@ -1,6 +1,6 @@
 // The entities by type, with search, and the details of one of them.
 
-import { address, el, patch, when } from './dom.js'
+import { href, el, patch, when } from './dom.js'
 import { List } from './list.js'
 import { store, types } from './store.js'
 
@@ -29,7 +29,7 @@ export class Registry extends HTMLElement {
       const link = /** @type {HTMLElement} */ (event.target).closest('a')
       if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return
       event.preventDefault()
-      location.hash = this.#address({ entity: new URLSearchParams(link.hash.split('?')[1]).get('entity') ?? '' }) // keeps the search
+      location.hash = this.#href({ entity: new URLSearchParams(link.hash.split('?')[1]).get('entity') ?? '' }) // keeps the search
     }
     this.onkeydown = (/** @type {KeyboardEvent} */ event) => {
       if (event.key === 'Escape' && this.#query.get('entity')) this.#change({ entity: '' })
@@ -49,13 +49,13 @@ export class Registry extends HTMLElement {
   }
 
   /** The address of this view with other parameters. @param {Record<string, string>} parameters */
-  #address(parameters) {
-    return address('registry', { ...Object.fromEntries(this.#query), ...parameters })
+  #href(parameters) {
+    return href('registry', { ...Object.fromEntries(this.#query), ...parameters })
   }
 
   /** @param {Record<string, string>} parameters */
   #change(parameters) {
-    history.replaceState(null, '', this.#address(parameters))
+    history.replaceState(null, '', this.#href(parameters))
     if (!('entity' in parameters)) scrollTo(0, 0)
     this.show(new URLSearchParams(location.hash.split('?')[1]))
   }
@@ -116,7 +116,7 @@ export class Registry extends HTMLElement {
     if (!version) return el('tr', { class: 'group' }, el('th', { scope: 'rowgroup' }, name))
     const moved = Date.now() - time < 3000 // then an animation shows it, which starts again if the id is another one
     return el('tr', { class: selected && 'selected' },
-      el('th', { scope: 'row' }, el('a', { href: address('registry', { entity: id }), 'aria-current': selected && 'true', title: name }, name),
+      el('th', { scope: 'row' }, el('a', { href: href('registry', { entity: id }), 'aria-current': selected && 'true', title: name }, name),
         id !== name && el('small', {}, id)),
       el('td', { id: `${id} ${version}`, class: moved ? 'version moved' : 'version', title: version }, version),
       el('td', { class: 'parent' }, parent), el('td', { class: 'dependents' }, dependents),
@@ -128,7 +128,7 @@ export class Registry extends HTMLElement {
     const links = (/** @type {string} */ title, /** @type {(string | undefined)[]} */ ids) => {
       const known = ids.map((id) => store.entities.get(id ?? '')).filter((e) => e !== undefined)
       return known.length > 0 && [el('h3', {}, title), el('ul', {}, known.slice(0, 50).map((e) =>
-        el('li', {}, el('a', { href: this.#address({ entity: e.id }) }, e.displayName), el('span', { class: 'version' }, e.currentVersion)))),
+        el('li', {}, el('a', { href: this.#href({ entity: e.id }) }, e.displayName), el('span', { class: 'version' }, e.currentVersion)))),
       known.length > 50 && el('p', { class: 'quiet' }, `and ${known.length - 50} more`)]
     }
     const follows = (/** @type {string} */ id) => {
@@ -138,17 +138,17 @@ export class Registry extends HTMLElement {
     const dependents = store.index.dependents.get(entity.id) ?? []
     const change = store.lastChange(entity.id)
     return [
-      el('a', { class: 'close', href: this.#address({ entity: '' }), 'aria-label': 'Close' }, '×'),
+      el('a', { class: 'close', href: this.#href({ entity: '' }), 'aria-label': 'Close' }, '×'),
       el('h2', {}, entity.displayName), el('p', { class: 'id' }, entity.id),
       el('p', { class: 'current' }, entity.currentVersion),
       change && el('p', { class: 'quiet' }, `${change.kind} by ${change.actor}, `, when(change.timestamp), change.reason && `: ${change.reason}`),
-      el('div', { class: 'actions' }, el('a', { class: 'button main', href: address('bump', { entity: entity.id }) }, 'Bump'),
-        el('a', { class: 'button', href: address('history', { entity: entity.id }) }, 'History')),
+      el('div', { class: 'actions' }, el('a', { class: 'button main', href: href('bump', { entity: entity.id }) }, 'Bump'),
+        el('a', { class: 'button', href: href('history', { entity: entity.id }) }, 'History')),
       entity.description && el('p', {}, entity.description),
-      links(entity.updateStrategy === 'linked-to-parent' ? 'Moves with' : 'Below, but moves alone', [entity.parentVersionId]),
+      links(entity.updateStrategy === 'linked-to-parent' ? 'Parent' : 'Parent (not linked)', [entity.parentVersionId]),
       links('Depends on', (entity.dependsOn ?? []).map((d) => d.id)),
-      links('Move with it', dependents.filter(follows)),
-      links('Stay when it moves', dependents.filter((id) => !follows(id))),
+      links('Dependents', dependents.filter(follows)),
+      links('Independent children', dependents.filter((id) => !follows(id))),
     ]
   }
 }

@@ -1,4 +1,4 @@
-// The open reservations: versions that a release has taken and that are not current yet.
+// The open reservations: versions that are allocated but not yet released.
 
 import { api } from './api.js'
 import { columns, copyButtons, el, patch, when } from './dom.js'
@@ -96,11 +96,11 @@ export class Reservations extends HTMLElement {
       el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
     show()
     this.#dialog.replaceChildren(
-      el('h2', { id: 'end-title' }, commits ? `Make ${name} current?` : `Give ${name} up?`),
+      el('h2', { id: 'end-title' }, commits ? `Commit ${name}?` : `Abandon ${name}?`),
       el('p', {}, commits ? 'Commit when it is published. Entities that have a higher version by now keep it.'
-        : 'Abandon when the release has failed. The number stays taken, and a commit is still possible.',
+        : 'Abandon when the release has failed. The number stays allocated, and a commit is still possible.',
         r.reserved.length > 1 && ` This also holds for ${r.reserved.length - 1} more.`),
-      commits ? '' : el('label', { class: 'check', for: 'reuse' }, reuse, 'Nothing was published: others can get the number'),
+      commits ? '' : el('label', { class: 'check', for: 'reuse' }, reuse, 'Nothing was published: allow the versions to be reused'),
       problem, actions)
     this.#dialog.showModal()
   }

@@ -1,6 +1,6 @@
-// What the page knows about the registry. It reads the entities once and then follows the event stream.
+// The page's copy of the registry. It loads the entities once and then follows the event stream.
 
-import { api, Refusal } from './api.js'
+import { api, APIError } from './api.js'
 
 /**
  * @typedef {{id: string, type: string, displayName: string, currentVersion: string, description?: string,
@@ -11,20 +11,20 @@ import { api, Refusal } from './api.js'
  *   commitIndex?: number, appliedIndex?: number, ready?: boolean, problem?: string, warning?: string}} Member
  */
 
-/** The types of entities, in the order in which the page shows them. @type {Record<string, string>} */
+/** Entity types in display order. @type {Record<string, string>} */
 export const types = {
   global: 'Global', component: 'Components', 'api-scope': 'APIs', 'cli-tool': 'Command-line tools', documentation: 'Documents',
 }
 
 const checkEvery = 10_000 // milliseconds
 
-/** Sends "change" when something is new, at most five times a second. */
+/** Dispatches "change" events, at most five times a second. */
 class Store extends EventTarget {
   /** @type {Map<string, Entity>} */
   entities = new Map()
   /** The last known transaction that changed an entity. @type {Map<string, Transaction>} */
   #changed = new Map()
-  /** The entities for which there is no later one. @type {Set<string>} */
+  /** The entities whose entry in #changed is known to be the latest. @type {Set<string>} */
   #certain = new Set()
   revision = 0
   registryId = ''
@@ -34,16 +34,16 @@ class Store extends EventTarget {
   cluster
   /** @type {string[]} */
   registries = []
-  /** The data has everything that was acknowledged before this time. */
+  /** The data includes every write acknowledged before this time. */
   currentAt = 0
   problem = ''
   #check = { revision: 0, at: 0 }
-  /** Ends what the page reads when it needs another registry or another node. */
+  /** Cancels the event stream when the page switches registry or node. */
   #session = new AbortController()
   #node = ''
   #clusterId = ''
 
-  /** Shows another registry. @param {string} registry */
+  /** Switches to a registry. @param {string} registry */
   open(registry) {
     if (registry === api.registry) return
     api.registry = registry
@@ -71,17 +71,17 @@ class Store extends EventTarget {
       } catch (error) {
         if (signal.aborted) pause = 0
         else this.#fail(error)
-        if (error instanceof Refusal) pause = 3000
+        if (error instanceof APIError) pause = 3000
       }
       this.#announce()
       await new Promise((resolve) => setTimeout(resolve, pause))
     }
   }
 
-  /** Reads the entities in the order in which the page shows them: first a few, then more at once. @param {AbortSignal} signal */
+  /** Loads the entities in display order, starting with a small page for a fast first paint. @param {AbortSignal} signal */
   async #load(signal) {
     const at = Date.now()
-    const entities = this.entities.size > 0 ? new Map() : this.entities // if there are some already, they stay until then
+    const entities = this.entities.size > 0 ? new Map() : this.entities // a reload keeps the old ones visible
     let revision = 0
     for (const type of Object.keys(types)) {
       for (let after = ''; ;) {
@@ -93,7 +93,7 @@ class Store extends EventTarget {
           this.#index = undefined
           this.dispatchEvent(new Event('change'))
         }
-        revision ||= page.revision // the event stream repeats what came after the first page
+        revision ||= page.revision // the event stream replays changes made after the first page
         this.registryId = page.registryId
         if (!page.next) break
         after = `&after=${encodeURIComponent(page.next)}`
@@ -147,7 +147,7 @@ class Store extends EventTarget {
       this.entities.set(id, (await api.json(api.path(`entities/${id}`))).entity)
       this.#index = undefined
     } catch (error) {
-      if (/** @type {Refusal} */ (error).code !== 'ENTITY_NOT_FOUND') throw error
+      if (/** @type {APIError} */ (error).code !== 'ENTITY_NOT_FOUND') throw error
       this.#remove(id)
     }
   }
@@ -168,7 +168,7 @@ class Store extends EventTarget {
   /** @type {Set<string>} */
   #wanted = new Set()
   #asking = false
-  /** The last transaction that changed an entity. If it is not known yet, it comes with a later "change". @param {string} id */
+  /** Returns the last transaction that changed an entity, or starts fetching it. @param {string} id */
   lastChange(id) {
     if (this.#certain.has(id)) return this.#changed.get(id)
     this.#wanted.delete(id)
@@ -177,7 +177,7 @@ class Store extends EventTarget {
     if (this.complete) this.#ask()
   }
 
-  /** Asks for the last transactions of the wanted entities, one after the other, the last wanted first. */
+  /** Fetches the last transaction of each wanted entity in turn, most recently wanted first. */
   async #ask() {
     if (this.#asking) return
     this.#asking = true
@@ -189,7 +189,7 @@ class Store extends EventTarget {
         const { events } = await api.json(api.path(`history?entityId=${encodeURIComponent(id)}&${query}`))
         if (certain === this.#certain) events.forEach((/** @type {Transaction} */ event) => this.#note(event))
       } catch (error) {
-        if (!(error instanceof Refusal)) break
+        if (!(error instanceof APIError)) break
       }
       certain.add(id)
       this.#wanted.delete(id)
@@ -228,8 +228,8 @@ class Store extends EventTarget {
   /** @type {{list: Entity[], names: string[], dependents: Map<string, string[]>} | undefined} */
   #index
   /**
-   * All entities by id, the names to search in, and what has an entity as its parent or depends on it. It is another
-   * object if any of that has changed.
+   * The entities sorted by id, their search keys, and each one's children and dependents. The object is replaced
+   * whenever any of these change.
    */
   get index() {
     if (this.#index) return this.#index

@@ -1,4 +1,4 @@
-// Checks receipts in the browser, with the public keys of the cluster.
+// Verifies receipts in the browser against the cluster's public keys.
 
 import { api } from './api.js'
 
@@ -11,7 +11,7 @@ const bytes = (/** @type {string} */ base64) => Uint8Array.from(atob(base64), (c
  * @param {Receipt[]} receipts @returns {Promise<string[]>}
  */
 export async function verify(receipts) {
-  if (!crypto.subtle) return receipts.map(() => 'not checked: browsers check signatures only over HTTPS')
+  if (!crypto.subtle) return receipts.map(() => 'not verified: requires HTTPS')
   const { keys } = await api.json(api.path('keys'))
   /** @type {Map<string, CryptoKey>} */
   const known = new Map()
@@ -20,12 +20,12 @@ export async function verify(receipts) {
       known.set(keyId, await crypto.subtle.importKey('raw', bytes(publicKey), algorithm, false, ['verify']))
     }
   } catch {
-    return receipts.map(() => 'not checked: this browser does not know Ed25519')
+    return receipts.map(() => 'not verified: this browser does not support Ed25519')
   }
   return Promise.all(receipts.map(async ({ payload, keyId, publicSignature }) => {
     const key = known.get(keyId)
-    if (!key || !publicSignature) return 'not checked: the signing key is too short for public signatures'
+    if (!key || !publicSignature) return 'not verified: the signing key is too short for public signatures'
     const valid = await crypto.subtle.verify('Ed25519', key, bytes(publicSignature), new TextEncoder().encode(payload))
-    return valid ? '' : 'The signature is wrong'
+    return valid ? '' : 'The signature is invalid'
   }))
 }

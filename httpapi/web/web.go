@@ -1,9 +1,9 @@
-// Package web is the web page that every node serves. The browser runs its files as they are here.
+// Package web embeds the web page that every node serves. The files need no build step.
 package web
 
 import "embed"
 
-// Files are the page: index.html, and what it loads.
+// Files holds index.html and its assets.
 //
 //go:embed *.html *.css *.js
 var Files embed.FS
