@@ -2,18 +2,36 @@
 
 /** An error response from the cluster. */
 export class APIError extends Error {
-  /** @param {{code: string, message: string}} error */
+  /** @param {{code: string, message: string, outcome: string}} error */
   constructor(error) {
     super(error.message)
     this.code = error.code
+    /** Whether the same request would fail again. */
+    this.rejected = error.outcome === 'rejected'
   }
 }
 
+/** Waits before a retry: 0.5 s, doubling with each consecutive failure up to 16 s. @param {number} failures */
+export const backoff = (failures) => new Promise((resolve) => setTimeout(resolve, 500 * 2 ** Math.min(failures, 5)))
+
+/** Returns a new idempotency key. crypto.randomUUID would require HTTPS. */
+export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('')
+
+/** Returns a query string without the empty parameters. @param {Record<string, any>} parameters */
+export function queryString(parameters) {
+  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value)).toString()
+  return query && `?${query.replace(/%(3A|2F|40)/g, decodeURIComponent)}`
+}
+
 class API {
-  /** Origins that the browser lets this page use: those of the nodes when it was opened. */
-  #allowed = [location.origin, .../** @type {HTMLMetaElement} */ (document.querySelector('meta[name=nodes]')).content.split(' ')]
-  /** Origins of the nodes. Requests go to the first. */
-  nodes = [...new Set(this.#allowed)].filter((node) => node && (node.startsWith('https:') || location.protocol === 'http:'))
+  #base = new URL('.', location.origin + location.pathname).href.slice(0, -1)
+  /** The origins that the nodes advertised when the page was loaded. The content security policy allows no others. */
+  #advertised = /** @type {HTMLMetaElement} */ (document.querySelector('meta[name=nodes]')).content.split(' ')
+  /** Behind a proxy the advertised addresses are internal, and failover is the proxy's job. */
+  #proxied = ![this.#base, this.#base.replace('//localhost:', '//127.0.0.1:')].some((url) => this.#advertised.includes(url))
+  /** The base URLs of the nodes. Requests go to the first. */
+  nodes = [...new Set([this.#base, ...(this.#proxied ? [] : this.#advertised)])]
+    .filter((node) => node.startsWith('https:') || location.protocol === 'http:')
   /** The registry that the page shows; "" is the default one. */
   registry = ''
   /** Prompts for a token. Set by app.js. @type {(problem: string) => Promise<string>} */
@@ -28,9 +46,14 @@ class API {
     return (this.registry && `/registries/${encodeURIComponent(this.registry)}`) + '/version/' + route
   }
 
-  /** Whether a node was there when the page was opened. @param {string} address host:port or a URL */
-  allows(address) {
-    return this.#allowed.includes(new URL(address.includes('://') ? address : `http://${address}`).origin)
+  /** Reads a route of the selected registry. @param {string} route @param {Record<string, any>} [parameters] */
+  get(route, parameters = {}) {
+    return this.json(this.path(route) + queryString(parameters))
+  }
+
+  /** Reports whether the page could fail over to a node only after a reload. @param {string} address host:port or a URL */
+  needsReload(address) {
+    return !this.#proxied && !this.#advertised.includes(new URL(address.includes('://') ? address : `http://${address}`).origin)
   }
 
   /** Contacts the other nodes so that they learn this page's origin, which they cannot look up once its node is down. */
@@ -40,17 +63,16 @@ class API {
 
   /** Sends a request to the first node that responds within 5 s. @param {string} path @param {RequestInit} options */
   async send(path, options = {}) {
-    let problem
+    let problem = new Error('The cluster is unreachable.')
     for (let tries = 0; tries <= this.nodes.length; tries++) {
       const node = this.nodes[0]
       try {
         const headers = { ...options.headers, ...this.#authorization() }
         const response = await fetch(node + path, { signal: AbortSignal.timeout(5000), ...options, headers })
         if (response.headers.has('Tes-Request-Id') && response.status !== 503) return response
-        problem = response.headers.has('Tes-Request-Id') ? new APIError((await response.json()).error) : new Error(`${node} is not tesd`)
+        if (response.headers.has('Tes-Request-Id')) problem = new APIError((await response.json()).error)
       } catch (error) {
         if (options.signal?.aborted) throw error
-        problem = new Error('The cluster is unreachable.')
       }
       if (this.nodes[0] === node) this.nodes.push(/** @type {string} */ (this.nodes.shift()))
     }
@@ -73,15 +95,6 @@ class API {
       if (!wanted || (this.declined && !body)) throw new APIError(content.error)
       if (!(await this.newToken(token, token ? content.error.message : ''))) throw new APIError(content.error)
     }
-  }
-
-  /**
-   * Makes a write. A repeat after a lost response changes nothing again.
-   * @param {string} route @param {object} body @param {Record<string, string>} [headers]
-   */
-  write(route, body, headers) {
-    const key = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('')
-    return this.json(this.path(route), body, { 'Idempotency-Key': key, ...headers })
   }
 
   /** Prompts for a token once, however many requests need it. @param {string | null} old @param {string} problem */

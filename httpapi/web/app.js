@@ -1,46 +1,80 @@
-// The frame of the page: views by address, the menu of registries, and the token.
+// The application shell: routing, the registry menu and the token prompt.
 
-import { api } from './api.js'
-import { href, el, patch, updateTimes } from './dom.js'
+import { api, newKey } from './api.js'
+import { el, href, patch, updateTimes } from './dom.js'
 import { store } from './store.js'
 import { Bump } from './bump.js'
+import { EntityView } from './entity.js'
 import { History } from './history.js'
 import { Nodes } from './nodes.js'
+import { Compare, Snapshot } from './points.js'
 import { Registry } from './registry.js'
 import { Reservations } from './reservations.js'
+import { TransactionView } from './transaction.js'
 
-/** @type {Record<string, new () => HTMLElement & {show: (query: URLSearchParams) => void}>} */
-const views = { registry: Registry, bump: Bump, reservations: Reservations, history: History, nodes: Nodes }
-/** @type {InstanceType<typeof views[string]> | undefined} */
-let shown
+/** @typedef {import('./view.js').View<any>} View */
 
-/** @template {Element} T @param {string} selector */
+/** The views by route, and the tab that each belongs to. @type {Record<string, {view: new () => View, tab: string}>} */
+const routes = {
+  registry: { view: Registry, tab: 'Registry' },
+  entity: { view: EntityView, tab: 'Registry' },
+  at: { view: Snapshot, tab: 'Registry' },
+  history: { view: History, tab: 'History' },
+  transaction: { view: TransactionView, tab: 'History' },
+  compare: { view: Compare, tab: 'Compare' },
+  bump: { view: Bump, tab: 'Bump' },
+  reservations: { view: Reservations, tab: 'Reservations' },
+  nodes: { view: Nodes, tab: 'Nodes' },
+}
+
+/**
+ * The most recent entries of the browser's history. Each keeps its view, so that Back restores the content, the scroll
+ * position and the focus at once.
+ * @type {Map<string, {view: View, scroll: number, focus?: HTMLElement}>}
+ */
+const visits = new Map()
+const maxVisits = 20
+let current = ''
+
+/** @template {HTMLElement} T @param {string} selector */
 const find = (selector) => /** @type {T} */ (document.querySelector(selector))
 
-/** Shows the view that the address names. */
-function show() {
-  const [path, query] = location.hash.slice(2).split('?')
-  const view = path in views ? path : 'registry'
-  const parameters = new URLSearchParams(query)
-  store.open(parameters.get('registry') ?? '')
-  const title = (/** @type {string} */ name) => name[0].toUpperCase() + name.slice(1)
-  document.title = `${title(view)} · tesd`
-  patch(find('nav'), Object.keys(views).map((name) => el('a', { href: href(name), 'aria-current': name === view && 'page' }, title(name))))
-  if (!(shown instanceof views[view])) {
-    shown = new views[view]()
-    find('main').replaceChildren(shown)
-    scrollTo(0, 0)
-  }
-  shown.show(parameters)
+/** Shows the view that the URL names. */
+function navigate() {
+  const previous = visits.get(current)
+  if (previous) Object.assign(previous, { scroll: scrollY, focus: document.activeElement })
+
+  const [path, ...search] = location.hash.slice(2).split('?')
+  const query = Object.fromEntries(new URLSearchParams(search.join('?')))
+  let route = Object.hasOwn(routes, path) ? path : 'registry'
+  if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
+  store.open(query.registry ?? '')
+
+  current = history.state ?? newKey()
+  history.replaceState(current, '')
+  const visit = visits.get(current) ?? { view: new routes[route].view(), scroll: 0 }
+  visits.set(current, visit)
+  if (visits.size > maxVisits) visits.delete([...visits.keys()][0])
+
+  const { tab } = routes[route]
+  document.title = [query.entity ?? query.point ?? query.revision, tab, 'tesd'].filter(Boolean).join(' · ')
+  patch(find('nav'), [...new Set(Object.values(routes).map((r) => r.tab))].map((name) =>
+    el('a', { href: href(name.toLowerCase()), 'aria-current': name === tab && 'page' }, name)))
   showRegistries()
+  Object.assign(visit.view, { route, query })
+  find('main').replaceChildren(visit.view)
+  scrollTo(0, visit.scroll)
+  visit.focus?.focus({ preventScroll: true })
+  if (previous && document.activeElement === document.body) find('main').focus({ preventScroll: true })
 }
 
 /** Offers the other registries, if there are any. */
 function showRegistries() {
   const menu = /** @type {HTMLSelectElement} */ (find('#registries'))
-  if (menu.length !== store.registries.length) patch(menu, store.registries.map((name) => el('option', { value: name }, name)))
-  menu.hidden = menu.length < 2
-  menu.value = api.registry || store.registryId
+  patch(menu, store.registries.map(({ registryId }) => el('option', { value: registryId }, registryId)))
+  const selected = api.registry || store.registryId
+  menu.hidden = store.registries.every((r) => r.registryId === selected)
+  if (menu.value !== selected) menu.value = selected
 }
 find('#registries').addEventListener('change', (event) => {
   location.hash = href('registry', { registry: /** @type {HTMLSelectElement} */ (event.target).value })
@@ -55,7 +89,8 @@ api.askToken = (problem) => new Promise((resolve) => {
   dialog.showModal()
 })
 
-addEventListener('hashchange', show)
+history.scrollRestoration = 'manual'
+addEventListener('hashchange', navigate)
 addEventListener('keydown', (event) => {
   const typing = /** @type {HTMLElement} */ (event.target).closest?.('input, select, dialog')
   const search = /** @type {HTMLInputElement | null} */ (document.querySelector('input[type=search]'))
@@ -65,5 +100,5 @@ addEventListener('keydown', (event) => {
 })
 store.addEventListener('change', showRegistries)
 setInterval(() => document.hidden || updateTimes(), 10_000)
-show()
+navigate()
 store.run()

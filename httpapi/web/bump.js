@@ -1,151 +1,105 @@
-// A bump: first what it would do, then exactly that.
+// The bump form.
 
-import { api, APIError } from './api.js'
-import { href, copyButtons, el, patch, quote } from './dom.js'
-import { List } from './list.js'
+import { api } from './api.js'
+import { el, field, patch } from './dom.js'
+import { Preview } from './preview.js'
+import { hasLines, lineOf, scopesOf } from './schemes.js'
 import { store } from './store.js'
+import { View } from './view.js'
 
-/** @typedef {import('./store.js').Change} Change */
 /** @typedef {import('./store.js').Entity} Entity */
-/** @typedef {{revision: number, changes: Change[], bumped: Entity[]}} Plan */
 
-const scopes = ['patch', 'minor', 'major', 'release', 'prepatch', 'preminor', 'premajor', 'prerelease']
-
-export class Bump extends HTMLElement {
-  #query = new URLSearchParams()
-  /** What the last dry run returned. @type {Plan | undefined} */
-  #plan
-  #runs = 0
-  #options = el('datalist', { id: 'entities' })
-  #entity = el('input', {
-    id: 'entity', list: 'entities', placeholder: 'Name or id', autocomplete: 'off', spellcheck: 'false',
-    oninput: () => this.#suggest(), onchange: () => this.#go({ entity: this.#entity.value.trim() }),
-  })
+/** @extends {View<string[]>} the entity's release lines */
+export class Bump extends View {
+  #entities = el('datalist', { id: 'entities' })
+  #lines = el('datalist', { id: 'lines' })
+  #preids = el('datalist', { id: 'preids' })
+  #about = el('small')
   #scopes = el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' })
-  #preid = el('input', { id: 'preid', placeholder: 'rc', oninput: () => this.#go({ preid: this.#preid.value.trim() }) })
-  #preidField = el('label', { for: 'preid' }, 'Name of pre-releases', this.#preid)
-  #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.#showActions() })
-  #message = el('p', { role: 'status' })
-  #actions = el('div', { class: 'actions' })
-  /** @type {List<{change: Change, depth: number}>} */
-  #tree = new List('What would move', ['Name', 'Old', 'New'],
-    ({ change, depth }) => [change.entityId, change.displayName, change.oldVersion, change.newVersion, depth],
-    ([id, name, oldVersion, newVersion, depth]) => el('tr', {},
-      el('th', { scope: 'row', title: name }, el('div', {}, Array.from({ length: Math.min(depth, 8) }, () => el('i')),
-        el('span', {}, name, id !== name && el('small', {}, id)))),
-      el('td', { class: 'old' }, oldVersion), el('td', { class: 'new version' }, newVersion)))
+  #version = field('Version', this.input('version', {}))
+  #preid = field('Pre-release identifier', this.input('preid', { list: 'preids', placeholder: 'Such as rc' }), this.#preids)
+  #from = field('Hotfix from', this.input('from', { list: 'lines', placeholder: 'Optional: an older line, such as 1.4.x' }), this.#lines)
+  // These two are not in the URL, so that a link cannot put words into somebody's receipt.
+  #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
+  #ref = el('input', { id: 'ref', maxlength: 256, placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
+  #hint = el('p', { class: 'hint' })
+  #preview = new Preview('Bump')
 
-  connectedCallback() {
+  constructor() {
+    super()
     this.append(
-      el('form', { onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
-        el('label', { for: 'entity' }, 'Entity', this.#entity), this.#options, el('div', { class: 'field' }, 'Scope', this.#scopes),
-        this.#preidField, el('label', { for: 'reason' }, 'Reason', this.#reason)),
-      el('section', { 'aria-label': 'Preview' }, this.#message, this.#actions, this.#tree))
+      el('div', { class: 'form' },
+        field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
+        el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,
+        field('Reason', this.#reason), field('Ref', this.#ref)),
+      el('section', { 'aria-label': 'Preview' }, this.#hint, this.#preview))
+    this.#preview.addEventListener('done', () => {
+      this.#reason.value = this.#ref.value = ''
+      this.render()
+    })
   }
 
-  /** @param {URLSearchParams} query of the address */
-  show(query) {
-    this.#query = query
-    const scope = query.get('scope') ?? 'patch'
-    if (document.activeElement !== this.#entity) this.#entity.value = query.get('entity') ?? ''
-    if (document.activeElement !== this.#preid) this.#preid.value = query.get('preid') ?? ''
-    this.#preidField.hidden = !scope.startsWith('pre')
+  async load() {
+    const [entity] = this.#matches()
+    if (!entity || !hasLines(entity)) return []
+    /** @type {{releases: {version: string}[]}} */
+    const { releases } = await api.get('releases', { entityId: entity.id, limit: 200 })
+    return [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1)
+  }
+
+  /** Returns the entity with the typed id, or else those with that name. */
+  #matches() {
+    const text = this.query.entity ?? ''
+    const entity = store.entities.get(text)
+    if (entity) return [entity]
+    return store.complete && text ? store.index.list.filter((e) => e.displayName.toLowerCase() === text.toLowerCase()) : []
+  }
+
+  render() {
+    const matches = this.#matches()
+    const entity = matches.length === 1 ? matches[0] : undefined
+    const scopes = [...scopesOf(entity), 'exact']
+    const scope = scopes.find((name) => name === this.query.scope) ?? scopes[0]
+    const text = (this.query.entity ?? '').toLowerCase()
+    const { list, names } = store.index
+    const options = (/** @type {string[]} */ values) => values.map((value) => el('option', { value }))
+
+    patch(this.#entities, list.filter((e, i) => e.displayInUi && names[i].includes(text)).slice(0, 30)
+      .map((e) => el('option', { value: e.id }, e.displayName)))
+    patch(this.#about, entity && [`Now at ${entity.currentVersion} · ${entity.scheme ?? 'semver'}`,
+      entity.group && [' · group ', el('bdi', {}, entity.group)]])
     patch(this.#scopes, scopes.map((name) =>
-      el('button', { type: 'button', 'aria-pressed': String(name === scope), onclick: () => this.#go({ scope: name }) }, name)))
-    this.#preview()
+      el('button', { type: 'button', value: name, 'aria-pressed': String(name === scope), onclick: () => this.set({ scope: name }) }, name)))
+    patch(this.#lines, options(this.data ?? []))
+    patch(this.#preids, options(entity?.scheme === 'pep440' ? ['a', 'b', 'rc', 'dev'] : ['alpha', 'beta', 'rc']))
+    this.#version.hidden = scope !== 'exact'
+    this.#preid.hidden = !scope.startsWith('pre')
+    this.#from.hidden = !hasLines(entity) && scope !== 'exact'
+
+    const missing = this.#missing(matches, scope)
+    patch(this.#hint, missing)
+    this.#preview.show(entity && !missing ? this.#write(entity, scope) : undefined)
   }
 
-  /** @param {Record<string, string>} parameters */
-  #go(parameters) {
-    history.replaceState(null, '', href('bump', { ...Object.fromEntries(this.#query), ...parameters }))
-    this.show(new URLSearchParams(location.hash.split('?')[1]))
+  /** Says what the form still needs, or returns "". @param {Entity[]} matches @param {string} scope */
+  #missing(matches, scope) {
+    if (!this.query.entity) return 'Choose an entity to preview its bump. Nothing changes until you confirm.'
+    if (matches.length === 0) return store.complete ? 'No entity has this name or id.' : 'Loading…'
+    if (matches.length > 1) return `Several entities have this name. Enter an id: ${matches.slice(0, 10).map((e) => e.id).join(', ')}`
+    return scope === 'exact' && !this.query.version ? 'Enter the version.' : ''
   }
 
-  #suggest() {
-    const text = this.#entity.value.toLowerCase()
-    if (store.entities.has(this.#entity.value)) this.#go({ entity: this.#entity.value })
-    const found = store.index.list.filter((_, i) => store.index.names[i].includes(text))
-    patch(this.#options, found.slice(0, 30).map((e) => el('option', { value: e.id }, e.displayName)))
-  }
-
-  /** The fields of the request. */
-  #request() {
-    const scope = this.#query.get('scope') ?? 'patch'
-    const preid = scope.startsWith('pre') && this.#query.get('preid')
-    const reason = this.#reason.value
-    return { scope, entityId: this.#query.get('entity') ?? '', ...(preid && { preid }), ...(reason && { reason }) }
-  }
-
-  /** Makes a dry run and shows its result. */
-  async #preview() {
-    const run = ++this.#runs
-    if (!this.#query.get('entity')) {
-      this.#show('Choose an entity to see everything that would move with it. Nothing changes before you confirm.')
-      return
+  /** Builds the request from the visible fields. @param {Entity} entity @param {string} scope */
+  #write({ id }, scope) {
+    const version = scope === 'exact' && this.query.version
+    const flags = {
+      preid: (!this.#preid.hidden && this.query.preid) || undefined,
+      from: (!this.#from.hidden && this.query.from) || undefined,
+      reason: this.#reason.value || undefined,
+      ref: this.#ref.value.trim() || undefined,
     }
-    try {
-      const plan = await api.json(api.path('bump'), { ...this.#request(), dryRun: true })
-      if (run === this.#runs) this.#show('', plan)
-    } catch (error) {
-      if (run === this.#runs) this.#show(/** @type {Error} */ (error).message)
-    }
-  }
-
-  /** @param {string} message @param {Plan} [plan] */
-  #show(message, plan) {
-    this.#plan = plan
-    this.#message.textContent = message
-    /** @type {Map<string | undefined, number>} */
-    const depths = new Map()
-    const parents = new Map(plan?.bumped.map((e) => [e.id, e.parentVersionId]))
-    this.#tree.hidden = !plan
-    this.#tree.show((plan?.changes ?? []).map((change) => {
-      const depth = (depths.get(change.cause ?? parents.get(change.entityId)) ?? -1) + 1
-      depths.set(change.entityId, depth)
-      return { change, depth }
-    }))
-    this.#showActions()
-  }
-
-  #showActions() {
-    const plan = this.#plan
-    if (!plan) return patch(this.#actions)
-    const { scope, entityId, preid, reason } = this.#request()
-    const option = (/** @type {string} */ name, /** @type {any} */ value) => (value ? ` --${name} ${quote(value)}` : '')
-    const command = `bump ${scope} ${quote(entityId)}` + option('preid', preid) + option('reason', reason) +
-      option('expected-version', plan.changes[0]?.oldVersion)
-    const count = plan.changes.length
-    patch(this.#actions,
-      el('button', { type: 'button', class: 'main', onclick: () => this.#send(plan) }, count === 1 ? 'Bump 1 entity' : `Bump ${count} entities`),
-      copyButtons(command, 'bump', this.#request(), `If-Match: "${plan.revision}"`))
-  }
-
-  /** Sends what the dry run showed. If the registry has changed since, it goes on only if the result is the same. @param {Plan} plan */
-  async #send(plan) {
-    const run = ++this.#runs
-    const shown = JSON.stringify(plan.changes)
-    const request = this.#request()
-    for (const button of this.#actions.querySelectorAll('button')) button.disabled = true
-    let message = 'Nothing was sent, because the registry has changed. This would move now:'
-    try {
-      for (let tries = 0; JSON.stringify(plan.changes) === shown && tries < 10; tries++) {
-        try {
-          const done = await api.write('bump', request, { 'If-Match': `"${plan.revision}"` })
-          if (run !== this.#runs) return
-          this.#reason.value = ''
-          this.#show(`Done: ${done.changes[0].displayName} is at ${done.changes[0].newVersion}. This is revision ${done.revision}.`)
-          patch(this.#actions, el('button', { type: 'button', onclick: () => this.#preview() }, 'Bump again'),
-            el('a', { class: 'button', href: href('history') }, 'History'))
-          return
-        } catch (error) {
-          if (!(error instanceof APIError) || error.code !== 'REVISION_MISMATCH') throw error
-          plan = await api.json(api.path('bump'), { ...request, dryRun: true })
-        }
-      }
-    } catch (error) {
-      message = /** @type {Error} */ (error).message
-    }
-    if (run === this.#runs) this.#show(message, plan)
+    const body = { entityId: id, ...(version ? { version } : { scope }), ...flags }
+    return { route: 'bump', body, args: ['bump', version || scope, id], flags, entities: [id] }
   }
 }
 customElements.define('tes-bump', Bump)

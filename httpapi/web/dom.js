@@ -1,33 +1,43 @@
 // DOM helpers. Text always becomes a text node, never HTML.
 
-import { api } from './api.js'
+import { api, queryString } from './api.js'
 
 /**
  * Creates an element. Functions are listeners: {onclick: f}.
  * @template {keyof HTMLElementTagNameMap} T
- * @param {T} tag @param {Record<string, any>} [attributes] @param {...any} children
+ * @param {T} tagName @param {Record<string, any>} [attributes] @param {...any} children
  * @returns {HTMLElementTagNameMap[T]}
  */
-export function el(tag, attributes = {}, ...children) {
-  const element = document.createElement(tag)
+export function el(tagName, attributes = {}, ...children) {
+  const element = document.createElement(tagName)
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === 'function') Object.assign(element, { [name]: value })
-    else if (value !== undefined && value !== false) element.setAttribute(name, value === true ? '' : value)
+    else if (value !== undefined && value !== false) element.setAttribute(name, value === true ? '' : reveal(String(value)))
   }
   element.append(...present(children))
   return element
 }
 
-/** Flattens children and drops those whose condition was false. @param {any[]} children */
-const present = (children) => children.flat(3).filter((child) => child !== undefined && child !== null && child !== false && child !== '')
+/** Converts children to nodes, dropping those whose condition was false. @param {any[]} children */
+const present = (children) => children.flat(4).filter((child) => child !== undefined && child !== null && child !== false && child !== '')
+  .map((child) => (child instanceof Node ? child : new Text(reveal(String(child)))))
+
+/**
+ * Spells out Unicode's directional controls, which would let a reason or a name reorder the text around it. Isolation
+ * alone is not enough, because U+2069 and paragraph separators end an isolate.
+ * @param {string} text
+ */
+const reveal = (text) => text.replace(/(?![\t\n\r])[\p{Bidi_Control}\p{Cc}\p{Zp}]/gu,
+  (c) => `<U+${c.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}>`)
 
 /**
  * Reconciles an element's children with new ones. Matching nodes are updated in place, which preserves focus and
- * selection. An id acts as a key.
+ * selection. An id acts as a key. If the focused element is removed, the enclosing region gets the focus.
  * @param {Element} parent @param {...any} children
  */
 export function patch(parent, ...children) {
-  const next = present(children).map((child) => (child instanceof Node ? child : new Text(child)))
+  const next = present(children)
+  const focused = parent.contains(document.activeElement)
   const ids = new Set(next.map((node) => /** @type {Element} */ (node).id))
   for (const child of Array.from(parent.children)) if (child.id && !ids.has(child.id)) child.remove()
   let old = parent.firstChild
@@ -44,6 +54,8 @@ export function patch(parent, ...children) {
     old.remove()
     old = after
   }
+  const region = /** @type {HTMLElement | null} */ (focused && document.activeElement === document.body ? parent.closest('[tabindex]') : null)
+  region?.focus({ preventScroll: true })
 }
 
 /** @param {any} old @param {any} node */
@@ -66,11 +78,26 @@ export const columns = (...titles) =>
   el('thead', {}, el('tr', { 'aria-rowindex': 1 }, titles.map((title) => el('th', { scope: 'col', class: title.toLowerCase() }, title))))
 
 /** Returns the URL of a view. @param {string} view @param {Record<string, any>} [parameters] */
-export function href(view, parameters = {}) {
-  const some = Object.entries({ registry: api.registry, ...parameters }).filter(([, value]) => value)
-  const query = new URLSearchParams(some).toString().replace(/%(3A|2F|40)/g, decodeURIComponent)
-  return `#/${view}${query && '?'}${query}`
+export const href = (view, parameters = {}) => `#/${view}${queryString({ registry: api.registry, ...parameters })}`
+
+/** Returns a labelled form control. @param {string} label @param {...HTMLElement} controls */
+export const field = (label, ...controls) => el('label', {}, label, controls)
+
+/** Returns a link to an entity for a table cell. Long ids are cut at the start, where they are most alike. @param {string} id */
+export function entityLink(id, name = id) {
+  const link = el('a', { href: href('entity', { entity: id }), title: name, class: id === name && 'id' }, el('bdi', { dir: 'ltr' }, name))
+  return [link, id !== name && el('small', { class: 'id' }, el('bdi', { dir: 'ltr' }, id))]
 }
+
+/** Returns a link to the versions built from a ref, with hashes abbreviated. @param {string | undefined} ref */
+export const refLink = (ref) =>
+  ref && el('a', { class: 'ref', href: href('history', { ref }), title: ref }, ref.replace(/([0-9a-f]{8})[0-9a-f]{32,}$/, '$1'))
+
+/** Returns a small label such as "reverted". @param {string | false | undefined} text */
+export const tag = (text) => text && el('span', { class: 'tag' }, text)
+
+/** @param {number} count */
+export const entities = (count) => (count === 1 ? '1 entity' : `${count.toLocaleString('en')} entities`)
 
 /** Formats a duration. @param {number} milliseconds */
 export function duration(milliseconds) {
@@ -84,10 +111,13 @@ export function duration(milliseconds) {
 /** @param {number} time */
 const ago = (time) => (Date.now() - time < 60_000 ? 'just now' : `${duration(Date.now() - time)} ago`)
 
+/** Formats a time in UTC, the zone in which the cluster interprets dates. @param {number | string} time */
+export const utc = (time) => `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+
 /** Returns a relative time such as "5 min ago". @param {number} time */
 export function when(time) {
   const date = new Date(time)
-  return el('time', { datetime: date.toISOString(), title: date.toLocaleString() }, ago(time))
+  return el('time', { datetime: date.toISOString(), title: utc(time) }, ago(time))
 }
 
 /** Refreshes all relative times. */
@@ -96,36 +126,4 @@ export function updateTimes() {
     const text = ago(Date.parse(element.dateTime))
     if (element.textContent !== text) element.textContent = text
   }
-}
-
-/** Quotes a text for a shell. @param {string} text */
-export const quote = (text) => (/^[\w@:.,/+=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`)
-
-/**
- * Buttons that copy a write as a command.
- * @param {string} command of tesd @param {string} route @param {object} body @param {string} [header]
- */
-export function copyButtons(command, route, body, header) {
-  const registry = api.registry && ` --registry ${quote(api.registry)}`
-  const headers = ['Content-Type: application/json', header].map((text) => text && ` -H '${text}'`).join('')
-  const token = sessionStorage.getItem('token') ? ' -H "Authorization: Bearer $TESD_TOKEN"' : ''
-  return [
-    copyButton('Copy as tesd', `tesd ${command}${registry} --endpoints ${api.nodes.join()}`),
-    copyButton('Copy as curl', `curl ${quote(api.nodes[0] + api.path(route))}${headers}${token} -d ${quote(JSON.stringify(body))}`),
-  ]
-}
-
-/** @param {string} label @param {string} command */
-function copyButton(label, command) {
-  const copy = async (/** @type {Event} */ { currentTarget }) => {
-    const button = /** @type {HTMLElement} */ (currentTarget)
-    try {
-      await navigator.clipboard.writeText(command)
-      button.textContent = 'Copied'
-    } catch { // without HTTPS the browser has no clipboard
-      prompt('Copy this command:', command)
-    }
-    setTimeout(() => { button.textContent = label }, 1500)
-  }
-  return el('button', { type: 'button', title: command, onclick: copy }, label)
 }

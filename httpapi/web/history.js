@@ -1,110 +1,104 @@
-// The transactions of the registry or of one entity, newest first. The page shows what the signed receipts say.
+// The history of the registry or of one entity, newest first, with a search by ref and date.
 
 import { api } from './api.js'
-import { href, el, patch, when } from './dom.js'
+import { versionsOf } from './changes.js'
+import { el, field, href, patch, refLink, tag, utc } from './dom.js'
+import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from './receipts.js'
+import { releaseTable } from './releases.js'
 import { store } from './store.js'
-import { verify } from './verify.js'
+import { View } from './view.js'
 
-/** @typedef {import('./store.js').Change} Change */
+/** @typedef {import('./receipts.js').Transaction} Transaction */
+/** @typedef {import('./releases.js').Release} Release */
 
-const page = 50
-const most = 1000 // that a node returns at once
+const maxLines = 3 // versions in a row
 
-/** @type {Record<string, string>} */
-const titles = {
-  bump: 'Bump', batch: 'Batch', revert: 'Revert', reserve: 'Reservation', commit: 'Release', abandon: 'Abandoned',
-  migrate: 'Import', apply: 'Apply', put: 'Edit', delete: 'Deletion',
+/** Returns one row for each release: a reservation appears only in its latest state. @param {Transaction[]} transactions @param {string} [entity] */
+export function historyRows(transactions, entity) {
+  const seen = new Set()
+  return transactions.filter((t) => {
+    const key = reservationOf(t) ?? t.revision
+    const superseded = seen.has(key) || t.state === 'committed' || (t.kind === 'reserve' && t.state !== 'open')
+    seen.add(key)
+    return !superseded
+  }).map((t) => row(t, entity))
 }
 
-export class History extends HTMLElement {
-  #entity = ''
-  #count = page
-  /** The last revision that was read; -1 to begin again. */
-  #revision = -1
-  #loading = false
-  /** Another object for each list that the user wants. */
-  #wanted = {}
-  #title = el('h2')
-  #message = el('p', { class: 'empty', role: 'status' })
-  #list = el('ol')
-  #more = el('button', { type: 'button', hidden: true, onclick: () => this.#start(Math.min(this.#count * 4, most)) }, 'Show older')
-  #update = () => this.#load()
+/** @param {Transaction} t @param {string} [entity] the only one to list */
+function row(t, entity) {
+  const link = href('transaction', { revision: t.revision })
+  const all = versionsOf(t, t.request)
+  const relevant = entity ? all.filter((c) => c.entityId === entity) : [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)]
+  const shown = relevant.slice(0, maxLines)
+  return el('li', { id: `revision-${t.revision}` },
+    el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
+    el('div', { class: 'what' },
+      el('p', { class: 'summary' }, el('a', { class: 'kind', href: link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
+        valuesOf(t, 'reason').slice(0, maxLines).map((reason) => el('bdi', {}, reason)), valuesOf(t, 'ref').slice(0, maxLines).map(refLink)),
+      shown.map((c) => el('p', { class: 'change' },
+        el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
+        el('span', {}, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
+          el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
+        c.cause && el('small', {}, 'because of ', el('bdi', {}, store.name(c.cause))), tag(c.note))),
+      all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
+    el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
+}
 
-  connectedCallback() {
-    this.append(this.#title, this.#message, this.#list, this.#more)
-    store.addEventListener('change', this.#update)
+/** @typedef {{transactions?: Transaction[], releases?: Release[], next?: string | number}} Data */
+
+/** @extends {View<Data>} */
+export class History extends View {
+  #title = el('div', { class: 'title' })
+  #results = el('div')
+  /** @type {unknown[]} */
+  #rendered = []
+
+  constructor() {
+    super()
+    this.append(this.#title,
+      el('div', { class: 'tools' },
+        field('Ref', this.input('ref', { type: 'search', placeholder: 'Start of a commit or digest' })),
+        field('Since', this.input('since', { placeholder: 'YYYY-MM-DD or release' }, 'onchange')),
+        field('Until', this.input('until', { placeholder: 'YYYY-MM-DD or release' }, 'onchange'))),
+      this.status, this.#results)
   }
 
-  disconnectedCallback() {
-    store.removeEventListener('change', this.#update)
+  get live() {
+    return !this.query.page
   }
 
-  /** @param {URLSearchParams} query of the address */
-  show(query) {
-    this.#entity = query.get('entity') ?? ''
-    patch(this.#title, this.#entity
-      ? [store.entities.get(this.#entity)?.displayName ?? this.#entity, el('a', { href: href('registry', { entity: this.#entity }) }, 'Details'),
-          el('a', { href: href('history') }, 'History of all entities')]
-      : 'History')
-    this.#start(page)
-  }
-
-  /** Reads the newest transactions. @param {number} count */
-  #start(count) {
-    this.#count = count
-    this.#revision = -1
-    this.#wanted = {}
-    this.#load()
-  }
-
-  /** Reads and checks the receipts that are new, at most twice a second. */
-  async #load() {
-    if (this.#loading || this.#revision >= store.revision) return
-    this.#loading = true
-    const wanted = this.#wanted
-    const entity = this.#entity && `&entityId=${encodeURIComponent(this.#entity)}`
-    const after = this.#revision > 0 ? `&after=${this.#revision}` : ''
-    try {
-      const { events, revision } = await api.json(api.path(`history?receipts=true&last=${this.#count}${entity}${after}`))
-      const problems = await verify(events)
-      if (wanted === this.#wanted) {
-        const items = events.map((/** @type {any} */ event, /** @type {number} */ i) => this.#item(event, problems[i])).reverse()
-        if (!after) this.#list.replaceChildren()
-        this.#list.prepend(...items)
-        while (this.#list.children.length > this.#count) this.#list.lastElementChild?.remove()
-        this.#revision = revision
-        this.#more.hidden = this.#list.children.length < this.#count || this.#count === most
-        this.#message.textContent = this.#list.children.length > 0 ? '' : 'Nothing has changed yet.'
-      }
-    } catch (error) {
-      this.#message.textContent = /** @type {Error} */ (error).message
+  async load() {
+    const { entity: entityId, ref, since, page } = this.query
+    const until = this.query.until?.replace(/^\d{4}-\d\d-\d\d$/, '$&T23:59:59.999Z') // include that day
+    if (ref) { // the ledger knows refs for longer than the history, and also those of recorded versions
+      const [first = 0, last = Infinity] = await Promise.all([since, until].map(async (point) =>
+        (point ? (await api.get('at', { point })).revision : undefined)))
+      /** @type {{releases: Release[], next?: string}} */
+      const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', limit: pageSize, after: page })
+      return { releases: releases.filter((r) => (!since || r.revision > first) && r.revision <= last), next }
     }
-    if (after) await new Promise((resolve) => setTimeout(resolve, 500))
-    this.#loading = false
-    if (this.isConnected) this.#load()
+    // Fetch only what is new, unless a restore has set the registry back.
+    const known = (this.data?.transactions ?? []).filter((t) => t.revision <= store.revision)
+    const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
+    const transactions = [...fresh, ...known].slice(0, pageSize)
+    return { transactions, next: transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined }
   }
 
-  /** @param {{payload: string}} receipt @param {string} fault */
-  #item({ payload }, fault) {
-    const { revision, kind, timestamp, actor, request, changes, reserved = [] } = JSON.parse(payload)
-    /** @type {Change[]} */
-    const moved = changes.length > 0 ? changes : reserved
-    const first = moved.find((c) => c.entityId === this.#entity) ?? moved[0]
-    const rest = moved.filter((c) => c !== first)
-    const reasons = new Set([request, ...(request?.requests ?? [])].map((r) => r?.reason).filter(Boolean))
-    const line = (/** @type {Change} */ c) => el('p', { class: 'change' },
-      el('a', { href: href('registry', { entity: c.entityId }) }, c.displayName),
-      el('span', { class: 'old', title: c.oldVersion ?? '' }, c.oldVersion ?? 'new'), el('span', { class: 'version' }, c.newVersion ?? 'deleted'))
-    const open = () => patch(details, details.firstChild, rest.slice(0, 200).map(line), rest.length > 200 && `and ${rest.length - 200} more`)
-    const details = el('details', { ontoggle: open }, el('summary', {}, `and ${rest.length} more`))
-    return el('li', {},
-      el('div', { class: 'who' }, when(timestamp), el('small', {}, actor)),
-      el('div', { class: 'what' },
-        el('p', {}, el('b', {}, titles[kind] ?? kind), ' ', [...reasons].join('; '), request?.ref && el('small', {}, ` ${request.ref}`)),
-        first && line(first), rest.length > 0 && details),
-      el('div', { class: 'proof' }, `revision ${revision}`, fault
-        ? el('small', { class: fault.startsWith('The') && 'bad' }, fault)
-        : el('small', { class: 'verified', title: 'This browser has checked the signature of the receipt' }, 'verified')))
+  render() {
+    const { entity, ref, page } = this.query
+    patch(this.#title, el('h2', {}, 'History', entity && [' of ', el('a', { href: href('entity', { entity }) }, store.name(entity))]),
+      entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'))
+    if (this.#rendered[0] === this.data && this.#rendered[1] === store.index) return // a row can stand for 100,000 versions
+    this.#rendered = [this.data, store.index]
+    if (!this.data) return patch(this.#results)
+    const { transactions = [], releases = [], next } = this.data
+    const rows = historyRows(transactions, entity)
+    patch(this.#results,
+      el('ol', { class: 'history' }, rows),
+      releases.length > 0 && releaseTable(releases),
+      rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : 'No changes in this period.'),
+      el('div', { class: 'actions pager' }, page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'First page'),
+        Boolean(next) && el('a', { class: 'button', href: this.href({ page: next }) }, ref ? 'More' : 'Older')))
   }
 }
 customElements.define('tes-history', History)

@@ -32,7 +32,7 @@ export class List extends HTMLElement {
 
   connectedCallback() {
     this.append(this.#table)
-    this.#scroll()
+    queueMicrotask(this.#scroll) // after Back has restored the scroll position
     addEventListener('scroll', this.#scroll, { passive: true })
     addEventListener('resize', this.#scroll)
     this.onkeydown = (/** @type {KeyboardEvent} */ event) => this.#key(event)
@@ -46,6 +46,7 @@ export class List extends HTMLElement {
   /** @param {T[]} items */
   show(items) {
     this.#items = items
+    this.hidden = items.length === 0
     this.#render()
   }
 

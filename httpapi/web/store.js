@@ -1,12 +1,12 @@
 // The page's copy of the registry. It loads the entities once and then follows the event stream.
 
-import { api, APIError } from './api.js'
+import { api, APIError, backoff } from './api.js'
 
 /**
- * @typedef {{id: string, type: string, displayName: string, currentVersion: string, description?: string,
- *   parentVersionId?: string, updateStrategy: string, dependsOn?: {id: string, from: string}[]}} Entity
+ * @typedef {{id: string, type: string, displayName: string, currentVersion: string, description?: string, displayInUi: boolean,
+ *   scheme?: string, group?: string, parentVersionId?: string, updateStrategy: string, dependsOn?: {id: string, from: string}[]}} Entity
  * @typedef {{entityId: string, displayName: string, oldVersion: string | null, newVersion: string | null, cause?: string}} Change
- * @typedef {{revision: number, kind: string, timestamp: number, actor: string, reason?: string, changes: Change[]}} Transaction
+ * @typedef {{revision: number, kind: string, timestamp: number, actor: string, reason?: string, changes: Change[]}} Update
  * @typedef {{id: string, address: string, httpAddress?: string, voter: boolean, role?: string, reachable: boolean,
  *   commitIndex?: number, appliedIndex?: number, ready?: boolean, problem?: string, warning?: string}} Member
  */
@@ -22,7 +22,7 @@ const checkEvery = 10_000 // milliseconds
 class Store extends EventTarget {
   /** @type {Map<string, Entity>} */
   entities = new Map()
-  /** The last known transaction that changed an entity. @type {Map<string, Transaction>} */
+  /** The last known transaction that changed an entity. @type {Map<string, Update>} */
   #changed = new Map()
   /** The entities whose entry in #changed is known to be the latest. @type {Set<string>} */
   #certain = new Set()
@@ -30,10 +30,12 @@ class Store extends EventTarget {
   registryId = ''
   /** Whether all entities have been read. */
   complete = false
-  /** @type {{clusterId: string, leader: string, nodes: Member[]} | undefined} */
-  cluster
-  /** @type {string[]} */
+  /** The cluster's members, or none while no node responds. @type {Member[]} */
+  nodes = []
+  /** @type {{registryId: string, revision: number, frozen?: boolean, frozenReason?: string}[]} */
   registries = []
+  /** Who the caller is, and the caller's rights in this registry. @type {{actor: string, allow: string[]} | undefined} */
+  access
   /** The data includes every write acknowledged before this time. */
   currentAt = 0
   problem = ''
@@ -51,31 +53,54 @@ class Store extends EventTarget {
     this.#index = undefined
     this.#wanted.clear()
     this.complete = false
-    this.currentAt = 0
+    this.currentAt = this.revision = 0
+    this.access = undefined
     this.#session.abort()
+  }
+
+  /**
+   * Reports whether the caller may bump the given entities and their groups, or any entity if none is given. This only
+   * decides which buttons to offer; the cluster enforces the rights.
+   * @param {string[]} ids
+   */
+  mayBump(ids = []) {
+    const globs = (this.access?.allow ?? []).filter((right) => /^(admin$|bump)/.test(right)).map((right) => /:(.+)/.exec(right)?.[1] ?? '*')
+    const patterns = globs.map((glob) => new RegExp(`^${glob.replace(/[^\w*?]/g, '\\$&').replaceAll('?', '.').replace(/\*+/g, '.*')}$`))
+    const groups = new Set(ids.flatMap((id) => this.entities.get(id)?.group ?? []))
+    const members = groups.size > 0 ? this.index.list.filter((e) => groups.has(e.group ?? '')).map((e) => e.id) : []
+    return patterns.length > 0 && [...ids, ...members].every((id) => patterns.some((pattern) => pattern.test(id)))
+  }
+
+  /** Returns an entity's display name, or its id if it no longer exists. @param {string} id */
+  name(id) {
+    return this.entities.get(id)?.displayName ?? id
   }
 
   /** Keeps the data current for as long as the page is open. */
   async run() {
     setInterval(() => document.hidden || this.check(), checkEvery)
     document.addEventListener('visibilitychange', () => document.hidden || this.check())
-    this.check()
-    for (;;) {
+    for (let failures = 0; ;) {
+      this.check() // a stream ends when its node goes down
       this.#session = new AbortController()
       this.#node = ''
       const { signal } = this.#session
-      let pause = 300
+      const started = Date.now()
       try {
         if (!this.complete) await this.#load(signal)
         await this.#follow(signal)
       } catch (error) {
-        if (signal.aborted) pause = 0
-        else this.#fail(error)
-        if (error instanceof APIError) pause = 3000
+        if (!signal.aborted) this.#fail(error)
       }
       this.#announce()
-      await new Promise((resolve) => setTimeout(resolve, pause))
+      if (signal.aborted || Date.now() - started > 30_000) failures = 0
+      if (!signal.aborted) await Promise.race([backoff(failures++), new Promise((resolve) => signal.addEventListener('abort', resolve))])
     }
+  }
+
+  /** Prompts for another token and reconnects with it. */
+  async signIn() {
+    if (await api.newToken(sessionStorage.getItem('token'), '')) this.#session.abort()
   }
 
   /** Loads the entities in display order, starting with a small page for a fast first paint. @param {AbortSignal} signal */
@@ -86,7 +111,7 @@ class Store extends EventTarget {
     for (const type of Object.keys(types)) {
       for (let after = ''; ;) {
         const few = entities.size < 50
-        const page = await api.json(api.path(`registry?type=${type}&limit=${few ? 50 : 1000}${after}`))
+        const page = await api.get('registry', { type, limit: few ? 50 : 1000, after })
         signal.throwIfAborted()
         for (const entity of page.entities) entities.set(entity.id, entity)
         if (few && entities.size >= 50) { // enough to fill the window
@@ -96,7 +121,7 @@ class Store extends EventTarget {
         revision ||= page.revision // the event stream replays changes made after the first page
         this.registryId = page.registryId
         if (!page.next) break
-        after = `&after=${encodeURIComponent(page.next)}`
+        after = page.next
       }
     }
     this.entities = entities
@@ -116,14 +141,19 @@ class Store extends EventTarget {
     this.#node = api.nodes[0]
     const cluster = this.#clusterId && `&cluster=${this.#clusterId}`
     for await (const message of api.events(api.path(`events?since=${this.revision}${cluster}`), signal)) {
-      if (message.type === 'hello') this.#clusterId = message.clusterId
+      if (message.type === 'hello') {
+        this.#clusterId = message.clusterId
+        this.problem = ''
+        this.#announce()
+      }
       if (message.type === 'event') await this.#apply(message)
+      if (message.type === 'error' && message.status !== 410) throw new APIError(message.error)
       if (message.type === 'error') this.complete = false // the history no longer has what comes next
       if (!this.complete) return
     }
   }
 
-  /** @param {Transaction} transaction */
+  /** @param {Update} transaction */
   async #apply(transaction) {
     const edited = []
     for (const { entityId, oldVersion, newVersion } of transaction.changes) {
@@ -144,7 +174,7 @@ class Store extends EventTarget {
   /** Reads an entity that is new or was edited. @param {string} id */
   async #read(id) {
     try {
-      this.entities.set(id, (await api.json(api.path(`entities/${id}`))).entity)
+      this.entities.set(id, (await api.get(`entities/${id}`)).entity)
       this.#index = undefined
     } catch (error) {
       if (/** @type {APIError} */ (error).code !== 'ENTITY_NOT_FOUND') throw error
@@ -158,7 +188,7 @@ class Store extends EventTarget {
     this.#index = undefined
   }
 
-  /** @param {Transaction} transaction */
+  /** @param {Update} transaction */
   #note(transaction) {
     for (const { entityId } of transaction.changes) {
       if (transaction.revision > (this.#changed.get(entityId)?.revision ?? 0)) this.#changed.set(entityId, transaction)
@@ -174,7 +204,7 @@ class Store extends EventTarget {
     this.#wanted.delete(id)
     this.#wanted.add(id)
     if (this.#wanted.size > 50) this.#wanted.delete([...this.#wanted][0]) // it is no longer on the screen
-    if (this.complete) this.#ask()
+    if (this.complete && !this.problem) this.#ask()
   }
 
   /** Fetches the last transaction of each wanted entity in turn, most recently wanted first. */
@@ -185,11 +215,11 @@ class Store extends EventTarget {
       const certain = this.#certain
       const known = this.#changed.get(id) // most entities are as old as the registry, whose first transaction is long
       try {
-        const query = `last=5${known ? `&after=${known.revision}` : ''}` // more than one, because reservations change nothing
-        const { events } = await api.json(api.path(`history?entityId=${encodeURIComponent(id)}&${query}`))
-        if (certain === this.#certain) events.forEach((/** @type {Transaction} */ event) => this.#note(event))
+        // Several, because reservations and hotfixes leave the current version alone.
+        const { events } = await api.get('history', { entityId: id, last: 5, after: known?.revision })
+        if (certain === this.#certain) events.forEach((/** @type {Update} */ event) => this.#note(event))
       } catch (error) {
-        if (!(error instanceof APIError)) break
+        if (!(error instanceof APIError && error.rejected)) break
       }
       certain.add(id)
       this.#wanted.delete(id)
@@ -198,26 +228,44 @@ class Store extends EventTarget {
     this.#asking = false
   }
 
-  /** Asks the cluster for its revision, to know whether the data is current. */
-  async check() {
+  /** Refreshes the state of the cluster. The requests are independent: a node reports on its peers even without a quorum. */
+  check() {
+    for (const done of [this.#checkNodes(), this.#checkAccess(), this.#checkRevision()]) {
+      done.catch((error) => this.#fail(error)).then(() => this.#announce())
+    }
+  }
+
+  async #checkNodes() {
+    try {
+      this.nodes = (await api.json('/cluster')).nodes
+      api.greet()
+    } catch (error) {
+      this.nodes = []
+      throw error
+    }
+  }
+
+  async #checkAccess() {
+    const { registry } = api
+    const access = await api.get('access').catch((error) => {
+      if (error.code !== 'NOT_FOUND') throw error
+      return { actor: '', allow: ['bump'] } // an older node cannot tell
+    })
+    if (registry === api.registry) this.access = access
+  }
+
+  /** Compares the page's revision with the cluster's, to learn whether the data is current. */
+  async #checkRevision() {
     const at = Date.now()
     const { registry } = api
-    try {
-      const [cluster, { registries }] = await Promise.all([api.json('/cluster'), api.json('/registries')])
-      this.cluster = cluster
-      this.registries = registries.map((/** @type {any} */ r) => r.registryId)
-      api.greet()
-      if (registry === api.registry && this.complete) {
-        const revision = registries.find((/** @type {any} */ r) => r.registryId === this.registryId)?.revision ?? 0
-        this.#check = { revision, at }
-        if (this.revision >= revision) this.currentAt = at
-        this.problem = ''
-      }
-      if (this.#node && this.#node !== api.nodes[0]) this.#session.abort() // that node did not answer
-    } catch (error) {
-      this.#fail(error)
+    this.registries = (await api.json('/registries')).registries
+    if (registry === api.registry && this.complete) {
+      const revision = this.registries.find((r) => r.registryId === this.registryId)?.revision ?? 0
+      this.#check = { revision, at }
+      if (this.revision >= revision) this.currentAt = at
+      this.problem = ''
     }
-    this.#announce()
+    if (this.#node && this.#node !== api.nodes[0]) this.#session.abort() // that node did not respond
   }
 
   /** @param {unknown} error */

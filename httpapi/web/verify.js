@@ -12,7 +12,7 @@ const bytes = (/** @type {string} */ base64) => Uint8Array.from(atob(base64), (c
  */
 export async function verify(receipts) {
   if (!crypto.subtle) return receipts.map(() => 'not verified: requires HTTPS')
-  const { keys } = await api.json(api.path('keys'))
+  const { keys } = await api.get('keys')
   /** @type {Map<string, CryptoKey>} */
   const known = new Map()
   try {

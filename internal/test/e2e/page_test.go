@@ -1,103 +1,469 @@
 package e2e_test
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
-	"os/exec"
-	"strconv"
+	"path"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
-	"github.com/chromedp/cdproto/log"
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// axe finds what keeps people with disabilities from using a page. scripts/check installs it.
-const axe = "../../../.node/node_modules/axe-core/axe.min.js"
-
-// TestPage opens the web page at two nodes in a browser. It bumps on the first and sees that on the second. Then it kills
-// the node of the second page, and bumps again: the second page must show that, too.
+// TestPage bumps on one node's page and watches another node's, while the nodes are killed one by one.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("there is no chromium")
-	}
+	browser := newBrowser(t)
 	c := newCluster(t)
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox)
-	browser, cancel := chromedp.NewExecAllocator(t.Context(), options...)
-	t.Cleanup(cancel)
-	first, cancel := chromedp.NewContext(browser)
-	t.Cleanup(cancel)
-	second, cancel := chromedp.NewContext(first)
-	t.Cleanup(cancel)
-	type action = chromedp.Action[chromedp.Void]
-	run := func(tab context.Context, what string, actions ...action) {
-		t.Helper()
-		if err := chromedp.Do(tab, actions...); err != nil {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-	until := func(condition string) action {
-		return func(ctx context.Context, tab *chromedp.Target) (none chromedp.Void, err error) {
-			_, err = chromedp.Poll[bool](condition)(ctx, tab)
-			return none, err
-		}
-	}
-	text := func(selector, text string) action {
-		return until(`document.querySelector(` + strconv.Quote(selector) + `)?.textContent === ` + strconv.Quote(text))
-	}
-	for _, tab := range []context.Context{first, second} {
-		run(tab, "opening a tab")
-		if err := chromedp.Listen(tab, func(event any) {
-			switch e := event.(type) {
-			case *runtime.EventExceptionThrown:
-				t.Errorf("the page has thrown %v", e.ExceptionDetails)
-			case *log.EventEntryAdded: // browsers also log that a node is dead
-				if !strings.HasPrefix(e.Entry.URL, c.Nodes[1].URL) || !strings.Contains(e.Entry.Text, "net::ERR_") {
-					t.Errorf("the console shows %s (%s)", e.Entry.Text, e.Entry.URL)
-				}
-			}
-		}); err != nil {
-			t.Fatal(err)
-		}
-	}
+	first := newTab(t, browser, c.Nodes[0].URL+"/#/bump?entity="+hot)
+	second := newTab(t, browser, c.Nodes[1].URL+"/#/registry?hidden=true")
+	first.want("td.new", "1.0.1")
+	second.want("td.version", "1.0.0")
+	second.until(`performance.getEntriesByType("resource").filter((r) => r.name.endsWith("/livez")).length >= 2`) // it can fail over
+	first.click("main", "Bump 1 entity")
+	first.want("tes-preview [role=status]", "Done: Hot is at 1.0.1. This is revision 2.")
+	second.want("td.version", "1.0.1")
+	second.checkAccessibility()
 
-	run(first, "opening the first page", chromedp.Navigate(c.Nodes[0].URL+"/#/bump?entity="+hot), text("td.new", "1.0.1"))
-	run(second, "opening the second page", chromedp.Navigate(c.Nodes[1].URL+"/#/registry?entity="+hot), text("td.version", "1.0.0"),
-		until(`performance.getEntriesByType("resource").filter(r => r.name.endsWith("/livez")).length >= 2`)) // it has met the others
-	run(first, "bumping", chromedp.Click("tes-bump button.main"), text("tes-bump [role=status]", "Done: Hot is at 1.0.1. This is revision 2."))
-	run(second, "seeing the bump", text("td.version", "1.0.1"))
-	checkAccess(t, second)
 	c.Kill(c.Nodes[1])
-	run(first, "bumping again", chromedp.Click("tes-bump .actions button"), text("td.new", "1.0.2"),
-		chromedp.Click("tes-bump button.main"), text("tes-bump [role=status]", "Done: Hot is at 1.0.2. This is revision 3."))
-	run(second, "seeing a bump after its node died", text("td.version", "1.0.2"))
-	run(second, "following a link to a registry that is a path", until(`import("/web/api.js").then(({api}) => {
-		const own = api.registry
-		api.registry = "a/version/registry#"
-		const path = api.path("bump")
-		api.registry = own
-		return path === "/registries/a%2Fversion%2Fregistry%23/version/bump"
-	})`))
-	run(second, "checking the history", chromedp.Click(`nav a[href="#/history"]`), until(`document.querySelectorAll(".verified").length === 3`))
+	c.Leader()
+	first.click("main", "Bump again")
+	first.click("main", "Bump 1 entity")
+	first.want("tes-preview [role=status]", "Done: Hot is at 1.0.2. This is revision 3.")
+	second.want("td.version", "1.0.2")
+	second.click("nav", "History")
+	second.want(".verified", "verified", "verified", "verified")
+	second.click("nav", "Nodes")
+	second.wantPart("main", "n2 is unreachable. Start it before another node fails.")
+
+	const recheck = `document.dispatchEvent(new Event("visibilitychange"))` // as when the user returns to the tab
+	leader, survivor := c.Leader(), c.Nodes[0]
+	if leader == survivor {
+		survivor = c.Nodes[2]
+	}
+	c.Kill(leader)
+	second.eval(recheck)
+	second.wantPart("main", "No quorum: only "+survivor.ID+" can be reached. Start n")
+	second.want(".node", "n1", "n2", "n3") // none is the leader
+	second.until(`$$("td.bad").filter((e) => e.textContent === "down").length === 2`)
+	c.Kill(survivor)
+	second.eval(recheck)
+	second.want("main", "Nodes The cluster is unreachable. Retrying.")
 }
 
-// checkAccess reports what axe finds on a page.
-func checkAccess(t *testing.T, tab context.Context) {
-	t.Helper()
-	script, err := os.ReadFile(axe)
+// TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
+func TestPageViews(t *testing.T) {
+	if os.Getenv("TESD_TEST_LONG") == "" {
+		t.Skip("set TESD_TEST_LONG=1 to run it")
+	}
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	for _, scenario := range []struct {
+		name string
+		run  func(site)
+	}{
+		{"preview", site.sendsOnlyWhatItPreviewed},
+		{"lost-response", site.retriesWithoutBumpingTwice},
+		{"backoff", site.backsOff},
+		{"proxy", site.staysBehindTheProxy},
+		{"bidi", site.isolatesText},
+		{"navigation", site.keepsScrollAndFocus},
+		{"reservations", site.showsEachReleaseOnce},
+		{"schemes", site.followsSchemes},
+		{"past", site.answersQuestionsAboutThePast},
+		{"paging", site.pages},
+		{"revert", site.reverts},
+		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
+	} {
+		t.Run(scenario.name, func(t *testing.T) {
+			api, err := client.New([]string{c.Nodes[0].URL}, client.WithRegistry(scenario.name))
+			if err != nil {
+				t.Fatal(err)
+			}
+			s := site{t, browser, c, api}
+			s.apply(client.Entity{ID: "platform", DisplayName: "Platform"}, client.Entity{ID: "@harbor/ui", ParentVersionID: "platform"},
+				client.Entity{ID: "charts", ParentVersionID: "@harbor/ui"}, client.Entity{ID: "cli", DisplayName: "Command Line"})
+			scenario.run(s)
+		})
+	}
+}
+
+// A site is a registry for one scenario.
+type site struct {
+	t       *testing.T
+	browser context.Context
+	cluster *e2e.Cluster
+	api     *client.Client
+}
+
+// url returns the fragment for a view such as "bump?entity=cli".
+func (s site) url(view string) string {
+	route, query, _ := strings.Cut(view, "?")
+	return "#/" + route + "?registry=" + path.Base(s.t.Name()) + "&" + query
+}
+
+func (s site) open(view string, intercept interceptor) tab {
+	s.t.Helper()
+	return newTab(s.t, s.browser, newPathProxy(s.t, s.cluster.Nodes[0].URL, intercept)+s.url(view))
+}
+
+// visit follows a link to a view.
+func (s site) visit(p tab, view string) {
+	s.t.Helper()
+	p.eval(`new Promise((done) => { addEventListener("hashchange", done, {once: true}); location.hash = %q })`, s.url(view))
+}
+
+func (s site) must(_ any, err error) {
+	s.t.Helper()
 	if err != nil {
-		t.Logf("the page was not checked with axe: %v", err)
-		return
+		s.t.Fatal(err)
 	}
-	const found = `;axe.run().then(r => r.violations.map(v => v.help + ": " + v.nodes.map(n => n.html).join(", ")))`
-	faults, err := chromedp.Run(tab, chromedp.Evaluate[[]string](string(script)+found, chromedp.EvalAwaitPromise))
-	if err != nil {
-		t.Fatal(err)
+}
+
+// apply creates visible entities, by default at 1.0.0.
+func (s site) apply(entities ...client.Entity) {
+	s.t.Helper()
+	for i := range entities {
+		e := &entities[i]
+		e.Type, e.DisplayInUI, e.UpdateStrategy = "component", true, "independent"
+		e.DisplayName, e.CurrentVersion = cmp.Or(e.DisplayName, e.ID), cmp.Or(e.CurrentVersion, "1.0.0")
+		if e.ParentVersionID != "" {
+			e.UpdateStrategy = "linked-to-parent"
+		}
 	}
-	for _, fault := range faults {
-		t.Errorf("axe: %s", fault)
+	s.must(s.api.Apply(s.t.Context(), client.ApplyRequest{Entities: entities}))
+}
+
+// tesd runs the command line against the registry.
+func (s site) tesd(command string, args ...string) {
+	s.t.Helper()
+	if _, code := s.cluster.Run(slices.Concat([]string{command, "--registry", path.Base(s.t.Name())}, args)...); code != 0 {
+		s.t.Fatalf("tesd %s %q: exit code %d", command, args, code)
 	}
+}
+
+func (s site) wantVersion(id, want string) {
+	s.t.Helper()
+	r, err := s.api.Entity(s.t.Context(), id)
+	s.must(r, err)
+	if got := r.Entity.CurrentVersion; got != want {
+		s.t.Errorf("%s is at %s, want %s", id, got, want)
+	}
+}
+
+func isPageWrite(r *http.Request) bool { return r.Header.Get("Idempotency-Key") != "" }
+
+func (s site) sendsOnlyWhatItPreviewed() {
+	var writes atomic.Int32
+	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) {
+			writes.Add(1)
+		}
+		node.ServeHTTP(w, r)
+	})
+	// Each edit and the click share one task of the event loop, so no preview can arrive in between.
+	const enter = `Object.assign($(%q), {value: %q}).dispatchEvent(new Event("input"))`
+	for _, edit := range []string{
+		fmt.Sprintf(enter, "#entity", "platform"), `$("[value=premajor]").click()`, fmt.Sprintf(enter, "#preid", "rc"), fmt.Sprintf(enter, "#entity", "plat"),
+	} {
+		p.until(`$("tes-preview .main")`)
+		if left := p.eval(`((button) => (%s, button.click(), text("tes-preview :is(button, td)")))($("tes-preview .main"))`, edit); left != "" {
+			s.t.Errorf("after %s the page still offers %q", edit, left)
+		}
+	}
+	p.fill("#entity", "command line")
+	p.want("td.new", "2.0.0-rc.0")
+	if n := writes.Load(); n != 0 {
+		s.t.Fatalf("the page sent %d writes that it had not previewed", n)
+	}
+
+	s.tesd("bump", "major", "cli")
+	p.click("main", "Bump 1 entity")
+	p.wantPart("main", "Not applied: the registry changed")
+	p.want("td.new", "3.0.0-rc.0")
+	s.wantVersion("cli", "2.0.0")
+
+	s.tesd("bump", "patch", "platform") // does not affect the plan
+	p.click("main", "Bump 1 entity")
+	p.wantPart("main", "Done: Command Line is at 3.0.0-rc.0.")
+	p.until(`document.activeElement.closest("tes-preview")`)
+}
+
+func (s site) retriesWithoutBumpingTwice() {
+	var repaired atomic.Bool
+	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) && !repaired.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			w = httptest.NewRecorder()
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.click("main", "Bump 1 entity")
+	p.wantPart("main", "may have been applied")
+	repaired.Store(true)
+	p.click("main", "Bump 1 entity")
+	p.wantPart("main", "Done: Command Line is at 1.0.1. This is revision 2.")
+	s.wantVersion("cli", "1.0.1")
+}
+
+// backsOff checks only lower bounds of pauses, which a slow machine cannot violate.
+func (s site) backsOff() {
+	var mu sync.Mutex
+	requests := map[string][]time.Time{}
+	p := s.open("history?entity=nope", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		route := path.Base(r.URL.Path)
+		mu.Lock()
+		requests[route] = append(requests[route], time.Now())
+		fail := (route == "events" || route == "reservations") && len(requests[route]) < 3
+		mu.Unlock()
+		if !fail {
+			node.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Tes-Request-Id", "1")
+		http.Error(w, `{"error":{"code":"TOO_MANY_REQUESTS","message":"busy","outcome":"not_applied"}}`, http.StatusTooManyRequests)
+	})
+	p.wantPart("main .bad", "nope")
+	s.apply(client.Entity{ID: "nope"})
+	p.want(".change", "nope 1.0.0")
+	p.click("nav", "Reservations")
+	p.wantPart("main", "None.")
+	mu.Lock()
+	defer mu.Unlock()
+	for _, route := range []string{"history", "events", "reservations"} {
+		times := requests[route]
+		for i := 1; i < min(len(times), 3); i++ {
+			if pause, least := times[i].Sub(times[i-1]), time.Duration(i)*240*time.Millisecond; pause < least {
+				s.t.Errorf("%s: retry %d came after %v, want at least %v", route, i, pause, least)
+			}
+		}
+	}
+}
+
+func (s site) staysBehindTheProxy() {
+	p := s.open("bump?entity=cli", nil)
+	p.want("td.new", "1.0.1")
+	base := p.eval("location.origin") + "/tesd"
+	command := p.eval(`$("[title^=tesd]").title`)
+	if want := "tesd bump patch cli --expected-version 1.0.0 --registry proxy --endpoints " + base; command != want {
+		s.t.Fatalf("the page copies %q, want %q", command, want)
+	}
+	s.cluster.Run(strings.Fields(command)[1:]...)
+	s.wantVersion("cli", "1.0.1")
+	p.until(`$("[title^=curl]").title.startsWith(%q)`, "curl "+base+"/registries/proxy/version/bump ")
+	p.until(`performance.getEntriesByType("resource").every((r) => r.name.startsWith(%q))`, base)
+
+	p.eval(`location.hash = "#/constructor?registry=a/version/registry%%23"`) // neither may be taken literally
+	p.until(`performance.getEntriesByType("resource").some((r) => r.name.includes("/registries/a%%2Fversion%%2Fregistry%%23/version/"))`)
+}
+
+func (s site) isolatesText() {
+	s.apply(client.Entity{ID: "odd", DisplayName: "name\u2069\u202e"}, client.Entity{ID: "hebrew", DisplayName: "שלום"})
+	s.tesd("bump", "patch", "odd", "--reason", "<b>fix\u202e", "--ref", "abc123")
+	s.tesd("reserve", "patch", "odd", "--reason", "שלום", "--ref", "123456")
+	p := s.open("history", nil)
+	p.want(".summary bdi", "שלום", "<b>fix<U+202E>")
+	p.until(`$$(".summary bdi").every((e) => e.getBoundingClientRect().right <= e.nextSibling.getBoundingClientRect().left)`)
+	for _, view := range []string{"registry", "entity?entity=odd", "transaction?revision=3", "bump?entity=odd", "reservations", "compare?from=1", "at"} {
+		s.visit(p, view)
+		p.wantPart("main", "name<U+2069><U+202E>")
+		p.until(`!/\p{Bidi_Control}/u.test(document.body.innerHTML)`)
+	}
+}
+
+func (s site) keepsScrollAndFocus() {
+	const prefix = "example.com/telemetry/exporters/protocol/transport-"
+	var entities []client.Entity
+	for i := range 90 {
+		entities = append(entities, client.Entity{ID: fmt.Sprint(prefix, 10+i)})
+	}
+	s.apply(entities...)
+	s.must(s.api.Put(s.t.Context(), client.Entity{ID: "internal", DisplayName: "Internal", Type: "global", CurrentVersion: "1.0.0", UpdateStrategy: "independent"}))
+	p := s.open("registry", nil)
+	p.want("main [role=status]", "94 entities")
+	p.click("main", "Show hidden")
+	p.want("main [role=status]", "95 entities")
+
+	p.do(chromedp.EmulateViewport(375, 700))
+	p.until(`document.documentElement.scrollWidth <= 375`)
+	p.until(`$$("a.id").every((a) => a.firstChild.getBoundingClientRect().right <= a.getBoundingClientRect().right + 1)`) // the ends are visible
+	p.eval("scrollTo(0, 3000)")
+	for range 2 {
+		p.click("main", prefix+"60")
+		p.want("main h2", prefix+"60")
+		p.until(`scrollY === 0 && document.activeElement === $("main")`)
+		p.eval("history.back()")
+		p.until(`scrollY === 3000 && document.activeElement.textContent === %q`, prefix+"60")
+	}
+}
+
+func (s site) showsEachReleaseOnce() {
+	s.tesd("reserve", "minor", "platform", "--reason", "dark mode", "--ref", "abc123")
+	s.tesd("reserve", "patch", "cli")
+	p := s.open("history", nil)
+	p.want(".kind", "Reservation", "Reservation", "Apply")
+	p.click("nav", "Reservations")
+	p.click("#reservation-2", "Commit")
+	p.click("dialog[open]", "Commit")
+	p.want("td.version", "1.0.1")
+	p.click("#reservation-3", "Abandon")
+	p.click("dialog[open]", "Abandon")
+	p.wantPart("main", "None.")
+	p.until(`document.activeElement === $("main")`)
+	p.eval("history.back()")
+	p.want(".summary", "Abandoned release", "Release dark mode abc123", "Apply")
+	p.want("#revision-4 .change", "Platform 1.0.0 → 1.1.0", "@harbor/ui 1.0.0 → 1.1.0 because of Platform", "charts 1.0.0 → 1.1.0 because of @harbor/ui")
+	p.checkAccessibility()
+}
+
+func (s site) followsSchemes() {
+	s.apply(client.Entity{ID: "build", Scheme: "counter", CurrentVersion: "41"}, client.Entity{ID: "py", Scheme: "pep440"},
+		client.Entity{ID: "core", Group: new("sdk")}, client.Entity{ID: "plugin", Group: new("sdk")})
+	p := s.open("bump?entity=build&scope=premajor&from=1.x", nil)
+	p.want(".choice button", "next", "exact")
+	p.want("td.new", "42")
+	s.visit(p, "bump?entity=py&scope=preminor")
+	p.want("td.new", "1.1.0rc0")
+	p.click("main", "exact")
+	p.fill("#version", "1.0.post1")
+	p.want("td.new", "1.0.post1")
+	p.checkAccessibility()
+
+	targets := []client.Target{{EntityID: "core", Scope: client.Minor}, {EntityID: "build", Scope: client.Next}}
+	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
+	s.visit(p, "transaction?revision=3")
+	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core 1.0.0 1.1.0")
+	p.wantPart("dl", "core minor")
+	p.click("tbody", "core")
+	p.want(".head .tag", "semver", "group sdk")
+	p.want(".peers li", "plugin 1.1.0")
+
+	s.must(s.api.Record(s.t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{
+		{EntityID: "cli", Version: "0.9.2", Ref: "0ld", ReleasedAt: time.Date(2020, 2, 3, 0, 0, 0, 0, time.UTC)}}}))
+	s.visit(p, "entity?entity=cli")
+	p.wantPart("main", "0.9.2 2020-02-03 0ld")
+	p.click("main", "Hotfix")
+	p.want("tes-preview tbody tr", "Command Line cli 0.9.2 0.9.3 not current")
+	p.click("main", "Bump 1 entity")
+	p.wantPart("main", "Done: Command Line 0.9.3 is released.")
+	s.wantVersion("cli", "1.0.0")
+	s.visit(p, "history?entity=cli&since=1")
+	p.want(".what", "Hotfix Command Line 0.9.2 → 0.9.3 not current", "Recorded Command Line 0.9.2 not current")
+}
+
+func (s site) answersQuestionsAboutThePast() {
+	s.tesd("release", "minor", "platform", "--reason", "dark mode", "--ref", "abc123", "--", "true")
+	s.tesd("bump", "major", "cli", "--reason", "new flags")
+	s.tesd("bump", "patch", "@harbor/ui", "--reason", "contrast", "--ref", "def456")
+	p := s.open("registry?entity=@harbor/ui", nil)
+	back := func() {
+		p.eval("history.back()")
+		p.until(`$("tes-entity")`)
+	}
+	p.want(".line th, td.version, td.ref a", "1.1.x", "1.1.1", "def456", "1.1.0", "abc123", "1.0.x", "1.0.0")
+	p.want(".box", "Platform parent 1.1.0", "@harbor/ui 1.1.1", "charts child 1.1.1")
+	p.checkAccessibility()
+
+	p.click("main", "def456")
+	p.want("tbody :is(th, .version)", "@harbor/ui", "1.1.1", "charts", "1.1.1")
+	back()
+	p.click("[id='version-1.1.0']", "Snapshot")
+	p.want("tbody tr", "@harbor/ui 1.1.0 1.1.1", "charts 1.1.0 1.1.1", "Command Line cli 1.0.0 2.0.0", "Platform platform 1.1.0 same")
+	p.fill("#point", "cli@9.9.9")
+	p.wantPart("main .bad", "9.9.9")
+	p.want("tbody tr")
+	back()
+	p.click("main", "1.1.0")
+	p.want("tbody th", "Platform platform", "@harbor/ui because of Platform", "charts because of @harbor/ui")
+	p.wantPart("dl", "Reason dark mode Request platform minor Ref abc123 Actor anonymous")
+	back()
+	p.click("main", "Compare")
+	p.until(`$("tes-compare")`)
+	p.do(chromedp.Reload()) // the URL is all that a colleague needs
+	p.want("tbody tr", "@harbor/ui 1.1.0 1.1.1", "charts 1.1.0 1.1.1", "Command Line cli 1.0.0 2.0.0")
+	p.want(".summary bdi", "contrast", "new flags")
+	p.checkAccessibility()
+
+	p.click("nav", "History")
+	p.fill("#since", "platform@1.1.0")
+	p.want(".kind", "Bump", "Bump")
+	p.fill("#since", "2001-01-01")
+	p.want(".kind", "Bump", "Bump", "Release", "Apply")
+	p.fill("#until", "2001-01-02")
+	p.wantPart("main", "No changes in this period.")
+	p.fill("#until", time.Now().UTC().Format(time.DateOnly))
+	p.want(".kind", "Bump", "Bump", "Release", "Apply")
+}
+
+func (s site) pages() {
+	s.tesd("reserve", "minor", "platform", "--reason", "slow")
+	for range 205 {
+		s.must(s.api.Bump(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Patch}))
+	}
+	s.tesd("commit", "2")
+	p := s.open("history", nil)
+	p.want("li:first-child .summary", "Release slow")
+	p.click("main", "Older")
+	p.want("li:first-child .proof a", "revision 108")
+	p.click("main", "Older")
+	p.want(".kind", "Bump", "Bump", "Bump", "Bump", "Bump", "Bump", "Apply")
+	s.visit(p, "entity?entity=cli")
+	p.click("main", "Older")
+	p.want("td.version", "1.0.5", "1.0.4", "1.0.3", "1.0.2", "1.0.1", "1.0.0")
+	p.fill("#version", "1.0.3")
+	p.want("td.version", "1.0.3")
+}
+
+func (s site) reverts() {
+	s.tesd("bump", "minor", "platform")
+	s.tesd("bump", "patch", "charts")
+	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{EntityID: "charts", Scope: client.Patch, From: "1.0.x"}))
+	p := s.open("transaction?revision=2", nil)
+	p.click("main", "Revert…")
+	p.wantPart("tes-preview .bad", "charts")
+	p.click("main", "Skip entities")
+	p.want("tbody tr", "Platform platform 1.1.0 1.0.0", "@harbor/ui 1.1.0 1.0.0")
+	p.checkAccessibility()
+	s.wantVersion("platform", "1.1.0")
+	p.click("main", "Revert 2 entities")
+	p.want(".title .tag", "reverted")
+	s.wantVersion("platform", "1.0.0")
+
+	s.visit(p, "transaction?revision=4")
+	p.click("main", "Revert…")
+	p.click("main", "Revert 1 entity")
+	p.want(".title .tag", "reverted")
+	s.wantVersion("charts", "1.1.1")
+}
+
+func (s site) offersOnlyWhatTheTokenAllows() {
+	s.tesd("bump", "patch", "cli")
+	s.tesd("reserve", "patch", "cli")
+	s.tesd("reserve", "patch", "@harbor/ui")
+	token, _ := s.cluster.Run("token", "create", "ui", "--allow", "read", "--allow", "bump:@harbor/*")
+	s.cluster.Run("token", "create", "root", "--allow", "admin")
+	s.cluster.Run("token", "create", "anonymous", "--allow", "read")
+	p := s.open("bump?entity=cli", nil)
+	p.wantPart("main", "Preview only")
+	p.want("tes-preview button", "Copy as tesd", "Copy as curl")
+	s.visit(p, "entity?entity=cli")
+	p.want(".title .actions", "History")
+	s.visit(p, "transaction?revision=2")
+	p.want(".title .actions", "Snapshot Compare with now")
+	p.click("nav", "Reservations")
+	p.want("td.end", "", "")
+	p.click("header", "Sign in")
+	p.fill("#token input", strings.TrimSpace(token))
+	p.want("td.end", "", "Commit Abandon")
 }

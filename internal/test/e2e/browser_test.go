@@ -1,0 +1,163 @@
+package e2e_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+)
+
+// axe is an accessibility checker. scripts/check installs it.
+const axe = "../../../.node/node_modules/axe-core/axe.min.js"
+
+// newBrowser starts a headless Chromium.
+func newBrowser(t *testing.T) context.Context {
+	t.Helper()
+	path, err := exec.LookPath("chromium")
+	if err != nil && os.Getenv("TESD_TEST_LONG") == "" {
+		t.Skip("chromium is not installed")
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.WindowSize(1280, 800),
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-sandbox", os.Geteuid() == 0),
+		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.StartTimeout(time.Minute))
+	allocator, cancel := chromedp.NewExecAllocator(t.Context(), options...)
+	t.Cleanup(cancel)
+	browser, cancel := chromedp.NewContext(allocator)
+	t.Cleanup(cancel)
+	if err := chromedp.Do(browser); err != nil {
+		t.Fatal(err)
+	}
+	return browser
+}
+
+// A tab is an open page. An uncaught exception or a violation of the content security policy fails its test.
+type tab struct {
+	t   *testing.T
+	ctx context.Context
+}
+
+func newTab(t *testing.T, browser context.Context, url string) tab {
+	t.Helper()
+	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewWindow(true), chromedp.WithListener(func(event any) {
+		switch e := event.(type) {
+		case *runtime.EventExceptionThrown:
+			t.Errorf("uncaught exception: %v", e.ExceptionDetails.Exception.Description)
+		case *log.EventEntryAdded:
+			if e.Entry.Source != "network" || strings.Contains(e.Entry.URL, "/web/") { // tests provoke failed API requests
+				t.Errorf("console: %s (%s)", e.Entry.Text, e.Entry.URL)
+			}
+		}
+	}))
+	t.Cleanup(cancel)
+	p := tab{t, ctx}
+	p.do(chromedp.Navigate(url))
+	return p
+}
+
+func (p tab) do(actions ...chromedp.Action[chromedp.Void]) {
+	p.t.Helper()
+	if err := chromedp.Do(p.ctx, actions...); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// helpers are in scope for all scripts. text joins the visible text of the matching elements with " | ".
+const helpers = `const $ = (s) => document.querySelector(s), $$ = (s) => [...document.querySelectorAll(s)].filter((e) => e.checkVisibility()),
+	text = (s) => $$(s).map((e) => e.innerText.replace(/\s+/g, " ").trim()).join(" | ");`
+
+// eval returns the value of a JavaScript expression as a string.
+func (p tab) eval(format string, args ...any) string {
+	p.t.Helper()
+	script := "(async () => {" + helpers + "return String(await (" + fmt.Sprintf(format, args...) + "))})()"
+	value, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return value
+}
+
+// until waits for a JavaScript condition.
+func (p tab) until(format string, args ...any) {
+	p.t.Helper()
+	condition := fmt.Sprintf(format, args...)
+	poll := chromedp.PollFunction[bool]("() => {"+helpers+"return Boolean("+condition+")}", chromedp.WithPollingInterval(25*time.Millisecond))
+	if _, err := chromedp.Run(p.ctx, poll); err != nil {
+		p.t.Fatalf("waiting for %s: %v\n%s", condition, err, p.eval(`location.hash + " shows: " + text("body")`))
+	}
+}
+
+// want waits until the visible elements that match a selector have these texts.
+func (p tab) want(selector string, texts ...string) {
+	p.t.Helper()
+	p.until("text(%q) === %q", selector, strings.Join(texts, " | "))
+}
+
+// wantPart waits until an element that matches a selector contains a text.
+func (p tab) wantPart(selector, text string) {
+	p.t.Helper()
+	p.until("text(%q).includes(%q)", selector, text)
+}
+
+// click waits for a link or button whose text starts with label inside of a selector, and activates it.
+func (p tab) click(selector, label string) {
+	p.t.Helper()
+	p.until(`$$(%q).some((e) => e.textContent.startsWith(%q) && (e.focus(), e.click(), true))`, selector+" :is(a, button, label)", label)
+}
+
+// fill replaces the text of an input and presses Enter.
+func (p tab) fill(selector, text string) {
+	p.t.Helper()
+	p.until(`$$(%q).some((e) => (e.focus(), e.select(), true))`, selector)
+	p.do(chromedp.KeyEvent("\b" + text + "\r"))
+}
+
+// checkAccessibility reports what axe finds.
+func (p tab) checkAccessibility() {
+	p.t.Helper()
+	script, err := os.ReadFile(axe)
+	if err != nil {
+		p.t.Logf("skipping the accessibility check: %v", err)
+		return
+	}
+	if p.eval("typeof axe") == "undefined" {
+		p.eval("(() => {%s\n})()", script)
+	}
+	if found := p.eval(`axe.run().then((r) => r.violations.map((v) => v.help + ": " + v.nodes.map((n) => n.html)).join("\n"))`); found != "" {
+		p.t.Errorf("axe: %s", found)
+	}
+}
+
+// An interceptor handles a request on its way to a node.
+type interceptor func(w http.ResponseWriter, r *http.Request, node http.Handler)
+
+// newPathProxy serves a node under /tesd/, and returns that URL. intercept may be nil.
+func newPathProxy(t *testing.T, nodeURL string, intercept interceptor) string {
+	t.Helper()
+	target, err := url.Parse(nodeURL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node := httputil.NewSingleHostReverseProxy(target)
+	node.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+	var handler http.Handler = node
+	if intercept != nil {
+		handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { intercept(w, r, node) })
+	}
+	server := httptest.NewServer(http.StripPrefix("/tesd", handler))
+	t.Cleanup(server.Close)
+	t.Cleanup(server.CloseClientConnections)
+	return server.URL + "/tesd/"
+}
