@@ -35,6 +35,7 @@ type block struct {
 	data       []byte // compressed if the block is full
 	compressed bool
 	unproven   bool // the hashes have not been checked, see [Load]
+	notes      notes
 }
 
 // append adds the next transaction.
@@ -50,6 +51,7 @@ func (h *history) append(t *Transaction) {
 	e := encoder{buf: h.open.data}
 	t.encode(&e)
 	h.open.data, h.open.size = e.buf, len(e.buf)
+	h.open.notes.append(t)
 	h.open.count++
 }
 

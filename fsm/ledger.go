@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"fmt"
 	"iter"
 	"strconv"
@@ -12,7 +13,7 @@ import (
 type ledger struct {
 	records  packedMap
 	sum      hashSum   // of the records
-	ordinals uint64    // number of entities in the ref index
+	ordinals uint64    // the last one assigned
 	backfill *backfill // nil once the ledger is complete
 
 	essential bool // a transaction has used a feature of LedgerLevel; see registry.needsLedger
@@ -61,6 +62,29 @@ func hashRecord(key string, value []byte) Hash {
 	return newDigest("tesd ledger").string(key).bytes(value).sum()
 }
 
+// ordinal returns the number that stands in for an entity's longer id, or 0 if it has none yet.
+func (l *ledger) ordinal(id string) uint64 {
+	n, _ := binary.Uvarint(l.records.get(tableOrdinals + id))
+	return n
+}
+
+// intern returns the ordinal of an entity, assigning one if necessary.
+func (l *ledger) intern(id string) uint64 {
+	if n := l.ordinal(id); n != 0 {
+		return n
+	}
+	l.ordinals++
+	encoded := binary.AppendUvarint(nil, l.ordinals)
+	l.set(tableOrdinals+id, encoded)
+	l.set(tableEntities+string(encoded), []byte(id))
+	return l.ordinals
+}
+
+// entityID is the inverse of ordinal.
+func (l *ledger) entityID(ordinal uint64) string {
+	return string(l.records.get(string(binary.AppendUvarint([]byte(tableEntities), ordinal))))
+}
+
 // VersionState says what became of an allocated version.
 type VersionState uint8
 
@@ -102,6 +126,8 @@ type ledgerEntry struct {
 	revision    uint64       // of the release, or else of the reservation; 0 if unknown
 	timestamp   int64
 	reservation uint64
+	cause       uint64 // ordinal of the entity that brought this one along, or 0
+	implied     bool   // cause is the entity that the request named, because the transaction stores no causes
 	ref         string
 	signature   string // of the bump that named the entity, if it had a ref; see Bump.signature
 }
@@ -126,10 +152,11 @@ func (e *ledgerEntry) value() []byte {
 	w := encoder{buf: make([]byte, 0, 32+len(e.ref))}
 	w.uint(uint64(len(e.text)))
 	w.byte(byte(e.state))
-	w.flags(e.recorded, e.initial)
+	w.flags(e.recorded, e.initial, e.implied)
 	w.uint(e.revision)
 	w.uint(uint64(e.timestamp))
 	w.uint(e.reservation)
+	w.uint(e.cause)
 	w.string(e.signature)
 	return append(w.buf, e.ref...)
 }
@@ -142,10 +169,11 @@ func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 			id, rest, _ := strings.Cut(prefix+key, separator)
 			d := decoder{buf: value}
 			split := len(rest) - int(min(d.uint(), uint64(len(rest))))
-			state, flags := VersionState(d.byte()), d.flags(2)
+			state, flags := VersionState(d.byte()), d.flags(3)
 			e := ledgerEntry{
-				id: id, key: invert(rest[:split]), text: rest[split:], state: state, recorded: flags&1 != 0, initial: flags&2 != 0,
-				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), signature: d.string(),
+				id: id, key: invert(rest[:split]), text: rest[split:],
+				state: state, recorded: flags&1 != 0, initial: flags&2 != 0, implied: flags&4 != 0,
+				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(),
 			}
 			if e.ref = string(d.buf); !yield(e) {
 				return

@@ -3,8 +3,8 @@ package fsm
 import (
 	"cmp"
 	"iter"
-	"slices"
 	"sort"
+	"strconv"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -42,7 +42,7 @@ func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 		if r.s.level < LedgerLevel {
 			return
 		}
-		details := annotator{Registry: r, reader: r.reader()}
+		details := annotator{Registry: r}
 		for e := range r.r.search(f) {
 			if f.State != 0 && e.state != f.State || !strings.HasPrefix(e.ref, f.Ref) ||
 				f.Version != "" && r.r.slot(e.id).parse(f.Version).Key() != e.key {
@@ -52,7 +52,7 @@ func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 				EntityID: e.id, Version: e.text, State: e.state,
 				Revision: e.revision, Timestamp: e.timestamp, Reservation: e.reservation, Ref: e.ref,
 			}
-			if err := details.annotate(&info); !yield(info, err) || err != nil {
+			if err := details.annotate(&info, e); !yield(info, err) || err != nil {
 				return
 			}
 		}
@@ -92,66 +92,63 @@ func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
 	}
 }
 
-// An annotator adds what the history knows to versions. It keeps large transactions, which many versions share.
+// An annotator adds what the history knows to versions.
 type annotator struct {
 	Registry
-	reader *historyReader
-	large  map[uint64]annotation
+	batch   uint64                   // revision of the last batch that was read
+	reasons map[EntityVersion]string // of its versions
 }
 
-type annotation struct {
-	t       Transaction
-	request request
+func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {
+	if e.revision < a.r.oldest {
+		return nil
+	}
+	note := a.r.history.note(e.revision)
+	if note.reason == "" && e.reservation >= a.r.oldest {
+		note.reason = a.r.history.note(e.reservation).reason
+	}
+	info.Actor, info.Cause = note.actor, a.cause(e)
+	switch note.reason {
+	case "":
+		return nil
+	case severalReasons:
+		err := a.readBatch(e.revision)
+		info.Reason = a.reasons[EntityVersion{e.id, e.text}]
+		return err
+	}
+	var err error
+	info.Reason, err = strconv.Unquote(note.reason) // canonical JSON uses only escapes that Go has, too
+	return err
 }
 
-func (a *annotator) read(revision uint64) (found annotation, err error) {
-	if found, ok := a.large[revision]; ok {
-		return found, nil
+func (a *annotator) readBatch(revision uint64) error {
+	if a.batch == revision {
+		return nil
 	}
-	if found.t, err = a.reader.transaction(revision); len(found.t.Versions()) > 1 || found.t.has("reason") {
-		found.request = requestOf(&found.t)
-	}
-	if len(found.t.Versions()) > 16 {
-		if len(a.large)%64 == 0 { // the first, or enough memory
-			a.large = make(map[uint64]annotation)
+	t, err := a.reader().transaction(revision)
+	a.batch, a.reasons = revision, make(map[EntityVersion]string)
+	for request, changes := range requestOf(&t).split(&t) {
+		for _, c := range changes {
+			a.reasons[EntityVersion{c.EntityID, c.NewVersion}] = request.Reason
 		}
-		a.large[revision] = found
 	}
-	return found, err
+	return err
 }
 
-// annotate reads the release and then its reservation, which has the cause and often the reason.
-func (a *annotator) annotate(info *VersionInfo) error {
-	for _, revision := range slices.Compact([]uint64{info.Revision, info.Reservation}) {
-		if revision < a.r.oldest {
-			break
-		}
-		found, err := a.read(revision)
-		if err != nil {
-			return err
-		}
-		info.Actor = cmp.Or(info.Actor, found.t.Actor)
-		for request, changes := range found.request.split(&found.t) {
-			i := slices.IndexFunc(changes, func(c Change) bool { return c.EntityID == info.EntityID && c.NewVersion == info.Version })
-			if i >= 0 {
-				info.Reason = cmp.Or(info.Reason, request.Reason)
-				info.Cause = cmp.Or(info.Cause, changes[i].Cause, a.impliedCause(request, changes[:i+1]))
-			}
-		}
-	}
-	return nil
-}
-
-// impliedCause returns the cause of the last change in a cascade along parent links, which stores no causes.
-func (r Registry) impliedCause(request request, changes []Change) string {
-	if request.EntityID == "" || len(changes) == 1 {
+// cause returns the entity that brought a version along. An implied cause is the parent, if that moved at the same time.
+func (r Registry) cause(e ledgerEntry) string {
+	if e.cause == 0 {
 		return ""
 	}
-	parent := r.r.slot(changes[len(changes)-1].EntityID).def.ParentVersionID
-	if slices.ContainsFunc(changes, func(c Change) bool { return c.EntityID == parent }) {
-		return parent
+	if parent := r.r.slot(e.id).def.ParentVersionID; e.implied {
+		for revision := range r.EntityRevisions(parent, e.revision-1) {
+			if revision == e.revision {
+				return parent
+			}
+			break
+		}
 	}
-	return request.EntityID
+	return r.r.ledger.entityID(e.cause)
 }
 
 // RevisionAt returns the last revision at or before a time in Unix milliseconds, or 0 if there was none yet. The error

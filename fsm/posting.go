@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 )
@@ -21,10 +22,8 @@ func (p posting) post() {
 		}
 	}
 	switch p.t.Kind {
-	case KindBump, KindBatch:
-		p.bumps()
-	case KindReserve:
-		p.reserve()
+	case KindBump, KindBatch, KindReserve:
+		p.allocate()
 	case KindCommit, KindAbandon:
 		p.endReservation()
 	case KindRevert:
@@ -54,29 +53,27 @@ func (p posting) create() {
 	}
 }
 
-func (p posting) bumps() {
+// allocate enters the new versions of a bump, a batch or a reservation.
+func (p posting) allocate() {
 	var all request
-	if p.t.has("ref") {
+	if p.t.has("ref") || len(p.t.Versions()) > 1 { // a plain bump is not worth parsing
 		all = requestOf(p.t)
 	}
 	for request, changes := range all.split(p.t) {
 		for _, c := range changes {
 			e := p.r.r.slot(c.EntityID).ledgerEntry(c.NewVersion)
-			if e.ref = request.Ref; e.ref != "" && c.EntityID == request.EntityID {
+			if cause := cmp.Or(c.Cause, request.EntityID); cause != "" && cause != e.id {
+				e.cause, e.implied = p.intern(cause), c.Cause == ""
+			}
+			state := VersionReleased
+			if e.ref = request.Ref; p.t.Kind == KindReserve {
+				state, e.reservation = VersionReserved, p.t.Revision
+			} else if e.ref != "" && e.id == request.EntityID {
 				scope, _ := ParseScope(request.Scope) // 0 for an exact version
 				e.signature = (&Bump{Scope: scope, Version: request.Version, Preid: request.Preid, From: request.From}).signature()
 			}
-			p.enter(e, VersionReleased)
+			p.enter(e, state)
 		}
-	}
-}
-
-func (p posting) reserve() {
-	ref := requestOf(p.t).Ref
-	for _, c := range p.t.Reserved {
-		e := p.r.r.slot(c.EntityID).ledgerEntry(c.NewVersion)
-		e.ref, e.reservation = ref, p.t.Revision
-		p.enter(e, VersionReserved)
 	}
 }
 

@@ -27,26 +27,18 @@ func abbreviate(ref string) string {
 	return ref
 }
 
-func refPrefix(ref string, ordinal []byte, signature string) string {
+func refPrefix(ref string, ordinal uint64, signature string) string {
 	e := encoder{buf: []byte(tableRefs + abbreviate(ref) + separator)}
-	e.fixed(ordinal)
+	e.uint(ordinal)
 	e.string(signature)
 	return string(e.buf)
 }
 
-// indexRef adds an entry to the index, or removes it if value is nil. Ordinals stand in for the longer entity ids.
+// indexRef adds an entry to the index, or removes it if value is nil.
 func (l *ledger) indexRef(e ledgerEntry, value []byte) {
-	if e.ref == "" {
-		return
+	if e.ref != "" {
+		l.set(refPrefix(e.ref, l.intern(e.id), e.signature)+e.key, value)
 	}
-	ordinal := l.records.get(tableOrdinals + e.id)
-	if ordinal == nil {
-		ordinal = binary.AppendUvarint(nil, l.ordinals)
-		l.ordinals++
-		l.set(tableOrdinals+e.id, ordinal)
-		l.set(tableEntities+string(ordinal), []byte(e.id))
-	}
-	l.set(refPrefix(e.ref, ordinal, e.signature)+e.key, value)
 }
 
 // candidates returns, in order, prefixes for [ledger.entries] that cover all versions whose refs start with prefix.
@@ -55,9 +47,9 @@ func (l *ledger) candidates(prefix string) (found []string) {
 	for key := range l.records.scan(tableRefs+prefix, "") {
 		_, rest, _ := strings.Cut(key, separator)
 		d := decoder{buf: []byte(rest)}
-		id := l.records.get(string(binary.AppendUvarint([]byte(tableEntities), d.uint())))
+		id := l.entityID(d.uint())
 		d.bytes() // the signature
-		found = append(found, string(id)+separator+invert(string(d.buf)))
+		found = append(found, id+separator+invert(string(d.buf)))
 	}
 	slices.Sort(found)
 	return slices.Compact(found)
@@ -79,8 +71,8 @@ func freedKey(id, signature, ref string) string {
 // repeat returns the plan of a bump with Once that was made before, or nil if it is new.
 func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
 	l, s := r.ledger, r.live(b.EntityID)
-	ordinal := l.records.get(tableOrdinals + b.EntityID)
-	if s == nil || ordinal == nil {
+	ordinal := l.ordinal(b.EntityID)
+	if s == nil || ordinal == 0 {
 		return nil, nil
 	}
 	reverted, _ := binary.Uvarint(l.records.get(freedKey(b.EntityID, b.signature(), b.Ref)))

@@ -25,10 +25,26 @@ func requestOf(t *Transaction) (r request) {
 	return r
 }
 
-// has reports whether the request has a field at any depth, without parsing it.
-func (t *Transaction) has(field string) bool {
-	return bytes.Contains(t.Request, []byte(`,"`+field+`":`)) || bytes.Contains(t.Request, []byte(`{"`+field+`":`))
+// rawString returns the first string field of that name at any depth of the request, still quoted, or nil. It is much
+// faster than parsing, and exact because canonical JSON escapes every quote inside a string.
+func (t *Transaction) rawString(field string) []byte {
+	i := bytes.Index(t.Request, []byte(`"`+field+`":"`))
+	if i < 0 {
+		return nil
+	}
+	value := t.Request[i+len(field)+3:]
+	for end := 1; end < len(value); end++ {
+		switch value[end] {
+		case '\\':
+			end++
+		case '"':
+			return value[:end+1]
+		}
+	}
+	return nil
 }
+
+func (t *Transaction) has(field string) bool { return t.rawString(field) != nil }
 
 // named returns the entities that the request names, with "" for the whole registry.
 func (r request) named() (ids []string) {

@@ -245,6 +245,10 @@ func (s *snapshotReader) block(d *decoder) error {
 	default:
 		h.open = b
 	}
+	notes := &h.open.notes
+	if b.compressed {
+		notes = &h.full[len(h.full)-1].notes
+	}
 	for t, err := range b.read(r.origin(s.m.cluster.ClusterID), !b.unproven) {
 		if err != nil {
 			return err
@@ -256,6 +260,7 @@ func (s *snapshotReader) block(d *decoder) error {
 			}
 			sl.revs.append(t.Revision, r.oldest)
 		}
+		notes.append(&t)
 		r.causes = r.causes || t.causes()
 		s.next, s.last = t.Revision+1, t.Hash
 	}
