@@ -11,10 +11,11 @@ type Verb string
 
 // The verbs.
 const (
-	VerbRead  Verb = "read"  // reads, watches and dry runs
-	VerbBump  Verb = "bump"  // bumps, reservations and reverts
-	VerbWrite Verb = "write" // put, delete, migrate and apply
-	VerbAdmin Verb = "admin" // everything, also members, backups and grants
+	VerbRead   Verb = "read"   // reads, watches and dry runs
+	VerbBump   Verb = "bump"   // bumps, reservations and reverts
+	VerbWrite  Verb = "write"  // put, delete, migrate and apply
+	VerbBackup Verb = "backup" // downloading backups, and nothing else
+	VerbAdmin  Verb = "admin"  // everything, also members, backups and grants
 )
 
 // Rule allows a verb. A verb that changes entities can be limited to those whose ids match a glob.
@@ -28,9 +29,9 @@ func ParseRule(s string) (Rule, error) {
 	verb, entities, limited := strings.Cut(s, ":")
 	r := Rule{Verb(verb), entities}
 	switch {
-	case r.Verb != VerbRead && r.Verb != VerbBump && r.Verb != VerbWrite && r.Verb != VerbAdmin:
-		return r, fmt.Errorf("%s is not read, bump, write or admin, alone or as in bump:component:*", quoteShort(s))
-	case limited && (r.Verb == VerbRead || r.Verb == VerbAdmin):
+	case !slices.Contains([]Verb{VerbRead, VerbBump, VerbWrite, VerbBackup, VerbAdmin}, r.Verb):
+		return r, fmt.Errorf("%s is not read, bump, write, backup or admin, alone or as in bump:component:*", quoteShort(s))
+	case limited && r.Verb != VerbBump && r.Verb != VerbWrite:
 		return r, fmt.Errorf("%s cannot be limited to entities, only bump and write can", verb)
 	case limited && entities == "":
 		return r, fmt.Errorf("%s ends after the colon: write a glob such as component:*, or leave out the colon", quoteShort(s))
@@ -181,6 +182,7 @@ func (g *Grant) encode(e *encoder) {
 	e.string(g.Name)
 	e.uint(uint64(len(g.Rules)))
 	for _, rule := range g.Rules {
+		e.since(6, rule.Verb == VerbBackup)
 		e.string(string(rule.Verb))
 		e.string(rule.Entities)
 	}
@@ -275,9 +277,11 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 		changes, grants = m.access.changes, slices.Clone(m.access.grants)
 	}
 	changes++
+	var what Audit
 	switch op := c.Op.(type) {
 	case AllowAccess:
 		g := op.Grant
+		what = g.audit()
 		g.Number, g.Created, g.CreatedBy = changes, m.stamp, c.Actor
 		i, exists := m.access.find(g.Name)
 		switch {
@@ -295,6 +299,9 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 			grants = slices.Insert(grants, i, &g)
 		}
 	case RevokeAccess:
+		if what = (Audit{"token.revoke", op.Name, ""}); op.Trust {
+			what.Action = "trust.remove"
+		}
 		i, exists := m.access.find(op.Name)
 		switch {
 		case op.Name == Anonymous && !op.Trust:
@@ -315,6 +322,7 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 		return refuse(CodeLastAdmin, "", "", "")
 	}
 	m.setAccess(next)
+	m.audit(c, what)
 	return nil
 }
 

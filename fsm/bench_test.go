@@ -20,7 +20,7 @@ func registryOf(n int) *fsm.Machine {
 		entities[i].ParentVersionID = fmt.Sprintf("component:%d", i%10)
 	}
 	m := fsm.New()
-	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), c}})
+	m.Apply(1, fsm.Entry{Stamp: 1, Commands: []fsm.Command{founding(0), c, {Op: fsm.Upgrade{Level: fsm.MaxLevel}}}})
 	return m
 }
 
@@ -95,7 +95,7 @@ func benchEntries(b *testing.B) (m *fsm.Machine, entries []fsm.Entry) {
 		e.Files = []fsm.File{{Path: fmt.Sprintf("src/c%d/version.ts", i), Pattern: `VERSION = "(.*)"`, Replacement: `VERSION = "$1"`, Description: "what it prints"}}
 	}
 	m = fsm.New()
-	if r := m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_000, Commands: []fsm.Command{founding(0), c}})[1]; r.Refusal != nil {
+	if r := m.Apply(1, fsm.Entry{Stamp: 1_700_000_000_000, Commands: []fsm.Command{founding(0), c, {Op: fsm.Upgrade{Level: fsm.MaxLevel}}}})[1]; r.Refusal != nil {
 		b.Fatal(r.Refusal)
 	}
 	random := rand.New(rand.NewPCG(1, 2))

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"crypto/sha256"
+	"math"
 	"sort"
 	"strconv"
 )
@@ -43,7 +44,19 @@ type keyRecord struct {
 	born     int64    // on the age clock
 	revision uint64   // of the transaction, or of the registry if there was none
 	registry uint32   // ordinal; noRegistry if the registry does not exist
+	owner    keyOwner
 	hasSaved bool
+}
+
+// A keyOwner identifies the token that a key counts against, or is 0. A token may hold as many keys as remain free, so
+// it can never fill the table. Owners are not hashed, because a backup of a lower feature level omits them.
+type keyOwner uint16
+
+func (m *Machine) ownerOf(c *Command) keyOwner {
+	if c.Grant == 0 || m.level < LedgerLevel {
+		return 0
+	}
+	return keyOwner(c.Grant%math.MaxUint16 + 1)
 }
 
 const noRegistry = ^uint32(0)
@@ -91,7 +104,7 @@ func (k *keyEntry) hash() Hash {
 
 // keepKey remembers the result of a command with a new key.
 func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Result, refusal *Refusal) {
-	k := keyEntry{keyRecord: keyRecord{name: name, request: request, born: m.age, registry: noRegistry, revision: result.Revision}}
+	k := keyEntry{keyRecord: keyRecord{name: name, request: request, born: m.age, registry: noRegistry, revision: result.Revision, owner: m.ownerOf(c)}}
 	switch {
 	case refusal != nil:
 		k.saved = &savedResult{refusal: refusal.slim(c)}
@@ -116,6 +129,7 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 
 func (m *Machine) addKey(k keyEntry) {
 	m.keyNumbers[k.name] = m.keys.end()
+	m.keysOf[k.owner]++
 	m.keys.append(k)
 	m.sum.add(k.hash())
 }
@@ -138,6 +152,7 @@ func (m *Machine) expireKey() bool {
 	}
 	m.sum.sub(k.hash())
 	delete(m.keyNumbers, k.name)
+	m.keysOf[k.owner]--
 	m.keys.pop()
 	return true
 }
@@ -149,6 +164,9 @@ func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
 	}
 	result := Result{Revision: k.revision, Replayed: true}
 	r, _ := m.registries.Get(m.names[k.registry])
+	if r.deleted && c.Kind() != kindDeleteRegistry {
+		return Result{}, refuseDeleted()
+	}
 	if k.saved != nil {
 		if put, ok := c.Op.(Put); ok {
 			put.Entity.CurrentVersion = k.saved.version

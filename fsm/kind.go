@@ -7,23 +7,26 @@ type Kind uint8
 
 // The kinds of commands. Their numbers are stored in the log and are never reused.
 const (
-	KindBump         Kind = 1
-	KindBatch        Kind = 2
-	KindMigrate      Kind = 3
-	KindPut          Kind = 4
-	KindDelete       Kind = 5
-	KindReserve      Kind = 6
-	KindCommit       Kind = 7
-	KindAbandon      Kind = 8
-	KindRevert       Kind = 9
-	KindApply        Kind = 10
-	kindGenesis      Kind = 16
-	kindLead         Kind = 17
-	kindUpgrade      Kind = 18
-	kindAllowAccess  Kind = 19
-	kindRevokeAccess Kind = 20
-	kindRotateKey    Kind = 21
-	KindRecord       Kind = 22
+	KindBump           Kind = 1
+	KindBatch          Kind = 2
+	KindMigrate        Kind = 3
+	KindPut            Kind = 4
+	KindDelete         Kind = 5
+	KindReserve        Kind = 6
+	KindCommit         Kind = 7
+	KindAbandon        Kind = 8
+	KindRevert         Kind = 9
+	KindApply          Kind = 10
+	kindGenesis        Kind = 16
+	kindLead           Kind = 17
+	kindUpgrade        Kind = 18
+	kindAllowAccess    Kind = 19
+	kindRevokeAccess   Kind = 20
+	kindRotateKey      Kind = 21
+	KindRecord         Kind = 22
+	kindFreeze         Kind = 23
+	kindDeleteRegistry Kind = 24
+	kindAudit          Kind = 25
 
 	maxKind Kind = 63 // the history uses the higher bits as flags
 )
@@ -70,6 +73,12 @@ func (k Kind) spec() spec {
 		return spec{"apply", 5, VerbWrite, onAnyRegistry, decodeApply}
 	case KindRecord:
 		return spec{"record", 6, VerbBump, onRegistry, decodeRecord}
+	case kindFreeze:
+		return spec{"freeze", 6, VerbAdmin, onRegistry, decodeFreeze}
+	case kindDeleteRegistry:
+		return spec{"deleteRegistry", 6, VerbAdmin, onRegistry, decodeDeleteRegistry}
+	case kindAudit:
+		return spec{"audit", 6, VerbAdmin, onCluster, decodeAudit}
 	case kindGenesis:
 		return spec{"genesis", 1, VerbAdmin, onCluster, decodeGenesis}
 	case kindLead:
@@ -86,10 +95,10 @@ func (k Kind) spec() spec {
 	return spec{}
 }
 
-// Kinds returns the kinds that a transaction can have.
+// Kinds returns the kinds that a transaction can have. Administrative commands go to the audit log instead.
 func Kinds() (kinds []Kind) {
 	for k := range maxKind + 1 {
-		if k.spec().target != onCluster {
+		if s := k.spec(); s.target != onCluster && s.verb != VerbAdmin {
 			kinds = append(kinds, k)
 		}
 	}

@@ -13,7 +13,8 @@ package fsm
 //	3  0.1.0    a cascade does not finish pre-releases; ETags name the cluster
 //	4  0.1.0    all scopes of npm, exact versions, reservations, reverts
 //	5  0.1.0    tokens and trusts; the signing key can change; dependencies; apply; more than 64 files, and their steps
-//	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire
+//	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire;
+//	            freezing and deleting registries; the audit log; the backup right; key quotas
 //
 // A level that was released does not change any more. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
 const MaxLevel = 6

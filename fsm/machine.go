@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/tidwall/btree"
@@ -20,13 +21,15 @@ type state struct {
 	keys       keyLog
 	access     *access
 	replaced   []ReplacedKey // oldest first
-	sum        hashSum       // of all registries, slots, idempotency keys, grants and replaced keys
+	auditLog   []AuditEntry
+	sum        hashSum // of all registries, slots, idempotency keys, grants and replaced keys
 }
 
 // Machine applies the log. Only one goroutine may use it. Others read the views that it returns.
 type Machine struct {
 	state
-	keyNumbers map[keyName]uint64 // where the log of keys has each key
+	keyNumbers map[keyName]uint64  // where the log of keys has each key
+	keysOf     map[keyOwner]uint64 // how many of them each token holds
 
 	reservationKeys map[keyName]reservationName // the keys that made reservations
 
@@ -40,6 +43,7 @@ func New() *Machine {
 	return &Machine{
 		state:      state{level: 1, registries: btree.NewMap[string, *registry](0)},
 		keyNumbers: make(map[keyName]uint64),
+		keysOf:     make(map[keyOwner]uint64),
 
 		reservationKeys: make(map[keyName]reservationName),
 		maxKeys:         MaxKeys,
@@ -160,6 +164,9 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	if m.keys.len() >= m.maxKeys && !m.expireKey() {
 		return Result{}, refuse(CodeTooMany, "", "", "")
 	}
+	if owner := m.ownerOf(c); owner != 0 && m.keysOf[owner] >= m.maxKeys-m.keys.len() {
+		return Result{}, refuse(CodeTooMany, "", "", "").because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
+	}
 	result, refusal := m.execute(c, request)
 	switch {
 	case refusal == nil && c.Kind() == KindReserve:
@@ -199,11 +206,14 @@ func (m *Machine) execute(c *Command, request []byte) (Result, *Refusal) {
 // migrate may name a new registry. It becomes part of the state with its first transaction.
 func (s *state) lookup(c *Command) (*registry, *Refusal) {
 	r, ok := s.registries.Get(c.Registry)
+	if ok && r.deleted {
+		return nil, refuseDeleted()
+	}
 	if !ok {
 		if c.Kind().spec().target != onAnyRegistry {
 			return nil, refuse(CodeRegistryNotFound, "", "", "")
 		}
-		if s.registries.Len() >= MaxRegistries {
+		if len(s.names) >= MaxRegistries && len(slices.Collect(View{s}.Registries())) >= MaxRegistries {
 			return nil, refuse(CodeTooLarge, "", fmt.Sprintf("%d registries", MaxRegistries), "")
 		}
 		r = newRegistry(c.Registry, uint32(len(s.names)))
@@ -227,6 +237,9 @@ func (d *draft) view() Registry { return Registry{&d.m.state, d.r} }
 
 // begin starts the next transaction of the registry. After it, the command must not fail.
 func (d *draft) begin() {
+	if int(d.r.ordinal) == len(d.m.names) {
+		d.m.audit(d.c, Audit{"registry.create", d.r.id, ""})
+	}
 	d.r = d.m.writable(d.r)
 	d.t = &Transaction{
 		ClusterID: d.m.cluster.ClusterID, RegistryID: d.r.id, Revision: d.r.revision + 1,

@@ -107,6 +107,9 @@ func (b Batch) plan(r Registry) (*Plan, *Refusal) {
 }
 
 func (p *planner) bump(b *Bump) *Refusal {
+	if p.r.freeze.Frozen {
+		return refuse(CodeRegistryFrozen, "", "", p.r.freeze.Reason)
+	}
 	if b.EntityID == "" && b.Targets == nil {
 		return p.bumpAll(p.step(b.Scope, b.Preid))
 	}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ type Code string
 const (
 	CodeInvalidRequest    Code = "INVALID_REQUEST"        // the command's shape is wrong
 	CodeRegistryNotFound  Code = "REGISTRY_NOT_FOUND"     // no registry of that id
+	CodeRegistryFrozen    Code = "REGISTRY_FROZEN"        // the registry allocates no versions for now
 	CodeEntityNotFound    Code = "ENTITY_NOT_FOUND"       // no entity of that id, or none at all
 	CodeVersionConflict   Code = "VERSION_CONFLICT"       // the version is not the expected one
 	CodeEntityExists      Code = "ENTITY_EXISTS"          // a create-only put of what exists
@@ -50,7 +52,7 @@ type Refusal struct {
 	Item     int    // index of the refused request of a batch; -1 otherwise
 	Expected string // version or revision that the command expected, or the limit that it reached
 	Actual   string // version or revision that there is; of a revert, how many entities have not moved since
-	Deleted  bool   // Actual is the version at which the entity was deleted
+	Deleted  bool   // the registry was deleted, or the entity was, at version Actual
 	Findings []Finding
 	Problems []Problem
 }
@@ -66,7 +68,12 @@ func (r *Refusal) Error() string {
 			return "the command could not be read"
 		}
 		return strings.TrimPrefix(r.Problems[0].Path+": "+r.Problems[0].Message, ": ")
+	case CodeRegistryFrozen:
+		return fmt.Sprintf("registry %q is frozen: %s", r.Registry, cmp.Or(r.Actual, "an administrator can unfreeze it"))
 	case CodeRegistryNotFound:
+		if r.Deleted {
+			return fmt.Sprintf("registry %q was deleted, and its id cannot be used again", r.Registry)
+		}
 		return fmt.Sprintf("registry %q does not exist", r.Registry)
 	case CodeEntityNotFound:
 		if r.EntityID == "" {
@@ -148,6 +155,8 @@ func (r *Refusal) forbidden() string {
 	switch {
 	case r.Expected == string(VerbAdmin):
 		return fmt.Sprintf("%q may not administer the cluster", r.Actual)
+	case r.Expected == string(VerbBackup):
+		return fmt.Sprintf("%q may not back up the cluster", r.Actual)
 	case r.EntityID == "":
 		return fmt.Sprintf("%q may not %s registry %q", r.Actual, r.Expected, r.Registry)
 	}

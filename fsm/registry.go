@@ -20,6 +20,8 @@ type registry struct {
 	stamp    int64  // of the last transaction, Unix milliseconds
 	oldest   uint64 // oldest revision in the history
 	entities int
+	freeze   Freeze
+	deleted  bool // only the tombstone is left
 
 	slots    *btree.Map[string, *slot]    // by entity id
 	children *btree.Map[string, struct{}] // all children, by childKey
@@ -140,6 +142,9 @@ func (r *registry) hash() Hash {
 		uint(uint64(r.stamp)).uint(r.oldest).uint(r.keys.living).uint(r.keys.floor)
 	if r.needsLedger() {
 		d = d.bytes(new(r.ledger.hash())[:])
+	}
+	if r.freeze.Frozen || r.deleted {
+		d = d.bool(r.deleted).string(r.freeze.Reason)
 	}
 	return d.sum()
 }

@@ -120,6 +120,11 @@ func (s *snapshotReader) take(kind byte, d *decoder) error {
 		return s.ledger(d)
 	case sectionPages:
 		return s.pages(d)
+	case sectionAudit:
+		for len(d.buf) > 0 {
+			s.m.appendAudit(AuditEntry{d.uint(), int64(d.uint()), d.string(), decodeAudit(d).(Audit)})
+		}
+		return d.err
 	case sectionKeys:
 		return s.keys(d)
 	case sectionAccess:
@@ -185,6 +190,9 @@ func (s *snapshotReader) registry(d *decoder) error {
 	r.revision, r.lastHash, r.stamp, r.oldest = d.uint(), d.hash(), int64(d.uint()), d.uint()
 	r.keys.living, r.keys.floor = d.uint(), d.uint()
 	r.eras = decodeList(d, func() era { return era{d.string(), d.uint()} })
+	if s.m.level >= LedgerLevel {
+		r.deleted, r.freeze = d.bool(), decodeFreeze(d).(Freeze)
+	}
 	r.sum = r.hash()
 	s.m.sum.add(r.sum)
 	s.m.registries.Set(id, r)
@@ -279,11 +287,10 @@ func (s *snapshotReader) holds(d *decoder) error {
 		switch kind := d.byte(); kind {
 		case recordRun:
 			key, last := d.string(), d.uint()
-			split := len(key) - 8
-			if split < 0 {
+			if len(key) < 8 {
 				return errMalformed
 			}
-			draft.addRun(run{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last})
+			draft.addRun(parseRun(key, last))
 		case recordReservation, recordExclusive:
 			v := decodeReservation(d)
 			v.exclusive = kind == recordExclusive
@@ -403,6 +410,9 @@ func (s *snapshotReader) keys(d *decoder) error {
 		copy(k.name[:], d.fixed(uint64(len(k.name))))
 		copy(k.request[:], d.fixed(uint64(len(k.request))))
 		k.born, k.registry, k.revision, k.saved = int64(d.uint()), uint32(d.uint()), d.uint(), decodeSavedResult(d)
+		if m.level >= LedgerLevel {
+			k.owner = keyOwner(d.uint())
+		}
 		if _, twice := m.keyNumbers[k.name]; twice {
 			return errors.New("an idempotency key is there twice")
 		}
@@ -420,7 +430,7 @@ func (s *snapshotReader) keys(d *decoder) error {
 // hasResult reports whether the registry and the transaction of a key are there.
 func (m *Machine) hasResult(k *keyEntry) bool {
 	r, ok := m.registries.Get(m.names[k.registry])
-	return ok && (k.saved != nil || k.revision > r.keys.floor && k.revision >= r.oldest && k.revision <= r.revision)
+	return ok && (k.saved != nil || r.deleted || k.revision > r.keys.floor && k.revision >= r.oldest && k.revision <= r.revision)
 }
 
 func (s *snapshotReader) end(d *decoder) error {

@@ -31,7 +31,7 @@ func decodeRotateKey(d *decoder) Op { return RotateKey{d.string(), d.string(), d
 
 func (RotateKey) appendRequest(dst []byte) []byte { return dst }
 
-func (o RotateKey) administer(m *Machine, _ *Command) *Refusal {
+func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 	switch {
 	case o.NewID == m.cluster.KeyID:
 		return nil // a repeat
@@ -41,6 +41,7 @@ func (o RotateKey) administer(m *Machine, _ *Command) *Refusal {
 		return refuseShape([]Problem{{"", "the cluster has signed with key " + o.NewID + " before: make a new one"}})
 	}
 	m.cluster.KeyID, m.cluster.Key = o.NewID, nil
+	m.audit(c, Audit{"key.rotate", o.NewID, "replaces " + o.OldID})
 	m.keepReplaced(ReplacedKey{o.OldID, slices.Clone(o.Old)})
 	return nil
 }

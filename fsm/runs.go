@@ -17,6 +17,12 @@ type run struct {
 
 func (r run) key() string { return string(binary.BigEndian.AppendUint64([]byte(r.series), r.first)) }
 
+// parseRun is the inverse of key, which has at least eight bytes.
+func parseRun(key string, last uint64) run {
+	split := len(key) - 8
+	return run{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last}
+}
+
 func seriesOf(id string, v version.Version) (series string, number uint64) {
 	name, number := v.Series()
 	return id + separator + name + separator, number

@@ -43,6 +43,7 @@ func newStage(t *testing.T) *stage {
 //	batch, migrate SOURCE                    with an indented line for each bump or entity, without its verb
 //	apply [pruning]                          likewise
 //	delete ID
+//	freeze REASON, unfreeze, delete-registry, audit
 //	plan bump …, plan batch, plan apply      a dry run
 //	lead NODE TERM, malformed                the first entry of a leader; a command that cannot be read
 //	upgrade LEVEL                            raises the level of the state
@@ -78,7 +79,7 @@ func (s *stage) run(lines []string) {
 			s.t.Fatal(err)
 		}
 		s.applyEntry(entry)
-	case "show", "history", "receipt", "registries", "keys", "reservations", "versions", "at", "signing-keys":
+	case "show", "history", "receipt", "registries", "keys", "reservations", "audit", "versions", "at", "signing-keys":
 		s.tell(verb)
 	case "plan":
 		s.plan(s.command(s.next(), lines[1:]))
@@ -168,6 +169,12 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		a := fsm.Apply{Prune: s.has("pruning")}
 		s.each(lines, func() { a.Entities = append(a.Entities, s.entity()) })
 		c.Op = a
+	case "freeze":
+		c.Op = fsm.Freeze{Frozen: true, Reason: s.next()}
+	case "unfreeze":
+		c.Op = fsm.Freeze{}
+	case "delete-registry":
+		c.Op = fsm.DeleteRegistry{}
 	case "delete":
 		c.Op = fsm.Delete{EntityID: s.next()}
 	case "migrate":

@@ -140,6 +140,10 @@ func (s *stage) tell(what string) {
 		for tx := range r.History(0) {
 			s.print("revision %d: %s", tx.Revision, tx.KeyID)
 		}
+	case what == "audit":
+		for _, e := range view.AuditLog() {
+			s.print("%d %s %q", e.Number, e.Actor, e.Audit)
+		}
 	case what == "registries":
 		for r := range view.Registries() {
 			s.print("%s revision %d, %d entities", r.ID(), r.Revision(), r.Len())

@@ -30,6 +30,7 @@ const (
 	sectionHolds    = 7  // from level 4 on: given numbers, reservations and reverts of a registry, after its blocks
 	sectionLedger   = 10 // from level 6 on, and during the backfill: the ledger of a registry, after its holds
 	sectionPages    = 11 // many pages of that ledger
+	sectionAudit    = 12 // from level 6 on: many entries of the audit log
 
 	// the records of sectionHolds
 	recordRun         = 1
@@ -53,6 +54,9 @@ func (v View) WriteTo(w io.Writer) (int64, error) {
 
 // contentLevel returns the lowest level that can have the content of the state. Levels 2 and 3 added none.
 func (s *state) contentLevel() (level uint64) {
+	if len(s.auditLog) > 0 { // which frozen and deleted registries imply
+		return LedgerLevel
+	}
 	if s.access != nil || s.replaced != nil {
 		level = 5
 	}
@@ -86,7 +90,7 @@ func (s *state) dropLedgers() {
 func (v View) WriteSnapshot(w io.Writer) (int64, error) { return v.write(w, false) }
 
 func (v View) write(w io.Writer, backup bool) (int64, error) {
-	s := snapshotWriter{w: bufio.NewWriterSize(w, 128<<10), backup: backup}
+	s := snapshotWriter{w: bufio.NewWriterSize(w, 128<<10), level: v.s.level, backup: backup}
 	format := snapshotFormat
 	if v.s.level == 1 {
 		format = 3
@@ -95,6 +99,7 @@ func (v View) write(w io.Writer, backup bool) (int64, error) {
 	s.head(v.s)
 	s.access(v.s.access)
 	s.replaced(v.s.replaced)
+	s.audit(v.s.auditLog)
 	v.s.registries.Scan(func(_ string, r *registry) bool {
 		s.registry(r)
 		return s.err == nil
@@ -117,6 +122,7 @@ func (v View) write(w io.Writer, backup bool) (int64, error) {
 type snapshotWriter struct {
 	encoder
 	w       *bufio.Writer
+	level   uint64 // of the state
 	backup  bool
 	written int64
 	err     error
@@ -175,6 +181,10 @@ func (s *snapshotWriter) registry(r *registry) {
 	for _, era := range r.eras {
 		s.string(era.clusterID)
 		s.uint(era.last)
+	}
+	if s.level >= LedgerLevel {
+		s.bool(r.deleted)
+		r.freeze.encode(&s.encoder)
 	}
 	s.end(sectionRegistry)
 	r.slots.Scan(func(_ string, slot *slot) bool {
@@ -269,6 +279,17 @@ func (s *snapshotWriter) replaced(keys []ReplacedKey) {
 	s.endAbove(0, sectionReplaced)
 }
 
+func (s *snapshotWriter) audit(log []AuditEntry) {
+	for _, entry := range log {
+		s.uint(entry.Number)
+		s.uint(uint64(entry.Timestamp))
+		s.string(entry.Actor)
+		entry.Audit.encode(&s.encoder)
+		s.endAbove(sectionTarget-1, sectionAudit)
+	}
+	s.endAbove(0, sectionAudit)
+}
+
 func (s *snapshotWriter) block(b *block) {
 	s.bool(b.compressed)
 	s.uint(b.first)
@@ -288,6 +309,9 @@ func (s *snapshotWriter) keys(l *keyLog) {
 		s.uint(uint64(k.registry))
 		s.uint(k.revision)
 		k.saved.encode(&s.encoder, true)
+		if s.level >= LedgerLevel {
+			s.uint(uint64(k.owner))
+		}
 		s.endAbove(sectionTarget-1, sectionKeys)
 	}
 	s.endAbove(0, sectionKeys)

@@ -104,13 +104,13 @@ func (s *state) registryOrEmpty(id string) Registry {
 // Registry returns a registry by its id.
 func (v View) Registry(id string) (Registry, bool) {
 	r, ok := v.s.registries.Get(id)
-	return Registry{v.s, r}, ok
+	return Registry{v.s, r}, ok && !r.deleted
 }
 
 // Registries iterates over all registries, ordered by id.
 func (v View) Registries() iter.Seq[Registry] {
 	return func(yield func(Registry) bool) {
-		v.s.registries.Scan(func(_ string, r *registry) bool { return yield(Registry{v.s, r}) })
+		v.s.registries.Scan(func(_ string, r *registry) bool { return r.deleted || yield(Registry{v.s, r}) })
 	}
 }
 

@@ -1,0 +1,85 @@
+package fsm
+
+import "slices"
+
+// Audit adds an entry to the audit log, for a change outside the state machine such as a new member. The machine
+// itself logs changes to tokens, trusts, signing keys and registries.
+type Audit struct {
+	Action  string // such as "token.create"
+	Subject string // such as the name of the token
+	Detail  string
+}
+
+// An AuditEntry says who changed the cluster, and when.
+type AuditEntry struct {
+	Number    uint64 // counts from 1
+	Timestamp int64  // Unix milliseconds
+	Actor     string
+	Audit
+}
+
+// MaxAudit is how many entries the audit log keeps.
+const MaxAudit = 10_000
+
+// AuditLog returns the audit log, oldest first. The caller must not modify it.
+func (v View) AuditLog() []AuditEntry { return slices.Clip(v.s.auditLog) }
+
+func (Audit) kind() Kind                      { return kindAudit }
+func (Audit) appendRequest(dst []byte) []byte { return dst }
+
+func (op Audit) check(c *checker) {
+	c.text("action", op.Action, MaxText)
+	c.text("subject", op.Subject, MaxText)
+	c.text("detail", op.Detail, MaxText)
+}
+
+func (op Audit) encode(e *encoder) {
+	e.string(op.Action)
+	e.string(op.Subject)
+	e.string(op.Detail)
+}
+
+func decodeAudit(d *decoder) Op { return Audit{d.string(), d.string(), d.string()} }
+
+func (op Audit) administer(m *Machine, c *Command) *Refusal {
+	m.audit(c, op)
+	return nil
+}
+
+func (m *Machine) audit(c *Command, what Audit) {
+	if m.level < LedgerLevel {
+		return
+	}
+	entry := AuditEntry{1, m.stamp, c.Actor, what}
+	if n := len(m.auditLog); n > 0 {
+		entry.Number += m.auditLog[n-1].Number
+	}
+	m.appendAudit(entry)
+}
+
+func (m *Machine) appendAudit(entry AuditEntry) {
+	m.sum.add(entry.hash())
+	if m.auditLog = append(m.auditLog, entry); len(m.auditLog) > MaxAudit {
+		m.sum.sub(m.auditLog[0].hash())
+		m.auditLog = m.auditLog[1:]
+	}
+}
+
+func (a AuditEntry) hash() Hash {
+	return newDigest("tesd audit").uint(a.Number).uint(uint64(a.Timestamp)).string(a.Actor).string(a.Action).string(a.Subject).string(a.Detail).sum()
+}
+
+// audit describes the creation of a grant.
+func (g *Grant) audit() Audit {
+	a := Audit{"token.create", g.Name, "allow"}
+	for _, rule := range g.Rules {
+		a.Detail += " " + rule.String()
+	}
+	if g.Registries != "" {
+		a.Detail += " in " + g.Registries
+	}
+	if g.Trust != nil {
+		a.Action, a.Detail = "trust.add", a.Detail+" for "+g.Trust.Issuer
+	}
+	return a
+}

@@ -1,0 +1,44 @@
+package fsm
+
+// DeleteRegistry removes a registry with its history. A tombstone keeps its id, and so its versions, from being reused.
+type DeleteRegistry struct{}
+
+func (DeleteRegistry) kind() Kind                      { return kindDeleteRegistry }
+func (DeleteRegistry) check(*checker)                  {}
+func (DeleteRegistry) encode(*encoder)                 {}
+func (DeleteRegistry) appendRequest(dst []byte) []byte { return dst }
+func (DeleteRegistry) reach(r *registry) int           { return r.slots.Len() }
+
+func decodeDeleteRegistry(*decoder) Op { return DeleteRegistry{} }
+
+func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
+	m, r := d.m, d.r
+	if r.id == m.cluster.RegistryID {
+		return Result{}, refuseShape([]Problem{{"", "the default registry cannot be deleted"}})
+	}
+	for _, s := range r.slots.Values() {
+		m.sum.sub(s.sum)
+	}
+	for v := range r.holds.after(0) {
+		m.sum.sub(v.hash(r.id))
+		delete(m.reservationKeys, v.key)
+	}
+	if h := r.holds; h != nil {
+		h.runs.Scan(func(key string, last uint64) bool {
+			m.sum.sub(parseRun(key, last).hash(r.id))
+			return true
+		})
+		h.reverts.Scan(func(revision uint64, mark revertMark) bool {
+			m.sum.sub(mark.hash(r.id, revision))
+			return true
+		})
+	}
+	tombstone := newRegistry(r.id, r.ordinal)
+	tombstone.deleted, tombstone.ledger, tombstone.keys, tombstone.sum = true, newLedger(), r.keys, r.sum
+	m.rehash(tombstone)
+	m.registries.Set(r.id, tombstone)
+	m.audit(d.c, Audit{"registry.delete", r.id, ""})
+	return Result{Revision: r.revision}, nil
+}
+
+func refuseDeleted() *Refusal { return &Refusal{Code: CodeRegistryNotFound, Item: -1, Deleted: true} }

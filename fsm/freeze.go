@@ -1,0 +1,55 @@
+package fsm
+
+// Freeze makes a registry refuse new bumps and reservations, or accept them again. It creates no transaction.
+type Freeze struct {
+	Frozen bool
+	Reason string
+}
+
+func (Freeze) kind() Kind { return kindFreeze }
+
+func (op Freeze) check(c *checker) {
+	c.text("reason", op.Reason, MaxReason)
+	c.require(op.Frozen || op.Reason == "", "reason", "applies only to a freeze")
+}
+
+func (op Freeze) encode(e *encoder) {
+	e.bool(op.Frozen)
+	e.string(op.Reason)
+}
+
+func decodeFreeze(d *decoder) Op { return Freeze{d.bool(), d.string()} }
+
+func (op Freeze) appendRequest(dst []byte) []byte {
+	o := openObject(dst)
+	o.bool("frozen", op.Frozen)
+	o.optional("reason", op.Reason)
+	return o.close()
+}
+
+func (op Freeze) execute(d *draft) (Result, *Refusal) {
+	if d.r.freeze != op {
+		r, action := d.m.writable(d.r), "registry.unfreeze"
+		if r.freeze = op; op.Frozen {
+			action = "registry.freeze"
+		}
+		d.m.rehash(r)
+		d.m.audit(d.c, Audit{action, r.id, op.Reason})
+	}
+	return Result{Revision: d.r.revision}, nil
+}
+
+// Frozen reports whether the registry is frozen, and why.
+func (r Registry) Frozen() (reason string, frozen bool) { return r.r.freeze.Reason, r.r.freeze.Frozen }
+
+// FreezeAll freezes every registry at a time in Unix milliseconds, first raising the feature level if necessary. Call it
+// on a machine that [Restore] made, before it applies any log.
+func (m *Machine) FreezeAll(now int64, reason string) {
+	m.stamp = max(m.stamp, now)
+	for m.level < LedgerLevel {
+		m.upgrade(LedgerLevel)
+	}
+	for r := range m.View().Registries() {
+		Freeze{true, reason}.execute(&draft{m: m, r: r.r, c: &Command{Actor: System.Actor}})
+	}
+}
