@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"iter"
 	"strconv"
@@ -158,7 +159,12 @@ func (e *ledgerEntry) value() []byte {
 	w.uint(e.reservation)
 	w.uint(e.cause)
 	w.string(e.signature)
-	return append(w.buf, e.ref...)
+	// Most refs end in a hash, which takes half the space as bytes.
+	split := len(strings.TrimRight(e.ref, hexDigits))
+	split += (len(e.ref) - split) % 2
+	w.string(e.ref[:split])
+	value, _ := hex.AppendDecode(w.buf, []byte(e.ref[split:]))
+	return value
 }
 
 // entries iterates over the versions whose record keys, without the table, start with prefix and are at least
@@ -173,9 +179,9 @@ func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 			e := ledgerEntry{
 				id: id, key: invert(rest[:split]), text: rest[split:],
 				state: state, recorded: flags&1 != 0, initial: flags&2 != 0, implied: flags&4 != 0,
-				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(),
+				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(), ref: d.string(),
 			}
-			if e.ref = string(d.buf); !yield(e) {
+			if e.ref += hex.EncodeToString(d.buf); !yield(e) {
 				return
 			}
 		}

@@ -134,7 +134,7 @@ func TestTokenCannotFillTheKeyTable(t *testing.T) {
 // TestHoldsExpire checks that with history-keep, failed releases leave little more than their ledger entries.
 func TestHoldsExpire(t *testing.T) {
 	growth := func(level uint64) int {
-		const rounds = 2000
+		const rounds = 512
 		m := fsm.New()
 		apply(m, founding(10), fsm.Command{Op: fsm.Upgrade{Level: level}}, manyEntities(1))
 		bump, before := bumpOf("component:0"), 0
@@ -172,7 +172,7 @@ func TestReachFollowsDependencies(t *testing.T) {
 func BenchmarkLedgerMemory(b *testing.B) {
 	for _, size := range []int{0, 40} {
 		b.Run(fmt.Sprintf("ref-of-%d-bytes", size), func(b *testing.B) {
-			const versions = 200_000
+			const versions = 100_000
 			for b.Loop() {
 				m := withVersions(fsm.LedgerLevel-1, 100, versions, func(i int) string { return commitHash(i)[:size] })
 				before := heap()

@@ -15,7 +15,7 @@ type packedMap struct {
 }
 
 const (
-	maxPage    = 1280 // bytes; each write copies one page
+	maxPage    = 1536 // bytes; each write copies one page
 	pageDegree = 8    // of the B-tree; the first write after a view copies a path of nodes
 )
 
