@@ -72,6 +72,10 @@ func TestWrongArguments(t *testing.T) {
 		case "release":
 			refuse("put -- before the command: tesd release minor x -- make all", "minor", "x", "make", "all")
 			refuse("-- <COMMAND> is missing", "minor", "x", "--")
+		case "plan", "publish":
+			refuse("PACKAGE=SCOPE is empty", "x", "x", "")
+		case "record":
+			refuse("name an entity and its versions, or pass --tags", "x")
 		case "stamp": // takes any number
 			refuse("ENTITY is empty", "x", "x", "")
 		default:

@@ -1,8 +1,64 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os/exec"
+	"runtime"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/release"
+)
 
 // CheckoutCommands returns the commands that work on a checkout, in the order of the help text.
 func CheckoutCommands(a *App) []*cobra.Command {
-	return []*cobra.Command{Scan(a), Stamp(a)}
+	return []*cobra.Command{Plan(a), Publish(a), Record(a), Scan(a), Stamp(a)}
+}
+
+// addPlanFlags adds the flags that plan and publish share.
+func addPlanFlags(c *cobra.Command, o *release.Options) {
+	c.Flags().StringVar(&o.Preid, "preid", "", "make every version a pre-release with this `name`, such as rc, and keep the changesets")
+	c.Flags().BoolVar(&o.NextFree, "next-free", false, "if another commit has a wanted version, take the next free one instead of failing")
+}
+
+// checkoutOptions completes o for the checkout in the working directory.
+func (a *App) checkoutOptions(o release.Options, c *client.Client, args []string) release.Options {
+	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, args, time.Now()
+	said := make(map[string]bool) // a run that loses a race plans again
+	o.Logf = func(format string, args ...any) {
+		if text := fmt.Sprintf(format, args...); !said[text] {
+			said[text] = true
+			a.tell("tesd: %s\n", printable(text, '\n'))
+		}
+	}
+	return o
+}
+
+// checkoutError gives the errors of package release their exit codes.
+func checkoutError(err error) error {
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		e.IdempotencyKey = "" // a rerun needs none, so the message must not ask for it
+	}
+	if _, ok := errors.AsType[*release.ConflictError](err); ok {
+		return &codeError{ExitConflict, err.Error()}
+	}
+	if e, ok := errors.AsType[*release.UsageError](err); ok && e.NotFound {
+		return &codeError{ExitNotFound, err.Error()}
+	} else if ok {
+		return Usagef("%v", err)
+	}
+	return err
+}
+
+// prepareCommand returns the command for "prepare" in tesd.yaml. Its output must not mix with that of tesd.
+func (a *App) prepareCommand(dir, script string) *exec.Cmd {
+	cmd := exec.Command("sh", "-ec", script)
+	if cmd.Err != nil && runtime.GOOS == "windows" {
+		cmd = exec.Command("cmd", "/c", script)
+	}
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, a.Environ, a.Stderr, a.Stderr
+	return cmd
 }

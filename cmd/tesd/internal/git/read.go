@@ -32,6 +32,23 @@ func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit
 	})
 }
 
+// ForkPoints returns, for each of the commits, the nearest of its first-parent ancestors that HEAD contains, or "".
+func (r *Repo) ForkPoints(ctx context.Context, commits []string) (forks []string, err error) {
+	out, err := r.run(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "rev-list", "--parents", "--topo-order", "--reverse", "--stdin")
+	fork := make(map[string]string)
+	for line := range strings.Lines(out) {
+		ids := append(strings.Fields(line), "")
+		if point, outside := fork[ids[1]]; outside {
+			ids[1] = point
+		}
+		fork[ids[0]] = ids[1]
+	}
+	for _, commit := range commits {
+		forks = append(forks, fork[commit])
+	}
+	return forks, err
+}
+
 // Shallow returns the commits whose parents a shallow clone lacks.
 func (r *Repo) Shallow() ([]string, error) {
 	text, err := os.ReadFile(r.shallowFile)

@@ -134,6 +134,7 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 			if !a.version.IsPrerelease() && a.version.Compare(older.version) > 0 && (source != nil || taggedFinal.IsZero()) {
 				older = pastRelease{version: a.version, commit: source}
 			}
+		case c.branchedBefore(p, a, tagged):
 		case source != nil || order == 0:
 			command, err := c.commandOf(ctx, a)
 			if err != nil {
@@ -156,6 +157,15 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 		}
 	}
 	return nil
+}
+
+// branchedBefore reports whether HEAD is a maintenance branch of the version tagged, although a later release, which is
+// not lost, has the commit of that tag as its source.
+func (c *checkout) branchedBefore(p *pkg, later *allocatedVersion, tagged version.Version) bool {
+	fork, ok := p.tag(tagged)
+	_, pushed := p.tag(later.version)
+	return !c.defaultBranch && ok && pushed && fork.Commit == later.Ref &&
+		later.version.Compare(p.manifest) > 0 && tagged.StepTo(later.version) != version.Patch
 }
 
 func (b *base) lastFinal() (v version.Version) {

@@ -74,6 +74,9 @@ func parseFooters(body string) (explanation string, breaking bool, releaseAs str
 // commitIntents returns the intents of the commits since the last release of each package. The notes of the commits that a
 // lost release covers go to that release.
 func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
+	if err := c.placeStrayTags(ctx); err != nil {
+		return nil, err
+	}
 	// A package has one position in the walk, followed by one for each of its lost releases.
 	position, anchors, n := make(map[*pkg]int), make(map[*commit][]int), 0
 	lost := make(map[*pkg][]*pastRelease)
@@ -124,6 +127,30 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 		}
 	})
 	return in, err
+}
+
+// placeStrayTags handles releases whose version is in the manifest although HEAD does not contain their tag, as after a
+// squash merge. Commits count from where the tag's branch forked.
+func (c *checkout) placeStrayTags(ctx context.Context) error {
+	var (
+		stray   []*pastRelease
+		commits []string
+	)
+	for _, p := range c.packages {
+		for _, r := range p.past {
+			if tag, ok := p.tag(r.version); ok && r.commit == nil {
+				stray, commits = append(stray, r), append(commits, tag.Commit)
+			}
+		}
+	}
+	if stray == nil {
+		return nil
+	}
+	forks, err := c.repo.ForkPoints(ctx, commits)
+	for i, r := range stray {
+		r.commit = c.history.byID[forks[i]]
+	}
+	return err
 }
 
 // anchors returns the releases whose commits no longer count for a package. A final release repeats the notes of its

@@ -54,7 +54,7 @@ func (p *Plan) edits() (files []workspace.FileEdit, needed bool, err error) {
 			files = append(files, workspace.FileEdit{Path: s.path, Old: s.content})
 		}
 	}
-	needed = needed || len(files) > 0
+	needed = needed || len(files) > 0 || len(c.Args) > 0
 	if keep := c.placeholder(files); keep != nil {
 		files = append(files, *keep)
 	}

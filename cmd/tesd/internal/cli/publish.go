@@ -1,0 +1,191 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/release"
+)
+
+// Publish returns the command that releases a checkout.
+func Publish(a *App) *cobra.Command {
+	var o release.Options
+	c := &cobra.Command{
+		Use:   "publish [PACKAGE=SCOPE...] [flags] [-- COMMAND [ARG...]]",
+		Short: "Release this checkout: versions, changelogs, commit, publish, tags",
+		Long: `Releases what "tesd plan" shows. It reserves the versions, writes manifests and changelogs,
+makes one git commit, runs COMMAND in the root, commits the reservation, and creates tags.
+It needs a clean work tree and never pushes: run "git push --follow-tags" afterwards.
+
+If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
+get the same versions. If another commit has a wanted version, the exit code is 4.
+
+COMMAND gets these environment variables:
+
+  TESD_CHANGES      a JSON file with all old and new versions, dependencies first
+  TESD_RESERVATION  the number of the reservation
+  TESD_RERUN        1 if an earlier run had these versions; treat "already published" as success
+  TESD_BACKPORT     1 if a higher final version is released; leave "latest" alone
+
+With --each, or if only one package moves, it also gets TESD_ENTITY, TESD_VERSION,
+TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
+		Example: `  tesd publish -- pnpm -r publish --no-git-checks
+  tesd publish --each -- cargo publish
+  tesd publish --preid rc --each -- npm publish --tag next
+  tesd publish ui=minor core=patch`,
+	}
+	p := &publishJob{remote: a.remote(c)}
+	p.addMarkdownFormat(c)
+	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
+	addPlanFlags(c, &o)
+	c.Flags().BoolVar(&p.each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
+	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
+	a.Command(c, func(ctx context.Context, args []string) (err error) {
+		if args, p.command = splitAtDash(c, args); len(p.command) == 0 && (p.each || c.ArgsLenAtDash() >= 0) {
+			return Usagef("-- COMMAND is missing")
+		}
+		if p.cluster, err = p.client(); err != nil {
+			return err
+		}
+		plan, err := release.Publish(ctx, a.checkoutOptions(o, p.cluster, args), p)
+		if p.late != nil {
+			p.late.Stop()
+		}
+		if err != nil {
+			return p.explain(err)
+		}
+		if len(plan.Releases) > 0 {
+			p.tell("tesd: released %s. Now run: git push --follow-tags\n", count(len(plan.Releases), "package", "packages"))
+		}
+		if len(plan.Releases) > 0 && len(p.command) > 0 && !p.given("output") {
+			return nil // standard output belongs to the command
+		}
+		return p.printPlan(plan)
+	})
+	c.Args = func(c *cobra.Command, args []string) error {
+		before, _ := splitAtDash(c, args)
+		return arguments("publish [PACKAGE=SCOPE...]")(c, before)
+	}
+	return c
+}
+
+// A publishJob runs the commands of "tesd publish".
+type publishJob struct {
+	*remote
+	cluster *client.Client
+	command []string
+	each    bool
+	grace   time.Duration
+	late    *time.Timer // reports a commit that takes long
+}
+
+// commandIn returns COMMAND for a folder of the checkout. A relative path of the program is looked up in that folder, in
+// the working directory, and in the root.
+func (p *publishJob) commandIn(root, dir string) *exec.Cmd {
+	cmd := exec.Command(p.command[0], p.command[1:]...)
+	if cmd.Dir = filepath.Join(root, dir); p.given("output") {
+		cmd.Stdout = p.Stderr
+	}
+	candidates := []string{p.command[0]}
+	if name := p.command[0]; filepath.Base(name) != name && !filepath.IsAbs(name) {
+		here, _ := filepath.Abs(filepath.Join(p.Dir, name)) // the checkout was found from it
+		candidates = []string{filepath.Join(cmd.Dir, name), here, filepath.Join(root, name)}
+	}
+	for _, candidate := range candidates {
+		if cmd.Path, cmd.Err = exec.LookPath(candidate); cmd.Err == nil {
+			break
+		}
+	}
+	return cmd
+}
+
+// A publishStep is one run of COMMAND.
+type publishStep struct {
+	cmd      *exec.Cmd
+	releases []*release.Release
+}
+
+func (p *publishJob) steps(root string, releases []*release.Release) (steps []publishStep) {
+	if !p.each && len(p.command) > 0 {
+		return []publishStep{{p.commandIn(root, "."), releases}}
+	}
+	for i, r := range releases {
+		if p.each && !r.Private {
+			steps = append(steps, publishStep{p.commandIn(root, r.Dir), releases[i : i+1]})
+		}
+	}
+	return steps
+}
+
+// Check implements [release.Runner].
+func (p *publishJob) Check(ctx context.Context, root string, releases []*release.Release) error {
+	for _, step := range p.steps(root, releases) {
+		if step.cmd.Err != nil {
+			return Usagef("%v; nothing was reserved", step.cmd.Err)
+		}
+	}
+	var ids []string
+	for _, r := range releases {
+		ids = append(ids, r.EntityID)
+	}
+	p.Graceful()
+	return p.refuseNested(ctx, p.cluster, ids)
+}
+
+// Prepare implements [release.Runner].
+func (p *publishJob) Prepare(ctx context.Context, root, script string, reserved *client.ReserveResponse) error {
+	if err := p.runJob(ctx, p.prepareCommand(root, script), jobSpec{reserved: reserved, grace: p.grace}); err != nil {
+		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
+	}
+	return nil
+}
+
+// Publish implements [release.Runner].
+func (p *publishJob) Publish(ctx context.Context, root string, releases []*release.Release, reserved *client.ReserveResponse) error {
+	for _, step := range p.steps(root, releases) {
+		spec, name := jobSpec{reserved: reserved, grace: p.grace}, p.command[0]
+		if slices.ContainsFunc(step.releases, func(r *release.Release) bool { return r.Backport }) {
+			spec.env = []string{"TESD_BACKPORT=1"}
+		}
+		if r := step.releases[0]; len(step.releases) == 1 {
+			spec.change = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}
+			spec.current, name = r.Current, name+" for "+r.String()
+			p.tell("tesd: publishing %s\n", r)
+		}
+		if err := p.runJob(ctx, step.cmd, spec); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	p.late = time.AfterFunc(5*time.Second, func() {
+		p.tell("tesd: still committing reservation %d; trying for %v\n", reserved.Reservation, client.DefaultPatience)
+	})
+	return nil
+}
+
+// explain adds what became of the versions to an error, and how to go on.
+func (p *publishJob) explain(err error) error {
+	e, ok := errors.AsType[*client.ReleaseError](err)
+	if !ok {
+		return checkoutError(err)
+	}
+	advice := fmt.Sprintf("Reservation %d is not released. Run the command again to retry with the same versions.\n"+
+		"Other commits will skip them. To free them if nothing was published: tesd abandon %[1]d --reuse%s", e.Reservation, p.target())
+	switch {
+	case e.Published:
+		p.tell("tesd: the packages are published, but reservation %d is not committed. To finish, run the command again without COMMAND.\n", e.Reservation)
+		return checkoutError(e.Err)
+	case e.Reusable:
+		advice = "Nothing was published, and the versions are free again."
+	case hasCode(e.AbandonErr, client.CodeReservationEnded):
+		advice = "A concurrent run has released these versions. Run the command again to get its tags."
+	}
+	return &codeError{jobExitCode(e.Err), fmt.Sprintf("%v\n%s", e.Err, advice)}
+}

@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/fsm"
+)
+
+// Record returns the command that adds versions that were released elsewhere to the ledger.
+func Record(a *App) *cobra.Command {
+	var (
+		req  client.RecordRequest
+		ref  string
+		tags bool
+	)
+	c := &cobra.Command{
+		Use:   "record <ENTITY | --tags> [VERSION...] [flags]",
+		Short: "Record versions that were released elsewhere",
+		Long: `Marks versions as released, so that they are never allocated again. The highest becomes current,
+and nothing cascades. Versions that are already released or reverted are skipped.
+
+With --tags, it records the release tags of all branches of this checkout, and creates missing
+entities. Use it when you start with tesd, and after a restore.`,
+		Example: `  tesd record api 1.4.2 1.4.3
+  tesd record --tags --dry-run`,
+	}
+	r := a.remoteWrite(c)
+	c.ValidArgsFunction = r.completeEntity()
+	c.Flags().BoolVar(&tags, "tags", false, "record the release tags of this checkout")
+	c.Flags().StringVar(&ref, "ref", "", "the git `commit` or digest of the versions")
+	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be recorded, and change nothing")
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		switch {
+		case tags && (len(args) > 0 || ref != ""):
+			return Usagef("--tags takes neither arguments nor --ref")
+		case tags:
+			return r.recordTags(ctx, req.DryRun)
+		case len(args) < 2:
+			return Usagef("name an entity and its versions, or pass --tags")
+		}
+		if err := fsm.CheckEntityID(args[0]); err != nil {
+			return Usagef("%v", err)
+		}
+		for _, v := range args[1:] {
+			req.Versions = append(req.Versions, client.RecordedVersion{EntityID: args[0], Version: v, Ref: ref})
+		}
+		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
+			return c.Record(ctx, req, key)
+		}, func(p *Page, resp *client.BumpResponse) {
+			recorded, done := resp.Allocated, client.RecordRequest{DryRun: req.DryRun}
+			if len(recorded) == 0 {
+				recorded = resp.Changes
+			}
+			for _, change := range recorded {
+				done.Versions = append(done.Versions, client.RecordedVersion{EntityID: change.EntityID, Version: optional(change.NewVersion), Ref: ref})
+			}
+			p.recorded(done)
+		})
+	})
+}
+
+func (r *remote) recordTags(ctx context.Context, dryRun bool) error {
+	return show(r, func(c *client.Client) (client.RecordRequest, error) {
+		versions, err := release.RecordTags(ctx, r.checkoutOptions(release.Options{}, c, nil), dryRun)
+		return client.RecordRequest{Versions: versions, DryRun: dryRun}, err
+	}, (*Page).recorded)
+}
+
+func (p *Page) recorded(done client.RecordRequest) {
+	if len(done.Versions) == 0 {
+		p.line("Nothing new to record.")
+		return
+	}
+	var rows [][]string
+	for _, v := range done.Versions {
+		rows = append(rows, []string{v.EntityID, v.Version, v.Ref})
+	}
+	p.Table([]string{"ENTITY", "VERSION", "REF"}, rows)
+	verb := "Recorded"
+	if p.gap(); done.DryRun {
+		verb = "Dry run: would record"
+	}
+	p.line("%s %s.", verb, count(len(rows), "version", "versions"))
+}

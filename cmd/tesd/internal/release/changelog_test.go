@@ -1,0 +1,47 @@
+package release
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestChangelogKeepsWhatIsThere(t *testing.T) {
+	e := entry{version: "1.1.0", notes: []note{{headingFeatures, "New\n\n## 9.9.9\n- nested"}}}
+	const section = "## 1.1.0\n\n### Features\n\n- New\n\n  ## 9.9.9\n  - nested\n\n"
+	for name, text := range map[string]string{ // | is where the section goes
+		"Changesets":       "# @h/ui\n\n|## 1.0.0\n\n- Old\n",
+		"release-please":   "# Changelog\n\n|## [1.0.0](https://git.example/v1.1.0) (2026-01-01)\n",
+		"no title":         "|# [1.0.0](https://git.example)\n",
+		"byte-order mark":  "\ufeff|## v1.0.0\n",
+		"Keep a Changelog": "# Changelog\n\n## [Unreleased]\n\n### Added\n\n|## [1.0.0] - 2026-01-01\n",
+		"code":             "# Changelog\n\n```\n## 1.1.0\n```\n\n|## Version 1.0.0",
+		"candidate":        "# Changelog\n\n|## 1.1.0-rc.0\n",
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			fill := func(s string) string { return strings.ReplaceAll(strings.Replace(text, "|", s, 1), "\n", newline) }
+			got := changelog{text: changelog{text: fill("")}.with(e)}
+			if got.text != fill(section) {
+				t.Errorf("%s: got %q, want %q", name, got.text, fill(section))
+			}
+			if got.with(e) != got.text || !slices.Equal(got.notes("1.1.0"), e.notes) {
+				t.Errorf("%s: the entry does not read back from %q", name, got.text)
+			}
+		}
+	}
+}
+
+func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
+	const text = "## 2.0.0\n\nRead the guide.\n\n### Features\n\n* Reworded (abc1234)\n"
+	got := changelog{text: text}.with(entry{version: "2.0.1", replaces: "2.0.0", notes: []note{{headingFeatures, "terse (abc1234)"}}})
+	if want := strings.Replace(text, "2.0.0", "2.0.1", 1); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSharedChangelog(t *testing.T) {
+	got := changelog{"## a 1.0.0\n", "b "}.with(entry{version: "1.0.0"})
+	if want := "## b 1.0.0\n\n## a 1.0.0\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/client/clienttest"
+)
+
+// gitEnviron isolates git from the user's settings.
+func gitEnviron() []string {
+	return []string{
+		"GIT_CONFIG_GLOBAL=" + os.DevNull, "GIT_CONFIG_NOSYSTEM=1", "GIT_TEMPLATE_DIR=",
+		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=maintenance.auto", "GIT_CONFIG_VALUE_0=false",
+		"GIT_AUTHOR_NAME=Ada", "GIT_AUTHOR_EMAIL=ada@example.com", "GIT_COMMITTER_NAME=Ada", "GIT_COMMITTER_EMAIL=ada@example.com",
+	}
+}
+
+// npmCheckout has two independent packages and a dependent. The script $JOB reports its variables, and fails for the
+// package $FAIL.
+const npmCheckout = `
+-- npm/package.json --
+{"private": true, "workspaces": ["p/*"]}
+-- npm/p/core/package.json --
+{"name": "core", "version": "1.0.0"}
+-- npm/p/icons/package.json --
+{"name": "icons", "version": "0.3.0"}
+-- npm/p/app/package.json --
+{"name": "app", "version": "1.0.0", "dependencies": {"core": "^1.0.0"}}
+-- job.sh --
+echo "job ${PWD##*/} $TESD_VERSION rerun=$TESD_RERUN backport=$TESD_BACKPORT"
+[ "${PWD##*/}" != "$FAIL" ] || exit 42
+`
+
+// TestPublish runs the scripts in testdata/publish with real git repositories and a node of their own. Their commands are:
+//
+//	tesd ARGS…                    runs tesd, which must succeed
+//	exits N ARGS…                 runs tesd, which must exit with N
+//	plans 'ID@VERSION…' ARGS…     checks the result of tesd plan
+//	git ARGS…                     runs git
+//	init DIR TAG…                 enters DIR, makes it a repository with one tagged commit, and pushes it to a new origin
+//	clone DIR ARGS…               clones that origin and enters the clone
+//	commit MESSAGE [FILE [TEXT]]  writes FILE and commits everything; \n is a line break
+//	changeset ID SCOPE WORD       commits .changeset/WORD.md with the summary WORD
+//	guide HEADING                 runs the first block of commands below a heading of docs/monorepo.md
+func TestPublish(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip(err)
+	}
+	commands := make(map[string]func(*testscript.TestScript, bool, []string))
+	for name, command := range map[string]func(checkoutScript, ...string){
+		"tesd": checkoutScript.tesd, "exits": checkoutScript.exits, "plans": checkoutScript.plans, "git": checkoutScript.git,
+		"init": checkoutScript.init, "clone": checkoutScript.clone, "commit": checkoutScript.commit, "changeset": checkoutScript.changeset,
+		"guide": checkoutScript.guide,
+	} {
+		commands[name] = func(ts *testscript.TestScript, negated bool, args []string) {
+			if negated {
+				ts.Fatalf("%s cannot be negated", name)
+			}
+			command(checkoutScript{ts}, args...)
+		}
+	}
+	testscript.Run(t, testscript.Params{
+		Dir:           "testdata/publish",
+		Cmds:          commands,
+		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
+		Setup: func(e *testscript.Env) error {
+			e.Vars = append(e.Vars, gitEnviron()...)
+			e.Setenv("TESD_ENDPOINTS", clienttest.New(e.T().(testing.TB)).URL)
+			e.Setenv("TESD_REGISTRY", "ui")
+			e.Setenv("TESD", commandName)
+			e.Setenv("JOB", filepath.Join(e.WorkDir, "job.sh"))
+			e.Setenv("CR", "\r")
+			e.Setenv("BOM", "\ufeff")
+			e.Setenv("GORACE", "atexit_sleep_ms=0")
+			return txtar.Write(txtar.Parse([]byte(npmCheckout)), e.WorkDir)
+		},
+	})
+}
+
+type checkoutScript struct{ *testscript.TestScript }
+
+func (s checkoutScript) tesd(args ...string) { s.Check(s.Exec(commandName, args...)) }
+func (s checkoutScript) git(args ...string)  { s.Check(s.Exec("git", args...)) }
+
+func (s checkoutScript) exits(args ...string) {
+	err := s.Exec(commandName, args[1:]...)
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || strconv.Itoa(exit.ExitCode()) != args[0] {
+		s.Fatalf("got %v, want exit code %s", err, args[0])
+	}
+}
+
+func (s checkoutScript) plans(args ...string) {
+	s.tesd(append([]string{"plan", "-o", "json"}, args[1:]...)...)
+	var plan struct {
+		Releases []struct{ EntityID, NewVersion string }
+	}
+	s.Check(json.Unmarshal([]byte(s.ReadFile("stdout")), &plan))
+	var got []string
+	for _, r := range plan.Releases {
+		got = append(got, r.EntityID+"@"+r.NewVersion)
+	}
+	if strings.Join(got, " ") != args[0] {
+		s.Fatalf("the plan has %v", got)
+	}
+}
+
+func (s checkoutScript) inWork(name string) string { return filepath.Join(s.Getenv("WORK"), name) }
+
+func (s checkoutScript) init(args ...string) {
+	s.Check(s.Chdir(s.inWork(args[0])))
+	s.git("init", "-q", "-b", "main")
+	s.commit("chore: start")
+	for _, tag := range args[1:] {
+		s.git("tag", tag)
+	}
+	s.Setenv("ORIGIN", s.inWork(args[0]+".git"))
+	s.git("clone", "-q", "--bare", ".", s.Getenv("ORIGIN"))
+	s.git("remote", "add", "origin", s.Getenv("ORIGIN"))
+	s.git("config", "push.default", "current")
+}
+
+func (s checkoutScript) clone(args ...string) {
+	s.git(append([]string{"clone", "-q", s.Getenv("ORIGIN"), s.inWork(args[0])}, args[1:]...)...)
+	s.Check(s.Chdir(s.inWork(args[0])))
+}
+
+func (s checkoutScript) commit(args ...string) {
+	unescape := strings.NewReplacer(`\n`, "\n").Replace
+	if len(args) > 1 {
+		name, text := s.MkAbs(args[1]), args[0]
+		if len(args) > 2 {
+			text = args[2]
+		}
+		s.Check(os.MkdirAll(filepath.Dir(name), 0o777))
+		s.Check(os.WriteFile(name, []byte(unescape(text)+"\n"), 0o666))
+	}
+	s.git("add", "-A")
+	s.git("commit", "-q", "--allow-empty", "-m", unescape(args[0]))
+}
+
+func (s checkoutScript) changeset(args ...string) {
+	s.commit(args[2], ".changeset/"+args[2]+".md", fmt.Sprintf("---\n%q: %s\n---\n\n%s", args[0], args[1], args[2]))
+}
+
+func (s checkoutScript) guide(args ...string) {
+	page, err := os.ReadFile("../../docs/monorepo.md")
+	s.Check(err)
+	_, rest, _ := strings.Cut(string(page), "# "+args[0]+"\n")
+	_, rest, _ = strings.Cut(rest, "```sh\n")
+	block, _, found := strings.Cut(rest, "```")
+	if !found {
+		s.Fatalf("the guide has no commands below %q", args[0])
+	}
+	s.Check(s.Exec("sh", "-ec", block))
+}
