@@ -1,53 +1,92 @@
 package cli
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
-	"github.com/tesd/tesd/cmd/tesd/internal/scan"
+	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 )
 
-// Scan returns the command that makes a registry file for a checkout.
+// Scan returns the command that creates a registry file for a checkout.
 func Scan(a *App) *cobra.Command {
-	var update string
+	var (
+		update  string
+		exclude []string
+	)
 	c := &cobra.Command{
 		Use:   "scan [DIR] [flags]",
-		Short: "Make a registry file for a checkout",
-		Long: `Prints a registry file with all packages below DIR, by default the current directory: workspaces
-of npm, pnpm, Yarn, Cargo and uv, Go modules, and single packages. It asks no cluster.
+		Short: "Create a registry file for a checkout",
+		Long: `Prints a registry file with the packages below DIR, by default the current directory: npm, pnpm,
+Yarn, Bun, Cargo, Python and Go. It needs no cluster. Standard error says what is left out, and why.
 
-The id of a package is its name. "files" has the places of its version, also in the ranges of
-other manifests. A range changes only when a new version leaves it. "dependsOn" has the packages
-whose new versions can leave the range that this one accepts: from "minor" means that a patch does
-not. Development dependencies do not count.
+The id of a package is its name, and "files" says where its version is. Packages that share a version
+have a "group". "dependsOn" lists the packages whose new versions can leave a range: from "minor" means
+that a patch does not. Development dependencies do not count. Go modules get their versions from git
+tags, and follow each new version of a local module that they require.
 
-Go modules get their versions from the tags of git, and follow each new version of a module that
-they require. Standard error says what is left out, and why.
-
-With --update, the result goes to FILE, which keeps what you wrote there: entities, fields, comments,
-and "files" that are no manifests or have a description. It deletes nothing from "dependsOn". Where a
-manifest has a range for the same package, this range decides "from".`,
+With --update, the result is merged into FILE. That keeps ids, schemes, comments, other entities and
+fields, and the "files" that are not manifests or have a description. It deletes nothing from
+"dependsOn", but the range in a manifest decides "from".`,
 		Example: `  tesd scan > registry.json
   tesd scan | tesd apply -
   tesd scan --update registry.json`,
 	}
 	c.Flags().StringVar(&update, "update", "", "refresh this registry `file`")
-	return a.Command(c, func(_ context.Context, args []string) error {
+	c.Flags().StringArrayVar(&exclude, "exclude", nil, "skip the directories that match this `pattern`; can be repeated")
+	return a.Command(c, func(ctx context.Context, args []string) error {
 		dir := "."
 		if len(args) > 0 {
 			dir = args[0]
 		}
-		found, err := scan.Scan(dir)
-		for _, note := range found.Notes {
-			a.tell("%s\n", printable(note))
-		}
+		cfg, err := config.Load(dir)
 		if err != nil {
 			return err
 		}
+		cfg.Exclude = append(cfg.Exclude, exclude...)
+		checkout := stamp.Checkout{Dir: dir, Config: cfg, Env: a.Environ}
 		if update != "" {
-			return a.updateRegistry(update, found.Entities)
+			return a.updateRegistry(ctx, checkout, update)
 		}
-		return a.write(registryfile.Format(found.Entities))
+		found, notes, err := stamp.Scan(ctx, checkout, nil)
+		if a.tellScanNotes(notes); err != nil {
+			return err
+		}
+		return a.write(registryfile.Format(found))
 	})
+}
+
+func (a *App) tellScanNotes(notes []string) {
+	for _, note := range notes {
+		a.tell("%s\n", printable(note))
+	}
+}
+
+func (a *App) updateRegistry(ctx context.Context, checkout stamp.Checkout, path string) error {
+	text, err := a.read(path, "registry")
+	if err != nil {
+		return err
+	}
+	updated, notes, err := stamp.Update(ctx, checkout, path, text)
+	a.tellScanNotes(notes)
+	switch {
+	case err != nil:
+		return err
+	case path == "-":
+		return a.write(updated)
+	case bytes.Equal(updated, text):
+		return nil
+	}
+	info, err := os.Stat(path)
+	if err == nil {
+		err = replaceFile(path, updated, info.Mode().Perm())
+	}
+	if err != nil {
+		return fmt.Errorf("writing the registry: %w", err)
+	}
+	return nil
 }

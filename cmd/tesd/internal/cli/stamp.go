@@ -1,110 +1,101 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 )
 
 // Stamp returns the command that writes versions into the files of a checkout.
 func Stamp(a *App) *cobra.Command {
 	var (
-		dir         string
-		reservation uint64
-		check       bool
+		dir string
+		o   stamp.Options
 	)
 	c := &cobra.Command{
 		Use:   "stamp [ENTITY...] [flags]",
 		Short: "Write versions into the files of a checkout",
-		Long: `Writes the current versions into the "files" of all entities, or of each ENTITY. It writes all
-files or none, and keeps their encoding and line ends.
+		Long: `Writes the current versions of all entities, or of each ENTITY, into a checkout. Inside "tesd
+release", it writes the reserved versions. It writes all files or none, keeps their encoding and line
+endings, and never lowers a version that the cluster does not know.
 
-The "pattern" of a file must match once, and its first group is the version. The new version takes
-the place of this group. If there is a "replacement", that takes the place of the whole match, with
-$1 for the new version. A file may be missing unless it is "required".`,
+For a package that "tesd scan" finds, it parses the manifests as they are now. It updates the version,
+the lock files, and each range that the version leaves. A pin of an older version stays.
+
+Other "files" of an entity have a "pattern", which must match once. The version replaces its first
+group. A "replacement" replaces the whole match instead, with $1 for the version; it can change more
+than versions only for an ENTITY or the entity of the release. A file may be missing unless it is
+"required".`,
 		Example: `  tesd stamp
   tesd stamp @harbor/ui --root ~/harbor
   tesd stamp --check
-  tesd release minor @harbor/ui -- sh -c 'tesd stamp --reservation $TESD_RESERVATION && npm publish'`,
+  tesd release minor @harbor/ui -- sh -c 'tesd stamp && npm publish'`,
 	}
 	r := a.remote(c)
 	r.addStale(c)
-	c.Flags().StringVar(&dir, "root", ".", "`dir` where the paths of the files begin")
-	c.Flags().Uint64Var(&reservation, "reservation", 0, "write the versions of the reservation with this `number`, instead of the current ones")
-	c.Flags().BoolVar(&check, "check", false, "change nothing, and exit with 1 if a file is out of date")
+	c.Flags().StringVar(&dir, "root", ".", "root `dir` of the checkout")
+	c.Flags().Uint64Var(&o.Reservation, "reservation", 0, "write the versions of the reservation with this `number`, instead of the current ones")
+	c.Flags().StringVar(&o.ReservationID, "reservation-id", "", "fail unless the reservation has this transaction `id`")
+	c.Flags().BoolVar(&o.Check, "check", false, "change nothing, and exit with 1 if a file is out of date")
 	c.ValidArgsFunction = r.completeEntity()
 	return a.Command(c, func(ctx context.Context, ids []string) error {
 		if err := CheckValue(dir); err != nil {
 			return Usagef("--root %q: %v", dir, err)
 		}
-		if r.given("reservation") && reservation == 0 {
+		if r.given("reservation") && o.Reservation == 0 {
 			return Usagef("--reservation is a number from 1 up")
 		}
-		c, err := r.client()
-		if err != nil {
-			return err
+		if o.Implied = !r.given("reservation"); o.Implied {
+			o.Reservation = r.enclosingReservation()
 		}
-		entities, err := r.versionsToStamp(ctx, c, ids, reservation)
-		if err != nil {
-			return err
+		if o.Reservation == 0 && o.ReservationID != "" {
+			return Usagef("--reservation-id needs --reservation")
 		}
-		run, done := stamp.Write, "written"
-		if check {
-			run, done = stamp.Check, "out of date"
+		if o.Reservation == r.enclosingReservation() {
+			o.Released = strings.Fields(a.Getenv("TESD_ENTITIES"))
 		}
-		result, err := run(dir, entities)
-		if err != nil {
-			return err
-		}
-		for _, path := range result.Missing {
-			a.tell("tesd: %s does not exist, and is not required.\n", printable(path))
-		}
-		err = a.Print(r.format, result, func(p *Page) { p.stamped(result, done) })
-		if err == nil && check && len(result.Changes) > 0 {
-			err = fmt.Errorf("%s out of date", count(len(result.Changes), "version is", "versions are"))
-		}
-		return err
+		o.ReservationID = cmp.Or(o.ReservationID, r.reservationID(o.Reservation))
+		o.IDs, o.Read, o.BeforeWrite = ids, r.freshness(), a.Graceful
+		return r.stamp(ctx, dir, o)
 	})
 }
 
-// versionsToStamp returns the entities with these ids, or all if there are none. Their CurrentVersion is the one to
-// write: with a reservation, only its entities count, and have the reserved versions.
-func (r *remote) versionsToStamp(ctx context.Context, c *client.Client, ids []string, reservation uint64) ([]client.Entity, error) {
-	registry, err := c.Registry(ctx, client.RegistryOptions{}, r.freshness()...)
+func (r *remote) stamp(ctx context.Context, dir string, o stamp.Options) error {
+	c, err := r.client()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	entities, place := registry.Entities, "registry "+registry.RegistryID
-	if reservation != 0 {
-		found, err := c.Reservation(ctx, reservation, r.freshness()...)
-		if err != nil {
-			return nil, err
-		}
-		place = "reservation " + number(reservation)
-		reserved := make(map[string]string)
-		for _, change := range found.Reserved {
-			reserved[change.EntityID] = *change.NewVersion
-		}
-		entities = slices.DeleteFunc(entities, func(e client.Entity) bool { return reserved[e.ID] == "" })
-		for i := range entities {
-			entities[i].CurrentVersion = reserved[entities[i].ID]
-		}
+	cfg, err := config.Load(dir)
+	if err != nil {
+		return err
 	}
-	if len(ids) == 0 {
-		return entities, nil
+	result, err := stamp.Run(ctx, c, stamp.Checkout{Dir: dir, Config: cfg, Env: r.Environ}, o)
+	if _, ok := errors.AsType[*stamp.UnknownError](err); ok {
+		return &codeError{ExitNotFound, err.Error()}
+	} else if err != nil {
+		return err
 	}
-	unknown := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		return slices.ContainsFunc(entities, func(e client.Entity) bool { return e.ID == id })
-	})
-	if len(unknown) > 0 {
-		return nil, &codeError{ExitNotFound, fmt.Sprintf("%s has no %s", place, strings.Join(unknown, ", "))}
+	for _, note := range result.Notes {
+		r.tell("tesd: %s\n", printable(note))
 	}
-	return slices.DeleteFunc(entities, func(e client.Entity) bool { return !slices.Contains(ids, e.ID) }), nil
+	for _, path := range result.Missing {
+		r.tell("tesd: %s does not exist, and is not required.\n", printable(path))
+	}
+	done := "written"
+	if o.Check {
+		done = "out of date"
+	}
+	err = r.Print(r.format, result, func(p *Page) { p.stamped(result, done) })
+	if err == nil && o.Check && len(result.Changes) > 0 {
+		err = fmt.Errorf("%s out of date", count(len(result.Changes), "version is", "versions are"))
+	}
+	return err
 }
 
 func (p *Page) stamped(result stamp.Result, done string) {

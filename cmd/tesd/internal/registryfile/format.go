@@ -28,27 +28,24 @@ func marshal(v any) []byte {
 
 // scanned is an entity without the fields that have their defaults.
 type scanned struct {
-	ID              string           `json:"id"`
-	Type            fsm.EntityType   `json:"type,omitzero"`
-	CurrentVersion  string           `json:"currentVersion"`
-	ParentVersionID string           `json:"parentVersionId,omitzero"`
-	Files           []scannedFile    `json:"files,omitempty"`
-	DependsOn       []fsm.Dependency `json:"dependsOn,omitempty"`
+	ID             string           `json:"id"`
+	Scheme         string           `json:"scheme,omitzero"`
+	CurrentVersion string           `json:"currentVersion"`
+	Group          *string          `json:"group,omitzero"`
+	Files          []scannedFile    `json:"files,omitempty"`
+	DependsOn      []fsm.Dependency `json:"dependsOn,omitempty"`
 }
 
 type scannedFile struct {
-	Path    string `json:"path"`
-	Pattern string `json:"pattern"`
-	From    string `json:"from,omitzero"`
+	Path     string `json:"path"`
+	Pattern  string `json:"pattern"`
+	Required bool   `json:"required,omitzero"`
 }
 
 func scannedOf(e *fsm.Entity) scanned {
-	s := scanned{ID: e.ID, CurrentVersion: e.CurrentVersion, ParentVersionID: e.ParentVersionID, DependsOn: e.DependsOn}
-	if e.Type != fsm.TypeComponent {
-		s.Type = e.Type
-	}
+	s := scanned{ID: e.ID, CurrentVersion: e.CurrentVersion, Scheme: e.Scheme, Group: e.Group, DependsOn: e.DependsOn}
 	for _, f := range e.Files {
-		s.Files = append(s.Files, scannedFile{f.Path, f.Pattern, f.From})
+		s.Files = append(s.Files, scannedFile{f.Path, f.Pattern, f.Required})
 	}
 	return s
 }

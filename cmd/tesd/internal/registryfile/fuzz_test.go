@@ -37,7 +37,7 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		added := []fsm.Entity{{ID: "added-by-merge", CurrentVersion: "1.0.0"}}
-		if merged, _, err := Merge([]byte(text), added, func(string) bool { return false }); err == nil {
+		if merged, _, err := Merge([]byte(text), added, func(string, fsm.File) bool { return false }); err == nil {
 			after, report := Read(merged)
 			if len(after) != len(entities)+1 || !cmp.Equal(entities, after[:len(entities)]) {
 				t.Fatalf("the merge changed other entities (%v):\n%s", report.Err(), merged)

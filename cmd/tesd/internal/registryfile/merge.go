@@ -1,6 +1,7 @@
 package registryfile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 )
 
 // Merge updates a registry file with the packages found in a checkout, and changes only what differs. The notes name
-// entities and dependencies that the checkout no longer has.
-func Merge(text []byte, found []fsm.Entity, isManifest func(path string) bool) (updated []byte, notes []string, err error) {
+// entities and dependencies that the checkout no longer has. Only files that isScanned reports are removed.
+func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File) bool) (updated []byte, notes []string, err error) {
 	var f file
 	old, report := f.registry(text)
 	if err := report.Err(fsm.FindingEmpty, fsm.FindingMissingParent, fsm.FindingDependency); err != nil {
@@ -25,9 +26,6 @@ func Merge(text []byte, found []fsm.Entity, isManifest func(path string) bool) (
 	if alias := aliasIn(document); alias != nil {
 		return nil, nil, fmt.Errorf("line %d: an alias such as *%s may be shared, so an update cannot change it; replace it with its value", alias.Line, alias.Value)
 	}
-	isScanned := func(f fsm.File) bool { // as opposed to written by hand
-		return isManifest(f.Path) && f == fsm.File{Path: f.Path, Pattern: f.Pattern, From: f.From}
-	}
 	list := document.Content[0]
 	if list.Kind == yaml.MappingNode {
 		list = member(list, "entities")
@@ -38,11 +36,18 @@ func Merge(text []byte, found []fsm.Entity, isManifest func(path string) bool) (
 		byID[old[i].ID] = i
 	}
 	isPackage := make(map[string]bool, len(found))
-	for i := range found {
-		isPackage[found[i].ID] = true
+	groups := make(map[string]*string) // the name that each group already has in the file
+	for _, e := range found {
+		isPackage[e.ID] = true
+		if i, known := byID[e.ID]; known && e.Group != nil && old[i].Group != nil && *old[i].Group != "" {
+			groups[*e.Group] = old[i].Group
+		}
 	}
 	for i := range found {
-		e := &found[i]
+		e := new(found[i])
+		if e.Group != nil {
+			e.Group = cmp.Or(groups[*e.Group], e.Group)
+		}
 		place, known := byID[e.ID]
 		if !known {
 			list.Content = append(list.Content, newNode(scannedOf(e), 2))
@@ -55,9 +60,16 @@ func Merge(text []byte, found []fsm.Entity, isManifest func(path string) bool) (
 				version.Value, changed = e.CurrentVersion, true
 			}
 		}
+		if was.Group == nil && e.Group != nil {
+			setText(node, "group", *e.Group)
+			changed = true
+		} else if was.Group != nil && *was.Group != "" && e.Group == nil {
+			notes = append(notes, e.ID+` has a group only here; set it to "" unless you added it`)
+		}
 		files := updateList(node, "files", was.Files, e.Files,
-			func(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern }, isScanned,
-			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.From} })
+			func(a, b fsm.File) bool { return a.Path == b.Path && a.Pattern == b.Pattern },
+			func(f fsm.File) bool { return isScanned(e.ID, f) },
+			func(f fsm.File) any { return scannedFile{f.Path, f.Pattern, f.Required} })
 		needs := updateList(node, "dependsOn", was.DependsOn, e.DependsOn,
 			func(a, b fsm.Dependency) bool { return a.ID == b.ID }, func(fsm.Dependency) bool { return false },
 			func(d fsm.Dependency) any { return d })
@@ -73,8 +85,8 @@ func Merge(text []byte, found []fsm.Entity, isManifest func(path string) bool) (
 		changed = changed || files || needs
 	}
 	for i := range old {
-		if !isPackage[old[i].ID] && slices.ContainsFunc(old[i].Files, isScanned) {
-			notes = append(notes, old[i].ID+" is no package of the checkout any more; delete it unless you need it")
+		if !isPackage[old[i].ID] && slices.ContainsFunc(old[i].Files, func(f fsm.File) bool { return isScanned(old[i].ID, f) }) {
+			notes = append(notes, old[i].ID+" is no longer a package of the checkout; delete it unless you need it")
 		}
 	}
 	if !changed {
@@ -87,8 +99,8 @@ func Merge(text []byte, found []fsm.Entity, isManifest func(path string) bool) (
 	return updated, notes, err
 }
 
-// updateList brings a list of an entity up to date. It removes elements that are ours and were not found again, and adds
-// new ones. It returns whether there were any.
+// updateList adds the new elements to a list of an entity, and removes those of ours that were not found again. It
+// reports whether the list changed.
 func updateList[T any](entity *yaml.Node, name string, old, found []T, same func(a, b T) bool, ours func(T) bool, write func(T) any) bool {
 	has := func(all []T, one T) bool {
 		return slices.ContainsFunc(all, func(other T) bool { return same(one, other) })
@@ -125,7 +137,7 @@ func member(object *yaml.Node, name string) *yaml.Node {
 	return nil
 }
 
-// setText sets a text in an object.
+// setText sets a string in an object.
 func setText(object *yaml.Node, name, text string) {
 	if known := member(object, name); known != nil {
 		known.Value = text
@@ -157,7 +169,7 @@ func newNode(v any, depth int) *yaml.Node {
 	return document.Content[0]
 }
 
-// likeYAML removes the quotes of texts that need none, and the brackets down to a depth. A version keeps its quotes.
+// likeYAML removes the quotes of strings that need none, and the brackets down to a depth. A version keeps its quotes.
 func likeYAML(n *yaml.Node, depth int) {
 	if depth > 0 || n.Kind == yaml.ScalarNode {
 		n.Style = 0

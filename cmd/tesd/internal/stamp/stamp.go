@@ -1,212 +1,238 @@
-// Package stamp writes the versions of entities into the files of a checkout: into all of them, or into none.
+// Package stamp connects a registry to a checkout. [Scan] turns packages into entities, and [Run] writes the versions
+// of entities back: through the parsers of package workspace, and through the patterns in their files for the rest.
 //
-//	stamp.go  which files have which versions, and the steps in their order
-//	text.go   finds a version in the text of a file, and replaces it
-//	write.go  replaces the files
-//	unix.go   keeps two runs apart, and the owner of a file
+// The registry is not trusted: other teams can write to it. SECURITY.md states what its content can change.
 package stamp
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
+	"maps"
+	"slices"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
 )
 
-// Result is what a run has found, and written unless it was a check.
-type Result struct {
-	Places  int      `json:"places"`  // how many there are, also those that are up to date
-	Changes []Change `json:"changes"` // the places that are not
-	Missing []string `json:"missing"` // files that do not exist, and need not
+// A Checkout is a directory with its settings.
+type Checkout struct {
+	Dir    string
+	Config *config.Config
+	Env    []string // for git
 }
 
-// Change is a place in a file that had another version.
-type Change struct {
-	Path       string `json:"path"`
-	Line       int    `json:"line"`
-	EntityID   string `json:"entityId"`
-	OldVersion string `json:"oldVersion"`
-	NewVersion string `json:"newVersion"`
-}
-
-// Check returns what Write would do.
-func Check(dir string, entities []client.Entity) (Result, error) {
-	c, err := open(dir)
-	if err != nil {
-		return Result{}, err
-	}
-	defer c.root.Close()
-	return c.plan(entities)
-}
-
-// Write writes the CurrentVersion of all entities into their Files below dir. It writes all new files before it replaces
-// the first one, so what can fail does so while nothing has changed. If it is killed, each file is old or new, and the
-// next run does the rest.
-func Write(dir string, entities []client.Entity) (Result, error) {
-	c, err := open(dir)
-	if err != nil {
-		return Result{}, err
-	}
-	defer c.root.Close()
-	defer c.lock()()
-	defer c.removeNew()
-	found, err := c.plan(entities)
-	if err == nil {
-		err = c.writeNew()
-	}
-	if err != nil {
-		return found, fmt.Errorf("no file was changed\n%w", err)
-	}
-	return found, c.replace()
-}
-
-// checkout is the directory that the paths of files begin at.
-type checkout struct {
-	root  *os.Root
-	dir   string // of root, without links
-	files []*file
-}
-
-// file is a file that has the versions of one or more entities.
-type file struct {
-	name   string // below the root, without links
-	info   fs.FileInfo
-	old    []byte
-	new    []byte // the same as old if all versions are up to date
-	text   text
-	places []place
-}
-
-// place is where a file has the version of an entity.
-type place struct {
-	client.File
-	entity, version string
-}
-
-// keeps reports whether the new version is too near to the old one to be written.
-func (p *place) keeps(old string) bool {
-	from, err := fsm.ParseScope(p.From)
-	was, err2 := fsm.ParseVersion(old)
-	now, err3 := fsm.ParseVersion(p.version)
-	was.Pre = ""                                                         // a range that begins with a pre-release goes on after it
-	return errors.Join(err, err2, err3) == nil && was.StepTo(now) > from // a smaller step has a higher number
-}
-
-// fault returns an error about a place. The line is 0 if there is none.
-func (p *place) fault(line int, format string, args ...any) error {
-	at := p.Path
-	if line > 0 {
-		at = fmt.Sprintf("%s:%d", at, line)
-	}
-	return fmt.Errorf("%s: %s: pattern %s %s", at, p.entity, p.Pattern, fmt.Sprintf(format, args...))
-}
-
-func open(dir string) (*checkout, error) {
-	dir, err := filepath.Abs(dir)
-	if err == nil {
-		dir, err = filepath.EvalSymlinks(dir)
-	}
-	if err != nil {
-		return nil, err
-	}
-	root, err := os.OpenRoot(dir)
-	return &checkout{root: root, dir: dir}, err
-}
-
-// plan puts the versions into the texts of the files, and returns all faults at once.
-func (c *checkout) plan(entities []client.Entity) (Result, error) {
-	r := Result{Changes: []Change{}, Missing: []string{}}
-	var faults []error
-	byName := make(map[string]*file)
+// load reads the packages of the checkout, and keeps apart those that have separate entities.
+func (c Checkout) load(dir *manifest.Dir, entities []*entity) (*workspace.Workspace, error) {
+	opts := c.Config.Workspace()
+	opts.KnownIDs = make(map[string]bool, len(entities))
 	for _, e := range entities {
-		for _, f := range e.Files {
-			name, err := c.resolve(f.Path)
-			if errors.Is(err, fs.ErrNotExist) && !f.Required {
-				r.Missing = append(r.Missing, f.Path)
-				continue
-			}
-			if err == nil && byName[name] == nil {
-				byName[name], err = c.read(name)
-			}
-			if err != nil {
-				faults = append(faults, fmt.Errorf("%s: %s: %w", f.Path, e.ID, err))
-				continue
-			}
-			byName[name].places = append(byName[name].places, place{f, e.ID, e.CurrentVersion})
-			r.Places++
-		}
+		opts.KnownIDs[e.ID] = true
 	}
-	if r.Places == 0 && len(r.Missing) > 0 {
-		faults = append(faults, fmt.Errorf("%s has none of the files; is it the root?", c.dir))
-	}
-	for _, f := range c.files {
-		changes, err := f.stamp()
-		r.Changes = append(r.Changes, changes...)
-		faults = append(faults, err)
-	}
-	return r, errors.Join(faults...)
+	return workspace.LoadDir(dir, opts)
 }
 
-// resolve returns the name of a file below the root, without links. Two paths can lead to one file.
-func (c *checkout) resolve(path string) (string, error) {
-	target, err := filepath.EvalSymlinks(filepath.Join(c.dir, filepath.FromSlash(path)))
+// Options select what [Run] writes.
+type Options struct {
+	IDs           []string // empty for all entities, or all of the reservation
+	Reservation   uint64   // 0 for the current versions
+	ReservationID string   // the identity that the reservation must have, if known
+	Implied       bool     // the caller did not ask for the reservation, so IDs can name other entities too
+	Released      []string // the entities that the enclosing release names
+	Check         bool     // write nothing
+	Read          []client.ReadOption
+	BeforeWrite   func()
+}
+
+// Result is what a run has written, or would write.
+type Result struct {
+	Places  int                `json:"places"`  // versions and ranges examined
+	Changes []workspace.Change `json:"changes"` // those that were out of date
+	Missing []string           `json:"missing"` // optional files that do not exist
+	Notes   []string           `json:"-"`
+}
+
+// A stamper holds the state of one run.
+type stamper struct {
+	Options
+	client    *client.Client
+	dir       *manifest.Dir
+	entities  []*entity
+	byPath    map[string][]*entity // the entities that have each file
+	workspace *workspace.Workspace
+	bound     map[*workspace.Package]*entity
+	result    Result
+}
+
+// Run writes versions from the registry into the checkout: all of them or none. If it is killed, each file is either
+// old or new, and the next run does the rest.
+func Run(ctx context.Context, c *client.Client, checkout Checkout, o Options) (Result, error) {
+	dir, err := manifest.Open(checkout.Dir)
 	if err != nil {
-		if failed, ok := errors.AsType[*fs.PathError](err); ok {
-			err = failed.Err // without the absolute path
-		}
-		return "", err
+		return Result{}, err
 	}
-	name, err := filepath.Rel(c.dir, target)
-	if err != nil || !filepath.IsLocal(name) {
-		return "", errors.New("leads out of the root")
+	if !o.Check {
+		defer dir.Lock()()
 	}
-	return name, nil
+	s := &stamper{Options: o, client: c, dir: dir, result: Result{Changes: []workspace.Change{}, Missing: []string{}}}
+	if err := s.selectEntities(ctx); err != nil {
+		return Result{}, err
+	}
+	edits, err := s.plan(ctx, checkout)
+	switch {
+	case o.Check:
+		return s.result, err
+	case err != nil:
+		return s.result, fmt.Errorf("no file was changed\n%w", err)
+	case o.BeforeWrite != nil:
+		o.BeforeWrite()
+	}
+	return s.result, dir.Write(edits)
 }
 
-func (c *checkout) read(name string) (*file, error) {
-	info, err := c.root.Stat(name)
+func (s *stamper) note(format string, args ...any) {
+	s.result.Notes = append(s.result.Notes, fmt.Sprintf(format, args...))
+}
+
+func (s *stamper) plan(ctx context.Context, checkout Checkout) (_ []manifest.Edit, err error) {
+	if s.workspace, err = checkout.load(s.dir, s.entities); err != nil {
+		return nil, err
+	}
+	s.bound, s.byPath = bind(s.workspace, s.entities), indexFiles(s.entities)
+	versions, err := s.packageVersions(ctx, checkout)
 	if err != nil {
 		return nil, err
 	}
-	if !info.Mode().IsRegular() { // to read a pipe could take forever
-		return nil, errors.New("is not a regular file")
-	}
-	old, err := c.root.ReadFile(name)
+	edits, err := s.workspace.Edit(versions, workspace.EditOptions{})
 	if err != nil {
 		return nil, err
 	}
-	f := &file{name: name, info: info, old: old}
-	if f.text, err = decode(old); err != nil {
-		return nil, err
+	s.result.Places = edits.Checked
+	for _, c := range edits.Changes {
+		if e := s.bound[s.workspace.Package(c.EntityID)]; e != nil {
+			c.EntityID = e.ID
+		}
+		s.result.Changes = append(s.result.Changes, c)
 	}
-	c.files = append(c.files, f)
-	return f, nil
+	s.result.Notes = append(s.result.Notes, edits.Notes...)
+	files, err := s.applyPatterns(ctx, edits)
+	s.sortChanges()
+	return files, err
 }
 
-// stamp puts the versions of all places into the text of a file.
-func (f *file) stamp() (changes []Change, err error) {
-	var faults []error
-	for i := range f.places {
-		p := &f.places[i]
-		old, line, err := f.text.set(p)
-		if err != nil {
-			faults = append(faults, err)
-		} else if old != p.version {
-			changes = append(changes, Change{p.Path, line, p.entity, old, p.version})
+// sortChanges lists the changes file by file, in the order in which the entities name the files.
+func (s *stamper) sortChanges() {
+	rank := make(map[string]int)
+	rankOf := func(path string) int {
+		name, _, _ := s.dir.Resolve(path)
+		if rank[name] == 0 {
+			rank[name] = len(rank) + 1
+		}
+		return rank[name]
+	}
+	for _, e := range s.entities {
+		for i := 0; e.selected && i < len(e.Files); i++ {
+			rankOf(e.Files[i].Path)
 		}
 	}
-	if len(faults) > 0 {
-		return nil, errors.Join(faults...)
+	for _, c := range s.result.Changes {
+		rank[c.Path] = rankOf(c.Path)
 	}
-	for _, p := range f.places {
-		if err := f.text.check(p); err != nil {
-			faults = append(faults, err)
+	slices.SortStableFunc(s.result.Changes, func(a, b workspace.Change) int {
+		return cmp.Or(rank[a.Path]-rank[b.Path], cmp.Compare(a.EntityID, b.EntityID))
+	})
+}
+
+// packageVersions returns the versions to write, by the ID of the package.
+func (s *stamper) packageVersions(ctx context.Context, checkout Checkout) (map[string]string, error) {
+	versions := make(map[string]string)
+	for p, e := range s.bound {
+		if e.selected {
+			versions[p.ID] = e.version
 		}
 	}
-	f.new, err = f.text.encode()
-	return changes, errors.Join(append(faults, err)...)
+	if len(versions) == 0 {
+		return nil, nil
+	}
+	for _, err := range s.workspace.Errors {
+		s.note("%v", err)
+	}
+	if err := s.catchUp(ctx, versions); err != nil {
+		return nil, err
+	}
+	shared := make(map[manifest.Span]bool)
+	for id := range versions {
+		for _, at := range s.workspace.Package(id).Locations() {
+			shared[at] = true
+		}
+	}
+	for p, e := range s.bound {
+		if slices.ContainsFunc(p.Locations(), func(at manifest.Span) bool { return shared[at] }) {
+			versions[p.ID] = e.version
+		}
+	}
+	errs := []error{s.applyTags(ctx, checkout, versions)}
+	for _, id := range slices.Sorted(maps.Keys(versions)) {
+		if p := s.workspace.Package(id); !p.TagsOnly {
+			errs = append(errs, s.checkLowering(ctx, s.bound[p], p.Position, p.Version, p.Parse))
+		}
+	}
+	return versions, errors.Join(errs...)
+}
+
+// applyTags tells the packages without a version in their files which release precedes the new one. It drops those that
+// do not move, so that a requirement on an earlier release remains a pin.
+func (s *stamper) applyTags(ctx context.Context, checkout Checkout, versions map[string]string) error {
+	tags, _, err := readTags(ctx, checkout, s.workspace)
+	followed := make(map[string]bool)
+	for _, e := range s.entities {
+		for _, d := range e.DependsOn {
+			followed[d.ID] = followed[d.ID] || d.From != version.Major.String()
+		}
+	}
+	for id, v := range versions {
+		p := s.workspace.Package(id)
+		i, tagged := slices.BinarySearchFunc(tags[p], p.Parse(v), version.Version.Compare)
+		if i > 0 {
+			p.Released = tags[p][i-1].String()
+		}
+		unreleased := v == "0.0.0" // earlier scans gave this even to a module that ends in /v2
+		if p.TagsOnly && (unreleased || v == p.Version || tagged && !followed[s.bound[p].ID]) {
+			delete(versions, id)
+		}
+	}
+	return err
+}
+
+// catchUp handles a reserved package whose previous release was made from another checkout. That release may have
+// moved a range, which this one must not move back.
+func (s *stamper) catchUp(ctx context.Context, versions map[string]string) error {
+	var behind []*workspace.Package
+	for _, p := range s.workspace.Packages {
+		e := s.bound[p]
+		if e == nil || !e.selected || !e.reserved || p.Parse(e.version).Compare(p.Parse(e.CurrentVersion)) < 0 { // a hotfix
+			continue
+		}
+		if p.Parse(p.Version).Compare(p.Parse(e.CurrentVersion)) < 0 {
+			behind = append(behind, p)
+		}
+	}
+	for i := 0; i < len(behind); i++ {
+		for _, d := range behind[i].Dependencies {
+			if e := s.bound[d.On]; e != nil && versions[d.On.ID] == "" && leaves(d, e.version) {
+				s.note("%s %s is written too, because %s depends on it and this checkout lacks that release", e.ID, e.version, behind[i].ID)
+				versions[d.On.ID], behind = e.version, append(behind, d.On)
+			}
+		}
+	}
+	return s.checkEarlierReservations(ctx)
+}
+
+// leaves reports whether v is a newer version that makes the dependent follow.
+func leaves(d *workspace.Dependency, v string) bool {
+	return d.Kind != workspace.Dev && d.On.Parse(v).Compare(d.On.Parse(d.On.Version)) > 0 && d.Tied() && !d.Accepts(v)
 }

@@ -32,9 +32,6 @@ type EditOptions struct {
 	// Raise also moves a range that accepts the new version, if the version of its own package changes too: that
 	// release may rely on the new version. Peer dependencies and lists of alternatives stay.
 	Raise bool
-
-	// Extra are replacements to make in the same pass.
-	Extra []manifest.Replacement
 }
 
 // Edits is the result of [Workspace.Edit].
@@ -42,9 +39,7 @@ type Edits struct {
 	Files   []FileEdit
 	Changes []Change
 	Notes   []string
-
-	// Checked has the ID of the package for each version and range that was examined, whether or not it changed.
-	Checked map[manifest.Span]string
+	Checked int // number of versions and ranges examined, whether or not they changed
 }
 
 // A Change is a version or a range that an edit replaces.
@@ -61,7 +56,7 @@ type Change struct {
 func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, error) {
 	e := &editor{
 		Workspace:    w,
-		result:       Edits{Checked: make(map[manifest.Span]string)},
+		checked:      make(map[manifest.Span]bool),
 		versions:     versions,
 		moved:        make(map[*member]string),
 		texts:        make(map[manifest.Span]string),
@@ -87,9 +82,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		}
 	}
 	e.updateLocks()
-	for _, r := range opts.Extra {
-		e.replacements[r.File] = append(e.replacements[r.File], r)
-	}
+	e.result.Checked = len(e.checked)
 	for _, f := range slices.SortedFunc(maps.Keys(e.replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) }) {
 		e.apply(f)
 	}
@@ -104,6 +97,7 @@ type editor struct {
 	*Workspace
 	result       Edits
 	errs         []error
+	checked      map[manifest.Span]bool
 	versions     map[string]string
 	moved        map[*member]string       // new versions that differ, as the member spells them
 	texts        map[manifest.Span]string // new text of each replaced span
@@ -113,7 +107,7 @@ type editor struct {
 
 // replace records that a span which refers to p must have the given text.
 func (e *editor) replace(at manifest.Span, text string, p *Package) {
-	e.result.Checked[at] = p.ID
+	e.checked[at] = true
 	if text == at.Text || text == e.texts[at] {
 		return
 	}
@@ -146,7 +140,7 @@ func (e *editor) setVersions() {
 				case at.highest && p.Parse(text).Compare(p.Parse(other.text)) > 0:
 					claims[at.Span] = claim{p, text}
 				case !at.highest && text != other.text:
-					e.errs = append(e.errs, at.Errorf("%s and %s share this version, but would have %s and %s; put them in one group", other.pkg.ID, p.ID, other.text, text))
+					e.errs = append(e.errs, at.Errorf("%s and %s share this version, but would have %s and %s; they must be in one group, which \"tesd scan --update\" adds", other.pkg.ID, p.ID, other.text, text))
 				}
 			}
 		}
@@ -201,7 +195,7 @@ func (e *editor) moveRange(d *Dependency, raise bool) {
 	if v == "" || d.remote || d.implicit || d.Range == "" || !d.linked && !d.acceptsCurrent() {
 		return
 	}
-	e.result.Checked[d.at] = d.On.ID
+	e.checked[d.at] = true
 	old, v := d.spell(d.On.Version), d.spell(v)
 	accepted := d.syntax.accepts(d.Range, v)
 	if accepted {
@@ -237,7 +231,7 @@ func (e *editor) writeFirst(f *manifest.File, m *member) {
 
 // updateLocks updates the lock files of the workspaces that have or need a package.
 func (e *editor) updateLocks() {
-	if len(e.texts) == 0 {
+	if len(e.texts) == 0 && len(e.moved) == 0 {
 		return
 	}
 	for _, ecosystem := range ecosystems() {

@@ -39,8 +39,17 @@ func (golang) spell(m *member, v string) (string, error) {
 	return v, nil
 }
 
-// updateLock does nothing: go.sum has no checksums of local modules.
-func (golang) updateLock(*editor, string, []*member) {}
+// updateLock notes the requirements that stay because go.sum would need the checksum of an unpublished version.
+func (golang) updateLock(e *editor, _ string, members []*member) {
+	for _, m := range members {
+		for _, d := range m.requires {
+			if v := e.moved[d.to]; v != "" && d.remote && d.Kind != Dev && m.pkg != nil && !m.private {
+				note := d.at.Errorf("no replace directive makes this requirement local; after the push, run \"go get %s@v%s\"", d.name, v)
+				e.result.Notes = append(e.result.Notes, note.Error())
+			}
+		}
+	}
+}
 
 // GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the repository.
 func GoTagPrefix(name, dir string) string {
@@ -104,9 +113,10 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 	}
 	m := l.add(dir, dir, f, nil)
 	m.name, m.at = mod.Module.Mod.Path, f.Span(mod.Module.Syntax.Start.Byte, mod.Module.Syntax.End.Byte)
-	_, major, _ := module.SplitPathVersion(m.name)
+	prefix, major, _ := module.SplitPathVersion(m.name)
+	fixture := auxiliary(dir) && !l.wanted[dir] && !strings.HasSuffix(prefix, "/"+dir) // nobody can import it
 	m.version = cmp.Or(module.PathMajorPrefix(major), "v0")[1:] + ".0.0"
-	m.tagsOnly, m.outside, m.private = true, outside, auxiliary(dir)
+	m.tagsOnly, m.outside, m.private = true, outside || fixture, auxiliary(dir)
 	for _, r := range mod.Retract {
 		m.retracted = append(m.retracted, [2]string{r.Low, r.High})
 	}

@@ -65,11 +65,21 @@ type loader struct {
 	covered   map[string]bool                       // its packages and workspaces, below which only declared members count
 	wanted    map[string]bool                       // directories that the configuration names as packages
 	sources   map[string]map[string]*manifest.Value // cache of uvSources
+	minor     []string                              // notes about private members, tests and examples
 	failed    map[string]bool                       // files that have been reported
 }
 
 func (l *loader) note(at manifest.Span, format string, args ...any) {
 	l.Notes = append(l.Notes, at.Errorf(format, args...).Error())
+}
+
+// leaveOut notes why a member is not released.
+func (l *loader) leaveOut(m *member, format string, args ...any) {
+	if m.private || auxiliary(m.dir) {
+		l.minor = append(l.minor, m.at.Errorf(format, args...).Error())
+	} else {
+		l.note(m.at, format, args...)
+	}
 }
 
 func (l *loader) fail(at manifest.Span, format string, args ...any) {
@@ -189,7 +199,6 @@ func (l *loader) resolve() {
 
 // suggest notes what to add to tesd.yaml for packages that were seen but not read.
 func (l *loader) suggest() {
-	const limit = 5
 	var notes []string
 	used := make(map[string]bool)
 	for _, m := range l.members {
@@ -213,16 +222,25 @@ func (l *loader) suggest() {
 		for key := range strings.FieldsSeq(versionKey(path.Base(name))) {
 			if at, err := root.File.Lookup(key); err == nil && !strings.Contains(at.Text, "$") {
 				id := cmp.Or(root.Str("name"), root.Str("project", "artifactId"), filepath.Base(filepath.Join(l.dir.Path, dir)))
+				if p := l.byID[id]; p != nil && p.Dir != dir {
+					id += "-" + path.Base(dir)
+				}
 				notes = append(notes, fmt.Sprintf("%s: to release this version, add to tesd.yaml: packages: {%q: {dir: %s, files: [{path: %s, key: %s}]}}",
 					at.Position(), id, dir, name, key))
 				break
 			}
 		}
 	}
-	if len(notes) > 4*limit {
-		notes = append(notes[:limit], fmt.Sprintf("%d more manifests are left out in the same way", len(notes)-limit))
+	l.Notes = slices.Concat(l.Notes, abridge(l.minor), abridge(notes))
+}
+
+// abridge shortens a long list of notes. Some workspaces have hundreds of test fixtures.
+func abridge(notes []string) []string {
+	const limit = 12
+	if len(notes) <= limit {
+		return notes
 	}
-	l.Notes = append(l.Notes, notes...)
+	return append(notes[:limit/2], fmt.Sprintf("%d more packages are left out for similar reasons", len(notes)-limit/2))
 }
 
 // versionKey returns the keys, separated by spaces, that can have the version in a manifest that no ecosystem reads.

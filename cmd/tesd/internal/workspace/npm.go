@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"deps.dev/util/semver"
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
@@ -163,16 +162,11 @@ func (l *loader) resolveNPM() {
 			switch {
 			case d.linked && (d.Range == "^" || d.Range == "~"):
 				d.implicit = true
-			case d.linked && (d.Range == "*" || d.Range == "" || !isNPMRange(d.Range)): // or a path from the root
+			case d.linked && (d.Range == "*" || d.Range == "" || npmSyntax.constraint(d.Range) == nil): // or a path from the root
 				d.implicit, d.Range = true, ""
 			case !d.linked:
-				d.remote = d.remote || !isNPMRange(d.Range) || l.pnpmDownloads(m, d)
+				d.remote = d.remote || npmSyntax.constraint(d.Range) == nil || l.pnpmDownloads(m, d)
 			}
 		}
 	}
-}
-
-func isNPMRange(text string) bool {
-	_, err := semver.NPM.ParseConstraint(text)
-	return err == nil
 }

@@ -21,6 +21,9 @@ import (
 type Options struct {
 	Exclude  []string                  // patterns of directories
 	Packages map[string]PackageOptions // by ID
+
+	// KnownIDs are in use already. If "cargo/x" is, that crate stays apart from an npm package x with the same version.
+	KnownIDs map[string]bool
 }
 
 // PackageOptions add to the package in Dir, or without Dir to the package whose name is the ID. If there is no such

@@ -24,7 +24,7 @@ func (l *loader) assemble(opts Options) {
 	}
 	for _, id := range ids {
 		for _, m := range l.withoutDuplicates(namesakes[id]) {
-			l.addPackage(id, m)
+			l.addPackage(id, m, opts)
 		}
 	}
 	slices.SortFunc(l.Packages, func(a, b *Package) int { return strings.Compare(a.ID, b.ID) })
@@ -61,15 +61,15 @@ func (l *loader) releasable(m *member, schemeName string) bool {
 	switch invalid = cmp.Or(fsm.CheckEntityID(cmp.Or(m.id, m.name)), invalid); {
 	case m.name == "" && m.dir == m.root && m.version == "": // only a workspace, or settings of tools
 	case m.skip != "":
-		l.note(m.at, "%s", m.skip)
+		l.leaveOut(m, "%s", m.skip)
 	case m.name == "":
-		l.note(m.at, "the package has no name, so it is left out")
+		l.leaveOut(m, "the package has no name, so it is left out")
 	case m.version == "" && m.private:
-		l.note(m.at, "%s has no version, so it is left out", m.name)
+		l.leaveOut(m, "%s has no version, so it is left out", m.name)
 	case m.version == "":
-		l.note(m.at, "%s has no version, so it is left out; to release it by tags, add to tesd.yaml: packages: {%[1]q: {dir: %s}}", m.name, m.dir)
+		l.leaveOut(m, "%s has no version, so it is left out; to release it by tags, add to tesd.yaml: packages: {%[1]q: {dir: %s}}", m.name, m.dir)
 	case invalid != nil:
-		l.note(m.at, "%s is left out: %v", m.name, invalid)
+		l.leaveOut(m, "%s is left out: %v", m.name, invalid)
 	default:
 		return true
 	}
@@ -77,17 +77,19 @@ func (l *loader) releasable(m *member, schemeName string) bool {
 }
 
 // withoutDuplicates returns at most one member for each ecosystem, out of members that have the same ID. Configured
-// members come first, then public ones.
+// members come first, then public ones, and among these tests and examples last.
 func (l *loader) withoutDuplicates(namesakes []*member) (unique []*member) {
-	rank := func(m *member) int { return slices.Index([]bool{m.id != "", !m.private, true}, true) }
+	rank := func(m *member) int {
+		return slices.Index([]bool{m.id != "", !m.private && !auxiliary(m.dir), !m.private, true}, true)
+	}
 	slices.SortStableFunc(namesakes, func(a, b *member) int { return rank(a) - rank(b) })
 	for _, m := range namesakes {
 		i := slices.IndexFunc(namesakes, func(other *member) bool { return other != m && other.ecosystem == m.ecosystem })
 		switch {
 		case i < 0 || rank(m) < rank(namesakes[i]):
 			unique = append(unique, m)
-		case m.private || rank(m) > rank(namesakes[i]):
-			l.note(m.at, "%s is left out, because %s has the same name", m.name, namesakes[i].at.Position())
+		case m.private || auxiliary(m.dir) || rank(m) > rank(namesakes[i]):
+			l.leaveOut(m, "%s is left out, because %s has the same name", m.name, namesakes[i].at.Position())
 		default:
 			l.fail(m.at, "the name %s is duplicated in %s; to leave this one out, add to tesd.yaml: exclude: [%q]", m.name, namesakes[i].at.Position(), m.dir)
 		}
@@ -96,16 +98,19 @@ func (l *loader) withoutDuplicates(namesakes []*member) (unique []*member) {
 }
 
 // addPackage makes a package of a member, or adds the member to its twin in another ecosystem.
-func (l *loader) addPackage(id string, m *member) {
+func (l *loader) addPackage(id string, m *member, opts Options) {
 	p := l.byID[id]
 	if p != nil {
-		if spelled, _ := m.spell(p.Version); spelled != m.version && p.Version != m.version || p.TagsOnly != m.tagsOnly {
-			l.note(m.at, "%s gets the id %s, because %s has the same name and another version", m.name, m.qualifiedName(), p.Manifest)
+		if !m.sameVersion(m.version, p.Version) || p.TagsOnly != m.tagsOnly || opts.KnownIDs[m.qualifiedName()] {
+			l.note(m.at, "%s gets the id %s, because %s has the same name", m.name, m.qualifiedName(), p.Manifest)
 			id, p = m.qualifiedName(), nil
 		}
 	}
 	if p == nil {
-		p = &Package{ID: id, Name: m.name, Dir: m.dir, Manifest: m.at.File.Path, Scheme: m.scheme(), Version: m.version, TagsOnly: m.tagsOnly, Private: true}
+		p = &Package{
+			ID: id, Name: m.name, Dir: m.dir, Manifest: m.at.File.Path, Position: m.at.Position(),
+			Scheme: m.scheme(), Version: m.version, TagsOnly: m.tagsOnly, Private: true,
+		}
 		if m.ecosystem != nil {
 			p.Ecosystem = m.ecosystem.String()
 		}
@@ -127,7 +132,7 @@ func (l *loader) addPackage(id string, m *member) {
 func (l *loader) group() {
 	sharing := make(map[manifest.Span][]*Package)
 	for _, m := range l.members {
-		for _, at := range m.locations {
+		for _, at := range m.sources() {
 			if m.pkg != nil {
 				sharing[at.Span] = append(sharing[at.Span], m.pkg)
 			}
@@ -136,7 +141,7 @@ func (l *loader) group() {
 	var visit func(p *Package, name string)
 	visit = func(p *Package, name string) {
 		for _, m := range p.members {
-			for _, at := range m.locations {
+			for _, at := range m.sources() {
 				others := sharing[at.Span]
 				delete(sharing, at.Span)
 				for _, other := range others {
@@ -151,6 +156,14 @@ func (l *loader) group() {
 	for _, p := range slices.SortedStableFunc(slices.Values(l.Packages), func(a, b *Package) int { return len(a.ID) - len(b.ID) }) {
 		visit(p, p.ID)
 	}
+}
+
+// sources returns the locations of m. The zero location stands for the tags without a package name.
+func (m *member) sources() []location {
+	if m.tagsOnly && m.plainTags && m.id == "" {
+		return []location{{}}
+	}
+	return m.locations
 }
 
 func (m *member) scheme() string {

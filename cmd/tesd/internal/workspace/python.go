@@ -87,7 +87,8 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	if project.member = m; name != nil {
 		project.findVersion()
 	}
-	if m.private && root.Get("tool", "uv", "workspace") != nil && !l.wanted[dir] {
+	virtual := m.version == "0.0.0" && root.Get("build-system") == nil
+	if (m.private || virtual) && root.Get("tool", "uv", "workspace") != nil && !l.wanted[dir] {
 		m.skip = "the root of the workspace is private, so it is left out"
 	}
 	project.addRequirements()
@@ -171,20 +172,21 @@ func (p *pythonProject) requirePoetry(table *manifest.Value, kind Kind) {
 	}
 }
 
-// applySource applies tool.uv.sources of the project, or else of its workspace.
+// applySource applies tool.uv.sources of the project, or else of its workspace. uv ignores the range of a local
+// source, so that can still pin an older version for the published package.
 func (p *pythonProject) applySource(d *Dependency) {
 	for _, dir := range []string{p.member.dir, p.member.root} {
 		source := p.loader.uvSources(dir)[pypi.CanonPackageName(d.name)]
 		if source == nil {
 			continue
 		}
+		d.remote = true
 		for _, v := range oneOrMany(source) {
 			if v.Get("path") != nil {
 				d.dir = path.Join(dir, v.Str("path"))
 			}
-			d.linked = d.linked || d.dir != "" || v.Str("workspace") == "true"
+			d.remote = d.remote && d.dir == "" && v.Str("workspace") != "true"
 		}
-		d.remote = !d.linked
 		return
 	}
 }

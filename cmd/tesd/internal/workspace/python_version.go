@@ -22,6 +22,7 @@ func (p *pythonProject) findVersion() {
 	switch {
 	case m.version == "" && p.versionFromTags():
 		m.version, m.tagsOnly = "0.0.0", true
+		m.plainTags = search(m.at.File, `(tag[-_](?:regex|pattern|prefix|filter)|describe[-_]command|^(?:pattern|match)\b)`) == nil
 	case m.version == "":
 		if p.root.Get("project") == nil || p.root.Get("project", "dynamic") != nil {
 			m.setVersion(p.conventionalVersion())
@@ -53,6 +54,9 @@ func (p *pythonProject) dynamicVersion() *manifest.Value {
 		for _, crate := range p.loader.members {
 			if crate.ecosystem == (cargo{}) && crate.dir == dir && crate.version != "" {
 				crate.outside = crate.outside && p.loader.isOutside(p.member.dir) // its lock file and dependents must follow
+				if p.member.canonical(crate.name) == p.member.canonical(p.member.name) {
+					p.member.name = crate.name // one package
+				}
 				return &manifest.Value{Span: crate.locations[0].Span}
 			}
 		}
@@ -100,7 +104,7 @@ func (p *pythonProject) conventionalVersion() *manifest.Value {
 			continue
 		}
 		for _, inner := range []string{"", ".__version__", "._version", ".version", ".__about__"} {
-			if v := p.assigned(p.module(module+inner), `(?:__version__|VERSION)`, maxHops); v != nil && !pythonSyntax.parse(v.Text).IsZero() {
+			if v := p.assigned(p.module(module+inner), `(?:__version__|VERSION|version)`, maxHops); v != nil && !pythonSyntax.parse(v.Text).IsZero() {
 				return v
 			}
 		}

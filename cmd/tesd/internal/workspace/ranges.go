@@ -22,7 +22,6 @@ const (
 
 // accepts reports whether a range accepts a version. An invalid range accepts none, and an empty one all.
 func (s syntax) accepts(text, v string) bool {
-	system := semver.NPM
 	switch {
 	case text == "":
 		return true
@@ -30,11 +29,29 @@ func (s syntax) accepts(text, v string) bool {
 		return text == "v"+v
 	case s == pythonSyntax:
 		return pythonAccepts(text, v)
-	case s == cargoSyntax:
-		system = semver.Cargo
+	}
+	c := s.constraint(text)
+	return c != nil && c.Match(v)
+}
+
+// constraint parses a range of npm or Cargo, and returns nil if it is invalid.
+func (s syntax) constraint(text string) *semver.Constraint {
+	system := semver.Cargo
+	if s == npmSyntax {
+		system = semver.NPM
+		alternatives := strings.Split(text, "||")
+		for i, a := range alternatives {
+			if low, high, ok := strings.Cut(a, " - "); ok { // the library rejects "1.2.3 - 1.x"
+				alternatives[i] = ">=" + low + " <=" + high
+			}
+		}
+		text = strings.Join(alternatives, "||")
 	}
 	c, err := system.ParseConstraint(text)
-	return err == nil && c.Match(v)
+	if err != nil {
+		return nil
+	}
+	return c
 }
 
 func (s syntax) parse(text string) (v version.Version) {

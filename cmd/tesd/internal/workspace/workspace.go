@@ -7,6 +7,7 @@ package workspace
 
 import (
 	"fmt"
+	"path"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 	"github.com/tesd/tesd/internal/version"
@@ -57,6 +58,19 @@ type Workspace struct {
 // Package returns the package with the given ID, or nil.
 func (w *Workspace) Package(id string) *Package { return w.byID[id] }
 
+// Root returns the absolute path of the checkout.
+func (w *Workspace) Root() string { return w.dir.Path }
+
+// Describes reports whether a file is the manifest of a member, and whether that member is a package.
+func (w *Workspace) Describes(name string) (isMember, isPackage bool) {
+	for _, e := range ecosystems() {
+		if m := w.index[memberKey{ecosystem: e, dir: path.Dir(name)}]; m != nil && m.at.File.Path == name {
+			return !m.outside, m.pkg != nil
+		}
+	}
+	return false, false
+}
+
 // A Package is a unit of release. Members of different ecosystems with the same name and version are one package.
 type Package struct {
 	ID        string // Name, unless [Options] renames it or another ecosystem has the name: then "cargo/NAME"
@@ -65,6 +79,7 @@ type Package struct {
 	Dir       string
 	Dirs      []string // Dir, and its directories in other ecosystems
 	Manifest  string
+	Position  string // of the name, as "file:line"
 	Scheme    string // empty for SemVer
 	Version   string // without a leading "v"
 	TagsOnly  bool   // no file has the version, and Version is only a lower bound
@@ -91,6 +106,7 @@ type member struct {
 	version   string
 	locations []location
 	tagsOnly  bool
+	plainTags bool // its build backend reads tags such as v1.2.3
 	private   bool
 	outside   bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked    bool   // a lock file pins what it needs from other workspaces to published versions

@@ -1,4 +1,4 @@
-package scan_test
+package stamp_test
 
 import (
 	"encoding/json"
@@ -8,7 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/tesd/tesd/cmd/tesd/internal/scan"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -25,7 +26,7 @@ func TestPlans(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
-			found, err := scan.Scan(filepath.Join(filepath.Dir(file), "tree"))
+			found, _, err := stamp.Scan(t.Context(), stamp.Checkout{Dir: filepath.Join(filepath.Dir(file), "tree"), Config: &config.Config{}}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -33,7 +34,7 @@ func TestPlans(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			view := registryOf(t, found.Entities)
+			view := registryOf(t, found)
 			for line := range strings.Lines(string(text)) {
 				checkPlan(t, view, line)
 			}

@@ -1,0 +1,297 @@
+package stamp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A site is an element of an entity's files.
+type site struct {
+	client.File
+	entity *entity
+	file   *manifest.File
+	found  []manifest.Span // in the unedited file
+	err    error
+	repeat bool   // the version is already written, by a parser or another pattern
+	want   string // what the pattern must find in the end
+}
+
+// oneLine quotes text from the registry if it could start a line of a log or control a terminal.
+func oneLine(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+func (p *site) position() string {
+	if p.found == nil {
+		return oneLine(p.Path)
+	}
+	return fmt.Sprintf("%s:%d", oneLine(p.Path), p.found[0].Line())
+}
+
+func (p *site) errorf(format string, args ...any) error {
+	return fmt.Errorf("%s: %s: pattern %s %s", p.position(), p.entity.ID, oneLine(p.Pattern), fmt.Sprintf(format, args...))
+}
+
+// A claim says which entity a span belongs to.
+type claim struct {
+	manifest.Span
+	entity *entity
+}
+
+// applyPatterns adds the patterns of the selected entities to the edits of the packages. It returns all errors at once.
+func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]manifest.Edit, error) {
+	claims := make(map[*manifest.File][]claim)
+	for p, e := range s.bound {
+		for _, at := range p.Locations() {
+			claims[at.File] = append(claims[at.File], claim{at, e})
+		}
+	}
+	var errs []error
+	var files []*manifest.File
+	sites := make(map[*manifest.File][]*site)
+	shapes := newShapes()
+	for _, e := range s.entities {
+		for _, p := range s.locate(e, shapes) {
+			if p.file == nil {
+				errs = append(errs, p.err)
+			} else if p.err != nil || s.claim(p, claims) {
+				if sites[p.file] = append(sites[p.file], p); len(sites[p.file]) == 1 {
+					files = append(files, p.file)
+				}
+				if !p.repeat {
+					s.result.Places++
+				}
+			}
+		}
+	}
+	if s.result.Places == 0 && len(s.result.Missing) > 0 {
+		errs = append(errs, fmt.Errorf("%s has none of the files; is it the root?", s.dir.Path))
+	}
+	index := make(map[string]int)
+	for i, edit := range edits.Files {
+		index[edit.Path] = i
+	}
+	for _, f := range files {
+		i, ok := index[f.Path]
+		if !ok {
+			i, edits.Files = len(edits.Files), append(edits.Files, manifest.Edit{Path: f.Path, Old: f.Raw, New: f.Raw})
+		}
+		errs = append(errs, s.stampFile(ctx, &edits.Files[i], sites[f]))
+	}
+	return slices.DeleteFunc(edits.Files, func(e manifest.Edit) bool { return slices.Equal(e.Old, e.New) }), errors.Join(errs...)
+}
+
+// locate matches the patterns of a selected entity that the parsers do not supersede.
+func (s *stamper) locate(e *entity, shapes shapes) (sites []*site) {
+	if !e.selected {
+		return nil
+	}
+	var missing []string
+	here := e.packages != nil
+	for _, f := range e.Files {
+		file, err := s.dir.Read(f.Path)
+		p := &site{File: f, entity: e, file: file}
+		switch gone := errors.Is(err, fs.ErrNotExist); {
+		case e.superseded(f, gone, s.workspace, shapes):
+			continue
+		case gone && !f.Required:
+			missing = append(missing, f.Path)
+			continue
+		case err != nil:
+			p.err = fmt.Errorf("%s: %s: %w", oneLine(f.Path), e.ID, err)
+		default:
+			if p.found, err = file.Match(f.Pattern); err != nil {
+				p.err = p.errorf("%v", err)
+			} else if shapes.of(f, e.ID) == scannedVersion && !isOwnVersion(p.found[1]) {
+				p.err = p.errorf("matches something other than the version of the crate")
+			}
+			here = here || p.found != nil && !s.looksForeign(p, shapes)
+		}
+		sites = append(sites, p)
+	}
+	if e.cascaded() && !here && len(e.Files) > 0 {
+		s.note("%s is skipped: its files seem to belong to another repository", e.ID)
+		return nil
+	}
+	s.result.Missing = append(s.result.Missing, missing...)
+	return sites
+}
+
+// looksForeign reports whether a cascaded entity without a package matches only because repositories use the same file
+// names: it finds, instead of its own version, that of a manifest or of another entity.
+func (s *stamper) looksForeign(p *site, shapes shapes) bool {
+	if !p.entity.cascaded() || p.found[1].Text == p.entity.CurrentVersion || p.found[1].Text == p.entity.version {
+		return false
+	}
+	isMember, _ := s.workspace.Describes(p.file.Path)
+	return isMember && p.entity.ParentVersionID == "" && shapes.of(p.File, p.entity.ID) == scannedVersion ||
+		slices.ContainsFunc(s.byPath[p.file.Path], func(other *entity) bool {
+			return other.CurrentVersion == p.found[1].Text && other.finds(p.found[1])
+		})
+}
+
+// superseded reports whether a scan wrote f for something that the parsers now handle.
+func (e *entity) superseded(f client.File, gone bool, w *workspace.Workspace, shapes shapes) bool {
+	return slices.ContainsFunc(e.packages, func(p *workspace.Package) bool {
+		isMember, isPackage := w.Describes(path.Clean(f.Path))
+		switch shapes.of(f, p.Name) {
+		case scannedVersion:
+			return gone || isPackage || hasVersion(p, f) || isMember && path.Base(f.Path) == "Cargo.toml"
+		case scannedRange:
+			return gone || isMember
+		}
+		return false
+	})
+}
+
+// isOwnVersion reports false for a span of Cargo.toml that is not the version of the crate. Dependencies look the same.
+func isOwnVersion(at manifest.Span) bool {
+	if path.Base(at.File.Path) != "Cargo.toml" || at.File.Parse() != nil {
+		return true
+	}
+	root := at.File.Root
+	return slices.ContainsFunc([]*manifest.Value{root, root.Get("package"), root.Get("workspace", "package")}, func(table *manifest.Value) bool {
+		return table.Get("version") != nil && table.Get("version").Span == at
+	})
+}
+
+// claim reports whether the pattern is to be applied. It is not if it finds the version of another entity.
+func (s *stamper) claim(p *site, claims map[*manifest.File][]claim) bool {
+	var owner *entity
+	for _, c := range claims[p.file] {
+		if c.Overlaps(p.found[1]) && owner != p.entity {
+			owner = c.entity
+		}
+	}
+	switch {
+	case owner == nil:
+		claims[p.file] = append(claims[p.file], claim{p.found[1], p.entity})
+	case owner.selected && owner.version == p.entity.version:
+		p.repeat = true // a pattern would undo the spelling of PEP 440
+		return owner == p.entity && !slices.ContainsFunc(owner.packages, func(p *workspace.Package) bool { return p.Ecosystem == workspace.Python })
+	case p.entity.cascaded():
+		s.note("%s: %s is skipped: this is the version of %s", p.position(), p.entity.ID, owner.ID)
+		return false
+	default:
+		p.err = p.errorf("matches the version of %s", owner.ID)
+	}
+	return true
+}
+
+// stampFile applies patterns to edit.New, and verifies that the next run will find their versions.
+func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*site) error {
+	f, err := manifest.Decode(edit.Path, edit.New)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, p := range sites {
+		if p.err != nil {
+			errs = append(errs, p.err)
+		} else if edited, err := s.set(ctx, f, p); err != nil {
+			errs = append(errs, err)
+		} else {
+			f = edited
+		}
+	}
+	if errs != nil {
+		return errors.Join(errs...)
+	}
+	for _, p := range sites {
+		if groups, err := f.Match(p.Pattern); err != nil {
+			errs = append(errs, p.errorf("%v once version %s is there", err, p.want))
+		} else if found := groups[1].Text; found != p.want && !(p.repeat && found == "v"+p.want) {
+			errs = append(errs, p.errorf("would find %s there, and not the new version %s", version.Quote(groups[1].Text), p.want))
+		}
+	}
+	edit.New = f.Raw
+	return errors.Join(errs...)
+}
+
+// set returns f with the version of the entity at the site.
+func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest.File, error) {
+	groups, err := f.Match(p.Pattern)
+	if err != nil {
+		return nil, p.errorf("%v once the other versions are there", err)
+	}
+	e, old := p.entity, groups[1]
+	if p.want = e.version; p.keeps(old.Text) {
+		p.want = old.Text
+	}
+	if p.repeat && p.Replacement == "" || p.found[1].Text == p.want {
+		return f, nil
+	}
+	// The errors do not quote the match, which could be a secret.
+	if !e.named && !isVersionOrPlaceholder(old) {
+		return nil, p.errorf("matches something other than a version; to replace that, name the entity")
+	} else if p.Replacement == "" && strings.ContainsAny(old.Text, " \t\n\"';") && !isVersionOrPlaceholder(old) {
+		return nil, p.errorf("matches more than a version in its first group")
+	}
+	placeholder := !strings.Contains(old.Text, ".") && strings.Contains(p.want, ".")
+	if !placeholder && !p.repeat {
+		if err := s.checkLowering(ctx, e, p.position(), old.Text, e.parse); err != nil {
+			return nil, err
+		}
+	}
+	r := manifest.Replacement{Span: old, New: p.want}
+	if p.Replacement != "" {
+		whole := manifest.Replacement{Span: groups[0], New: expand(p.Replacement, p.want, groups)}
+		if e.named || old.Text != "" && expand(p.Replacement, old.Text, groups) == whole.Text {
+			r = whole
+		} else {
+			s.note("%s: only the version of %s is written; to apply its whole replacement, name the entity", p.position(), e.ID)
+		}
+	}
+	if old.Text != p.want {
+		s.result.Changes = append(s.result.Changes, workspace.Change{Path: p.Path, Line: old.Line(), EntityID: e.ID, OldVersion: old.Text, NewVersion: p.want})
+	}
+	return f.Apply([]manifest.Replacement{r})
+}
+
+// expand returns a replacement with v for $1, and the other groups for $2 and so on.
+func expand(replacement, v string, groups []manifest.Span) string {
+	pairs := []string{"$1", v}
+	for n := 2; n < len(groups); n++ {
+		pairs = append(pairs, fmt.Sprint("$", n), groups[n].Text)
+	}
+	return strings.NewReplacer(pairs...).Replace(replacement)
+}
+
+// keeps reports whether the step from old is smaller than the site's From.
+func (p *site) keeps(old string) bool {
+	from, err := version.ParseScope(p.From)
+	was, now := p.entity.parse(old), p.entity.parse(p.entity.version)
+	// A range that starts at a pre-release continues past it. A smaller step has a higher number.
+	return err == nil && !was.IsZero() && !now.IsZero() && was.Final().StepTo(now) > from
+}
+
+// isVersionOrPlaceholder reports whether a span is a whole version, or stands for one: "dev", "@VERSION@", or an empty value.
+func isVersionOrPlaceholder(at manifest.Span) bool {
+	before := cmp.Or(at.File.Text[max(at.Start-1, 0):at.Start], "\n")
+	after := cmp.Or(at.File.Text[at.End:min(at.End+1, len(at.File.Text))], "\n")
+	switch {
+	case at.Text == "":
+		return slices.Contains([]string{`""`, `''`, "=\n", "><"}, before+after) || strings.TrimSpace(at.File.Text) == ""
+	case strings.ContainsAny(before+after, "0123456789"):
+		return false
+	}
+	return version.Plausible(at.Text) ||
+		regexp.MustCompile(`(?i)^(dev(el(opment)?)?|latest|local|snapshot|unknown|unreleased|x\.[xy]\.[xz]|[_@%<{]*(version|placeholder)[_@%>}]*)$`).MatchString(at.Text)
+}
