@@ -45,6 +45,9 @@ ENTITY=SCOPE, ENTITY=VERSION or ENTITY=SCOPE@FROM.`,
 	c.Flags().BoolVar(&req.Once, "once", false, "if this bump was already made for --ref, return that version")
 	c.ValidArgsFunction = r.completeBump(&all)
 	a.Command(c, func(ctx context.Context, args []string) error {
+		if all && (req.From != "" || req.Once) {
+			return Usagef("--from and --once need an entity")
+		}
 		if err := readBump(&req, args[0], args[1:]); err != nil {
 			return err
 		}
@@ -98,9 +101,13 @@ func (r *remote) completeBump(all *bool) cobra.CompletionFunc {
 	}
 }
 
-// explainConflict reports a usage error instead of a conflict if --expected-version is only misspelled, as v1.4.0 for 1.4.0.
+// explainConflict turns a refusal into a usage error if the exact version does not fit the entity's scheme, or if
+// --expected-version is only misspelled, as v1.4.0 for 1.4.0.
 func explainConflict(ctx context.Context, c *client.Client, req client.BumpRequest, err error) error {
 	refused, _ := errors.AsType[*client.Error](err)
+	if refused != nil && !refused.Replayed && len(refused.Details) == 1 && refused.Details[0].Path == "version" {
+		return Usagef("%s: %s", req.EntityID, printable(refused.Details[0].Message))
+	}
 	if refused == nil || refused.Code != client.CodeVersionConflict || fsm.IsStrict(req.ExpectedVersion) {
 		return err
 	}
@@ -122,8 +129,6 @@ func (p *Page) bump(resp *client.BumpResponse) {
 	} else {
 		p.changes("NEW", versions)
 	}
-	if !resp.Replayed {
-		p.notCurrent(resp.Allocated, resp.Changes)
-	}
+	p.notCurrent(resp.Allocated, resp.Changes)
 	p.outcome(resp, count(len(resp.Changes), "entity would move", "entities would move"))
 }

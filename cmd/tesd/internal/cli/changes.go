@@ -46,7 +46,7 @@ func (p *Page) notCurrent(allocated, changes []client.Change) {
 		moved[c.EntityID] = true
 	}
 	for _, c := range allocated {
-		if !moved[c.EntityID] {
+		if !moved[c.EntityID] && optional(c.OldVersion) != optional(c.NewVersion) { // they are equal after a repeated --once
 			moved[c.EntityID] = true // one line for each entity
 			p.line("%s keeps its current version, which is higher.", c.EntityID)
 		}

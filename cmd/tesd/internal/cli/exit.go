@@ -165,7 +165,7 @@ func refusalText(e *client.Error) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "tesd: %s\n", printable(reasonOf(e)))
 	for _, d := range e.Details {
-		if line := cmp.Or(d.Path, "request") + ": " + d.Message; line != e.Message {
+		if line := cmp.Or(d.Path, "request") + ": " + d.Message; line != e.Message && d.Message != e.Message {
 			fmt.Fprintf(&b, "  %s\n", printable(line))
 		}
 	}
@@ -198,7 +198,7 @@ func refusalText(e *client.Error) string {
 	switch {
 	case e.Outcome != client.OutcomeUnknown:
 	case e.IdempotencyKey == "":
-		b.WriteString("It may have been applied. To repeat it does no harm.\n")
+		b.WriteString("It may have been applied. It is safe to retry.\n")
 	default:
 		fmt.Fprintf(&b, "It may have been applied. To find out, repeat the command within 24 hours with\n  --idempotency-key %s\n",
 			shellQuote(e.IdempotencyKey))

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -67,6 +69,7 @@ func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
 	if err != nil {
 		return err
 	}
+	ledger := sync.OnceValue(func() map[uint64]client.ReleaseInfo { return r.byRevision(ctx, c, o.EntityID) })
 	shown := 0
 	var widths []int // of the table's columns
 	var last *client.HistoryResponse
@@ -82,7 +85,7 @@ func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
 		if r.format == formatJSON {
 			err = elements(p, page, events, shown)
 		} else if p.isTerminal() && !o.Receipts {
-			p.digest(events, o.EntityID)
+			p.digest(events, o.EntityID, ledger())
 		} else {
 			widths = p.transactions(events, o, widths)
 		}
@@ -123,8 +126,27 @@ func (p *Page) transactions(events []client.Event, o client.HistoryOptions, widt
 	return (&Page{out: p.out, colour: p.colour}).tablePart(widths, header, rows) // hashes are of no use when cut
 }
 
+// byRevision returns an entity's highest versions, for what events omit: a parent as the cause, and a commit's inherited ref
+// and reason. It is best effort, because older nodes have no ledger.
+func (r *remote) byRevision(ctx context.Context, c *client.Client, entity string) map[uint64]client.ReleaseInfo {
+	if entity == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	list, _ := r.releases(ctx, c, client.ReleasesOptions{EntityID: entity, State: "all", Limit: maxPage}, "")
+	found := make(map[uint64]client.ReleaseInfo)
+	for _, v := range list {
+		if _, several := found[v.Revision]; several { // as after a batch or a record
+			v = client.ReleaseInfo{Revision: v.Revision}
+		}
+		found[v.Revision] = v
+	}
+	return found
+}
+
 // digest writes transactions for a terminal, with what people look for first. "tesd show" has the rest.
-func (p *Page) digest(events []client.Event, entity string) {
+func (p *Page) digest(events []client.Event, entity string, ledger map[uint64]client.ReleaseInfo) {
 	var rows [][]string
 	for _, e := range events {
 		shown, more := pick(allVersions(eventVersions(e), []client.Change{{}}), entity)
@@ -132,8 +154,10 @@ func (p *Page) digest(events []client.Event, entity string) {
 		if entity != "" {
 			name = ""
 		}
+		v := ledger[e.Revision]
+		ref, reason := cmp.Or(e.Ref, v.Ref), why(cmp.Or(shown.Cause, v.Cause), cmp.Or(e.Reason, v.Reason))
 		rows = append(rows, []string{
-			number(e.Revision), p.time(e.Timestamp), e.Kind, name, optional(shown.NewVersion), p.ref(e.Ref), e.Actor, why(shown.Cause, e.Reason),
+			number(e.Revision), p.time(e.Timestamp), e.Kind, name, optional(shown.NewVersion), p.ref(ref), e.Actor, reason,
 		})
 	}
 	if len(rows) > 0 {

@@ -5,16 +5,21 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/client"
 )
 
-// checkPoints rejects arguments that cannot be points, such as file names. The cluster checks the details.
+// checkPoints rejects arguments that cannot be points, such as file names.
 func checkPoints(points ...string) error {
 	for _, point := range points {
-		if point != "" && strings.LastIndexByte(point, '@') < 1 && (point[0] < '0' || point[0] > '9') {
-			return Usagef("%q is not a revision (12), a time (2026-12-01) or a release (ENTITY@VERSION)", point)
+		_, notRevision := strconv.ParseUint(point, 10, 64)
+		_, notDate := time.Parse(time.DateOnly, point)
+		_, notTime := time.Parse(time.RFC3339, point)
+		if point != "" && strings.LastIndexByte(point, '@') < 1 && notRevision != nil && notDate != nil && notTime != nil {
+			return Usagef("%q is not a revision (12), a time (2026-12-01 or 2026-12-01T09:00:00Z) or a release (ENTITY@VERSION)", point)
 		}
 	}
 	return nil
@@ -151,11 +156,10 @@ func (p *Page) releaseNotes(d *pointDiff, points []string) {
 	for _, c := range d.Changes {
 		p.line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
 		for _, v := range c.Releases {
-			if v.Cause != "" {
-				v.Cause = "`" + v.Cause + "`"
-			}
-			text := why(v.Cause, v.Reason)
-			if v.Ref != "" {
+			text := why("", v.Reason)
+			if v.Cause != "" { // the reason is listed there
+				text = "because of `" + v.Cause + "`"
+			} else if v.Ref != "" {
 				text += " (" + v.Ref + ")"
 			}
 			if text != "" {

@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
+	"github.com/tesd/tesd/fsm"
 )
 
 // Put returns the command that creates or replaces an entity.
@@ -41,6 +43,9 @@ them. Other omitted fields are reset to their defaults.`,
 			}
 			return c.Put(ctx, entity, key)
 		}, func(p *Page, resp *client.EntityWriteResponse) {
+			if resp.Entity != nil && resp.Entity.Scheme != "" { // the file may not have said so
+				report.Info = slices.DeleteFunc(report.Info, func(f registryfile.Finding) bool { return f.Code == fsm.FindingNotStrict })
+			}
 			p.findings(report.Validation())
 			p.entityWrite(entity.ID, resp)
 		})

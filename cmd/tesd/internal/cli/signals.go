@@ -18,7 +18,10 @@ const gracePeriod = 2 * time.Second
 func (a *App) Main(root *cobra.Command, args []string) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals, received := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	notify(signals, os.Interrupt, syscall.SIGTERM)
+	signal.Notify(signals, syscall.SIGTERM) // the Go runtime does not preserve an ignored SIGTERM
+	if !signal.Ignored(os.Interrupt) {      // as it is for a background job of a script
+		signal.Notify(signals, os.Interrupt)
+	}
 	go func() {
 		first := <-signals
 		for a.passesSignals.Load() {
@@ -38,7 +41,7 @@ func (a *App) Main(root *cobra.Command, args []string) int {
 	case first := <-received:
 		// A shell leaves a loop on Ctrl-C only if the command died from the signal. After SIGTERM, a meaningful exit
 		// code is kept: 0 for a node that was stopped, 7 for a write that may have been applied.
-		if first == os.Interrupt || code == ExitFailed {
+		if first == os.Interrupt || code == ExitFailed || code == ExitUsage {
 			raise(first)
 		}
 	default:
@@ -49,15 +52,6 @@ func (a *App) Main(root *cobra.Command, args []string) int {
 // Graceful declares that the command may now have to clean up after an interruption, so the process waits for it beyond
 // the grace period. The command must return once its context is canceled.
 func (a *App) Graceful() { a.graceful.Store(true) }
-
-// notify is [signal.Notify], except that signals that were ignored at startup, as under nohup, stay ignored.
-func notify(c chan<- os.Signal, signals ...os.Signal) {
-	for _, s := range signals {
-		if !signal.Ignored(s) {
-			signal.Notify(c, s)
-		}
-	}
-}
 
 // raise terminates the process with a signal. It returns where that is not possible, as on Windows.
 func raise(s os.Signal) {

@@ -40,10 +40,11 @@ func tokenCreate(a *App) *cobra.Command {
 		Long: `Creates a token and prints it once; the cluster stores only its hash. Receipts
 record NAME as the actor. --allow takes VERB or VERB:GLOB:
 
-  read   reads, watches and dry runs
-  bump   bumps, releases, reservations, reverts and record
-  write  put, delete, apply and migrate
-  admin  everything, including membership, tokens and backups
+  read    reads, watches and dry runs
+  bump    bumps, releases, reservations, reverts and record
+  write   put, delete, apply and migrate
+  backup  only backups
+  admin   everything, including membership and tokens
 
 A GLOB limits bump or write to matching entities. "create anonymous" sets the
 rights of requests without a token, and prints nothing.`,
@@ -94,7 +95,7 @@ rights of requests without a token, and prints nothing.`,
 }
 
 func completeVerb() cobra.CompletionFunc {
-	return cobra.FixedCompletions([]string{"read", "bump", "write", "admin"}, cobra.ShellCompDirectiveNoFileComp)
+	return cobra.FixedCompletions([]string{"read", "bump", "write", "backup", "admin"}, cobra.ShellCompDirectiveNoFileComp)
 }
 
 func tokenList(a *App) *cobra.Command {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/job"
 )
 
 // watchOptions are the flags of watch.
@@ -128,7 +129,7 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		case len(o.kinds) > 0 && !slices.Contains(o.kinds, e.Kind):
 			continue
 		}
-		if err := r.showEvent(e, o); err != nil {
+		if err := r.showEvent(interrupted, e, o); err != nil {
 			return err
 		}
 		if shown++; shown == o.limit {
@@ -139,13 +140,13 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 }
 
 // showEvent prints a transaction, or runs the command of --exec for it.
-func (r *remote) showEvent(e client.Event, o watchOptions) error {
+func (r *remote) showEvent(ctx context.Context, e client.Event, o watchOptions) error {
 	text, err := encodeJSON(e, "")
 	switch {
 	case err != nil:
 		return err
 	case o.exec != "":
-		return r.execute(o.exec, e.Revision, text)
+		return r.execute(ctx, o.exec, e.Revision, text)
 	case r.format == formatJSON:
 		return r.write(text)
 	}
@@ -157,12 +158,12 @@ func (r *remote) showEvent(e client.Event, o watchOptions) error {
 	return r.write([]byte(printable(line) + "\n"))
 }
 
-// execute runs a shell command for a transaction. An interruption of the watch does not stop it.
-func (a *App) execute(command string, revision uint64, event []byte) error {
+// execute runs a shell command for a transaction. Interrupting the watch stops all of its processes.
+func (a *App) execute(ctx context.Context, command string, revision uint64, event []byte) error {
 	cmd := exec.Command("/bin/sh", "-c", command)
 	cmd.Env = append(a.Environ, "TESD_REVISION="+number(revision))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
-	if err := cmd.Run(); err != nil {
+	if err := job.Run(ctx, cmd, job.Options{Handling: a.graceful.Store}); err != nil {
 		return fmt.Errorf("the command for revision %d failed: %w; to retry it: --since %d", revision, err, revision-1)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -76,6 +77,11 @@ func ReadBatch(text []byte) (req client.BatchRequest, err error) {
 	return req, r.Err()
 }
 
+// inherits reports whether an entity may rely on the registry for its version, or for the scheme that reads it.
+func inherits(e *fsm.Entity) bool {
+	return e.CurrentVersion == "" || e.Scheme == "" && version.Plausible(e.CurrentVersion)
+}
+
 func addAll(f *wire.Faults, problems []fsm.Problem) {
 	for _, p := range problems {
 		f.Add(p.Path, "%s", p.Message)
@@ -93,14 +99,15 @@ func (f *file) report(report fsm.Report, entities []fsm.Entity) Report {
 		fsm.FindingBadVersion:    "currentVersion",
 		fsm.FindingNotStrict:     "currentVersion",
 		fsm.FindingMissingParent: "parentVersionId",
+		fsm.FindingMixedSchemes:  "group",
 		fsm.FindingCycle:         "parentVersionId",
 	}
 	list := func(findings []fsm.Finding) []Finding {
 		all := []Finding{}
 		for _, found := range findings {
 			i, path := index[found.EntityID], cmp.Or(inFiles.FindString(found.Message), fields[found.Code], "id")
-			if f.partial && path == "currentVersion" && entities[i].CurrentVersion == "" {
-				continue
+			if f.partial && (path == "group" || path == "currentVersion" && found.Code == fsm.FindingBadVersion && inherits(&entities[i])) {
+				continue // only the cluster can check these
 			}
 			if f.list != "" {
 				path = fmt.Sprintf("%s[%d].%s", f.list, i, path)

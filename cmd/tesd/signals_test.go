@@ -1,0 +1,50 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// TestSignals sends one SIGTERM to commands that are blocked. A SIGINT that was ignored at startup comes first, and must
+// not be what ends them.
+func TestSignals(t *testing.T) {
+	t.Parallel()
+	large := strings.Repeat(`{"id":"a","currentVersion":"1.0.0"},`, 5000) // more than a pipe holds, as is the output for it
+	for _, c := range []struct {
+		name, args, input string
+		prints            bool
+	}{
+		{"reading", "validate -", large, false},
+		{"reading a configuration", "serve --config -", large, false},
+		{"writing", "validate -", "[" + strings.TrimSuffix(large, ",") + "]", true},
+		{"running a command", "watch --since 0 --exec 'echo started; sleep 100; true' --endpoints " + newWatched(t), "", true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+			defer cancel()
+			cmd := exec.CommandContext(ctx, "sh", "-c", "trap '' INT; exec "+commandName+" "+c.args)
+			stdin, _ := cmd.StdinPipe()
+			stdout, _ := cmd.StdoutPipe()
+			if err := cmd.Start(); err != nil {
+				t.Fatal(err)
+			}
+			stdin.Write([]byte(c.input))
+			if c.prints {
+				stdin.Close()
+				stdout.Read(make([]byte, 1))
+			}
+			cmd.Process.Signal(syscall.SIGINT)
+			cmd.Process.Signal(syscall.SIGTERM)
+			if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
+				t.Errorf("tesd %s ended with %v, want SIGTERM", c.args, err)
+			}
+		})
+	}
+}
