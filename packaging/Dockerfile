@@ -1,12 +1,15 @@
-# An image with nothing but tesd. Build it where you unpacked the archive for Linux:
+# An image that contains only tesd. Build it in a checkout, or in an unpacked Linux archive:
 #   docker build --file packaging/Dockerfile --tag tesd:0.1.0 .
-FROM alpine:3.23 AS base
+FROM golang:1.26-alpine AS build
+WORKDIR /src
+COPY . .
+RUN if [ -f go.mod ]; then CGO_ENABLED=0 GOTOOLCHAIN=auto go build -trimpath -buildvcs=false -o tesd ./cmd/tesd; fi
 
 FROM scratch
-COPY --from=base /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --chmod=755 tesd /usr/bin/tesd
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build --chmod=755 /src/tesd /usr/bin/tesd
 USER 65532:65532
-# New volumes at these places belong to this user, too.
+# New volumes at these paths inherit this owner.
 WORKDIR /etc/tesd
 WORKDIR /var/lib/tesd
 ENV PATH=/usr/bin \

@@ -47,12 +47,12 @@ services:
       TESD_RAFT_TLS_KEY: *n3-key
     ports: ["127.0.0.1:8003:8001"]
     volumes: ["certs:/etc/tesd:ro", "n3:/var/lib/tesd"]
-  # Makes the certificates: docker compose run --rm cert ca
+  # Creates the certificates. Only this service mounts the volume with ca.key.
   cert:
     image: tesd:0.1.0
     profiles: [setup]
     entrypoint: [tesd, cert]
-    working_dir: /etc/tesd
-    volumes: ["certs:/etc/tesd"]
+    working_dir: /var/lib/tesd
+    volumes: ["ca:/var/lib/tesd", "certs:/etc/tesd"]
 
-volumes: {certs: {}, n1: {}, n2: {}, n3: {}}
+volumes: {ca: {}, certs: {}, n1: {}, n2: {}, n3: {}}

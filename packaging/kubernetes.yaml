@@ -29,7 +29,7 @@ metadata:
 spec:
   serviceName: tesd
   replicas: 3
-  podManagementPolicy: Parallel # the cluster is founded when all nodes run
+  podManagementPolicy: Parallel # bootstrapping needs all nodes
   selector: {matchLabels: {app.kubernetes.io/name: tesd}}
   template:
     metadata:
