@@ -18,8 +18,10 @@ const targetClients = 64
 // targetClients.
 var targets = map[string]float64{"bumps over all nodes": 2, "bumps at the leader": 1.2, "linearizable reads": 3}
 
-// tlsTargets are the same for tesd with TLS, compared with tesd without.
-var tlsTargets = map[string]float64{"bumps over all nodes": 0.8, "bumps at the leader": 0.8}
+// bumpTargets returns the targets for a comparison of two variants of tesd.
+func bumpTargets(ratio float64) map[string]float64 {
+	return map[string]float64{"bumps over all nodes": ratio, "bumps at the leader": ratio}
+}
 
 // A result is what one load reached in one round.
 type result struct {
@@ -43,6 +45,7 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	f.IntVar(&c.rounds, "rounds", 5, "how `many` times to measure each load")
 	f.DurationVar(&c.duration, "duration", 3*time.Second, "how long to measure each load in a round")
 	secure := f.Bool("tls", false, "compare tesd with TLS to tesd without")
+	against := f.String("against", "", "compare this checkout to tesd at another `commit`")
 	short := f.Bool("short", false, "take a quick look: one round of one second for each load")
 	if err := f.Parse(args); err != nil {
 		return err
@@ -55,10 +58,16 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 		return err
 	}
 	defer place.remove()
-	builds := []func(context.Context, workplace) (system, error){tesd, raftLibrary, etcd}
-	if *secure {
-		builds, c.targets = builds[:1], tlsTargets
-		builds = append([]func(context.Context, workplace) (system, error){tesdWithTLS}, builds...)
+	type builder = func(context.Context, workplace) (system, error)
+	builds := []builder{tesd, raftLibrary, etcd}
+	switch {
+	case *secure && *against != "":
+		return errors.New("--tls and --against cannot be combined")
+	case *secure:
+		builds, c.targets = []builder{tesdWithTLS, tesd}, bumpTargets(0.8)
+	case *against != "":
+		baseline := func(ctx context.Context, place workplace) (system, error) { return tesdAt(ctx, place, *against) }
+		builds, c.targets = []builder{tesd, baseline}, bumpTargets(0.9)
 	}
 	for _, build := range builds {
 		s, err := build(ctx, place)

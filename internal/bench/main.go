@@ -21,7 +21,7 @@ Measures a cluster of three tesd processes on this machine and prints a table.
   load     bumps and reads by clients that each wait for a response before they
            send the next request. Compares tesd with etcd and with the raft
            library alone, and fails if tesd misses a target. This is the default;
-           --short takes a quick look
+           --short is a quick run, and --against COMMIT compares two builds
   releases reservations compared with bumps, also while 9,900 others are open
   watch    the time from a bump until all watchers have its event
   growth   the memory that a transaction takes, the time of a restart, and how

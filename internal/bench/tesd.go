@@ -15,8 +15,28 @@ import (
 // tesd builds the source around this module.
 func tesd(ctx context.Context, place workplace) (system, error) {
 	binary, err := place.build(ctx, "../..", "./cmd/tesd")
+	return tesdSystem("tesd", binary), err
+}
+
+// tesdAt builds tesd from another commit of this repository.
+func tesdAt(ctx context.Context, place workplace, commit string) (system, error) {
+	place.dir = filepath.Join(place.dir, "baseline")
+	archive := place.dir + ".tar"
+	for _, args := range [][]string{
+		{"git", "-C", "../..", "archive", "--prefix=baseline/", "-o", archive, "--end-of-options", commit},
+		{"tar", "-xf", archive, "-C", filepath.Dir(place.dir)},
+	} {
+		if out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {
+			return system{}, fmt.Errorf("checking out %s: %w\n%s", commit, err, out)
+		}
+	}
+	binary, err := place.build(ctx, place.dir, "./cmd/tesd")
+	return tesdSystem("tesd "+commit, binary), err
+}
+
+func tesdSystem(name, binary string) system {
 	return system{
-		name: "tesd",
+		name: name,
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "serve", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer,
 				"--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", peers[0], peers[1], peers[2]), "--max-websocket-connections", "100000"}
@@ -47,7 +67,7 @@ func tesd(ctx context.Context, place workplace) (system, error) {
 			{"linearizable reads", func(w *worker) error { return read(w.next(), "") }},
 			{"stale reads", func(w *worker) error { return read(w.next(), "?consistency=stale") }},
 		},
-	}, err
+	}
 }
 
 // tesdWithTLS is tesd with certificates for HTTP and between nodes.
