@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
@@ -24,10 +24,10 @@ const busy = "cli:berthsim"
 // TestRollingUpgrade upgrades a cluster node by node while clients bump. Some nodes get certificates. No version is lost or given
 // twice, the released command line works throughout, and a request that is repeated after the upgrade
 // gets the response that it got before.
-func TestRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	b := release(t)
-	c := e2e.New(t, b.old, "--registry-file", filepath.Join(b.source, "cmd/tesd/example-registry.json"))
+func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T, b *builds) {
+	c, checkData := newReleasedCluster(t, b)
 	var first []string
 	for i := range requests {
 		first = append(first, send(t, c, 0, i))
@@ -51,7 +51,9 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, n := range c.Nodes {
 		restart(n, b.current)
 	}
-	refusesData(t, c, c.Nodes[0], b)
+	if b.level < fsm.MaxLevel {
+		refusesData(t, c, c.Nodes[0], b)
+	}
 	load.stop()
 	load.check(t, c)
 	for node := range c.Nodes {
@@ -62,6 +64,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	}
 	keepsPreReleases(t, c)
+	checkData()
 	c.Status()
 }
 
@@ -126,7 +129,8 @@ func sharesTags(t *testing.T, c *e2e.Cluster) {
 func refusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *builds) {
 	t.Helper()
 	c.Wait("the level does not rise after the upgrade", 30*time.Second, func() bool {
-		return slices.ContainsFunc(c.Nodes, func(n *e2e.Node) bool { return strings.Contains(c.Log(n), "level_raised") })
+		status, err := c.Client(n).Cluster(t.Context())
+		return err == nil && status.Level == fsm.MaxLevel
 	})
 	if err := c.Stop(n); err != nil {
 		t.Error(err)
@@ -278,10 +282,10 @@ func (b *bumps) check(t *testing.T, c *e2e.Cluster) {
 
 // TestReleasedBackup restores a backup of the released version on an upgraded node. The other nodes of
 // the new cluster still run the released version. They get the state as a snapshot that they can read.
-func TestReleasedBackup(t *testing.T) {
-	t.Parallel()
-	b := release(t)
-	c := e2e.New(t, b.old, "--registry-file", filepath.Join(b.source, "cmd/tesd/example-registry.json"))
+func TestReleasedBackup(t *testing.T) { forEachRelease(t, testReleasedBackup) }
+
+func testReleasedBackup(t *testing.T, b *builds) {
+	c, checkData := newReleasedCluster(t, b)
 	file := filepath.Join(t.TempDir(), "backup")
 	for _, args := range [][]string{{"bump", "patch", busy}, {"backup", file}} {
 		if _, code := c.Run(args...); code != 0 {
@@ -309,5 +313,6 @@ func TestReleasedBackup(t *testing.T) {
 		t.Errorf("the restored registry differs (-before +after):\n%s", diff)
 	}
 	useCommands(t, c)
+	checkData()
 	c.Status()
 }

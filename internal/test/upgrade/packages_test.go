@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/loopback"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
 )
@@ -15,16 +16,17 @@ import (
 var public = []string{"client", "client/clienttest", "cluster", "fsm", "httpapi"}
 
 // TestExportedNamesStay compares what the packages export with what they exported in the release.
-func TestExportedNamesStay(t *testing.T) {
-	t.Parallel()
-	b := release(t)
+func TestExportedNamesStay(t *testing.T) { forEachRelease(t, testExportedNamesStay) }
+
+func testExportedNamesStay(t *testing.T, b *builds) {
 	old, current := load(t, b.source), load(t, ".")
 	for _, name := range public {
 		path := "github.com/tesd/tesd/" + name
 		for _, change := range apidiff.Changes(old[path].Types, current[path].Types).Changes {
 			// Only tesd implements httpapi.Node, so it may grow.
 			grown := strings.HasPrefix(change.Message, "Node.") && strings.HasSuffix(change.Message, ": added")
-			if !change.Compatible && !(name == "httpapi" && grown) {
+			newLevel := name == "fsm" && strings.HasPrefix(change.Message, "MaxLevel: value changed")
+			if !change.Compatible && !(name == "httpapi" && grown) && !newLevel {
 				t.Errorf("%s: %s", name, change.Message)
 			}
 		}
@@ -54,6 +56,7 @@ func load(t *testing.T, dir string) map[string]*packages.Package {
 
 // TestReleasedProgram runs a program that was written for the release. It embeds a node.
 func TestReleasedProgram(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	ports, err := loopback.Claim(1)
 	if err != nil {
@@ -68,9 +71,10 @@ func TestReleasedProgram(t *testing.T) {
 
 // TestReleasedExamples runs the release's own examples and tests of the client with the packages of this checkout. They
 // are in a module of their own, which has the dependencies of this one.
-func TestReleasedExamples(t *testing.T) {
-	t.Parallel()
-	b := release(t)
+func TestReleasedExamples(t *testing.T) { forEachRelease(t, testReleasedExamples) }
+
+func testReleasedExamples(t *testing.T, b *builds) {
+	testenv.SkipUnlessLong(t)
 	root, err := output(".", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/tesd/tesd")
 	if err != nil {
 		t.Fatal(err)

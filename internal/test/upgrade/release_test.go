@@ -5,77 +5,101 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// released is the commit of the last release.
-const released = "2f767441a81b4c14b017932e0e4237a62a89c360"
-
-// builds are the two releases that the tests compare. TestMain makes them once.
-type builds struct {
-	source       string // directory of the released module
-	old, current string // paths of the released command and of this checkout's
+// A release is a released commit and the feature level that it supports.
+type release struct {
+	commit string
+	level  int
 }
 
-var made *builds // nil if the git history has no released commit
-
-// release returns the builds, or skips the test where the git history lacks the released commit.
-func release(t *testing.T) *builds {
-	t.Helper()
-	if made == nil {
-		t.Skipf("the git history has no commit %s: fetch the whole history", released)
+// releases returns the releases, newest first.
+func releases() []release {
+	return []release{
+		{"8bf4fea35c9ad8d278a72556093c4a38c6699106", 5},
+		{"2f767441a81b4c14b017932e0e4237a62a89c360", 1},
 	}
-	return made
 }
 
-// TestMain builds both releases.
-func TestMain(m *testing.M) { os.Exit(testMain(m)) }
+// builds are a release and this checkout.
+type builds struct {
+	release
+	source       string // directory of the released module
+	old, current string // paths of the binaries
+}
 
-func testMain(m *testing.M) int {
+// buildOnce has a function for each release that builds it on first use. TestMain sets it.
+var buildOnce map[release]func() (*builds, error)
+
+// keyEnv names the variable with the nodes' signing key. Clients do not read it.
+const keyEnv = "UPGRADE_TEST_KEY"
+
+// forEachRelease runs test for the newest release, and with TESD_TEST_LONG=1 for all of them.
+func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
+	t.Parallel()
+	for i, r := range releases() {
+		t.Run(r.commit[:7], func(t *testing.T) {
+			t.Parallel()
+			if i > 0 {
+				testenv.SkipUnlessLong(t)
+			}
+			if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
+				testenv.Missing(t, "commit "+r.commit+" from the full git history")
+			}
+			b, err := buildOnce[r]()
+			if err != nil {
+				t.Fatal(err)
+			}
+			test(t, b)
+		})
+	}
+}
+
+func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "tesd-upgrade-")
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+		log.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	if made, err = build(dir); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+	os.Setenv(keyEnv, "the first signing key of the test")
+	os.Setenv(keyEnv+"_NEXT", "the second signing key of the test")
+	current := filepath.Join(dir, "tesd")
+	buildCurrent := sync.OnceValue(func() error { return build(".", current) })
+	buildOnce = make(map[release]func() (*builds, error))
+	for _, r := range releases() {
+		buildOnce[r] = sync.OnceValues(func() (*builds, error) {
+			source, err := unpack(dir, r.commit)
+			if err != nil {
+				return nil, err
+			}
+			b := &builds{r, source, filepath.Join(source, "tesd"), current}
+			return b, errors.Join(build(source, b.old), buildCurrent())
+		})
 	}
-	return m.Run()
+	m.Run()
 }
 
-func build(dir string) (*builds, error) {
-	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
-		if os.Getenv("CI") != "" {
-			return nil, errors.New("the git history has no commit " + released + ": fetch the whole history")
-		}
-		return nil, nil
-	}
-	source, err := unpack(dir)
-	if err != nil {
-		return nil, err
-	}
-	b := &builds{source, filepath.Join(dir, "tesd-released"), filepath.Join(dir, "tesd-current")}
-	for from, to := range map[string]string{source: b.old, ".": b.current} {
-		if _, err := output(from, "go", "build", "-buildvcs=false", "-o", to, "github.com/tesd/tesd/cmd/tesd"); err != nil {
-			return nil, err
-		}
-	}
-	return b, nil
+func build(module, binary string) error {
+	_, err := output(module, "go", "build", "-buildvcs=false", "-o", binary, "github.com/tesd/tesd/cmd/tesd")
+	return err
 }
 
 // unpack returns the directory of the released module. It stays there for later runs: the go command would
 // compile the same files again in another directory.
-func unpack(dir string) (source string, err error) {
+func unpack(dir, commit string) (source string, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
 	}
-	source = filepath.Join(cache, "tesd-test", released)
+	source = filepath.Join(cache, "tesd-test", commit)
 	if _, err := os.Stat(source); err == nil {
 		return source, nil
 	}
@@ -91,8 +115,8 @@ func unpack(dir string) (source string, err error) {
 	if err != nil {
 		return "", err
 	}
-	archive := filepath.Join(dir, "released.tar")
-	if _, err := output(root, "git", "archive", "-o", archive, released); err != nil {
+	archive := filepath.Join(dir, commit+".tar")
+	if _, err := output(root, "git", "archive", "-o", archive, commit); err != nil {
 		return "", err
 	}
 	if _, err := output(unfinished, "tar", "-xf", archive); err != nil {

@@ -1,0 +1,2 @@
+- {id: lib, currentVersion: 1.0.0}
+- {id: app, currentVersion: 2.0.0, dependsOn: [{id: lib, from: patch}]}
