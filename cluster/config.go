@@ -95,8 +95,11 @@ type Config struct {
 	SnapshotBytes int64
 	TrailingLogs  uint64
 
+	// MaxLevel is the highest feature level that the node claims to support; 0 means [fsm.MaxLevel].
+	// Tests lower it to simulate an older release.
+	MaxLevel uint64
+
 	// Tests only. Each is zero otherwise.
-	maxLevel      uint64                                        // the level that the build supports, to simulate an older release
 	altered       func(index uint64, entry fsm.Entry) fsm.Entry // changes entries before this node applies them
 	rpcsInFlight  int                                           // messages of raft in flight to one follower, instead of 1
 	followerRetry time.Duration                                 // instead of the constant
@@ -137,7 +140,7 @@ func (c *Config) setDefaults() {
 	t.Stop = cmp.Or(t.Stop, 2*time.Second)
 	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, snapshotBytes)
 	c.TrailingLogs = cmp.Or(c.TrailingLogs, trailingEntries)
-	c.maxLevel = cmp.Or(c.maxLevel, fsm.MaxLevel)
+	c.MaxLevel = min(cmp.Or(c.MaxLevel, fsm.MaxLevel), fsm.MaxLevel)
 	if c.Network == nil {
 		c.Network = peer.TCP{}
 	}

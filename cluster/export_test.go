@@ -26,9 +26,6 @@ func SetAltered(c *Config, altered func(index uint64, entry fsm.Entry) fsm.Entry
 	c.altered = altered
 }
 
-// SetMaxLevel sets the level that the node claims to support, like an older release.
-func SetMaxLevel(c *Config, level uint64) { c.maxLevel = level }
-
 // ApplyOwn commits a command of the leader's own, as the leader does before it is ready.
 func (n *Node) ApplyOwn(op fsm.Op) error {
 	_, err := n.applyOwn(n.life, n.started(), op)

@@ -33,12 +33,12 @@ const upgradeSlice = time.Second
 // possibly several calls.
 func (n *Node) raiseLevel(ctx context.Context, c *consensus) {
 	current := n.state.view().Level()
-	if current >= n.cfg.maxLevel || !n.changing.TryLock() {
+	if current >= n.cfg.MaxLevel || !n.changing.TryLock() {
 		return
 	}
 	defer n.changing.Unlock()
 	m := n.membership(c)
-	level := n.cfg.maxLevel
+	level := n.cfg.MaxLevel
 	for _, member := range n.Members(ctx) {
 		level = min(level, supportedLevel(member))
 	}
@@ -93,7 +93,7 @@ func (m *membership) checkLevel(ctx context.Context, s raft.Server) error {
 		return notReady("node %s does not answer at %s", nodeIDOf(s.ID), s.Address)
 	}
 	supported := supportedLevel(Member{Status: status})
-	if supported >= n.cfg.maxLevel {
+	if supported >= n.cfg.MaxLevel {
 		return nil
 	}
 	// A new leader may not have applied an upgrade from an earlier term yet.

@@ -21,7 +21,7 @@ type releases map[string]bool
 func (old releases) configure(cfg *cluster.Config) {
 	seeded(cfg)
 	if old[cfg.NodeID] {
-		cluster.SetMaxLevel(cfg, 1)
+		cfg.MaxLevel = 1
 	}
 }
 

@@ -72,7 +72,7 @@ func (n *Node) Status() Status {
 		NodeID: n.cfg.NodeID, HTTPAddress: n.cfg.HTTPAddress, ClusterID: n.clusterID(view), Role: Nonvoter,
 		AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]), StorageFull: n.full.Load(),
 		SnapshotsFailed: n.snapshotsFailed.Load(), Fault: n.leadingProblem(),
-		Diverged: n.diverged.Load(), Compared: *n.compared.Load(), KeyIDs: n.keyIDs(), MaxLevel: n.cfg.maxLevel,
+		Diverged: n.diverged.Load(), Compared: *n.compared.Load(), KeyIDs: n.keyIDs(), MaxLevel: n.cfg.MaxLevel,
 	}
 	if n.cfg.Warning != nil {
 		s.Warning = n.cfg.Warning()
@@ -190,7 +190,7 @@ func (n *Node) problemOf(s raft.Server, reply statusReply) string {
 		return fmt.Sprintf("another node, %s, answers at its address %s", nodeIDOf(reply.ID), s.Address)
 	case reply.ID != s.ID:
 		return cmp.Or(status.Problem, status.Fault, "it runs with another data directory than the one that the cluster knows")
-	case supportedLevel(Member{Status: status}) < n.cfg.maxLevel:
+	case supportedLevel(Member{Status: status}) < n.cfg.MaxLevel:
 		return cmp.Or(status.Problem, status.Fault, "it runs an older release; upgrade it, so that the cluster can use what is new")
 	}
 	return cmp.Or(status.Problem, status.Fault)
