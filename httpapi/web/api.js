@@ -4,7 +4,7 @@
 export class APIError extends Error {
   /** @param {{code: string, message: string, outcome: string}} error */
   constructor(error) {
-    super(error.message)
+    super(error.message.replace(/^\?\w+: /, '')) // the names of query parameters mean nothing on the page
     this.code = error.code
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'

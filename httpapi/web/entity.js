@@ -61,6 +61,8 @@ export class EntityView extends View {
     if (!this.data) return undefined
     const { releases, next, below } = this.data
     const released = [...releases, ...below].filter((r) => r.state === 'released')
+    // The next lower version may be a hotfix that came later.
+    const previous = (/** @type {Release} */ r) => released.slice(released.indexOf(r) + 1).find((lower) => lower.revision < r.revision)
     const lines = Map.groupBy(releases.filter((r) => r.version.startsWith(this.query.version ?? '')), (r) => lineOf(r.version, entity))
     const hotfix = (/** @type {string} */ line, /** @type {Release[]} */ versions) =>
       entity && hasLines(entity) && line !== lineOf(entity.currentVersion, entity) && store.mayBump([entity.id]) &&
@@ -70,7 +72,7 @@ export class EntityView extends View {
       lines.size === 0 ? el('p', { class: 'empty' }, 'No versions match.')
         : el('table', { class: 'releases' }, columns(...releaseColumns), Array.from(lines, ([line, versions]) => el('tbody', { id: `line-${line}` },
           line && el('tr', { class: 'line' }, el('th', { scope: 'rowgroup', colspan: 4 }, line), el('td', { class: 'links' }, hotfix(line, versions))),
-          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, released[released.indexOf(r) + 1])))))),
+          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, previous(r))))))),
       next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')),
     ]
   }
@@ -80,12 +82,8 @@ export class EntityView extends View {
     /** @param {Iterable<string | undefined>} ids */
     const known = (ids) => [...new Set(ids)].flatMap((id) => store.entities.get(id ?? '') ?? [])
     /** @param {Entity} dependent @param {Entity} on @param {string} kin */
-    const edge = (dependent, on, kin) => {
-      const from = dependent.dependsOn?.find((d) => d.id === on.id)?.from
-      if (dependent.parentVersionId === on.id && dependent.updateStrategy === 'linked-to-parent') return kin
-      if (!from) return `${kin}, not linked`
-      return from === 'patch' ? '' : `on ${from === 'minor' ? 'minor and major' : from} bumps`
-    }
+    const edge = (dependent, on, kin) =>
+      (dependent.parentVersionId !== on.id ? '' : dependent.updateStrategy === 'linked-to-parent' ? kin : `${kin}, not linked`)
     const box = (/** @type {Entity} */ e, note = '') =>
       [el('div', {}, entityLink(e.id, e.displayName)[0], note && el('small', {}, note)), el('span', {}, e.currentVersion)]
     const expand = () => {

@@ -44,22 +44,32 @@ function row(t, entity) {
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
 }
 
+/**
+ * Returns a test for whether a release came after a point. Times are compared directly, because a recorded version can
+ * be much older than its transaction.
+ * @param {string} point @returns {Promise<(r: Release) => boolean>}
+ */
+async function after(point) {
+  const time = /^\d{4}-\d\d-\d\d(T|$)/.test(point) && Date.parse(point)
+  if (time) return (r) => Date.parse(r.releaseTimestamp ?? '') >= time
+  const { events } = await api.get('history', { until: point, last: 1 })
+  return (r) => r.revision > (events[0]?.revision ?? 0)
+}
+
 /** @typedef {{transactions?: Transaction[], releases?: Release[], next?: string | number}} Data */
 
 /** @extends {View<Data>} */
 export class History extends View {
   #title = el('div', { class: 'title' })
   #results = el('div')
-  /** @type {unknown[]} */
-  #rendered = []
 
   constructor() {
     super()
     this.append(this.#title,
       el('div', { class: 'tools' },
         field('Ref', this.input('ref', { type: 'search', placeholder: 'Start of a commit or digest' })),
-        field('Since', this.input('since', { placeholder: 'YYYY-MM-DD or release' }, 'onchange')),
-        field('Until', this.input('until', { placeholder: 'YYYY-MM-DD or release' }, 'onchange'))),
+        field('Since', this.input('since', { placeholder: 'YYYY-MM-DD' }, 'onchange')),
+        field('Until', this.input('until', { placeholder: 'YYYY-MM-DD' }, 'onchange'))),
       this.status, this.#results)
   }
 
@@ -71,11 +81,11 @@ export class History extends View {
     const { entity: entityId, ref, since, page } = this.query
     const until = this.query.until?.replace(/^\d{4}-\d\d-\d\d$/, '$&T23:59:59.999Z') // include that day
     if (ref) { // the ledger knows refs for longer than the history, and also those of recorded versions
-      const [first = 0, last = Infinity] = await Promise.all([since, until].map(async (point) =>
-        (point ? (await api.get('at', { point })).revision : undefined)))
+      const afterStart = since ? await after(since) : () => true
+      const afterEnd = until ? await after(until) : () => false
       /** @type {{releases: Release[], next?: string}} */
       const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', limit: pageSize, after: page })
-      return { releases: releases.filter((r) => (!since || r.revision > first) && r.revision <= last), next }
+      return { releases: releases.filter((r) => afterStart(r) && !afterEnd(r)), next }
     }
     // Fetch only what is new, unless a restore has set the registry back.
     const known = (this.data?.transactions ?? []).filter((t) => t.revision <= store.revision)
@@ -88,8 +98,7 @@ export class History extends View {
     const { entity, ref, page } = this.query
     patch(this.#title, el('h2', {}, 'History', entity && [' of ', el('a', { href: href('entity', { entity }) }, store.name(entity))]),
       entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'))
-    if (this.#rendered[0] === this.data && this.#rendered[1] === store.index) return // a row can stand for 100,000 versions
-    this.#rendered = [this.data, store.index]
+    if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
     const { transactions = [], releases = [], next } = this.data
     const rows = historyRows(transactions, entity)

@@ -60,8 +60,7 @@ export class Status extends HTMLElement {
     const age = Date.now() - currentAt
     const stale = currentAt > 0 && age > 15_000 // a check has failed
     const token = sessionStorage.getItem('token')
-    const registry = store.registries.find((r) => r.registryId === store.registryId)
-    const notice = diagnose()[0] ?? (registry?.frozen && ['This registry is frozen. ', el('bdi', {}, registry.frozenReason)])
+    const [notice] = diagnose()
     patch(this,
       el('a', { href: href('nodes'), hidden: nodes.length === 0 }, nodes.map((node) =>
         el('span', { class: unhealthy(node) ? 'node bad' : 'node' }, node.id, leads(node) && ' leader'))),

@@ -11,7 +11,7 @@ import { View } from './view.js'
 
 /** @typedef {{revision: number, versions: {entityId: string, version: string}[]}} State */
 
-export const pointHint = 'name@1.2.3, date or revision'
+export const pointHint = 'id@1.2.3, date or revision'
 
 /** @param {string} [point] defaults to now @returns {Promise<State>} */
 const stateAt = async (point) => api.get('at', { point: point || String((await api.get('registry', { limit: 1 })).revision) })
@@ -19,6 +19,14 @@ const stateAt = async (point) => api.get('at', { point: point || String((await a
 /** @param {number} revision */
 const revisionLink = (revision) =>
   (revision > 0 ? el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`) : 'the beginning')
+
+/** Explains why the state at a release does not contain that release, if so. @param {string | undefined} point @param {State} state */
+function caveat(point, state) {
+  const [, id, version] = /^(.+)@v?(.+)$/.exec(point ?? '') ?? []
+  const current = state.versions.find((v) => v.entityId === id)?.version
+  return current && current.replace(/^v/, '') !== version &&
+    `When ${point} was added, the current version was ${current}. Hotfixes and versions recorded later do not become current.`
+}
 
 /** @extends {View<State>} */
 export class Snapshot extends View {
@@ -51,7 +59,7 @@ export class Snapshot extends View {
       data && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
     const text = this.#search.value.trim().toLowerCase()
     const versions = data?.versions.filter(({ entityId }) => !text || `${entityId} ${store.name(entityId)}`.toLowerCase().includes(text)) ?? []
-    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision)])
+    patch(this.#summary, data && [`${entities(versions.length)} at `, revisionLink(data.revision), el('small', {}, caveat(point, data))])
     this.#list.show(versions)
   }
 }
@@ -66,7 +74,7 @@ function difference(from, to) {
 
 /**
  * @typedef {{from: number, to: number, changes: ReturnType<typeof difference>, period: {since: number, until: number},
- *   transactions: import('./receipts.js').Transaction[]}} Comparison
+ *   transactions: import('./receipts.js').Transaction[], caveats: ReturnType<typeof caveat>[]}} Comparison
  */
 
 /** @extends {View<Comparison>} */
@@ -92,7 +100,8 @@ export class Compare extends View {
     const [from, to] = await Promise.all([stateAt(this.query.from), stateAt(this.query.to)])
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const transactions = period.since < period.until ? await readHistory(period) : []
-    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions }
+    const caveats = [caveat(this.query.from, from), caveat(this.query.to, to)]
+    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, caveats }
   }
 
   render() {
@@ -100,10 +109,12 @@ export class Compare extends View {
     patch(this.#summary,
       !this.query.from && 'Enter a release such as platform@4.3.0, a date such as 2026-12-01, or a revision, and press Enter.',
       data && [`${entities(data.changes.length)} changed from `, revisionLink(data.from), ' to ', revisionLink(data.to),
-        data.from > data.to && ', going back in time'])
+        data.from > data.to && ', going back in time', data.caveats.map((text) => el('small', {}, text))])
+    if (!this.dirty()) return
     this.#list.show(byCause(data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId) })) ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
-      el('h3', {}, 'Transactions in between'), el('ol', { class: 'history' }, historyRows(data.transactions)),
+      el('h3', {}, 'Changes in between'),
+      el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'))),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
   }
 }

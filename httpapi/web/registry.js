@@ -62,8 +62,8 @@ export class Registry extends View {
     const type = this.query.type ?? ''
     const shown = groups.slice(1).filter((group) => group.entities.length > 0 && (!type || group.type === type))
     const toggle = () => this.set({ hidden: this.query.hidden ? '' : 'true' })
-    this.#filters.hidden = groups.length === 1
-    patch(this.#filters, groups.map((group) =>
+    const mixed = groups.length > 2 || type !== '' // a single type needs neither filters nor a heading
+    patch(this.#filters, mixed && groups.map((group) =>
       el('button', { 'aria-pressed': String(group.type === type), onclick: () => this.set({ type: group.type }) },
         group.title, el('span', {}, group.entities.length))),
     hidden > 0 && el('button', { id: 'hidden', 'aria-pressed': String(Boolean(this.query.hidden)), onclick: toggle }, 'Show hidden', el('span', {}, hidden)))
@@ -72,7 +72,8 @@ export class Registry extends View {
       : !store.complete ? store.problem || 'Loading…'
         : store.entities.size > 0 ? 'Nothing matches.'
           : ['This registry is empty. To fill it from a checkout, run ', el('code', {}, 'tesd scan | tesd apply -')])
-    this.#list.show(shown.flatMap((group) => [group.title, ...group.entities]))
+    if (this.dirty()) this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
+    this.#list.show(shown.flatMap((group) => (mixed ? [group.title, ...group.entities] : group.entities)))
   }
 
   /** What the row of an entity shows. @param {Entity | string} item */

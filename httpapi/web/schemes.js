@@ -2,7 +2,7 @@
 
 /** @typedef {import('./store.js').Entity} Entity */
 
-const semver = ['patch', 'minor', 'major', 'release', 'prepatch', 'preminor', 'premajor', 'prerelease']
+const semver = ['patch', 'minor', 'major', 'prepatch', 'preminor', 'premajor', 'prerelease', 'release']
 
 /** Returns the distinct scopes of an entity's scheme, the default first. @param {Entity} [entity] */
 export function scopesOf(entity) {

@@ -32,7 +32,7 @@ class Store extends EventTarget {
   complete = false
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{registryId: string, revision: number, frozen?: boolean, frozenReason?: string}[]} */
+  /** @type {{registryId: string, revision: number}[]} */
   registries = []
   /** Who the caller is, and the caller's rights in this registry. @type {{actor: string, allow: string[]} | undefined} */
   access
@@ -201,17 +201,15 @@ class Store extends EventTarget {
   /** Returns the last transaction that changed an entity, or starts fetching it. @param {string} id */
   lastChange(id) {
     if (this.#certain.has(id)) return this.#changed.get(id)
-    this.#wanted.delete(id)
     this.#wanted.add(id)
-    if (this.#wanted.size > 50) this.#wanted.delete([...this.#wanted][0]) // it is no longer on the screen
     if (this.complete && !this.problem) this.#ask()
   }
 
-  /** Fetches the last transaction of each wanted entity in turn, most recently wanted first. */
+  /** Fetches the last transaction of each wanted entity in turn. */
   async #ask() {
     if (this.#asking) return
     this.#asking = true
-    for (let id; (id = [...this.#wanted].pop());) {
+    for (let id; (id = [...this.#wanted][0]);) {
       const certain = this.#certain
       const known = this.#changed.get(id) // most entities are as old as the registry, whose first transaction is long
       try {
@@ -261,6 +259,7 @@ class Store extends EventTarget {
     this.registries = (await api.json('/registries')).registries
     if (registry === api.registry && this.complete) {
       const revision = this.registries.find((r) => r.registryId === this.registryId)?.revision ?? 0
+      if (registry && revision === 0) throw new Error(`The registry ${registry} no longer exists.`)
       this.#check = { revision, at }
       if (this.revision >= revision) this.currentAt = at
       this.problem = ''
@@ -306,6 +305,7 @@ class Store extends EventTarget {
     setTimeout(() => {
       this.#waiting = false
       this.#announced = performance.now()
+      this.#wanted.clear() // rows that are still on the screen ask again
       this.dispatchEvent(new Event('change'))
     }, Math.max(0, this.#announced + 200 - performance.now()))
   }

@@ -53,7 +53,8 @@ export class TransactionView extends View {
   render() {
     const reverting = !this.#revert.hidden
     const t = this.data?.t
-    this.#tree.show(t && !reverting ? byCause(versionsOf(t, t.request)) : [])
+    if (this.dirty()) this.#tree.show(t ? byCause(versionsOf(t, t.request)) : [])
+    this.#tree.hidden = !t || reverting
     if (!t) return
     const { revision, kind, request } = t
     const entities = named(request)
@@ -61,6 +62,7 @@ export class TransactionView extends View {
     const toggle = () => {
       this.#revert.hidden = reverting
       this.render()
+      if (!reverting) this.#reason.focus()
     }
     patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, tag(this.data?.reverted ? 'reverted' : t.state)),
       el('div', { class: 'actions' },

@@ -19,6 +19,8 @@ export class View extends HTMLElement {
   status = el('p', { class: 'empty', role: 'status' })
   /** The inputs of the last load whose result was final. */
   #loaded = ''
+  /** @type {unknown[]} */
+  #rendered = []
   #loading = false
   #failures = 0
   /** Cuts the wait between two loads short. @type {(value?: unknown) => void} */
@@ -73,13 +75,20 @@ export class View extends HTMLElement {
     this.#update()
   }
 
+  /** Reports whether data or the entities' definitions changed since the last call, so that render can skip large lists. */
+  dirty() {
+    const [data, index] = this.#rendered
+    this.#rendered = [this.data, store.index]
+    return data !== this.data || index !== store.index
+  }
+
   #update = () => {
     this.render()
     this.#refresh()
   }
 
   #inputs() {
-    return JSON.stringify([this.query, store.access, this.live && store.revision])
+    return JSON.stringify([this.query, sessionStorage.getItem('token'), this.live && store.revision])
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */

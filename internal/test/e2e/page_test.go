@@ -360,6 +360,11 @@ func (s site) followsSchemes() {
 	s.wantVersion("cli", "1.0.0")
 	s.visit(p, "history?entity=cli&since=1")
 	p.want(".what", "Hotfix Command Line 0.9.2 → 0.9.3 not current", "Recorded Command Line 0.9.2 not current")
+	s.visit(p, "history?ref=0l&since=2020-02-03&until=2020-02-03")
+	p.click("main", "Snapshot")
+	p.wantPart("main", "When cli@0.9.2 was added, the current version was 1.0.0.")
+	s.visit(p, "entity?entity=cli")
+	p.want("tr[id] .links", "Snapshot", "Compare Snapshot", "Snapshot") // 1.0.0 is older than the versions below it
 }
 
 func (s site) answersQuestionsAboutThePast() {
@@ -394,6 +399,11 @@ func (s site) answersQuestionsAboutThePast() {
 	p.want("tbody tr", "@harbor/ui 1.1.0 1.1.1", "charts 1.1.0 1.1.1", "Command Line cli 1.0.0 2.0.0")
 	p.want(".summary bdi", "contrast", "new flags")
 	p.checkAccessibility()
+
+	p.click("nav", "Registry")
+	p.until(`$$("td.changed time").length === 4`)
+	p.fill("#point", "1")
+	p.want("tes-snapshot td.version", "1.0.0", "1.0.0", "1.0.0", "1.0.0")
 
 	p.click("nav", "History")
 	p.fill("#since", "platform@1.1.0")
