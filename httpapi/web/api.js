@@ -69,7 +69,8 @@ class API {
       try {
         const headers = { ...options.headers, ...this.#authorization() }
         const response = await fetch(node + path, { signal: AbortSignal.timeout(5000), ...options, headers })
-        if (response.headers.has('Tes-Request-Id') && response.status !== 503) return response
+        // Retrying after a 504 is safe, because every write has an idempotency key.
+        if (response.headers.has('Tes-Request-Id') && response.status < 503) return response
         if (response.headers.has('Tes-Request-Id')) problem = new APIError((await response.json()).error)
       } catch (error) {
         if (options.signal?.aborted) throw error

@@ -23,7 +23,7 @@ export function releaseCells(r, previous) {
     el('td', { class: 'reason' }, r.reason && el('bdi', {}, r.reason), r.cause && el('small', {}, 'because of ', el('bdi', {}, store.name(r.cause)))),
     el('td', { class: 'links' }, released && [
       previous && el('a', { href: href('compare', { from: `${r.entityId}@${previous.version}`, to: point }),
-        title: `What changed since ${previous.version}` }, 'Compare'),
+        title: `What changed since ${previous.version}` }, 'Compare'), ' ',
       el('a', { href: href('at', { point }), title: `The registry when ${r.version} was released` }, 'Snapshot')]),
   ]
 }

@@ -56,7 +56,9 @@ func newTab(t *testing.T, browser context.Context, url string) tab {
 		case *runtime.EventExceptionThrown:
 			t.Errorf("uncaught exception: %v", e.ExceptionDetails.Exception.Description)
 		case *log.EventEntryAdded:
-			if e.Entry.Source != "network" || strings.Contains(e.Entry.URL, "/web/") { // tests provoke failed API requests
+			// Tests provoke failed API requests, and a node rejects the origin of a peer that it has yet to reach.
+			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || strings.Contains(e.Entry.Text, "/livez")
+			if !expected {
 				t.Errorf("console: %s (%s)", e.Entry.Text, e.Entry.URL)
 			}
 		}

@@ -29,7 +29,9 @@ func TestPage(t *testing.T) {
 	second := newTab(t, browser, c.Nodes[1].URL+"/#/registry?hidden=true")
 	first.want("td.new", "1.0.1")
 	second.want("td.version", "1.0.0")
-	second.until(`performance.getEntriesByType("resource").filter((r) => r.name.endsWith("/livez")).length >= 2`) // it can fail over
+	for _, other := range []*e2e.Node{c.Nodes[0], c.Nodes[2]} { // the page can fail over once they accept its origin
+		second.until(`performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other.URL+"/livez")
+	}
 	first.click("main", "Bump 1 entity")
 	first.want("tes-preview [role=status]", "Done: Hot is at 1.0.1. This is revision 2.")
 	second.want("td.version", "1.0.1")
