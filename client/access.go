@@ -10,35 +10,35 @@ import (
 	"time"
 )
 
-// WithToken shows a token with every request. [New] refuses to send it over plain HTTP to another machine, unless
-// there is [WithInsecure].
+// WithToken sends a token with every request. [New] refuses to send it over plain HTTP to another machine, unless
+// [WithInsecure] is set.
 func WithToken(token string) Option {
 	return WithTokenSource(func(context.Context) (string, error) { return token, nil })
 }
 
-// WithTokenSource is like [WithToken], but asks source for a token before each call, and again each minute that the call
-// takes. Use it for tokens that expire within minutes, such as those of a CI system.
+// WithTokenSource is like [WithToken], but calls source before each call, and once a minute while the call lasts. Use it
+// for short-lived tokens, such as those of a CI system.
 func WithTokenSource(source func(context.Context) (string, error)) Option {
 	return func(c *Client) { c.token = source }
 }
 
-// WithInsecure lets the client send tokens over plain HTTP to other machines. Everybody on the way can read them.
+// WithInsecure lets the client send tokens over plain HTTP to other machines. Anyone on the network path can read them.
 func WithInsecure() Option {
 	return func(c *Client) { c.insecure = true }
 }
 
-// checkTokens returns an error if a token would travel unprotected.
+// checkTokens returns an error if a token would be sent in cleartext.
 func (c *Client) checkTokens() error {
 	for _, endpoint := range c.endpoints {
 		u, err := url.Parse(endpoint)
 		if err == nil && u.Scheme == "http" && !isLoopback(u.Hostname()) && c.token != nil && !c.insecure {
-			return fmt.Errorf("endpoint %q: others could read the token on its way; use https://, or allow it with WithInsecure or --insecure", endpoint)
+			return fmt.Errorf("endpoint %q: the token would be sent in cleartext; use https://, or allow it with WithInsecure or --insecure", endpoint)
 		}
 	}
 	return nil
 }
 
-// authorize adds a token to a call, unless it has a young one.
+// authorize adds a token to a call, unless it has a recent one.
 func (c *Client) authorize(ctx context.Context, call *call) error {
 	if c.token == nil || time.Since(call.authorized) < time.Minute {
 		return nil
@@ -48,7 +48,7 @@ func (c *Client) authorize(ctx context.Context, call *call) error {
 		return fmt.Errorf("getting a token: %w", err)
 	}
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return errors.New("the token is empty, or has characters that no token has, such as spaces")
+		return errors.New("the token is empty or contains invalid characters, such as spaces")
 	}
 	if call.header == nil {
 		call.header = http.Header{}
@@ -74,15 +74,15 @@ func (c *Client) Tokens(ctx context.Context, options ...ReadOption) (*TokensResp
 	return read[TokensResponse](ctx, c, "/cluster/tokens", url.Values{}, options)
 }
 
-// CreateToken adds a token and returns all of them. The caller makes the secret.
+// CreateToken adds a token and returns all of them. The caller generates the secret.
 func (c *Client) CreateToken(ctx context.Context, req TokenRequest) (*TokensResponse, error) {
 	return change[TokensResponse](ctx, c, http.MethodPost, "/cluster/tokens", req)
 }
 
-// RevokeToken removes a token and returns those that remain. The token "anonymous" is that of requests without one.
+// RevokeToken removes a token and returns those that remain. The token "anonymous" applies to requests without one.
 func (c *Client) RevokeToken(ctx context.Context, name string) (*TokensResponse, error) {
 	if name == "" {
-		return nil, invalid("the name of the token is empty")
+		return nil, invalid("the token name is empty")
 	}
 	return change[TokensResponse](ctx, c, http.MethodDelete, "/cluster/tokens/"+url.PathEscape(name), nil)
 }
@@ -97,10 +97,10 @@ func (c *Client) AddTrust(ctx context.Context, req TrustRequest) (*TrustsRespons
 	return change[TrustsResponse](ctx, c, http.MethodPost, "/cluster/trusts", req)
 }
 
-// RemoveTrust makes the cluster refuse tokens that it accepted, and returns the trusts that remain.
+// RemoveTrust removes a trust and returns the remaining ones.
 func (c *Client) RemoveTrust(ctx context.Context, name string) (*TrustsResponse, error) {
 	if name == "" {
-		return nil, invalid("the name of the trust is empty")
+		return nil, invalid("the trust name is empty")
 	}
 	return change[TrustsResponse](ctx, c, http.MethodDelete, "/cluster/trusts/"+url.PathEscape(name), nil)
 }

@@ -42,7 +42,7 @@ type chain struct {
 	keys []*signing.Key
 	done Verified // the receipts so far
 
-	proven   Verified         // up to the last receipt that a key at hand has signed
+	proven   Verified         // up to the last receipt that an available key has signed
 	unproven error            // what is wrong with the first receipt after that; nil if there is none
 	signers  map[string]bool  // ids of the keys that a public key belongs to
 	foreign  map[string]error // what is wrong with the first receipt of each other key
@@ -73,7 +73,7 @@ func (c *chain) follow(e Event) error {
 	return c.link(p, e.Hash)
 }
 
-// end returns what was checked, if a key at hand proves it.
+// end returns what was checked, if an available key proves it.
 func (c *chain) end() (Verified, error) {
 	if c.unproven != nil {
 		return c.proven, c.unproven
@@ -88,7 +88,7 @@ func (c *chain) end() (Verified, error) {
 func (c *chain) open(r Receipt) (*signed, error) {
 	sum := sha256.Sum256([]byte(r.Payload))
 	if r.Hash != hex.EncodeToString(sum[:]) {
-		return nil, unverified(r.Revision, "the hash is not that of the payload")
+		return nil, unverified(r.Revision, "the hash does not match the payload")
 	}
 	if err := c.checkSignatures(r); err != nil {
 		return nil, err
@@ -98,12 +98,12 @@ func (c *chain) open(r Receipt) (*signed, error) {
 		return nil, unverified(r.Revision, "the payload cannot be read: %v", err)
 	}
 	if p.Revision != r.Revision {
-		return nil, unverified(r.Revision, "the payload is of revision %d", p.Revision)
+		return nil, unverified(r.Revision, "the payload has revision %d", p.Revision)
 	}
 	return p, nil
 }
 
-// checkSignatures sets unproven if no key at hand has signed the receipt. A later receipt may prove it.
+// checkSignatures sets unproven if no available key has signed the receipt. A later receipt may prove it.
 func (c *chain) checkSignatures(r Receipt) error {
 	payload := []byte(r.Payload)
 	for _, key := range c.keys {
@@ -114,9 +114,9 @@ func (c *chain) checkSignatures(r Receipt) error {
 		case key.ID != r.KeyID:
 			return unverified(r.Revision, "it names key %q, and was signed with key %q", r.KeyID, key.ID)
 		case !signed:
-			return unverified(r.Revision, "the signature is not that of the payload")
+			return unverified(r.Revision, "the signature does not match the payload")
 		case r.PublicSignature != "" && r.PublicSignature != key.SignPublic(payload):
-			return unverified(r.Revision, "the public signature is not that of the payload")
+			return unverified(r.Revision, "the public signature does not match the payload")
 		}
 		c.unproven = nil
 		return nil
@@ -131,13 +131,13 @@ func (c *chain) checkSignatures(r Receipt) error {
 	var fault error
 	switch {
 	case len(c.keys) > 0:
-		fault = unverified(r.Revision, "it names key %q, and the key at hand is %q%s", r.KeyID, c.keys[0].ID, almost(c.Key, r.KeyID))
+		fault = unverified(r.Revision, "it names key %q, but the given key is %q%s", r.KeyID, c.keys[0].ID, almost(c.Key, r.KeyID))
 	case len(c.PublicKeys) == 0:
 		return nil
 	case r.PublicSignature == "":
 		fault = unverified(r.Revision, "it has no public signature")
 	default:
-		fault = unverified(r.Revision, "the public signature is not that of the payload, or was made with another key than the one at hand")
+		fault = unverified(r.Revision, "the public signature does not match the payload, or was made with a different key")
 	}
 	if c.signers[r.KeyID] {
 		return fault
@@ -151,7 +151,7 @@ func (c *chain) checkSignatures(r Receipt) error {
 	return nil
 }
 
-// almost says how a key differs from the one with this id, if only by what editors and files of variables add.
+// almost says how a key differs from the one with this id, if the difference is what an editor or a .env file would add.
 func almost(key []byte, id string) string {
 	for _, other := range []struct {
 		key  []byte
@@ -179,10 +179,10 @@ func (c *chain) link(p *signed, hash string) error {
 	case p.Revision == 0:
 		return unverified(0, "there is no such revision")
 	case p.Revision == 1 && p.PreviousHash != noHash:
-		return unverified(1, "it is the first, and names one before it")
+		return unverified(1, "the first receipt must not have a previous hash")
 	case done.Receipts == 0:
 	case p.RegistryID != done.RegistryID:
-		return unverified(p.Revision, "it is of registry %q, those before it of %q", p.RegistryID, done.RegistryID)
+		return unverified(p.Revision, "it belongs to registry %q, the previous ones to %q", p.RegistryID, done.RegistryID)
 	case p.Revision != done.Last+1:
 		return unverified(p.Revision, "it follows revision %d", done.Last)
 	case p.PreviousHash != done.Head:
@@ -191,7 +191,7 @@ func (c *chain) link(p *signed, hash string) error {
 	switch {
 	case seen.Head == "":
 	case p.RegistryID != seen.RegistryID:
-		return unverified(p.Revision, "it is of registry %q, and %q was seen before", p.RegistryID, seen.RegistryID)
+		return unverified(p.Revision, "it belongs to registry %q, and %q was seen before", p.RegistryID, seen.RegistryID)
 	case done.Receipts == 0 && p.Revision > seen.Last+1:
 		return unverified(p.Revision, "the history begins here, and not at revision %d, which was seen before", seen.Last)
 	case p.Revision == seen.Last && hash != seen.Head, p.Revision == seen.Last+1 && p.PreviousHash != seen.Head:

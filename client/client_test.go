@@ -83,11 +83,11 @@ func TestWrongCallsAreNotSent(t *testing.T) {
 	}
 	ctx := t.Context()
 	for want, call := range map[string]func() error{
-		"the id of the entity is empty": func() error { _, err := c.Entity(ctx, ""); return err },
-		"id of the entity is empty":     func() error { _, err := c.Put(ctx, client.Entity{}); return err },
-		"of the entity is empty":        func() error { _, err := c.Delete(ctx, ""); return err },
-		"the id of the entity is":       func() error { _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch}); return err },
-		"the id of the node is empty":   func() error { _, err := c.RemoveNode(ctx, ""); return err },
+		"the entity id is empty": func() error { _, err := c.Entity(ctx, ""); return err },
+		"entity id is empty":     func() error { _, err := c.Put(ctx, client.Entity{}); return err },
+		"id is empty":            func() error { _, err := c.Delete(ctx, ""); return err },
+		"the entity id is":       func() error { _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch}); return err },
+		"the node id is empty":   func() error { _, err := c.RemoveNode(ctx, ""); return err },
 		"CreateOnly is an option of Put alone": func() error {
 			_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch}, client.CreateOnly())
 			return err

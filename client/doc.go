@@ -34,18 +34,18 @@
 //
 // # Retries
 //
-// A call lasts until its context ends or the client's timeout ([WithTimeout], 15 s by default) is up. Until then
+// A call lasts until its context or the client's timeout ([WithTimeout], 15 s by default) expires. Until then
 // the client retries failed connections and the statuses 429, 502, 503 and 504.
 //
-//   - If nobody listens at any endpoint, or only other servers respond, a client that has never reached tesd gives up
-//     after 1.5 s. One that has reached it takes this for a restart of the cluster.
+//   - If every endpoint refuses the connection, or only other servers respond, a client that has never reached tesd gives up
+//     after 1.5 s. One that has reached it assumes that the cluster is restarting.
 //   - It tries the next endpoint at once. After a round over all endpoints, and after a 429, it waits: for a random
 //     time with a limit that doubles from 10 ms to 1 s, or for the Retry-After of the servers if that is longer. If
-//     the time would be up before that, it returns at once.
+//     the call would time out first, it returns immediately.
 //   - An attempt gets half of the time that is left, at least 2.5 s and at most 30 s, so that a node that hangs
 //     does not use up the call. A large body gets more: the time counts from the last 256 KiB that were sent or
 //     received, and for each MiB that was sent the cluster gets 2 s more.
-//   - A write that all endpoints have refused for now is not retried in the last 2.5 s, because its outcome could
+//   - A write that all endpoints have temporarily refused is not retried in the last 2.5 s, because its outcome could
 //     become unknown.
 //   - [Client.Health], [Client.Cluster], [Client.Ready] and [Client.Backup] ask each endpoint at most once and do not
 //     wait. Only its context limits how long a backup takes.
@@ -62,7 +62,7 @@
 // A random key protects one call. If a write must happen once however often a process starts, derive the key from
 // the job. The cluster refuses the same key with another request: [CodeIdempotencyKeyReused].
 //
-// [Error.Outcome] says what became of a write that failed. [OutcomeRejected] and [OutcomeNotApplied] are certain.
+// [Error.Outcome] reports whether a failed write was applied. [OutcomeRejected] and [OutcomeNotApplied] are certain.
 // After [OutcomeUnknown], send the write again with [Error.IdempotencyKey], from any process: the response tells
 // what happened.
 //
@@ -71,20 +71,21 @@
 //
 // # Releases
 //
-// A bump gives a version at once, even if its release then fails. [Client.Release] reserves the version, calls a function
-// that publishes it, and makes it current after that. If the cluster cannot be reached at the end, Release keeps trying,
-// and its [*ReleaseError] has the reservation to commit by hand. [Client.Reserve], [Client.Commit] and [Client.Abandon] are
-// the single steps. [Client.Revert] takes a bump back.
+// A bump makes a version current immediately, even if publishing then fails. [Client.Release] reserves the version, calls
+// a function that publishes it, and then commits it. If the cluster is unreachable at that point, Release keeps retrying,
+// and its [*ReleaseError] names the reservation to commit manually. [Client.Reserve], [Client.Commit] and
+// [Client.Abandon] are the individual steps. [Client.Revert] undoes a bump. [Client.Releases] and [Client.At] query past
+// versions.
 //
 // # Consistency
 //
 // Reads are linearizable by default: a read sees every write that was acknowledged before it began, on
-// every node. This needs a leader. These options need less:
+// every node. This requires a leader. These options relax it:
 //
 //   - [MinRevision] waits until the node has a revision. Use the revision of your own write to read what you
 //     wrote, or the last revision that you read so that reads never go back.
 //   - [MaxStale] reads the state of a node if it is known to be recent enough.
-//   - [Stale] reads the state of a node, however old, even if the node is cut off.
+//   - [Stale] reads the state of a node, however old, even if the node is partitioned.
 //
 // Each response has the revision that it describes. Each page of [Client.Entities] and [Client.Events] is a read
 // of its own.
@@ -93,8 +94,8 @@
 //
 // A call that fails returns an [*Error]. Use [errors.Is] with its class:
 // [ErrInvalid], [ErrNotAllowed], [ErrNotFound], [ErrConflict], [ErrUnavailable] or [ErrUnknownOutcome]. Use
-// [Error.Code] for one specific reason. Messages are for people. Details and Validation list the faults of a
-// request by JSON path and by entity. RequestID identifies the request in the server's log.
+// [Error.Code] for one specific reason. Messages are for people. Details and Validation list validation
+// errors by JSON path and by entity. RequestID identifies the request in the server's log.
 //
 // If no attempt succeeds, the error has what tesd responded last, and Others has the endpoints without a response from
 // tesd. The text says both and what ended the call, for example "tesd at http://n1: NO_LEADER: the cluster has no leader;
@@ -105,6 +106,6 @@
 //
 // The cluster signs each transaction, and each contains the hash of the one before. [Client.Receipt], or a
 // [Client.History] with Receipts, returns what was signed, and a [Verifier] checks it offline. With a signing key or a
-// public key it detects forgery, without one damage. Keep its result as [Verifier.Seen], to notice later if the history
+// public key it detects forgery, otherwise only corruption. Keep its result as [Verifier.Seen], to notice later if the history
 // was replaced.
 package client

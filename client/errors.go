@@ -9,19 +9,19 @@ import (
 	"time"
 )
 
-// Classes of errors, for [errors.Is]. An [*Error] has at most one of them. An error without a class is a defect of
-// the server, or a response that is not from tesd.
+// Error classes, for [errors.Is]. An [*Error] has at most one. An error without a class is a server bug, or a response
+// that is not from tesd.
 var (
-	// ErrInvalid means that the request is wrong (400, 405, 413, 415, 422).
+	// ErrInvalid means that the request is invalid (400, 405, 413, 415, 422).
 	ErrInvalid = errors.New("invalid request")
 
-	// ErrNotAllowed means that the caller is not known or may not do this (401, 403).
+	// ErrNotAllowed means that the caller is unauthenticated or lacks permission (401, 403).
 	ErrNotAllowed = errors.New("not allowed")
 
-	// ErrNotFound means that the entity, registry, revision or route does not exist, or no longer (404, 410).
+	// ErrNotFound means that the entity, registry, revision or route does not exist, or has expired (404, 410).
 	ErrNotFound = errors.New("not found")
 
-	// ErrConflict means that the request expects another state (409, 412).
+	// ErrConflict means that the request conflicts with the current state (409, 412).
 	ErrConflict = errors.New("conflict")
 
 	// ErrUnavailable means that no node could serve the request in time (429, 502, 503, 504, or no response).
@@ -33,11 +33,11 @@ var (
 	ErrUnknownOutcome = errors.New("outcome unknown")
 )
 
-// An Outcome says what became of a request that failed.
+// An Outcome reports whether a failed request was applied.
 type Outcome string
 
 const (
-	// OutcomeRejected means that the request was not applied, and never will be as it is.
+	// OutcomeRejected means that the request was not applied, and retrying it will not help.
 	OutcomeRejected Outcome = "rejected"
 
 	// OutcomeNotApplied means that the request was not applied. It is safe to send it again.
@@ -48,15 +48,15 @@ const (
 	OutcomeUnknown Outcome = "unknown"
 )
 
-// A Code is the reason of a failure. Newer servers may send codes that are not listed here.
+// A Code is the reason for a failure. Newer servers may send codes that are not listed here.
 type Code string
 
 // The codes, with their HTTP status.
 const (
-	CodeInvalidRequest Code = "INVALID_REQUEST" // 400: the request is malformed; Details lists the faults
+	CodeInvalidRequest Code = "INVALID_REQUEST" // 400: the request is malformed; Details lists the validation errors
 
-	CodeUnauthenticated Code = "UNAUTHENTICATED" // 401: the caller is not known
-	CodeForbidden       Code = "FORBIDDEN"       // 403: the caller may not do this
+	CodeUnauthenticated Code = "UNAUTHENTICATED" // 401: the token is missing or invalid
+	CodeForbidden       Code = "FORBIDDEN"       // 403: the caller lacks permission
 
 	CodeEntityNotFound   Code = "ENTITY_NOT_FOUND"   // 404: the entity does not exist, or there is none to bump
 	CodeRegistryNotFound Code = "REGISTRY_NOT_FOUND" // 404: the registry does not exist
@@ -71,14 +71,14 @@ const (
 	CodeUnsupportedMediaType Code = "UNSUPPORTED_MEDIA_TYPE" // 415: the body is not application/json
 
 	CodeVersionConflict Code = "VERSION_CONFLICT"    // 409: an entity does not have the expected version
-	CodeHasChildren     Code = "HAS_CHILDREN"        // 409: the entity to delete is the parent of others
+	CodeHasChildren     Code = "HAS_CHILDREN"        // 409: the entity to delete has children or dependents
 	CodeEntityExists    Code = "ENTITY_EXISTS"       // 409: the entity to create exists
 	CodeNameTaken       Code = "NAME_TAKEN"          // 409: another token or trust has this name
-	CodeLastAdmin       Code = "LAST_ADMIN"          // 409: nobody could administer the cluster any more
-	CodeMembership      Code = "MEMBERSHIP_CONFLICT" // 409: the members of the cluster do not allow this change
+	CodeLastAdmin       Code = "LAST_ADMIN"          // 409: the cluster would be left without an administrator
+	CodeMembership      Code = "MEMBERSHIP_CONFLICT" // 409: the cluster's membership does not allow this change
 
-	CodeVersionTaken      Code = "VERSION_TAKEN"      // 409: the version was given before, or is not above the current one
-	CodeReverted          Code = "REVERTED"           // 409: the transaction was taken back
+	CodeVersionTaken      Code = "VERSION_TAKEN"      // 409: the version is already allocated, or is not above the current one
+	CodeReverted          Code = "REVERTED"           // 409: the transaction was reverted
 	CodeReservationEnded  Code = "RESERVATION_ENDED"  // 409: the reservation can no longer be committed, or abandoned
 	CodeReservationShared Code = "RESERVATION_SHARED" // 409: another run may hold the reserved versions
 
@@ -88,7 +88,7 @@ const (
 	CodeRevisionMismatch  Code = "REVISION_MISMATCH"  // 412: the registry is not at the revision of IfMatch
 
 	CodeIdempotencyKeyReused Code = "IDEMPOTENCY_KEY_REUSED" // 422: the key was used for another request
-	CodeRegistryInvalid      Code = "REGISTRY_INVALID"       // 422: the entities break the rules; Validation lists the findings
+	CodeRegistryInvalid      Code = "REGISTRY_INVALID"       // 422: the entities fail validation; Validation lists the findings
 	CodeVersionOverflow      Code = "VERSION_OVERFLOW"       // 422: a part of a version would exceed 2^63-1
 	CodeNotPrerelease        Code = "NOT_A_PRERELEASE"       // 422: there is no pre-release to finish
 
@@ -100,16 +100,16 @@ const (
 	CodeStorageFull        Code = "STORAGE_FULL"         // 503: the disk of the node is nearly full
 	CodeTooManyConnections Code = "TOO_MANY_CONNECTIONS" // 503: the node has the maximum number of watchers
 
-	CodeOutcomeUnknown Code = "OUTCOME_UNKNOWN" // 504: the time was up while the write was in flight
+	CodeOutcomeUnknown Code = "OUTCOME_UNKNOWN" // 504: the request timed out while the write was in flight
 
-	CodeBumpFailed Code = "BUMP_FAILED" // 500: a defect of the server, in a bump or a batch
-	CodeInternal   Code = "INTERNAL"    // 500: a defect of the server, elsewhere
+	CodeBumpFailed Code = "BUMP_FAILED" // 500: an internal error in a bump or a batch
+	CodeInternal   Code = "INTERNAL"    // 500: any other internal error
 )
 
 // An Error is a call that failed. Outcome describes the whole call with all its attempts. The other fields describe
 // one attempt: the last one that tesd responded to, or else the last one.
 type Error struct {
-	Status     int // of HTTP; 0 without a response from tesd
+	Status     int // the HTTP status; 0 without a response from tesd
 	Code       Code
 	Message    string
 	Outcome    Outcome
@@ -123,14 +123,14 @@ type Error struct {
 	RetryAfter     time.Duration // how long the server asks to wait
 	Replayed       bool          // this is the stored refusal of an earlier request with the same key
 
-	// Others has the last attempts at the other endpoints that tesd did not respond from, if no attempt settled the call.
+	// Others holds the last attempt at each other endpoint where tesd did not respond, if no attempt was conclusive.
 	Others []*Error
 
 	err     error // the cause, if there was no response
 	ended   error // what ended the call although another attempt might have succeeded
 	retry   bool  // another attempt may succeed
-	absent  bool  // the connection was refused, or another server than tesd responded
-	notTesd bool  // another server responded that is no gateway in trouble: only another endpoint can succeed
+	absent  bool  // the connection was refused, or a server other than tesd responded
+	notTesd bool  // the server is neither tesd nor a failing gateway: only another endpoint can succeed
 }
 
 // Error says how the last attempt failed and what prevented another one. If a write may have been applied, it
@@ -205,7 +205,7 @@ func (e *Error) class() error {
 	return nil
 }
 
-// invalid returns the error of a call that is not sent because it is wrong.
+// invalid returns the error of a call that is rejected before it is sent.
 func invalid(message string) *Error {
 	return &Error{Code: CodeInvalidRequest, Message: message, Outcome: OutcomeRejected}
 }

@@ -29,7 +29,7 @@ func unzip(body []byte) []byte {
 	return body
 }
 
-// refusal returns the error of a response that is not a success.
+// refusal returns the error for an unsuccessful response.
 func (call *call) refusal(endpoint string, resp *http.Response, body []byte) *Error {
 	if failed := call.stranger(endpoint, resp, body); failed != nil {
 		return failed
@@ -78,7 +78,7 @@ func (call *call) stranger(endpoint string, resp *http.Response, body []byte) *E
 		outcome = OutcomeUnknown // a gateway may have passed the request on
 	}
 	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, mark)
-	if text := excerpt(body); resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // so say Go and nginx
+	if text := excerpt(body); resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // as Go and nginx respond
 		message = "the server uses TLS; write the endpoint with https://"
 	} else if text != "" {
 		message += ": " + text

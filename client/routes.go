@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// A WriteOption changes one write.
+// A WriteOption configures a write.
 type WriteOption func(*call)
 
-// IdempotencyKey sets the idempotency key of a write, 1 to 255 printable ASCII characters, instead of a random
-// one. Two writes with the same key are one write, whichever process sends them, and both get its response. Quotes
-// are part of a key. An empty key changes nothing.
+// IdempotencyKey replaces the random idempotency key of a write with key: 1 to 255 printable ASCII characters, including
+// any quotes. Writes with the same key are applied once and get the same response, whichever process sends them. An empty
+// key has no effect.
 func IdempotencyKey(key string) WriteOption {
 	return func(c *call) { c.key = key }
 }
@@ -31,7 +31,7 @@ func CreateOnly() WriteOption {
 	return func(c *call) { c.header.Set("If-None-Match", "*") }
 }
 
-// BumpEntity raises the version of one entity and of everything linked to it. It refuses an empty EntityID.
+// BumpEntity bumps an entity, its linked children and its dependents. It requires EntityID or Targets.
 func (c *Client) BumpEntity(ctx context.Context, req BumpRequest, options ...WriteOption) (*BumpResponse, error) {
 	if req.EntityID == "" && req.Targets == nil {
 		return nil, errNoEntity()
@@ -39,27 +39,26 @@ func (c *Client) BumpEntity(ctx context.Context, req BumpRequest, options ...Wri
 	return c.Bump(ctx, req, options...)
 }
 
-// Bump is like [Client.BumpEntity], but raises every entity of the registry if EntityID is empty.
+// Bump is like [Client.BumpEntity], but bumps every entity of the registry if the request names none.
 func (c *Client) Bump(ctx context.Context, req BumpRequest, options ...WriteOption) (*BumpResponse, error) {
 	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
 	return write(ctx, c, http.MethodPost, "/bump", req, req.DryRun, options, replayed)
 }
 
-// Batch makes several bumps in one transaction. Like [Client.Bump], it takes an empty EntityID for every entity.
+// Batch applies several bumps in one transaction. As in [Client.Bump], an empty EntityID means every entity.
 func (c *Client) Batch(ctx context.Context, req BatchRequest, options ...WriteOption) (*BatchResponse, error) {
 	replayed := func(r *BatchResponse) *bool { return &r.Replayed }
 	return write(ctx, c, http.MethodPost, "/batch", req, req.DryRun, options, replayed)
 }
 
-// Migrate imports entities into a registry that has no transactions. If it has some, Migrate changes nothing, and
-// the response says so.
+// Migrate imports entities into a registry without transactions. Otherwise it does nothing, and Migrated is false.
 func (c *Client) Migrate(ctx context.Context, req MigrateRequest, options ...WriteOption) (*MigrateResponse, error) {
 	req.Entities = withFiles(req.Entities)
 	replayed := func(r *MigrateResponse) *bool { return &r.Replayed }
 	return write(ctx, c, http.MethodPost, "/migrate", req, false, options, replayed)
 }
 
-// withFiles returns copies of entities, because those of the caller must not change.
+// withFiles returns copies of entities, leaving the caller's unchanged.
 func withFiles(entities []Entity) []Entity {
 	copies := make([]Entity, len(entities))
 	for i, e := range entities {
@@ -68,22 +67,22 @@ func withFiles(entities []Entity) []Entity {
 	return copies
 }
 
-// Apply makes the registry match a list of entities, in one transaction. To apply the same list again changes nothing.
+// Apply makes the registry match a list of entities, in one transaction. It is idempotent.
 func (c *Client) Apply(ctx context.Context, req ApplyRequest, options ...WriteOption) (*ApplyResponse, error) {
 	req.Entities = withFiles(req.Entities)
 	replayed := func(r *ApplyResponse) *bool { return &r.Replayed }
 	return write(ctx, c, http.MethodPut, "/registry", req, req.DryRun, options, replayed)
 }
 
-// Put creates or replaces an entity. Only bumps change the version of an entity that exists: an empty CurrentVersion
+// Put creates or replaces an entity. Only bumps change the version of an existing entity: an empty CurrentVersion
 // keeps the version, and a different one is refused with [CodeVersionConflict]. A new entity needs a
 // CurrentVersion. The first put into a registry creates the registry.
 func (c *Client) Put(ctx context.Context, entity Entity, options ...WriteOption) (*EntityWriteResponse, error) {
 	return c.writeEntity(ctx, http.MethodPut, entity.ID, entity.withFiles(), options)
 }
 
-// Delete removes an entity that has no children. An entity with the same id can only be created with a higher
-// version.
+// Delete removes an entity without children or dependents. [Client.Put] can recreate it only at a higher version;
+// [Client.Apply] can also restore it at its last version.
 func (c *Client) Delete(ctx context.Context, id string, options ...WriteOption) (*EntityWriteResponse, error) {
 	return c.writeEntity(ctx, http.MethodDelete, id, nil, options)
 }
@@ -96,19 +95,19 @@ func (c *Client) writeEntity(ctx context.Context, method, id string, req any, op
 	return write(ctx, c, method, "/entities/"+url.PathEscape(id), req, false, options, replayed)
 }
 
-// errNoEntity returns the error for an empty id, whose path would be that of another route.
-func errNoEntity() error { return invalid("the id of the entity is empty") }
+// errNoEntity returns the error for an empty id, which would select another route.
+func errNoEntity() error { return invalid("the entity id is empty") }
 
-// A ReadOption says how recent the state must be that one read sees. Without options a read is linearizable: it sees
-// every write that was acknowledged before it began.
+// A ReadOption sets the consistency of a read. By default a read is linearizable: it sees every write that was
+// acknowledged before it began.
 type ReadOption func(url.Values)
 
-// Stale reads the state of one node, however old. It works without a majority.
+// Stale reads a node's local state, however old. It works without a quorum.
 func Stale() ReadOption {
 	return func(q url.Values) { q.Set("consistency", "stale") }
 }
 
-// MaxStale reads the state of one node if it is at most d old.
+// MaxStale reads a node's local state if it is at most d old.
 func MaxStale(d time.Duration) ReadOption {
 	return func(q url.Values) {
 		q.Set("consistency", "stale")
@@ -142,7 +141,7 @@ func (c *Client) Registries(ctx context.Context, options ...ReadOption) (*Regist
 	return read[RegistriesResponse](ctx, c, "/registries", url.Values{}, options)
 }
 
-// RegistryOptions select the entities that [Client.Registry] returns. Fields that are zero select all.
+// RegistryOptions select the entities that [Client.Registry] returns. Zero fields do not filter.
 type RegistryOptions struct {
 	Type        string // of this type
 	Parent      string // with this parent
@@ -166,9 +165,9 @@ func (c *Client) Registry(ctx context.Context, o RegistryOptions, options ...Rea
 	return read[RegistryResponse](ctx, c, c.path("/registry"), q, options)
 }
 
-// Entities iterates over the entities that o selects, sorted by id, and reads them page by page. The registry may
-// change between two pages, but an entity that exists all the time comes exactly once. Limit is the total number of
-// entities. The sequence ends after the first error.
+// Entities iterates over the entities that o selects, sorted by id, fetching pages as needed. The registry may change
+// between pages, but an entity that exists throughout is yielded exactly once. Limit is the total number of entities. The
+// sequence ends after the first error.
 func (c *Client) Entities(ctx context.Context, o RegistryOptions, options ...ReadOption) iter.Seq2[Entity, error] {
 	fetch := func(after string, limit int) (*RegistryResponse, error) {
 		page := o
@@ -215,16 +214,15 @@ func (c *Client) History(ctx context.Context, o HistoryOptions, options ...ReadO
 	return read[HistoryResponse](ctx, c, c.path("/history"), q, options)
 }
 
-// Events iterates over the transactions that o selects, oldest first, and reads them page by page, up to the newest
-// one at the time of the last page. Limit is the total number of transactions. The sequence ends after the first
-// error.
+// Events iterates over the transactions that o selects, oldest first, fetching pages until it reaches the newest. Limit
+// is the total number of transactions. The sequence ends after the first error.
 func (c *Client) Events(ctx context.Context, o HistoryOptions, options ...ReadOption) iter.Seq2[Event, error] {
 	return items(c.HistoryPages(ctx, o, options...), eventsOf)
 }
 
 func eventsOf(r *HistoryResponse) ([]Event, uint64) { return r.Events, r.Next }
 
-// HistoryPages is like [Client.Events], but returns whole pages. They also have the revision of the registry.
+// HistoryPages is like [Client.Events], but yields whole pages, which include the registry's revision.
 func (c *Client) HistoryPages(ctx context.Context, o HistoryOptions, options ...ReadOption) iter.Seq2[*HistoryResponse, error] {
 	return pages(o.After, max(o.Limit, o.Last), func(after uint64, limit int) (*HistoryResponse, error) {
 		page := o
@@ -250,7 +248,7 @@ func (c *Client) Keys(ctx context.Context, options ...ReadOption) (*KeysResponse
 	return read[KeysResponse](ctx, c, c.path("/keys"), url.Values{}, options)
 }
 
-// RotateKey makes the cluster sign with its next key, and returns the public keys after that.
+// RotateKey makes the cluster sign with its next key, and returns the updated public keys.
 func (c *Client) RotateKey(ctx context.Context, req RotateKeyRequest) (*KeysResponse, error) {
 	return change[KeysResponse](ctx, c, http.MethodPost, "/cluster/keys/rotate", req)
 }
@@ -262,7 +260,7 @@ func (c *Client) Health(ctx context.Context) (*Health, error) {
 }
 
 // Ready looks for a node that is ready to serve, and asks each endpoint at most once. The report has one line for
-// each check of the first ready node, or, with an error, of the node that was asked last. To check a certain node,
+// each check of the first ready node, or, with an error, of the node that was asked last. To check a specific node,
 // use a client with one endpoint.
 func (c *Client) Ready(ctx context.Context) (report string, err error) {
 	call := call{path: "/readyz", query: url.Values{"verbose": {"true"}}, once: true}
@@ -280,27 +278,27 @@ func (c *Client) Cluster(ctx context.Context) (*ClusterStatus, error) {
 	return resp, err
 }
 
-// AddNode adds a node to the cluster, or changes the address of a member. A new node gets a vote when it has caught up.
+// AddNode adds a node to the cluster, or changes the address of a member. A new node becomes a voter once it has caught up.
 // AddNode returns the state of the cluster after the change.
 func (c *Client) AddNode(ctx context.Context, req NodeRequest) (*ClusterStatus, error) {
 	return change[ClusterStatus](ctx, c, http.MethodPost, "/cluster/nodes", req)
 }
 
-// RemoveNode removes a node from the cluster and returns the state of the cluster after that.
+// RemoveNode removes a node from the cluster and returns the resulting status.
 func (c *Client) RemoveNode(ctx context.Context, id string) (*ClusterStatus, error) {
 	if id == "" {
-		return nil, invalid("the id of the node is empty")
+		return nil, invalid("the node id is empty")
 	}
 	return change[ClusterStatus](ctx, c, http.MethodDelete, "/cluster/nodes/"+url.PathEscape(id), nil)
 }
 
-// TransferLeadership makes another node the leader and returns the state of the cluster after that.
+// TransferLeadership makes another node the leader and returns the resulting status.
 func (c *Client) TransferLeadership(ctx context.Context, req TransferRequest) (*ClusterStatus, error) {
 	return change[ClusterStatus](ctx, c, http.MethodPost, "/cluster/transfer", req)
 }
 
-// change changes something of the whole cluster. There is no idempotency key, because keys belong to a registry. It is
-// harmless to repeat a change whose outcome is unknown, but the client leaves that to its caller.
+// change sends a cluster-wide write. It has no idempotency key, because keys belong to a registry. Retrying after an
+// unknown outcome is harmless, but is left to the caller.
 func change[Resp any](ctx context.Context, c *Client, method, path string, req any) (*Resp, error) {
 	call := call{method: method, path: path, header: http.Header{}, membership: true}
 	if err := call.encode(req); err != nil {

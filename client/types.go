@@ -2,20 +2,20 @@ package client
 
 import "encoding/json"
 
-// A Scope is the part of a version that a bump raises.
+// A Scope selects the part of a version that a bump increments.
 type Scope string
 
-// The scopes, with what a bump makes of 1.2.3.
+// The scopes, with the result of bumping 1.2.3.
 const (
 	Major Scope = "major" // 2.0.0
 	Minor Scope = "minor" // 1.3.0
 	Patch Scope = "patch" // 1.2.4
 
-	Premajor   Scope = "premajor"   // 2.0.0-0, and with the preid "rc" 2.0.0-rc.0
+	Premajor   Scope = "premajor"   // 2.0.0-0, or 2.0.0-rc.0 with the preid "rc"
 	Preminor   Scope = "preminor"   // 1.3.0-0
 	Prepatch   Scope = "prepatch"   // 1.2.4-0
-	Prerelease Scope = "prerelease" // 1.2.4-0; and of 1.3.0-rc.0 it makes 1.3.0-rc.1
-	Release    Scope = "release"    // an error; of 1.3.0-rc.1 it makes 1.3.0
+	Prerelease Scope = "prerelease" // 1.2.4-0; 1.3.0-rc.0 becomes 1.3.0-rc.1
+	Release    Scope = "release"    // an error; 1.3.0-rc.1 becomes 1.3.0
 
 	Next Scope = "next" // 1.2.4; the smallest step of any scheme
 )
@@ -28,7 +28,7 @@ type Entity struct {
 	UpdateStrategy  string `json:"updateStrategy"`          // linked-to-parent or independent
 	ParentVersionID string `json:"parentVersionId,omitzero"`
 
-	// Files are the places that contain the version. Nil is sent as an empty list.
+	// Files lists where the version is written. Nil is sent as an empty list.
 	Files []File `json:"files"`
 
 	DisplayInUI       bool   `json:"displayInUi"`
@@ -47,13 +47,13 @@ type Entity struct {
 	Group *string `json:"group,omitzero"`
 }
 
-// A Dependency makes an entity follow another one: when that moves far enough, this one moves by a patch.
+// A Dependency gives an entity a patch bump whenever another entity is bumped by at least From.
 type Dependency struct {
 	ID   string `json:"id"`
-	From string `json:"from,omitzero"` // the smallest step of the other that counts: patch, minor or major; empty for patch
+	From string `json:"from,omitzero"` // patch (the default), minor or major
 }
 
-// withFiles replaces a list of files that is nil by an empty one.
+// withFiles replaces nil Files with an empty list.
 func (e Entity) withFiles() Entity {
 	if e.Files == nil {
 		e.Files = []File{}
@@ -61,7 +61,7 @@ func (e Entity) withFiles() Entity {
 	return e
 }
 
-// A File says where a file contains the version of an entity.
+// A File locates an entity's version in a file.
 type File struct {
 	Path           string `json:"path"`
 	Pattern        string `json:"pattern"` // RE2; its first group is the version
@@ -107,8 +107,8 @@ type Change struct {
 	Cause       string  `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one. Set only with dependencies, groups or targets."`
 }
 
-// A BumpResponse is the result of a bump, and of what ends a reservation or takes a bump back. After a dry run TransactionID, Signature, KeyID and Timestamp are empty, and
-// Revision is the revision that the plan is based on.
+// A BumpResponse is the result of a bump, commit, abandon, revert or record. TransactionID, Signature, KeyID and
+// Timestamp are empty if there was no transaction, as in a dry run.
 type BumpResponse struct {
 	Success       bool     `json:"success" format:"true"`
 	DryRun        bool     `json:"dryRun"`
@@ -124,12 +124,12 @@ type BumpResponse struct {
 	Reserved      []Change `json:"reserved,omitzero" doc:"The versions of the reservation that was committed or abandoned."`
 	Allocated     []Change `json:"allocated,omitzero" doc:"Every allocated version. Absent if changes has them all."`
 
-	// Replayed says that the cluster already knew this idempotency key and repeated its first response. That was
-	// to an earlier call, or to an attempt of this call whose response was lost.
+	// Replayed reports that the cluster returned the stored response to an earlier call, or to an attempt of this call
+	// whose response was lost.
 	Replayed bool `json:"-"`
 }
 
-// A BatchRequest asks for several bumps in one transaction: all or none. Each sees the changes of those before it.
+// A BatchRequest applies several bumps atomically. Each sees the changes of those before it.
 type BatchRequest struct {
 	Requests []BumpRequest `json:"requests"`
 	DryRun   bool          `json:"dryRun,omitzero"`
@@ -190,14 +190,14 @@ type CommitRequest struct {
 	Reason string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
 }
 
-// An AbandonRequest describes why a reservation is not committed.
+// An AbandonRequest gives up a reservation.
 type AbandonRequest struct {
 	Reuse     bool   `json:"reuse,omitzero" doc:"Asserts that nothing was published: frees the versions and rules out a commit."`
 	Reason    string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
 	Exclusive bool   `json:"exclusive,omitzero" doc:"With reuse: fail with RESERVATION_SHARED if the reservation's idempotency key was ever replayed."`
 }
 
-// A RevertRequest asks to take back a bump, a batch, a commit or another revert.
+// A RevertRequest reverts a bump, a batch, a commit or another revert.
 type RevertRequest struct {
 	Revision uint64 `json:"revision" doc:"The transaction to revert."`
 	Rest     bool   `json:"rest,omitzero" doc:"Skip entities that have changed since, instead of failing with VERSION_CONFLICT."`
@@ -206,7 +206,7 @@ type RevertRequest struct {
 	DryRun   bool   `json:"dryRun,omitzero" doc:"Return the result without applying it."`
 }
 
-// A Reservation is what became of reserved versions.
+// A Reservation is a set of reserved versions and their state.
 type Reservation struct {
 	Reservation   uint64   `json:"reservation" doc:"Its number: the revision that created it."`
 	State         string   `json:"state" format:"open|committed|abandoned|reverted"`
@@ -258,13 +258,13 @@ type Event struct {
 	Reserved      []Change `json:"reserved,omitzero" doc:"The reserved versions, those of the named entity first."`
 	Allocated     []Change `json:"allocated,omitzero" doc:"Every allocated version. Absent if changes has them all."`
 
-	// These are those of the transaction's [Receipt]. They are set only on request.
+	// These fields of the transaction's [Receipt] are set only on request.
 	Payload         string `json:"payload,omitzero" doc:"The signed bytes: canonical JSON."`
 	Hash            string `json:"hash,omitzero" format:"sha256" doc:"SHA-256 of the payload."`
 	PublicSignature string `json:"publicSignature,omitzero" doc:"Ed25519 in base64. Absent if the signing key is shorter than 32 bytes."`
 }
 
-// Receipt returns the receipt of an event that has one. The event does not know its registry.
+// Receipt returns the receipt of an event that was read with receipts from the given registry.
 func (e *Event) Receipt(registryID string) Receipt {
 	return Receipt{
 		RegistryID: registryID, Revision: e.Revision, Payload: e.Payload, Hash: e.Hash, Signature: e.Signature, KeyID: e.KeyID,
@@ -291,15 +291,14 @@ type Receipt struct {
 	PublicSignature string `json:"publicSignature,omitzero" doc:"Ed25519 in base64. Absent if the signing key is shorter than 32 bytes."`
 }
 
-// A PublicKey checks public signatures.
+// A PublicKey verifies public signatures.
 type PublicKey struct {
 	KeyID     string `json:"keyId" format:"keyId"`
 	Algorithm string `json:"algorithm" format:"Ed25519"`
 	PublicKey []byte `json:"publicKey" doc:"32 bytes."`
 }
 
-// A KeysResponse lists the public keys of the cluster, the current one first. Signing keys with fewer than 32 bytes have
-// none.
+// A KeysResponse lists the cluster's public keys. Signing keys shorter than 32 bytes have none.
 type KeysResponse struct {
 	Keys []PublicKey `json:"keys" doc:"The current key first."`
 }
@@ -309,8 +308,8 @@ type RotateKeyRequest struct {
 	Force bool `json:"force,omitzero" doc:"Rotate even if some nodes lack the next key."`
 }
 
-// An EntityWriteResponse is the result of a put or a delete. A put that changes nothing makes no transaction: then
-// Changes, TransactionID, Signature, KeyID and Timestamp are empty, and Revision is that of the registry.
+// An EntityWriteResponse is the result of a put or a delete. A put that changes nothing creates no transaction, so
+// Changes, TransactionID, Signature, KeyID and Timestamp are empty.
 type EntityWriteResponse struct {
 	Success       bool     `json:"success" format:"true"`
 	RegistryID    string   `json:"registryId"`
@@ -345,8 +344,7 @@ type MigrateRequest struct {
 	Entities []Entity `json:"entities"`
 }
 
-// A MigrateResponse is the result of an import. Migrated is false if the registry already had transactions; then
-// the import did nothing.
+// A MigrateResponse is the result of an import.
 type MigrateResponse struct {
 	Migrated         bool        `json:"migrated" doc:"False if the registry already had transactions."`
 	RegistryID       string      `json:"registryId"`
@@ -361,15 +359,15 @@ type MigrateResponse struct {
 	Replayed bool `json:"-"` // as in BumpResponse
 }
 
-// An ApplyRequest makes a registry match a list of entities. The versions of entities that exist stay.
+// An ApplyRequest makes a registry match a list of entities. Existing entities keep their versions.
 type ApplyRequest struct {
 	Entities []Entity `json:"entities"`
 	Prune    bool     `json:"prune,omitzero"` // delete the entities that are not in the list
 	DryRun   bool     `json:"dryRun,omitzero"`
 }
 
-// An ApplyResponse says what an apply changed, by the ids of the entities. If nothing changed there is no transaction:
-// then TransactionID and the fields after it are empty. After a dry run they are empty, too.
+// An ApplyResponse lists the ids of the entities that an apply changed. TransactionID, Signature, KeyID and Timestamp are
+// empty after a dry run, or if nothing changed.
 type ApplyResponse struct {
 	Success       bool     `json:"success" format:"true"`
 	DryRun        bool     `json:"dryRun"`
@@ -395,7 +393,7 @@ type Finding struct {
 	Message  string `json:"message"`
 }
 
-// A Validation has the findings about a whole registry. Only errors make the registry invalid.
+// A Validation holds the findings for a whole registry. Only errors make the registry invalid.
 type Validation struct {
 	Valid    bool      `json:"valid"`
 	Errors   []Finding `json:"errors"`
@@ -434,7 +432,7 @@ type NodeRequest struct {
 	Replace bool   `json:"replace,omitzero" doc:"Replace the member with this id, which has lost its disk."`
 }
 
-// A TransferRequest asks the leader to hand over to another node.
+// A TransferRequest transfers leadership to another node.
 type TransferRequest struct {
 	To string `json:"to,omitzero" doc:"The new leader. Default: the most up-to-date voter."`
 }
@@ -485,7 +483,7 @@ type TokenRequest struct {
 	ExpiresAt int64    `json:"expiresAt,omitzero" doc:"Unix time in milliseconds. Absent if it never expires."`
 }
 
-// A Token says what its bearer may do. The token "anonymous" is that of callers without one.
+// A Token lists its bearer's permissions. The token "anonymous" applies to callers without one.
 type Token struct {
 	Name      string   `json:"name"`
 	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
@@ -500,7 +498,7 @@ type TokensResponse struct {
 	Tokens []Token `json:"tokens"`
 }
 
-// A TrustRequest accepts the tokens of an OIDC issuer that have an audience and whose claims match.
+// A TrustRequest makes the cluster accept an OIDC issuer's tokens with a matching audience and claims.
 type TrustRequest struct {
 	Name     string   `json:"name"`
 	Issuer   string   `json:"issuer" doc:"The URL of the OIDC issuer."`
@@ -510,7 +508,7 @@ type TrustRequest struct {
 	Registry string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
 }
 
-// A Trust says what callers with a token of an OIDC issuer may do.
+// A Trust grants permissions to callers with a token from an OIDC issuer.
 type Trust struct {
 	TrustRequest
 	CreatedAt int64  `json:"createdAt" format:"unixMilli"`
@@ -522,13 +520,13 @@ type TrustsResponse struct {
 	Trusts []Trust `json:"trusts"`
 }
 
-// An ErrorResponse is the body of every response that is not a success. Calls return it as an [*Error].
+// An ErrorResponse is the body of every error response. Calls return it as an [*Error].
 type ErrorResponse struct {
 	Success bool      `json:"success" format:"false"`
 	Error   ErrorBody `json:"error"`
 }
 
-// An ErrorBody says what failed and what became of the request.
+// An ErrorBody describes a failure and whether the request was applied.
 type ErrorBody struct {
 	Code       Code         `json:"code"`
 	Message    string       `json:"message"`
@@ -539,7 +537,7 @@ type ErrorBody struct {
 	HSL        string       `json:"hsl" format:"#FF0000"`
 }
 
-// An ErrorContext says where it failed.
+// An ErrorContext identifies the request that failed.
 type ErrorContext struct {
 	Domain    string `json:"domain" format:"VERSION_MANAGEMENT"`
 	Scope     string `json:"scope" format:"HTTP|WEBSOCKET|CLUSTER" doc:"Whether the request or the cluster is the cause."`
@@ -548,7 +546,7 @@ type ErrorContext struct {
 	RequestID string `json:"requestId" doc:"Identifies the request in the server's log."`
 }
 
-// A Detail is one fault of a request, with its JSON path.
+// A Detail is one validation error.
 type Detail struct {
 	Path    string `json:"path" doc:"A JSON path, a header name, or ? and a query parameter."`
 	Message string `json:"message"`

@@ -13,10 +13,10 @@ import (
 	"github.com/tesd/tesd/internal/signing"
 )
 
-// ErrVerification is in each [*VerificationError], for errors.Is.
+// ErrVerification matches every [*VerificationError] in [errors.Is].
 var ErrVerification = errors.New("verification failed")
 
-// A VerificationError says that a receipt is not what the cluster signed, or does not follow the one before it.
+// A VerificationError reports that a receipt is not what the cluster signed, or does not follow the one before it.
 type VerificationError struct {
 	Revision uint64 // according to the receipt
 	Reason   string
@@ -33,19 +33,19 @@ func (e *VerificationError) Is(target error) bool { return target == ErrVerifica
 // A Verifier checks receipts and histories offline. It is safe for concurrent use.
 //
 // Each receipt contains the hash of the one before it, so the last one proves all others: those may be signed with older
-// keys. Without any key a Verifier checks only hashes, chain and contents. That detects damage, but not a forger who
+// keys. Without any key a Verifier checks only hashes, chain and contents. That detects corruption, but not a forger who
 // replaced the whole history.
 type Verifier struct {
 	Key        []byte              // the signing key of the cluster
 	OtherKeys  [][]byte            // more signing keys, such as the next one
-	PublicKeys []ed25519.PublicKey // for who has no signing key, see [Client.Keys]; they do not check Signature and KeyID
+	PublicKeys []ed25519.PublicKey // instead of a signing key, see [Client.Keys]; they do not check Signature and KeyID
 
-	// Seen is the result of an earlier check. A history without the last transaction of that is refused: the cluster was
-	// set back to an older state, or is another one. The history must begin there, or before.
+	// Seen is the result of an earlier verification. A history that lacks its last transaction is rejected, because the
+	// cluster was rolled back or replaced. The history must start at or before that transaction.
 	Seen Verified
 }
 
-// Verified describes what a [Verifier] has checked without finding a fault.
+// Verified describes what a [Verifier] has successfully verified.
 type Verified struct {
 	Receipts   int    // their number; if it is 0, the other fields are empty
 	RegistryID string // of all of them
@@ -54,10 +54,10 @@ type Verified struct {
 	Last       uint64 // revision of the last
 	Head       string // hash of the last, which depends on all receipts before it
 
-	// Signatures says that the last receipt was signed with a key of the Verifier. It is false if that has no key.
+	// Signatures reports that the last receipt was signed with a key of the Verifier. It is false without keys.
 	Signatures bool
 
-	// Complete says that the first receipt has revision 1, so none is missing before it.
+	// Complete reports that the first receipt has revision 1, so none is missing before it.
 	Complete bool
 }
 
@@ -99,7 +99,7 @@ func (v Verifier) VerifyReceipt(r Receipt) (Verified, error) {
 	c := v.newChain()
 	p, err := c.open(r)
 	if err == nil && p.RegistryID != r.RegistryID {
-		err = unverified(r.Revision, "it is of registry %q, not %q", p.RegistryID, r.RegistryID)
+		err = unverified(r.Revision, "it belongs to registry %q, not %q", p.RegistryID, r.RegistryID)
 	}
 	if err == nil {
 		err = c.link(p, r.Hash)
@@ -112,7 +112,7 @@ func (v Verifier) VerifyReceipt(r Receipt) (Verified, error) {
 
 // VerifyHistory checks consecutive events with receipts, oldest first. It checks each receipt as VerifyReceipt does,
 // compares the event with the payload, and checks that the payload contains the hash of the one before. Its error is a
-// [*VerificationError]; then Verified describes the events before the fault.
+// [*VerificationError]; then Verified describes the events before the failure.
 func (v Verifier) VerifyHistory(events []Event) (Verified, error) {
 	return v.VerifyEvents(func(yield func(Event, error) bool) {
 		for _, e := range events {
@@ -124,7 +124,7 @@ func (v Verifier) VerifyHistory(events []Event) (Verified, error) {
 }
 
 // VerifyEvents is VerifyHistory for a history that does not fit into memory, such as that of [Client.Events] with
-// Receipts. It also returns an error of the sequence.
+// Receipts. It also returns any error that the sequence yields.
 func (v Verifier) VerifyEvents(events iter.Seq2[Event, error]) (Verified, error) {
 	c := v.newChain()
 	for e, err := range events {

@@ -33,19 +33,19 @@ type WatchOptions struct {
 	// then have Payload and Hash. Nil checks nothing.
 	Verifier *Verifier
 
-	// Progress is called, unless it is nil, with a revision up to which Watch has returned everything: where Now
-	// starts, after each event, and now and then if a filter leaves some out. A later watch can start there.
+	// Progress, if not nil, is called with a revision from which a later watch can resume: at the start with Now, after
+	// each event, and periodically while a filter skips events.
 	Progress func(revision uint64)
 
-	// Trouble is called, unless it is nil, when a connection fails. The watch continues.
+	// Trouble, if not nil, is called when a connection fails. The watch continues.
 	Trouble func(error)
 }
 
-// ErrGap is in each [*GapError], for errors.Is.
-var ErrGap = errors.New("the watch cannot go on without a gap")
+// ErrGap matches every [*GapError] in [errors.Is].
+var ErrGap = errors.New("the watch cannot continue without a gap")
 
-// A GapError says that the cluster cannot return everything after a revision. Read the registry again, and watch from
-// its revision on.
+// A GapError reports that some transactions after a revision are unavailable. Read the registry again, and watch from its
+// revision.
 type GapError struct {
 	Code           Code   // [CodeRevisionCompacted], [CodeRevisionAhead] or [CodeClusterChanged]
 	Message        string // from the server
@@ -61,12 +61,12 @@ func (e *GapError) Error() string {
 // Is reports whether target is [ErrGap].
 func (e *GapError) Is(target error) bool { return target == ErrGap }
 
-// Watch returns the registry's transactions when they are committed: each once, in order, and none is missing, even
-// if connections and nodes fail. After a failure the watch continues at another endpoint.
+// Watch yields the registry's transactions as they commit: exactly once and in order, even if connections and nodes fail.
+// After a failure it resumes at another endpoint.
 //
-// The sequence ends with an error: that of the context; a [*GapError] if the cluster cannot return everything; a
-// [*VerificationError]; or an [*Error] if a node refuses the watch for good, or if at first no endpoint is one of tesd.
-// Watch keeps trying if it cannot reach a node. It needs no WebSockets where a proxy does not pass them on.
+// The sequence ends with the context's error, a [*GapError], a [*VerificationError], or an [*Error] if a node permanently
+// rejects the watch or no endpoint turns out to be tesd. Watch keeps retrying unreachable nodes, and falls back to
+// server-sent events if a proxy does not support WebSockets.
 func (c *Client) Watch(ctx context.Context, o WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := &watcher{c: c, o: o, after: o.Since, cluster: o.ClusterID, at: int(c.good.Load())}
@@ -98,7 +98,7 @@ type watcher struct {
 	chain    *chain // the events so far; nil without a Verifier
 	at       int    // the index of the endpoint
 	failed   int    // connections since one brought more than a hello
-	foreign  int    // endpoints in a row where something else than tesd responded
+	foreign  int    // endpoints in a row where something other than tesd responded
 
 	patience time.Duration // how long the current connection may be silent
 }
@@ -176,15 +176,15 @@ func (w *watcher) connect(ctx context.Context, yield func(Event, error) bool) er
 	}
 }
 
-// errNoUpgrade says that a proxy does not pass WebSockets on.
+// errNoUpgrade says that a proxy does not support WebSockets.
 var errNoUpgrade = errors.New("no WebSocket")
 
 // stream watches with server-sent events. They bring the same messages, but headers instead of the hello.
 func (w *watcher) stream(ctx context.Context, yield func(Event, error) bool) error {
-	const limit = 75 * time.Second // two heartbeats and a half
+	const limit = 75 * time.Second // two and a half heartbeats
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silent := time.AfterFunc(limit, func() { cancel(errors.New("nothing came for a while; a proxy may hold the event stream back")) })
+	silent := time.AfterFunc(limit, func() { cancel(errors.New("the event stream timed out; a proxy may be buffering it")) })
 	defer silent.Stop()
 	call := w.call("/events")
 	call.header = http.Header{"Accept": {"text/event-stream"}}
@@ -344,7 +344,7 @@ func (w *watcher) event(e Event, yield func(Event, error) bool) error {
 			return w.chain.unproven
 		}
 		if registry := w.chain.done.RegistryID; registry != cmp.Or(w.registry, registry) {
-			return unverified(e.Revision, "it is of registry %q, not %q", registry, w.registry)
+			return unverified(e.Revision, "it belongs to registry %q, not %q", registry, w.registry)
 		}
 		w.registry = w.chain.done.RegistryID
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/oidc"
 )
 
-// A request passes two checks. This node finds out who the caller is, and refuses callers who may not use the route.
-// The state machine then decides about each command, with the grants that are in force at its place in the log.
+// A request passes two checks. This node authenticates the caller and authorizes the route. The state machine then
+// authorizes each command against the grants at its position in the log.
 
 // tokenProtocol is the beginning of a subprotocol that carries a token, for browsers, which cannot set headers on a
 // WebSocket.
@@ -24,7 +24,7 @@ const tokenProtocol = "tes-token."
 // lookups limits how many unknown tokens are looked up at the leader at once.
 const lookups = 4
 
-// authorize finds out who the caller is and whether he may use a route.
+// authorize authenticates the caller and checks its permission for a route.
 func (c *call) authorize(r *route) error {
 	c.caller = fsm.Caller{Actor: fsm.Anonymous}
 	if r.verb == open {
@@ -72,8 +72,7 @@ func (c *call) access(view fsm.View) (*response, error) {
 	return jsonResponse(resp)
 }
 
-// learnGrants waits once until this node has caught up with the cluster since its start. Before, a closed cluster looks
-// to it like one that is open to everybody.
+// learnGrants waits until this node has caught up for the first time. Until then it cannot tell that tokens are required.
 func (s *Server) learnGrants(ctx context.Context) error {
 	if s.knowsGrants.Load() {
 		return nil

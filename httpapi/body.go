@@ -106,7 +106,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 	c.received = true
 	var body []byte
 	var err error
-	if n := c.r.ContentLength; n >= 0 && n <= maxBody { // a larger buffer is not made only because a client says so
+	if n := c.r.ContentLength; n >= 0 && n <= maxBody { // do not allocate more on the client's word alone
 		body = make([]byte, n)
 		_, err = io.ReadFull(in, body)
 	} else {
@@ -116,7 +116,7 @@ func (c *call) readBody(limit int64) ([]byte, error) {
 		return nil, tooLarge(limit)
 	} else if err != nil {
 		// The deadline stays: net/http reads the rest of the body up to it, and closes the connection.
-		return nil, &failure{code: client.CodeInvalidRequest, message: "the body could not be read to its end in time"}
+		return nil, &failure{code: client.CodeInvalidRequest, message: "the body was truncated or timed out"}
 	}
 	pace.SetReadDeadline(time.Time{})
 	c.size = len(body)

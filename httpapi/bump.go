@@ -127,8 +127,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	return done, nil
 }
 
-// propose has the cluster carry out a command. If the state machine refuses the command, the error is the
-// [fsm.Refusal].
+// propose submits a command to the cluster. A refusal by the state machine is returned as an [*fsm.Refusal].
 func (c *call) propose(cmd fsm.Command) (fsm.Result, error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout+time.Duration(c.size>>20)*timePerMiB)
 	defer cancel()

@@ -202,7 +202,7 @@ func (c *call) errorBody(err error) client.ErrorBody {
 	info, message, scope := codeInfos[code], f.message, c.protocol
 	if info.status == http.StatusInternalServerError {
 		c.s.log.Error("request failed", "requestId", c.id, "operation", c.operation, "registryId", c.registry, "error", f.cause)
-		message = "the server failed; its log says more under this request id"
+		message = "internal error; search the server's log for this request id"
 	}
 	if info.cluster {
 		scope = "CLUSTER"
@@ -224,8 +224,7 @@ func jsonResponse(v any) (*response, error) {
 	return &response{body: body}, nil
 }
 
-// invalidRequest returns the error that lists the faults of a request; nil if there are none. The path of a
-// fault is that in the body, the name of a header, or "?" and a query parameter.
+// invalidRequest returns an error that lists the validation errors in f, or nil if there are none.
 func invalidRequest(f *wire.Faults) error {
 	list := f.List()
 	if len(list) == 0 {
@@ -236,7 +235,7 @@ func invalidRequest(f *wire.Faults) error {
 		message = "the body " + list[0].Message
 	}
 	if len(list) > 1 {
-		message += "; there are more faults, see details"
+		message += "; see details for more errors"
 	}
 	details := make([]client.Detail, len(list))
 	for i, p := range list {

@@ -13,7 +13,7 @@ import (
 
 // entityTag returns the value of the ETag header. It names all that the content of a response depends on. A
 // restored cluster gets a new id, because it can have other content at the same revision. Nodes of the first release
-// accept only a revision in If-Match, so the tag is no more than that until the level rules them out.
+// accept only a revision in If-Match, so the tag is no more than that until the feature level rules them out.
 func (c *call) entityTag(revision uint64) string {
 	tag := strconv.FormatUint(revision, 10)
 	if view := c.s.node.View(); view.Level() >= 3 {

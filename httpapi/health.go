@@ -13,7 +13,7 @@ import (
 
 // The lifecycles of a registry, as this node sees it.
 const (
-	lifecycleError      = "ERROR"      // this node takes no writes, because its disk is full or its state is wrong
+	lifecycleError      = "ERROR"      // this node rejects writes, because its disk is full or its state has diverged
 	lifecycleBlocked    = "BLOCKED"    // there is no quorum
 	lifecycleCreated    = "CREATED"    // it has no entities
 	lifecycleTerminated = "TERMINATED" // it had no transaction for the alarm timeout
@@ -35,7 +35,7 @@ func (s *Server) lifecycle(r fsm.Registry) string {
 	return lifecycleRunning
 }
 
-// health returns the state of this node, without asking others. Before the cluster is founded the node cannot
+// health returns the state of this node, without asking others. Before the cluster is bootstrapped the node cannot
 // know which registries exist, so none is unknown.
 func (c *call) health(none) (*response, error) {
 	view, status := c.s.node.View(), c.s.node.Status()

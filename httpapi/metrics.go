@@ -40,7 +40,7 @@ func newMetrics(s *Server, version string) *metrics {
 			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, commits, abandons, reverts and records that this node proposed, by outcome.",
 		}, []string{"outcome"}),
 		bumpDuration: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "tesd_bump_duration_seconds", Help: "Time that what tesd_bumps_total counts took, whatever its outcome.",
+			Name: "tesd_bump_duration_seconds", Help: "Duration of the requests that tesd_bumps_total counts.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}),
 	}
@@ -54,7 +54,7 @@ func newMetrics(s *Server, version string) *metrics {
 		m.requests.WithLabelValues(r.operation, "200")
 	}
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "tesd_build_info", Help: "1, with what this binary was built from and with.",
+		Name: "tesd_build_info", Help: "Always 1; the labels give the versions of tesd and Go.",
 		ConstLabels: prometheus.Labels{"version": version, "go_version": runtime.Version()},
 	})
 	build.Set(1)
@@ -74,7 +74,7 @@ func (m *metrics) countBump(outcome string, duration time.Duration) {
 	m.bumpDuration.Observe(duration.Seconds())
 }
 
-// Metrics returns where a program can register more metrics for GET /metrics.
+// Metrics returns the registerer for additional metrics in GET /metrics.
 func (s *Server) Metrics() prometheus.Registerer { return s.metrics.registry }
 
 // metrics returns the metrics in the Prometheus text format, without registries that the caller may not read.
@@ -150,13 +150,13 @@ func newCollector(s *Server) collector {
 	add(gauge, "leader", "1 if this node leads, else 0.", func(m *moment) float64 { return flag(m.status.Role == cluster.Leader) })
 	add(gauge, "leader_known", "1 if this node knows of a leader, else 0.", func(m *moment) float64 { return flag(m.status.Leader != "") })
 	add(gauge, "ready", "1 if this node is ready to serve, else 0.", func(m *moment) float64 { return flag(m.ready) })
-	add(gauge, "term", "The term that this node is in.", func(m *moment) float64 { return float64(m.status.Term) })
+	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
 	add(gauge, "commit_index", "The index up to which this node knows the log to be committed.",
 		func(m *moment) float64 { return float64(m.status.CommitIndex) })
 	add(gauge, "applied_index", "The index of the last entry in the state that this node serves.",
 		func(m *moment) float64 { return float64(m.status.AppliedIndex) })
-	add(gauge, "level", "The level of the state, which rises when all nodes run a newer tesd.", func(m *moment) float64 { return float64(m.view.Level()) })
-	add(counter, "snapshot_failures_total", "Snapshots that this node could not write since its start; each is tried again.",
+	add(gauge, "level", "The feature level, which rises once all nodes run a newer tesd.", func(m *moment) float64 { return float64(m.view.Level()) })
+	add(counter, "snapshot_failures_total", "Failed snapshot attempts; each is retried.",
 		func(m *moment) float64 { return float64(m.status.SnapshotsFailed) })
 	add(gauge, "registries", "Registries in the state.", func(m *moment) float64 { return float64(m.registries) })
 	add(gauge, "entities", "Entities in the state, of all registries.", func(m *moment) float64 { return float64(m.entities) })
@@ -166,9 +166,9 @@ func newCollector(s *Server) collector {
 		func(m *moment) float64 { return float64(m.view.Malformed()) })
 	add(counter, "state_checks_total", "Comparisons of this node's state with that of the voters at one index, if at least one of them responded.",
 		func(m *moment) float64 { return float64(m.status.Compared.Checks) })
-	add(counter, "state_mismatches_total", "Voters that had another state than this node at the same index, each counted in each comparison.",
+	add(counter, "state_mismatches_total", "Voters whose state differed from this node's at the same index, summed over all comparisons.",
 		func(m *moment) float64 { return float64(m.status.Compared.Mismatches) })
-	add(gauge, "state_checked_index", "The last index at which more than half of the voters were found to have the state of this node.",
+	add(gauge, "state_checked_index", "The last index at which a majority of voters had the same state as this node.",
 		func(m *moment) float64 { return float64(m.status.Compared.Index) })
 	return c
 }

@@ -197,9 +197,9 @@ func TestTokensOfIssuers(t *testing.T) {
 		"HS256":            {github.signWith([]byte("a secret of at least 32 characters"), "HS256", ofGitHub(now), nil), `the token has the signature algorithm "HS256"; the cluster accepts [RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA]`},
 		"none":             {"eyJhbGciOiJub25lIn0.e30.", `the token has the signature algorithm "none"; the cluster accepts [RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA]`},
 		"expired":          {github.sign(ofGitHub(now.Add(-time.Hour)), nil), "the token expired at 2025-11-23T11:18:20Z"},
-		"never expires":    {github.sign(ofGitHub(now), claims{"exp": nil}), "the token does not say when it expires"},
+		"never expires":    {github.sign(ofGitHub(now), claims{"exp": nil}), "the token has no expiry"},
 		"not yet valid":    {github.sign(ofGitHub(now.Add(time.Hour)), nil), "the token is not valid: "},
-		"not really a JWT": {"a.b.c", "the cluster does not know this token, and it is not one of an OIDC issuer either"},
+		"not really a JWT": {"a.b.c", "the cluster does not know this token, and it is not an OIDC token either"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := h.post("/version/bump", shopBump, bearer(c.token))
@@ -251,7 +251,7 @@ func TestKeysOfIssuers(t *testing.T) {
 	}{
 		{endless, "it has more than 1048576 bytes"},
 		{elsewhere, "responded with 302 Found"},
-		{impostor, `it calls itself "https://issuer.example"`},
+		{impostor, `its discovery document names the issuer "https://issuer.example"`},
 		{func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":"http://issuer.example/keys"}`, i.url)
 		}, "must begin with https://"},

@@ -16,9 +16,8 @@ import (
 	"github.com/tesd/tesd/cluster"
 )
 
-// A browser tells by the header Origin which server a web page is from. Pages of this node, of the other nodes and of
-// the allowed origins may use the API. Browsers keep other pages from reading responses and from sending JSON. The
-// server refuses what browsers do not: WebSockets, and writes without a body.
+// Pages from this node, the other nodes and the allowed origins may use the API. CORS stops other pages from reading
+// responses and sending JSON. The server rejects what CORS does not cover: WebSockets and writes without a body.
 
 // origins are those whose pages may use the API, besides this node's own.
 type origins struct {
@@ -32,14 +31,14 @@ type origins struct {
 // originsKeep is how long a node relies on what it knows about the addresses of the others.
 const originsKeep = 10 * time.Second
 
-// checkOrigin refuses the pages of other servers: they could bump versions in the name of their visitors.
+// checkOrigin prevents cross-site request forgery.
 func (c *call) checkOrigin() error {
 	origin := c.r.Header.Get("Origin")
 	if origin == "" || c.ownPage(origin) || c.s.sharesWith(c.r.Context(), origin) { // without one it is not a browser
 		return nil
 	}
 	message := fmt.Sprintf("the web page is from %q, but the request is for the host %q; if a proxy changed the host, "+
-		"make it pass the header Host on, in nginx with: proxy_set_header Host $http_host; for another server's page, set allowed-origins",
+		"make it forward the Host header, in nginx with: proxy_set_header Host $http_host; for another server's page, set allowed-origins",
 		origin, c.r.Host)
 	return &failure{code: client.CodeForbidden, message: message, details: []client.Detail{{Path: "Origin", Message: message}}}
 }
@@ -51,8 +50,7 @@ func (c *call) ownPage(origin string) bool {
 	return strings.EqualFold(strings.TrimSuffix(host, port), strings.TrimSuffix(c.r.Host, port))
 }
 
-// checkHost refuses a request for a public host name, if only this machine uses the server. The owner of such a name
-// can point it to this machine. Then his web page looks like a page of this node.
+// checkHost prevents DNS rebinding: a server for local use rejects requests for public host names.
 func (c *call) checkHost() error {
 	if !c.s.onlyLocal {
 		return nil
@@ -82,7 +80,7 @@ func (s *Server) sharesWith(ctx context.Context, origin string) bool {
 	return known()
 }
 
-// learn takes over the addresses of the nodes. Whoever calls it holds mu.
+// learn records the addresses of the nodes. The caller must hold mu.
 func (o *origins) learn(members []cluster.Member) {
 	old := o.nodes
 	o.nodes, o.asked = make(map[string]string), time.Now()
@@ -117,8 +115,7 @@ func originOf(address string) string {
 	return strings.ToLower(strings.TrimSuffix(address, ":80"))
 }
 
-// shareResponse lets a page of another origin read the response, if it may use this node. It returns the response to
-// a browser that asks whether the page may send a request, and otherwise nil.
+// shareResponse sets the CORS headers for an allowed origin. It returns the response to a preflight request, or nil.
 func (c *call) shareResponse() *response {
 	origin := c.r.Header.Get("Origin")
 	if origin == "" || isUpgrade(c.r) || c.ownPage(origin) || !c.s.sharesWith(c.r.Context(), origin) {

@@ -9,8 +9,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// quotas limits what the bearers of one token may ask of this node, so that a script in a loop does not take it away
-// from everybody else.
+// quotas limits the load of each token on this node, so that a runaway script cannot starve other callers.
 type quotas struct {
 	perSecond int
 	atOnce    int
@@ -51,7 +50,7 @@ func (c *call) enterLarge() error {
 		c.written = func() { <-large }
 		return nil
 	default:
-		return tooMany("%d large requests of this token are being served", largeAtOnce)
+		return tooMany("%d large requests of this token are in flight", largeAtOnce)
 	}
 }
 
@@ -72,7 +71,7 @@ func (q *quotas) enter(who fsm.Caller) (leave func(), err error) {
 	defer q.mu.Unlock()
 	switch {
 	case own.atOnce >= q.atOnce:
-		return nil, tooMany("%d requests of this token are being served", q.atOnce)
+		return nil, tooMany("%d requests of this token are in flight", q.atOnce)
 	case !own.rate.Allow():
 		return nil, tooMany("this token made %d requests in a second", q.perSecond)
 	}
@@ -85,5 +84,5 @@ func (q *quotas) enter(who fsm.Caller) (leave func(), err error) {
 }
 
 func tooMany(format string, args ...any) error {
-	return &failure{code: client.CodeTooManyRequests, message: fmt.Sprintf(format, args...) + ", as many as this node allows"}
+	return &failure{code: client.CodeTooManyRequests, message: fmt.Sprintf(format, args...) + ", which is this node's limit"}
 }

@@ -35,7 +35,7 @@ func (c *call) read(o cluster.ReadOptions) (fsm.View, error) {
 		err = cluster.ErrShuttingDown
 	}
 	if err == nil && !view.Founded() {
-		err = fmt.Errorf("%w: the cluster has not been founded yet", cluster.ErrNotReady)
+		err = fmt.Errorf("%w: the cluster has not been bootstrapped yet", cluster.ErrNotReady)
 	}
 	return view, err
 }
@@ -70,7 +70,7 @@ func (c *call) registries(view fsm.View) (*response, error) {
 const backupType = "application/octet-stream" // the media type of a backup
 
 // backup returns the whole state as of one moment: every registry with its history, and all idempotency
-// keys. Writes go on meanwhile.
+// keys. It does not block writes.
 func (c *call) backup(view fsm.View) (*response, error) {
 	hash := view.StateHash()
 	h := c.w.Header()

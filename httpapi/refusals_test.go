@@ -114,7 +114,7 @@ func TestManyFaults(t *testing.T) {
 	r := h.post("/registries/new/version/migrate", migrating(strings.TrimSuffix(strings.Repeat(`{},`, 1000), ",")))
 	e := r.wantFailure(400, client.CodeInvalidRequest)
 	last := e.Details[len(e.Details)-1]
-	if len(e.Details) != 257 || last.Message != "has more faults than are listed" {
+	if len(e.Details) != 257 || last.Message != "has more errors than are listed" {
 		t.Errorf("%d details, the last is %+v", len(e.Details), last)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// This file is what happens to every request, in the order in which it runs:
+// Every request passes through this file from top to bottom:
 //
 //	Handler  finds the routes of the path
 //	serve    sets the headers of all responses
@@ -26,9 +26,9 @@ import (
 //	write    writes the response
 
 const (
-	requestTimeout = 10 * time.Second // for the cluster to carry out a command or a read
-	timePerMiB     = 2 * time.Second  // more for a large command: lines between nodes may be slow
-	writeTimeout   = 30 * time.Second // for the client to take a part of a response
+	requestTimeout = 10 * time.Second // for the cluster to serve a command or a read
+	timePerMiB     = 2 * time.Second  // more for a large command: links between nodes may be slow
+	writeTimeout   = 30 * time.Second // for the client to accept a part of a response
 	deadlineBytes  = 64 << 10         // of a body, for which a client has that time
 )
 
@@ -165,7 +165,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 	}
 	allow := strings.Join(methods, ", ")
 	c.w.Header().Set("Allow", allow)
-	return nil, &failure{code: client.CodeMethodNotAllowed, message: "the route takes only " + allow}
+	return nil, &failure{code: client.CodeMethodNotAllowed, message: "the route supports only " + allow}
 }
 
 // write writes a response and returns its status. The response to HEAD has no body.
@@ -197,7 +197,7 @@ func (c *call) write(resp *response) (status int) {
 		err = resp.stream(w)
 	}
 	if err != nil {
-		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
+		panic(http.ErrAbortHandler) // closes the connection, so that the client notices the truncation
 	}
 	return status
 }
@@ -227,7 +227,7 @@ func inParts(next nextPart) (*response, error) {
 	}}, nil
 }
 
-// patientWriter writes the body of a response. The client may be slow, but must take the next part within
+// patientWriter writes the body of a response. The client may be slow, but must accept the next part within
 // writeTimeout.
 type patientWriter struct {
 	w    http.ResponseWriter

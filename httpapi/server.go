@@ -20,16 +20,16 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// Node is what the server needs of the cluster. All methods may be called concurrently and at any time, also
-// before the cluster has been founded. Their errors are those of package cluster.
+// Node is the server's view of the cluster. Its methods may be called concurrently and at any time, even before the
+// cluster is bootstrapped. They return the errors of package cluster.
 type Node interface {
-	// Propose carries out a command. If the state machine refuses it, the result says so.
+	// Propose replicates and applies a command. A refusal by the state machine is part of the result.
 	Propose(context.Context, fsm.Command) (fsm.Result, error)
 	// Read returns a state that is as fresh as the options ask for.
 	Read(context.Context, cluster.ReadOptions) (fsm.View, error)
-	// View returns this node's own state at once.
+	// View returns this node's local state without blocking.
 	View() fsm.View
-	// Sign returns the signature that the current key makes. The server takes the key that a receipt names instead.
+	// Sign signs with the current key. The server does not use it: it signs with the key that a receipt names.
 	Sign(payload []byte) (string, error)
 	// SigningKey returns the key with an id, which signs the receipts that name it.
 	SigningKey(id string) (*signing.Key, error)
@@ -37,30 +37,28 @@ type Node interface {
 	SigningKeys() ([]*signing.Key, error)
 	// KeyRotation returns the command that makes the cluster sign with the next key.
 	KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, error)
-	// Status returns what this node knows about itself, at once.
+	// Status returns what this node knows about itself without blocking.
 	Status() cluster.Status
-	// Leader and TakesWrites return parts of Status that are needed for each read and cost less: the id
-	// of the leader as far as this node knows, and whether this node accepts writes.
+	// Leader and TakesWrites are cheap accessors for the parts of Status that every read needs.
 	Leader() string
 	TakesWrites() bool
 	// Members asks all nodes of the cluster for their status, in a bounded time.
 	Members(context.Context) []cluster.Member
-	// AddNode makes a node a member.
+	// AddNode adds a node to the cluster.
 	AddNode(ctx context.Context, id, address string, replace bool) error
-	// RemoveNode takes a node out of the cluster.
+	// RemoveNode removes a node from the cluster.
 	RemoveNode(ctx context.Context, id string) error
 	// TransferLeadership makes a node the leader; any other one if the id is empty.
 	TransferLeadership(ctx context.Context, id string) error
 	// Feed returns the transactions of this node, as it applies them.
 	Feed() *feed.Feed
-	// Ready returns the checks of this node's readiness, at once.
+	// Ready returns the checks of this node's readiness without blocking.
 	Ready() []cluster.Check
 }
 
-// Logger takes structured log messages: a text, then names and values in turn. It must not block. An
-// hclog.Logger is one.
+// Logger receives a message followed by key-value pairs. It must not block. hclog.Logger implements it.
 type Logger interface {
-	IsInfo() bool // whether messages of the level info are kept
+	IsInfo() bool // whether info messages are logged
 	Info(msg string, args ...any)
 	Warn(msg string, args ...any)
 	Error(msg string, args ...any)
@@ -70,7 +68,7 @@ type Logger interface {
 type Config struct {
 	Node            Node
 	DefaultRegistry string        // the registry of the routes below /version
-	AlarmTimeout    time.Duration // a registry without transactions for so long is TERMINATED
+	AlarmTimeout    time.Duration // a registry without transactions for this long is TERMINATED
 	Log             Logger
 
 	Issuers *oidc.Issuers // checks the tokens of OIDC issuers; without it, the server knows only its own tokens
@@ -81,10 +79,10 @@ type Config struct {
 	CacheTTL time.Duration // how long encoded registries that nobody reads stay in memory; default 60 s
 
 	TokenRate   int // requests per second that one token may make here; default 20,000
-	TokenAtOnce int // requests of one token that are served at once; default 256
+	TokenAtOnce int // requests of one token that are served concurrently; default 256
 
 	MaxConnections int           // how many clients can watch at once
-	Heartbeat      time.Duration // how often a watching client gets a sign of life; default 30 s
+	Heartbeat      time.Duration // how often a watching client gets a heartbeat; default 30 s
 	Patience       time.Duration // how long a watching client may accept no data; default 5 s
 
 	Version      string           // of this build, for metrics and the OpenAPI document; default "(devel)"
@@ -131,7 +129,7 @@ func New(cfg Config) (*Server, error) {
 	case cfg.Log == nil:
 		return nil, errors.New("a server needs a log")
 	case cfg.AlarmTimeout <= 0:
-		return nil, fmt.Errorf("alarm timeout is %v, it must be above 0", cfg.AlarmTimeout)
+		return nil, fmt.Errorf("alarm timeout is %v, it must be positive", cfg.AlarmTimeout)
 	}
 	if err := fsm.CheckRegistryID(cfg.DefaultRegistry); err != nil {
 		return nil, fmt.Errorf("checking the default registry: %w", err)
@@ -169,12 +167,10 @@ func New(cfg Config) (*Server, error) {
 // randomID returns 128 random bits in hex. They need not be hard to guess.
 func randomID() string { return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64()) }
 
-// Drain makes the node not ready, and the server refuse requests with SHUTTING_DOWN unless they are about
-// this node alone. It cannot be undone.
+// Drain marks the node as not ready, and rejects all but node-local requests with SHUTTING_DOWN. It cannot be undone.
 func (s *Server) Drain() { s.draining.Store(true) }
 
-// Close ends the connections of clients that watch, and waits for that, about two seconds at most. Call
-// [Server.Drain] before.
+// Close disconnects all watchers, waiting about two seconds at most. Call [Server.Drain] first.
 func (s *Server) Close() {
 	s.connections.end()
 	s.encodings.close()

@@ -77,10 +77,10 @@ func (c *connections) add(n *session) error {
 		return cluster.ErrShuttingDown
 	}
 	if len(c.open) >= c.limit {
-		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("the node holds %d connections, as many as it may", len(c.open))}
+		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("the node holds %d connections, which is its limit", len(c.open))}
 	}
 	if own := c.of(n.call.caller); own >= (c.limit+1)/2 && n.server.node.View().AccessChanges() > 0 {
-		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("this token holds %d connections, half of those that the node may hold", own)}
+		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("this token holds %d connections, half of the node's limit", own)}
 	}
 	c.guarding.Do(func() { go c.guard(n.server.node) })
 	c.open[n.id] = n

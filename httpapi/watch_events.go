@@ -47,7 +47,7 @@ func parseEvents(in *input) watch {
 func checkGlob(pattern string) error {
 	const limit = 256 // bytes
 	if len(pattern) > limit {
-		return fmt.Errorf("has %d bytes; it may have %d", len(pattern), limit)
+		return fmt.Errorf("has %d bytes; the limit is %d", len(pattern), limit)
 	}
 	return nil
 }

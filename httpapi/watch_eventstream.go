@@ -64,8 +64,8 @@ func (n *session) stream() error {
 	return err
 }
 
-// errorStream returns an error as an event. A browser connects again after a stream that ends, but gives up for
-// good if the status is not 200. After a gap it goes on from the current revision.
+// errorStream returns an error as an event. A browser reconnects when a stream ends, but never after a status other than
+// 200. After a gap it resumes from the current revision.
 func (c *call) errorStream(body client.ErrorBody) *response {
 	text := fmt.Sprintf("retry: %d\n", 1000*max(codeInfos[body.Code].retryAfter, 1))
 	if r, ok := c.s.node.View().Registry(c.registry); ok && codeInfos[body.Code].status == http.StatusGone {

@@ -67,7 +67,7 @@ func (n *socket) respond(text []byte) error {
 	if err := invalidRequest(&f); err != nil {
 		err = n.sendError(m.RequestID, n.call.errorBody(err))
 		if n.bad++; n.bad >= maxBad {
-			return closing{websocket.ClosePolicyViolation, "too many messages that cannot be used"}
+			return closing{websocket.ClosePolicyViolation, "too many invalid messages"}
 		}
 		return err
 	}
@@ -174,7 +174,7 @@ func (h noResponse) Header() http.Header     { return http.Header(h) }
 func (noResponse) Write([]byte) (int, error) { return 0, errors.ErrUnsupported }
 func (noResponse) WriteHeader(int)           {}
 
-// gapMessage returns the message for a watch that cannot start, or cannot go on from its revision.
+// gapMessage returns the message for a watch that cannot start, or cannot resume from its revision.
 func (c *call) gapMessage(body client.ErrorBody) gapMessage {
 	m := gapMessage{Type: "error", Status: "ERROR", Code: body.Code, Error: body}
 	if body.Code == client.CodeRevisionCompacted {

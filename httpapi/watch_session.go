@@ -117,7 +117,7 @@ func (n *session) checkExists(r fsm.Registry) error {
 	}
 }
 
-// isGap reports whether an error says that a watch cannot go on from its revision. The client must read the
+// isGap reports whether an error says that a watch cannot resume from its revision. The client must read the
 // registry and watch from there.
 func isGap(err error) bool {
 	f, ok := errors.AsType[*failure](err)

@@ -27,12 +27,12 @@ const subprotocol = "tes-subproto-v1"
 const (
 	closeSlow = 4408 // the client accepts data too slowly; the reason contains the last revision that was sent
 	closeAuth = 4401 // the token was revoked or has expired
-	closeGap  = 4410 // the watch cannot go on from its revision
+	closeGap  = 4410 // the watch cannot resume from its revision
 )
 
 const (
 	maxMessage = 64 << 10 // bytes of a message from a client
-	maxBad     = 10       // faulty messages, after which the connection ends
+	maxBad     = 10       // invalid messages, after which the connection ends
 	maxPending = 1 << 20  // bytes that wait for a client before its next message is read
 )
 
@@ -42,7 +42,7 @@ type socket struct {
 	*session
 	out     *outbox
 	reading pace
-	bad     int // faulty messages so far
+	bad     int // invalid messages so far
 
 	mu sync.Mutex // for writing to ws
 	ws *websocket.Conn
@@ -88,7 +88,7 @@ func (c *call) checkUpgrade() error {
 	}
 	switch {
 	case !isUpgrade(c.r):
-		return bad("Upgrade", "the route takes WebSocket upgrades only; a proxy must pass the headers Upgrade and Connection on")
+		return bad("Upgrade", "the route requires a WebSocket upgrade; a proxy must forward the Upgrade and Connection headers")
 	case !c.r.ProtoAtLeast(1, 1):
 		return bad("Upgrade", "a WebSocket needs HTTP/1.1")
 	case h.Get("Sec-WebSocket-Version") != "13":
@@ -184,7 +184,7 @@ func (n *socket) beat() error {
 	return n.ws.WriteControl(websocket.PingMessage, nil, time.Time{})
 }
 
-// heard notes that the client sent something. It must do so again within two heartbeats and a half.
+// heard notes that the client sent something. It must do so again within two and a half heartbeats.
 func (n *socket) heard() {
 	n.active.Store(n.server.now().UnixMilli())
 	n.reading.extend(2*n.server.heartbeat + n.server.heartbeat/2)
@@ -193,7 +193,7 @@ func (n *socket) heard() {
 // read responds to the client's messages until the connection ends, and returns the reason.
 func (n *socket) read(ctx context.Context) (err error) {
 	defer func() {
-		if p := recover(); p != nil { // as for other requests, a defect must not end the process
+		if p := recover(); p != nil { // as for other requests, a bug must not crash the process
 			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 		}
 	}()
@@ -285,7 +285,7 @@ func (n *socket) sayGoodbye(err error) {
 		n.out.drop()
 		n.mu.Unlock()
 	case errors.Is(err, cluster.ErrShuttingDown):
-		code, text = websocket.CloseServiceRestart, "the node is shutting down; go on at another one"
+		code, text = websocket.CloseServiceRestart, "the node is shutting down; reconnect to another node"
 	case isGap(err):
 		n.send(n.call.gapMessage(n.call.errorBody(err)))
 		code, text = closeGap, failureOf(err).message

@@ -23,10 +23,10 @@ const Always = math.MaxInt
 //
 // These codes are possible: [client.CodeNoLeader], [client.CodeNotReady], [client.CodeShuttingDown],
 // [client.CodeStorageFull], [client.CodeTooManyRequests], [client.CodeOutcomeUnknown], [client.CodeUnauthenticated],
-// [client.CodeForbidden] and [client.CodeInternal], which is [client.CodeBumpFailed] for bumps. Any other code ends the
+// [client.CodeForbidden] and [client.CodeInternal], which is [client.CodeBumpFailed] for bumps. Any other code fails the
 // test.
 //
-// If you call FailNext several times, the failures come in that order.
+// If you call FailNext several times, the failures occur in that order.
 func (s *Server) FailNext(n int, code client.Code) {
 	s.tb.Helper()
 	err := failure(code)
@@ -36,13 +36,13 @@ func (s *Server) FailNext(n int, code client.Code) {
 	s.node.plan(plan{left: n, err: err, writes: code == client.CodeOutcomeUnknown || code == client.CodeStorageFull})
 }
 
-// LoseAnswers applies the next n writes, but returns [client.CodeOutcomeUnknown] for them. A repeat with the same
+// LoseAnswers applies the next n writes, but returns [client.CodeOutcomeUnknown] for them. A retry with the same
 // idempotency key gets the response. Requests count as for FailNext.
 func (s *Server) LoseAnswers(n int) {
 	s.node.plan(plan{left: n, err: failure(client.CodeOutcomeUnknown), writes: true, applied: true})
 }
 
-// Heal cancels all failures that are still to come.
+// Heal cancels all pending failures.
 func (s *Server) Heal() { s.node.pause() }
 
 // failure returns the error of a node that makes the server respond with code, or nil if there is none.

@@ -1,5 +1,4 @@
-// Package clienttest has a tesd server for the tests of programs that use package client. It runs in the process of
-// the test, without a cluster and without a disk.
+// Package clienttest provides an in-process, in-memory tesd server for testing programs that use package client.
 //
 //	func TestRelease(t *testing.T) {
 //		srv := clienttest.New(t)
@@ -13,15 +12,15 @@
 //		}
 //	}
 //
-// A [Server] has tesd's own state machine and HTTP server, so every route, error, header, receipt and idempotency
+// A [Server] runs tesd's own state machine and HTTP server, so every route, error, header, receipt and idempotency
 // key works as in a cluster. It is the only node and the leader of its cluster, and the membership cannot change.
-// It needs the modules of the server. To keep them out of your go.mod, put these tests into a module of their own.
+// It imports the server's dependencies. To keep them out of your go.mod, put these tests into a module of their own.
 //
 // # Failures
 //
 // To test what a registry refuses, such as a version conflict, bring the registry into that state. To test failures
 // of the cluster, use [Server.FailNext], which refuses the next requests, [Server.LoseAnswers], which applies writes
-// but loses the responses, and [Server.Close], which ends the server.
+// but loses the responses, and [Server.Close], which stops the server.
 //
 // Clients retry. A client from [Server.Client] treats the server as three nodes, so it gets past one or two failures
 // at once. After three failures, and after each [client.CodeTooManyRequests], it waits in real time for as long as the
@@ -31,13 +30,13 @@
 //	srv.FailNext(clienttest.Always, client.CodeNoLeader)
 //	c := srv.Client(client.WithTimeout(900 * time.Millisecond)) // its calls return client.ErrUnavailable
 //
-// And this tests a write that is applied although nobody gets a response:
+// And this tests a write that is applied although its response is lost:
 //
 //	srv.LoseAnswers(1)
 //	srv.FailNext(clienttest.Always, client.CodeNoLeader)
 //	c := srv.Client(client.WithTimeout(900 * time.Millisecond)) // its first write returns client.ErrUnknownOutcome
 //
-// A server listens on a real port, so it does not work in a bubble of testing/synctest.
+// A server listens on a real port, so it does not work in a testing/synctest bubble.
 package clienttest
 
 import (
@@ -57,8 +56,8 @@ import (
 // clusterID is the same for all servers, so that each run has the same transaction ids.
 const clusterID = "7465736400000000636c69656e747465"
 
-// A Server is a tesd server for tests. It is safe for concurrent use, but call methods that can end the test only from
-// the goroutine of the test, like [testing.T.FailNow].
+// A Server is a tesd server for tests. It is safe for concurrent use, but like [testing.T.FailNow], methods that can fail
+// the test must be called from the test's goroutine.
 type Server struct {
 	// URL is the base URL of the server, on a free port of the loopback interface.
 	URL string
@@ -77,13 +76,13 @@ type settings struct {
 // An Option changes how [New] creates a server.
 type Option func(*settings)
 
-// WithClock sets the clock for the time of transactions and for how long a registry has been idle. The default is
-// time.Now. The server calls now from any goroutine.
+// WithClock sets the clock for timestamps, calendar versions and idle registries. The default is time.Now. It must be
+// safe for concurrent use.
 func WithClock(now func() time.Time) Option {
 	return func(s *settings) { s.now = now }
 }
 
-// New starts a server whose default registry, [client.DefaultRegistry], has no entities. The server ends with the test.
+// New starts a server whose default registry, [client.DefaultRegistry], has no entities. It stops when the test ends.
 func New(tb testing.TB, options ...Option) *Server {
 	tb.Helper()
 	set := settings{now: time.Now}
@@ -109,8 +108,8 @@ func New(tb testing.TB, options ...Option) *Server {
 	return s
 }
 
-// Client creates a client that treats the server as the three nodes of a cluster. Its connections end with the
-// server, unless an option sets an [http.Client]. The test ends if an option is wrong.
+// Client returns a client that treats the server as a three-node cluster. Its connections close with the server, unless
+// an option sets an [http.Client]. An invalid option fails the test.
 func (s *Server) Client(options ...client.Option) *client.Client {
 	s.tb.Helper()
 	options = append([]client.Option{client.WithHTTPClient(&http.Client{Transport: s.transport})}, options...)
@@ -121,8 +120,8 @@ func (s *Server) Client(options ...client.Option) *client.Client {
 	return c
 }
 
-// Close ends the server like a crash: requests in flight are cut off, and later ones cannot connect. The end of the test
-// closes the server too. A second Close does nothing.
+// Close stops the server as a crash would: requests in flight are aborted, and new connections are refused. It is
+// idempotent, and is called when the test ends.
 func (s *Server) Close() {
 	s.closing.Do(func() {
 		s.web.CloseClientConnections()
@@ -134,8 +133,8 @@ func (s *Server) Close() {
 // SigningKey returns the key that signs the receipts, for a [client.Verifier].
 func (s *Server) SigningKey() []byte { return []byte("the signing key of a server for tests") }
 
-// Seed imports entities into the default registry as revision 1. The test ends if the entities are invalid, with
-// all their faults, or if the registry already has transactions.
+// Seed imports entities into the default registry as revision 1. It fails the test if they are invalid, or if the
+// registry already has transactions.
 func (s *Server) Seed(entities ...client.Entity) {
 	s.tb.Helper()
 	defer s.node.resume(s.node.pause()) // failures are meant for the requests of the test
@@ -148,7 +147,7 @@ func (s *Server) Seed(entities ...client.Entity) {
 	}
 }
 
-// faults lists the faults that a server has found in entities, one per line.
+// faults lists the validation errors, one per line.
 func faults(err error) string {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok {
@@ -166,7 +165,7 @@ func faults(err error) string {
 	return list
 }
 
-// Version returns the current version of an entity in the default registry. The test ends if the entity does not exist.
+// Version returns the current version of an entity in the default registry. It fails the test if there is none.
 func (s *Server) Version(id string) string {
 	s.tb.Helper()
 	r, _ := s.node.View().Registry(client.DefaultRegistry)
@@ -177,7 +176,7 @@ func (s *Server) Version(id string) string {
 	return entity.CurrentVersion
 }
 
-// log writes errors of the server to the log of the test. They are defects of the server.
+// log writes the server's internal errors to the test log.
 type log struct{ tb testing.TB }
 
 func (log) IsInfo() bool        { return false }

@@ -10,7 +10,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// ErrCompacted says that the history no longer has the next transaction of a [Cursor].
+// ErrCompacted reports that the history no longer has the next transaction of a [Cursor].
 var ErrCompacted = errors.New("the revision is older than the history that is kept")
 
 // A Cursor is a position in the transactions of a registry. It belongs to one goroutine, which must close it.
@@ -114,7 +114,7 @@ func (c *Cursor) history(limit int) ([]*Item, error) {
 	return items, err
 }
 
-// After the restart of a node many watchers return at once and ask for the same older transactions. The feed keeps blocks
+// After a node restarts, many watchers reconnect at once and ask for the same older transactions. The feed keeps blocks
 // of them in memory, so that they are read and encoded only once.
 const (
 	blockItems  = 64

@@ -11,8 +11,8 @@
 // has applied. A node that is behind has less to return, and an installed snapshot changes nothing that was returned.
 //
 // Cursors are not queues, so a slow watcher costs the others nothing and takes no memory. All cursors share the newest
-// transactions of a watched registry and whatever is encoded of them. Older transactions are read from the history in
-// blocks, which watchers that return at the same time share too. Applying the log only notes that there is something new,
+// transactions of a watched registry and their encodings. Older transactions are read from the history in
+// blocks, which reconnecting watchers also share. Applying the log only notes that there is something new,
 // whatever the number of watchers. [Feed.Run] wakes them.
 package feed
 
@@ -33,12 +33,12 @@ const (
 	totalBytes  = 64 << 20 // of all registries
 
 	// perWaiter is about what it costs to wake and serve one watcher. The feed pauses that long for each of them before
-	// it wakes them again. So fast transactions are sent together, and watching does not use up the processors.
+	// it wakes them again. So fast transactions are sent together, and watching does not saturate the CPU.
 	perWaiter    = 40 * time.Microsecond
 	longestPause = 100 * time.Millisecond
 )
 
-// A Feed has the transactions of one node. Only the goroutine that applies the log may call [Feed.Publish] and
+// A Feed distributes the transactions of one node. Only the goroutine that applies the log may call [Feed.Publish] and
 // [Feed.Reset]. Everything else is safe for concurrent use.
 type Feed struct {
 	view    atomic.Pointer[fsm.View]
@@ -110,7 +110,7 @@ func (f *Feed) topic(registry string) *topic {
 	return t.(*topic)
 }
 
-// Publish sets the newest state and adds the results that led to it, entry by entry. It never waits.
+// Publish sets the newest state and adds the results that led to it, entry by entry. It never blocks.
 func (f *Feed) Publish(view fsm.View, entries ...[]fsm.Result) {
 	f.view.Store(&view)
 	added := false

@@ -1,4 +1,4 @@
-// Package oidc finds out who shows a token of an OIDC issuer, such as GitHub Actions or GitLab.
+// Package oidc authenticates callers by their tokens from an OIDC issuer, such as GitHub Actions or GitLab.
 //
 //	identify.go  checking a token, and choosing the trust that accepts it
 //	issuer.go    fetching and keeping the keys of an issuer
@@ -26,12 +26,12 @@ import (
 // maxSubject is the length of a subject in bytes. It becomes a part of every receipt.
 const maxSubject = 1 << 10
 
-// Logger takes what an operator should know. An hclog.Logger is one.
+// Logger receives warnings for the operator. hclog.Logger implements it.
 type Logger interface {
 	Warn(msg string, args ...any)
 }
 
-// Issuers knows the keys of the issuers that the cluster trusts. It is safe for concurrent use.
+// Issuers caches the keys of the issuers that the cluster trusts. It is safe for concurrent use.
 type Issuers struct {
 	log    Logger
 	now    func() time.Time
@@ -41,16 +41,16 @@ type Issuers struct {
 	known map[string]*issuer // by URL
 }
 
-// New returns Issuers that know no keys yet. They fetch those of an issuer when somebody shows a token of it.
+// New returns an empty cache. An issuer's keys are fetched when its first token arrives.
 func New(log Logger, now func() time.Time) *Issuers {
 	return &Issuers{log: log, now: now, client: newClient(), known: make(map[string]*issuer)}
 }
 
-// IsToken reports whether a text has the form of a token that an issuer signs, which is a JWT.
+// IsToken reports whether a string looks like a JWT.
 func IsToken(s string) bool { return strings.Count(s, ".") == 2 }
 
-// Identify returns the caller who shows a token. Of the trusts among the grants, the first one that accepts the token
-// counts. The error is a [fsm.Refusal], or wraps [ErrNoKeys].
+// Identify authenticates a token against the first trust in grants that accepts it. The error is an [*fsm.Refusal], or
+// wraps [ErrNoKeys].
 func (s *Issuers) Identify(ctx context.Context, token string, grants []*fsm.Grant) (fsm.Caller, error) {
 	url, err := issuerOf(token)
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *Issuers) Identify(ctx context.Context, token string, grants []*fsm.Gran
 			trusts = append(trusts, g)
 		}
 	}
-	if len(trusts) == 0 { // nobody but an administrator decides which hosts the node calls
+	if len(trusts) == 0 { // contact only hosts that an administrator has configured
 		return fsm.Caller{}, refuse("the cluster does not trust the issuer of the token, %.200q", url)
 	}
 	verified, err := s.verify(ctx, url, token)
@@ -83,8 +83,7 @@ func refuse(format string, args ...any) error {
 	return &fsm.Refusal{Code: fsm.CodeUnauthenticated, Item: -1, Actual: fmt.Sprintf(format, args...)}
 }
 
-// algorithms lists the signatures that a token can have. Only the issuer can make them: with others, whoever knows how
-// to check a token could make one, too.
+// algorithms lists the accepted signature algorithms. All are asymmetric, so that a verifier cannot forge tokens.
 func algorithms() []jose.SignatureAlgorithm {
 	return []jose.SignatureAlgorithm{
 		jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
@@ -101,7 +100,7 @@ func issuerOf(token string) (string, error) {
 		Issuer string `json:"iss"`
 	}
 	if err != nil || json.Unmarshal(parsed.UnsafePayloadWithoutVerification(), &claims) != nil {
-		return "", refuse("the cluster does not know this token, and it is not one of an OIDC issuer either")
+		return "", refuse("the cluster does not know this token, and it is not an OIDC token either")
 	}
 	return claims.Issuer, nil
 }
@@ -121,7 +120,7 @@ func (s *Issuers) verify(ctx context.Context, url, token string) (*oidc.IDToken,
 	case keys.err != nil:
 		return nil, refuse("no key of %s has signed the token", url)
 	case isExpired && expired.Expiry.IsZero():
-		return nil, refuse("the token does not say when it expires")
+		return nil, refuse("the token has no expiry")
 	case isExpired:
 		return nil, refuse("the token expired at %s", expired.Expiry.UTC().Format(time.RFC3339))
 	case err != nil:

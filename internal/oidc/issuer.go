@@ -19,8 +19,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// An issuer has two documents: one names the address of the other, which has its keys. Anybody can show a token that
-// names a trusted issuer, so these limits hold whatever tokens come.
+// An issuer has a discovery document and a key set. Anyone can send a token that names a trusted issuer, so fetching them
+// is bounded by these limits.
 const (
 	fetchTime = 5 * time.Second  // for both documents
 	fetchSize = 1 << 20          // bytes of each
@@ -29,7 +29,7 @@ const (
 	lifetime  = time.Hour        // of the keys. They stay in use until the issuer responds again
 )
 
-// ErrNoKeys means that an issuer does not respond as it should, and that no known key has signed the token.
+// ErrNoKeys means that no cached key signed the token, and the issuer's keys could not be fetched.
 var ErrNoKeys = errors.New("the keys of the token's issuer cannot be fetched; the node's log says why")
 
 // issuer has the keys of an issuer.
@@ -129,7 +129,7 @@ func (i *issuer) fetch() (*oidc.StaticKeySet, error) {
 		return nil, err
 	}
 	if about.Issuer != i.url {
-		return nil, fmt.Errorf("it calls itself %.200q", about.Issuer)
+		return nil, fmt.Errorf("its discovery document names the issuer %.200q", about.Issuer)
 	}
 	if !strings.HasPrefix(i.url, "http:") && !strings.HasPrefix(about.KeysURL, "https:") {
 		return nil, fmt.Errorf("its keys are not at an https URL but at %.200q", about.KeysURL)
@@ -191,8 +191,7 @@ func (s *Issuers) get(ctx context.Context, from string, document any) error {
 	return nil
 }
 
-// CheckURL returns an error unless nodes may fetch an issuer's documents from a URL. Nobody must be able to change them
-// on their way.
+// CheckURL returns an error unless an issuer's documents can be fetched from a URL without risk of tampering.
 func CheckURL(s string) error {
 	u, err := url.Parse(s)
 	if err != nil || u.Host == "" || u.User != nil || u.Fragment != "" {

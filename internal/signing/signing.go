@@ -1,5 +1,5 @@
-// Package signing has the secret keys that sign receipts, and what follows from them: an id, a public key, and the
-// encryption of the key that it replaced. It knows nothing of the cluster, so that package client can use it.
+// Package signing implements the keys that sign receipts. From a secret it derives an id, a public key, and a cipher for
+// the previous key. It does not depend on the cluster, so that package client can use it.
 package signing
 
 import (
@@ -15,7 +15,7 @@ import (
 	"sync"
 )
 
-// MinPublic is how many bytes a key needs for a public key. A shorter one could be guessed from it.
+// MinPublic is the minimum length of a key that has a public key. A shorter one could be brute-forced from it.
 const MinPublic = 32
 
 // Key is a signing key. It is safe for concurrent use.
@@ -78,7 +78,7 @@ func (k *Key) Seal(old *Key) []byte {
 	return k.box().Seal(nil, nil, old.secret, []byte(old.ID))
 }
 
-// Open decrypts the key with an id that this one has replaced. It returns nil if that is not what was encrypted.
+// Open decrypts the previous key with the given id. It returns nil if authentication fails.
 func (k *Key) Open(id string, sealed []byte) *Key {
 	secret, err := k.box().Open(nil, nil, sealed, []byte(id))
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package solo has a node that is a whole cluster: a state machine with a mutex instead of a replicated log. It behaves
+// Package solo implements a single-node cluster: a state machine with a mutex instead of a replicated log. It behaves
 // like the leader of package cluster, but never fails, keeps everything in memory and starts no goroutines.
 //
 // The tests of httpapi run on it, and those of tesd's users through client/clienttest.
@@ -17,13 +17,13 @@ import (
 	"github.com/tesd/tesd/internal/signing"
 )
 
-// A Config has the settings of a [Node].
+// A Config configures a [Node].
 type Config struct {
 	NodeID      string
 	HTTPAddress string           // reported in its status
 	Now         func() time.Time // the time of transactions; called by one goroutine at a time
 
-	// The cluster is founded with these settings, unless ClusterID is empty.
+	// The cluster is bootstrapped with these settings, unless ClusterID is empty.
 	ClusterID   string
 	Registry    string // the default registry
 	HistoryKeep uint64 // as in [fsm.Genesis]
@@ -42,7 +42,7 @@ type Node struct {
 	feed    *feed.Feed
 }
 
-// New creates a node and founds its cluster.
+// New creates a node and bootstraps its cluster.
 func New(cfg Config) *Node {
 	n := &Node{cfg: cfg, key: signing.New(cfg.Key), machine: fsm.New(), applied: make(chan struct{})}
 	n.feed = feed.New(n.machine.View())
@@ -164,11 +164,11 @@ func (n *Node) RemoveNode(context.Context, string) error { return errAlone }
 // TransferLeadership returns [cluster.ErrMembership].
 func (n *Node) TransferLeadership(context.Context, string) error { return errAlone }
 
-// Ready returns one check, which passes if the cluster is founded.
+// Ready returns one check, which passes if the cluster is bootstrapped.
 func (n *Node) Ready() []cluster.Check {
 	check := cluster.Check{Name: "founded", OK: n.View().Founded()}
 	if !check.OK {
-		check.Detail = "the cluster has not been founded yet"
+		check.Detail = "the cluster has not been bootstrapped yet"
 	}
 	return []cluster.Check{check}
 }

@@ -42,7 +42,7 @@ type Seal struct {
 // thousands of entities, and growing the buffer would cost as much as writing it.
 const sizeStep = 512
 
-// A Sender sends a part of a response, whose memory is then used again. It returns false if the client has gone.
+// A Sender sends a part of a response, and must not retain it. It returns false if the client has disconnected.
 type Sender func(part []byte) bool
 
 // partBytes is the length of a part.

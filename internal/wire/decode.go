@@ -17,19 +17,17 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// The libraries that read JSON into structs stop at the first fault, or cannot tell whether a field was
-// absent. This reader reports all faults of a text and gives each its path.
+// JSON libraries stop at the first error, or cannot tell whether a field was absent. This decoder reports every error
+// with its path.
 //
-// It reads into structs by their json tags. A field with ",omitzero" or a default is optional, and every
-// other field is required, or else the field that its tag or:"…" names. An optional string must not be given as "", unless
-// the field has the tag empty:"allowed":
-// for most fields "" could be taken for a value.
+// A struct field is optional if its json tag has ",omitzero" or it has a default tag. With an or tag, either the field or
+// one of those listed is required. An optional string must not be "" unless it is tagged empty:"allowed", because ""
+// would usually be mistaken for a value.
 
-// MaxDepth is how deep the values of a text may be nested.
+// MaxDepth is the maximum nesting depth.
 const MaxDepth = 32
 
-// MaxElements returns how many elements an array may have. Without a limit, a small text could use much
-// memory: three bytes are an empty entity.
+// MaxElements returns the maximum length of an array. Without it, three bytes of input could allocate a whole entity.
 func MaxElements(element reflect.Type) int {
 	switch element {
 	case reflect.TypeFor[fsm.Entity](), reflect.TypeFor[EntityInput]():
@@ -121,7 +119,7 @@ func (r *Reader) read(text []byte, at string, v any, f *Faults) (readable bool) 
 	return false
 }
 
-// ReadObject reads an object of which only the caller knows the fields. It returns nil if the text is not one.
+// ReadObject decodes an object with arbitrary fields. It returns nil if the text is not an object.
 func ReadObject(text []byte, f *Faults) (members map[string]jsontext.Value) {
 	if !decode(text, "", &members, f) {
 		return nil
@@ -129,8 +127,7 @@ func ReadObject(text []byte, f *Faults) (members map[string]jsontext.Value) {
 	return members
 }
 
-// ReadValues reads the values of a text, one after the other. Its first fault is that of the syntax, or what
-// read returns for a value, and ends it.
+// ReadValues calls read for each value in a stream. It stops at a syntax error, or when read returns a message.
 func ReadValues(text []byte, f *Faults, read func(jsontext.Value) (fault string)) {
 	d := newDecoder(text, "")
 	for {
@@ -232,7 +229,7 @@ func (d *decoder) number(v reflect.Value) error {
 	if v.Kind() == reflect.Uint64 {
 		n, err := strconv.ParseUint(token.String(), 10, 64)
 		if err != nil {
-			d.fault("must be a whole number, not below 0")
+			d.fault("must be a non-negative whole number")
 		}
 		v.SetUint(n)
 		return nil
@@ -411,7 +408,7 @@ func (d *decoder) fault(message string) {
 	d.faults.Add(path, "%s", message)
 }
 
-// Shorten cuts a name that a request contains to a length that fits a message.
+// Shorten truncates user input for use in a message.
 func Shorten(name string) string {
 	const limit = 64 // bytes
 	if len(name) <= limit {

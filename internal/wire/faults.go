@@ -11,25 +11,23 @@ import (
 // maxFaults is how many faults are reported at most.
 const maxFaults = 256
 
-// Faults collects the faults of a request or a file, in the order in which they were found. Paths are
-// those of the JSON text, such as requests[0].scope; callers may add others. The zero value is ready for
-// use by one goroutine.
+// Faults collects the validation errors of a request or a file, in order. Paths refer to the JSON, such as
+// requests[0].scope; callers may add others. The zero value is ready to use. It is not safe for concurrent use.
 type Faults struct {
 	list []fsm.Problem
 	at   map[string]Place // the paths in list, with the place in the text where it is known already
 	more bool             // some were left out
 }
 
-// Place is where something begins in a text. Both numbers start with 1; 0 is for an unknown place.
+// Place is a 1-based position in a text. The zero value means unknown.
 type Place struct{ Line, Column int }
 
-// Add adds a fault. It does nothing if a fault is known at the same path or around it, because the new
-// one follows from that.
+// Add adds an error, unless the path or one of its parents already has one, of which the new one would be a consequence.
 func (f *Faults) Add(path, format string, args ...any) {
 	f.AddAt(Place{}, path, format, args...)
 }
 
-// AddAt is Add for a fault whose place in the text is known.
+// AddAt is Add with a known position.
 func (f *Faults) AddAt(place Place, path, format string, args ...any) {
 	if f.Full() {
 		f.more = true
@@ -60,11 +58,10 @@ func (f *Faults) has(path string) bool {
 	return known
 }
 
-// Full reports whether there are so many faults that no more are reported.
+// Full reports whether the limit on errors has been reached.
 func (f *Faults) Full() bool { return len(f.list) >= maxFaults }
 
-// List returns the faults. Those of the syntax end with their place. If some were left out, the last one
-// says so and has no path.
+// List returns the errors. Syntax errors end with their position. If the list was truncated, a final entry says so.
 func (f *Faults) List() []fsm.Problem {
 	list := slices.Clone(f.list)
 	for i := range list {
@@ -73,7 +70,7 @@ func (f *Faults) List() []fsm.Problem {
 		}
 	}
 	if f.more {
-		list = append(list, fsm.Problem{Message: "has more faults than are listed"})
+		list = append(list, fsm.Problem{Message: "has more errors than are listed"})
 	}
 	return list
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// The bodies of requests, where they differ from what package client sends. The OpenAPI document is made
-// from these types.
+// Request bodies that differ from the types of package client.
 type (
 	// BatchInput is the body of a batch.
 	BatchInput struct {
@@ -156,9 +155,8 @@ type registryFile struct {
 	Next       *string       `json:"next,omitzero"`
 }
 
-// ReadRegistryFile reads the entities of a registry file and checks each by itself. The file is an array
-// of entities, or an object with "entities" such as an export. The entities are valid only if there are
-// no faults.
+// ReadRegistryFile decodes a registry file and checks each entity on its own. The file is an array of entities, or an
+// object with "entities", such as an export. Versions may be absent. The result is valid only if f has no errors.
 func ReadRegistryFile(text []byte, f *Faults) []fsm.Entity {
 	var b registryFile
 	var found Faults
@@ -217,8 +215,7 @@ type (
 	}
 )
 
-// ReadMessage reads a message. If the message has faults, the result still has the type and the request's
-// id where they could be read, for the response.
+// ReadMessage decodes a message. For an invalid one it still returns the type and request id, if possible.
 func (r *Reader) ReadMessage(text []byte, f *Faults) Message {
 	var head struct {
 		Type      string `json:"type"`

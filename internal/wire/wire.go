@@ -1,8 +1,7 @@
 // Package wire turns JSON into the types of package fsm and back.
 //
-// Reading is strict. Unknown and repeated names, names in another case, null, values of a wrong type,
-// invalid UTF-8 and trailing data are faults. All faults of a text are reported at once, each with its
-// path. The memory that a text can make the reader use is in proportion to the length of the text.
+// Decoding is strict. It rejects unknown, duplicate and differently cased names, null, type mismatches, invalid UTF-8 and
+// trailing data. All validation errors are reported together, each with its path. Memory use is linear in the input.
 package wire
 
 import (

@@ -30,10 +30,10 @@ func Parse(raw []byte) (*Document, error) {
 type Transport struct {
 	Base     http.RoundTripper
 	Document *Document
-	Report   func(error) // gets what differs from the document
+	Report   func(error) // is called for each mismatch
 }
 
-// RoundTrip sends a request and reads the whole response. A response that breaks off is not checked.
+// RoundTrip sends a request and reads the whole response. A truncated response is not checked.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	var sent []byte
 	if req.Body != nil && req.Body != http.NoBody {
