@@ -81,6 +81,7 @@ const (
 	CodeReverted          Code = "REVERTED"           // 409: the transaction was reverted
 	CodeReservationEnded  Code = "RESERVATION_ENDED"  // 409: the reservation can no longer be committed, or abandoned
 	CodeReservationShared Code = "RESERVATION_SHARED" // 409: another run may hold the reserved versions
+	CodeRegistryFrozen    Code = "REGISTRY_FROZEN"    // 409: the registry is frozen; the same idempotency key works afterwards
 
 	CodeRevisionCompacted Code = "REVISION_COMPACTED" // 410: the history no longer has that revision
 	CodeRevisionAhead     Code = "REVISION_AHEAD"     // 410: a watch starts after a revision that does not exist yet

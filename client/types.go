@@ -234,6 +234,9 @@ type RegistryResponse struct {
 	Entities   []Entity `json:"entities"`
 	HSL        string   `json:"hsl" format:"colour"`
 	Next       string   `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
+
+	Frozen       bool   `json:"frozen,omitzero" doc:"Whether new bumps and reservations are refused."`
+	FrozenReason string `json:"frozenReason,omitzero"`
 }
 
 // An EntityResponse is an entity at one revision of the registry.
@@ -331,6 +334,9 @@ type RegistrySummary struct {
 	Revision   uint64 `json:"revision"`
 	Entities   int    `json:"entities" doc:"The number of entities."`
 	Lifecycle  string `json:"lifecycle" format:"lifecycle"`
+
+	Frozen       bool   `json:"frozen,omitzero" doc:"Whether new bumps and reservations are refused."`
+	FrozenReason string `json:"frozenReason,omitzero"`
 }
 
 // A RegistriesResponse lists the registries of a cluster, sorted by id.
@@ -478,7 +484,7 @@ type NodeStatus struct {
 type TokenRequest struct {
 	Name      string   `json:"name"`
 	SHA256    string   `json:"sha256,omitzero" format:"sha256" doc:"The hash of the secret. Absent only for the token anonymous."`
-	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
+	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, backup, admin, bump:GLOB or write:GLOB."`
 	Registry  string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
 	ExpiresAt int64    `json:"expiresAt,omitzero" doc:"Unix time in milliseconds. Absent if it never expires."`
 }

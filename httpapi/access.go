@@ -41,7 +41,7 @@ func (c *call) authorize(r *route) error {
 		c.caller = caller
 	}
 	registry := c.registry
-	if !strings.HasPrefix(r.pattern, "/version/") {
+	if !strings.HasPrefix(r.pattern, "/version/") && !strings.HasSuffix(r.pattern, "{registry}") {
 		registry = ""
 	}
 	err := c.may(r.verb, registry)

@@ -41,13 +41,29 @@ func parseAddNode(in *input) membershipChange {
 	r := body[client.NodeRequest](in)
 	in.check("id", cluster.CheckNodeID(r.ID))
 	in.check("address", cluster.CheckAddress(r.Address))
-	return func(ctx context.Context, n Node) error { return n.AddNode(ctx, r.ID, r.Address, r.Replace) }
+	return func(ctx context.Context, n Node) error {
+		err := n.AddNode(ctx, r.ID, r.Address, r.Replace)
+		if err == nil {
+			in.c.audit(fsm.Audit{Action: "node.add", Subject: r.ID, Detail: r.Address})
+		}
+		return err
+	}
 }
 
 func parseRemoveNode(in *input) membershipChange {
 	id := in.path("id", "name", "The node id.")
 	in.rejectBody()
-	return func(ctx context.Context, n Node) error { return n.RemoveNode(ctx, id) }
+	return func(ctx context.Context, n Node) error {
+		if id == in.c.s.nodeID { // a removed node can no longer propose
+			in.c.audit(fsm.Audit{Action: "node.remove.request", Subject: id})
+			return n.RemoveNode(ctx, id)
+		}
+		err := n.RemoveNode(ctx, id)
+		if err == nil {
+			in.c.audit(fsm.Audit{Action: "node.remove", Subject: id})
+		}
+		return err
+	}
 }
 
 func parseTransfer(in *input) membershipChange {
@@ -64,18 +80,4 @@ func (c *call) changeCluster(change membershipChange) (*response, error) {
 		return nil, err
 	}
 	return c.s.describeCluster(ctx)
-}
-
-// administer proposes an administrative command, logs it as event, and renders the resulting state.
-func (c *call) administer(cmd fsm.Command, render func(fsm.View) (*response, error), event string, fields ...any) (*response, error) {
-	cmd.Actor, cmd.Grant = c.caller.Actor, c.caller.Grant
-	if _, err := c.propose(cmd); err != nil {
-		return nil, err
-	}
-	c.s.log.Info(event, append(fields, "actor", c.caller.Actor, "requestId", c.id)...)
-	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
-	if err != nil {
-		return nil, err
-	}
-	return render(view)
 }

@@ -45,6 +45,7 @@ var codeInfos = map[client.Code]codeInfo{
 	client.CodeReverted:             {409, client.OutcomeRejected, 0, false},
 	client.CodeReservationEnded:     {409, client.OutcomeRejected, 0, false},
 	client.CodeReservationShared:    {409, client.OutcomeRejected, 0, false},
+	client.CodeRegistryFrozen:       {409, client.OutcomeRejected, 0, false},
 	client.CodeNameTaken:            {409, client.OutcomeRejected, 0, false},
 	client.CodeLastAdmin:            {409, client.OutcomeRejected, 0, false},
 	client.CodeMembership:           {409, client.OutcomeRejected, 0, true},

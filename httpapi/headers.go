@@ -18,8 +18,8 @@ func (c *call) entityTag(revision uint64) string {
 	tag := strconv.FormatUint(revision, 10)
 	if view := c.s.node.View(); view.Level() >= 3 {
 		tag += "-" + view.Cluster().ClusterID
-		if c.lifecycle != "" {
-			tag += "-" + c.lifecycle
+		if c.variant != "" {
+			tag += "-" + c.variant
 		}
 	}
 	return `"` + tag + `"`

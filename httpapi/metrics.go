@@ -27,6 +27,7 @@ type metrics struct {
 	requests     *prometheus.CounterVec // by operation and status
 	bumps        *prometheus.CounterVec // by outcome
 	bumpDuration prometheus.Histogram
+	lastBackup   prometheus.Gauge
 }
 
 // newMetrics returns the metrics of a server and its node.
@@ -39,6 +40,9 @@ func newMetrics(s *Server, version string) *metrics {
 		bumps: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "tesd_bumps_total", Help: "Bumps, batches, reservations, commits, abandons, reverts and records that this node proposed, by outcome.",
 		}, []string{"outcome"}),
+		lastBackup: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "tesd_last_backup_timestamp_seconds", Help: "When this node last sent a complete backup; 0 if it has not since it started.",
+		}),
 		bumpDuration: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "tesd_bump_duration_seconds", Help: "Duration of the requests that tesd_bumps_total counts.",
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
@@ -58,7 +62,7 @@ func newMetrics(s *Server, version string) *metrics {
 		ConstLabels: prometheus.Labels{"version": version, "go_version": runtime.Version()},
 	})
 	build.Set(1)
-	m.registry.MustRegister(m.requests, m.bumps, m.bumpDuration, build, newCollector(s),
+	m.registry.MustRegister(m.requests, m.bumps, m.bumpDuration, m.lastBackup, build, newCollector(s),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }

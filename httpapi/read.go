@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
@@ -60,8 +62,9 @@ func (c *call) registries(view fsm.View) (*response, error) {
 		if c.may(fsm.VerbRead, r.ID()) != nil {
 			continue
 		}
+		reason, frozen := r.Frozen()
 		resp.Registries = append(resp.Registries, client.RegistrySummary{
-			RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: c.s.lifecycle(r),
+			RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: c.s.lifecycle(r), Frozen: frozen, FrozenReason: reason,
 		})
 	}
 	return jsonResponse(resp)
@@ -79,6 +82,9 @@ func (c *call) backup(view fsm.View) (*response, error) {
 	return &response{contentType: backupType, stream: func(w io.Writer) error {
 		size, err := view.WriteTo(w)
 		c.s.log.Info("backup_sent", "actor", c.caller.Actor, "index", view.Index(), "bytes", size, "complete", err == nil, "requestId", c.id)
+		if err == nil {
+			c.s.metrics.lastBackup.Set(float64(c.s.now().Unix()))
+		}
 		return err
 	}}, nil
 }
@@ -98,12 +104,18 @@ func (c *call) entity(r fsm.Registry, id string) (*response, error) {
 }
 
 func (c *call) entities(r fsm.Registry, p filter) (*response, error) {
-	c.lifecycle = c.s.lifecycle(r)
+	lifecycle, tail := c.s.lifecycle(r), `],"hsl":"`+wire.SuccessColour+`"`
+	c.variant = lifecycle
+	if reason, frozen := r.Frozen(); frozen {
+		quoted, _ := jsontext.AppendQuote(nil, reason) // it is valid UTF-8
+		tail += `,"frozen":true,"frozenReason":` + string(quoted)
+		c.variant += fmt.Sprintf("-%.8x", sha256.Sum256(quoted))
+	}
 	if c.isKnown(r.Revision()) {
 		return notModified(), nil
 	}
-	head := fmt.Sprintf(`{"registryId":"%s","revision":%d,"lifecycle":"%s","entities":[`, r.ID(), r.Revision(), c.lifecycle)
-	return inParts(c.s.entityParts(r, p, head, `],"hsl":"`+wire.SuccessColour+`"`))
+	head := fmt.Sprintf(`{"registryId":"%s","revision":%d,"lifecycle":"%s","entities":[`, r.ID(), r.Revision(), lifecycle)
+	return inParts(c.s.entityParts(r, p, head, tail))
 }
 
 // entityParts returns an object with the selected entities, part by part. head ends with the beginning of their

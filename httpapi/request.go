@@ -42,7 +42,7 @@ type call struct {
 	registry  string // that the request is about
 	caller    fsm.Caller
 	entityID  string // that the request is about; "" for none
-	lifecycle string // of the registry, if the response contains it
+	variant   string // for the ETag: what the response depends on besides the revision
 	protocol  string // HTTP or WEBSOCKET, for errors
 	level     uint64 // the feature level that reads need
 	size      int    // of the body that was read

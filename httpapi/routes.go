@@ -25,7 +25,7 @@ const open fsm.Verb = ""
 // routes returns the route table. The routes under /version also exist under /registries/{registry}.
 func routes() []route {
 	const (
-		bumpErrors = "ENTITY_NOT_FOUND LINE_NOT_FOUND VERSION_CONFLICT VERSION_TAKEN VERSION_OVERFLOW NOT_A_PRERELEASE REVERTED"
+		bumpErrors = "ENTITY_NOT_FOUND LINE_NOT_FOUND VERSION_CONFLICT VERSION_TAKEN VERSION_OVERFLOW NOT_A_PRERELEASE REVERTED REGISTRY_FROZEN"
 		endErrors  = "RESERVATION_NOT_FOUND RESERVATION_ENDED RESERVATION_SHARED REVERTED"
 		pastErrors = "REVISION_NOT_FOUND REVISION_COMPACTED"
 	)
@@ -88,6 +88,16 @@ func routes() []route {
 
 		{"GET", "/registries", "registries", fsm.VerbRead, readCluster[client.RegistriesResponse]((*call).registries),
 			"List registries. Only those that the caller may read, sorted by id.", ""},
+		{"POST", "/version/freeze", "freeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseFreeze, (*call).changeRegistry),
+			"Freeze a registry. It refuses new bumps and reservations; commits, abandons and records still work.", ""},
+		{"POST", "/version/unfreeze", "unfreeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseUnfreeze, (*call).changeRegistry),
+			"Unfreeze a registry. Refused requests can be retried with the same idempotency key.", ""},
+		{"DELETE", "/cluster/registries/{registry}", "deleteRegistry", fsm.VerbAdmin,
+			writeRegistry[client.RegistryWriteResponse](parseDeleteRegistry, (*call).changeRegistry),
+			"Delete a registry. Its id can never be used again. The default registry cannot be deleted.", ""},
+
+		{"GET", "/cluster/audit", "audit", fsm.VerbAdmin, readCluster[client.AuditResponse]((*call).auditLog),
+			"Get the audit log. It lists changes to tokens, trusts, signing keys, members and registries.", ""},
 		{"GET", "/cluster", "cluster", fsm.VerbRead, readNode[client.ClusterStatus](noParams, (*call).clusterStatus),
 			"Get the cluster status. The node polls every member, waiting up to half a second.", ""},
 		{"POST", "/cluster/nodes", "addNode", fsm.VerbAdmin, writeCluster[client.ClusterStatus](parseAddNode, (*call).changeCluster),
@@ -99,7 +109,7 @@ func routes() []route {
 			"Transfer leadership. By default, to the most up-to-date voter.", "MEMBERSHIP_CONFLICT NOT_FOUND"},
 		{"POST", "/cluster/keys/rotate", "rotateKey", fsm.VerbAdmin, writeCluster[client.KeysResponse](body[client.RotateKeyRequest], (*call).rotateKey),
 			"Rotate the signing key. Without force, every node must have the next key.", "MEMBERSHIP_CONFLICT"},
-		{"GET", "/cluster/backup", "backup", fsm.VerbAdmin, readCluster[none]((*call).backup).sending(backupType, "Tes-Applied-Index Tes-State-Hash"),
+		{"GET", "/cluster/backup", "backup", fsm.VerbBackup, readCluster[none]((*call).backup).sending(backupType, "Tes-Applied-Index Tes-State-Hash"),
 			"Download a backup. It is a consistent snapshot for tesd restore, with all registries, their histories, " +
 				"the idempotency keys, and the signing key if the cluster generated it.", ""},
 

@@ -45,21 +45,18 @@ func (c *connections) end() {
 const guardEvery = 400 * time.Millisecond
 
 // guard ends the connections of callers who may no longer watch, until the server stops.
-func (c *connections) guard(node Node) {
+func (c *connections) guard() {
 	for {
 		select {
 		case <-time.After(guardEvery):
 		case <-c.life.Done():
 			return
 		}
-		if node.View().AccessChanges() == 0 {
-			continue
-		}
 		c.mu.Lock()
 		sessions := slices.Collect(maps.Values(c.open))
 		c.mu.Unlock()
 		for _, n := range sessions {
-			if err := n.call.may(fsm.VerbRead, n.call.registry); err != nil {
+			if err := n.checkAccess(); err != nil {
 				select {
 				case n.revoked <- err:
 				default: // it knows already
@@ -82,7 +79,7 @@ func (c *connections) add(n *session) error {
 	if own := c.of(n.call.caller); own >= (c.limit+1)/2 && n.server.node.View().AccessChanges() > 0 {
 		return &failure{code: client.CodeTooManyConnections, message: fmt.Sprintf("this token holds %d connections, half of the node's limit", own)}
 	}
-	c.guarding.Do(func() { go c.guard(n.server.node) })
+	c.guarding.Do(func() { go c.guard() })
 	c.open[n.id] = n
 	c.group.Add(1)
 	return nil

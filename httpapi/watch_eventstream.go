@@ -58,7 +58,7 @@ func (n *session) stream() error {
 			return err
 		}
 		return out.write(fmt.Appendf(nil, "event: error\ndata: %s\n\n", text))
-	case errors.Is(err, cluster.ErrNotReady), errors.Is(err, context.Canceled), isRefused(err):
+	case errors.Is(err, cluster.ErrNotReady), errors.Is(err, context.Canceled), errors.Is(err, errDeleted), isRefused(err):
 		return nil // the client comes back, to another node if it knows one
 	}
 	return err

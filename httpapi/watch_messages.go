@@ -177,8 +177,7 @@ func (noResponse) WriteHeader(int)           {}
 // gapMessage returns the message for a watch that cannot start, or cannot resume from its revision.
 func (c *call) gapMessage(body client.ErrorBody) gapMessage {
 	m := gapMessage{Type: "error", Status: "ERROR", Code: body.Code, Error: body}
-	if body.Code == client.CodeRevisionCompacted {
-		r, _ := c.s.node.View().Registry(c.registry)
+	if r, ok := c.s.node.View().Registry(c.registry); ok && body.Code == client.CodeRevisionCompacted {
 		m.OldestRevision = r.OldestRevision()
 	}
 	return m

@@ -30,6 +30,7 @@ type session struct {
 	server    *Server
 	id        string
 	connected time.Time
+	begun     atomic.Bool   // this node has seen the registry
 	active    atomic.Int64  // when the client last sent anything, in Unix milliseconds
 	sent      atomic.Uint64 // all events up to this revision were sent
 	watch     watch
@@ -57,6 +58,7 @@ func (c *call) openSession(w watch) (n *session, view fsm.View, err error) {
 		return nil, view, err
 	}
 	n.sent.Store(n.watch.since)
+	n.begun.Store(true)
 	return n, view, nil
 }
 
@@ -135,7 +137,10 @@ func (n *session) tell(ctx context.Context, pending <-chan struct{}, write func(
 		changed := n.cursor.Changed()
 		items, err := n.cursor.Take(eventsAtOnce)
 		if errors.Is(err, feed.ErrCompacted) {
-			r, _ := n.server.node.View().Registry(n.call.registry)
+			r, ok := n.server.node.View().Registry(n.call.registry)
+			if !ok {
+				return errDeleted
+			}
 			err = compacted("?since", n.cursor.After()+1, r)
 		}
 		if err != nil {
@@ -168,6 +173,18 @@ func (n *session) tell(ctx context.Context, pending <-chan struct{}, write func(
 			return ctx.Err()
 		}
 	}
+}
+
+var errDeleted = errors.New("the registry was deleted")
+
+// checkAccess returns an error if the registry is gone, or the caller may no longer read it.
+func (n *session) checkAccess() error {
+	if n.begun.Load() {
+		if _, ok := n.server.node.View().Registry(n.call.registry); !ok {
+			return errDeleted
+		}
+	}
+	return n.call.may(fsm.VerbRead, n.call.registry)
 }
 
 // isRefused reports whether an error says that the caller may no longer watch.
@@ -203,7 +220,10 @@ func (n *session) checkNode(ctx context.Context) error {
 		return nil // the next heartbeat asks again
 	}
 	n.unconfirmed = false
-	r, _ := view.Registry(n.call.registry)
+	r, ok := view.Registry(n.call.registry)
+	if !ok {
+		return errDeleted
+	}
 	return n.checkExists(r)
 }
 

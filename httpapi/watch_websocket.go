@@ -27,6 +27,7 @@ const subprotocol = "tes-subproto-v1"
 const (
 	closeSlow = 4408 // the client accepts data too slowly; the reason contains the last revision that was sent
 	closeAuth = 4401 // the token was revoked or has expired
+	closeGone = 4404 // the registry was deleted
 	closeGap  = 4410 // the watch cannot resume from its revision
 )
 
@@ -291,6 +292,8 @@ func (n *socket) sayGoodbye(err error) {
 		code, text = closeGap, failureOf(err).message
 	case errors.Is(err, cluster.ErrNotReady):
 		code, text = websocket.CloseTryAgainLater, err.Error()
+	case errors.Is(err, errDeleted):
+		code, text = closeGone, err.Error()
 	case isRefused(err):
 		code, text = closeAuth, err.Error()
 	default:

@@ -219,7 +219,7 @@ func headers() object {
 	}
 	return object{
 		"Sec-Websocket-Version":   header(false, "The supported WebSocket version.", "^13$"),
-		"ETag":                    header(true, "Identifies the content. It starts with the registry's revision.", `^"[0-9]+(-[0-9a-f]{32}(-[A-Z]+)?)?"$`),
+		"ETag":                    header(true, "Identifies the content. It starts with the registry's revision.", `^"[0-9]+(-[0-9a-f]{32}(-[0-9A-Za-z]+)*)?"$`),
 		"Tes-Revision":            header(false, "The registry's revision. Absent from an event stream that only reports an error.", "^[0-9]+$"),
 		"X-Accel-Buffering":       header(false, "Disables response buffering in nginx.", "^no$"),
 		"Content-Security-Policy": header(true, "Restricts what the page may load and connect to.", "^default-src 'none'; "),

@@ -1,0 +1,63 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+)
+
+// A FreezeRequest freezes a registry.
+type FreezeRequest struct {
+	Reason string `json:"reason,omitzero" doc:"Shown to callers whose requests are refused. Up to 1 KiB."`
+}
+
+// A RegistryWriteResponse is the result of freezing, unfreezing or deleting a registry, which creates no transaction.
+type RegistryWriteResponse struct {
+	Success    bool   `json:"success" format:"true"`
+	RegistryID string `json:"registryId"`
+	Revision   uint64 `json:"revision"`
+
+	Replayed bool `json:"-"` // as in BumpResponse
+}
+
+func (r *RegistryWriteResponse) replayed() *bool { return &r.Replayed }
+
+// Freeze makes the registry refuse new bumps and reservations with [CodeRegistryFrozen].
+func (c *Client) Freeze(ctx context.Context, req FreezeRequest, options ...WriteOption) (*RegistryWriteResponse, error) {
+	return write(ctx, c, http.MethodPost, "/freeze", req, false, options, (*RegistryWriteResponse).replayed)
+}
+
+// Unfreeze undoes [Client.Freeze].
+func (c *Client) Unfreeze(ctx context.Context, options ...WriteOption) (*RegistryWriteResponse, error) {
+	return write(ctx, c, http.MethodPost, "/unfreeze", nil, false, options, (*RegistryWriteResponse).replayed)
+}
+
+// DeleteRegistry deletes a registry with its history. The id can never be used again.
+func (c *Client) DeleteRegistry(ctx context.Context, id string, options ...WriteOption) (*RegistryWriteResponse, error) {
+	if id == "" {
+		return nil, invalid("the registry id is empty")
+	}
+	options = append(slices.Clip(options), func(call *call) { call.path = "/cluster/registries/" + url.PathEscape(id) })
+	return write(ctx, c, http.MethodDelete, "", nil, false, options, (*RegistryWriteResponse).replayed)
+}
+
+// An AuditEntry records a change to a token, trust, signing key, member or registry.
+type AuditEntry struct {
+	Number    uint64 `json:"number" doc:"Counts from 1."`
+	Timestamp int64  `json:"timestamp" format:"unixMilli"`
+	Actor     string `json:"actor"`
+	Action    string `json:"action" doc:"Such as token.revoke, node.add or registry.freeze."`
+	Subject   string `json:"subject" doc:"The name or id of what changed."`
+	Detail    string `json:"detail,omitzero"`
+}
+
+// An AuditResponse is the audit log.
+type AuditResponse struct {
+	Entries []AuditEntry `json:"entries" doc:"The latest 10,000, oldest first."`
+}
+
+// Audit reads the cluster's audit log.
+func (c *Client) Audit(ctx context.Context, options ...ReadOption) (*AuditResponse, error) {
+	return read[AuditResponse](ctx, c, "/cluster/audit", url.Values{}, options)
+}

@@ -1,0 +1,77 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+)
+
+func parseFreeze(in *input) (fsm.Op, bool) {
+	return fsm.Freeze{Frozen: true, Reason: body[client.FreezeRequest](in).Reason}, false
+}
+
+func parseUnfreeze(in *input) (fsm.Op, bool) {
+	body[none](in)
+	return fsm.Freeze{}, false
+}
+
+func parseDeleteRegistry(in *input) (fsm.Op, bool) {
+	in.path("registry", "name", "The registry id.")
+	in.rejectBody()
+	return fsm.DeleteRegistry{}, false
+}
+
+// changeRegistry freezes, unfreezes or deletes a registry.
+func (c *call) changeRegistry(cmd command) (*response, error) {
+	done, err := c.execute(cmd.Command, fsm.VerbAdmin)
+	if err != nil {
+		return nil, err
+	}
+	if !c.replayed() {
+		c.s.log.Info("registry_changed", "change", c.operation, "registryId", c.registry, "actor", c.caller.Actor, "requestId", c.id)
+	}
+	c.setRevision(done.Revision)
+	return jsonResponse(client.RegistryWriteResponse{Success: true, RegistryID: c.registry, Revision: done.Revision})
+}
+
+func (c *call) auditLog(view fsm.View) (*response, error) {
+	if view.Level() < fsm.LedgerLevel { // an empty list would claim that nothing happened
+		return nil, fmt.Errorf("%w: the audit log starts once all nodes run this release", cluster.ErrNotReady)
+	}
+	var resp client.AuditResponse
+	for _, e := range view.AuditLog() {
+		resp.Entries = append(resp.Entries, client.AuditEntry{
+			Number: e.Number, Timestamp: e.Timestamp, Actor: e.Actor, Action: e.Action, Subject: e.Subject, Detail: e.Detail,
+		})
+	}
+	return jsonResponse(resp)
+}
+
+// audit adds a membership change to the audit log, even if the caller has disconnected. A failure is only logged: Raft
+// stores the change separately, and it may be what repairs the cluster.
+func (c *call) audit(entry fsm.Audit) {
+	if c.s.node.View().Level() < fsm.LedgerLevel {
+		return
+	}
+	c.r = c.r.WithContext(context.WithoutCancel(c.r.Context()))
+	if _, err := c.propose(fsm.Command{Actor: c.caller.Actor, Grant: c.caller.Grant, Op: entry}); err != nil {
+		c.s.log.Warn("audit_failed", "action", entry.Action, "subject", entry.Subject, "actor", c.caller.Actor, "requestId", c.id, "error", err)
+	}
+}
+
+// administer proposes an administrative command, logs it as event, and renders the resulting state.
+func (c *call) administer(cmd fsm.Command, render func(fsm.View) (*response, error), event string, fields ...any) (*response, error) {
+	cmd.Actor, cmd.Grant = c.caller.Actor, c.caller.Grant
+	if _, err := c.propose(cmd); err != nil {
+		return nil, err
+	}
+	c.s.log.Info(event, append(fields, "actor", c.caller.Actor, "requestId", c.id)...)
+	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
+	if err != nil {
+		return nil, err
+	}
+	return render(view)
+}
