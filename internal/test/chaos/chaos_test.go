@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/chaos"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestMain has Go collect garbage less often: the clusters are small, and half of the time went there.
@@ -32,15 +33,15 @@ func knownSeeds() []uint64 { return []uint64{54, 217, 5002, 10199, 300983, 60050
 
 // TestClusters has users bump, read and watch while faults strike clusters in virtual time.
 func TestClusters(t *testing.T) {
-	run := append(knownSeeds(), 12) // which has watchers
+	run := []uint64{2, 12} // with users over HTTP, many releases and an upgrade; with watchers
 	switch {
 	case *seeds > 0:
 		run = nil
 		for i := range uint64(*seeds) {
 			run = append(run, *first+i)
 		}
-	case !testing.Short():
-		run = append(run, 2) // which has users over HTTP and releases
+	case testenv.Long():
+		run = append(run, knownSeeds()...)
 	}
 	var mu sync.Mutex
 	total := &chaos.Report{Counts: make(map[string]int)}
@@ -75,7 +76,7 @@ func runOnce(t *testing.T, o chaos.Options) (r *chaos.Report) {
 // options returns what a seed is like. Most seeds have three nodes and few users, who call the nodes directly, since
 // those cost little time.
 func options(seed uint64) chaos.Options {
-	o := chaos.Options{Seed: seed, Storms: 20, Direct: 12, Think: 60 * time.Millisecond, Keyless: seed%4 == 1}
+	o := chaos.Options{Seed: seed, Storms: 20, Direct: 12, Think: 60 * time.Millisecond, Keyless: seed%4 == 1, Releasers: 3, Upgrade: seed%7 < 4}
 	switch {
 	case seed%6 == 3: // many users, who share log entries
 		o.Direct, o.Think, o.Storms = 160, 10*time.Millisecond, 10
@@ -95,7 +96,7 @@ func options(seed uint64) chaos.Options {
 		o.Releasers, o.Direct, o.Think, o.Calm, o.Storms = 200, 4, time.Minute, 2*time.Minute, 120
 	}
 	if seed%8 == 4 { // half of these with a short history, and half with the timing of a real cluster
-		o.Watchers, o.Keyless, o.DefaultTiming = 5, seed%16 == 12, seed%16 == 4
+		o.Watchers, o.Keyless, o.DefaultTiming, o.Releasers = 5, seed%16 == 12, seed%16 == 4, 1
 	}
 	return o
 }
@@ -125,6 +126,13 @@ func checkEnough(t *testing.T, total *chaos.Report, seeds int) {
 	}
 	least := make(map[string]int)
 	if seeds >= 12 {
+		least["clusters upgraded"] = seeds / 4
+		for _, name := range []string{
+			"from", "targets", "once repeated", "record", "revert", "reuse", "delete", "VERSION_TAKEN", "RESERVATION_SHARED",
+			"versions of build", "versions of image", "versions of installer", "versions of plugin", "versions of sdk",
+		} {
+			least["release: "+name] = seeds
+		}
 		for _, name := range chaos.FaultNames(false) {
 			least["fault: "+name] = 1
 		}

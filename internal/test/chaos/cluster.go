@@ -56,6 +56,7 @@ type run struct {
 
 	known    atomic.Uint64 // highest revision that any user knows
 	fill     atomic.Bool   // users write much, so that the log is compacted soon
+	rollout  atomic.Bool   // nodes start with the new release; see Options.Upgrade
 	acked    atomic.Int64  // writes
 	done     atomic.Int64  // reads and writes
 	delayed  atomic.Int64  // messages that a fault delayed
@@ -110,6 +111,9 @@ func (r *run) configure(cfg *cluster.Config) {
 	cfg.SnapshotBytes, cfg.TrailingLogs = 128<<10, 4
 	if r.o.Keyless {
 		cfg.HistoryKeep = 50
+	}
+	if r.o.Upgrade && !r.rollout.Load() {
+		cfg.MaxLevel = fsm.MaxLevel - 1
 	}
 	if !r.o.DefaultTiming {
 		cfg.Timing = cluster.Timing{

@@ -33,7 +33,7 @@ func frequentFaults() []fault {
 		{"leader crashed", rough, func(in *injector) bool { return in.crash(4, in.leader()) }},
 		{"follower crashed", rough, func(in *injector) bool { return in.crash(4, in.follower()) }},
 		{"all crashed", rough, func(in *injector) bool { return in.crash(2, in.running()...) }},
-		{"restarted", rough, (*injector).restart},
+		{"restarted", rough, func(in *injector) bool { return in.restart(in.any()) }},
 		{"isolated from everyone", rough, (*injector).isolate},
 		{"cut in one direction", rough, (*injector).cutOneWay},
 		{"two nodes cut off from each other", rough, (*injector).cutPair},
@@ -124,6 +124,7 @@ const (
 func (in *injector) storms() (slowest time.Duration) {
 	faults := in.choice()
 	for i := range in.o.Storms {
+		in.rollout.Store(in.o.Upgrade && i >= in.o.Storms/4)
 		var group sync.WaitGroup
 		for k, chain := range in.storm(faults) {
 			own := &injector{run: in.run, rng: rand.New(rand.NewPCG(in.rng.Uint64(), uint64(i*10+k)))}
@@ -151,6 +152,8 @@ func (in *injector) storm(faults []fault) (chains [][]fault) {
 	admitted := func(f fault) bool { return f.class != delicate }
 	if first.class == delicate {
 		chains, admitted = append(chains, []fault{first}), func(f fault) bool { return f.class == mild }
+	} else if i := slices.IndexFunc(in.Nodes, outdated); i >= 0 && in.rollout.Load() {
+		chains = append(chains, []fault{{"upgraded", rough, func(in *injector) bool { return in.restart(in.Nodes[i]) }}})
 	}
 	for range 1 + in.rng.IntN(mostChains) {
 		var chain []fault

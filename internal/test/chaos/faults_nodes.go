@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
@@ -28,9 +29,11 @@ func (in *injector) running() []*clustertest.Node {
 	return slices.DeleteFunc(slices.Clone(in.Nodes), func(n *clustertest.Node) bool { return !n.Running() })
 }
 
-// restart ends a node in good order and starts it again.
-func (in *injector) restart() bool {
-	n := in.any()
+// outdated reports whether a node runs the previous release.
+func outdated(n *clustertest.Node) bool { return n.Running() && n.Status().MaxLevel < fsm.MaxLevel }
+
+// restart stops a node gracefully and starts it again.
+func (in *injector) restart(n *clustertest.Node) bool {
 	return in.alone(func() bool {
 		if !n.Running() {
 			return false

@@ -13,20 +13,20 @@ import (
 	"github.com/tesd/tesd/internal/test/historycheck"
 )
 
-// history returns what really happened, by the logs of the nodes, which must be the same. It returns nil if the nodes
-// do not come to rest.
-func (r *run) history() *historycheck.History {
+// history replays the logs of the nodes, which must agree. It returns the history of the users' registry and the
+// transactions of the release jobs, or nil if the nodes do not converge.
+func (r *run) history() (h *historycheck.History, releases []*fsm.Transaction) {
 	agreed, err := r.Agreed()
 	if err != nil {
 		r.fail("%w", err)
 	}
 	if !agreed.Founded() {
-		return nil
+		return nil, nil
 	}
 	for _, err := range r.archive.Check(agreed.Index()) {
 		r.fail("%w", err)
 	}
-	h := &historycheck.History{
+	h = &historycheck.History{
 		ClusterID: agreed.Cluster().ClusterID, Seed: entities(), Oldest: []uint64{1}, TypeOf: typeOf,
 		Sign: func(payload []byte) string {
 			mac := hmac.New(sha256.New, agreed.Cluster().Key)
@@ -36,6 +36,9 @@ func (r *run) history() *historycheck.History {
 	}
 	end, err := r.archive.Replay(agreed.Index(), func(view fsm.View, results []fsm.Result) {
 		for _, result := range results {
+			if t := result.Transaction; t != nil && !result.Replayed && result.Registry == releaseRegistry {
+				releases = append(releases, t)
+			}
 			if t := result.Transaction; t != nil && !result.Replayed && result.Registry == clustertest.Registry {
 				own := *t
 				own.Changes = historycheck.Untyped(t.Changes)
@@ -52,12 +55,15 @@ func (r *run) history() *historycheck.History {
 	})
 	if err != nil {
 		r.fail("%w", err)
-		return nil
+		return nil, nil
 	}
 	if end.StateHash() != agreed.StateHash() {
 		r.fail("the nodes have another state than their logs lead to")
 	}
-	return h
+	if r.o.Upgrade && end.Level() == fsm.MaxLevel {
+		r.count("clusters upgraded", 1)
+	}
+	return h, releases
 }
 
 // cold is how many entities there are that hardly anyone bumps.

@@ -135,7 +135,7 @@ func (s retold) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		m.Apply(e.Index, e.Entry)
 	}
 	var b bytes.Buffer
-	if _, err := m.View().WriteTo(&b); err != nil {
+	if _, err := m.View().WriteSnapshot(&b); err != nil {
 		return nil, nil, err
 	}
 	own := *meta

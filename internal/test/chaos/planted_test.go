@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/chaos"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestPlantedBugs plants bugs that nodes, stores and servers could have. The harness must find each of them, by what
 // it breaks, with a few seeds.
 func TestPlantedBugs(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	if testing.Short() {
 		t.Skip("the race detector has nothing to find here")
 	}
@@ -42,6 +44,13 @@ func TestPlantedBugs(t *testing.T) {
 		{"signed with another key", "signed: ", crashes, signWrongly},
 		{"late write not fenced", "log entry|another state|kept: ", []string{"writes to the log hang", "leader deposed while paused", "restarted"}, abandonWrites},
 		{"lost disk under the old name", "kept: |another state", []string{"planted"}, forgetVotes},
+
+		{"abandoned version freed", "exclusive: ", crashes, freeAbandoned},
+		{"reverted version freed", "exclusive: ", crashes, freeReverted},
+		{"version of a shared reservation freed", "exclusive: ", crashes, freeShared},
+		{"once ignored", "once: runs of", crashes, ignoreOnce},
+		{"once matches a prefix of the ref", "exclusive: ", crashes, shortenRefs},
+		{"hotfix not replicated", "did not allocate", crashes, skipHotfixes},
 
 		{"watch resumed one too late", "resumable: ", watched, func(o *chaos.Options) { shiftSince(o, +1) }},
 		{"watch resumed one too early", "resumable: ", watched, func(o *chaos.Options) { shiftSince(o, -1) }},
@@ -82,7 +91,7 @@ func TestPlantedBugs(t *testing.T) {
 
 // TestNothingPlanted runs the same without a bug, and finds nothing.
 func TestNothingPlanted(t *testing.T) {
-	for _, err := range runOnce(t, chaos.Options{Storms: 6, Direct: 32, Think: 40 * time.Millisecond}).Findings {
+	for _, err := range runOnce(t, chaos.Options{Storms: 6, Direct: 32, Releasers: 16, Think: 40 * time.Millisecond}).Findings {
 		t.Error(err)
 	}
 }

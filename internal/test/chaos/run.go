@@ -6,7 +6,7 @@
 //   - cluster.go: the nodes, their HTTP servers and the links between them
 //   - faults.go and faults_*.go: what goes wrong
 //   - users.go: those who bump, put, delete and read; reach.go: how they reach a node
-//   - releasers.go: those who reserve versions
+//   - releasers.go and release_requests.go: release jobs
 //   - watchers.go and watch_connections.go: those who watch
 //   - history.go: what really happened, by the logs of the nodes
 //
@@ -37,7 +37,7 @@ type Options struct {
 	Direct    int           // users who call nodes in their own process; 0 for 48
 	Web       int           // users over HTTP
 	Watchers  int           // for each of the three ways to watch
-	Releasers int           // jobs that reserve versions
+	Releasers int           // concurrent release jobs
 	Calm      time.Duration // longest time between two storms
 	Think     time.Duration // longest pause of a user between two requests; 0 for 100 ms
 	Repeats   int           // one write in so many repeats an earlier one; 0 for 64
@@ -48,6 +48,9 @@ type Options struct {
 	// Keyless leaves all users without idempotency keys, and has the nodes compact the history. Otherwise one user in
 	// four has no keys.
 	Keyless bool
+
+	// Upgrade starts the nodes at the previous feature level, and upgrades them one by one during the storms.
+	Upgrade bool
 
 	Seams Seams // where tests plant bugs
 }
@@ -102,11 +105,11 @@ func Run(t *testing.T, o Options) *Report {
 	users.stop()
 	streams := watchers.finish(users)
 	record := users.record()
-	if h := r.history(); h != nil {
+	if h, releases := r.history(); h != nil {
 		if err := h.Check(); err != nil {
 			r.fail("%w", err)
 		}
-		findings := h.CheckWrites(record)
+		findings := append(h.CheckWrites(record), jobs.allocations.Check(releases)...)
 		for _, s := range streams {
 			findings = append(findings, h.CheckWatch(s)...)
 		}

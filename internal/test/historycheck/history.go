@@ -34,6 +34,8 @@ const (
 	Conditional Property = "conditional"
 	// Served: a read shows the registry at one revision, which is not below the one it asked for.
 	Served Property = "served"
+	// Exclusive: no version is allocated twice, unless its first owner asked for reuse.
+	Exclusive Property = "exclusive"
 	// Signed: signatures match the receipts in the history.
 	Signed Property = "signed"
 )

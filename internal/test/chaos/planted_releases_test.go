@@ -1,0 +1,47 @@
+package chaos_test
+
+import (
+	"context"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/httpapi"
+	"github.com/tesd/tesd/internal/test/chaos"
+)
+
+// These bugs are planted in the allocation of versions.
+
+// rewrite has the nodes alter all operations of one type.
+func rewrite[T fsm.Op](o *chaos.Options, change func(*T)) {
+	o.Direct, o.Releasers = 2, 16
+	oddly(o, odd{propose: func(n httpapi.Node, ctx context.Context, c fsm.Command) (fsm.Result, error) {
+		if op, ok := c.Op.(T); ok {
+			change(&op)
+			c.Op = op
+		}
+		return n.Propose(ctx, c)
+	}})
+}
+
+func freeAbandoned(o *chaos.Options) { rewrite(o, func(op *fsm.Abandon) { op.Reuse = true }) }
+func freeShared(o *chaos.Options)    { rewrite(o, func(op *fsm.Abandon) { op.Exclusive = false }) }
+func freeReverted(o *chaos.Options)  { rewrite(o, func(op *fsm.Revert) { op.Reuse = true }) }
+func ignoreOnce(o *chaos.Options)    { rewrite(o, func(op *fsm.Bump) { op.Once = false }) }
+
+// shortenRefs makes once confuse commits with a common prefix.
+func shortenRefs(o *chaos.Options) {
+	rewrite(o, func(op *fsm.Bump) { op.Ref = op.Ref[:min(len(op.Ref), 7)] })
+	o.Direct = 32 // their writes advance the commits
+}
+
+// skipHotfixes responds to a bump that moves no current version without replicating it.
+func skipHotfixes(o *chaos.Options) {
+	o.Direct, o.Releasers = 2, 16
+	oddly(o, odd{propose: func(n httpapi.Node, ctx context.Context, c fsm.Command) (fsm.Result, error) {
+		if bump, ok := c.Op.(fsm.Bump); ok && bump.From != "" {
+			if plan, refusal := n.View().Plan(c); refusal == nil && len(plan.Changes) == 0 {
+				return fsm.Result{Revision: plan.Revision + 1, Transaction: &fsm.Transaction{Allocated: plan.Allocated}}, nil
+			}
+		}
+		return n.Propose(ctx, c)
+	}})
+}
