@@ -28,11 +28,11 @@ type Seams struct {
 	// Node is between a node and its users. ctx ends with the run.
 	Node func(ctx context.Context, of *clustertest.Node, n httpapi.Node) httpapi.Node
 
-	// Told replaces what a watcher is told, before it is recorded.
+	// Told rewrites the messages to a watcher before they are recorded.
 	Told func(v Peek, watcher string, s historycheck.Step) []historycheck.Step
 }
 
-// Peek is what a planted bug may ask about the cluster.
+// Peek gives a planted bug read access to the cluster.
 type Peek interface {
 	Revision(node string) uint64 // of one node, or the highest of all if the node is "any"
 	Given() int                  // how many snapshots leaders have sent
@@ -76,7 +76,7 @@ type member struct {
 	ended  error        // why it last stopped by itself
 }
 
-// startCluster founds a cluster and waits until its nodes are ready.
+// startCluster bootstraps a cluster and waits until its nodes are ready.
 func startCluster(t *testing.T, o Options) *run {
 	r := &run{
 		t: t, o: o, unit: 50 * time.Millisecond, archive: clustertest.NewArchive(),
@@ -216,7 +216,7 @@ func (r *run) kill(nodes ...*clustertest.Node) (broken int) {
 	return broken
 }
 
-// stop ends a node as its process does when it is asked to.
+// stop shuts a node down gracefully.
 func (r *run) stop(n *clustertest.Node) {
 	if api, server := r.takeServer(n); server != nil {
 		api.Drain()

@@ -1,17 +1,16 @@
-// Package chaos runs whole clusters in virtual time while faults strike them, and checks everything that their users
-// were told meanwhile.
+// Package chaos injects faults into whole clusters in virtual time and checks every response that clients receive.
 //
-// [Run] is one run, from the first start of the nodes to the verdict. The files follow its parts:
+// [Run] is the entry point. Its parts are:
 //
-//   - cluster.go: the nodes, their HTTP servers and the links between them
-//   - faults.go and faults_*.go: what goes wrong
-//   - users.go: those who bump, put, delete and read; reach.go: how they reach a node
+//   - cluster.go: the nodes, their HTTP servers and the network
+//   - faults.go and faults_*.go: fault injection
+//   - users.go: clients that bump, put, delete and read; reach.go: their transports
 //   - releasers.go and release_requests.go: release jobs
-//   - watchers.go and watch_connections.go: those who watch
-//   - history.go: what really happened, by the logs of the nodes
+//   - watchers.go and watch_connections.go: watch clients
+//   - history.go: the committed history, replayed from the Raft logs
 //
-// Package historycheck compares what users were told with the history. The tests also plant bugs in the nodes,
-// through [Seams], which the run must find: a harness that cannot fail proves nothing.
+// Package historycheck compares the responses with the history. To show that the harness can fail, the tests plant
+// bugs through [Seams] and require that it finds them.
 package chaos
 
 import (
@@ -30,7 +29,7 @@ import (
 // Options describe a run.
 type Options struct {
 	Seed   uint64   // decides the faults and the requests, but not how Go schedules goroutines
-	Storms int      // how often faults strike, several at once
+	Storms int      // number of bursts of concurrent faults
 	Faults []string // names of faults; nil for all
 
 	Nodes     int           // 0 for 3
@@ -40,7 +39,7 @@ type Options struct {
 	Releasers int           // concurrent release jobs
 	Calm      time.Duration // longest time between two storms
 	Think     time.Duration // longest pause of a user between two requests; 0 for 100 ms
-	Repeats   int           // one write in so many repeats an earlier one; 0 for 64
+	Repeats   int           // one in Repeats writes resends an earlier one; 0 for 64
 
 	// DefaultTiming keeps the timing of a real cluster. Otherwise elections take a tenth of the time.
 	DefaultTiming bool
@@ -57,7 +56,7 @@ type Options struct {
 
 // Report is the result of a run.
 type Report struct {
-	Findings []error // everything that did not hold; most important
+	Findings []error // violated properties
 	Counts   map[string]int
 
 	Operations int // reads and writes
@@ -74,8 +73,7 @@ const catchUp = 30 * time.Second
 // heartbeats, which would hide that a watcher was not woken.
 const prompt = 500 * time.Millisecond
 
-// Run runs a cluster through faults and returns what came of it. Call it from a testing/synctest bubble, which fails
-// if a goroutine is left over.
+// Run injects faults into one cluster. Call it from a testing/synctest bubble, which also detects leaked goroutines.
 func Run(t *testing.T, o Options) *Report {
 	t.Helper()
 	o.Nodes, o.Direct, o.Repeats = cmp.Or(o.Nodes, 3), cmp.Or(o.Direct, 48), cmp.Or(o.Repeats, 64)

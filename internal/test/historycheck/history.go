@@ -1,9 +1,8 @@
-// Package historycheck compares what users were told with the history of the registry.
+// Package historycheck compares what clients observed with the committed history of a registry.
 //
-// [History] is what really happened. [History.CheckWrites] takes what those who write and read asked for and were
-// told, and [History.CheckWatch] what one watcher was told. Both return an error for each place where a [Property]
-// does not hold. Revisions order all transactions, so the properties of writes and reads together mean that the
-// registry is strictly serializable.
+// [History.CheckWrites] checks reads and writes, [History.CheckWatch] one watch, and [Allocations.Check] release jobs.
+// Each returns an error for every violation of a [Property]. Revisions order all transactions, so the properties of
+// reads and writes together imply strict serializability.
 package historycheck
 
 import (
@@ -15,22 +14,20 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Property is one thing that users are promised.
+// Property is a guarantee to clients.
 type Property string
 
 // The properties of writes and reads.
 const (
-	// Kept: each acknowledged write is in the history, as its client was told.
+	// Kept: each acknowledged write is in the history and matches its response.
 	Kept Property = "kept"
 	// Once: no request is in the history twice, and each repeat got the first response.
 	Once Property = "once"
 	// Unapplied: no write that was refused, or reported as not applied, is in the history.
 	Unapplied Property = "unapplied"
-	// Sequential: each transaction is what a simple model makes of a client's request and the state before it, with
-	// the whole cascade.
+	// Sequential: each transaction, including its cascade, matches a sequential model.
 	Sequential Property = "sequential"
-	// Conditional: a write was carried out only if its If-Match and expected versions held, and was refused for them
-	// only if they did not.
+	// Conditional: If-Match and expected versions block a write if and only if they do not hold.
 	Conditional Property = "conditional"
 	// Served: a read shows the registry at one revision, which is not below the one it asked for.
 	Served Property = "served"
@@ -40,8 +37,7 @@ const (
 	Signed Property = "signed"
 )
 
-// Ordered is a property of all: whoever calls after another call has returned sees its effect, and in one watch no
-// revision comes after a later one.
+// Ordered means that a call sees the effects of all calls that returned before it, and that watches deliver in order.
 const Ordered Property = "ordered"
 
 // The properties of watches.
@@ -52,11 +48,11 @@ const (
 	Atomic Property = "atomic"
 	// Reliable: no revision is missing between two events, or at the end.
 	Reliable Property = "reliable"
-	// Resumable: a connection that begins after a revision tells what follows it, and nothing else.
+	// Resumable: a watch that resumes after a revision delivers exactly the later ones.
 	Resumable Property = "resumable"
 	// Bookmarkable: a bookmark comes after everything up to it, and never goes back.
 	Bookmarkable Property = "bookmarkable"
-	// Filtered: nothing is told that the filter excludes.
+	// Filtered: a watch delivers nothing that its filter excludes.
 	Filtered Property = "filtered"
 	// Fresh: a watch from now on begins at or after everything that was acknowledged before.
 	Fresh Property = "fresh"
@@ -66,8 +62,7 @@ const (
 	Protocol Property = "protocol"
 )
 
-// History is what really happened in a registry whose first transaction created the Seed. The changes of the
-// transactions have no types, see [Untyped].
+// History is the committed history of a registry whose first transaction created Seed. Its changes are [Untyped].
 type History struct {
 	ClusterID    string
 	Transactions []*fsm.Transaction // all of them, from revision 1 on
@@ -81,7 +76,7 @@ type History struct {
 	Sign   func(payload []byte) string  // signs the payload of a receipt
 }
 
-// Untyped returns changes without the types of the entities, which users are not told.
+// Untyped returns changes without the entity types, which responses omit.
 func Untyped(changes []fsm.Change) []fsm.Change {
 	changes = slices.Clone(changes)
 	for i := range changes {
@@ -93,14 +88,14 @@ func Untyped(changes []fsm.Change) []fsm.Change {
 // last returns the newest revision.
 func (h *History) last() uint64 { return uint64(len(h.Transactions)) }
 
-// Check checks that the history is a chain from revision 1 on, and that each receipt says what the transaction does.
+// Check verifies the hash chain from revision 1 on, and that each receipt matches its transaction.
 func (h *History) Check() error {
 	var previous fsm.Hash
 	for i, t := range h.Transactions {
 		payload := string(t.Payload())
 		switch {
 		case t.Revision != uint64(i+1):
-			return fmt.Errorf("history: revision %d stands where revision %d belongs", t.Revision, i+1)
+			return fmt.Errorf("history: revision %d found instead of revision %d", t.Revision, i+1)
 		case t.PreviousHash != previous:
 			return fmt.Errorf("history: revision %d does not follow from the one before", t.Revision)
 		case t.Hash != sha256.Sum256([]byte(payload)):

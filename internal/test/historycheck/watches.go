@@ -11,20 +11,20 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Stream is what one watcher did and was told, in order.
+// Stream is the sequence of actions and messages of one watcher.
 type Stream struct {
 	Watcher string
 	Filter  Filter
 	Steps   []Step
 }
 
-// Filter is what a watcher wants to be told of.
+// Filter selects the events of a watch.
 type Filter struct {
 	Entity string // a glob of ids; "" for any
 	Type   string // of the entities; "" for any
 }
 
-// Kind tells the kinds of steps apart.
+// Kind is the type of a [Step].
 type Kind int
 
 // The kinds of steps, with the fields of [Step] that belong to each besides Kind.
@@ -37,7 +37,7 @@ const (
 	Disconnect             // Reason
 )
 
-// Step is one thing that a watcher did or was told.
+// Step is an action of a watcher or a message to it.
 type Step struct {
 	Kind      Kind
 	Node      string
@@ -48,12 +48,12 @@ type Step struct {
 	ClusterID string // "" if it is not told
 	Event     *Event
 	Code      client.Code
-	Oldest    uint64 // as it was told; 0 if it was not
+	Oldest    uint64 // as it was delivered; 0 if it was not
 	Ceiling   uint64 // no higher revision was committed when the gap was reported
 	Reason    string
 }
 
-// Event is a transaction as a watcher was told it.
+// Event is a transaction as a watcher received it.
 type Event struct {
 	Revision      uint64
 	Kind          string
@@ -63,8 +63,7 @@ type Event struct {
 	Payload, Hash string // "" if the watcher did not ask for receipts
 }
 
-// CheckWatch compares what a watcher was told with the history. Its last connection must have told everything up to
-// the end.
+// CheckWatch compares a stream with the history. Its last connection must have caught up.
 func (h *History) CheckWatch(s *Stream) []error {
 	c := &watchChecker{h: h, s: s, admitted: h.admitted(s.Filter)}
 	for i := range s.Steps {
@@ -179,7 +178,7 @@ func (c *watchChecker) event(e *Event) {
 	late := c.missing[e.Revision]
 	switch {
 	case c.told[e.Revision]:
-		c.report(Unique, e.Revision, "it was told before, and comes again")
+		c.report(Unique, e.Revision, "it was delivered before, and comes again")
 	case late != nil:
 		delete(c.missing, e.Revision)
 		c.report(Ordered, e.Revision, "it comes after revision %d", c.latest)
@@ -214,13 +213,13 @@ func (c *watchChecker) bookmark(revision uint64) {
 	}
 	switch {
 	case revision < c.position:
-		c.report(Bookmarkable, revision, "the bookmark goes back: everything was told up to %d", c.position)
+		c.report(Bookmarkable, revision, "the bookmark goes back: everything was delivered up to %d", c.position)
 	case revision > c.h.last():
 		c.report(Bookmarkable, revision, "the bookmark is beyond the last revision, %d", c.h.last())
 	}
 	for r := c.position + 1; r <= min(revision, c.h.last()); r++ {
 		if c.admitted[r-1] {
-			c.report(Bookmarkable, r, "it was not told before the bookmark of revision %d", revision)
+			c.report(Bookmarkable, r, "it was not delivered before the bookmark of revision %d", revision)
 		}
 	}
 	c.position, c.marked = max(c.position, revision), max(c.marked, revision)
@@ -232,13 +231,13 @@ func (c *watchChecker) gap(s *Step) {
 	case client.CodeRevisionCompacted:
 		told := cmp.Or(s.Oldest, oldest)
 		if told > oldest {
-			c.report(TrueGap, s.Oldest, "it is told as the oldest that is kept when %d was", oldest)
+			c.report(TrueGap, s.Oldest, "it is reported as the oldest that is kept when %d was", oldest)
 		} else if c.placed && c.position+1 >= told {
-			c.report(TrueGap, c.position+1, "it is told as compacted, and the oldest that was kept is %d", told)
+			c.report(TrueGap, c.position+1, "it is reported as compacted, and the oldest that was kept is %d", told)
 		}
 	case client.CodeRevisionAhead:
 		if c.position <= c.floor {
-			c.report(TrueGap, c.position, "it is told as ahead, and revision %d was acknowledged before", c.floor)
+			c.report(TrueGap, c.position, "it is reported as ahead, and revision %d was acknowledged before", c.floor)
 		}
 	default:
 		c.report(TrueGap, c.position, "%s is told, and the cluster is the same", s.Code)
@@ -261,7 +260,7 @@ func (c *watchChecker) complete() {
 	}
 	for r := c.position + 1; r <= c.h.last(); r++ {
 		if c.admitted[r-1] {
-			c.report(Reliable, r, "it was never told; the last that was is %d", c.latest)
+			c.report(Reliable, r, "it was never delivered; the last that was is %d", c.latest)
 			return
 		}
 	}

@@ -14,13 +14,13 @@ type Outcome uint8
 
 // The outcomes of a write.
 const (
-	Unknown      Outcome = iota // it may have been carried out, or may be yet
-	Acknowledged                // it was carried out, or there was nothing to do
+	Unknown      Outcome = iota // it may have been applied, or may be yet
+	Acknowledged                // it was applied, or there was nothing to do
 	Refused                     // the registry refused it; Refusal says why
-	NotApplied                  // it was not carried out, and will not be
+	NotApplied                  // it was not applied, and will not be
 )
 
-// Request is what a client wants to have written.
+// Request is a write as a client submits it.
 type Request struct {
 	Name    string  // unique; the history has it, too
 	IfMatch *uint64 // the revision that the registry must be at; nil for any
@@ -61,7 +61,7 @@ type Read struct {
 	Saw          []Seen
 }
 
-// Record is what clients did and were told, in any order.
+// Record holds the operations of all clients, in any order.
 type Record struct {
 	Writes []Write
 	Reads  []Read
@@ -87,7 +87,7 @@ type at struct {
 	Seen
 }
 
-// CheckWrites compares what those who write and read were told with the history.
+// CheckWrites compares the recorded reads and writes with the history.
 func (h *History) CheckWrites(r *Record) []error {
 	c := &writeChecker{h: h, r: r, revision: make(map[string]uint64), versions: make(map[string][]at)}
 	c.sequence()
@@ -125,7 +125,7 @@ func (c *writeChecker) sequence() {
 		}
 		name := c.h.Names[i]
 		if twice, ok := c.revision[name]; ok {
-			c.report(Once, name, "", t.Revision, "it was carried out at revision %d before", twice)
+			c.report(Once, name, "", t.Revision, "it was applied at revision %d before", twice)
 		}
 		c.revision[name] = t.Revision
 		request := requests[name]
@@ -134,11 +134,11 @@ func (c *writeChecker) sequence() {
 			return // the model has lost track
 		}
 		if request.IfMatch != nil && *request.IfMatch+1 != t.Revision {
-			c.report(Conditional, name, "", t.Revision, "it was carried out, and asked for revision %d before it", *request.IfMatch)
+			c.report(Conditional, name, "", t.Revision, "it was applied, and asked for revision %d before it", *request.IfMatch)
 		}
 		want, err := m.apply(request.Op)
 		if err != nil {
-			c.report(Conditional, name, "", t.Revision, "it was carried out, but %v", err)
+			c.report(Conditional, name, "", t.Revision, "it was applied, but %v", err)
 			return
 		}
 		if !slices.Equal(want, t.Changes) {
@@ -158,7 +158,7 @@ func (c *writeChecker) write(w *Write) {
 		}
 	case Refused, NotApplied:
 		if applied {
-			c.report(Unapplied, w.Request.Name, "", revision, "it was carried out, and its client was told that it was not")
+			c.report(Unapplied, w.Request.Name, "", revision, "it was applied, and its client was told that it was not")
 		}
 		c.refusal(w)
 	}
@@ -252,7 +252,7 @@ func (c *writeChecker) order() {
 		w := &c.r.Writes[i]
 		floor := c.known[w.Call]
 		if revision := c.revision[w.Request.Name]; revision > 0 && revision <= floor {
-			c.report(Ordered, w.Request.Name, "", revision, "it was carried out there, and revision %d was known before it was called", floor)
+			c.report(Ordered, w.Request.Name, "", revision, "it was applied there, and revision %d was known before it was called", floor)
 		}
 		if _, last := c.told(w); last > 0 && last < floor {
 			c.report(Ordered, w.Request.Name, "", last, "its client was told of that revision, and %d was known before the call", floor)
