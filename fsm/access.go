@@ -83,7 +83,7 @@ const (
 	MaxRules = 64
 )
 
-// Caller is who makes a request. The zero Caller has no token.
+// Caller identifies the sender of a request. The zero Caller has no token.
 type Caller struct {
 	Actor string // the name of a token, or the name of a trust with a colon and the subject
 	Grant uint64 // the number of the grant
@@ -95,7 +95,7 @@ type Caller struct {
 // System is the caller of what the nodes do by themselves. It may do everything.
 var System = Caller{Actor: "system", Grant: 1<<64 - 1}
 
-// AllowAccess adds a grant. That of [Anonymous] replaces the one before it.
+// AllowAccess adds a grant. A grant for [Anonymous] replaces the previous one.
 type AllowAccess struct{ Grant Grant }
 
 // RevokeAccess removes a grant: a trust if Trust is set, and otherwise a token.
@@ -359,7 +359,7 @@ func (v View) Authorize(who Caller, now int64, verb Verb, registry string) *Refu
 	return refusal
 }
 
-// Grants returns the grants, ordered by name. Do not change them.
+// Grants returns the grants, ordered by name. The caller must not modify them.
 func (v View) Grants() []*Grant {
 	if v.s.access == nil {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/internal/glob"
 )
 
-// authorize refuses a command that its caller may not give. What a cascade moves does not matter.
+// authorize refuses a command that its caller may not run. What a cascade moves does not matter.
 func (s *state) authorize(c *Command) *Refusal {
 	if s.access == nil || c.Caller() == System {
 		return nil

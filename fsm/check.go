@@ -26,7 +26,7 @@ const (
 	MaxKey        = 255       // bytes of an idempotency key
 )
 
-// Problem is a fault of a request that can be found without the state.
+// Problem is a validation error that does not depend on the state.
 type Problem struct {
 	Path    string // like "files[2].pattern"
 	Message string

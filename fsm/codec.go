@@ -43,7 +43,7 @@ func (e *encoder) since(level uint64, present bool) bool {
 var errMalformed = errors.New("malformed")
 
 // decoder reads what encoder wrote. Each value has only one encoding; others are malformed. After a
-// fault all values are zero, so callers check err once, at the end. Memory that is allocated stays in
+// failure all values are zero, so callers check err once, at the end. Memory that is allocated stays in
 // proportion to the input.
 type decoder struct {
 	buf  []byte
@@ -117,7 +117,7 @@ func (d *decoder) string() string {
 	if d.text == "" {
 		return string(b)
 	}
-	end := len(d.text) - len(d.buf) // after a fault buf is empty, and so is b
+	end := len(d.text) - len(d.buf) // after a failure buf is empty, and so is b
 	return d.text[end-len(b) : end]
 }
 
@@ -176,7 +176,7 @@ func decodeList[T any](d *decoder, element func() T) []T {
 	return list
 }
 
-// finish returns the first fault. Input that is left over is one.
+// finish returns the first error. Trailing input is an error.
 func (d *decoder) finish() error {
 	if d.err == nil && len(d.buf) > 0 {
 		d.fail()

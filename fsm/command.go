@@ -7,22 +7,22 @@ import (
 // Command is one request to the registry: who asks, under which conditions, and for what.
 type Command struct {
 	Registry string  // id of the registry; empty for Genesis, Lead and Upgrade
-	Actor    string  // who asks: the id of a token, or "anonymous"
+	Actor    string  // the name of a token, or "anonymous"
 	Key      string  // idempotency key; empty for none
 	IfMatch  *uint64 // revision that the registry must have; nil for any
 	Op       Op
 
-	// Grant is the number of the grant by which the actor asks, see [Caller]; 0 for a caller without a token.
+	// Grant is the number of the grant that the actor authenticated with, see [Caller]; 0 for a caller without a token.
 	Grant uint64
 }
 
-// Caller returns who asks.
+// Caller returns the sender of the command.
 func (c *Command) Caller() Caller { return Caller{Actor: c.Actor, Grant: c.Grant} }
 
 // An Op is the operation of a command, such as [Bump] or [Put]. There is one type for each [Kind].
 type Op interface {
 	kind() Kind
-	check(c *checker) // reports faults that need no state
+	check(c *checker) // reports validation errors that need no state
 	encode(e *encoder)
 
 	// appendRequest appends the request as canonical JSON, with defaults filled in. Receipts contain
@@ -56,7 +56,7 @@ func (c *Command) EntityID() string {
 	return ""
 }
 
-// Check returns the faults of the command that can be found without the state. The machine refuses
+// Check returns the validation errors that do not depend on the state. The machine refuses
 // such a command with INVALID_REQUEST.
 func (c *Command) Check() []Problem { return c.checkAt(MaxLevel) }
 

@@ -8,7 +8,7 @@ import (
 // MaxDependencies is how many dependencies an entity can have.
 const MaxDependencies = 1_000
 
-// Dependency makes an entity follow another one: when that moves far enough, this one moves by a patch.
+// Dependency gives an entity a patch bump whenever another entity takes a large enough step.
 type Dependency struct {
 	ID   string `json:"id" doc:"The id of the other entity."`
 	From string `json:"from" default:"patch" doc:"The smallest step of the other entity that counts: patch, minor or major."`
@@ -44,13 +44,13 @@ func checkStep(c *checker, from string) {
 	}
 }
 
-// dependent is an entity that follows another one.
+// dependent is an entity that depends on another one.
 type dependent struct {
 	def  *Entity // of its slot
-	from Scope   // the smallest step that it follows
+	from Scope   // the smallest step that bumps it
 }
 
-// dependentsOf iterates over the entities that follow another one, in order.
+// dependentsOf iterates over the entities that depend on another one, in order.
 func (r *registry) dependentsOf(id string) iter.Seq[dependent] {
 	return func(yield func(dependent) bool) {
 		prefix := childKey(id, "")
@@ -58,10 +58,10 @@ func (r *registry) dependentsOf(id string) iter.Seq[dependent] {
 	}
 }
 
-// setDependent adds an entity to the followers of what it depends on, or removes it there.
-func (r *registry) setDependent(def *Entity, follows bool) {
+// setDependent adds an entity to the index of dependents, or removes it.
+func (r *registry) setDependent(def *Entity, add bool) {
 	for _, d := range def.DependsOn {
-		if key := childKey(d.ID, def.ID); follows {
+		if key := childKey(d.ID, def.ID); add {
 			r.dependents.Set(key, dependent{def, d.from()})
 		} else {
 			r.dependents.Delete(key)

@@ -1,44 +1,40 @@
-// Package fsm is the registry as a state machine: it applies a replicated log of commands and makes
-// versions, transactions and receipts of it.
+// Package fsm implements the registries as a state machine. It applies a replicated log of commands and produces
+// versions, transactions and receipts.
 //
-// # Promises
+// # Guarantees
 //
-//   - Determinism. The state depends only on the bytes of the log. This package has no clock, randomness,
-//     I/O or goroutine, and no result depends on the order of a map. It does not matter how commands with
-//     the same time are split into entries, or where the machine was restored from a snapshot.
-//   - Stability. A command in the log always gives the result that it gave when it was written, in every
-//     later release; see [MaxLevel].
-//   - Atomicity. A command is carried out completely or refused. A refused command changes nothing, except
-//     that its idempotency key may be remembered.
-//   - History. Each transaction of a registry has the next revision and contains the hash of the one before,
-//     so anybody can verify the history. All of it is kept, unless the cluster was founded with a limit.
-//   - Exactly once. If an idempotency key has been used before, the command has the first result again,
-//     for at least [KeyTTL].
+//   - Determinism. The state depends only on the bytes of the log. This package uses no clock, randomness, I/O,
+//     goroutines or map order. It does not matter how commands with the same time are split into entries, or where the
+//     machine was restored from a snapshot.
+//   - Stability. A command in the log has the same result in every later release; see [MaxLevel].
+//   - Atomicity. A command is executed completely or refused. A refusal changes nothing, except that it may be stored
+//     under the command's idempotency key.
+//   - Uniqueness. An entity never gets a version twice, unless a caller has freed it with Reuse.
+//   - History. Each transaction has the next revision of its registry and contains the hash of the previous one. All of
+//     them are kept, unless the cluster was bootstrapped with a limit.
+//   - Exactly once. For at least [KeyTTL], a repeated idempotency key returns the first result.
 //
 // # Reading the code
 //
-// A command runs through these files:
+//	commands     kind.go is the table; bump.go, reservation.go, revert.go, record.go, put.go and others implement them
+//	execution    entry.go, machine.go; check.go, authorize.go (with access.go) and keys.go admit a command
+//	planning     plan.go, then target.go, cascade.go and allocate.go
+//	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
+//	ledger       ledger.go and refs.go store it in packed.go; posting.go and backfill.go write it
+//	reading      view.go, past.go, reservation_view.go
+//	persistence  snapshot.go, restore.go, codec.go
 //
-//	entry.go        the log entry that contains it
-//	command.go      what all commands have in common; check.go has the limits
-//	machine.go      Apply: idempotency, execution, commit
-//	bump.go         the commands; also put.go, migrate.go, founding.go and level.go
-//	registry.go     entities and who is linked to whom
-//	transaction.go  the result that is signed; history.go keeps it
-//	view.go         what readers see
-//
-// One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which never
-// changes. Both share memory: maps are B-trees that are copied on write, and histories only grow.
+// One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They
+// share memory: maps are copy-on-write B-trees, and histories are append-only.
 //
 // # Clocks
 //
-// The stamp of an entry is the time at the leader. The machine never lets it go back; it is the timestamp
-// of transactions. Idempotency keys expire by the age clock instead: each entry advances it by the
-// difference of the stamps, but by ten minutes at most. So a clock that jumps by a year expires no key.
+// The stamp of an entry is the leader's time. The machine never lets it decrease, and uses it for timestamps and
+// calendar versions. Idempotency keys expire by the age clock instead, which each entry advances by the difference
+// between the stamps, but by at most ten minutes. A clock that jumps ahead by a year therefore expires no key.
 //
-// # Checks before the log
+// # Validation
 //
-// [Validate] makes the checks whose result may differ between releases of Go, such as whether a pattern
-// compiles. Call it before a command is proposed. The machine repeats only the checks that this package
-// defines itself.
+// [Validate] runs the checks whose results may differ between Go releases, such as whether a pattern compiles. Call it
+// before proposing a command. The machine repeats only the deterministic checks.
 package fsm

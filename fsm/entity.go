@@ -37,24 +37,24 @@ func CheckEntityType(t string) error {
 	return nil
 }
 
-// Strategy says whether an entity is raised with its parent.
+// Strategy says whether an entity is bumped with its parent.
 type Strategy string
 
 // The update strategies of an entity.
 const (
-	LinkedToParent Strategy = "linked-to-parent" // raised with the parent
+	LinkedToParent Strategy = "linked-to-parent" // bumped with the parent
 	Independent    Strategy = "independent"      // keeps its version, and so does everything below it
 )
 
 // Valid reports whether the strategy exists.
 func (s Strategy) Valid() bool { return s == LinkedToParent || s == Independent }
 
-// File is a place where an entity's version is written down. The tags are explained at [Entity].
+// File is a location that contains an entity's version. The tags are explained at [Entity].
 type File struct {
 	Path           string `json:"path" doc:"The file, from the root of the repository."`
 	Pattern        string `json:"pattern" doc:"RE2. The first group is the version."`
 	Replacement    string `json:"replacement" default:"" empty:"allowed" doc:"The text to put in place of the match, with $1 for the new version. If empty, only the first group is replaced."`
-	Description    string `json:"description" default:"" empty:"allowed" doc:"What it is, in words."`
+	Description    string `json:"description" default:"" empty:"allowed" doc:"A free-form description."`
 	DefaultVersion string `json:"defaultVersion,omitzero" empty:"allowed" doc:"The version if the file has none."`
 	Required       bool   `json:"required,omitzero" doc:"Whether the file must exist."`
 	From           string `json:"from,omitzero" doc:"The smallest step from the version in the file that changes it: patch, minor or major. Without it, every other version does."`
@@ -68,29 +68,21 @@ type File struct {
 // OpenAPI document. A field with default can be absent from a request, see SetDefaults, but not from a
 // response.
 //
-// A new field must be optional, and the last one. It also needs a line in:
-//
-//   - AppendJSON, encode, decodeEntity and Check, below; encode calls since with the level of the field
-//   - the list of levels at MaxLevel in level.go, in a new level unless the last one is not released yet
-//   - Entity in client/types.go
-//   - the method entity in cmd/tesd/internal/cli/get.go, for "tesd get"
-//   - the table of entities in docs/api.md
-//
-// docs/decisions/0026-changing-the-state-machine.md says how to write it, and how to add a level.
+// CONTRIBUTING.md explains how to add a field.
 type Entity struct {
 	ID                string     `json:"id" format:"entityId"`
-	Type              EntityType `json:"type" default:"component" doc:"What kind of thing it is."`
-	CurrentVersion    string     `json:"currentVersion" doc:"The version, as it was given until the first bump, then strict SemVer."`
+	Type              EntityType `json:"type" default:"component" doc:"The type of the entity."`
+	CurrentVersion    string     `json:"currentVersion" doc:"The current version. It keeps its original spelling until the first bump."`
 	UpdateStrategy    Strategy   `json:"updateStrategy" default:"independent, or linked-to-parent if there is a parent" doc:"Whether it moves with its parent."`
 	ParentVersionID   string     `json:"parentVersionId,omitzero" doc:"The id of the parent."`
-	Files             []File     `json:"files" default:"[]" doc:"Where the version is written down."`
-	DisplayInUI       bool       `json:"displayInUi" default:"true" doc:"Whether to show it to people."`
-	DisplayName       string     `json:"displayName" default:"the id" empty:"allowed" doc:"The name for people."`
-	Description       string     `json:"description,omitzero" empty:"allowed" doc:"What it is, in words."`
-	APIEndpointPrefix string     `json:"apiEndpointPrefix,omitzero" empty:"allowed" doc:"Of an api-scope: what its routes begin with."`
-	CLICommandName    string     `json:"cliCommandName,omitzero" empty:"allowed" doc:"Of a cli-tool: its command."`
+	Files             []File     `json:"files" default:"[]" doc:"The files that contain the version."`
+	DisplayInUI       bool       `json:"displayInUi" default:"true" doc:"Whether the web page lists it."`
+	DisplayName       string     `json:"displayName" default:"the id" empty:"allowed" doc:"A human-readable name."`
+	Description       string     `json:"description,omitzero" empty:"allowed" doc:"A free-form description."`
+	APIEndpointPrefix string     `json:"apiEndpointPrefix,omitzero" empty:"allowed" doc:"For an api-scope, the prefix of its routes."`
+	CLICommandName    string     `json:"cliCommandName,omitzero" empty:"allowed" doc:"For a cli-tool, the name of its command."`
 
-	DependsOn []Dependency `json:"dependsOn,omitzero" doc:"The entities whose moves it follows with a patch."`
+	DependsOn []Dependency `json:"dependsOn,omitzero" doc:"The entities whose bumps give this one a patch."`
 
 	Scheme string  `json:"scheme,omitzero" doc:"The version scheme: semver (the default), counter, numeric, pep440 or calver:FORMAT. If omitted, an existing entity keeps its scheme."`
 	Group  *string `json:"group,omitzero" empty:"allowed" doc:"Entities of the same group share one version. If omitted, an existing entity keeps its group; an empty string clears it."`
@@ -284,7 +276,7 @@ func decodeFiles(d *decoder, limit int) []File {
 	return files
 }
 
-// Check returns the faults of single fields: bad ids, unknown types and strategies, text that is too long or
+// Check returns the validation errors of individual fields: bad ids, unknown types and strategies, text that is too long or
 // not UTF-8. [Validate] checks the rest. CurrentVersion may be empty, since a put may leave it out.
 func (e *Entity) Check() []Problem {
 	c := checker{}

@@ -81,7 +81,7 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 
 // DecodeEntry reads what [EncodeEntry] wrote. It returns [ErrChecksum], [ErrNewerFormat] or [ErrBadEntry].
 // If the checksum is right but a command or the body is malformed, there is no error: this is the same on
-// every node, and to stop would stop them all for ever. The entry then has a command that the machine
+// every node, and stopping would halt the whole cluster permanently. The entry then has a command that the machine
 // refuses and counts.
 func DecodeEntry(b []byte) (Entry, error) {
 	if len(b) == 0 {

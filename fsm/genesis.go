@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Genesis founds the cluster. It is the first command of the first leader. Later ones have no effect.
+// Genesis bootstraps the cluster. It is the first command of the first leader. Later ones have no effect.
 type Genesis struct {
 	ClusterID   string // 128 random bits in hex
 	RegistryID  string // the default registry
@@ -67,7 +67,7 @@ func (m *Machine) bootstrap(g Genesis) {
 	m.insert(newRegistry(g.RegistryID, 0))
 }
 
-// Begun reports whether the cluster has made a transaction. Those in the backup that it was restored from do
+// Begun reports whether the cluster has committed a transaction. Those in the backup that it was restored from do
 // not count.
 func (v View) Begun() bool {
 	for _, id := range v.s.names {

@@ -156,7 +156,7 @@ func (h *history) block(i int) *block {
 	return &h.open
 }
 
-// read iterates over the transactions of a block, after it has proven them if nobody has.
+// read iterates over the transactions of a block, first verifying its hashes if necessary.
 func (h *history) read(i int, o origin) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		if h.block(i).unproven {

@@ -69,7 +69,7 @@ type savedResult struct {
 
 func (r *savedResult) refused() bool { return r != nil && r.refusal != nil }
 
-// encode writes the result. Without words it leaves out the texts of a refusal, which may differ
+// encode writes the result. Unless words is set, it omits the messages of a refusal, which may differ
 // between builds.
 func (r *savedResult) encode(e *encoder, words bool) {
 	e.bool(r != nil)

@@ -1,8 +1,8 @@
 package fsm
 
-// MaxLevel is the highest level that this build supports.
+// MaxLevel is the highest feature level that this build supports.
 //
-// The replicated state has a level, which says which rules and formats are in force. A new release may
+// The replicated state has a feature level, which selects the rules and formats in effect. A new release may
 // bring new commands, new fields and changed rules. They take effect at the [Upgrade] in the log that
 // raises the level. So all releases get the same results from the same log, and a cluster whose nodes run
 // different releases agrees.
@@ -16,7 +16,7 @@ package fsm
 //	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire;
 //	            freezing and deleting registries; the audit log; the backup right; key quotas
 //
-// A level that was released does not change any more. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
+// A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
 const MaxLevel = 6
 
 // The feature levels at which a rule changed. The earlier rules remain for old log entries and mixed clusters.
@@ -27,13 +27,13 @@ const (
 	LedgerLevel = 6
 )
 
-// Upgrade raises the level of the state. It never lowers it. The leader proposes it when all members
+// Upgrade raises the feature level. It never lowers it. The leader proposes it when all members
 // support the new level. A build that does not support the level stops at this command.
 //
 // Reaching [LedgerLevel] takes one Upgrade for each step of the backfill, so the leader repeats the command.
 type Upgrade struct{ Level uint64 }
 
-// Level returns the level that the state must have before a node may propose the command. Older builds
+// Level returns the feature level that the state must have before a node may propose the command. Older builds
 // would stop at the command or read it differently. The methods that encode commands say what is new, with
 // encoder.since.
 func (c *Command) Level() uint64 { return max(c.encode(nil).level, 1) }

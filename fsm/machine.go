@@ -38,7 +38,7 @@ type Machine struct {
 	backfillStep int    // likewise
 }
 
-// New returns the machine of a cluster that has not been founded.
+// New returns the machine of a cluster that has not been bootstrapped.
 func New() *Machine {
 	return &Machine{
 		state:      state{level: 1, registries: btree.NewMap[string, *registry](0)},
@@ -64,8 +64,8 @@ func (m *Machine) View() View {
 // StateHash returns the hash of the current state. It costs less than that of a view.
 func (m *Machine) StateHash() Hash { return View{&m.state}.StateHash() }
 
-// Apply carries out the commands of one log entry, in order, and returns their results. index is the
-// place of the entry in the log and must grow from call to call.
+// Apply executes the commands of one log entry, in order, and returns their results. index is the
+// position of the entry in the log and must grow from call to call.
 func (m *Machine) Apply(index uint64, entry Entry) []Result {
 	if index <= m.index {
 		panic(fmt.Sprintf("fsm: entry %d applied after %d", index, m.index))
@@ -141,7 +141,7 @@ func (m *Machine) admit(c *Command) *Refusal {
 	return m.authorize(c)
 }
 
-// applyOnce carries out a command, or returns the earlier result if its idempotency key is known.
+// applyOnce executes a command, or returns the earlier result if its idempotency key is known.
 func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	if refusal := m.admit(c); refusal != nil {
 		return Result{}, refusal

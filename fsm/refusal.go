@@ -24,9 +24,9 @@ const (
 	CodeKeyReused         Code = "IDEMPOTENCY_KEY_REUSED" // the key was used for another request
 	CodeRegistryInvalid   Code = "REGISTRY_INVALID"       // the content breaks the rules; see the findings
 	CodeVersionOverflow   Code = "VERSION_OVERFLOW"       // a bump would exceed 2^63-1
-	CodeVersionTaken      Code = "VERSION_TAKEN"          // the version was given before, or is not above the current one
+	CodeVersionTaken      Code = "VERSION_TAKEN"          // the version is already allocated, or is not above the current one
 	CodeNotPrerelease     Code = "NOT_A_PRERELEASE"       // a release of a final version
-	CodeReverted          Code = "REVERTED"               // the transaction was taken back
+	CodeReverted          Code = "REVERTED"               // the transaction was reverted
 	CodeNoReservation     Code = "RESERVATION_NOT_FOUND"  // no reservation of that number
 	CodeReservationEnded  Code = "RESERVATION_ENDED"      // the reservation was committed or released
 	CodeReservationShared Code = "RESERVATION_SHARED"     // another run may hold the reservation's versions
@@ -39,8 +39,8 @@ const (
 	CodeForbidden         Code = "FORBIDDEN"              // the token does not allow it
 	CodeNameTaken         Code = "NAME_TAKEN"             // another token or trust has the name
 	CodeNoGrant           Code = "NOT_FOUND"              // no token or trust of that name
-	CodeLastAdmin         Code = "LAST_ADMIN"             // nobody could administer the cluster any more
-	CodeNotReady          Code = "NOT_READY"              // the cluster is not founded yet, or its level is too low
+	CodeLastAdmin         Code = "LAST_ADMIN"             // no administrator would remain
+	CodeNotReady          Code = "NOT_READY"              // the cluster is not bootstrapped yet, or its feature level is too low
 )
 
 // Refusal says why a command was refused. The command changed nothing, except that its idempotency key
@@ -190,7 +190,7 @@ func refuseContent(entityID string, findings []Finding) *Refusal {
 	return &Refusal{Code: CodeRegistryInvalid, EntityID: entityID, Item: -1, Findings: findings}
 }
 
-// versionIsRequired is the fault of a put that would create an entity without a version.
+// versionIsRequired is the validation error of a put that would create an entity without a version.
 func versionIsRequired() []Problem {
 	return []Problem{{"currentVersion", "is required to create an entity"}}
 }
@@ -252,7 +252,7 @@ func (r *Refusal) whole(c *Command) *Refusal {
 	return w.about(c)
 }
 
-// encode writes a slim refusal. Without words it leaves out the messages of findings, which may differ
+// encode writes a slim refusal. Unless words is set, it omits the messages of findings, which may differ
 // between builds.
 func (r *Refusal) encode(e *encoder, words bool) {
 	e.string(string(r.Code))

@@ -28,7 +28,7 @@ type registry struct {
 	linked   *btree.Map[string, struct{}] // children that are linked to their parent, by childKey
 	groups   *btree.Map[string, struct{}] // members, by childKey with the group as the parent
 
-	dependents *btree.Map[string, dependent] // by childKey, with what they follow as the parent
+	dependents *btree.Map[string, dependent] // by childKey, with the dependency as the parent
 	causes     bool                          // the history has changes with a cause
 
 	holds   *holds

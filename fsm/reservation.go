@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Reserve gives the versions that a bump would give, but does not make them current. The number of the reservation is the
+// Reserve allocates the versions that a bump would, but does not make them current. The number of the reservation is the
 // revision of its transaction.
 type Reserve struct{ Bump Bump }
 
@@ -16,8 +16,8 @@ type Commit struct {
 	Reason      string
 }
 
-// Abandon says that the job of a reservation has failed. Its versions stay taken, and it can still be committed. With Reuse
-// nothing was published, so the versions can be given again.
+// Abandon says that the job of a reservation has failed. Its versions stay allocated, and it can still be committed. With Reuse
+// nothing was published, so the versions can be allocated again.
 type Abandon struct {
 	Reservation uint64
 	Reuse       bool
@@ -196,7 +196,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	return result, nil
 }
 
-// reservation returns a reservation, unless its commit was taken back.
+// reservation returns a reservation, unless its commit was reverted.
 func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusal) {
 	name := strconv.FormatUint(number, 10)
 	if r.holds != nil {

@@ -12,10 +12,10 @@ type ReservationState uint8
 // The states of a reservation. The snapshot contains the numbers.
 const (
 	Open      ReservationState = iota + 1
-	Abandoned                  // its versions stay taken, and it can be committed
-	Released                   // abandoned, and its versions can be given again
+	Abandoned                  // its versions stay allocated, and it can be committed
+	Released                   // abandoned, and its versions can be allocated again
 	Committed
-	Reverted // committed, and the commit was taken back
+	Reverted // committed, and the commit was reverted
 )
 
 // String returns the name of the state in the API.

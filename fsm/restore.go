@@ -383,24 +383,24 @@ func (s *snapshotReader) endRegistry() error {
 // checkContent checks the rules on which the machine relies.
 func (r *registry) checkContent() error {
 	entities := make([]Entity, 0, r.entities)
-	var fault error
+	var invalid error
 	r.slots.Scan(func(id string, s *slot) bool {
 		if problems := s.def.Check(); problems != nil {
-			fault = fmt.Errorf("entity %s: %s: %s", quoteShort(id), problems[0].Path, problems[0].Message)
+			invalid = fmt.Errorf("entity %s: %s: %s", quoteShort(id), problems[0].Path, problems[0].Message)
 		} else if _, err := s.scheme.Parse(s.version); err != nil {
-			fault = fmt.Errorf("entity %s: %w", quoteShort(id), err)
+			invalid = fmt.Errorf("entity %s: %w", quoteShort(id), err)
 		}
 		if !s.gone {
 			entities = append(entities, s.entity())
 		}
-		return fault == nil
+		return invalid == nil
 	})
 	var report Report
-	if report.checkStructure(entities); fault == nil && !report.Valid() {
+	if report.checkStructure(entities); invalid == nil && !report.Valid() {
 		f := report.Errors[0]
-		fault = fmt.Errorf("entity %s: %s", quoteShort(f.EntityID), f.Message)
+		invalid = fmt.Errorf("entity %s: %s", quoteShort(f.EntityID), f.Message)
 	}
-	return fault
+	return invalid
 }
 
 func (s *snapshotReader) keys(d *decoder) error {

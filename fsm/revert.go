@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// Revert takes a bump, a batch or a commit back: the entities that it moved get the versions from before. The numbers stay
-// taken, unless Reuse says that nothing was published. A revert without Reuse can be taken back, too.
+// Revert undoes a bump, a batch or a commit: the entities that it moved get their previous versions. The numbers stay
+// allocated, unless Reuse says that nothing was published. A revert without Reuse can itself be reverted.
 type Revert struct {
 	Revision uint64 // of the transaction
 	Rest     bool   // leave out the entities that have moved since
@@ -41,11 +41,11 @@ func (op Revert) appendRequest(dst []byte) []byte {
 // revertMark says how a transaction takes part in reverts. A revert of a revert brings the original transaction back, so
 // there is one original for a whole chain of reverts.
 type revertMark struct {
-	original uint64 // of a revert: the transaction that it takes back or brings back
-	final    bool   // of a revert: nobody can take it back, because of Reuse
+	original uint64 // of a revert: the transaction that it undoes or restores
+	final    bool   // of a revert: it cannot be reverted, because of Reuse
 
 	last   uint64 // of an original: the last revert
-	undone bool   // of an original: it is taken back
+	undone bool   // of an original: it is reverted
 }
 
 func (k revertMark) hash(registryID string, revision uint64) Hash {
@@ -159,7 +159,7 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 // maxMoved limits how many entities a refusal names.
 const maxMoved = 100
 
-// planRevert returns the changes that take other changes back, and a finding for each entity that has moved since.
+// planRevert returns the changes that undo other changes, and a finding for each entity that has moved since.
 func (r *registry) planRevert(changes []Change) (back []Change, moved []Finding) {
 	index := make(map[string]int, len(changes)) // a batch can move an entity several times
 	for _, change := range changes {

@@ -52,5 +52,5 @@ func (m *Machine) keepReplaced(k ReplacedKey) {
 	m.sum.add(newDigest("tesd replaced key").uint(uint64(len(m.replaced))).string(k.ID).bytes(k.Key).sum())
 }
 
-// ReplacedKeys returns the keys that the cluster signed with before, oldest first. Do not change them.
+// ReplacedKeys returns the keys that the cluster signed with before, oldest first. The caller must not modify them.
 func (v View) ReplacedKeys() []ReplacedKey { return v.s.replaced }

@@ -27,7 +27,7 @@ const (
 	sectionEnd      = 6
 	sectionAccess   = 8  // from level 5 on: tokens and trusts, after the head
 	sectionReplaced = 9  // from level 5 on: signing keys that were replaced, after those
-	sectionHolds    = 7  // from level 4 on: given numbers, reservations and reverts of a registry, after its blocks
+	sectionHolds    = 7  // from level 4 on: runs, reservations and reverts of a registry, after its blocks
 	sectionLedger   = 10 // from level 6 on, and during the backfill: the ledger of a registry, after its holds
 	sectionPages    = 11 // many pages of that ledger
 	sectionAudit    = 12 // from level 6 on: many entries of the audit log

@@ -231,7 +231,7 @@ func loopText(loop []string) string {
 func (r *Report) checkFiles(e *Entity) {
 	for i := range e.Files {
 		f := &e.Files[i]
-		if reason := pathFault(f.Path); reason != "" {
+		if reason := checkPath(f.Path); reason != "" {
 			r.fail(FindingBadPath, e.ID, "files[%d].path %s %s", i, quoteShort(f.Path), reason)
 		}
 		if f.DefaultVersion != "" {
@@ -255,8 +255,8 @@ func (r *Report) checkPatterns(e *Entity) {
 	}
 }
 
-// pathFault says why a file is not below the root of the project on every operating system; "" if it is.
-func pathFault(file string) string {
+// checkPath says why a file is not below the root of the project on every operating system; "" if it is.
+func checkPath(file string) string {
 	if strings.ContainsRune(file, 0) {
 		return "has a NUL character"
 	}

@@ -20,13 +20,13 @@ type View struct{ s *state }
 // Index returns the index of the last log entry that the view contains.
 func (v View) Index() uint64 { return v.s.index }
 
-// Level returns the level of the state, see [MaxLevel].
+// Level returns the feature level, see [MaxLevel].
 func (v View) Level() uint64 { return v.s.level }
 
-// Founded reports whether the cluster has been founded.
+// Founded reports whether the cluster has been bootstrapped.
 func (v View) Founded() bool { return v.s.cluster.ClusterID != "" }
 
-// Cluster returns how the cluster was founded, but with the signing key that it has now. Do not change its Key.
+// Cluster returns how the cluster was bootstrapped, but with the signing key that it has now. The caller must not modify its Key.
 func (v View) Cluster() Genesis { return v.s.cluster }
 
 // Stamp returns the time of the last entry, in Unix milliseconds.
@@ -156,7 +156,7 @@ func (r Registry) Entities(after string) iter.Seq[Entity] {
 }
 
 // Transaction returns a transaction by its revision. The error is [ErrNoRevision] if it does not exist,
-// and [ErrCompacted] if it is not kept any more.
+// and [ErrCompacted] if it is no longer kept.
 func (r Registry) Transaction(revision uint64) (Transaction, error) {
 	return r.r.transaction(r.origin(), revision)
 }
