@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 
 	"github.com/tesd/tesd/internal/version"
 )
@@ -13,6 +14,7 @@ import (
 // A unit is what gets one version: a group, or an entity outside any group.
 type unit struct {
 	members []*slot
+	top     *slot           // caches planner.highest
 	named   bool            // by the request
 	exact   version.Version // zero unless the request has one
 	from    version.Version // zero to count from the current version
@@ -26,14 +28,17 @@ func (u *unit) String() string {
 	return strconv.Quote(u.members[0].def.ID)
 }
 
-// highest returns the member with the highest current version, and that version.
-func (p *planner) highest(u *unit) (top *slot, current version.Version) {
+// highest returns the member with the highest current version, and that version. The lowest id wins a tie.
+func (p *planner) highest(u *unit) (_ *slot, current version.Version) {
+	if u.top != nil {
+		return u.top, u.top.parse(p.version(u.top))
+	}
 	for _, s := range u.members {
-		if v := s.parse(p.version(s)); v.Compare(current) > 0 {
-			top, current = s, v
+		if v := s.parse(p.version(s)); u.top == nil || cmp.Or(v.Compare(current), strings.Compare(u.top.def.ID, s.def.ID)) > 0 {
+			u.top, current = s, v
 		}
 	}
-	return top, current
+	return u.top, current
 }
 
 // allocate returns the version that a step gives to a unit. withParent says that its parent moves, too.
@@ -152,7 +157,7 @@ func (r *registry) allocated(level uint64, s *slot, v version.Version) bool {
 	for range r.ledger.equal(s.def.ID, v.Key()) {
 		return true
 	}
-	if s.def.Scheme == "" || r.holds == nil {
+	if s.def.Scheme == "" || r.ledger.horizon(s).IsZero() || strings.Contains(v.String(), "+") {
 		return false
 	}
 	// A version that was reverted before the ledger existed may be known only by its SemVer spelling.
@@ -178,10 +183,10 @@ func (a allocations) owner(v version.Version) *slot {
 
 func (a allocations) Has(v version.Version) bool { return a.owner(v) != nil }
 
-// maxProbes is how many allocated versions Skip visits one by one.
+// maxProbes is how many allocated versions or runs Skip visits one by one.
 const maxProbes = 256
 
-// Skip jumps over a run at once. After maxProbes other versions it switches to an exponential search, which may miss a
+// Skip jumps over a run at once. After maxProbes steps it switches to an exponential search, which may miss a
 // gap but bounds the cost.
 func (a allocations) Skip(v version.Version) (_ version.Version, err error) {
 	for range maxProbes {
@@ -189,10 +194,10 @@ func (a allocations) Skip(v version.Version) (_ version.Version, err error) {
 		if s == nil {
 			return v, nil
 		}
-		if run, ok := a.r.runOf(s.def.ID, v); ok {
-			return v.WithNumber(run.last + 1)
-		}
 		_, n := v.Series()
+		if run, ok := a.r.runOf(s.def.ID, v); ok {
+			n = run.last
+		}
 		if v, err = v.WithNumber(n + 1); err != nil {
 			return v, err
 		}

@@ -7,6 +7,8 @@ import (
 	"iter"
 	"strconv"
 	"strings"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A ledger lists every version that the entities of a registry have had. It outlives both the history and the
@@ -239,7 +241,7 @@ func (l *ledger) setRef(e *ledgerEntry, ref string) {
 }
 
 // rekey sorts the versions of an entity by its new scheme.
-func (l *ledger) rekey(s *slot) {
+func (l *ledger) rekey(old, s *slot) {
 	var moved []ledgerEntry
 	for e := range l.entries(s.def.ID+separator, "") {
 		if e.key != s.parse(e.text).Key() {
@@ -253,4 +255,23 @@ func (l *ledger) rekey(s *slot) {
 		e.key = s.parse(e.text).Key()
 		l.put(e)
 	}
+	for _, e := range moved {
+		// In SemVer, 2.0.0+b7 also used up 2.0.0, which PEP 440 regards as a different version.
+		text, _, _ := strings.Cut(e.text, "+")
+		if plain := l.find(s, text); old.def.Scheme == "" && plain.state == 0 {
+			plain.state = VersionAbandoned
+			l.put(plain)
+		}
+	}
+}
+
+// wouldHave reports whether the ledger has v when it is read in the scheme of e, which is not yet stored.
+func (l *ledger) wouldHave(e *Entity, v version.Version) bool {
+	scheme := e.scheme()
+	for entry := range l.entries(e.ID+separator, "") {
+		if version.Adopt(scheme, entry.text).Compare(v) == 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -123,7 +123,7 @@ func (r *registry) checkReturn(level uint64, e *Entity, gone *slot, resume bool)
 		refusal := refuse(CodeVersionConflict, e.ID, e.CurrentVersion, gone.version)
 		refusal.Deleted = true
 		return refusal
-	case order > 0 && r.allocated(level, gone, gone.parse(e.CurrentVersion)):
+	case order > 0 && (r.allocated(level, gone, gone.parse(e.CurrentVersion)) || e.Scheme != gone.def.Scheme && r.ledger.wouldHave(e, v)):
 		return refuse(CodeVersionTaken, e.ID, "", e.CurrentVersion)
 	}
 	return nil

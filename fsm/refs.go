@@ -76,18 +76,22 @@ func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
 		return nil, nil
 	}
 	reverted, _ := binary.Uvarint(l.records.get(freedKey(b.EntityID, b.signature(), b.Ref)))
+	var first ledgerEntry
 	for key := range l.records.scan(refPrefix(b.Ref, ordinal, b.signature()), "") {
 		for e := range l.equal(b.EntityID, key) {
-			if e.ref != b.Ref {
-				continue
+			switch {
+			case e.ref != b.Ref:
+			case e.state != VersionReleased:
+				reverted = e.revision
+			case first.state == 0 || e.revision < first.revision:
+				first = e
 			}
-			if e.state == VersionReleased {
-				allocated := []Change{s.change(e.text)}
-				allocated[0].OldVersion = e.text
-				return &Plan{Allocated: allocated, Entities: r.entitiesAfter(allocated), repeats: e.revision}, nil
-			}
-			reverted = e.revision
 		}
+	}
+	if first.state != 0 {
+		allocated := []Change{s.change(first.text)}
+		allocated[0].OldVersion = first.text
+		return &Plan{Allocated: allocated, Entities: r.entitiesAfter(allocated), repeats: first.revision}, nil
 	}
 	if reverted != 0 {
 		return nil, refuse(CodeReverted, b.EntityID, "", strconv.FormatUint(reverted, 10)).

@@ -247,6 +247,10 @@ func (r *Refusal) whole(c *Command) *Refusal {
 			w.Expected = op.Requests[r.Item].ExpectedVersion
 		case Put:
 			w.Expected = op.Entity.CurrentVersion
+		case Apply:
+			if i := slices.IndexFunc(op.Entities, func(e Entity) bool { return e.ID == r.EntityID }); i >= 0 {
+				w.Expected = op.Entities[i].CurrentVersion
+			}
 		}
 	}
 	return w.about(c)

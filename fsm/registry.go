@@ -178,7 +178,7 @@ func (r *registry) set(id string, s *slot) (oldSum Hash) {
 		}
 	}
 	if ok && old.def.Scheme != s.def.Scheme {
-		r.ledger.rekey(s)
+		r.ledger.rekey(old, s)
 	}
 	if ok && !old.gone {
 		key := childKey(old.def.ParentVersionID, id)

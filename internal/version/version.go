@@ -180,6 +180,9 @@ func Adopt(scheme Scheme, text string) Version {
 	if v, err := scheme.Parse(text); err == nil {
 		return v
 	}
+	if parts, err := parseFields(text); err == nil && strings.Count(text, ".") < 2 { // a date such as 2026-02-10
+		return newVersion(Numeric{}, text, 0, parts, suffixFinal)
+	}
 	if v, err := (SemVer{}).Parse(text); err == nil {
 		return v
 	}
