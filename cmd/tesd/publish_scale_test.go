@@ -130,7 +130,7 @@ func BenchmarkPlanScale(b *testing.B) {
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*10*packages), "ns/commit")
 			// The rusage of a direct child would include the memory of this process.
 			if _, err := exec.LookPath("time"); err == nil && runtime.GOOS == "linux" {
-				output, _ := m.run("", "time", "-f", "%M", "sh", "-c", commandName+" plan -o json >/dev/null")
+				output, _ := m.run("", "time", "-f", "%M", "sh", "-c", commandName+" plan -o json >/dev/null 2>&1")
 				var kilobytes float64
 				if _, err := fmt.Sscan(string(output), &kilobytes); err != nil {
 					b.Fatal(err)

@@ -56,9 +56,6 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 			return err
 		}
 		plan, err := release.Publish(ctx, a.checkoutOptions(o, p.cluster, args), p)
-		if p.late != nil {
-			p.late.Stop()
-		}
 		if err != nil {
 			return p.explain(err)
 		}
@@ -84,7 +81,6 @@ type publishJob struct {
 	command []string
 	each    bool
 	grace   time.Duration
-	late    *time.Timer // reports a commit that takes long
 }
 
 // commandIn returns COMMAND for a folder of the checkout. A relative path of the program is looked up in that folder, in
@@ -164,9 +160,6 @@ func (p *publishJob) Publish(ctx context.Context, root string, releases []*relea
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	p.late = time.AfterFunc(5*time.Second, func() {
-		p.tell("tesd: still committing reservation %d; trying for %v\n", reserved.Reservation, client.DefaultPatience)
-	})
 	return nil
 }
 
@@ -177,7 +170,7 @@ func (p *publishJob) explain(err error) error {
 		return checkoutError(err)
 	}
 	advice := fmt.Sprintf("Reservation %d is not released. Run the command again to retry with the same versions.\n"+
-		"Other commits will skip them. To free them if nothing was published: tesd abandon %[1]d --reuse%s", e.Reservation, p.target())
+		"Other commits will skip them. To free them, if no run has published any or is still running: tesd abandon %[1]d --reuse%s", e.Reservation, p.target())
 	switch {
 	case e.Published:
 		p.tell("tesd: the packages are published, but reservation %d is not committed. To finish, run the command again without COMMAND.\n", e.Reservation)

@@ -12,7 +12,9 @@ import (
 
 // edits returns the files that the plan changes, including what lost releases would have changed. needed is false if the
 // checkout can be published without them, as after the merge of a pull request that raised the versions.
-func (p *Plan) edits() (files []workspace.FileEdit, needed bool, err error) {
+//
+// Without a release commit, only a marker shows that the version of a package without tags awaits its release.
+func (p *Plan) edits(withCommit bool) (files []workspace.FileEdit, needed bool, err error) {
 	c := p.checkout
 	versions, entries := make(map[string]string), make(map[*pkg][]entry)
 	for _, pkg := range c.packages {
@@ -29,7 +31,7 @@ func (p *Plan) edits() (files []workspace.FileEdit, needed bool, err error) {
 	}
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
-		e := entry{version: r.NewVersion, notes: r.notes, marked: r.pkg.TagsOnly || r.pkg.untagged || !r.pkg.hasTagBelow(r.new)}
+		e := entry{version: r.NewVersion, notes: r.notes, marked: r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.last.IsZero())}
 		if !r.pkg.pending.IsZero() {
 			e.replaces = r.pkg.pending.String()
 		}

@@ -88,8 +88,8 @@ func (c *checkout) commandOf(ctx context.Context, a *allocatedVersion) (string, 
 	if a == nil || a.Reservation == 0 || a.Ref == "" {
 		return "", nil
 	}
-	if strings.HasPrefix(a.Reason, plainCommand) {
-		return a.Reason, nil
+	if command, _, _ := strings.Cut(a.Reason, summarySeparator); strings.HasPrefix(command, plainCommand) {
+		return command, nil
 	}
 	command, ok := c.commands[a.Reservation]
 	if ok {

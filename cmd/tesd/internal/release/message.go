@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 const (
@@ -41,6 +43,25 @@ func parseCommitMessage(message string) (reservation uint64, versions []string) 
 		}
 	}
 	return reservation, versions
+}
+
+const summarySeparator = ": "
+
+// summary returns the reason for the cluster's history: the command line, and the first line of as many notes as fit.
+func (p *Plan) summary() string {
+	const limit = 300 // it is repeated for each package in the ledger's list
+	text, separator := p.command, summarySeparator
+	for _, r := range p.Releases {
+		for _, note := range r.Notes {
+			line, _, _ := strings.Cut(note, "\n")
+			// The cluster must not refuse the commit because of a note.
+			line = strings.Join(strings.FieldsFunc(line, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }), " ")
+			if len(text+separator+line) <= limit && !strings.Contains(text, line) {
+				text, separator = text+separator+line, "; "
+			}
+		}
+	}
+	return text
 }
 
 // Markdown describes the plan for a pull request.

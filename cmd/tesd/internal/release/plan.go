@@ -87,7 +87,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string) erro
 	if err != nil {
 		return nil, err
 	}
-	files, _, err := p.edits()
+	files, _, err := p.edits(false)
 	if err = cmp.Or(p.checkFresh(), err); err != nil || len(files) == 0 {
 		return p, err
 	}

@@ -94,7 +94,7 @@ func (c *checkout) preflight(ctx context.Context, runner Runner) (*publisher, er
 	}
 	p := &publisher{Plan: plan, runner: runner}
 	if len(p.Releases) > 0 && p.source == c.history.head() {
-		if p.files, p.needsCommit, err = p.edits(); err != nil {
+		if p.files, p.needsCommit, err = p.edits(true); err != nil {
 			return nil, err
 		}
 	}
@@ -190,9 +190,14 @@ func (p *publisher) publish(ctx context.Context, failed error) error {
 		p.refresh(ctx)
 		failed = p.runner.Publish(ctx, c.root, p.Releases, p.reserved)
 	}
+	if failed == nil {
+		defer time.AfterFunc(5*time.Second, func() {
+			c.Logf("the cluster has not committed reservation %d yet; trying for %v", p.reserved.Reservation, client.DefaultPatience)
+		}).Stop()
+	}
 	own := *p.reserved
-	own.Replayed = p.key == ""
-	_, err := c.Client.FinishRelease(ctx, &own, client.CommitRequest{Ref: p.source, Reason: p.command}, options, failed)
+	own.Replayed = p.key == "" // a rerun after the versions were freed shares them with nobody
+	_, err := c.Client.FinishRelease(ctx, &own, client.CommitRequest{Ref: p.source, Reason: p.summary()}, options, failed)
 	return err
 }
 

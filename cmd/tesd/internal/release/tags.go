@@ -198,7 +198,3 @@ func (p *pkg) tag(v version.Version) (versionTag, bool) {
 	}
 	return p.tags[i], true
 }
-
-func (p *pkg) hasTagBelow(v version.Version) bool {
-	return len(p.tags) > 0 && p.tags[0].version.Compare(v) < 0
-}
