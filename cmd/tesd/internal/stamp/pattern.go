@@ -119,8 +119,8 @@ func (s *stamper) locate(e *entity, shapes shapes) (sites []*site) {
 		default:
 			if p.found, err = file.Match(f.Pattern); err != nil {
 				p.err = p.errorf("%v", err)
-			} else if shapes.of(f, e.ID) == scannedVersion && !isOwnVersion(p.found[1]) {
-				p.err = p.errorf("matches something other than the version of the crate")
+			} else if shapes.of(f, e.ID) == scannedVersion {
+				p.err = p.checkManifest()
 			}
 			here = here || p.found != nil && !s.looksForeign(p, shapes)
 		}
@@ -161,15 +161,22 @@ func (e *entity) superseded(f client.File, gone bool, w *workspace.Workspace, sh
 	})
 }
 
-// isOwnVersion reports false for a span of Cargo.toml that is not the version of the crate. Dependencies look the same.
-func isOwnVersion(at manifest.Span) bool {
-	if path.Base(at.File.Path) != "Cargo.toml" || at.File.Parse() != nil {
-		return true
+// checkManifest guards a scanned pattern whose entity has no package. If the manifest does not parse, the ranges on the
+// package would go stale. In Cargo.toml, the version of a dependency looks like that of the crate.
+func (p *site) checkManifest() error {
+	if ext := path.Ext(p.file.Path); ext != ".json" && ext != ".toml" {
+		return nil
 	}
-	root := at.File.Root
-	return slices.ContainsFunc([]*manifest.Value{root, root.Get("package"), root.Get("workspace", "package")}, func(table *manifest.Value) bool {
-		return table.Get("version") != nil && table.Get("version").Span == at
-	})
+	if err := p.file.Parse(); err != nil || path.Base(p.file.Path) != "Cargo.toml" {
+		return err
+	}
+	root := p.file.Root
+	for _, table := range []*manifest.Value{root, root.Get("package"), root.Get("workspace", "package")} {
+		if v := table.Get("version"); v != nil && v.Span == p.found[1] {
+			return nil
+		}
+	}
+	return p.errorf("matches something other than the version of the crate")
 }
 
 // claim reports whether the pattern is to be applied. It is not if it finds the version of another entity.
@@ -292,6 +299,6 @@ func isVersionOrPlaceholder(at manifest.Span) bool {
 	case strings.ContainsAny(before+after, "0123456789"):
 		return false
 	}
-	return version.Plausible(at.Text) ||
-		regexp.MustCompile(`(?i)^(dev(el(opment)?)?|latest|local|snapshot|unknown|unreleased|x\.[xy]\.[xz]|[_@%<{]*(version|placeholder)[_@%>}]*)$`).MatchString(at.Text)
+	const words = `dev(el(opment)?)?|latest|local|snapshot|unknown|unreleased|x\.[xy]\.[xz]|[_@%<{]*(version|placeholder)[_@%>}]*`
+	return version.Plausible(at.Text) || regexp.MustCompile(`(?i)^(v?\d+\.\d[\w.+~-]*|`+words+`)$`).MatchString(at.Text)
 }
