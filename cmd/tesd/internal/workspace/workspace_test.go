@@ -176,7 +176,7 @@ func BenchmarkEdit(b *testing.B) {
 			"[package]\nname = 'SELF'\nversion = '0.1.0'\n[dependencies]\nDEP.workspace = true\n"},
 		{"pyproject.toml", "[tool.uv.workspace]\nmembers = ['*']\n[tool.uv.sources]\n", "SELF.workspace = true\n",
 			"[project]\nname = 'SELF'\nversion = '0.1.0'\ndependencies = ['DEP==0.1.0']\n"},
-		{"go.mod", "module root\n", "require SELF v0.1.0\n", "module SELF\nrequire DEP v0.1.0\nreplace DEP => ../DEP\n"},
+		{"go.mod", "module root\n", "require SELF v0.1.0 // indirect\n", "module SELF\nrequire DEP v0.1.0\nreplace DEP => ../DEP\n"},
 	} {
 		for _, n := range []int{500, 5000} {
 			b.Run(fmt.Sprint(e.file, "/", n), func(b *testing.B) {
