@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
@@ -20,6 +21,7 @@ type quotas struct {
 
 type quota struct {
 	rate   *rate.Limiter
+	share  *rate.Limiter // paces requests while other tokens are writing
 	atOnce int           // requests that are being served
 	large  chan struct{} // holds one value for each large request, until its response is written
 }
@@ -27,6 +29,13 @@ type quota struct {
 // largeAtOnce is how many large requests of one token a node serves at once: an apply, a migrate, or the dry run of a batch.
 // Each can take 400 MiB of memory and minutes of processor time, and for dry runs the caller need only be allowed to read.
 const largeAtOnce = 2
+
+// A token alone may saturate the cluster. While another token is writing, it gets a hundredth of its rate. Excess requests
+// are delayed, not refused, because a client that retries at once would use just as much CPU.
+const (
+	contention = 2 * time.Second // how long a token counts as writing
+	minShare   = 200             // requests per second, and the size of a burst
+)
 
 // isUnlimited reports whether the caller has no token and needs none. All others without a token share one quota.
 func (c *call) isUnlimited() bool { return c.caller.Grant == 0 && c.may(fsm.VerbAdmin, "") == nil }
@@ -36,7 +45,16 @@ func (c *call) enter() (leave func(), err error) {
 	if c.isUnlimited() {
 		return func() {}, nil
 	}
-	return c.s.quotas.enter(c.caller)
+	leave, err = c.s.quotas.enter(c.caller)
+	if time.Since(c.s.node.Feed().LastOtherWriter(c.caller.Actor)) > contention {
+		return leave, err
+	}
+	if err != nil {
+		time.Sleep(100 * time.Millisecond) // slows down a client that ignores Retry-After
+	} else if err = c.s.quotas.of(c.caller).share.Wait(c.r.Context()); err != nil {
+		leave()
+	}
+	return leave, err
 }
 
 // enterLarge admits a large request.
@@ -60,6 +78,7 @@ func (q *quotas) of(who fsm.Caller) *quota {
 	own := q.quotas[who.Grant]
 	if own == nil {
 		own = &quota{rate: rate.NewLimiter(rate.Limit(q.perSecond), q.perSecond), large: make(chan struct{}, largeAtOnce)}
+		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), minShare)
 		q.quotas[who.Grant] = own
 	}
 	return own

@@ -46,12 +46,14 @@ type Feed struct {
 	news    chan struct{} // has a token if there are watchers to wake
 	watched atomic.Int64  // the number of registries with watchers
 	blocks  blocks
+	writers atomic.Pointer[writers]
 }
 
 // New returns a feed that starts with a state.
 func New(view fsm.View) *Feed {
 	f := &Feed{news: make(chan struct{}, 1)}
 	f.view.Store(&view)
+	f.writers.Store(new(writers))
 	return f
 }
 
@@ -113,17 +115,19 @@ func (f *Feed) topic(registry string) *topic {
 // Publish sets the newest state and adds the results that led to it, entry by entry. It never blocks.
 func (f *Feed) Publish(view fsm.View, entries ...[]fsm.Result) {
 	f.view.Store(&view)
-	added := false
+	added, writers, now := false, *f.writers.Load(), time.Now()
 	budget := min(recentBytes, totalBytes/max(1, int(f.watched.Load())))
 	for _, results := range entries {
 		for i := range results {
 			if r := &results[i]; r.Transaction != nil && !r.Replayed {
 				f.topic(r.Registry).append(r.Transaction, budget)
+				writers.note(r.Transaction, now)
 				added = true
 			}
 		}
 	}
 	if added {
+		f.writers.Store(&writers)
 		f.nudge()
 	}
 }
