@@ -66,6 +66,9 @@ func (p *Page) entities(resp *client.RegistryResponse) {
 	} else {
 		p.line("%s of registry %s, %s, at revision %d", total, resp.RegistryID, resp.Lifecycle, resp.Revision)
 	}
+	if resp.Frozen {
+		p.line("frozen: %s", cmp.Or(resp.FrozenReason, "no reason given"))
+	}
 }
 
 // addType adds the flag --type, which filters by entity type.

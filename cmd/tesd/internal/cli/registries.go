@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -26,9 +27,14 @@ The first apply, put or migrate creates a registry.`,
 }
 
 func (p *Page) registries(resp *client.RegistriesResponse) {
+	header := []string{"REGISTRY", "REVISION", "ENTITIES", "LIFECYCLE"}
 	var rows [][]string
 	for _, r := range resp.Registries {
-		rows = append(rows, []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities), r.Lifecycle})
+		row := []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities), r.Lifecycle}
+		if r.Frozen {
+			header, row = append(header[:len(row)], "FROZEN"), append(row, cmp.Or(r.FrozenReason, "yes"))
+		}
+		rows = append(rows, row)
 	}
-	p.Table([]string{"REGISTRY", "REVISION", "ENTITIES", "LIFECYCLE"}, rows)
+	p.Table(header, rows, "LIFECYCLE")
 }

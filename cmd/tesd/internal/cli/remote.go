@@ -136,7 +136,7 @@ func showWrite[T any](r *remote, send func(*client.Client, client.WriteOption) (
 		r.tell("This request was already applied; showing the original result.\n")
 	} else if o.revision == 1 && o.transactionID != "" && r.namesRegistry() { // the id may be a typo
 		r.tell("Created the new registry %s.\n", printable(o.registry))
-	} else if o.revision == 0 && r.namesRegistry() {
+	} else if o.revision == 0 && r.given("dry-run") && r.namesRegistry() {
 		r.tell("This would create the new registry %s.\n", printable(o.registry))
 	}
 	if err := r.Print(r.format, resp, func(p *Page) { table(p, resp) }); err != nil {
@@ -171,6 +171,8 @@ func outcomeOf(resp any) outcome {
 		return outcome{r.RegistryID, r.Revision, r.TransactionID, r.KeyID, r.Replayed}
 	case *client.ApplyResponse:
 		return outcome{r.RegistryID, r.Revision, r.TransactionID, r.KeyID, r.Replayed}
+	case *client.RegistryWriteResponse:
+		return outcome{registry: r.RegistryID, revision: r.Revision, replayed: r.Replayed}
 	case *client.EntityWriteResponse:
 		return outcome{r.RegistryID, r.Revision, r.TransactionID, r.KeyID, r.Replayed}
 	}

@@ -1,0 +1,33 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+)
+
+// Audit returns the command that lists administrative changes.
+func Audit(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "audit [flags]",
+		Short: "List who changed access, members and registries",
+		Long: `Lists the latest 10,000 changes to tokens, trusts, signing keys, members and
+registries, oldest first. Needs the right admin.`,
+		Example: `  tesd audit
+  tesd audit -o json | jq '.entries[] | select(.action == "token.revoke")'`,
+	}
+	r := a.remoteCluster(c)
+	r.addStale(c)
+	return a.Command(c, func(ctx context.Context, _ []string) error {
+		return show(r, func(c *client.Client) (*client.AuditResponse, error) { return c.Audit(ctx, r.freshness()...) }, (*Page).audit)
+	})
+}
+
+func (p *Page) audit(resp *client.AuditResponse) {
+	var rows [][]string
+	for _, e := range resp.Entries {
+		rows = append(rows, []string{timeText(e.Timestamp), e.Actor, e.Action, e.Subject, e.Detail})
+	}
+	p.Table([]string{"TIME", "ACTOR", "ACTION", "SUBJECT", "DETAIL"}, rows, "DETAIL")
+}
