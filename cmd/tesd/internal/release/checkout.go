@@ -48,7 +48,8 @@ type checkout struct {
 	history       history
 	tags          map[string]git.Tag
 	defaultBranch bool
-	commands      map[uint64]string // caches commandOf
+	entities      map[string]*client.Entity // nil if the registry does not exist
+	commands      map[uint64]string         // caches commandOf
 }
 
 // A pkg is a package with what git and the cluster know about it.
@@ -105,7 +106,12 @@ func findCheckout(ctx context.Context, o Options) (c *checkout, err error) {
 // read reads the packages, git and the ledger. It can be called again.
 func (c *checkout) read(ctx context.Context) error {
 	var g errgroup.Group
-	g.Go(c.readPackages)
+	g.Go(func() error {
+		if err := c.readEntities(ctx); err != nil {
+			return err
+		}
+		return c.readPackages()
+	})
 	if c.repo != nil {
 		g.Go(func() (err error) {
 			c.tags, err = c.repo.Tags(ctx)
@@ -133,7 +139,12 @@ func (c *checkout) read(ctx context.Context) error {
 }
 
 func (c *checkout) readPackages() (err error) {
-	if c.workspace, err = workspace.Load(c.root, c.config.Workspace()); err != nil {
+	options := c.config.Workspace()
+	options.KnownIDs = make(map[string]bool)
+	for id := range c.entities {
+		options.KnownIDs[id] = true
+	}
+	if c.workspace, err = workspace.Load(c.root, options); err != nil {
 		return err
 	}
 	for _, note := range c.workspace.Notes {

@@ -126,6 +126,11 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 			}
 		}
 	})
+	unreleased := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return in[p] == nil || len(c.anchors(p)) > 0 || p.candidate })
+	if len(unreleased) > 0 && len(c.tags) > 0 && len(c.Args) == 0 {
+		c.Logf("found no release tag of %s, so the whole history counts. To leave a package out, list its folder under \"exclude\"; "+
+			"if its tags have another form, %s", enumerate(unreleased), tagHint(unreleased[0], "NAME-v"))
+	}
 	return in, err
 }
 

@@ -32,21 +32,33 @@ func (a *allocatedVersion) is(state string) bool { return a != nil && a.State ==
 // checkout.
 const fewPackages = 16
 
-// readLedger reads what the cluster knows about the packages. A registry that does not exist is empty.
-func (c *checkout) readLedger(ctx context.Context) error {
-	c.commands = make(map[uint64]string)
+// readEntities reads the entities of the registry.
+func (c *checkout) readEntities(ctx context.Context) error {
+	c.entities = make(map[string]*client.Entity)
 	if c.Client == nil {
 		return nil
 	}
 	for e, err := range c.Client.Entities(ctx, client.RegistryOptions{}) {
 		if hasCode(err, client.CodeRegistryNotFound) {
+			c.entities = nil
 			return nil
 		} else if err != nil {
 			return err
 		}
-		if p := c.byID[e.ID]; p != nil {
-			p.entity = &e
-			if p.scheme, err = version.ParseScheme(cmp.Or(p.Scheme, e.Scheme)); err != nil {
+		c.entities[e.ID] = &e
+	}
+	return nil
+}
+
+// readLedger gives the packages their entities, and reads their allocated versions.
+func (c *checkout) readLedger(ctx context.Context) (err error) {
+	c.commands = make(map[uint64]string)
+	if c.Client == nil || c.entities == nil {
+		return nil
+	}
+	for _, p := range c.packages {
+		if p.entity = c.entities[p.ID]; p.entity != nil {
+			if p.scheme, err = version.ParseScheme(cmp.Or(p.Scheme, p.entity.Scheme)); err != nil {
 				return fmt.Errorf("%s: %w", p, err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/internal/version"
 )
@@ -42,7 +43,8 @@ func (s *solver) next(g *group, set []*pkg) (version.Version, error) {
 		if err != nil {
 			return v, conflictf("%s has no version after %s: %v", set[0], from, err)
 		}
-		if p := set[0]; p.TagsOnly && p.last.IsZero() && p.pending.IsZero() && p.from.Part(0) > 0 && len(set) == 1 {
+		if p := set[0]; p.TagsOnly && p.last.IsZero() && p.pending.IsZero() && len(set) == 1 &&
+			strings.HasSuffix(p.Name, "/v"+strings.TrimSuffix(from.String(), ".0.0")) {
 			counted = from // the first release of a Go module that ends in /v2
 		}
 		v = higher(counted, floor)

@@ -131,7 +131,7 @@ func (p *Plan) checkTags() error {
 			continue
 		}
 		if !git.ValidTag(name) {
-			return fmt.Errorf("git does not allow the tag %q; choose another form in tesd.yaml:\n  packages: {%q: {tag: \"NAME@{version}\"}}", name, r.EntityID)
+			return fmt.Errorf("git does not allow the tag %q of %s", name, r.EntityID)
 		}
 		for dir := name; dir != "."; dir = path.Dir(dir) {
 			if other := cmp.Or(tags[dir].Name, folders[name]); other != "" {
@@ -203,7 +203,7 @@ func (p *publisher) publish(ctx context.Context, failed error) error {
 
 // refresh takes note of the releases that finished while prepare ran. If the cluster is unavailable, the plan's view stays.
 func (p *publisher) refresh(ctx context.Context) {
-	if err := p.checkout.readLedger(ctx); err == nil {
+	if p.checkout.readEntities(ctx) == nil && p.checkout.readLedger(ctx) == nil {
 		for _, r := range p.Releases {
 			r.compareWithRegistry()
 		}

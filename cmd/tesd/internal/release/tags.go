@@ -2,6 +2,7 @@ package release
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -126,6 +127,10 @@ func (c *checkout) assignTags() {
 		} else if len(p.tags) > 0 {
 			p.tagPrefix = p.tags[len(p.tags)-1].prefix
 		}
+		if !p.untagged && !git.ValidTag(p.tagPrefix+"0") {
+			c.Logf("%s gets no tags, because git does not allow them to start with %q. To choose another form, %s", p, p.tagPrefix, tagHint(p, "NAME@"))
+			p.untagged = !p.TagsOnly // otherwise publish refuses it
+		}
 	}
 }
 
@@ -170,7 +175,7 @@ func (c *checkout) plainTagOwners(index tagIndex, candidates []*pkg) []*pkg {
 	}
 	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
 		c.Logf("the tag of %s has no package name. If %s are released together, list them under \"groups\" in tesd.yaml; "+
-			"if it belongs to one of them, add this line:\n  packages: {%q: {tag: \"v{version}\"}}", highest, enumerate(shared), shared[0].ID)
+			"if it belongs to one of them, %s", highest, enumerate(shared), tagHint(shared[0], "v"))
 	}
 	return nil
 }
@@ -197,4 +202,8 @@ func (p *pkg) tag(v version.Version) (versionTag, bool) {
 		return versionTag{}, false
 	}
 	return p.tags[i], true
+}
+
+func tagHint(p *pkg, prefix string) string {
+	return fmt.Sprintf("add to tesd.yaml: packages: {%q: {tag: %q}}", p.ID, prefix+"{version}")
 }
