@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-// Backup describes a backup that was taken.
+// Backup describes a completed backup.
 type Backup struct {
 	Node         string // the node that sent it
 	ClusterID    string
@@ -18,14 +18,13 @@ type Backup struct {
 	Bytes        int64
 }
 
-// Backup writes the whole state of the cluster at one moment to w: every registry with its history, all
-// idempotency keys, and the signing key if the cluster created it. Keep a backup as safe as that key. The command
-// "tesd restore" restores it.
+// Backup writes a consistent snapshot of the cluster to w, for "tesd restore". It contains all
+// registries, history and idempotency keys, and the signing key if the cluster generated it, so keep it
+// secret.
 //
-// By default the backup contains everything that was acknowledged before, which needs a leader. With [Stale] it
-// contains the state of one node, even if the other nodes are gone. Backup asks each endpoint at most once, and
-// none after it has written something: if it returns an error, discard what was written. A node has as long to
-// begin its response as it has for an attempt of other calls. Only the context limits the time for the rest.
+// By default it needs a leader and includes every acknowledged write; with [Stale], it is one node's
+// state. Backup tries each endpoint at most once and does not retry after writing to w, so discard the
+// output on error. The client's timeout applies until the response starts; after that, only ctx does.
 func (c *Client) Backup(ctx context.Context, w io.Writer, options ...ReadOption) (*Backup, error) {
 	call := call{path: "/cluster/backup", query: url.Values{}, once: true}
 	for _, option := range options {

@@ -33,11 +33,11 @@ type call struct {
 	authorized time.Time // when the call got its token
 
 	key        string // the idempotency key of a write to a registry
-	membership bool   // changes the cluster, not a registry: it has no key, so it is not repeated once it may have been applied
+	membership bool   // a membership change, which has no key and is not retried if it may have been applied
 	once       bool   // asks each endpoint at most once
 
 	decode func(body []byte) error    // reads the body of a success
-	stream func(body io.Reader) error // reads it as it comes instead, so there is no other attempt after that
+	stream func(body io.Reader) error // streams the body instead, which rules out further attempts
 	moved  func()                     // called for each 256 KiB of a body
 }
 
@@ -53,7 +53,7 @@ func write[Resp any](ctx context.Context, c *Client, method, route string, req a
 	}
 	switch {
 	case call.header.Get("If-None-Match") != "" && method != http.MethodPut:
-		return nil, invalid("CreateOnly is an option of Put alone")
+		return nil, invalid("CreateOnly applies only to Put")
 	case dryRun:
 		call.key = ""
 	case call.key == "":
@@ -80,7 +80,7 @@ func (call *call) encode(req any) (err error) {
 	return nil
 }
 
-// newKey returns a random UUID, which no other write has as its idempotency key.
+// newKey returns a random UUID.
 func newKey() string {
 	var u [16]byte
 	rand.Read(u[:]) // never fails
@@ -116,8 +116,7 @@ func (call *call) failure(endpoint, message string, outcome Outcome, err error) 
 	return &Error{Endpoint: endpoint, Message: message, Outcome: call.outcome(outcome), IdempotencyKey: call.key, err: err}
 }
 
-// outcome returns the outcome of this call where a write would have the given one. What changes nothing
-// leaves nothing unknown.
+// outcome adjusts a write's outcome for this call: the outcome of a read is never unknown.
 func (call *call) outcome(ofWrite Outcome) Outcome {
 	if call.key == "" && !call.membership && ofWrite == OutcomeUnknown {
 		return OutcomeNotApplied
@@ -126,8 +125,7 @@ func (call *call) outcome(ofWrite Outcome) Outcome {
 }
 
 const (
-	// After each round over the endpoints the client waits for a random time. Its limit starts at backoffBase
-	// and doubles with each round up to backoffLimit.
+	// Bounds of the exponential backoff between rounds over the endpoints.
 	backoffBase  = 10 * time.Millisecond
 	backoffLimit = time.Second
 
@@ -135,8 +133,8 @@ const (
 	// likely there is none at these endpoints.
 	restartTime = 1500 * time.Millisecond
 
-	// An attempt gets half of the time that is left, within these bounds. A node without a leader says so
-	// after 2 s. A shorter attempt would end before that response, and the outcome of a write would be unknown.
+	// An attempt gets half of the remaining time, within these bounds. A leaderless node responds after 2
+	// s; timing out before that would leave a write's outcome unknown.
 	minAttempt = 2500 * time.Millisecond
 	maxAttempt = 30 * time.Second
 )
@@ -221,14 +219,13 @@ func pause(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// backoff returns how long to wait after a number of rounds without success. The time is random, so that
-// callers that failed together do not come back together.
+// backoff returns the delay after a number of failed rounds, with full jitter.
 func backoff(rounds int) time.Duration {
 	doublings := min(max(rounds-1, 0), 7) // the seventh exceeds the limit
 	return mathrand.N(min(backoffBase<<doublings, backoffLimit))
 }
 
-// A tally is what the attempts of a call have shown.
+// A tally records the failed attempts of a call.
 type tally struct {
 	call    *call
 	last    []*Error // how each endpoint failed; nil if it was not asked
@@ -236,7 +233,7 @@ type tally struct {
 	unknown bool     // an attempt may have been applied, and no later one has settled it
 }
 
-// add adds the latest attempt. If it was cut short, it says less about the endpoint than the one before.
+// add records an attempt. One that was cut short does not replace the endpoint's earlier error.
 func (t *tally) add(failed *Error, short bool) {
 	if t.last[t.at] == nil || failed.Status != 0 || !short {
 		t.last[t.at] = failed
@@ -251,8 +248,8 @@ func (t *tally) every(way func(*Error) bool) bool {
 	return !slices.ContainsFunc(t.last, func(e *Error) bool { return e == nil || !way(e) })
 }
 
-// gaveUp returns the error of a call that no attempt has settled. Each endpoint may have failed in another way. What
-// tesd has responded says most, then what another server has. why is what ended the call, if it was not that.
+// gaveUp returns the most informative error of an unsettled call: a response from tesd if there is one,
+// then one from another server. why is the context error that ended the call, if any.
 func (t *tally) gaveUp(why error) *Error {
 	rank := func(e *Error) int {
 		switch {
@@ -285,9 +282,8 @@ func (t *tally) gaveUp(why error) *Error {
 	return told
 }
 
-// settles reports whether a refusal also tells what became of earlier attempts with the same key. It does if it
-// came from the state machine, which processes a key once and then repeats its response. Refusals that come
-// from elsewhere say nothing about earlier attempts.
+// settles reports whether a refusal also determines the outcome of earlier attempts with the same key.
+// Only the state machine's refusals do, because it replays the first result of each key.
 func (e *Error) settles() bool {
 	if e.Outcome != OutcomeRejected || e.Code == "" {
 		return false
@@ -301,8 +297,7 @@ func (e *Error) settles() bool {
 	return false
 }
 
-// attempt sends a call to one endpoint, once, and reads the response. It may take as long as limit, and longer while a
-// large body is on its way.
+// attempt makes one request and reads the response. limit is extended while a large body makes progress.
 func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit time.Duration) (http.Header, *Error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -338,8 +333,8 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 
 // open sends a call to one endpoint, once, and returns a successful response whose body has not been read.
 func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.Response, *Error) {
-	// Without a connection, a request certainly did not leave this machine. The transport of net/http reports
-	// connections. Another one may not, and then only a failed dial is certain.
+	// A request that never got a connection was not sent. Only net/http's transport is known to trace
+	// connections; with others, only a failed dial proves it.
 	_, reports := c.http.Transport.(*http.Transport)
 	var wanted, got atomic.Bool
 	wanted.Store(reports || c.http.Transport == nil)
@@ -433,7 +428,7 @@ func (call *call) request(ctx context.Context, endpoint string) (*http.Request, 
 	return req, nil
 }
 
-// certificateFault says why the certificate of a server is refused, or "" if that is not what happened.
+// certificateFault describes a certificate verification error, or returns "" for other errors.
 func certificateFault(err error) string {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return "its certificate is from an authority that this client does not trust"

@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// DefaultRegistry is the id of a cluster's default registry, unless the cluster was founded with another one.
+	// DefaultRegistry is the id of the default registry, unless the cluster was bootstrapped with
+	// another.
 	DefaultRegistry = "tes-registry-v1"
 
-	// DefaultTimeout limits a call. A server gives up on a request after 10 s, so there is time left to ask
-	// another node what became of it.
+	// DefaultTimeout limits a call. A server times out after 10 s, which leaves time to try another node.
 	DefaultTimeout = 15 * time.Second
 )
 
-// A Client uses one registry of one cluster. It is safe for concurrent use, starts no goroutines and need
-// not be closed.
+// A Client accesses one registry of one cluster. It is safe for concurrent use and need not be closed. A
+// call fails if it reveals that the endpoints belong to different clusters.
 type Client struct {
 	endpoints []string // base URLs without a trailing slash
 	registry  string
@@ -38,7 +38,7 @@ type Client struct {
 	// good is the index of the endpoint that last responded. The next call starts there.
 	good atomic.Int64
 
-	// reached says that tesd has responded to this client.
+	// reached reports whether tesd has ever responded to this client.
 	reached atomic.Bool
 
 	// clusterID is the cluster that has served this client; nil before the first response.
@@ -48,61 +48,56 @@ type Client struct {
 // An Option changes how [New] creates a client.
 type Option func(*Client)
 
-// WithRegistry selects the registry that the client uses. Without it, with an empty id or with
-// [DefaultRegistry], that is the default registry of the cluster.
+// WithRegistry selects a registry. An empty id and [DefaultRegistry] select the cluster's default.
 func WithRegistry(id string) Option {
 	return func(c *Client) { c.registry = id }
 }
 
-// WithTimeout limits each call, with all its attempts and waits, to d instead of [DefaultTimeout]. The context
-// of a call can end it sooner.
+// WithTimeout limits each call, including retries, to d instead of [DefaultTimeout].
 func WithTimeout(d time.Duration) Option {
 	return func(c *Client) { c.timeout = d }
 }
 
-// WithTLS uses a configuration for endpoints with https. Its RootCAs are the authorities to trust, if the cluster has one
-// of its own. It does not go together with [WithHTTPClient], whose transport has a configuration already.
+// WithTLS sets the TLS configuration, such as a private CA. It cannot be combined with [WithHTTPClient].
 func WithTLS(config *tls.Config) Option {
 	return func(c *Client) { c.tls = config }
 }
 
-// WithHTTPClient sends all requests with h: for credentials or tests. The client does not change h. A Timeout
-// of h limits one attempt, not a call.
+// WithHTTPClient sends all requests with h, which is not modified. h.Timeout applies to each attempt.
 func WithHTTPClient(h *http.Client) Option {
 	return func(c *Client) { c.http = h }
 }
 
-// New creates a client of the cluster whose nodes serve HTTP at endpoints, such as "https://n1.example:8001". Without a
-// scheme, an endpoint on loopback uses http:// and any other https://. One node is enough, because every node serves
-// everything; with more nodes the client survives the loss of some. New does not connect. Its error lists everything
-// that is wrong with the arguments.
+// New returns a client for the given endpoints, such as "https://n1.example:8001". The scheme defaults to
+// http for loopback hosts and to https otherwise. Any node serves any request; list several for failover.
+// New does not connect, and reports all invalid arguments together.
 func New(endpoints []string, options ...Option) (*Client, error) {
 	c := &Client{timeout: DefaultTimeout}
 	for _, option := range options {
 		option(c)
 	}
-	var faults []error
+	var errs []error
 	if len(endpoints) == 0 {
-		faults = append(faults, errors.New("no endpoint is given"))
+		errs = append(errs, errors.New("no endpoint is given"))
 	}
 	for _, endpoint := range endpoints {
 		base, err := parseEndpoint(endpoint)
 		if err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 		}
 		c.endpoints = append(c.endpoints, base)
 	}
 	if ok, _ := regexp.MatchString(`^([A-Za-z0-9][A-Za-z0-9._-]{0,63})?$`, c.registry); !ok {
-		faults = append(faults, fmt.Errorf("registry %q: not a registry id", c.registry))
+		errs = append(errs, fmt.Errorf("registry %q: not a registry id", c.registry))
 	}
 	if c.timeout <= 0 {
-		faults = append(faults, fmt.Errorf("timeout %v: not above zero", c.timeout))
+		errs = append(errs, fmt.Errorf("timeout %v: not above zero", c.timeout))
 	}
-	faults = append(faults, c.checkTokens())
+	errs = append(errs, c.checkTokens())
 	if c.http != nil && c.tls != nil {
-		faults = append(faults, errors.New("WithTLS and WithHTTPClient are both given; set TLSClientConfig in the transport instead"))
+		errs = append(errs, errors.New("WithTLS and WithHTTPClient are both given; set TLSClientConfig in the transport instead"))
 	}
-	if err := errors.Join(faults...); err != nil {
+	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("making a tesd client: %w", err)
 	}
 	if c.http == nil {
@@ -152,8 +147,7 @@ func newHTTPClient(config *tls.Config) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment,
-			// A machine that is gone does not refuse a connection, it stays silent. One that is up accepts it
-			// well within a second. After that the client tries the next node.
+			// A dead machine drops packets instead of refusing connections, so fail over quickly.
 			DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
 			TLSClientConfig:     config,
 			TLSHandshakeTimeout: 3 * time.Second,
@@ -161,7 +155,7 @@ func newHTTPClient(config *tls.Config) *http.Client {
 			MaxIdleConnsPerHost: 64, // there are many callers, but only three hosts
 			IdleConnTimeout:     90 * time.Second,
 		},
-		// A cluster never redirects. To follow the redirect of something else would turn a POST into a GET.
+		// tesd never redirects, and following another server's redirect would turn a POST into a GET.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

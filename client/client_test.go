@@ -88,7 +88,7 @@ func TestWrongCallsAreNotSent(t *testing.T) {
 		"id is empty":            func() error { _, err := c.Delete(ctx, ""); return err },
 		"the entity id is":       func() error { _, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Patch}); return err },
 		"the node id is empty":   func() error { _, err := c.RemoveNode(ctx, ""); return err },
-		"CreateOnly is an option of Put alone": func() error {
+		"CreateOnly applies only to Put": func() error {
 			_, err := c.Bump(ctx, client.BumpRequest{Scope: client.Patch}, client.CreateOnly())
 			return err
 		},

@@ -13,7 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-// TestFirstAdmin founds clusters that are closed to callers without a token. A node stops at some moment on the way,
+// TestFirstAdmin bootstraps clusters that are closed to callers without a token. A node stops at some moment on the way,
 // and still the cluster has one administrator, whose token was made.
 func TestFirstAdmin(t *testing.T) {
 	for at := range 12 {

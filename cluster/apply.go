@@ -13,29 +13,27 @@ import (
 	"github.com/tesd/tesd/internal/feed"
 )
 
-// stateMachine is the [raft.FSM]. It applies the log to the registry, and publishes a view after
-// each batch of entries. Raft calls ApplyBatch, Snapshot and Restore from one goroutine. Nothing
-// else changes the machine.
+// stateMachine implements [raft.FSM]. It applies the log and publishes a view after each batch. Only
+// ApplyBatch, Snapshot and Restore touch the machine, and raft calls them from one goroutine.
 type stateMachine struct {
 	machine   *fsm.Machine
 	published atomic.Pointer[published]
 	feed      *feed.Feed
-	marks     marks // the last states, to compare them with those of other nodes
+	marks     marks // recent state hashes, for divergence checks
 	metrics   *metrics
 
 	configured atomic.Uint64 // index of the last configuration in the log; 0 if only a snapshot has it
 
 	life   context.Context                               // of the node
 	fail   func(error)                                   // tells the node to stop
-	broken error                                         // why no entry may be applied any more; only raft's goroutine uses it
+	broken error                                         // sticky decoding error; owned by raft's goroutine
 	alter  func(index uint64, entry fsm.Entry) fsm.Entry // see Config.altered
 
 	snapshots snapshotState
 }
 
-// published is a state that readers may see. A reader that waits for an index must read from the
-// view that has it, and not from a later one: a snapshot that arrives late can take the machine
-// back.
+// published is a state visible to readers. A reader that waited for an index must use the view that
+// satisfied the wait, because a late snapshot can roll the machine back.
 type published struct {
 	view  fsm.View
 	newer chan struct{} // closed when the next state is published
@@ -59,8 +57,7 @@ func (s *stateMachine) publish() fsm.View {
 	return view
 }
 
-// wait returns the first view that meets a condition. The error is that of ctx, or
-// [ErrShuttingDown].
+// wait returns the first view that satisfies enough, or ctx's error, or [ErrShuttingDown].
 func (s *stateMachine) wait(ctx context.Context, enough func(fsm.View) bool) (fsm.View, error) {
 	for {
 		p := s.published.Load()
@@ -100,8 +97,7 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	return responses
 }
 
-// apply applies one entry. A node must not skip an entry that it cannot read, because others apply
-// it. So it applies nothing any more, and stops.
+// apply applies one entry. An undecodable entry stops the node, which would diverge by skipping it.
 func (s *stateMachine) apply(l *raft.Log) any {
 	if s.broken != nil {
 		return s.broken
@@ -123,18 +119,17 @@ func (s *stateMachine) apply(l *raft.Log) any {
 // Apply applies one entry. Raft prefers ApplyBatch.
 func (s *stateMachine) Apply(l *raft.Log) any { return s.ApplyBatch([]*raft.Log{l})[0] }
 
-// StoreConfiguration does nothing. Because it exists, raft can take a snapshot right after a change
-// of the membership.
+// StoreConfiguration is a no-op that lets raft take a snapshot right after a membership change.
 func (s *stateMachine) StoreConfiguration(uint64, raft.Configuration) {}
 
-// Restore replaces the state by that of a snapshot.
+// Restore replaces the state with a snapshot.
 func (s *stateMachine) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	counted := &countingReader{r: r}
 	m, err := fsm.Restore(counted)
 	if err != nil {
 		err = fmt.Errorf("restoring a snapshot: %w", err)
-		if errors.Is(err, fsm.ErrNewerFormat) { // the leader would send it again and again
+		if errors.Is(err, fsm.ErrNewerFormat) { // the leader would resend it forever
 			s.fail(err)
 		}
 		return err
@@ -155,7 +150,7 @@ func (c *countingReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// become replaces the machine by one from a snapshot of a size in bytes.
+// become installs a machine that was loaded from a snapshot of size bytes.
 func (s *stateMachine) become(m *fsm.Machine, size int64) {
 	s.machine = m
 	s.configured.Store(0)

@@ -7,25 +7,23 @@ import (
 
 // batchDelay decides how long the leader waits for commands before it writes the next log entry.
 //
-// An entry takes milliseconds, however many commands it holds. Many clients send their next command
-// as soon as they have a result. If the leader wrote an entry with the first of these commands, all
-// others would have to wait for the entry after it. So it waits for as many commands as the last
-// entry held, plus those that arrived while that entry was written. Then all of these clients share
-// every entry.
+// Writing an entry takes milliseconds regardless of its size. Closed-loop clients send a command as soon
+// as they get a result; if the leader started an entry for the first of them, the rest would miss it. So
+// the leader waits for as many commands as the last entry held, plus those that arrived while it was
+// being written.
 //
-// Clients that send commands independently of each other gain nothing. The leader notices this when
-// too few commands arrive in time, or when many arrive while an entry is written. Then the next 8
-// entries do not wait, and after each further failure twice as many.
+// Open-loop clients gain nothing from this. The leader detects them when too few commands arrive in time,
+// or many arrive during a write. It then skips the delay for 8 entries, backing off exponentially.
 //
 // The proposer's lock guards it.
 type batchDelay struct {
 	want     int           // commands to wait for; 0 for none
 	deadline time.Time     // of the wait
-	took     time.Duration // by the last entry
+	took     time.Duration // duration of the last entry
 
 	waited  bool // the entry that is being written waited for enough commands
-	skip    int  // entries that still do not wait
-	skipped int  // entries that did not wait after the last failure
+	skip    int  // remaining entries without a delay
+	skipped int  // length of the last backoff, in entries
 }
 
 const (
@@ -76,7 +74,7 @@ func (d *batchDelay) fail() {
 	d.skip = d.skipped
 }
 
-// waitForCommands waits until enough commands are queued, or until waiting does not pay any more.
+// waitForCommands waits until enough commands are queued or waiting no longer pays off.
 func (q *proposer) waitForCommands(ctx context.Context) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -16,24 +16,19 @@ import (
 	"github.com/tesd/tesd/cluster/internal/peer"
 )
 
-// Founding makes one cluster out of empty nodes that know the same peers: see decision 0006. A node
-// that lost its disk must never take part again under the raft server id with which it voted
-// before, and two such nodes must never found a new cluster next to a survivor. So each empty data
-// directory draws an incarnation, which is part of the raft server id:
+// Bootstrapping forms one cluster from empty nodes with the same peer list; see decision 0006. A node
+// that lost its disk must not vote again under its old raft server id, and two such nodes must not form a
+// new cluster beside a survivor. So each data directory adds a random incarnation to the id:
 //
-//   - The peer with the lowest id decides. When every peer has responded that it is uninitialised,
-//     the founders are the incarnations that responded.
-//   - Every other node adopts the founders of an initialised peer if its own incarnation is among
-//     them.
-//   - A node whose incarnation is not among them has lost its disk or came too late. It waits, and
-//     says which command makes it a member. It joins as soon as its incarnation is in the
-//     configuration of the cluster.
+//   - The peer with the lowest id is the coordinator. Once every peer has replied that it is
+//     uninitialised, those incarnations become the initial voters.
+//   - Every other node adopts the initial voters from a peer, if its own incarnation is among them.
+//   - Otherwise it has lost its disk or started too late, and waits for an operator to add it.
 //
-// The coordinator sends its own incarnation, and a node adopts only what was decided by the incarnation
-// that it responded to last. So a late response by a coordinator that has lost its disk since cannot
-// create a second set of founders.
+// A node accepts only the decision of the coordinator incarnation that probed it last, so a delayed reply
+// from a coordinator that has since lost its disk cannot create a second set of initial voters.
 
-// founder is a founding member with the incarnation of its data directory.
+// instance identifies a node together with the incarnation of its data directory.
 type instance struct {
 	ID          string `json:"id"`
 	Address     string `json:"address"`
@@ -47,7 +42,7 @@ const (
 	probeTimeout = time.Second
 )
 
-// founding is what this node knows about its membership.
+// bootstrapper makes this node a member of a cluster, and owns its persistent identity.
 type bootstrapper struct {
 	peers   []Peer // sorted by id; a node that is not among them can only be added
 	address string // this node's own
@@ -59,9 +54,9 @@ type bootstrapper struct {
 
 	mu              sync.Mutex
 	identity        identity
-	lastCoordinator instance  // the last coordinator that this node told that it is uninitialised
+	lastCoordinator instance  // the last coordinator that found this node uninitialised
 	waiting         string    // why the node is not a member yet
-	obstacle        string    // why a node that is invited to a restored cluster is not
+	obstacle        string    // why an invited node has not joined the restored cluster
 	added           bool      // a cluster has dialed this incarnation
 	claimed         time.Time // when a cluster last dialed another incarnation of this node
 }
@@ -82,7 +77,7 @@ func (b *bootstrapper) mustJoin() bool {
 	return b.joinOnly || !b.claimed.IsZero() || !slices.ContainsFunc(b.peers, isSelf)
 }
 
-// reply returns what the data directory knows, for another node that asks.
+// reply returns the part of a probe reply that comes from the identity.
 func (b *bootstrapper) reply(call probeCall) probeReply {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -98,7 +93,7 @@ func (b *bootstrapper) reply(call probeCall) probeReply {
 	}
 }
 
-// probe asks a node, which may be this one, who it is and what it is part of.
+// probe asks a node, possibly this one, for its identity and membership.
 func (n *Node) probe(ctx context.Context, to peer.Node, call probeCall) (probeReply, error) {
 	if to.Address == n.cfg.RaftAddress {
 		return n.probed(call), nil
@@ -124,8 +119,7 @@ func (b *bootstrapper) state() (identity, string) {
 	return b.identity, b.waiting
 }
 
-// join waits until this node is a member. It returns the founders if this node is one of them, and
-// none if it was added. It returns an error if ctx ends first.
+// join blocks until this node is a member. It returns the initial voters if this node is one of them.
 func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
 	if id, _ := b.state(); !id.initialised() && len(b.peers) == 1 && b.peers[0].ID == id.NodeID {
 		pause(ctx, b.listenFor+probeEvery) // there is no peer to ask whether a cluster exists
@@ -142,8 +136,7 @@ func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
 	return nil, ctx.Err()
 }
 
-// round asks every peer once. It returns the identity that makes this node a member, or why the
-// node has to wait.
+// round probes every peer once. It returns this node's identity as a member, or why it has to wait.
 func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) {
 	id, _ = b.state()
 	if id.initialised() {
@@ -199,8 +192,7 @@ func rank(r probeReply) int {
 	return 2
 }
 
-// probePeers asks all other peers at once. It returns the replies, and the ids of those that did not
-// respond.
+// probePeers probes the other peers concurrently. silent lists those that did not respond.
 func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies []probeReply, silent []string) {
 	all := make([]probeReply, len(b.peers)) // zero for those that do not respond
 	var group sync.WaitGroup
@@ -226,15 +218,14 @@ func (b *bootstrapper) probePeers(ctx context.Context, self instance) (replies [
 	return replies, silent
 }
 
-// consider returns the identity with which this node is a member of a peer's cluster, or why it has
-// to wait.
+// consider returns this node's identity as a member of a peer's cluster, or why it has to wait.
 func (b *bootstrapper) consider(id identity, self instance, r probeReply) (_ identity, waiting string) {
 	b.mu.Lock()
 	lastCoordinator := b.lastCoordinator
 	b.mu.Unlock()
 	if slices.ContainsFunc(r.Founders, func(o instance) bool { return o.serverID() == self.serverID() }) {
 		if coordinator := r.Founders[0]; lastCoordinator.ID != "" && lastCoordinator != coordinator {
-			return id, fmt.Sprintf("waiting for %s to found the cluster", coordinator.ID)
+			return id, fmt.Sprintf("waiting for %s to bootstrap the cluster", coordinator.ID)
 		}
 		id.Founders = r.Founders
 		return id, ""
@@ -247,7 +238,7 @@ func (b *bootstrapper) consider(id identity, self instance, r probeReply) (_ ide
 		}
 		known = known || nodeIDOf(m.ID) == self.ID
 	}
-	return id, "the cluster exists already and does not know this node's data directory; " + addCommand(self.ID, self.Address, known)
+	return id, "the cluster already exists and does not know this node's data directory; " + addCommand(self.ID, self.Address, known)
 }
 
 // addCommand tells the operator how to make a node a member.
@@ -259,7 +250,7 @@ func addCommand(id, address string, replace bool) string {
 	return command
 }
 
-// adopt replaces the identity, also on the disk.
+// adopt persists and installs a new identity.
 func (b *bootstrapper) adopt(next identity) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -270,20 +261,19 @@ func (b *bootstrapper) adopt(next identity) error {
 	return nil
 }
 
-// checkCluster ties the data directory to a cluster. It returns an error if the directory belongs to
-// another one.
+// checkCluster binds the data directory to a cluster, and fails if it belongs to a different one.
 func (b *bootstrapper) checkCluster(clusterID string) error {
 	next, _ := b.state()
 	if next.ClusterID == clusterID {
 		return nil
 	} else if next.ClusterID != "" {
-		return fmt.Errorf("the data directory belongs to cluster %s, but the log is of cluster %s", next.ClusterID, clusterID)
+		return fmt.Errorf("the data directory belongs to cluster %s, but the log belongs to cluster %s", next.ClusterID, clusterID)
 	}
 	next.ClusterID = clusterID
 	return b.adopt(next)
 }
 
-// configuration returns the first configuration of the cluster. It is the same on every founder.
+// configuration returns the initial raft configuration, which is the same on every initial voter.
 func configuration(voters []instance) raft.Configuration {
 	var c raft.Configuration
 	for _, f := range voters {
@@ -294,42 +284,39 @@ func configuration(voters []instance) raft.Configuration {
 	return c
 }
 
-// identity is what a data directory knows about its node.
+// identity is the node metadata stored in a data directory.
 type identity struct {
 	NodeID string `json:"nodeId"`
 
 	// Incarnation is a random part of the raft server id, chosen when the directory is first used.
 	Incarnation string `json:"incarnation"`
 
-	// Founders are the members that the cluster was founded with. It is empty until this node has
-	// joined them.
+	// Founders lists the initial voters, if this node is one of them.
 	Founders []instance `json:"founders,omitempty"`
 
-	// Joined says that this node was added after the founding.
+	// Joined reports whether this node was added after bootstrap.
 	Joined bool `json:"joined,omitempty"`
 
 	// Restored reports whether the directory was created from a backup.
 	Restored bool `json:"restored,omitempty"`
 
-	// Member says that a node that was added has read a configuration that it is in.
+	// Member reports whether an added node has seen itself in a configuration.
 	Member bool `json:"belonged,omitempty"`
 
-	// Invited are the nodes that a restored cluster waits for. Only the node on which it was
-	// restored has them.
+	// Invited lists the peers that a restored node is still waiting for.
 	Invited []Peer `json:"invited,omitempty"`
 
 	// ClusterID is the cluster that the log belongs to. It is empty until this node knows it.
 	ClusterID string `json:"clusterId,omitempty"`
 }
 
-// initialised reports whether the node was told that it is a member. Otherwise nobody relies on what
-// the directory holds.
+// initialised reports whether the node has become a member. Until then, its data is disposable.
 func (id *identity) initialised() bool { return id.Joined || len(id.Founders) > 0 }
 
 // wasMember reports whether the node has been in a configuration that it has read.
 func (id *identity) wasMember() bool { return id.Member || len(id.Founders) > 0 }
 
-// loadIdentity returns the identity of the data directory, and makes one for an empty directory.
+// loadIdentity returns the identity of the data directory, creating one if the directory is empty.
 func loadIdentity(d *disk.Disk, nodeID string) (identity, error) {
 	raw, err := d.Get([]byte(disk.IdentityKey))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 // TestPromiseToTheDecider: the coordinator lost its disk after it had asked, and asked again in
 // its next life. What it decided in the life before must not be taken over any more, or the
-// one that it decides on next would found a second cluster.
+// one that it decides on next would bootstrap a second cluster.
 func TestPromiseToTheDecider(t *testing.T) {
 	first, again := instance{"n1", "n1:9000", "a"}, instance{"n1", "n1:9000", "b"}
 	id := identity{NodeID: "n2", Incarnation: "c"}

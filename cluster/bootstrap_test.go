@@ -85,7 +85,7 @@ func TestLostDisk(t *testing.T) {
 		<-time.After(2 * time.Minute)
 		for _, n := range []*clustertest.Node{lost, second} {
 			if n.View().Founded() {
-				t.Errorf("%s founded a cluster beside the survivor", n.ID)
+				t.Errorf("%s bootstrapped a cluster beside the survivor", n.ID)
 			}
 		}
 		if role := survivor.Status().Role; role == cluster.Leader {
@@ -115,7 +115,7 @@ func TestOtherPeers(t *testing.T) {
 			}
 		}
 		if len(ids) > 1 {
-			t.Errorf("nodes that disagree on the peers founded %d clusters", len(ids))
+			t.Errorf("nodes that disagree on the peers bootstrapped %d clusters", len(ids))
 		}
 	})
 }

@@ -11,9 +11,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// What nodes call at each other. Other releases call and respond the same way, so a number keeps its
-// meaning and a new method goes to the end. A message that travels as JSON may get new fields; a
-// compact one may not.
+// RPC methods. The numbers are part of the wire format, so add new methods at the end. JSON messages may
+// gain fields; compact ones may not.
 const (
 	methodPropose peer.Method = iota + 1
 	methodReadIndex
@@ -25,10 +24,9 @@ const (
 )
 
 type (
-	// proposeCall carries commands from a follower to the leader. The three lists have the same
-	// length.
+	// proposeCall forwards commands from a follower to the leader. The slices are parallel.
 	proposeCall struct {
-		To       raft.ServerID // whom the sender takes for the leader; another cluster's leader may have its address by now
+		To       raft.ServerID // the presumed leader; its address may now belong to another cluster
 		From     string        // node id
 		Commands [][]byte      // encoded as in the log
 		Reach    []int         // how many entities each command may change
@@ -43,8 +41,7 @@ type (
 		Detail string
 	}
 
-	// readIndexCall asks the leader for a read index. Term is the term of the sender, read after the
-	// reads arrived that this call serves.
+	// readIndexCall requests a read index. Term is the sender's term, sampled after the reads arrived.
 	readIndexCall struct {
 		From raft.ServerID
 		Term uint64
@@ -56,8 +53,7 @@ type (
 	}
 
 	termCall struct{}
-	// termReply has the ID of the node that responds, because another node may have the address of
-	// the one that was meant. The same holds for statusReply and stateReply.
+	// termReply, statusReply and stateReply identify the responder, in case the address was reused.
 	termReply struct {
 		ID   raft.ServerID
 		Term uint64
@@ -69,21 +65,19 @@ type (
 		Status Status
 	}
 
-	// probeCall asks a node who it is and what it is part of. Decider is the node that would choose
-	// the founders; it is empty in the calls of a leader.
+	// probeCall asks for a node's identity. Decider is the caller if it is trying to bootstrap.
 	probeCall  struct{ Decider instance }
 	probeReply struct {
 		Self        instance
 		Joining     string     // the id of a node that refuses to bootstrap; all other fields are empty
 		Initialised bool       // it is, or was, a member of a cluster
-		Founders    []instance // if it is a founding member
+		Founders    []instance // set if it is an initial voter
 		ClusterID   string     // empty until it knows
 		Members     []raft.Server
 		KnowsLeader bool `json:"Led"` // it may lead itself
 	}
 
-	// stateCall asks a voter for the hash of its state at an index of the log. The first release does
-	// not send who asks, and which hash that one has.
+	// stateCall asks a voter for its state hash at a log index. The first release omits From and Hash.
 	stateCall struct {
 		Index uint64
 		From  raft.ServerID
@@ -102,7 +96,7 @@ type (
 
 	// changeCall asks the leader to change the membership.
 	changeCall struct {
-		To      raft.ServerID // whom the sender takes for the leader
+		To      raft.ServerID // the presumed leader
 		Kind    changeKind
 		NodeID  string
 		Address string     // of the raft port of an added node
@@ -126,7 +120,7 @@ func (o *forwardedOutcome) open() (fsm.Result, error) {
 	return result, nil
 }
 
-// handleCall carries out a call. from is the node that calls, by its certificate; empty without TLS.
+// handleCall dispatches an RPC. from is the node id in the caller's certificate, or "" without TLS.
 func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, error) {
 	c := n.started()
 	switch m {
@@ -150,14 +144,14 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 	case methodState:
 		return peer.Handle(request, func(call stateCall) stateReply { return n.stateAt(c, call) })
 	}
-	return nil, errors.New("this node does not know such a call")
+	return nil, errors.New("unknown RPC method")
 }
 
-// The compact forms of the messages that go with every request of a user.
+// Messages on the request path have a compact encoding.
 var _, _, _, _, _, _ peer.Compact = (*proposeCall)(nil), (*proposeReply)(nil), (*readIndexCall)(nil), (*readIndexReply)(nil),
 	(*termCall)(nil), (*termReply)(nil)
 
-// Size returns about how many bytes the call has.
+// Size returns the approximate encoded size in bytes.
 func (c *proposeCall) Size() (size int) {
 	for _, command := range c.Commands {
 		size += len(command)

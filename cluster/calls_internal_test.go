@@ -32,7 +32,7 @@ func messages() []any {
 			Compared: Comparison{Checks: 1, Mismatches: 2, Index: 3},
 		}},
 		&probeCall{Decider: n1},
-		&probeReply{Self: n1, Initialised: true, Founders: []instance{n1, n1}, ClusterID: "c", KnowsLeader: true,
+		&probeReply{Self: n1, Joining: "n1", Initialised: true, Founders: []instance{n1, n1}, ClusterID: "c", KnowsLeader: true,
 			Members: []raft.Server{{Suffrage: raft.Nonvoter, ID: "n3.c", Address: "10.0.0.3:9001"}}},
 		&stateCall{Index: 1<<64 - 1, From: "n1.a", Hash: fsm.Hash{1, 31: 255}},
 		&stateReply{ID: "n1.a", ClusterID: "c", Format: 1, Index: 2, Hash: fsm.Hash{1, 31: 255}, Known: true, Term: 3, Leads: true},

@@ -20,59 +20,57 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Peer is a founding member of the cluster.
+// Peer is one of the initial voters of a cluster.
 type Peer struct {
 	ID      string // node id
 	Address string // host:port of its raft port
 }
 
-// Network is how a node listens and dials. Tests use networks that lose and delay messages.
+// Network abstracts listening and dialing, so that tests can drop and delay messages.
 type Network interface {
 	Listen(address string) (net.Listener, error)
 	Dial(ctx context.Context, address string) (net.Conn, error)
 }
 
-// Config says what a node is. [Open] copies it.
+// Config configures a node. [Open] copies it.
 type Config struct {
 	NodeID      string
 	RaftAddress string // host:port that the other nodes dial
 	RaftListen  string // host:port that the node listens on; default RaftAddress
-	HTTPAddress string // how others reach the HTTP API, host:port or a URL; shown in the status of the node
+	HTTPAddress string // advertised host:port or URL of the HTTP API
 
-	// Peers are the founding members, the same on every node. A node that is not among them finds
-	// the cluster through them, and waits to be added.
-	// They may be omitted with Join, and once the node is a member.
+	// Peers lists the initial voters and must be the same on every node. A node that is not listed waits
+	// to be added. Peers is optional with Join, and once the node is a member.
 	Peers []Peer
 
 	// Join makes a node with empty storage wait to be added to an existing cluster. It never
 	// bootstraps one, whatever Peers says.
 	Join bool
 
-	RegistryID  string // the default registry; fixed when the cluster is founded
-	HistoryKeep uint64 // transactions kept per registry, 0 for all; fixed when the cluster is founded
+	RegistryID  string // the default registry; fixed at bootstrap
+	HistoryKeep uint64 // transactions retained per registry, 0 for all; fixed at bootstrap
 
-	// SigningKey is the key that signs receipts, the same on every node. Without one the first
-	// leader makes one and replicates it.
+	// SigningKey signs receipts and must be the same on every node. If it is empty, the first leader
+	// generates and replicates a key.
 	SigningKey []byte
 
-	// NextSigningKey is the key that the cluster will sign with, see [Node.KeyRotation]. Afterwards it is as good as
-	// SigningKey.
+	// NextSigningKey is the key that [Node.KeyRotation] switches to. After that, either field may hold
+	// it.
 	NextSigningKey []byte
 
-	// Seed gives the registry that an empty cluster starts with. The leader calls it while the
-	// default registry is at revision 0, before it is ready. May be nil.
+	// Seed, if not nil, returns the initial registry. A leader calls it before becoming ready if the
+	// default registry is at revision 0.
 	Seed func() (fsm.Migrate, error)
 
-	// Admin returns the token of the first administrator. The founding leader calls it before the cluster serves, and
-	// callers without a token get no rights. If it is nil, they may do everything.
+	// Admin returns the first admin token. The leader calls it at bootstrap and disables anonymous
+	// access. If Admin is nil, anonymous callers have full access.
 	Admin func() (fsm.Grant, error)
 
-	// Warning returns what is not safe about the node, for its status. May be nil.
+	// Warning, if not nil, returns security warnings for the node's status.
 	Warning func() string
 
-	// Credentials returns the certificate that this node shows the others, and the authorities that theirs must
-	// be from. The common name of a certificate is the id of its node. The function is called for each connection,
-	// so that certificates can change. Nil means that this node has none.
+	// Credentials returns the node's certificate, whose common name must be the node id, and the CAs that
+	// it trusts. It is called for each connection to allow rotation. Nil disables TLS.
 	Credentials func() (*tls.Certificate, *x509.CertPool)
 
 	// RequireTLS refuses nodes without a certificate.
@@ -83,15 +81,13 @@ type Config struct {
 	Logger  hclog.Logger // nil for none
 	Timing  Timing       // zero fields take the defaults
 
-	// Clock returns the time of day, with which the leader stamps entries; nil for time.Now. It may
-	// jump: stamps never go back, and one entry lets the keys of requests age by ten minutes at
-	// most. Timeouts do not depend on it.
+	// Clock supplies the timestamps of log entries; nil means time.Now. It may jump: timestamps never
+	// decrease, one entry ages idempotency keys by at most ten minutes, and timeouts do not use it.
 	Clock func() time.Time
 
-	// A snapshot is taken when the log since the last one weighs more than SnapshotBytes, or than
-	// the last snapshot if that is larger. The log then keeps the entries since the snapshot
-	// before, and up to TrailingLogs more. Each entry weighs 2 KiB more than its bytes, and each
-	// change 512 bytes more. Zero takes the defaults. Tests take less, for frequent snapshots.
+	// A snapshot is taken when the log since the last one outweighs both SnapshotBytes and that snapshot.
+	// An entry weighs its size plus 2 KiB, plus 512 bytes per change. Compaction retains the entries
+	// since the previous snapshot and up to TrailingLogs more. Zero selects the defaults.
 	SnapshotBytes int64
 	TrailingLogs  uint64
 
@@ -99,28 +95,23 @@ type Config struct {
 	// Tests lower it to simulate an older release.
 	MaxLevel uint64
 
-	// Tests only. Each is zero otherwise.
+	// Test hooks.
 	altered       func(index uint64, entry fsm.Entry) fsm.Entry // changes entries before this node applies them
 	rpcsInFlight  int                                           // messages of raft in flight to one follower, instead of 1
 	followerRetry time.Duration                                 // instead of the constant
 	aboveDisk     func(raft.LogStore) raft.LogStore             // a log between raft and the disk, whose errors do not stop the node
 }
 
-// Timing holds the durations that decide latency and availability. The defaults suit a local
-// network and a disk whose writes take less than 400 ms.
+// Timing holds a node's timeouts. The defaults suit a LAN and disk writes faster than 400 ms.
 type Timing struct {
-	// Heartbeat is how long a follower waits for a leader before it campaigns, and how long a
-	// campaign lasts. Half a second keeps the 99th percentile of a failover at 1.5 s; a full second
-	// brings it to 3 s.
+	// Heartbeat is raft's heartbeat and election timeout. Failover takes three times as long at p99.
 	Heartbeat time.Duration // default 500 ms
 
-	// LeaderLease is how long a leader continues to lead without hearing from a majority.
-	// Heartbeats wait behind disk writes, so it must exceed the slowest write at a majority. No
-	// read relies on it.
+	// LeaderLease is how long a leader stays in office without hearing from a quorum. Heartbeats queue
+	// behind disk writes, so it must exceed a quorum's slowest write. Reads do not rely on it.
 	LeaderLease time.Duration // default four fifths of Heartbeat: 400 ms
 
-	// Commit is how long an idle leader waits before it sends a new commit index to the followers.
-	// They apply the entry that much later.
+	// Commit is how long an idle leader delays sending a new commit index to the followers.
 	Commit time.Duration // default 5 ms
 
 	// LeaderWait is how long a request waits for a leader before it fails.
@@ -152,59 +143,59 @@ func (c *Config) setDefaults() {
 	}
 }
 
-// signingKeys returns the keys that are given.
+// signingKeys returns the configured keys.
 func (c *Config) signingKeys() [][]byte {
 	return slices.DeleteFunc([][]byte{c.SigningKey, c.NextSigningKey}, func(key []byte) bool { return len(key) == 0 })
 }
 
-// Validate reports everything that is wrong with the configuration at once.
+// Validate returns all errors in the configuration.
 func (c *Config) Validate() error {
 	var errs []error
-	fault := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if err := CheckNodeID(c.NodeID); err != nil {
-		fault("%w", err)
+		report("%w", err)
 	}
 	if err := fsm.CheckRegistryID(c.RegistryID); err != nil {
-		fault("registry id: %w", err)
+		report("registry id: %w", err)
 	}
 	if c.Storage == nil {
-		fault("there is no storage")
+		report("storage is required")
 	}
 	seen := make(map[string]bool)
 	var addresses []string
 	for _, p := range c.Peers {
 		addresses = append(addresses, p.Address)
 		if err := CheckNodeID(p.ID); err != nil {
-			fault("peer %q: %w", p.ID, err)
+			report("peer %q: %w", p.ID, err)
 		}
 		if err := CheckAddress(p.Address); err != nil {
-			fault("peer %q: address: %w", p.ID, err)
+			report("peer %q: address: %w", p.ID, err)
 		}
 		if seen[p.ID] || seen[p.Address] {
-			fault("peer %q: its id or address stands twice", p.ID)
+			report("peer %q: its id or address is duplicated", p.ID)
 		}
 		seen[p.ID], seen[p.Address] = true, true
 	}
 	self := slices.IndexFunc(c.Peers, func(p Peer) bool { return p.ID == c.NodeID })
 	if err := CheckAddress(c.RaftAddress); err != nil {
-		fault("raft address: %w", err)
+		report("raft address: %w", err)
 	} else if self >= 0 && c.Peers[self].Address != c.RaftAddress {
-		fault("the raft address of node %q is %s but its peers know it at %s", c.NodeID, c.RaftAddress, c.Peers[self].Address)
+		report("the raft address of node %q is %s but its peers know it at %s", c.NodeID, c.RaftAddress, c.Peers[self].Address)
 	} else if err := CheckReachable(c.RaftAddress, addresses...); err != nil {
-		fault("raft address: %w", err)
+		report("raft address: %w", err)
 	}
 	return errors.Join(errs...)
 }
 
-// CheckNodeID returns an error if a node cannot have this id. The rules are those of registry ids.
+// CheckNodeID validates a node id. The rules are the same as for registry ids.
 func CheckNodeID(id string) error {
 	if fsm.CheckRegistryID(id) != nil {
-		return fmt.Errorf("node id %q is not 1 to 64 letters, digits, and after the first character . _ -", id)
+		return fmt.Errorf("node id %q must be 1 to 64 letters, digits, dots, underscores or hyphens, starting with a letter or digit", id)
 	}
 	return nil
 }
 
-// CheckAddress returns an error if the address of a raft port is not host:port.
+// CheckAddress validates a raft address of the form host:port.
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || host == "" || bad != nil || n == 0 {
@@ -213,15 +204,14 @@ func CheckAddress(address string) error {
 	return nil
 }
 
-// CheckReachable returns an error if an address means only the machine that uses it, and the address of another node
-// does not. It does not look up names.
+// CheckReachable rejects a loopback or wildcard address if any of others is remote. It does not use DNS.
 func CheckReachable(address string, others ...string) error {
 	if !isLocal(address) {
 		return nil
 	}
 	for _, other := range others {
 		if !isLocal(other) {
-			return fmt.Errorf("%s means each machine itself, so the node at %s cannot reach it; advertise another address", address, other)
+			return fmt.Errorf("%s is a loopback or wildcard address, so the node at %s cannot reach it; advertise another address", address, other)
 		}
 	}
 	return nil

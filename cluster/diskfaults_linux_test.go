@@ -54,7 +54,7 @@ func scenarios(t *testing.T) []scenario {
 		t.Fatal(err)
 	}
 	return []scenario{
-		{name: "founding"},
+		{name: "bootstrap"},
 		{name: "restart", data: data, seen: users},
 		{name: "restart with a damaged snapshot", data: damaged, seen: users},
 		{name: "restore", backup: backup, seen: seen{bumps: users.bumps}},

@@ -129,7 +129,7 @@ type runningNode struct {
 	ended chan error
 }
 
-// startNode starts a node on a data directory. n1 is the only founder.
+// startNode starts a node on a data directory. n1 is the only initial voter.
 func startNode(t *testing.T, network *memnet.Network, id, dir string) (*runningNode, error) {
 	storage, err := cluster.OpenDir(dir, nil)
 	if err != nil {

@@ -17,30 +17,26 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Nodes that applied the same log have the same state. If a node has another one, its memory, its
-// disk or its build is at fault, and it serves wrong data. See decision 0019.
+// Nodes that applied the same log must have the same state. A difference means bad memory, a bad disk or
+// a bad build, and wrong responses. See decision 0019.
 //
-// So every compareEvery each node asks the voters for the hash of their state at the index that it
-// has reached itself. It judges only itself:
+// So each node periodically asks the voters for their state hash at its own index, and judges only
+// itself:
 //
-//  1. If more than half of the voters share another state, this node is wrong. It stops, even if it
-//     leads.
-//  2. If more than half share this node's state, this node is right. The others find out for
-//     themselves.
-//  3. Otherwise, if the leader has another state, this node stops after tieChecks such checks in a
-//     row. Nobody knows who is right, but clients have seen the state of the leader. The leader
-//     itself continues.
+//  1. If a quorum shares a different state, this node stops, even if it is the leader.
+//  2. If a quorum shares this node's state, it continues.
+//  3. Otherwise, a follower that differs from the leader stops after tieChecks consecutive checks.
+//     Neither is known to be right, but clients have seen the leader's state.
 //
-// So no node stops because a single peer has another state, unless that peer leads. A reply counts
-// only if it is from the voter that was asked, about that index, from this cluster, and with a hash
-// of the same format. A node that received a snapshot during a check draws no conclusion.
+// A single disagreeing peer therefore stops a node only if it is the leader. A reply counts only if
+// voter, index, cluster and hash format all match. Receiving a snapshot voids the check.
 const (
 	compareEvery   = 2 * time.Second
 	compareTimeout = time.Second // for a voter to reach the index and to reply
 	tieChecks      = 6           // 12 s: raft reaches a voter that returns within 10 s, and that voter can decide
 )
 
-// compareStates compares the states until ctx ends. It stops this node if this node is wrong.
+// compareStates runs divergence checks until ctx is done, and stops this node if it has diverged.
 func (n *Node) compareStates(ctx context.Context, c *consensus) {
 	ties := 0
 	for pause(ctx, compareEvery); ctx.Err() == nil; pause(ctx, compareEvery) {
@@ -117,9 +113,8 @@ func counts(r stateReply, voter raft.ServerID, index uint64, clusterID string) b
 	return r.Known && r.ID == voter && r.Index == index && r.ClusterID == clusterID && r.Format == fsm.StateHashFormat
 }
 
-// stateAt returns the state of this node at the index of a call. If the node has not reached it, it
-// waits for a moment. It remembers whether the caller has another state: if that one is wrong, it stops
-// and can tell nobody any more.
+// stateAt returns this node's state hash at the requested index, waiting briefly to reach it. It records
+// whether the caller differs, because a diverged node exits and cannot report that itself.
 func (n *Node) stateAt(c *consensus, call stateCall) stateReply {
 	index := call.Index
 	ctx, cancel := context.WithTimeout(n.life, compareTimeout)
@@ -184,7 +179,7 @@ func (k *check) verdict() verdict {
 	return undecided
 }
 
-// differing returns the replies with another state.
+// differing returns the replies with a different state.
 func (k *check) differing() []stateReply {
 	return slices.DeleteFunc(slices.Clone(k.replies), func(r stateReply) bool { return r.Hash == k.own.hash })
 }
@@ -204,13 +199,13 @@ func (n *Node) report(k check) {
 	n.compared.Store(&sum)
 }
 
-// diverge stops this node, and notes in its data directory that it must not start again.
+// diverge stops this node and marks its data directory as unusable.
 func (n *Node) diverge(k check) {
 	n.diverged.Store(true)
 	reason := k.reason(n.compared.Load().Index)
 	err := fmt.Errorf("%w: %s", ErrDiverged, reason)
 	if noted := n.disk.Set([]byte(disk.DivergedKey), []byte(reason)); noted != nil {
-		err = errors.Join(fmt.Errorf("noting that this node must not start again: %w", noted), err)
+		err = errors.Join(fmt.Errorf("marking the data directory as diverged: %w", noted), err)
 	}
 	n.fail(err)
 }
@@ -227,21 +222,20 @@ func (k *check) reason(confirmed uint64) string {
 	}
 	was := "it was not compared before"
 	if confirmed > 0 {
-		was = fmt.Sprintf("it was last the same at index %d", confirmed)
+		was = fmt.Sprintf("it last matched at index %d", confirmed)
 	}
 	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory to examine it, "+
-		"give it an empty one, and take it in again with tesd node add --replace", k.own.index, k.own.hash, strings.Join(others, ", "), was)
+		"give it an empty one, and add it again with tesd node add --replace", k.own.index, k.own.hash, strings.Join(others, ", "), was)
 }
 
-// checkDiverged refuses the data directory of a node that diverged. The cause is not known, so the
-// node could diverge again.
+// checkDiverged rejects a data directory that is marked as diverged, since the cause may persist.
 func checkDiverged(store raft.StableStore) error {
 	reason, err := store.Get([]byte(disk.DivergedKey))
 	if err != nil {
 		return fmt.Errorf("reading whether the node has diverged: %w", err)
 	}
 	if len(reason) > 0 {
-		return fmt.Errorf("%w, as it found before it stopped: %s", ErrDiverged, reason)
+		return fmt.Errorf("%w, as detected before it stopped: %s", ErrDiverged, reason)
 	}
 	return nil
 }
@@ -252,12 +246,10 @@ type mark struct {
 	hash  fsm.Hash
 }
 
-// keptMarks is how many marks a node keeps at least. They go back several seconds at any rate that
-// disks allow, and take up to 320 KiB.
+// keptMarks is the minimum number of retained marks: several seconds at any rate, in up to 320 KiB.
 const keptMarks = 4096
 
-// marks are those of the last entries that were applied without a gap, by growing index. The state
-// machine adds to them. They may be read concurrently.
+// marks holds the state hashes of recent consecutive entries, in order. It is safe for concurrent use.
 type marks struct {
 	mu  sync.Mutex
 	all []mark
@@ -289,8 +281,7 @@ func (m *marks) newest() (k mark, ok bool) {
 	return m.all[len(m.all)-1], true
 }
 
-// at returns the state hash at an index, which is that after the last command at or below it. ok is
-// false if the node has not applied the log so far, or has forgotten the hash.
+// at returns the state hash after the last command at or below index, if it is applied and retained.
 func (m *marks) at(index uint64) (hash fsm.Hash, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

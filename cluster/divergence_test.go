@@ -109,7 +109,7 @@ func wantDiverged(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, lim
 	if !ok || !errors.Is(err, cluster.ErrDiverged) {
 		t.Fatalf("%s: ended %v, with %v", n.ID, ok, err)
 	}
-	for _, want := range []string{fmt.Sprintf("at index %d of the log it has hash %s, ", index, own), "it was last the same at index "} {
+	for _, want := range []string{fmt.Sprintf("at index %d of the log it has hash %s, ", index, own), "it last matched at index "} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("%s ends with %v, which does not say %q", n.ID, err, want)
 		}

@@ -1,39 +1,36 @@
-// Package cluster runs the registry on a Raft cluster. Only this package and those below it know
-// hashicorp/raft.
+// Package cluster replicates the registry with Raft. It hides hashicorp/raft from the rest of tesd.
 //
-// The files on the way of a request:
+// The request path:
 //
-//	propose.go     a command, on a follower and on the leader, from Node.Propose to its result
-//	batchdelay.go  how long the leader waits for commands before it writes a log entry
-//	apply.go       applies committed entries to the registry, and publishes the state
-//	read.go        a read, from Node.Read to a state that is fresh enough
-//	signing.go     signs receipts
-//	errors.go      says why a request failed, also to other nodes
+//	propose.go     writes: queuing, forwarding and batching
+//	batchdelay.go  how long the leader waits to fill a log entry
+//	apply.go       applying committed entries and publishing views
+//	read.go        linearizable and stale reads
+//	signing.go     receipt signatures
+//	errors.go      errors and their wire format
 //
-// What a node and a cluster need besides:
+// Lifecycle and membership:
 //
-//	config.go, node.go, raft.go  open, run and stop a node, and make requests of raft
-//	raftlog.go                   limits how often raft repeats itself in the log
-//	bootstrap.go, restore.go     make a cluster out of empty nodes, or out of a backup
-//	leader.go                    knows who leads, and makes a new leader ready
-//	membership.go, promotion.go  add and remove nodes, and make new nodes voters
-//	transfer.go                  transfers leadership
-//	level.go                     lets formats change when all nodes can read them
-//	divergence.go                finds nodes that have another state than the others
-//	storage.go, snapshots.go     use the disk through internal/disk, which stops a node whose disk fails
-//	status.go, readiness.go      say how the nodes are, and whether this one can serve
-//	calls.go                     the messages between nodes, which internal/peer carries
+//	config.go, node.go, raft.go  starting and stopping a node
+//	raftlog.go                   rate limiting of raft's log messages
+//	bootstrap.go, restore.go     creating a cluster from empty nodes or a backup
+//	splitbrain.go                detecting that another cluster already exists
+//	leader.go, transfer.go       tracking, assuming and transferring leadership
+//	membership.go, promotion.go  adding, promoting and removing nodes
+//	level.go                     raising the feature level
+//	divergence.go                comparing state hashes
+//	storage.go, snapshots.go     disk space and snapshots, on top of internal/disk
+//	status.go, readiness.go      health
+//	calls.go                     RPC messages, carried by internal/peer
 //
-// # Promises
+// # Guarantees
 //
-// A [Node.Propose] that returns a result returns it after the command is on disk at a majority and
-// applied on the leader. If it returns [ErrUnknownOutcome], the command may have been applied or
-// may still be. After any other error it was not applied and never will be.
+// [Node.Propose] returns a result only after the command is durable on a quorum and applied on the
+// leader. After [ErrUnknownOutcome], the command may or may not take effect. After any other error, it
+// never will.
 //
-// A [Node.Read] of mode [Linearizable] sees every command that was acknowledged, and every state
-// that was served, anywhere before the call. This holds on every node, and when leaders were
-// deposed, paused or cut off.
+// A [Linearizable] read observes every write acknowledged, and every state served, before the call. This
+// holds on every node, even if leaders are deposed, paused or partitioned.
 //
-// A node that cannot continue safely stops, and [Node.Run] returns the reason. It never skips an
-// entry of the log that others apply.
+// A node that cannot continue safely stops, and [Node.Run] returns why. It never skips a log entry.
 package cluster

@@ -9,52 +9,47 @@ import (
 	"time"
 )
 
-// Errors of [Open], [Node.Run], [Node.Propose], [Node.Read] and the changes of the membership.
-// After all of them but [ErrUnknownOutcome] the request was not carried out and will not be, so
-// that it is safe to try again.
+// Errors returned by [Open] and the methods of [Node]. Except for [ErrUnknownOutcome], they guarantee
+// that the request had no effect and is safe to retry.
 var (
-	// ErrNoLeader says that no leader was found in the time that requests wait for one.
+	// ErrNoLeader means that no leader was found within [Timing.LeaderWait].
 	ErrNoLeader = errors.New("the cluster has no leader")
 
-	// ErrNotReady says that this node cannot serve the request now. The error that wraps it says
-	// why.
+	// ErrNotReady means that this node cannot serve the request now. It is wrapped with the reason.
 	ErrNotReady = errors.New("the node is not ready")
 
-	// ErrBusy says that too many commands are waiting already.
+	// ErrBusy means that the command queue is full.
 	ErrBusy = errors.New("too many commands are waiting")
 
-	// ErrStorageFull says that the disk is nearly full, and that the node takes no writes.
+	// ErrStorageFull means that the node rejects writes because its disk is nearly full.
 	ErrStorageFull = errors.New("the disk of the node is nearly full")
 
-	// ErrShuttingDown says that the node is stopping and takes no more requests.
+	// ErrShuttingDown means that the node is stopping.
 	ErrShuttingDown = errors.New("the node is shutting down")
 
-	// ErrMembership says that the membership of the cluster does not allow a change. The error that
-	// wraps it says why.
+	// ErrMembership means that the current membership rules out a change. It is wrapped with the reason.
 	ErrMembership = errors.New("the membership does not allow it")
 
-	// ErrNoNode says that the cluster has no node with this id.
+	// ErrNoNode means that no member has the given id.
 	ErrNoNode = errors.New("there is no such node")
 
-	// ErrDiverged says that the state of a node differs from that of the others at one index of the
-	// log. The node stops, and does not start again with its data directory.
+	// ErrDiverged means that the node's state differs from its peers' at the same log index. The node
+	// stops and refuses to restart on that data directory.
 	ErrDiverged = errors.New("the state of this node differs from that of the others")
 
-	// ErrUnknownOutcome says that a command was in flight when its deadline passed, its caller left
-	// or the connection to the leader broke. It may have been applied, or may still be.
+	// ErrUnknownOutcome means that a command was in flight when its context ended or the connection to
+	// the leader broke. It may or may not take effect.
 	ErrUnknownOutcome = errors.New("the outcome is unknown")
 )
 
-// errNotLeader says that a node refused a request because it does not lead. Another node may accept
-// it.
+// errNotLeader means that the request should be retried on the leader.
 var errNotLeader = errors.New("not the leader")
 
 func notReady(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrNotReady, fmt.Sprintf(format, args...))
 }
 
-// errUnreadyLeader says that the leader has not committed a command in its term yet, or has to
-// import a registry first.
+// errUnreadyLeader reports that the leader has yet to commit in its term or import the initial registry.
 func errUnreadyLeader() error { return notReady("the leader is not ready yet; its /readyz says why") }
 
 func unknown(err error) error { return fmt.Errorf("%w: %w", ErrUnknownOutcome, err) }
@@ -63,11 +58,10 @@ func endOf(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return errors.New("the deadline passed")
 	}
-	return errors.New("the caller left")
+	return errors.New("the request was canceled")
 }
 
-// errorCode is an error of this package as it is sent to another node. The numbers are part of the
-// format between nodes.
+// errorCode identifies an error in an RPC reply. The numbers are part of the wire format.
 type errorCode uint8
 
 const (
@@ -81,8 +75,7 @@ const (
 	codeNoNode
 )
 
-// errorCodes has the codes of the errors. An error that wraps several of them has the code of the
-// first.
+// errorCodes maps errors to codes. The first match wins.
 var errorCodes = []struct {
 	err  error
 	code errorCode
@@ -133,7 +126,7 @@ type retry struct{ end time.Time }
 
 func (n *Node) newRetry() retry { return retry{time.Now().Add(n.cfg.Timing.LeaderWait)} }
 
-// wait waits a moment before the next try. After the last try it returns the error for the caller.
+// wait sleeps before the next attempt, or returns the final error if time is up.
 func (r retry) wait(ctx context.Context, cause error) error {
 	left := time.Until(r.end)
 	if left <= 0 {
@@ -146,6 +139,6 @@ func (r retry) wait(ctx context.Context, cause error) error {
 	case <-time.After(min(5*time.Millisecond+rand.N(20*time.Millisecond), left)):
 		return nil
 	case <-ctx.Done():
-		return notReady("%v before a leader took the request: %v", endOf(ctx), cause)
+		return notReady("%v before a leader accepted the request: %v", endOf(ctx), cause)
 	}
 }

@@ -49,7 +49,7 @@ func (l *lives) act() error {
 	return nil
 }
 
-// TestEveryWriteFails lets the nth write fail, for every n, from the founding to a snapshot. The node
+// TestEveryWriteFails lets the nth write fail, for every n, from bootstrap to a snapshot. The node
 // stops and says why; if the write was of a snapshot, it continues. On a disk that works it starts
 // with all that was acknowledged.
 func TestEveryWriteFails(t *testing.T) {

@@ -132,7 +132,7 @@ func (s *faultInjector) nodes(rng *rand.Rand) {
 	}
 }
 
-// operate transfers leadership or, if there are nodes beside the founders, takes a node out or in.
+// operate transfers leadership or, if there are nodes besides the initial voters, takes a node out or in.
 func (s *faultInjector) operate(rng *rand.Rand) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 2*time.Second)
 	defer cancel()

@@ -12,18 +12,17 @@ import (
 	"github.com/tesd/tesd/internal/signing"
 )
 
-// Every node keeps track of who leads. The node that is elected makes itself ready here. How
-// followers send commands to the leader, and what it does with them, is in propose.go.
+// This file tracks the current leader and prepares a newly elected one to serve.
 
 // silentAfter is how long a node may fail to answer the leader before that is logged.
 const silentAfter = time.Second
 
-// leadership is what this node believes about who leads. It may be wrong.
+// leadership is this node's view of who the leader is. It may be stale.
 type leadership struct {
 	id      raft.ServerID // empty if no leader is known
 	address string
 
-	until context.Context // ends when this node hears of another leader, or of none
+	until context.Context // canceled when the leader changes
 	end   context.CancelFunc
 }
 
@@ -35,9 +34,8 @@ func newLeadership(address raft.ServerAddress, id raft.ServerID) *leadership {
 	return l
 }
 
-// watchLeader keeps the leadership up to date until ctx ends. While this node leads, it also logs when
-// another node stops answering, and when it answers again. Raft drops observations when the channel is
-// full. Then others are waiting in it, so that the leader is read again after the last change.
+// watchLeader tracks the leader until ctx is done and, on the leader, logs lost and regained contact.
+// Raft drops observations only when the channel is full, so a pending one always triggers a refresh.
 func (n *Node) watchLeader(ctx context.Context, c *consensus) {
 	events := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(events, false, func(o *raft.Observation) bool {
@@ -78,8 +76,7 @@ func (n *Node) watchLeader(ctx context.Context, c *consensus) {
 	}
 }
 
-// lead makes this node ready each time it becomes the leader. Raft sends true to the channel when
-// the node becomes the leader, and false when it stops leading.
+// lead prepares this node whenever raft reports on leads that it has become the leader.
 func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 	for {
 		logged := ""
@@ -102,9 +99,8 @@ func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 	}
 }
 
-// becomeReady commits a command in the leader's own term, so that reads can rely on the commit
-// index. It founds the cluster if that has not been done, and imports the registry that an empty
-// cluster starts with.
+// becomeReady commits a command in the leader's term, so that reads can rely on the commit index. In a
+// new cluster, it also commits the genesis and imports the initial registry.
 func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	term := c.raft.CurrentTerm()
 	if _, err := n.applyOwn(ctx, c, fsm.Lead{Node: n.cfg.NodeID, Term: term}); err != nil {
@@ -117,11 +113,11 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 		if result, err := n.applyOwn(ctx, c, n.genesis()); err != nil {
 			return err
 		} else if result.Refusal != nil {
-			return fmt.Errorf("founding the cluster: %w", result.Refusal)
+			return fmt.Errorf("bootstrapping the cluster: %w", result.Refusal)
 		}
 	}
 	if !n.state.view().Begun() {
-		n.raiseLevel(ctx, c) // a new cluster, also one from a backup, has all capabilities from the first request on
+		n.raiseLevel(ctx, c) // a new or restored cluster starts with all features
 	}
 	if err := n.createAdmin(ctx, c); err != nil {
 		return err
@@ -135,16 +131,15 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 		}
 	}
 	n.seedError.Store(nil)
-	// Only this node leads the term. If the term is still the same, all that was applied above is
-	// of this term.
+	// If the term is unchanged, everything above was committed in it.
 	if c.raft.CurrentTerm() != term {
-		return errors.New("the term changed meanwhile")
+		return errors.New("the term has changed")
 	}
 	c.reads.readyTerm.Store(term)
 	return nil
 }
 
-// applyOwn commits a command of the leader's own.
+// applyOwn commits a command on the leader's own behalf.
 func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Result, error) {
 	command := fsm.Command{Actor: "system", Op: op}
 	if _, ok := op.(fsm.Migrate); ok {
@@ -166,8 +161,7 @@ func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Resul
 	return results[0], nil
 }
 
-// genesis returns the command that founds the cluster, with a new cluster id and, if none is
-// configured, a new signing key.
+// genesis returns the first command of a cluster. It generates a signing key if none is configured.
 func (n *Node) genesis() fsm.Genesis {
 	g := fsm.Genesis{ClusterID: newClusterID(), RegistryID: n.cfg.RegistryID, HistoryKeep: n.cfg.HistoryKeep}
 	if len(n.ownKeys) > 0 {
@@ -179,8 +173,8 @@ func (n *Node) genesis() fsm.Genesis {
 	return g
 }
 
-// createAdmin closes a new cluster to callers without a token, if an administrator is configured. Both happen in one
-// log entry, so that no leader can die in between.
+// createAdmin creates the configured admin token of a new cluster and revokes anonymous access. Both
+// share one log entry, so a leader crash cannot separate them.
 func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
 	view := n.state.view()
 	if n.cfg.Admin == nil || view.AccessChanges() > 0 {
@@ -193,7 +187,7 @@ func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
 	}
 	admin, err := n.cfg.Admin()
 	if err != nil {
-		return fmt.Errorf("making the token of the administrator: %w", err)
+		return fmt.Errorf("generating the admin token: %w", err)
 	}
 	var commands [][]byte
 	for _, op := range []fsm.Op{fsm.AllowAccess{Grant: admin}, fsm.RevokeAccess{Name: fsm.Anonymous}} {
@@ -211,15 +205,14 @@ func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
 	}
 	for _, result := range results {
 		if result.Refusal != nil {
-			return fmt.Errorf("appointing the administrator: %w", result.Refusal)
+			return fmt.Errorf("creating the admin token: %w", result.Refusal)
 		}
 	}
 	n.log.Info("admin_appointed", "token", admin.Name)
 	return nil
 }
 
-// seed imports the registry that the cluster starts with, if one is configured and the default
-// registry is still at revision 0.
+// seed imports the initial registry, if one is configured and the default registry is at revision 0.
 func (n *Node) seed(ctx context.Context, c *consensus) error {
 	r, ok := n.state.view().Registry(n.cfg.RegistryID)
 	if n.cfg.Seed == nil || !ok || r.Revision() > 0 {
@@ -227,14 +220,14 @@ func (n *Node) seed(ctx context.Context, c *consensus) error {
 	}
 	migrate, err := n.cfg.Seed()
 	if err != nil {
-		return fmt.Errorf("reading the registry to start with: %w", err)
+		return fmt.Errorf("reading the initial registry: %w", err)
 	}
 	result, err := n.applyOwn(ctx, c, migrate)
 	if err != nil {
 		return err
 	}
 	if result.Refusal != nil {
-		return fmt.Errorf("importing the registry to start with: %w", result.Refusal)
+		return fmt.Errorf("importing the initial registry: %w", result.Refusal)
 	}
 	n.log.Info("migration_complete", "source", migrate.Source, "target", n.cfg.RegistryID, "entitiesMigrated", len(migrate.Entities))
 	return nil

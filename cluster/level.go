@@ -10,13 +10,11 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// The replicated state has a level, see [fsm.MaxLevel]. The leader raises it when all members support more.
-// It asks them while the membership cannot change, and adds no node that is too old for the level. If an
-// older build gets past these checks, because somebody downgrades a node at the wrong moment, it stops at the
-// first command that it cannot read. So it never has another state than the others.
+// The leader raises the feature level (see [fsm.MaxLevel]) once all members support it. It polls them
+// with the membership locked, and never adds a node that is too old. A build that slips past these
+// checks, such as by an ill-timed downgrade, stops at the first unknown command instead of diverging.
 
-// supportedLevel returns the level that the build of a member supports. A member that does not respond
-// counts as the first release.
+// supportedLevel returns a member's highest feature level, or 1 if it is unreachable.
 func supportedLevel(m Member) uint64 {
 	if m.Status == nil {
 		return 1
@@ -58,8 +56,7 @@ func (n *Node) raiseLevel(ctx context.Context, c *consensus) {
 	}
 }
 
-// awaitLevel returns when the state has the level that a command needs. If it cannot rise yet, the error is
-// [ErrNotReady] and names the members that must be upgraded first.
+// awaitLevel waits for a feature level. It returns [ErrNotReady], naming any members that block it.
 func (n *Node) awaitLevel(ctx context.Context, level uint64) error {
 	var missing []string
 	for _, m := range n.Members(ctx) {
@@ -77,12 +74,12 @@ func (n *Node) awaitLevel(ctx context.Context, level uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.LeaderWait)
 	defer cancel()
 	if _, err := n.state.wait(ctx, func(v fsm.View) bool { return v.Level() >= level }); err != nil {
-		return notReady("the cluster is about to switch to the new release; try again")
+		return notReady("the cluster is raising its feature level; try again")
 	}
 	return nil
 }
 
-// checkLevel refuses to add a node whose build is too old for the level of the state.
+// checkLevel rejects a node that is too old for the cluster's feature level.
 func (m *membership) checkLevel(ctx context.Context, s raft.Server) error {
 	n := m.n
 	if s.ID == m.c.self {

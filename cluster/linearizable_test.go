@@ -109,7 +109,7 @@ func TestLinearizable(t *testing.T) {
 	shapes := []struct {
 		name   string
 		voters int
-		others int // nodes beside the founders; with some, the membership changes
+		others int // nodes besides the initial voters; with some, the membership changes
 	}{{"3 nodes", 3, 0}, {"5 nodes", 5, 0}, {"3 nodes and one more", 3, 1}}
 	for i := range *histories {
 		seed := *firstHistory + uint64(i)

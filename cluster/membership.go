@@ -18,14 +18,13 @@ import (
 
 // The leader changes the membership, one node at a time:
 //
-//   - A new node begins as a non-voter. The leader makes it a voter when it and every voter have
-//     caught up: see promotion.
-//   - A node that lost its disk returns as another raft server. The old server is removed first,
-//     and only if it does not respond any more.
-//   - No removal leaves a cluster without a voter, or without a majority that responds.
+//   - A new node is a non-voter until it and all voters have caught up; see promotion.
+//   - A node that lost its disk returns as a new raft server. The old server is removed first,
+//     and only if it no longer responds.
+//   - A removal must leave a reachable quorum.
 //   - A leader transfers leadership before it is removed.
 
-// changeKind is a kind of change. The numbers are part of the format between nodes.
+// changeKind identifies a membership change. The numbers are part of the wire format.
 type changeKind uint8
 
 const (
@@ -37,29 +36,25 @@ const (
 // changeTimeout bounds a change at the leader.
 const changeTimeout = 10 * time.Second
 
-// AddNode makes the node whose raft port is at address a non-voting member. It becomes a voter by
-// itself once it has caught up. The node must run and know some of the peers. If a member with the
-// same id has lost its disk, replace says to take its place. If the node is a member already, its
-// address changes. AddNode may be called on any node. The errors are those of this package,
-// [ErrMembership] among them.
+// AddNode adds the running node at the given raft address as a non-voter, to be promoted once it has
+// caught up. With replace, it replaces a member of the same id that lost its disk. For an existing
+// member, it updates the address. It may be called on any node; conflicts return [ErrMembership].
 func (n *Node) AddNode(ctx context.Context, id, address string, replace bool) error {
 	return n.change(ctx, changeCall{Kind: addNode, NodeID: id, Address: address, Replace: replace})
 }
 
-// RemoveNode removes a node from the cluster. It may be called on any node. It returns [ErrNoNode]
-// if no member has this id, and [ErrMembership] if the remaining members could not go on.
+// RemoveNode removes a member. It may be called on any node. It returns [ErrNoNode] for an unknown id,
+// and [ErrMembership] if the remaining members would have no quorum.
 func (n *Node) RemoveNode(ctx context.Context, id string) error {
 	return n.change(ctx, changeCall{Kind: removeNode, NodeID: id})
 }
 
-// TransferLeadership transfers leadership to a voter, or to the most advanced other one if id is
-// empty.
+// TransferLeadership transfers leadership to a voter, or to the most up-to-date one if id is empty.
 func (n *Node) TransferLeadership(ctx context.Context, id string) error {
 	return n.change(ctx, changeCall{Kind: transferLeadership, NodeID: id})
 }
 
-// change has the leader change the membership. While there is no leader it tries again for a
-// moment.
+// change submits a membership change to the leader, retrying briefly while there is none.
 func (n *Node) change(ctx context.Context, ch changeCall) error {
 	ch.Caller = OriginOf(ctx).Caller
 	retry := n.newRetry()
@@ -100,8 +95,8 @@ func (n *Node) tryChange(ctx context.Context, ch changeCall) error {
 	return nil
 }
 
-// awaitChange waits until a change that the leader has made has reached this node, so that the
-// caller sees it here. A node that was removed may never hear of it, so the wait is short.
+// awaitChange waits until a committed change is visible on this node. The wait is short, because a
+// removed node may never receive it.
 func (n *Node) awaitChange(ctx context.Context, c *consensus, ch changeCall) {
 	if ch.Kind == transferLeadership {
 		return
@@ -133,8 +128,8 @@ func (n *Node) changeForwarded(from string, call changeCall) changeReply {
 	return changeReply{}
 }
 
-// acceptsFrom reports whether the leader carries out what a node forwards. A node that was removed still has its certificate.
-// Without TLS, nobody knows who calls.
+// acceptsFrom reports whether to accept requests forwarded by a node; a removed node still has a valid
+// certificate. Without TLS, the caller is unknown.
 func (c *consensus) acceptsFrom(from string) bool {
 	return from == "" || slices.ContainsFunc(c.servers(), func(s raft.Server) bool { return nodeIDOf(s.ID) == from })
 }
@@ -142,7 +137,7 @@ func (c *consensus) acceptsFrom(from string) bool {
 // changeHere changes the membership at the leader.
 func (n *Node) changeHere(ctx context.Context, ch changeCall) error {
 	if !n.changing.TryLock() {
-		return notReady("another change of the membership is under way")
+		return notReady("another membership change is in progress")
 	}
 	defer n.changing.Unlock()
 	c := n.started()
@@ -161,11 +156,11 @@ func (n *Node) changeHere(ctx context.Context, ch changeCall) error {
 	case transferLeadership:
 		return m.transfer(ctx, ch.NodeID)
 	}
-	return membershipError("this node does not know such a change")
+	return membershipError("unknown kind of membership change")
 }
 
-// checkAdmin refuses callers who may not change the membership. The node that they asked may not have heard yet that
-// they lost the right. A command of the leader's own brings its state up to date.
+// checkAdmin authorizes the caller again, because the forwarding node may have missed a revocation. It
+// commits a no-op first to bring the leader's state up to date.
 func (n *Node) checkAdmin(ctx context.Context, c *consensus, who fsm.Caller) error {
 	if who == (fsm.Caller{}) {
 		return nil
@@ -198,8 +193,7 @@ func (n *Node) membership(c *consensus) *membership {
 	return &membership{n, c, term, index, c.servers()}
 }
 
-// checkTerm returns an error if this node has stopped leading the term. Another leader may have
-// changed the membership.
+// checkTerm fails if this node has lost leadership, in which case m may be stale.
 func (m *membership) checkTerm() error {
 	if m.c.raft.State() != raft.Leader || m.c.raft.CurrentTerm() != m.term {
 		return errNotLeader
@@ -207,7 +201,7 @@ func (m *membership) checkTerm() error {
 	return nil
 }
 
-// commit has raft change the configuration that m has, and no other one.
+// commit changes the configuration, provided that it still matches m.
 func (m *membership) commit(ctx context.Context, request func(base uint64) raft.IndexFuture) error {
 	if err := m.checkTerm(); err != nil {
 		return err
@@ -219,7 +213,7 @@ func (m *membership) commit(ctx context.Context, request func(base uint64) raft.
 	})
 	if err == nil {
 		m.index = future.Index()
-	} else if strings.Contains(err.Error(), "configuration changed since") { // raft has no value for this error
+	} else if strings.Contains(err.Error(), "configuration changed since") { // raft has no sentinel for this error
 		return notReady("the membership has just changed")
 	}
 	return err
@@ -264,7 +258,7 @@ func (m *membership) add(ctx context.Context, ch changeCall) error {
 	switch old := m.find(ch.NodeID); {
 	case old == nil:
 	case old.ID == server.ID && ch.Replace:
-		return membershipError("node %s still answers with the data directory that it is a member with; there is nothing to replace", ch.NodeID)
+		return membershipError("node %s still answers with its original data directory; there is nothing to replace", ch.NodeID)
 	case old.ID == server.ID && old.Address == server.Address:
 		return nil
 	case old.ID == server.ID: // it has moved
@@ -286,7 +280,7 @@ func (m *membership) add(ctx context.Context, ch changeCall) error {
 	return err
 }
 
-// newServer asks the node that is to be added who it is, and returns its raft server.
+// newServer verifies the identity of the node to be added, and returns its raft server.
 func (m *membership) newServer(ctx context.Context, ch changeCall) (raft.Server, error) {
 	r, err := m.n.probe(ctx, peer.Node{ID: ch.NodeID, Address: ch.Address}, probeCall{})
 	switch {
@@ -308,16 +302,16 @@ func (m *membership) newServer(ctx context.Context, ch changeCall) (raft.Server,
 	return server, nil
 }
 
-// probeError says why a probe failed. If another program responds, the details help nobody.
+// probeError describes a failed probe, omitting the decoding errors caused by an unrelated server.
 func probeError(err error) string {
 	_, broken := errors.AsType[net.Error](err)
 	if broken || errors.Is(err, peer.ErrNotSent) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return err.Error()
 	}
-	return "what is there does not speak the protocol of tesd's raft port"
+	return "the server there does not speak tesd's raft protocol"
 }
 
-// responds reports whether a server still runs with the data directory that it is a member with.
+// responds reports whether this incarnation of a server is still running.
 func (m *membership) responds(ctx context.Context, s *raft.Server) bool {
 	r, err := m.n.probe(ctx, nodeAt(s.ID, s.Address), probeCall{})
 	return err == nil && r.Self.serverID() == s.ID
@@ -369,10 +363,9 @@ func (m *membership) removeServer(ctx context.Context, s *raft.Server) error {
 	return err
 }
 
-// checkMembership finds out whether this node has been removed. Its log says so, unless the node
-// was cut off before that entry reached it. Then the members that know a leader say so. The log of
-// a node that was added begins with configurations from before its time, so a node can only be
-// removed after it was a member.
+// checkMembership detects that this node was removed: from its log or, if it was partitioned before that
+// entry arrived, from members that know a leader. A new node replays configurations that predate it, so
+// it counts as removed only after it has been a member.
 func (n *Node) checkMembership(ctx context.Context, c *consensus) error {
 	member := isMember(c.servers(), c.self)
 	if id, _ := n.bootstrap.state(); !id.wasMember() {

@@ -7,13 +7,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics is what a node measures. What can be read at any time is in [Status] instead.
+// metrics holds the node's instruments. Values that can be sampled on demand are in [Status].
 type metrics struct {
 	free, required prometheus.Gauge // see checkSpace
 	stateAge       prometheus.Gauge // see watchLag
 
-	// The steps of a log entry, in their order. An entry can hold many commands, so this costs next
-	// to nothing for each of them.
+	// The stages of a log entry, in order. They are observed per entry, not per command.
 	steps                           *prometheus.HistogramVec
 	queue, disk, replication, apply prometheus.Observer
 	lastDisk, lastApply             atomic.Int64 // how long the last entry took there
@@ -25,11 +24,11 @@ func newMetrics() *metrics {
 	}
 	m := &metrics{
 		free:     gauge("disk_free_bytes", "Free space for the data directory."),
-		required: gauge("disk_required_bytes", "With less free space than this, the node takes no writes."),
-		stateAge: gauge("state_age_seconds", "Time since this node last had everything that was committed; near 0 while it keeps up."),
+		required: gauge("disk_required_bytes", "Free space below which the node rejects writes."),
+		stateAge: gauge("state_age_seconds", "Time since this node was last fully caught up."),
 		steps: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "tesd_write_step_duration_seconds",
-			Help:    "Time that log entries took, by step: queue and replication on the leader, disk and apply on every node.",
+			Help:    "Latency of log entries by step: queue and replication on the leader, disk and apply on every node.",
 			Buckets: []float64{.00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, []string{"step"}),
 	}
@@ -38,26 +37,26 @@ func newMetrics() *metrics {
 	return m
 }
 
-// Metrics returns what this node measures, for Prometheus.
+// Metrics returns the node's Prometheus collectors.
 func (n *Node) Metrics() []prometheus.Collector {
 	m := n.metrics
 	return []prometheus.Collector{m.free, m.required, m.stateAge, m.steps}
 }
 
-// written notes how long a write to the disk of this node took.
+// written records the latency of a disk write.
 func (m *metrics) written(took time.Duration) {
 	m.disk.Observe(took.Seconds())
 	m.lastDisk.Store(int64(took))
 }
 
-// applied notes how long this node took to apply entries.
+// applied records the time taken to apply entries.
 func (m *metrics) applied(took time.Duration) {
 	m.apply.Observe(took.Seconds())
 	m.lastApply.Store(int64(took))
 }
 
-// committed notes how long an entry took on the leader, from the end of the queue until it was applied. The
-// leader handles one entry at a time, so what its disk and its state machine did not take is replication.
+// committed records the time from dequeuing an entry to applying it on the leader. Only one entry is in
+// flight, so the time not spent on the disk or in the state machine is replication.
 func (m *metrics) committed(queued, took time.Duration) {
 	m.queue.Observe(queued.Seconds())
 	m.replication.Observe(max(0, took-time.Duration(m.lastDisk.Load()+m.lastApply.Load())).Seconds())

@@ -16,9 +16,8 @@ import (
 	"github.com/tesd/tesd/internal/signing"
 )
 
-// Node is one member of the cluster. Its methods may be called concurrently, from [Open] on until
-// after [Node.Run] has returned. They fail with [ErrNotReady] or [ErrShuttingDown] while the node
-// does not run.
+// Node is a member of a cluster. Its methods are safe for concurrent use. While it is not running, they
+// return [ErrNotReady] or [ErrShuttingDown].
 type Node struct {
 	cfg         Config
 	log         hclog.Logger
@@ -40,24 +39,24 @@ type Node struct {
 	failed context.Context // ends when the node must stop; its cause is the reason
 	fail   context.CancelCauseFunc
 
-	// What the node has found out about itself. See Ready and Status.
-	draining        atomic.Bool                // it takes no more reads
+	// Health, as reported by Ready and Status.
+	draining        atomic.Bool                // it rejects new reads
 	heard           atomic.Bool                // it has completed a read index round since its start
-	removed         atomic.Bool                // it is no member any more, as far as it knows
+	removed         atomic.Bool                // it was removed from the cluster
 	full            atomic.Bool                // its disk is nearly full
 	compared        atomic.Pointer[Comparison] // never nil
-	diverged        atomic.Bool                // it has another state than the others, and stops
+	diverged        atomic.Bool                // its state differs from its peers'
 	snapshotsFailed atomic.Uint64              // since its start
 	unwritten       atomic.Pointer[unwritten]  // the last snapshot that it received; nil if it was written
-	seedError       atomic.Pointer[error]      // why it could not import the registry to start with; see seedProblem
+	seedError       atomic.Pointer[error]      // why importing the initial registry failed; see seedProblem
 
 	behind   atomic.Pointer[string] // why it cannot keep up with the leader, or ""; see watchLag; never nil
 	silent   sync.Map               // when other nodes did not respond, by raft.ServerID; see askStatus
-	differed sync.Map               // whether other nodes had another state when they last asked, by raft.ServerID
+	differed sync.Map               // whether each peer differed in its last check, by raft.ServerID
 	changing sync.Mutex             // held by the leader while it changes the membership
 }
 
-// consensus is raft and what exists only together with it.
+// consensus holds raft and the components that share its lifetime.
 type consensus struct {
 	raft            *raft.Raft
 	self            raft.ServerID // this node
@@ -70,14 +69,13 @@ type consensus struct {
 // servers returns the members in the latest configuration.
 func (c *consensus) servers() []raft.Server { return c.raft.GetConfiguration().Configuration().Servers }
 
-// started returns the consensus, or nil while this node is no member yet.
+// started returns the consensus, or nil until this node is a member.
 func (n *Node) started() *consensus { return n.consensus.Load() }
 
-// Open makes a node. It listens on the raft port but starts nothing. On success the node owns the
-// storage, and Run closes it.
+// Open creates a node and binds its raft port. On success the node owns the storage, which Run closes.
 func Open(cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("configuration of the node: %w", err)
+		return nil, fmt.Errorf("invalid node configuration: %w", err)
 	}
 	cfg.setDefaults()
 	d, err := disk.New((*disk.Storage)(cfg.Storage))
@@ -119,9 +117,8 @@ func Open(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// Run founds or joins the cluster and serves until ctx ends. Then it transfers leadership, stops,
-// and closes the storage. It returns nil after such a graceful stop, and otherwise the reason why
-// the node had to stop. It is called once.
+// Run bootstraps or joins the cluster and serves until ctx is done. It then transfers leadership, closes
+// the storage and returns nil. An error means that the node failed. Run must be called only once.
 func (n *Node) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -150,8 +147,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(err, ended)
 }
 
-// waitForDisk waits until a function returns that may hang with the disk. Once the disk has failed,
-// it waits only for a moment: what hangs then ends with the process.
+// waitForDisk runs f, which may hang on the disk. After a disk failure, it abandons f at a timeout.
 func (n *Node) waitForDisk(f func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- f() }()
@@ -168,8 +164,8 @@ func (n *Node) waitForDisk(f func() error) error {
 	}
 }
 
-// serve founds or joins the cluster, starts raft and everything that needs it, and stops raft when
-// ctx ends or the node must stop. What it starts in the group ends with the life of the node.
+// serve bootstraps or joins the cluster and runs raft until ctx is done or the node fails. The goroutines
+// that it adds to group exit with n.life.
 func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	joining, stop := context.WithCancel(ctx)
 	defer stop()
@@ -180,10 +176,10 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	} else if ctx.Err() != nil {
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("founding the cluster: %w", err)
+		return fmt.Errorf("bootstrapping the cluster: %w", err)
 	}
 
-	leads := make(chan bool, 16) // raft waits when it is full
+	leads := make(chan bool, 16) // raft blocks when it is full
 	var c *consensus
 	if err := n.waitForDisk(func() (err error) { c, err = n.startRaft(voters, leads); return err }); err != nil {
 		return err
@@ -211,8 +207,8 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	return errors.Join(err, n.stopRaft(c))
 }
 
-// housekeeping does every half second what is due, until ctx ends. An error stops the node. Snapshots
-// are taken in the group, because they may hang with the disk.
+// housekeeping runs periodic tasks until ctx is done. An error stops the node. Snapshots run in group,
+// because they may hang on the disk.
 func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitGroup) error {
 	var promotion promotion
 	snapshots := snapshotTaker{node: n, consensus: c, group: group}
@@ -244,12 +240,11 @@ func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitG
 	return nil
 }
 
-// checkSettings warns of settings that have no effect, because they were fixed when the cluster was
-// founded.
-func (n *Node) checkSettings(founded fsm.Genesis) {
-	if n.cfg.HistoryKeep != founded.HistoryKeep {
-		n.log.Warn("the cluster was founded with another setting, which holds", "setting", "history-keep",
-			"founded", founded.HistoryKeep, "configured", n.cfg.HistoryKeep)
+// checkSettings warns about settings that are ignored because they were fixed at bootstrap.
+func (n *Node) checkSettings(genesis fsm.Genesis) {
+	if n.cfg.HistoryKeep != genesis.HistoryKeep {
+		n.log.Warn("ignoring a setting that was fixed at bootstrap", "setting", "history-keep",
+			"founded", genesis.HistoryKeep, "configured", n.cfg.HistoryKeep)
 	}
 }
 

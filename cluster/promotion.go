@@ -7,19 +7,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// promotionTicks is how many times in a row, half a second apart, a non-voter must have caught up
-// before it becomes a voter. A voter that falls behind again at once would only weaken the
-// majority.
+// promotionTicks is the number of consecutive ticks for which a non-voter must be caught up. A voter that
+// immediately falls behind would weaken the quorum.
 const promotionTicks = 3
 
-// promotion makes non-voters voters.
+// promotion promotes non-voters.
 type promotion struct {
 	ticks  map[raft.ServerID]int // how many times in a row each non-voter had caught up
 	logged string                // the last reason why a node was not promoted
 }
 
-// tick promotes a non-voter that has caught up for long enough, if this node leads. It is called
-// every half second.
+// tick, on the leader, promotes a non-voter that has been caught up for long enough.
 func (p *promotion) tick(ctx context.Context, n *Node, c *consensus) {
 	if c.raft.State() != raft.Leader || !n.changing.TryLock() {
 		p.ticks = nil
@@ -51,9 +49,8 @@ func (p *promotion) tick(ctx context.Context, n *Node, c *consensus) {
 	p.ticks = ticks
 }
 
-// notPromotable says why a non-voter must not become a voter now; "" if it may. It and all voters
-// must have caught up: a voter that has not heard of the promotion would not vote for the new
-// voter.
+// notPromotable returns why a non-voter cannot be promoted yet, or "". All voters must be caught up too:
+// one that misses the promotion would not vote for the new voter.
 func (n *Node) notPromotable(members []Member, id string, commit uint64) string {
 	clusterID := n.state.view().Cluster().ClusterID
 	for _, m := range members {

@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// This file is the path of a command, in the order in which it runs:
+// This file implements the write path, in order:
 //
 //	Propose           queues the command and waits for its result
 //	run               takes queued commands as one batch
@@ -26,8 +26,7 @@ import (
 // Raft then calls stateMachine.ApplyBatch on every node. The leader's results go back the same way.
 
 const (
-	// A log entry holds everything that is queued, up to these limits. While one entry is written
-	// the next one fills. A command that is larger gets an entry of its own.
+	// Limits of a log entry. The next one fills while one is written. An oversized command goes alone.
 	entryCommands = 1024
 	entryBytes    = 256 << 10
 	entryReach    = 200_000 // entities that the commands may change: all results are in memory together
@@ -35,26 +34,24 @@ const (
 	queueCommands = 8192
 	queueBytes    = 256 << 20
 
-	// A follower may have several batches in flight: if it waited for each response, its commands
-	// would miss every other entry of the leader. Four followers together send at most half of what
-	// the leader can queue.
+	// A follower pipelines batches; otherwise its commands would miss every other entry. Four followers
+	// together fill at most half of the leader's queue.
 	forwardBatches  = 8
 	forwardCommands = entryCommands / forwardBatches // in one batch
 
 	forwardGrace = 200 * time.Millisecond // for the response of a leader that was deposed
 
-	// enqueueTimeout bounds how long raft may take to accept an entry. After it the entry is
-	// certainly not in the log.
+	// enqueueTimeout bounds the wait for raft to accept an entry. On timeout, it is not in the log.
 	enqueueTimeout = 5 * time.Second
 )
 
 // Origin describes the request on whose behalf a method of [Node] is called.
 type Origin struct {
-	// RequestID names the request in the log messages of the leader.
+	// RequestID identifies the request in the leader's log messages.
 	RequestID string
-	// Caller must be an administrator to change the membership. It is zero for what the program does by itself.
+	// Caller must be an admin to change the membership. It is zero for internal requests.
 	Caller fsm.Caller
-	// Gone is closed when the caller has left.
+	// Gone is closed when the caller has disconnected.
 	//
 	// Deprecated: cancel the context instead.
 	Gone <-chan struct{}
@@ -62,7 +59,7 @@ type Origin struct {
 
 type originKey struct{}
 
-// WithOrigin returns a context with an origin, for [Node.Propose] and changes of the membership.
+// WithOrigin returns a context that carries an origin for [Node.Propose] and membership changes.
 func WithOrigin(ctx context.Context, o Origin) context.Context {
 	return context.WithValue(ctx, originKey{}, o)
 }
@@ -73,12 +70,10 @@ func OriginOf(ctx context.Context) Origin {
 	return o
 }
 
-// Propose has the cluster carry out a command and returns the result, which may be a refusal. It
-// may be called on any node and concurrently.
+// Propose replicates a command and returns its result, which may be a refusal. It works on any node.
 //
-// If a command was certainly not applied, Propose tries again for as long as requests wait for a
-// leader. If ctx ends while the command is queued, the command is withdrawn and the error is
-// [ErrNotReady]. If ctx ends later, the error is [ErrUnknownOutcome].
+// Propose retries for up to [Timing.LeaderWait] while the command is known not to be applied. If ctx ends
+// while the command is still queued, it returns [ErrNotReady]; after that, [ErrUnknownOutcome].
 func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 	origin := OriginOf(ctx)
 	if origin.Gone != nil {
@@ -119,8 +114,7 @@ func cancelWhenGone(ctx context.Context, cancel func(), gone <-chan struct{}) {
 	}
 }
 
-// mayRetry reports whether a command that was not applied may soon succeed, here or at another
-// leader.
+// mayRetry reports whether a command that was not applied is worth retrying.
 func (n *Node) mayRetry(err error) bool {
 	leaderIsFull := errors.Is(err, ErrStorageFull) && !n.full.Load()
 	return errors.Is(err, errNotLeader) || errors.Is(err, ErrNotReady) || leaderIsFull
@@ -179,7 +173,7 @@ func failAll(batch []*proposal, err error) {
 	}
 }
 
-// proposer holds the queue of commands of a node, and empties it.
+// proposer owns and drains the node's command queue.
 type proposer struct {
 	node    *Node
 	wake    chan struct{} // holds a token when run should look at the queue
@@ -228,7 +222,7 @@ func (q *proposer) wakeUp() {
 	}
 }
 
-// take removes a batch from the queue: what fits into one entry, and at most so many commands.
+// take dequeues a batch that fits into one entry, up to the given number of commands.
 func (q *proposer) take(commands int) []*proposal {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -282,8 +276,7 @@ func (q *proposer) close() {
 	}
 }
 
-// sendToLeader sends a batch to the leader as soon as fewer than forwardBatches are in flight. It
-// does not wait for the response.
+// sendToLeader forwards a batch asynchronously, once fewer than forwardBatches are in flight.
 func (q *proposer) sendToLeader(ctx context.Context, c *consensus, forwards *sync.WaitGroup) {
 	select {
 	case q.sending <- struct{}{}:
@@ -306,9 +299,8 @@ func (q *proposer) sendToLeader(ctx context.Context, c *consensus, forwards *syn
 	})
 }
 
-// forward sends a batch to the leader and waits for the results, for as long as the leader leads and
-// the connection holds: a large command may take minutes. If the leader changes meanwhile, the outcome
-// of the batch is unknown.
+// forward sends a batch to the leader and waits for the results. There is no timeout, because a large
+// command may take minutes. If the leader changes or the connection breaks, the outcome is unknown.
 func (q *proposer) forward(ctx context.Context, c *consensus, batch []*proposal) {
 	leader := c.leader.Load()
 	request := proposeCall{To: leader.id, From: q.node.cfg.NodeID}
@@ -343,11 +335,11 @@ func (q *proposer) forward(ctx context.Context, c *consensus, batch []*proposal)
 	case err != nil && ctx.Err() != nil:
 		failAll(own, unknown(errors.New("this node stopped before it had the result")))
 	case errors.Is(err, context.Canceled):
-		failAll(own, unknown(errors.New("the leader that had the command does not lead any more")))
+		failAll(own, unknown(errors.New("the leader changed while the command was in flight")))
 	case err != nil:
 		failAll(own, unknown(fmt.Errorf("the connection to the leader broke: %w", err)))
 	case len(reply.Outcomes) != len(own):
-		failAll(own, unknown(errors.New("the leader sent a wrong number of results")))
+		failAll(own, unknown(errors.New("the leader sent the wrong number of results")))
 	default:
 		for i, p := range own {
 			p.finish(reply.Outcomes[i].open())
@@ -384,7 +376,7 @@ func (n *Node) proposeForwarded(from string, call proposeCall) []forwardedOutcom
 	return outcomes
 }
 
-// proposeEntry makes one log entry of what is queued, and waits until the entry is applied here.
+// proposeEntry commits the queued commands as one log entry and waits until it is applied locally.
 func (q *proposer) proposeEntry(ctx context.Context, c *consensus) {
 	q.waitForCommands(ctx)
 	if ctx.Err() != nil || c.raft.State() != raft.Leader {
@@ -406,7 +398,7 @@ func (q *proposer) proposeEntry(ctx context.Context, c *consensus) {
 	began := time.Now()
 	results, err := q.node.commitEntry(ctx, c.raft, commands)
 	if err == nil && len(results) != len(batch) {
-		err = unknown(errors.New("the state machine returned a wrong number of results"))
+		err = unknown(errors.New("the state machine returned the wrong number of results"))
 	}
 	if err != nil {
 		failAll(batch, err)
@@ -422,7 +414,7 @@ func (q *proposer) proposeEntry(ctx context.Context, c *consensus) {
 	}
 }
 
-// commitEntry has raft commit one log entry, and returns the results of its commands.
+// commitEntry commits one log entry and returns the results of its commands.
 func (n *Node) commitEntry(ctx context.Context, r *raft.Raft, commands [][]byte) ([]fsm.Result, error) {
 	stamp := max(n.cfg.Clock().UnixMilli(), n.state.view().Stamp())
 	entry, err := fsm.JoinEntry(stamp, commands)
@@ -438,7 +430,7 @@ func (n *Node) commitEntry(ctx context.Context, r *raft.Raft, commands [][]byte)
 	}
 	results, ok := future.Response().([]fsm.Result)
 	if !ok {
-		return nil, unknown(errors.New("this node cannot read the log and stops"))
+		return nil, unknown(errors.New("this node cannot read the log and is stopping"))
 	}
 	return results, nil
 }

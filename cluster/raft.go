@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// followerRetry is how long a leader tries to reach a follower that is down, before it leaves
-	// the retries to the library.
+	// followerRetry is how long a leader polls a dead follower before falling back to raft's backoff.
 	followerRetry = time.Minute
 
 	cachedEntries = 128 // of the log, in memory; they hold many commands
@@ -36,16 +35,15 @@ func (n *Node) raftConfig(id raft.ServerID, leads chan<- bool) *raft.Config {
 	cfg.ShutdownOnRemove = false        // a removed node stays up and says so
 	cfg.NoSnapshotRestoreOnStart = true // loadState has done it
 	cfg.NoLegacyTelemetry = true
-	// The node takes snapshots itself, by size. A number of entries says little when an entry holds
-	// one command or a thousand.
+	// The node triggers snapshots by size, because an entry may hold one command or a thousand.
 	cfg.SnapshotThreshold = math.MaxUint64
 	cfg.SnapshotInterval = time.Hour
 	cfg.TrailingLogs = n.cfg.TrailingLogs
 	return cfg
 }
 
-// startRaft loads the state from the disk and starts raft. A founder with an empty log begins it
-// with the founders. A node that was added gets its log from the others.
+// startRaft loads the state and starts raft. An initial voter with an empty log writes the first
+// configuration; an added node receives its log from the leader.
 func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, error) {
 	if err := n.loadState(); err != nil {
 		return nil, err
@@ -63,7 +61,7 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 	var r *raft.Raft
 	err = errors.New("raft did not start")
 	done := make(chan struct{})
-	go func() { // ends in the middle if the disk fails
+	go func() { // calls runtime.Goexit if the disk fails
 		defer close(done)
 		if len(voters) > 0 {
 			if err = n.disk.Bootstrap(configuration(voters)); err != nil {
@@ -93,30 +91,27 @@ func (n *Node) loadState() error {
 		return err
 	}
 	if s.Damage != nil {
-		n.log.Warn("a snapshot is damaged; the node came back from what was before it, and the log", "faults", s.Damage, "index", s.Snapshot)
+		n.log.Warn("a snapshot is damaged; recovered from an earlier state and the log", "faults", s.Damage, "index", s.Snapshot)
 	}
 	if s.Snapshot > 0 {
 		n.state.become(s.Machine, s.Size)
 	}
-	n.log.Info("the data directory was read", "snapshot", s.Snapshot, "snapshotBytes", s.Size, "lastEntry", s.Last, "duration", time.Since(began).Milliseconds())
+	n.log.Info("loaded the data directory", "snapshot", s.Snapshot, "snapshotBytes", s.Size, "lastEntry", s.Last, "duration", time.Since(began).Milliseconds())
 	return nil
 }
 
-// futures counts unresolved raft futures: entries, changes of the membership, and transfers of
-// leadership.
+// futures tracks unresolved raft futures: entries, membership changes and leadership transfers.
 //
-// When raft shuts down, hashicorp/raft v1.7.3 never resolves entries that wait for the state
-// machine, nor requests that its main goroutine has not received. Whoever waits for one would wait
-// forever. So the node shuts raft down only when all futures are resolved, or when that has taken
-// too long. Then all waits end.
+// At shutdown, hashicorp/raft v1.7.3 never resolves futures that are queued for the state machine or the
+// main goroutine. So the node drains them first, and abandons any that remain after a timeout.
 type futures struct {
 	mu         sync.Mutex
 	closed     bool
 	unresolved sync.WaitGroup
-	abandoned  chan struct{} // closed when nobody waits any more
+	abandoned  chan struct{} // closed to release all waiters
 }
 
-// add counts one more. It returns false after close.
+// add registers a future. It returns false after close.
 func (f *futures) add() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -126,9 +121,8 @@ func (f *futures) add() bool {
 	return !f.closed
 }
 
-// endWait makes the wait for a future end, with raft.ErrRaftShutdown, when futures are abandoned.
-// The library's futures have a channel for this, but it is a field of an unexported type, and the
-// library sets it in some futures only.
+// endWait makes a future return raft.ErrRaftShutdown once futures are abandoned. Raft's futures have a
+// channel for this, but their type is unexported and raft sets it only for some of them.
 func (f *futures) endWait(future raft.Future) {
 	v := reflect.ValueOf(future)
 	if v.Kind() != reflect.Pointer {
@@ -139,8 +133,7 @@ func (f *futures) endWait(future raft.Future) {
 	}
 }
 
-// close refuses new futures and waits until all are resolved, or until the limit is over. It is
-// called once.
+// close rejects new futures and waits up to limit for the rest. It must be called only once.
 func (f *futures) close(limit time.Duration) {
 	f.mu.Lock()
 	f.closed = true
@@ -157,8 +150,7 @@ func (f *futures) close(limit time.Duration) {
 	close(f.abandoned)
 }
 
-// await makes a request of raft and waits until raft has carried it out. An error says what is
-// known about the outcome.
+// await submits a request to raft and waits for it. The error tells whether the outcome is known.
 func (n *Node) await(ctx context.Context, request func() raft.Future) error {
 	if !n.futures.add() {
 		return ErrShuttingDown
@@ -183,13 +175,12 @@ func (n *Node) await(ctx context.Context, request func() raft.Future) error {
 		errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrAbortedByRestore):
 		return errNotLeader
 	case errors.Is(err, raft.ErrLeadershipLost):
-		return unknown(errors.New("the node stopped leading before it knew the entry to be at a majority"))
+		return unknown(errors.New("leadership was lost before the entry was known to be committed"))
 	}
 	return unknown(err) // the disk failed or raft shut down: the entry may be on disks
 }
 
-// stopRaft waits until the requests to raft are resolved, shuts raft down and closes its
-// connections.
+// stopRaft drains pending requests, shuts raft down and closes its connections.
 func (n *Node) stopRaft(c *consensus) error {
 	n.state.snapshots.stopPauses()
 	n.futures.close(n.cfg.Timing.Stop)

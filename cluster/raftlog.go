@@ -8,9 +8,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// raftLog is the log of raft. While a node is down, raft repeats the same messages several times a
-// second. So a message with the same first value, such as the node that it is about, appears at most
-// once in repeatAfter.
+// raftLog rate-limits raft's logger, which repeats itself several times a second while a node is down.
+// Messages with the same text and first value are logged once per repeatAfter.
 type raftLog struct {
 	hclog.Logger
 

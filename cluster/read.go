@@ -16,11 +16,10 @@ import (
 	"github.com/tesd/tesd/internal/feed"
 )
 
-// This file is the path of a read, in the order in which it runs. Node.Read finds out how fresh the
-// state must be, asks the leader for a read index if necessary, and waits until this node has
-// applied the log up to there.
+// This file implements the read path. Node.Read obtains a read index from the leader if necessary, and
+// waits until this node has applied the log up to it.
 
-// ReadMode says how fresh a read must be.
+// ReadMode is the consistency level of a read.
 type ReadMode int
 
 const (
@@ -30,34 +29,29 @@ const (
 	Stale
 )
 
-// ReadOptions says what state a read needs.
+// ReadOptions specifies how fresh a read must be.
 type ReadOptions struct {
 	Mode ReadMode
 
 	// MaxStale, with mode Stale, bounds how old the state may be; 0 for any age.
 	MaxStale time.Duration
 
-	// MinRevision is the revision of Registry that the state must have. The read waits for it. 0
-	// for any.
+	// MinRevision makes the read wait until Registry has reached this revision.
 	Registry    string
 	MinRevision uint64
 
-	// Level is what [fsm.View.Plan] needs for a command, see [fsm.Command.Level]. If the cluster cannot
-	// have it yet, the error names the nodes to upgrade. 0 for any.
+	// Level is the required feature level; see [fsm.Command.Level]. The error names nodes to upgrade.
 	Level uint64
 }
 
-// View returns the state of this node without waiting for anything. It may be that of a cluster
-// that has not been founded yet.
+// View returns the local state without blocking. The cluster may not be bootstrapped yet.
 func (n *Node) View() fsm.View { return n.state.view() }
 
-// Feed returns the transactions of this node, as it applies them. It may be called at any time.
-// Nothing is published while the node does not run.
+// Feed returns the stream of transactions that this node applies. It may be called at any time.
 func (n *Node) Feed() *feed.Feed { return n.state.feed }
 
-// Read returns a state that is as fresh as the options ask for. It may be called on any node and
-// concurrently. It returns [ErrNoLeader] if no leader was found in time, and [ErrNotReady] if
-// something else, such as the deadline of ctx, kept this node from serving the read.
+// Read returns a view that is as fresh as requested. It works on any node. It returns [ErrNoLeader] if no
+// leader was found in time, and [ErrNotReady] for other failures, including ctx's deadline.
 func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
 	if n.draining.Load() {
 		return fsm.View{}, ErrShuttingDown
@@ -81,12 +75,12 @@ func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
 		case errors.Is(err, ErrShuttingDown):
 			return fsm.View{}, err
 		case err != nil:
-			return fsm.View{}, notReady("the deadline passed before this node had the state that the read needs")
+			return fsm.View{}, notReady("the deadline passed before this node caught up")
 		case o.MaxStale == 0 || time.Since(asOf) <= o.MaxStale:
 			return view, nil
 		}
 		// The state became too old while the read waited for it.
-		if err := retry.wait(ctx, notReady("this node has no state that is no older than %v", o.MaxStale)); err != nil {
+		if err := retry.wait(ctx, notReady("this node's state is older than %v", o.MaxStale)); err != nil {
 			return fsm.View{}, err
 		}
 	}
@@ -105,7 +99,7 @@ func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.Vi
 		}
 	case o.MinRevision > 0: // a state with this revision is fresh enough
 	case !n.heard.Load():
-		err = notReady("this node has not heard from a leader since its start")
+		err = notReady("this node has not heard from a leader since it started")
 	}
 	if err != nil {
 		return nil, asOf, err
@@ -122,7 +116,7 @@ func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.Vi
 	}, asOf, nil
 }
 
-// readIndex returns the index of the log up to which a linearizable read must see it.
+// readIndex returns the log index that a linearizable read must observe.
 func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	retry := n.newRetry()
 	for {
@@ -174,13 +168,12 @@ func (n *Node) recentIndex(ctx context.Context, maxAge time.Duration) (uint64, t
 // The comments below refer to these steps:
 //
 //  1. Reads wait for the next round. A round serves only the reads that arrived before it began.
-//  2. Node F reads its term t and sends (F, t) to the node that it takes for the leader. The guess
-//     may be wrong.
+//  2. Node F reads its term t and sends (F, t) to the presumed leader.
 //  3. Leader L refuses unless it leads its current term T, has applied its own command of T, and t
 //     <= T.
 //  4. L reads its latest configuration now, and counts the voters in it: itself only if it is one,
 //     F only if it is one.
-//  5. With a majority, go to 7. In a cluster of three, L and F are one.
+//  5. With a majority, go to 7. In a cluster of three, L and F suffice.
 //  6. Otherwise L asks the other voters for their terms. A term of at most T is a vote. A newer one
 //     ends the round.
 //  7. L returns the last command at or below its commit index.
@@ -211,7 +204,7 @@ const roundTimeout = time.Second
 var (
 	errNewerTerm = fmt.Errorf("%w: a voter has moved to a newer term", errNotLeader)
 	errNoQuorum  = fmt.Errorf("%w: no majority of the voters answered", errNotLeader)
-	errRemoved   = fmt.Errorf("%w: it is no member of the cluster", ErrNotReady)
+	errRemoved   = fmt.Errorf("%w: it is not a member of the cluster", ErrNotReady)
 )
 
 func newIndexFinder(self raft.ServerID, r *raft.Raft, logs raft.LogStore, view func() fsm.View, port *peer.Port) *indexFinder {
@@ -264,7 +257,7 @@ func (x *indexFinder) serveForwarded(ctx context.Context, call readIndexCall) re
 	return readIndexReply{Code: codeNotLeader} // a read may always be tried again
 }
 
-// serve is the part of the leader in a round.
+// serve runs the leader's side of a round.
 func (x *indexFinder) serve(ctx context.Context, call readIndexCall) (uint64, error) {
 	term, err := x.leading() // step 3
 	if err != nil {
@@ -285,8 +278,7 @@ func (x *indexFinder) serve(ctx context.Context, call readIndexCall) (uint64, er
 	return x.lastCommitted()
 }
 
-// askVoters asks the other voters for their terms (step 6). It returns an error unless a majority
-// has no newer term.
+// askVoters polls the other voters (step 6), and fails unless a quorum has no newer term.
 func (x *indexFinder) askVoters(ctx context.Context, term uint64, servers []raft.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -335,9 +327,8 @@ func (x *indexFinder) leading() (uint64, error) {
 	return term, nil
 }
 
-// lastCommitted returns the last command at or below the commit index (step 7). Other entries, such as
-// changes of the membership, never reach the state machine: a node that waited for the commit index
-// itself could wait forever.
+// lastCommitted returns the last command at or below the commit index (step 7). Other entries never reach
+// the state machine, so waiting for the commit index itself could block forever.
 func (x *indexFinder) lastCommitted() (uint64, error) { return x.lastCommand(x.raft.CommitIndex()) }
 
 // lastCommand returns the index of the last command at or below a committed index.
@@ -372,8 +363,7 @@ func (x *indexFinder) lastCommand(commit uint64) (uint64, error) {
 	return command, nil
 }
 
-// majority reports whether more than half of the voters among the servers gave a vote. Votes of
-// others do not count.
+// majority reports whether the votes form a quorum. Non-voters do not count.
 func majority(servers []raft.Server, votes ...raft.ServerID) bool {
 	voters, given := 0, 0
 	for _, s := range servers {
@@ -387,8 +377,8 @@ func majority(servers []raft.Server, votes ...raft.ServerID) bool {
 	return given > voters/2
 }
 
-// sharedCalls makes one call at a time for all callers that wait. Whoever arrives during a call waits
-// for the next one, because the result of the current call may be older than the question.
+// sharedCalls coalesces concurrent callers into one call at a time. Unlike with singleflight, a caller
+// that arrives during a call waits for the next one, because the current result may predate it.
 type sharedCalls struct {
 	call func(ctx context.Context) (uint64, error)
 	wake chan struct{} // holds a token when somebody waits
@@ -404,8 +394,7 @@ type sharedCall struct {
 	err   error
 }
 
-// do waits for the result of a call that begins from now on. After run has ended it returns
-// [ErrShuttingDown].
+// do returns the result of the next call to start, or [ErrShuttingDown] after run has returned.
 func (s *sharedCalls) do(ctx context.Context) (uint64, error) {
 	s.mu.Lock()
 	if s.closed {

@@ -9,14 +9,14 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Check is one line of a node's readiness.
+// Check is the result of one readiness check.
 type Check struct {
 	Name   string
 	OK     bool
-	Detail string // why not, or what was found
+	Detail string // why the check failed
 }
 
-// Ready returns what a node needs to serve requests, each with whether it has it.
+// Ready runs the node's readiness checks.
 func (n *Node) Ready() []Check {
 	c := n.started()
 	if c == nil {
@@ -31,9 +31,9 @@ func (n *Node) Ready() []Check {
 	fault := func(name, reason string) Check { return Check{name, reason == "", reason} }
 
 	view := n.state.view()
-	notBootstrapped := "the cluster has not been founded yet"
+	notBootstrapped := "the cluster has not been bootstrapped yet"
 	if id, _ := n.bootstrap.state(); id.ClusterID != "" {
-		notBootstrapped = "this node has not learned from a leader yet how much of its log is committed"
+		notBootstrapped = "this node has not learned the commit index from a leader yet"
 	}
 	return []Check{
 		check("running", !n.draining.Load(), "the node is shutting down"),
@@ -41,7 +41,7 @@ func (n *Node) Ready() []Check {
 		check("leader", c.leader.Load().id != "", "no leader is known"),
 		check("founded", view.Founded(), notBootstrapped),
 		fault("applied", *n.behind.Load()),
-		check("reads", n.heard.Load(), "this node has not caught up with the leader since its start"),
+		check("reads", n.heard.Load(), "this node has not caught up with the leader since it started"),
 		fault("storage", n.storageProblem()),
 		fault("settings", n.servingProblem()),
 		fault("registry-file", n.seedProblem()),
@@ -50,8 +50,8 @@ func (n *Node) Ready() []Check {
 
 const removedProblem = "this node was removed from the cluster; stop it, or add it again with an empty data directory"
 
-// servingProblem says why this node must not serve requests; "" if it may. A node with another
-// signing key or default registry than the cluster still replicates and votes.
+// servingProblem returns why this node must not serve requests, or "". A node with the wrong signing key
+// or default registry still replicates and votes.
 func (n *Node) servingProblem() string {
 	if n.started() == nil {
 		if _, waiting := n.bootstrap.state(); waiting != "" {
@@ -79,13 +79,12 @@ func (n *Node) servingProblem() string {
 	return n.keyProblem(cluster.KeyID)
 }
 
-// leadingProblem says why this node should not lead; "" if it may.
+// leadingProblem returns why this node should not be the leader, or "".
 func (n *Node) leadingProblem() string {
 	return cmp.Or(n.spaceProblem(), n.servingProblem(), n.seedProblem())
 }
 
-// seedProblem says why this node could not import the registry that the cluster starts with. It is
-// empty if the node did not fail, or if the registry has been imported since.
+// seedProblem returns why the initial registry is still not imported, or "".
 func (n *Node) seedProblem() string {
 	err := n.seedError.Load()
 	if r, ok := n.state.view().Registry(n.cfg.RegistryID); err == nil || ok && r.Revision() > 0 {
@@ -94,7 +93,7 @@ func (n *Node) seedProblem() string {
 	return (*err).Error()
 }
 
-// firstProblem returns the reason of the first check that fails; "" if the node is ready.
+// firstProblem returns the detail of the first failing check, or "".
 func (n *Node) firstProblem() string {
 	for _, check := range n.Ready() {
 		if !check.OK {
@@ -104,7 +103,7 @@ func (n *Node) firstProblem() string {
 	return ""
 }
 
-// logReadiness logs each change of the readiness, with the reason, until ctx ends.
+// logReadiness logs readiness changes until ctx is done.
 func (n *Node) logReadiness(ctx context.Context) {
 	logged := ""
 	for pause(ctx, time.Second); ctx.Err() == nil && !n.draining.Load(); pause(ctx, time.Second) {
@@ -123,13 +122,12 @@ func (n *Node) logReadiness(ctx context.Context) {
 const (
 	lagEvery = 500 * time.Millisecond
 
-	// lagSteady is how long a node must be behind before it says so, and how long it must keep up
-	// before it says that. So its readiness does not flap when it is only just fast enough.
+	// lagSteady is the hysteresis that keeps the readiness of a marginal node from flapping.
 	lagSteady = 3 * time.Second
 )
 
-// watchLag finds out whether this node keeps up with the leader, until ctx ends. The commit index of
-// the node does not tell, because it comes with the entries that the node may lack.
+// watchLag monitors replication lag until ctx is done. The local commit index cannot show lag, because it
+// arrives with the missing entries.
 func (n *Node) watchLag(ctx context.Context, c *consensus) {
 	settled := time.Now() // when a check last confirmed what the node says
 	current := settled    // when the node last had everything
@@ -149,8 +147,7 @@ func (n *Node) watchLag(ctx context.Context, c *consensus) {
 	}
 }
 
-// lag says how far this node is behind the leader; "" if it has everything that was committed when
-// the call began.
+// lag describes this node's lag, or returns "" if it has everything committed before the call.
 func (n *Node) lag(ctx context.Context, c *consensus) string {
 	index, err := c.reads.rounds.do(ctx)
 	if err != nil {

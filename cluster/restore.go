@@ -13,17 +13,13 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// A backup is a snapshot of the state, as [fsm.View.WriteTo] writes it. Restoring it makes the data
-// directory of a new cluster with an id of its own, so that no node takes it for the old one. The
-// cluster begins with one node, which invites the other peers as soon as it runs. They start with
-// empty directories, and become members like any new node. Until they are voters the node serves
-// nothing, because what it acknowledged would be on one disk only. See decision 0012.
+// A backup is a snapshot written by [fsm.View.WriteTo]. Restoring it creates a single-node cluster with a
+// new id. That node adds the other peers, which start empty, and serves nothing until they are voters,
+// because its writes would be on only one disk. See decision 0012.
 
-// RestoreDir makes the data directory of a node that begins a new cluster with the state of a
-// backup. The directory must be empty or not exist. It appears complete or not at all. peers are
-// the nodes that the cluster is to have, this one among them. RestoreDir returns the restored
-// state. The error is [fsm.ErrBadSnapshot] for a damaged backup, and [ErrDiskFailed] for a disk
-// that fails.
+// RestoreDir creates the data directory of the first node of a new cluster from a backup, and returns the
+// restored state. dir must be empty or missing; no node starts from a partial result. peers must include
+// nodeID. A corrupt backup returns [fsm.ErrBadSnapshot], and an I/O error [ErrDiskFailed].
 func RestoreDir(dir, nodeID string, peers []Peer, backup io.Reader, logger hclog.Logger) (fsm.View, error) {
 	var view fsm.View
 	err := disk.CreateDir(dir, logger, func(storage *disk.Storage) (err error) {
@@ -36,8 +32,7 @@ func RestoreDir(dir, nodeID string, peers []Peer, backup io.Reader, logger hclog
 	return view, nil
 }
 
-// Restore is [RestoreDir] for storage that is open and empty. If it fails, the storage cannot be
-// used.
+// Restore is like [RestoreDir] for open, empty storage. After an error, the storage is unusable.
 func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (fsm.View, error) {
 	machine, err := fsm.Restore(backup)
 	if err != nil {
@@ -64,7 +59,7 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 		return fsm.View{}, err
 	}
 	if id.initialised() {
-		return fsm.View{}, fmt.Errorf("the data directory is that of node %s already", id.NodeID)
+		return fsm.View{}, fmt.Errorf("the data directory already belongs to node %s", id.NodeID)
 	}
 	id.Founders = []instance{{nodeID, cfg.RaftAddress, id.Incarnation}}
 	id.ClusterID, id.Restored = view.Cluster().ClusterID, true
@@ -77,7 +72,7 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 
 func newClusterID() string { return fmt.Sprintf("%x", randomBytes(16)) }
 
-// awaited says which nodes a restored cluster waits for before it serves; "" if for none.
+// awaited describes the nodes that a restored cluster is still waiting for, or returns "".
 func (b *bootstrapper) awaited() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -11,10 +11,10 @@ import (
 	"github.com/tesd/tesd/internal/signing"
 )
 
-// A node is started with the signing key of the cluster, with the next one, or with both. The state has the keys
-// before them, each encrypted with the one that replaced it.
+// A node is configured with the current signing key, the next one, or both. The replicated state holds
+// the earlier keys, each encrypted with its successor.
 
-// keyring has the keys that a node knows while the cluster signs with one of them.
+// keyring caches the keys available to a node for one current key.
 type keyring struct {
 	current string         // id of the key that the cluster signs with
 	used    []*signing.Key // by the cluster, the current one first; empty if this node does not have that
@@ -24,7 +24,7 @@ type keyring struct {
 func (n *Node) keyring() *keyring {
 	view := n.state.view()
 	cluster := view.Cluster()
-	if ring := n.lastKeyring.Load(); ring != nil && ring.current == cluster.KeyID { // keys never come back
+	if ring := n.lastKeyring.Load(); ring != nil && ring.current == cluster.KeyID { // a retired key is never reused
 		return ring
 	}
 	ring := &keyring{current: cluster.KeyID}
@@ -61,8 +61,8 @@ func (n *Node) keyIDs() string {
 	return strings.Join(ids, " and ")
 }
 
-// SigningKeys returns the keys with which the cluster has signed receipts, the current one first. The error is
-// [ErrNotReady] if this node has another key than the cluster, or does not know the cluster's key yet.
+// SigningKeys returns the cluster's signing keys, newest first. It returns [ErrNotReady] if this node
+// lacks the current key or does not yet know which one that is.
 func (n *Node) SigningKeys() ([]*signing.Key, error) {
 	if reason := n.servingProblem(); reason != "" {
 		return nil, notReady("%s", reason)
@@ -77,7 +77,7 @@ func (n *Node) SigningKeys() ([]*signing.Key, error) {
 	return used, nil
 }
 
-// SigningKey returns the key with an id, as [Node.SigningKeys] does. Receipts have the id of their key.
+// SigningKey returns the key with the id given in a receipt. It fails like [Node.SigningKeys].
 func (n *Node) SigningKey(id string) (*signing.Key, error) {
 	used, err := n.SigningKeys()
 	if err != nil {
@@ -93,8 +93,7 @@ func (n *Node) SigningKey(id string) (*signing.Key, error) {
 	return key, nil
 }
 
-// Sign returns the hex HMAC-SHA256 of the payload of a receipt, made with the current key of the cluster. It is the same
-// on every node. Its errors are those of [Node.SigningKeys].
+// Sign returns the hex HMAC-SHA256 of payload under the current key. It fails like [Node.SigningKeys].
 func (n *Node) Sign(payload []byte) (string, error) {
 	keys, err := n.SigningKeys()
 	if err != nil {
@@ -103,8 +102,7 @@ func (n *Node) Sign(payload []byte) (string, error) {
 	return keys[0].Sign(payload), nil
 }
 
-// checkStateKnown returns [ErrNotReady] until this node has read some of the cluster's log since
-// its start. Before, it may know the leader, but not the key that the cluster signs with.
+// checkStateKnown returns [ErrNotReady] until this node has applied enough to know the signing key.
 func (n *Node) checkStateKnown() error {
 	if n.state.view().Founded() {
 		return nil
@@ -112,9 +110,9 @@ func (n *Node) checkStateKnown() error {
 	return notReady("this node has not read the state of the cluster yet")
 }
 
-// KeyRotation returns the command that makes the cluster sign with the next key of this node. If other nodes do not have
-// this key or do not answer, the error is [ErrMembership] and names them. With force they do not matter: they serve
-// nothing until they have the key.
+// KeyRotation returns the command that switches the cluster to this node's next key. It returns
+// [ErrMembership], naming the nodes that lack the key or are unreachable, unless force is set. Such nodes
+// then serve nothing until they have the key.
 func (n *Node) KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, error) {
 	used, err := n.SigningKeys()
 	if err != nil {
@@ -148,9 +146,8 @@ func (n *Node) KeyRotation(ctx context.Context, force bool) (fsm.RotateKey, erro
 	return rotation, nil
 }
 
-// keyProblem says how the keys of this node differ from the one that the cluster signs with; "" if one of them is that.
-// Keys are exact bytes. But files often end with a line break that is not part of the key, and only some programs
-// remove quotes from a file of variables.
+// keyProblem explains why none of this node's keys is the cluster's, or returns "". It recognizes two
+// common mistakes: a trailing newline, and quotes left over from an environment file.
 func (n *Node) keyProblem(want string) string {
 	if len(n.keyring().used) > 0 {
 		return ""
@@ -170,7 +167,7 @@ func (n *Node) keyProblem(want string) string {
 			{fmt.Appendf(nil, `"%s"`, own), "with double quotes around it"},
 		} {
 			if signing.ID(other.key) == want {
-				advice = "it would fit " + other.fits + ", as the other nodes have it: correct that and restart the node"
+				advice = "it would match " + other.fits + ", as the other nodes have it: correct that and restart the node"
 			}
 		}
 	}

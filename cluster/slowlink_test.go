@@ -25,9 +25,9 @@ func (d slowDisk) StoreLogs(logs []*raft.Log) error {
 	return d.LogStore.StoreLogs(logs)
 }
 
-// TestLargeWriteOnASlowLine imports 8 MiB while each node can send 5 Mbit/s. The leader must keep its
+// TestLargeWriteOnASlowLink imports 8 MiB while each node can send 5 Mbit/s. The leader must keep its
 // role, bumps must wait no longer than the transfer takes, and reads not even that.
-func TestLargeWriteOnASlowLine(t *testing.T) {
+func TestLargeWriteOnASlowLink(t *testing.T) {
 	t.Parallel()
 	const lineRate = 5_000_000 / 8
 	large, random := fsm.Migrate{Source: "test"}, rand.New(rand.NewPCG(1, 2))

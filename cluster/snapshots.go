@@ -12,33 +12,29 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// A node takes a snapshot when its log has become long, so that it starts quickly and the log can
-// be compacted. Housekeeping looks whether one is due, raft calls stateMachine.Snapshot and writes
-// it to the disk.
+// Snapshots bound startup time and allow log compaction. Housekeeping decides when one is due; raft then
+// calls stateMachine.Snapshot and persists the result.
 
 const (
-	// The default of [Config.SnapshotBytes]. With it a node needs about a second to apply its log when
-	// it starts, and snapshots cost no more writes than the log.
+	// The default [Config.SnapshotBytes]. It keeps log replay at about a second, and snapshots from
+	// writing more than the log does.
 	snapshotBytes = 64 << 20
 
-	// The log keeps what the older of two snapshots needs, and this many entries more, as long as
-	// they weigh no more than trailingBytes. Then a follower that is a little behind needs no
-	// snapshot.
+	// Entries retained before the older snapshot, up to trailingBytes, so that a slightly lagging
+	// follower needs no snapshot.
 	trailingEntries = 4096
 	trailingBytes   = 32 << 20
 
 	snapshotRetry = 10 * time.Second // after a snapshot that could not be written
-	snapshotLong  = time.Minute      // a snapshot that takes so long is logged again and again
+	snapshotLong  = time.Minute      // interval of warnings about a slow snapshot
 
-	// The weight of the log is the time that it takes to apply it, at 64 MiB a second. Finding and
-	// reading an entry, which the library does three times, takes some 30 µs. Applying a change
-	// takes some 8 µs.
+	// Weights express replay time as bytes at 64 MiB/s. Reading an entry, which raft does three times,
+	// takes about 30 µs; applying a change takes about 8 µs.
 	entryWeight  = 2 << 10
 	changeWeight = 512
 )
 
-// weigh returns the weight of an entry in the log. A command that changes nothing counts as one
-// change.
+// weigh returns the weight of a log entry. Every command counts as at least one change.
 func weigh(l *raft.Log, results []fsm.Result) int64 {
 	changes := 0
 	for i := range results {
@@ -58,7 +54,7 @@ type snapshotState struct {
 	replaced atomic.Int64 // how often a snapshot replaced the state
 	useless  atomic.Int64 // snapshots that were given up because another one replaced the state
 
-	hurry      context.Context // ends when the node stops: then a snapshot is written without pauses
+	hurry      context.Context // canceled at shutdown to disable throttling
 	stopPauses func()
 }
 
@@ -77,22 +73,20 @@ type snapshot struct {
 	state    *snapshotState
 	logged   int64 // weight of the log that it replaces
 	replaced int64 // as it was when the snapshot began
-	done     bool  // written, or of no use any more
+	done     bool  // written or obsolete
 }
 
-// errReplaced says that the leader sent a snapshot while this node wrote its own.
-var errReplaced = errors.New("the node was given a snapshot while it took one")
+// errReplaced means that the leader sent a snapshot while this node was writing its own.
+var errReplaced = errors.New("the node received a snapshot while taking one")
 
-// Persist writes the snapshot. If the node received another one meanwhile, this one is useless, and
-// it is not finished:
+// Persist writes the snapshot. It aborts if the node has received a newer one, because:
 //
-//   - The library would take it for the newest. As the leader it would send a follower the received
-//     one again and again, because the log continues only from there.
+//   - Raft would treat this one as the newest. As the leader, it would then resend the received one
+//     forever, because the log continues only from there.
 //   - It would displace another snapshot that is retained.
 //
-// If the other one arrives at the last moment, this one stays until the next is taken. That does no
-// harm: it is older, and a node starts from an older snapshot only if the log leads from there to
-// the newest.
+// If the newer one arrives just too late, this one stays until the next snapshot. That is harmless: a
+// node starts from an older snapshot only if the log covers the gap to the newest.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	size, err := s.view.WriteSnapshot(disk.Paced(s.state.hurry, sink))
 	if err != nil {
@@ -112,8 +106,7 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	return nil
 }
 
-// isUseless reports whether the node has received another snapshot. The log that this one replaces
-// is gone then.
+// isUseless reports whether a snapshot from the leader has superseded this one.
 func (s *snapshot) isUseless() bool {
 	if s.state.replaced.Load() == s.replaced {
 		return false
@@ -123,17 +116,15 @@ func (s *snapshot) isUseless() bool {
 	return true
 }
 
-// Release is called at the end. If the snapshot was not written, the log counts again, so that the
-// next one is taken soon.
+// Release restores the log weight if the snapshot was not written, so that it is retried soon.
 func (s *snapshot) Release() {
 	if !s.done {
 		s.state.logged.Add(s.logged)
 	}
 }
 
-// snapshotTaker takes one snapshot at a time. If it fails it is counted and tried again. If it
-// hangs it is logged, and only later snapshots have to wait: the log grows until the disk is nearly
-// full, and then the node takes no writes.
+// snapshotTaker takes one snapshot at a time, and counts and retries failures. A hung snapshot is logged
+// and blocks only later ones; the log then grows until the node rejects writes for lack of space.
 type snapshotTaker struct {
 	node      *Node
 	consensus *consensus
@@ -144,7 +135,7 @@ type snapshotTaker struct {
 	began  time.Time                 // when it began, or was logged last; only look uses it
 }
 
-// look takes a snapshot if one is due. It does not wait for it.
+// look starts a snapshot in the background if one is due.
 func (t *snapshotTaker) look(ctx context.Context) {
 	n, now := t.node, time.Now()
 	if t.busy.Load() {
@@ -170,15 +161,13 @@ func (t *snapshotTaker) look(ctx context.Context) {
 	})
 }
 
-// rests reports whether a snapshot failed a moment ago. It uses the monotonic clock, because the
-// time of day may be corrected by a year meanwhile.
+// rests reports whether a snapshot failed recently. It uses the monotonic clock, which cannot jump.
 func (t *snapshotTaker) rests(now time.Time) bool {
 	failed := t.failed.Load()
 	return failed != nil && now.Sub(*failed) < snapshotRetry
 }
 
-// take has raft take a snapshot. The log keeps the entries since the snapshot before, so that the
-// older of the two snapshots on the disk can still be used.
+// take takes a snapshot. It retains the log since the previous one, so that both stay usable.
 func (t *snapshotTaker) take(ctx context.Context) error {
 	r, state := t.consensus.raft, &t.node.state.snapshots
 	taken, err := t.node.disk.Snapshots()
@@ -211,9 +200,8 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 	return err
 }
 
-// trailing returns how many entries the log keeps behind a snapshot: those since the snapshot
-// before, which have a weight, and some more. It is at least one, so that raft never removes all
-// entries: it does that only when they conflict.
+// trailing returns how many entries to retain behind a snapshot: those since the previous one, plus a
+// margin. It is at least one, so that raft deletes the log's tail only on a conflict.
 func trailing(entries uint64, weight int64, more uint64) uint64 {
 	average := max(uint64(weight)/max(entries, 1), 1)
 	return max(entries+min(more, trailingBytes/average), 1)

@@ -15,7 +15,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Role is what a node is in its cluster at the moment.
+// Role is a node's current raft role.
 type Role string
 
 const (
@@ -25,34 +25,33 @@ const (
 	Nonvoter  Role = "nonvoter"
 )
 
-// Status is what a node knows about itself. The node asks nobody for it.
+// Status is a node's local view of itself.
 type Status struct {
 	NodeID          string
 	HTTPAddress     string
-	ClusterID       string // empty until the cluster has been founded and this node has heard of it
+	ClusterID       string // empty until the node has seen the bootstrap
 	Role            Role
 	Leader          string // node id; empty if none is known
 	Term            uint64
 	CommitIndex     uint64
-	AppliedIndex    uint64 // up to which the log is in the state that this node serves
+	AppliedIndex    uint64 // last log index reflected in the served state
 	StateHash       string // hex, at AppliedIndex
-	StorageFull     bool   // the disk is nearly full: the node takes no writes
-	SnapshotsFailed uint64 // that the node could not write, since its start
+	StorageFull     bool   // the node rejects writes for lack of space
+	SnapshotsFailed uint64 // since startup
 	Fault           string // why the node should not lead; empty if it may
-	Problem         string // why the node is not ready although there is a leader, and what to do; empty from the first release
-	Diverged        bool   // the node was found to have another state than the others, and stops
+	Problem         string // why the node is not ready despite a leader, and the fix; empty in the first release
+	Diverged        bool   // the node's state differs from its peers', and it is stopping
 	Compared        Comparison
-	Warning         string // what is not safe about the node although it works, and what to do, one a line
-	KeyIDs          string // of the signing keys that the node was started with
-	MaxLevel        uint64 // that the node's build supports, see [fsm.MaxLevel]; the first release does not tell, which is 0
+	Warning         string // security warnings, one per line
+	KeyIDs          string // ids of the configured signing keys
+	MaxLevel        uint64 // the node's [fsm.MaxLevel]; 0 in the first release
 }
 
-// Comparison counts how often a node compared its state with those of the voters since its start.
-// Each comparison is about one index of the log.
+// Comparison summarizes a node's divergence checks since startup.
 type Comparison struct {
 	Checks     uint64 // comparisons that another voter responded to
-	Mismatches uint64 // other voters that had another state, each counted each time
-	Index      uint64 // the last at which more than half of the voters had the state of this node; 0 for none
+	Mismatches uint64 // replies with a different state hash
+	Index      uint64 // last index at which a quorum agreed with this node, or 0
 }
 
 // Member is one node of the cluster's configuration.
@@ -64,7 +63,7 @@ type Member struct {
 	Problem     string  // what is wrong with the node and what to do, if this is known
 }
 
-// Status returns what this node knows about itself, at once.
+// Status returns the node's status without contacting its peers.
 func (n *Node) Status() Status {
 	view := n.state.view()
 	hash := view.StateHash()
@@ -96,8 +95,7 @@ func (n *Node) Status() Status {
 // Ready reports whether the node was ready to serve requests.
 func (s *Status) Ready() bool { return s.Leader != "" && s.Problem == "" && s.Fault == "" }
 
-// Leader returns the id of the node that leads, as far as this node knows. It is empty if none is
-// known. It may be called at any time and concurrently, and costs next to nothing.
+// Leader returns the id of the presumed leader, or "". It is cheap and may be called at any time.
 func (n *Node) Leader() string {
 	c := n.started()
 	if c == nil {
@@ -107,13 +105,10 @@ func (n *Node) Leader() string {
 	return nodeIDOf(leader)
 }
 
-// TakesWrites reports whether this node can take writes: its disk is not nearly full, and its state
-// does not differ from that of the others. It may be called at any time and concurrently, and costs
-// next to nothing.
+// TakesWrites reports whether the node has disk space and has not diverged. It is cheap.
 func (n *Node) TakesWrites() bool { return !n.full.Load() && !n.diverged.Load() }
 
-// clusterID returns the id of the cluster that this node is part of. The data directory may know it
-// before the state does.
+// clusterID returns the cluster id, which the identity may have before the log is applied.
 func (n *Node) clusterID(view fsm.View) string {
 	id, _ := n.bootstrap.state()
 	return cmp.Or(view.Cluster().ClusterID, id.ClusterID)
@@ -137,16 +132,15 @@ func (n *Node) role(c *consensus) Role {
 	return Nonvoter
 }
 
-// A node that used up its time a moment ago gets less, so that one that hangs does not delay every
-// request. It may just be far away, so it gets the full time again now and then.
+// A node that timed out recently gets a shorter timeout, so that a hung node does not delay every
+// request. It may just be distant, so it periodically gets the full timeout again.
 const (
 	statusTimeout      = 500 * time.Millisecond
 	shortStatusTimeout = 50 * time.Millisecond
 	shortStatusPeriod  = 5 * time.Second
 )
 
-// Members returns the nodes of the cluster with the status of each. It asks all of them at once,
-// and waits for half a second at most.
+// Members returns the members and their statuses, which it polls concurrently for up to 500 ms.
 func (n *Node) Members(ctx context.Context) []Member {
 	c := n.started()
 	if c == nil {
@@ -175,8 +169,7 @@ func (n *Node) Members(ctx context.Context) []Member {
 	return members
 }
 
-// problemOf says what is wrong with another member, from its reply, which may be another node's or
-// empty; "" if nothing is known.
+// problemOf diagnoses a member from a reply, which may be empty or come from a different node.
 func (n *Node) problemOf(s raft.Server, reply statusReply) string {
 	id, status := nodeIDOf(s.ID), &reply.Status
 	switch {
@@ -189,9 +182,9 @@ func (n *Node) problemOf(s raft.Server, reply statusReply) string {
 	case nodeIDOf(reply.ID) != id:
 		return fmt.Sprintf("another node, %s, answers at its address %s", nodeIDOf(reply.ID), s.Address)
 	case reply.ID != s.ID:
-		return cmp.Or(status.Problem, status.Fault, "it runs with another data directory than the one that the cluster knows")
+		return cmp.Or(status.Problem, status.Fault, "its data directory is not the one that the cluster knows")
 	case supportedLevel(Member{Status: status}) < n.cfg.MaxLevel:
-		return cmp.Or(status.Problem, status.Fault, "it runs an older release; upgrade it, so that the cluster can use what is new")
+		return cmp.Or(status.Problem, status.Fault, "it runs an older release; upgrade it to enable new features")
 	}
 	return cmp.Or(status.Problem, status.Fault)
 }
@@ -204,8 +197,7 @@ func (n *Node) statusOf(ctx context.Context, s raft.Server) *Status {
 	return nil
 }
 
-// askStatus asks for the status of the node at the address of a member. This may be another node.
-// The reply has no ID if there is none, and perhaps the problem that is known.
+// askStatus queries whichever node is at a member's address. On failure, the reply has no ID.
 func (n *Node) askStatus(ctx context.Context, s raft.Server) statusReply {
 	timeout := statusTimeout
 	if since, ok := n.silent.Load(s.ID); ok && time.Since(since.(time.Time)) < shortStatusPeriod {

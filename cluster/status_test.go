@@ -25,8 +25,8 @@ func TestUnfitNode(t *testing.T) {
 		because string
 	}{
 		{"another key", func(cfg *cluster.Config) { cfg.SigningKey = []byte("another key of thirty-two bytes!") }, "was started with key"},
-		{"a line break after the key", func(cfg *cluster.Config) { cfg.SigningKey = append(key[:len(key):len(key)], '\n') }, "it would fit without the line break"},
-		{"quotes around the key", func(cfg *cluster.Config) { cfg.SigningKey = fmt.Appendf(nil, "%q", key) }, "it would fit without the quotes"},
+		{"a line break after the key", func(cfg *cluster.Config) { cfg.SigningKey = append(key[:len(key):len(key)], '\n') }, "it would match without the line break"},
+		{"quotes around the key", func(cfg *cluster.Config) { cfg.SigningKey = fmt.Appendf(nil, "%q", key) }, "it would match without the quotes"},
 		{"no key", func(cfg *cluster.Config) { cfg.SigningKey = nil }, "without a key"},
 		{"another registry", func(cfg *cluster.Config) { cfg.RegistryID = "other" }, `"other"`},
 	} {

@@ -10,19 +10,16 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// ErrDiskFailed says that the disk of a node returned an error, hung, or returned something else
-// than was written. The error that wraps it names the file, the operation and the index. The node
-// does not go on with such a disk.
+// ErrDiskFailed means that the node stopped after an I/O error, a hung disk or a checksum mismatch. It is
+// wrapped with the file, the operation and the log index.
 var ErrDiskFailed = disk.ErrFailed
 
-// Storage is where a node keeps what must outlive its process: Log, Stable and Snapshots, which are
-// stores of the raft library. [OpenDir] opens those of a data directory; tests bring stores in
-// memory.
+// Storage holds a node's durable raft stores: Log, Stable and Snapshots. [OpenDir] opens them on disk;
+// tests use in-memory stores.
 type Storage disk.Storage
 
-// OpenDir opens a data directory, and makes it if needed. A second process that opens it fails.
-// Only the owner can read the files, because they may hold the signing key. Damaged files are
-// [ErrDiskFailed].
+// OpenDir opens and locks a data directory, creating it if needed. The files are private to their owner,
+// because they may contain the signing key. Corruption returns [ErrDiskFailed].
 func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	s, err := disk.OpenDir(dir, logger)
 	return (*Storage)(s), err
@@ -31,26 +28,23 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 // IsDataDir reports whether a node has used dir, or a backup was restored into it.
 func IsDataDir(dir string) bool { return disk.IsDataDir(dir) }
 
-// Salvage reads the state in the data directory of a node that does not run, for a backup when the
-// majority of a cluster is gone for good. It returns all that has reached the disk of the node: it
-// lacks what the node had not received yet, and may have entries at the end that the cluster had
-// not committed. It refuses with [ErrDiskFailed] what a node would not start from.
+// Salvage reads the state from a stopped node's data directory, for recovery after a permanent loss of
+// quorum. The state may lack committed entries or include uncommitted ones. Salvage returns
+// [ErrDiskFailed] for a directory that a node would refuse to start from.
 func Salvage(dir string, logger hclog.Logger) (fsm.View, error) { return disk.Salvage(dir, logger) }
 
-// minFree is how much of the disk must be free, besides room for two snapshots, for a node to take
-// writes. The file of the log grows by 16 MiB at a time, and a follower cannot refuse what the
-// leader sends.
+// minFree is the free space that writes require, on top of two snapshots. The log file grows in 16 MiB
+// steps, and a follower cannot reject what the leader sends.
 const minFree = 32 << 20
 
-// checkSpace finds out whether the disk is nearly full. Then the node takes no writes, so that the
-// disk does not become full during a write.
+// checkSpace disables writes while the disk is nearly full, so that it does not fill up mid-write.
 func (n *Node) checkSpace() {
 	if n.cfg.Storage.Free == nil {
 		return
 	}
 	free, err := n.cfg.Storage.Free()
 	if err != nil {
-		n.log.Error("asking for the free space of the disk failed", "error", err)
+		n.log.Error("cannot determine the free disk space", "error", err)
 		return
 	}
 	required := minFree + 2*uint64(n.state.snapshots.size.Load())
@@ -67,7 +61,7 @@ func (n *Node) checkSpace() {
 	}
 }
 
-// slowWrites measures writes, and logs those that take so long that the heartbeats behind them may come too late.
+// slowWrites measures disk writes, and logs those slow enough to endanger the leader's lease.
 type slowWrites struct {
 	node *Node
 
@@ -111,9 +105,8 @@ func (n *Node) snapshotReceived(err error) {
 	n.log.Error("snapshot_failed", "error", err)
 }
 
-// storageProblem says why this node cannot write what it must; "" if it can. A snapshot that could
-// not be written is not needed any more once the log grows: the next leader may have had the
-// entries that the last one had compacted.
+// storageProblem returns why this node cannot write, or "". A failed snapshot stops mattering once the
+// log grows: a new leader may have had the entries that the old one had compacted.
 func (n *Node) storageProblem() string {
 	if u := n.unwritten.Load(); u != nil {
 		if last, err := n.disk.LastIndex(); err == nil && last == u.last {
@@ -123,10 +116,10 @@ func (n *Node) storageProblem() string {
 	return n.spaceProblem()
 }
 
-// spaceProblem says that the disk is nearly full; "" if it is not.
+// spaceProblem returns a message if the disk is nearly full, or "".
 func (n *Node) spaceProblem() string {
 	if n.full.Load() {
-		return ErrStorageFull.Error() + ": make room, and it takes writes again"
+		return ErrStorageFull.Error() + ": free some space to resume writes"
 	}
 	return ""
 }

@@ -202,7 +202,7 @@ func TestSettingsThatCameTooLate(t *testing.T) {
 			c.HistoryKeep = n
 			log := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard})
 			log.RegisterSink(&sink{func(message string) {
-				if strings.Contains(message, "founded with another setting") {
+				if strings.Contains(message, "fixed at bootstrap") {
 					told.Store(true)
 				}
 			}})
@@ -240,7 +240,7 @@ func TestConfigFaultsAreReportedAtOnce(t *testing.T) {
 		NodeID: "a b", RegistryID: "-", RaftAddress: "here",
 		Peers: []cluster.Peer{{ID: "n1", Address: "nowhere"}, {ID: "n1", Address: "127.0.0.1:2"}},
 	}).Validate()
-	for _, want := range []string{"node id", "registry id", "no storage", `"nowhere"`, "stands twice", "raft address"} {
+	for _, want := range []string{"node id", "registry id", "storage is required", `"nowhere"`, "is duplicated", "raft address"} {
 		if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), "address nowhere", `"nowhere"`), want) {
 			t.Errorf("the faults do not tell %q: %v", want, err)
 		}

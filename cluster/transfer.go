@@ -14,14 +14,11 @@ import (
 // maxLag is how many log entries a node may be behind when it becomes a voter or the leader.
 const maxLag = 64
 
-// Leadership is transferred when somebody asks for it, when the leader stops, when it is removed,
-// and when it cannot serve.
+// Leadership is transferred on request, and when the leader stops, is removed or cannot serve.
 
-// failedTransfer is a transfer to a server that failed in a term. A second one without a server says
-// that any failed. Raft is asked only once for each server and term. If a server does not accept
-// the entries that it needs first, hashicorp/raft v1.7.3 waits for them in a second transfer. If
-// the leader is deposed meanwhile it waits forever, and refuses all writes, even when the node
-// leads again.
+// failedTransfer records a failed transfer to a server in a term; an empty server stands for any. Each is
+// tried only once. In hashicorp/raft v1.7.3, a second transfer to a server that cannot catch up hangs
+// forever if the leader is deposed, and blocks all writes even after it is reelected.
 type failedTransfer struct {
 	term   uint64
 	server raft.ServerID
@@ -32,28 +29,27 @@ func (c *consensus) transferFailed(term uint64, server raft.ServerID) bool {
 	return failed
 }
 
-// transferBeforeStop stops reads and transfers leadership when this node stops, so that the cluster
-// does not have to wait for an election.
+// transferBeforeStop stops reads and transfers leadership at shutdown, to avoid an election timeout.
 func (n *Node) transferBeforeStop(c *consensus) {
 	n.draining.Store(true)
 	if c.raft.State() != raft.Leader || len(c.servers()) == 1 {
 		return
 	}
 	if c.transferFailed(c.raft.CurrentTerm(), "") { // raft chooses the next leader, and may choose the same one
-		n.log.Warn("leadership is not handed over: a node did not take it in this term")
+		n.log.Warn("skipping the leadership transfer: one already failed in this term")
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), min(n.cfg.Timing.Stop, 2*n.cfg.Timing.Heartbeat)) // raft gives up by then
 	defer cancel()
 	if err := n.await(ctx, c.raft.LeadershipTransfer); err != nil {
-		n.log.Warn("leadership could not be handed over in time", "error", err)
+		n.log.Warn("the leadership transfer timed out", "error", err)
 		return
 	}
 	n.log.Info("leadership handed over")
 }
 
-// transferIfUnfit transfers leadership if this node leads but cannot serve, and another voter can. A
-// node that waits for the members of its restored cluster continues to lead.
+// transferIfUnfit transfers leadership if this leader cannot serve but another voter can. A restored node
+// that is waiting for its peers stays the leader.
 func (n *Node) transferIfUnfit(ctx context.Context, c *consensus) {
 	if c.raft.State() != raft.Leader || n.leadingProblem() == "" || n.bootstrap.awaited() != "" || !n.changing.TryLock() {
 		return
@@ -68,13 +64,12 @@ func (n *Node) transferIfUnfit(ctx context.Context, c *consensus) {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		err := m.transfer(ctx, member.ID)
 		cancel()
-		n.log.Warn("leadership is given away", "reason", n.leadingProblem(), "to", member.ID, "error", err)
+		n.log.Warn("transferring leadership", "reason", n.leadingProblem(), "to", member.ID, "error", err)
 		return
 	}
 }
 
-// transfer transfers leadership to a node, or to the most advanced other voter if id is empty. It
-// waits until the new leader is known.
+// transfer transfers leadership to id, or to the best successor, and waits for the new leader.
 func (m *membership) transfer(ctx context.Context, id string) error {
 	if id == m.n.cfg.NodeID {
 		return nil // it leads
@@ -89,13 +84,13 @@ func (m *membership) transfer(ctx context.Context, id string) error {
 	to := m.find(id)
 	switch {
 	case id == "":
-		return notReady("leadership could not be handed over: there is no node that could take it")
+		return notReady("leadership transfer failed: no node is eligible")
 	case to == nil:
 		return fmt.Errorf("%w: %q", ErrNoNode, id)
 	case to.Suffrage != raft.Voter:
-		return membershipError("node %s is no voter yet", id)
+		return membershipError("node %s is not a voter yet", id)
 	case m.c.transferFailed(m.term, to.ID):
-		return notReady("leadership could not be handed over: node %s did not take it in this term", id)
+		return notReady("leadership transfer failed: node %s did not take it in this term", id)
 	}
 	if err := m.checkCanLead(ctx, to); err != nil {
 		return err
@@ -114,7 +109,7 @@ func (m *membership) transfer(ctx context.Context, id string) error {
 	default: // a transfer changes no state, so its outcome is not unknown
 		m.c.failedTransfers.Store(failedTransfer{m.term, to.ID}, true)
 		m.c.failedTransfers.Store(failedTransfer{m.term, ""}, true)
-		return notReady("leadership could not be handed over: %s", strings.TrimPrefix(err.Error(), ErrUnknownOutcome.Error()+": "))
+		return notReady("leadership transfer failed: %s", strings.TrimPrefix(err.Error(), ErrUnknownOutcome.Error()+": "))
 	}
 }
 
@@ -144,9 +139,8 @@ func (m *membership) checkCanLead(ctx context.Context, s *raft.Server) error {
 	return nil
 }
 
-// awaitLeader waits until the chosen server is known to lead, or any other one if anyone may. Raft
-// reports the same success when the leader was deposed meanwhile. So it is an error if another
-// server was elected, or if no leader is known in time.
+// awaitLeader waits until an acceptable server is the leader. Raft also reports success if this node was
+// merely deposed, so it is an error if a different server wins or none does in time.
 func (m *membership) awaitLeader(ctx context.Context, chosen raft.ServerID, anyone bool) error {
 	limit := time.After(m.n.cfg.Timing.LeaderWait)
 	for {
@@ -154,11 +148,11 @@ func (m *membership) awaitLeader(ctx context.Context, chosen raft.ServerID, anyo
 		switch self := l.id == m.c.self; {
 		case l.id == "", self && m.c.raft.State() != raft.Leader: // not known yet
 		case self:
-			return notReady("leadership could not be handed over: this node was elected again")
+			return notReady("leadership transfer failed: this node was elected again")
 		case anyone, l.id == chosen:
 			return nil
 		default:
-			return notReady("leadership could not be handed over: node %s was elected instead", nodeIDOf(l.id))
+			return notReady("leadership transfer failed: node %s was elected instead", nodeIDOf(l.id))
 		}
 		select {
 		case <-l.until.Done():
@@ -167,6 +161,6 @@ func (m *membership) awaitLeader(ctx context.Context, chosen raft.ServerID, anyo
 		case <-ctx.Done():
 		case <-m.n.life.Done():
 		}
-		return unknown(errors.New("this node leads no more, and it is not known yet who does"))
+		return unknown(errors.New("this node stepped down, but the new leader is not known yet"))
 	}
 }

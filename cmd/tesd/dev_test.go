@@ -75,7 +75,7 @@ func TestDevStopsIfOneNodeFails(t *testing.T) {
 	}
 	port := strconv.Itoa(11_000 + os.Getpid()%9_000) // below the ports that the system assigns
 	dev := start(t, nil, "dev", "--port-base", port, "--data-dir", dir)
-	if code := <-dev.code; code != cli.ExitFailed || !strings.HasPrefix(dev.log.String(), "tesd: node n3: making the data directory: ") {
+	if code := <-dev.code; code != cli.ExitFailed || !strings.HasPrefix(dev.log.String(), "tesd: node n3: creating the data directory: ") {
 		t.Errorf("the exit code is %d and the message %q", code, dev.log)
 	}
 }
@@ -88,7 +88,7 @@ func TestDevNeedsTheSamePorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	dev := start(t, nil, "dev", "--port-base", "18001", "--data-dir", dir)
-	if code := <-dev.code; code != cli.ExitFailed || !strings.Contains(dev.log.String(), "--port-base 8001; start it with that one") {
+	if code := <-dev.code; code != cli.ExitFailed || !strings.Contains(dev.log.String(), "--port-base 8001; use the same value") {
 		t.Errorf("the exit code is %d and the message %q", code, dev.log)
 	}
 	dev = start(t, nil, "dev", "--port-base", "0", "--data-dir", dir)

@@ -12,7 +12,7 @@ import (
 )
 
 // A conn is an HTTP connection to one node, which the first request opens. The client of net/http takes more
-// processor time, and the servers need that time, since they run on the same processors.
+// CPU time, and the servers need that time, since they run on the same cores.
 type conn struct {
 	scheme   string
 	client   fasthttp.HostClient

@@ -43,7 +43,7 @@ func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Wri
 		{"reservations with their commits, beside open ones", release, 2},
 	}
 	rates := make([][]float64, len(steps)) // requests per second, by step and round
-	costs := make([][]float64, len(steps)) // processor time of all nodes for a request, in microseconds
+	costs := make([][]float64, len(steps)) // CPU time of all nodes for a request, in microseconds
 	for range *rounds {
 		c, err := s.start(ctx, place.dir)
 		if err != nil {
@@ -51,10 +51,10 @@ func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Wri
 		}
 		for i, step := range steps {
 			var begun atomic.Int64
-			before, begin := processorTime(c), time.Now()
+			before, begin := cpuTime(c), time.Now()
 			done, failed := c.run(ctx, *clients, step.do, func() bool { return begun.Add(1) <= int64(float64(*requests)/step.calls) })
 			rates[i] = append(rates[i], step.calls*float64(len(done))/time.Since(begin).Seconds())
-			costs[i] = append(costs[i], (processorTime(c)-before)*1e6/step.calls/float64(len(done)))
+			costs[i] = append(costs[i], (cpuTime(c)-before)*1e6/step.calls/float64(len(done)))
 			if err = errors.Join(failed.err, ctx.Err()); err != nil {
 				break
 			}
@@ -64,7 +64,7 @@ func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Wri
 			return err
 		}
 	}
-	rows := [][]string{{fmt.Sprintf("%d requests by %d clients over all nodes", *requests, *clients), "tesd", "compared with bumps", "processor time of a request"}}
+	rows := [][]string{{fmt.Sprintf("%d requests by %d clients over all nodes", *requests, *clients), "tesd", "compared with bumps", "CPU time of a request"}}
 	for i, step := range steps[1:] {
 		var ratios []float64
 		for round, rate := range rates[i+1] {
@@ -79,8 +79,8 @@ func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Wri
 	return nil
 }
 
-// processorTime returns how many seconds of processor time the nodes have used.
-func processorTime(c *cluster) (seconds float64) {
+// cpuTime returns how many seconds of CPU time the nodes have used.
+func cpuTime(c *cluster) (seconds float64) {
 	for _, n := range c.nodes {
 		m, _ := metrics(n)
 		seconds += m["process_cpu_seconds_total"]

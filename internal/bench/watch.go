@@ -125,7 +125,7 @@ func receive(ws *websocket.Conn, revision, events int, begin time.Time) (r arriv
 		if bytes.HasPrefix(text, []byte(`{"type":"ping"`)) {
 			continue
 		}
-		// Decoding each event would take processor time from the servers.
+		// Decoding each event would take CPU time from the servers.
 		expected := fmt.Sprintf(`{"type":"event","revision":%d,`, revision+len(r.at)+1)
 		if !bytes.HasPrefix(text, []byte(expected)) {
 			return arrivals{err: fmt.Errorf("expected %s, got %.100s", expected, text)}

@@ -36,7 +36,7 @@ func newWorkplace() (workplace, error) {
 	cpuinfo, _ := os.ReadFile("/proc/cpuinfo") // Linux only
 	model := regexp.MustCompile(`(?m)^model name\s*: (.*)$`).FindSubmatch(append(cpuinfo, "\nmodel name: unknown model"...))[1]
 	commit, _ := exec.Command("git", "describe", "--always", "--dirty").Output() // fails outside a checkout
-	w.machine = fmt.Sprintf("Commit %s, %s, %d cores (%s), %s; the disk makes 4 KiB durable in %v.",
+	w.machine = fmt.Sprintf("Commit %s, %s, %d cores (%s), %s; a 4 KiB fsync takes %v.",
 		strings.TrimSpace(string(commit)), time.Now().Format(time.DateOnly), runtime.NumCPU(), model, runtime.Version(), synced.Round(time.Microsecond))
 	return w, nil
 }

@@ -16,36 +16,34 @@ import (
 	"time"
 )
 
-// How long certificates are valid. A node takes a new one while it runs, so a year is no burden. To replace the
-// authority takes more.
+// Certificate lifetimes. Nodes reload their certificates easily; replacing the CA takes more work.
 const (
-	authorityYears = 10
-	nodeYears      = 1
+	caYears   = 10
+	nodeYears = 1
 )
 
-// PEM is a certificate and its private key, as they are in files.
+// PEM is a PEM-encoded certificate and private key.
 type PEM struct {
 	Cert, Key []byte
-	Until     time.Time // the end of its validity
+	Until     time.Time // expiry time
 }
 
-// NewAuthority makes a certificate that signs those of nodes.
+// NewAuthority creates a self-signed CA.
 func NewAuthority() (PEM, error) {
 	now := time.Now()
 	return create(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "tesd authority, " + now.Format(time.DateOnly)}, NotAfter: now.AddDate(authorityYears, 0, 0),
+		Subject: pkix.Name{CommonName: "tesd authority, " + now.Format(time.DateOnly)}, NotAfter: now.AddDate(caYears, 0, 0),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}, nil, nil)
 }
 
-// NewNode makes the certificate of a node, which others reach by the given names and IP addresses. It serves both for
-// HTTP and between nodes.
-func (authority PEM) NewNode(id string, hosts []string) (PEM, error) {
-	pair, err := tls.X509KeyPair(authority.Cert, authority.Key)
+// NewNode issues a node certificate for the given hosts. It is valid for both HTTP and peer connections.
+func (ca PEM) NewNode(id string, hosts []string) (PEM, error) {
+	pair, err := tls.X509KeyPair(ca.Cert, ca.Key)
 	if err != nil {
 		return PEM{}, err
 	} else if !pair.Leaf.IsCA {
-		return PEM{}, errors.New("the certificate is not that of an authority")
+		return PEM{}, errors.New("the certificate is not a CA certificate")
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: id}, NotAfter: time.Now().AddDate(nodeYears, 0, 0),
@@ -64,7 +62,7 @@ func (authority PEM) NewNode(id string, hosts []string) (PEM, error) {
 	return create(template, pair.Leaf, pair.PrivateKey)
 }
 
-// create makes a key and its certificate, which signs itself if there is no parent.
+// create generates a key and a certificate, which is self-signed if there is no parent.
 func create(template, parent *x509.Certificate, signer crypto.PrivateKey) (PEM, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -73,7 +71,7 @@ func create(template, parent *x509.Certificate, signer crypto.PrivateKey) (PEM, 
 	if parent == nil {
 		parent, signer = template, key
 	}
-	template.NotBefore = time.Now().Add(-time.Hour) // the clocks of other machines may be behind
+	template.NotBefore = time.Now().Add(-time.Hour) // allow for clock skew
 	cert, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), signer)
 	if err != nil {
 		return PEM{}, err
@@ -89,7 +87,7 @@ func create(template, parent *x509.Certificate, signer crypto.PrivateKey) (PEM, 
 	}, nil
 }
 
-// Authorities parses the certificates of a PEM file that are trusted to sign others.
+// Authorities parses a PEM bundle of CA certificates.
 func Authorities(file []byte) (*x509.CertPool, error) {
 	pool, found := x509.NewCertPool(), false
 	for rest := file; ; {

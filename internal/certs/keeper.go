@@ -1,8 +1,8 @@
 // Package certs creates, loads and checks the certificates of nodes.
 //
-//	create.go    making an authority and the certificates of nodes
-//	keeper.go    loading files, and loading them again when they change
-//	config.go    what TLS checks
+//	create.go    creating a CA and node certificates
+//	keeper.go    loading and reloading files
+//	config.go    TLS configurations
 //	listener.go  a port for both TLS and plain connections
 package certs
 
@@ -20,25 +20,25 @@ import (
 // Files names the PEM files of a certificate.
 type Files struct {
 	Cert, Key string
-	CA        string // the authorities of the other nodes; empty for HTTP, where nobody else shows a certificate
+	CA        string // CAs for verifying peers; empty for HTTP, which has no client certificates
 }
 
-// A Keeper holds the certificate in some files, and takes a new one when they change. It is safe for concurrent use.
+// A Keeper holds a certificate and reloads it when its files change. It is safe for concurrent use.
 type Keeper struct {
 	files   Files
 	node    string
 	current atomic.Pointer[content]
-	fault   atomic.Pointer[string] // why what the files have now cannot be used; "" if it is used
+	fault   atomic.Pointer[string] // why the last reload failed, or ""
 }
 
-// content is what was in the files when it was last good.
+// content is the last valid content of the files.
 type content struct {
-	raw         [3][]byte
-	cert        tls.Certificate
-	authorities *x509.CertPool
+	raw   [3][]byte
+	cert  tls.Certificate
+	roots *x509.CertPool
 }
 
-// Load reads the certificate of a node. If the files name authorities, it must be from one of them and name the node.
+// Load reads a node's certificate. If files has a CA, the certificate must chain to it and name the node.
 func Load(files Files, node string) (*Keeper, error) {
 	k := &Keeper{files: files, node: node}
 	k.fault.Store(new(string))
@@ -47,13 +47,13 @@ func Load(files Files, node string) (*Keeper, error) {
 	return k, err
 }
 
-// Current returns the certificate, and the authorities of the other nodes.
+// Current returns the certificate and the trusted CAs.
 func (k *Keeper) Current() (*tls.Certificate, *x509.CertPool) {
 	c := k.current.Load()
-	return &c.cert, c.authorities
+	return &c.cert, c.roots
 }
 
-// read returns what the files have now. That is the current content itself if nothing has changed.
+// read reads the files. If they are unchanged, it returns the current content.
 func (k *Keeper) read() (*content, error) {
 	c, old := new(content), k.current.Load()
 	changed := old == nil
@@ -78,7 +78,7 @@ func (k *Keeper) read() (*content, error) {
 	if k.files.CA == "" {
 		return c, nil
 	}
-	if c.authorities, err = Authorities(c.raw[2]); err != nil {
+	if c.roots, err = Authorities(c.raw[2]); err != nil {
 		return nil, fmt.Errorf("%s: %w", k.files.CA, err)
 	}
 	chain := []*x509.Certificate{c.cert.Leaf}
@@ -90,7 +90,7 @@ func (k *Keeper) read() (*content, error) {
 		chain = append(chain, cert)
 	}
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if err := check(chain, c.authorities, use, k.node); err != nil {
+		if err := check(chain, c.roots, use, k.node); err != nil {
 			return nil, fmt.Errorf("%s: %w", k.files.Cert, err)
 		}
 	}
@@ -100,8 +100,8 @@ func (k *Keeper) read() (*content, error) {
 // reloadEvery is how often a keeper looks at its files.
 const reloadEvery = time.Second
 
-// Follow takes new certificates until ctx ends. If the files have something that cannot be used, the old certificate
-// stays. told is called once for each change: with the reason, or with nil if there is a new certificate.
+// Follow reloads the certificate until ctx is done, keeping the old one if the files are invalid. It
+// calls told with the result of each change.
 func (k *Keeper) Follow(ctx context.Context, told func(error)) {
 	for {
 		select {
@@ -124,7 +124,7 @@ func (k *Keeper) Follow(ctx context.Context, told func(error)) {
 // Until returns when the certificate expires.
 func (k *Keeper) Until() time.Time { return k.current.Load().cert.Leaf.NotAfter }
 
-// Warning says what will make the certificate useless, or already has; "" if nothing does.
+// Warning reports a failed reload, or a past or imminent expiry. Otherwise it returns "".
 func (k *Keeper) Warning() string {
 	leaf := k.current.Load().cert.Leaf
 	// Certificates that are replaced automatically may live for a day only.

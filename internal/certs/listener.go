@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Listener returns a listener for both TLS and plain connections, which the first byte tells apart. Those with TLS are
-// of type [*tls.Conn].
+// Listener accepts both TLS and plaintext, by sniffing the first byte. TLS connections are [*tls.Conn].
 func Listener(l *net.TCPListener, config *tls.Config) net.Listener {
 	b := &both{TCPListener: l, config: config, accepted: make(chan accepted)}
 	b.open, b.close = context.WithCancel(context.Background())
@@ -53,7 +52,7 @@ func (b *both) hand(a accepted) {
 	}
 }
 
-// sort finds out what a connection speaks.
+// sort detects the protocol of a connection.
 func (b *both) sort(conn *net.TCPConn) {
 	begun := &begunConn{TCPConn: conn, first: make([]byte, 1)}
 	conn.SetReadDeadline(time.Now().Add(firstByte))
@@ -80,7 +79,7 @@ func (b *both) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends Accept.
+// Close closes the listener and unblocks Accept.
 func (b *both) Close() error {
 	b.close()
 	return b.TCPListener.Close()

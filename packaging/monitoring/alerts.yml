@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.job }}: no node leads and is ready, so nobody can write"
+          summary: "{{ $labels.job }}: no leader is ready, so writes fail"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdnowrites
 
       - alert: TesdNodeNotReady
@@ -16,7 +16,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not run or is not ready; if another node fails, writes may stop"
+          summary: "{{ $labels.instance }} is down or not ready; if another node fails, writes may stop"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdnodenotready
 
       # If the nodes are far from each other, a bump may need more time than this.
@@ -25,7 +25,7 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }}: one bump of a hundred takes {{ $value | humanizeDuration }} or longer"
+          summary: "{{ $labels.job }}: the p99 latency of bumps is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdslowwrites
 
       - alert: TesdDiskNearlyFull
@@ -33,7 +33,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space, and will soon take no writes"
+          summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space, and will soon reject writes"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesddisknearlyfull
 
       # A cluster can have 10,000 open reservations. Then nobody can reserve a version.
@@ -44,7 +44,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.job }}: releases in {{ $labels.registry }} have taken versions and never finished"
+          summary: "{{ $labels.job }}: releases in {{ $labels.registry }} reserved versions but never finished"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdoldreservation
 
       # Choose a shorter time if your certificates live for less than some weeks.

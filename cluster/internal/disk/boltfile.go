@@ -15,15 +15,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// bbolt trusts its file: a wrong number in it can make bbolt leave out entries without an error, or
-// panic on a goroutine of its own, which ends the process. bbolt's own check does that, too. So tesd
-// reads the file before bbolt opens it. It follows the tree of pages from the root, and checks all
-// redundant values of the format (bbolt, version 2).
+// bbolt trusts its file: corruption can make it, and its own checker, silently drop entries or panic on a
+// background goroutine. So tesd first walks the page tree and verifies every redundant value of the
+// format (version 2).
 //
-// One kind of damage is not found: a page number that turns into that of a page with an older
-// version of the same part of the tree.
+// This cannot detect a page number that is corrupted into a stale copy of the same subtree.
 
-// checkFile finds damage in the file of the log, if there is one.
+// checkFile checks the log file for corruption, if it exists.
 func checkFile(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 { // bbolt makes it
@@ -41,8 +39,7 @@ func checkFile(path string) error {
 	})
 }
 
-// checkTree checks all pages and all records of a file. It returns the page size and which pages
-// the tree refers to.
+// checkTree verifies all pages and records, and returns the page size and the reachable pages.
 func checkTree(path string) (*boltFile, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -59,18 +56,18 @@ func checkTree(path string) (*boltFile, error) {
 	return f, f.page(root, keyRange{}, func(e element) error {
 		check := records[string(e.key)]
 		if e.flags != bucketFlag || check == nil || len(e.value) < bucketHead {
-			return fmt.Errorf("%q is no bucket of the log", e.key)
+			return fmt.Errorf("unexpected bucket %q", e.key)
 		}
 		record := func(e element) error {
 			if e.flags != 0 {
-				return fmt.Errorf("%q is no key of its bucket", e.key)
+				return fmt.Errorf("unexpected key %q", e.key)
 			}
 			return check(e.key, e.value)
 		}
 		if root := binary.NativeEndian.Uint64(e.value); root != 0 {
 			return f.page(root, keyRange{}, record)
 		}
-		_, err := f.content(e.value[bucketHead:], 0, keyRange{}, record) // a small bucket is inside of the element
+		_, err := f.content(e.value[bucketHead:], 0, keyRange{}, record) // small buckets are stored inline
 		return err
 	})
 }
@@ -78,13 +75,13 @@ func checkTree(path string) (*boltFile, error) {
 // checkKey checks a key of the stable store. Its value is verified when it is read.
 func checkKey(key, _ []byte) error {
 	if !slices.Contains([]string{IdentityKey, DivergedKey, termKey, votedTermKey, votedForKey}, string(key)) {
-		return fmt.Errorf("%q is no key of the stable store", key)
+		return fmt.Errorf("unexpected key %q in the stable store", key)
 	}
 	return nil
 }
 
-// logReader verifies the records of the log in their order. It decodes with one handle: the library
-// makes one for each entry, which takes ten times as long.
+// logReader verifies log records in order. It reuses one decoder handle, which is ten times as fast as
+// the library's handle per entry.
 type logReader struct {
 	handle codec.MsgpackHandle
 	last   raft.Log // its data is only valid until next returns
@@ -92,7 +89,7 @@ type logReader struct {
 
 func (r *logReader) next(key, value []byte) error {
 	if len(key) != 8 {
-		return fmt.Errorf("%q is no index of an entry", key)
+		return fmt.Errorf("invalid log index %q", key)
 	}
 	index, before := binary.BigEndian.Uint64(key), r.last
 	r.last = raft.Log{}
@@ -138,21 +135,19 @@ type element struct {
 	key, value []byte
 }
 
-// keyRange is where the keys of a page must be: from first on and below end. Nil is no limit.
+// keyRange is the half-open range of the keys of a page. Nil means unbounded.
 type keyRange struct{ first, end []byte }
 
 func (f *boltFile) read(size int, at int64) ([]byte, error) {
 	b := make([]byte, size)
 	_, err := f.file.ReadAt(b, at)
 	if errors.Is(err, io.EOF) {
-		err = errors.New("the file ends before it does")
+		err = errors.New("the file is truncated")
 	}
 	return b, err
 }
 
-// meta reads the two pages that say where the tree begins: those of the last write and of the one
-// before. Both must be whole: without the last one bbolt would go on from the one before, and
-// forget the last write.
+// meta reads the two meta pages. Both must be intact, or bbolt could silently roll back the last write.
 func (f *boltFile) meta() (root uint64, err error) {
 	var last uint64
 	for i := range int64(2) {
@@ -166,11 +161,11 @@ func (f *boltFile) meta() (root uint64, err error) {
 		sum.Write(m[:metaSize-8])
 		if binary.NativeEndian.Uint64(b) != uint64(i) || binary.NativeEndian.Uint32(m) != metaMagic ||
 			binary.NativeEndian.Uint32(m[4:]) != metaVersion || number(metaSize-8) != sum.Sum64() {
-			return 0, fmt.Errorf("page %d: its checksum does not match", i)
+			return 0, fmt.Errorf("page %d: checksum mismatch", i)
 		}
 		size := int64(binary.NativeEndian.Uint32(m[8:]))
 		if i == 1 && size != f.size || size < 512 || size > 1<<20 {
-			return 0, fmt.Errorf("page %d: it says that pages have %d bytes", i, size)
+			return 0, fmt.Errorf("page %d: invalid page size %d", i, size)
 		}
 		f.size = size
 		if transaction := number(48); i == 0 || transaction > last {
@@ -183,19 +178,19 @@ func (f *boltFile) meta() (root uint64, err error) {
 // page checks a page and those below it. It calls each for each element of the leaves.
 func (f *boltFile) page(number uint64, within keyRange, each func(element) error) error {
 	if number < 2 || number >= f.end {
-		return fmt.Errorf("page %d is referred to, and there are none beyond %d", number, f.end)
+		return fmt.Errorf("page %d is referenced, but the last page is %d", number, f.end)
 	}
 	head, err := f.read(pageHead, int64(number)*f.size)
 	if err != nil {
 		return fmt.Errorf("page %d: %w", number, err)
 	}
-	more := uint64(binary.NativeEndian.Uint32(head[12:])) // pages that it continues on
+	more := uint64(binary.NativeEndian.Uint32(head[12:])) // overflow pages
 	if number+more >= f.end {
-		return fmt.Errorf("page %d: it reaches beyond page %d", number, f.end)
+		return fmt.Errorf("page %d extends beyond page %d", number, f.end)
 	}
 	for n := number; n <= number+more; n++ {
 		if f.seen[n] {
-			return fmt.Errorf("page %d is referred to twice", n)
+			return fmt.Errorf("page %d is referenced twice", n)
 		}
 		f.seen[n] = true
 	}
@@ -205,7 +200,7 @@ func (f *boltFile) page(number uint64, within keyRange, each func(element) error
 	}
 	used, err := f.content(b, number, within, each)
 	if err == nil && uint64(used-1)/uint64(f.size) != more { // it may fill the last of its pages
-		err = errors.New("it reaches further than what it holds")
+		err = errors.New("too many overflow pages")
 	}
 	if err != nil {
 		return fmt.Errorf("page %d: %w", number, err)
@@ -243,12 +238,12 @@ func (f *boltFile) content(b []byte, number uint64, within keyRange, each func(e
 // parse reads the elements of a page. It returns how many bytes they use.
 func parse(b []byte, number uint64) (elements []element, leaf bool, used int, err error) {
 	if len(b) < pageHead || binary.NativeEndian.Uint64(b) != number {
-		return nil, false, 0, errors.New("it is another page")
+		return nil, false, 0, errors.New("page number mismatch")
 	}
 	flags, count := binary.NativeEndian.Uint16(b[8:]), int(binary.NativeEndian.Uint16(b[10:]))
 	leaf = flags == leafPage
 	if !leaf && (flags != branchPage || count == 0) {
-		return nil, false, 0, errors.New("it is none of the tree")
+		return nil, false, 0, errors.New("not a branch or leaf page")
 	}
 	used = pageHead + count*elementSize // then their keys and values follow without gaps
 	if len(b) < used {
@@ -265,7 +260,7 @@ func parse(b []byte, number uint64) (elements []element, leaf bool, used int, er
 			e.page = binary.NativeEndian.Uint64(b[start+8:])
 		}
 		if start+at != used || key+value > len(b)-used {
-			return nil, false, 0, fmt.Errorf("element %d is not where it should be", i)
+			return nil, false, 0, fmt.Errorf("element %d has an invalid offset", i)
 		}
 		e.key, e.value = b[used:used+key], b[used+key:used+key+value]
 		used += key + value

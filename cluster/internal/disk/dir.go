@@ -20,13 +20,13 @@ import (
 // logFile holds the log and the stable store of a data directory.
 const logFile = "raft.db"
 
-// OpenDir is OpenDir of package cluster.
+// OpenDir implements cluster.OpenDir.
 func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	if logger == nil {
 		logger = hclog.NewNullLogger()
 	}
 	if err := makeDir(dir); err != nil {
-		return nil, fmt.Errorf("making the data directory: %w", err)
+		return nil, fmt.Errorf("creating the data directory: %w", err)
 	}
 	if err := checkDir(dir); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	if err != nil {
 		err = fmt.Errorf("opening the snapshots in %s: %w", dir, err)
 	} else {
-		err = syncDir(dir) // or a power loss could take the names of the log and of the snapshots
+		err = syncDir(dir) // or a power loss could drop the new directory entries
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", ErrFailed, err), log.Close())
@@ -57,9 +57,8 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	}, nil
 }
 
-// openLog opens the file of the log. The freelist is not written with every commit, because
-// rewriting it dominates the cost of a commit after a burst. bbolt rebuilds it by a scan when
-// it opens the file. The timeout is for the lock on the file.
+// openLog opens the log file. Syncing the freelist would dominate commits after a burst, so bbolt
+// rebuilds it at startup instead. The timeout applies to the file lock.
 func openLog(file string, readOnly bool) (*raftboltdb.BoltStore, error) {
 	return raftboltdb.New(raftboltdb.Options{
 		Path: file,
@@ -69,9 +68,8 @@ func openLog(file string, readOnly bool) (*raftboltdb.BoltStore, error) {
 	})
 }
 
-// makeDir makes a directory and its parents, and syncs their names. While the directory holds
-// no log, it syncs the names of all parents, also of those that exist: a process that was
-// killed may have made them without syncing them.
+// makeDir durably creates a directory and its parents. Until there is a log, it also syncs existing
+// parents, because a killed process may have created them without syncing.
 func makeDir(dir string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -88,8 +86,8 @@ func makeDir(dir string) error {
 			break
 		}
 		switch err := syncDir(parent); {
-		case err == nil, errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS): // others made what we may not read or write
-		case errors.Is(err, syscall.EINVAL), errors.Is(err, errors.ErrUnsupported): // such a file system needs no sync for names
+		case err == nil, errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS): // tesd cannot have created these
+		case errors.Is(err, syscall.EINVAL), errors.Is(err, errors.ErrUnsupported): // this file system needs no directory sync
 		default:
 			return fmt.Errorf("%w: syncing %s: %w", ErrFailed, parent, err)
 		}
@@ -97,8 +95,7 @@ func makeDir(dir string) error {
 	return nil
 }
 
-// checkDir refuses a directory that has snapshots but no log. The log held the votes of the
-// node, and a node that has forgotten its votes must not take part.
+// checkDir rejects snapshots without a log: the node has lost its votes and must not participate.
 func checkDir(dir string) error {
 	info, err := os.Stat(filepath.Join(dir, logFile))
 	if err == nil && info.Size() > 0 {
@@ -108,7 +105,7 @@ func checkDir(dir string) error {
 	}
 	snapshots, err := os.ReadDir(filepath.Join(dir, snapshotDir))
 	if err == nil && len(snapshots) > 0 {
-		return fmt.Errorf("%w: data directory %s has snapshots but no log (%s): move the directory away and let the node join anew", ErrFailed, dir, logFile)
+		return fmt.Errorf("%w: data directory %s has snapshots but no log (%s): move the directory away, and add or restore the node again", ErrFailed, dir, logFile)
 	}
 	return nil
 }

@@ -1,22 +1,17 @@
-// Package disk is what lies between raft and the disk of a node.
+// Package disk implements fail-stop storage for raft.
 //
-// raft reads and writes through a [Disk], which adds checksums and passes the calls on to stores.
-// The log and the votes are in one bbolt file, which is synced before a write returns. Each
-// snapshot is a directory. A node acknowledges only what was synced.
+// A [Disk] wraps raft's stores and adds checksums. The log and the votes are in one bbolt file, which is
+// synced before a write returns. Each snapshot is a directory. Failures are handled as follows:
 //
-//   - A read or a write fails: the node stops. Nobody knows what has reached the disk, so the
-//     first failure is final, and every later call returns it.
-//   - The disk hangs: after 8 s that counts as a failure, too. The node stops, and if it led, the
-//     others elect a new leader. If the write reaches the disk later, nobody learns of it. See
-//     [Disk.Watch].
-//   - A power loss tears a write: bbolt continues from the write before, and an unfinished
-//     snapshot is removed. Nothing that was acknowledged is lost.
-//   - The disk returns something else than was written: a checksum does not match, and the node
-//     stops or does not start. It never leaves something out to repair itself. It uses an older
-//     snapshot only if the log leads from there to where the newest one was taken.
-//   - The disk is nearly full: before a write can fail, the node refuses writes and transfers
-//     leadership. Package cluster does that.
-//   - A node cannot write a snapshot of its own state: it keeps the log and tries again.
+//   - An I/O error stops the node. The disk's content is then unknown, so every later call fails too.
+//   - An operation that hangs for 8 s is treated likewise, so that the others can elect a new leader.
+//     If the write lands later, it is never acknowledged. See [Disk.Watch].
+//   - After a torn write, bbolt resumes from the previous transaction and partial snapshots are
+//     removed. No acknowledged data is lost.
+//   - A checksum mismatch stops the node or prevents its start; it never discards data to recover.
+//     It falls back to an older snapshot only if the log covers the gap to the newest.
+//   - When the disk is nearly full, package cluster rejects writes and transfers leadership.
+//   - If a local snapshot fails, the node keeps the log and retries.
 package disk
 
 import (
@@ -30,47 +25,42 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrFailed is ErrDiskFailed of package cluster.
+// ErrFailed is exported as cluster.ErrDiskFailed.
 var ErrFailed = errors.New("the disk of the node failed")
 
-// Storage is where a node keeps what must outlive its process.
+// Storage holds a node's durable stores.
 type Storage struct {
 	Log       raft.LogStore
 	Stable    raft.StableStore
 	Snapshots raft.SnapshotStore
 	Close     func() error // may be nil
 
-	// Checked says that every entry of Log was read and verified when it was opened.
-	// Otherwise the node reads the whole log when it starts.
+	// Checked reports whether Log was verified when it was opened. If not, the node does so at startup.
 	Checked bool
 
-	// Name stands for the log and the stable store in error messages: their file. May be empty.
+	// Name optionally identifies the log and the stable store in error messages.
 	Name string
 
-	// Retained is how many snapshots Snapshots keeps. The log keeps the entries that lead
-	// from the oldest of them to the present state. 0 counts as 1.
+	// Retained is the number of snapshots kept, at least 1. The log reaches back to the oldest.
 	Retained int
 
-	// Free returns how many bytes may still be written. Nil stands for unlimited room.
+	// Free returns the available space in bytes. Nil means unlimited.
 	Free func() (uint64, error)
 }
 
-// A call hangs when it has lasted for hungTicks ticks of the watchdog. Only ticks that ran
-// count, so that a process that was paused is not taken for one whose disk hangs.
+// A call is hung after hungTicks watchdog ticks. Counting ticks rather than time keeps a paused process
+// from being mistaken for a hung disk.
 const (
 	tickEvery = 100 * time.Millisecond
 	hungTicks = 80
 )
 
-// Disk is the log and the stable store of a node. It fails once and for all, as the package comment
-// says: [Disk.Watch] returns the failure to the node, which stops.
+// Disk is a node's log and stable store. Its first failure is permanent; [Disk.Watch] reports it.
 //
-// Its methods may be called concurrently, with one restriction that raft keeps: one goroutine at
-// a time stores entries and removes them at the end of the log. Compaction, which removes them
-// at the beginning, may run beside it.
+// It is safe for concurrent use, provided that only one goroutine at a time appends or truncates the
+// tail, as in raft. Compaction may run concurrently.
 type Disk struct {
-	// OnWrite is called after each write that succeeded, with what it was. Set it before the
-	// Disk is shared; may be nil.
+	// OnWrite, if not nil, is called after each successful write. Set it before sharing the Disk.
 	OnWrite func(what fmt.Stringer, took time.Duration)
 
 	storage *Storage
@@ -100,7 +90,7 @@ func (o operation) String() string {
 	return fmt.Sprintf("%s log entries %d to %d", o.what, o.from, o.to)
 }
 
-// New puts a Disk in front of the stores of a node.
+// New returns a Disk that wraps the stores.
 func New(s *Storage) (*Disk, error) {
 	d := &Disk{storage: s, name: s.Name, calls: make(map[*operation]struct{}), entries: &span{}}
 	if d.name == "" {
@@ -126,21 +116,20 @@ func (d *Disk) Failed() <-chan struct{} { return d.healthy.Done() }
 // Err returns why the disk has failed; nil while it works.
 func (d *Disk) Err() error { return context.Cause(d.healthy) }
 
-// fail ends the use of the disk, and returns the first failure.
+// fail marks the disk as failed and returns the first failure.
 func (d *Disk) fail(op operation, cause error) error {
 	d.failed(fmt.Errorf("%w: %s: %s: %w", ErrFailed, d.name, op, cause))
 	return d.Err()
 }
 
-// Busy reports whether calls of the stores are in flight.
+// Busy reports whether any store operation is in flight.
 func (d *Disk) Busy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.calls) > 0
 }
 
-// call calls a store under the eyes of the watchdog, unless the disk has failed. It returns the
-// error of the store, which is not yet a failure of the disk.
+// call runs a store operation under the watchdog. The caller decides whether an error is fatal.
 func (d *Disk) call(op operation, do func() error) error {
 	if err := d.Err(); err != nil {
 		return err
@@ -156,8 +145,7 @@ func (d *Disk) call(op operation, do func() error) error {
 	return guarded(do)
 }
 
-// guarded turns a panic into an error. bbolt reads the file through mapped memory, where a
-// page that is damaged or cannot be read causes a panic.
+// guarded turns a panic into an error. bbolt uses mmap, so a corrupt or unreadable page panics.
 func guarded(do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -168,8 +156,8 @@ func guarded(do func() error) (err error) {
 	return do()
 }
 
-// write makes a call that changes what is on the disk. Any error is a failure of the disk. write does
-// not wait for a call that hangs: raft must go on, to shut down and end its heartbeats.
+// write runs a mutating operation; any error fails the disk. It abandons a hung operation, so that raft
+// can shut down and stop sending heartbeats.
 func (d *Disk) write(op operation, do func() error) error {
 	began := time.Now()
 	done := make(chan error, 1)
@@ -188,8 +176,7 @@ func (d *Disk) write(op operation, do func() error) error {
 	return d.Err()
 }
 
-// Watch is the watchdog: it finds calls that hang. It returns when the disk fails, with the failure,
-// or when ctx ends.
+// Watch runs the watchdog until ctx is done or the disk fails, and returns the failure.
 func (d *Disk) Watch(ctx context.Context) error {
 	ticker := time.NewTicker(tickEvery)
 	defer ticker.Stop()

@@ -10,17 +10,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// span is what a log holds: all entries from first to last. An empty log has zeros.
+// span is the inclusive index range of a log. It is zero for an empty log.
 type span struct{ first, last uint64 }
 
 func (s span) empty() bool             { return s.last == 0 }
 func (s span) holds(index uint64) bool { return index > 0 && s.first <= index && index <= s.last }
 
-// leads reports whether a log has all entries in a range, which may be empty.
+// covers reports whether the log has all entries in a range, which may be empty.
 func (s span) covers(from, to uint64) bool { return from > to || s.holds(from) && s.holds(to) }
 
-// without returns what is left after entries at one end were removed. Some of them may have been
-// removed before.
+// without returns the span after removing entries at one end. Some may already be gone.
 func (s span) without(from, to uint64) span {
 	switch {
 	case s.empty() || to < s.first || from > s.last:
@@ -33,8 +32,7 @@ func (s span) without(from, to uint64) span {
 	return span{}
 }
 
-// log returns what the log holds. Each change of the log makes a new span, so that a reader can tell
-// by the pointer whether there was one.
+// log returns the current span. Every change allocates a new one, so readers can compare pointers.
 func (d *Disk) log() *span {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -47,8 +45,8 @@ func (d *Disk) FirstIndex() (uint64, error) { return d.log().first, d.Err() }
 // LastIndex returns the index of the last entry, 0 for none.
 func (d *Disk) LastIndex() (uint64, error) { return d.log().last, d.Err() }
 
-// GetLog reads an entry. It returns raft.ErrLogNotFound for an index outside of the log. An entry
-// inside of it that is missing or not as it was written is a failure of the disk.
+// GetLog reads an entry. It returns raft.ErrLogNotFound for an index outside the log. A missing or
+// corrupt entry within the log fails the disk.
 func (d *Disk) GetLog(index uint64, l *raft.Log) error {
 	op := operation{what: "reading", from: index, to: index}
 	for {
@@ -75,7 +73,7 @@ func (d *Disk) GetLog(index uint64, l *raft.Log) error {
 
 func (d *Disk) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs writes consecutive entries that follow the log.
+// StoreLogs appends consecutive entries.
 func (d *Disk) StoreLogs(logs []*raft.Log) error {
 	from, to := logs[0].Index, logs[len(logs)-1].Index
 	sealed := sealAll(logs)
@@ -93,9 +91,8 @@ func (d *Disk) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange removes entries. If they reach the end of the log, they conflict with those of the
-// leader. Otherwise they are at its beginning and a snapshot replaces them: then it keeps those
-// that lead from the oldest retained snapshot to the present state.
+// DeleteRange truncates a tail that conflicts with the leader's log, or compacts a prefix. Compaction
+// keeps the entries after the oldest retained snapshot.
 func (d *Disk) DeleteRange(from, to uint64) error {
 	log := d.log()
 	switch {
@@ -108,7 +105,7 @@ func (d *Disk) DeleteRange(from, to uint64) error {
 	}
 	snapshots, err := d.Snapshots()
 	if err != nil {
-		return fmt.Errorf("finding out which log the snapshots need: %w", err)
+		return fmt.Errorf("determining which entries the snapshots need: %w", err)
 	}
 	oldest := max(d.storage.Retained, 1) - 1
 	if len(snapshots) <= oldest {
@@ -117,15 +114,13 @@ func (d *Disk) DeleteRange(from, to uint64) error {
 	return d.compact(log.first, min(to, snapshots[oldest].Index))
 }
 
-// While entries are removed nothing else is written. So compaction removes them in steps, and
-// lets other writes in between. Each step costs two syncs, so there are no more than needed.
+// Deletion blocks other writes, so compaction works in steps. Each costs two syncs, so there are few.
 const (
 	compactionSteps = 8
 	compactionLeast = 128 // entries in each step but the last
 )
 
-// compact removes entries at the beginning of the log, the oldest first: the log has no hole
-// if a step fails.
+// compact removes a prefix of the log, oldest first, so that a failed step leaves no hole.
 func (d *Disk) compact(from, to uint64) error {
 	step := max((to-from)/compactionSteps+1, compactionLeast)
 	for ; from <= to; from += step {
@@ -145,8 +140,7 @@ func (d *Disk) remove(from, to uint64) error {
 	return d.write(operation{what: "removing", from: from, to: to}, func() error { return d.storage.Log.DeleteRange(from, to) })
 }
 
-// checkLog reads the whole log, unless that was done when it was opened, and returns the last
-// entry. It returns a zero entry if the log is empty.
+// checkLog verifies the log, unless it is already checked, and returns its last entry, if any.
 func (d *Disk) checkLog() (last raft.Log, err error) {
 	log := d.log()
 	if log.empty() {
@@ -169,10 +163,10 @@ func (d *Disk) checkLog() (last raft.Log, err error) {
 	return last, nil
 }
 
-// checkTerm checks that an entry can follow one of the term before.
+// checkTerm checks that terms do not decrease.
 func checkTerm(before uint64, l *raft.Log) error {
 	if l.Term < before {
-		return fmt.Errorf("entry %d is of term %d, and the one before of %d", l.Index, l.Term, before)
+		return fmt.Errorf("entry %d has term %d, but the previous entry has term %d", l.Index, l.Term, before)
 	}
 	return nil
 }
@@ -186,9 +180,8 @@ type raftLog struct {
 	disk *Disk
 }
 
-// GetLog reads an entry. raft panics when it cannot read a committed one, which would end the
-// process before the node has said why. So the goroutine ends instead if the disk has failed:
-// the node shuts down the rest.
+// GetLog reads an entry. Raft panics if it cannot read a committed entry, which would hide the cause. So
+// after a disk failure the goroutine exits instead, and the node shuts down the rest.
 func (l raftLog) GetLog(index uint64, entry *raft.Log) error {
 	err := l.LogStore.GetLog(index, entry)
 	if err != nil && l.disk.Err() != nil {
@@ -197,10 +190,9 @@ func (l raftLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs writes entries. If they do not follow the log, they follow a snapshot that a leader
-// sent, and the old log goes first, also from the cache. raft would do that for a
-// raft.MonotonicLogStore, but too eagerly: when an old snapshot arrives late, it removes
-// entries after it that the node has acknowledged.
+// StoreLogs appends entries. A gap means that they follow a snapshot from the leader, so the old log and
+// its cache are dropped first. Raft would do that for a raft.MonotonicLogStore, but it would also drop
+// acknowledged entries when an old snapshot arrives late.
 func (l raftLog) StoreLogs(entries []*raft.Log) error {
 	if log := l.disk.log(); !log.empty() && entries[0].Index > log.last+1 {
 		if err := l.LogStore.DeleteRange(log.first, log.last); err != nil {
@@ -210,17 +202,16 @@ func (l raftLog) StoreLogs(entries []*raft.Log) error {
 	return l.LogStore.StoreLogs(entries)
 }
 
-// On disk the extensions of a log entry, which tesd does not use, begin with a byte for the format
-// and a CRC-32C of all that identifies the entry. There it costs no copy of the data. It is
-// taken off when the entry is read, so nobody above sees it and it is not replicated.
+// On disk, an entry's otherwise unused Extensions start with a format byte and a CRC-32C, which avoids
+// copying the data. They are stripped on read, so they are never replicated.
 const (
 	sealFormat = 1
 	sealSize   = 1 + 4
 )
 
 var (
-	errChecksum   = errors.New("the disk returned something else than was written")
-	errNoChecksum = errors.New("it carries no checksum: it is damaged, or was written by a build of tesd from before there were any")
+	errChecksum   = errors.New("checksum mismatch")
+	errNoChecksum = errors.New("no checksum: it is damaged, or was written by a tesd build that predates checksums")
 )
 
 // sealAll returns copies of entries with their checksums. The data is not copied.
@@ -236,25 +227,25 @@ func sealAll(logs []*raft.Log) []*raft.Log {
 	return sealed
 }
 
-// unseal verifies the entry that was read for an index, and takes its checksum off.
+// unseal verifies the entry read for an index and strips its checksum.
 func unseal(l *raft.Log, index uint64) error {
 	seal := l.Extensions
 	if len(seal) == 0 {
 		return errNoChecksum
 	} else if len(seal) < sealSize || seal[0] != sealFormat {
-		return fmt.Errorf("checksum of entry %d: %w", index, errChecksum)
+		return fmt.Errorf("entry %d: %w", index, errChecksum)
 	}
 	l.Extensions = nil
 	if len(seal) > sealSize {
 		l.Extensions = seal[sealSize:]
 	}
 	if l.Index != index || binary.LittleEndian.Uint32(seal[1:]) != entryChecksum(l) {
-		return fmt.Errorf("checksum of entry %d: %w", index, errChecksum)
+		return fmt.Errorf("entry %d: %w", index, errChecksum)
 	}
 	return nil
 }
 
-// entryChecksum covers all of an entry but the time at which its leader made it.
+// entryChecksum covers every field except the append time.
 func entryChecksum(l *raft.Log) uint32 {
 	var head [25]byte
 	binary.LittleEndian.PutUint64(head[0:], l.Index)

@@ -258,14 +258,14 @@ func TestDamagedEntry(t *testing.T) {
 		harm func(l *raft.Log)
 		want string
 	}{
-		"data":        {func(l *raft.Log) { l.Data = append([]byte{l.Data[0] ^ 1}, l.Data[1:]...) }, "checksum of entry 5"},
-		"less data":   {func(l *raft.Log) { l.Data = l.Data[:len(l.Data)-1] }, "checksum of entry 5"},
-		"term":        {func(l *raft.Log) { l.Term++ }, "checksum of entry 5"},
-		"type":        {func(l *raft.Log) { l.Type = raft.LogNoop }, "checksum of entry 5"},
-		"index":       {func(l *raft.Log) { l.Index = 4 }, "checksum of entry 5"},
-		"checksum":    {func(l *raft.Log) { l.Extensions[2] ^= 128 }, "checksum of entry 5"},
-		"extensions":  {func(l *raft.Log) { l.Extensions = append(l.Extensions, 0) }, "checksum of entry 5"},
-		"no checksum": {func(l *raft.Log) { l.Extensions = nil }, "carries no checksum"},
+		"data":        {func(l *raft.Log) { l.Data = append([]byte{l.Data[0] ^ 1}, l.Data[1:]...) }, "entry 5: checksum mismatch"},
+		"less data":   {func(l *raft.Log) { l.Data = l.Data[:len(l.Data)-1] }, "entry 5: checksum mismatch"},
+		"term":        {func(l *raft.Log) { l.Term++ }, "entry 5: checksum mismatch"},
+		"type":        {func(l *raft.Log) { l.Type = raft.LogNoop }, "entry 5: checksum mismatch"},
+		"index":       {func(l *raft.Log) { l.Index = 4 }, "entry 5: checksum mismatch"},
+		"checksum":    {func(l *raft.Log) { l.Extensions[2] ^= 128 }, "entry 5: checksum mismatch"},
+		"extensions":  {func(l *raft.Log) { l.Extensions = append(l.Extensions, 0) }, "entry 5: checksum mismatch"},
+		"no checksum": {func(l *raft.Log) { l.Extensions = nil }, "no checksum"},
 		"missing":     {nil, "it is missing"},
 	} {
 		t.Run(name, func(t *testing.T) {

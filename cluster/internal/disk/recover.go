@@ -11,7 +11,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// State is what a node starts with: a snapshot, and the log that leads on from it.
+// State is what a node recovers at startup: a snapshot and the log that follows it.
 type State struct {
 	Machine  *fsm.Machine // as the snapshot has it
 	Snapshot uint64       // index of the snapshot; 0 for none
@@ -23,8 +23,8 @@ type State struct {
 	damaged  []damaged
 }
 
-// Recover reads the state that a node starts with, and checks that nothing is missing. member says
-// that the node has been a member of its cluster. Damaged snapshots are moved aside.
+// Recover loads the startup state and checks that nothing is missing. member reports whether the node has
+// ever been a member. Corrupt snapshots are moved aside.
 func (d *Disk) Recover(member bool) (*State, error) {
 	s, err := d.recover()
 	if err != nil {
@@ -35,9 +35,9 @@ func (d *Disk) Recover(member bool) (*State, error) {
 	case err != nil:
 		return nil, err
 	case s.lastTerm > term:
-		return nil, fmt.Errorf("%w: %s: the log reaches term %d, and the node knows of %d", ErrFailed, d.name, s.lastTerm, term)
+		return nil, fmt.Errorf("%w: %s: the log reaches term %d, but the stored term is %d", ErrFailed, d.name, s.lastTerm, term)
 	case s.Last == 0 && s.Snapshot == 0 && term > firstTerm && member:
-		return nil, fmt.Errorf("%w: %s: the log is empty, and the node has been in term %d of its cluster", ErrFailed, d.name, term)
+		return nil, fmt.Errorf("%w: %s: the log is empty, but the stored term is %d", ErrFailed, d.name, term)
 	}
 	// raft would begin with the newest snapshot that the store lists.
 	for _, f := range s.damaged {
@@ -52,9 +52,8 @@ func (d *Disk) Recover(member bool) (*State, error) {
 	return s, nil
 }
 
-// recover reads the log and the newest snapshot that can be used, and checks that the log leads on
-// from the snapshot. It uses an older snapshot than the newest only if the log leads from there to
-// where the newest one was taken.
+// recover loads the newest usable snapshot and checks that the log continues from it. It falls back to an
+// older snapshot only if the log covers the gap to the newest.
 func (d *Disk) recover() (*State, error) {
 	last, err := d.checkLog()
 	if err != nil {
@@ -73,7 +72,7 @@ func (d *Disk) recover() (*State, error) {
 	}
 	switch log := d.log(); {
 	case s.Damage != nil && !log.covers(s.Snapshot+1, newest):
-		return nil, fmt.Errorf("%w: a snapshot cannot be used, and the log, which has entries %d to %d, does not stand in for it: %w",
+		return nil, fmt.Errorf("%w: a snapshot cannot be used, and the log, which has entries %d to %d, cannot replace it: %w",
 			ErrFailed, log.first, log.last, s.Damage)
 	case log.last > s.Snapshot && log.first > s.Snapshot+1:
 		return nil, fmt.Errorf("%w: %s: the log begins at entry %d, and the snapshot ends with entry %d", ErrFailed, d.name, log.first, s.Snapshot)
@@ -85,7 +84,7 @@ func (d *Disk) recover() (*State, error) {
 func (s *State) load(store raft.SnapshotStore) (err error) {
 	if files, ok := store.(*fileSnapshots); ok {
 		if s.damaged, err = files.damaged(); err != nil {
-			return fmt.Errorf("%w: looking at the snapshots: %w", ErrFailed, err)
+			return fmt.Errorf("%w: checking the snapshots: %w", ErrFailed, err)
 		}
 	}
 	all, err := store.List()
@@ -117,10 +116,10 @@ func readSnapshot(store raft.SnapshotStore, id string) (*fsm.Machine, int64, err
 	return machine, meta.Size, errors.Join(err, r.Close())
 }
 
-// Salvage is Salvage of package cluster.
+// Salvage implements cluster.Salvage.
 func Salvage(dir string, logger hclog.Logger) (fsm.View, error) {
 	if _, err := os.Stat(dir); err != nil {
-		return fsm.View{}, fmt.Errorf("looking at the data directory: %w", err)
+		return fsm.View{}, fmt.Errorf("reading the data directory: %w", err)
 	} else if !IsDataDir(dir) { // OpenDir would make it
 		return fsm.View{}, errNoState
 	}
@@ -132,7 +131,7 @@ func Salvage(dir string, logger hclog.Logger) (fsm.View, error) {
 	return view, errors.Join(err, storage.Close())
 }
 
-var errNoState = errors.New("the data directory holds no state: its node was never part of a cluster that was founded")
+var errNoState = errors.New("the data directory holds no state: its node never joined a cluster")
 
 // SalvageFrom is [Salvage] for storage that is open.
 func SalvageFrom(storage *Storage) (fsm.View, error) {
@@ -164,10 +163,10 @@ func SalvageFrom(storage *Storage) (fsm.View, error) {
 	return s.Machine.View(), nil
 }
 
-// firstTerm is the term of what a new data directory begins with.
+// firstTerm is the term of a new data directory.
 const firstTerm = 1
 
-// CheckUnused refuses stores that hold anything: they belong to a node whose identity is missing.
+// CheckUnused returns an error unless the stores are empty, as they must be without an identity.
 func (d *Disk) CheckUnused() error {
 	term, empty, err := d.contents()
 	if err == nil && (term > 0 || !empty) {
@@ -189,10 +188,9 @@ func (d *Disk) contents() (term uint64, empty bool, err error) {
 	return term, last == 0 && len(snapshots) == 0, err
 }
 
-// Bootstrap writes the first entry of a founder's log, which says who the founders are, unless the
-// log has begun. It is the same on all founders. A node that was stopped between writing the term
-// and the entry writes the entry when it starts again.
-func (d *Disk) Bootstrap(founders raft.Configuration) error {
+// Bootstrap writes the initial configuration as the first log entry, unless the log has started. It is
+// idempotent, so a crash between writing the term and the entry is harmless.
+func (d *Disk) Bootstrap(initial raft.Configuration) error {
 	term, empty, err := d.contents()
 	if err != nil || !empty || term > firstTerm {
 		return err
@@ -200,10 +198,10 @@ func (d *Disk) Bootstrap(founders raft.Configuration) error {
 	if err := d.SetUint64([]byte(termKey), firstTerm); err != nil {
 		return err
 	}
-	return d.StoreLog(&raft.Log{Index: 1, Term: firstTerm, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(founders)})
+	return d.StoreLog(&raft.Log{Index: 1, Term: firstTerm, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(initial)})
 }
 
-// BeginWith writes the snapshot that a restored node begins with.
+// BeginWith writes the initial snapshot of a restored node.
 func (d *Disk) BeginWith(view fsm.View, members raft.Configuration) error {
 	_, addresses := raft.NewInmemTransport("") // encodes addresses in an old form that nobody reads
 	index := view.Index()
@@ -216,7 +214,7 @@ func (d *Disk) BeginWith(view fsm.View, members raft.Configuration) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: writing the snapshot to begin with: %w", ErrFailed, err)
+		return fmt.Errorf("%w: writing the initial snapshot: %w", ErrFailed, err)
 	}
 	return d.SetUint64([]byte(termKey), firstTerm)
 }

@@ -30,16 +30,14 @@ const (
 	snapshotHeadSize = len(snapshotHead) + 4
 )
 
-// fileSnapshots are the snapshots of a data directory. They add to raft's store: only the owner
-// can read the files, the metadata has a checksum, and what cannot be finished is removed.
+// fileSnapshots wraps raft's snapshot store with private file modes, metadata checksums and cleanup.
 type fileSnapshots struct {
 	files *raft.FileSnapshotStore
 	dir   string
 }
 
-// openSnapshots opens the snapshots of a data directory. It removes those that a process did not
-// finish, and syncs the names of the others: the log may go on after a snapshot whose process
-// was killed before it had synced the name.
+// openSnapshots opens the snapshot store and removes partial snapshots. It syncs the directory, because
+// the log may come to depend on a snapshot that a killed process renamed but never synced.
 func openSnapshots(dir string, logger hclog.Logger) (*fileSnapshots, error) {
 	files, err := raft.NewFileSnapshotStoreWithLogger(dir, retainedSnapshots, logger)
 	if err != nil {
@@ -75,12 +73,12 @@ func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
 		_, err = sink.Write(binary.LittleEndian.AppendUint32([]byte(snapshotHead), metaChecksum(&meta)))
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("beginning a snapshot: %w", err), sink.Cancel(), os.RemoveAll(dir))
+		return nil, errors.Join(fmt.Errorf("creating a snapshot: %w", err), sink.Cancel(), os.RemoveAll(dir))
 	}
 	return fileSink{sink, dir}, nil
 }
 
-// fileSink is a snapshot that is being written. If it cannot be finished, nothing of it stays.
+// fileSink is a snapshot in progress. It is removed on failure.
 type fileSink struct {
 	raft.SnapshotSink
 	dir string
@@ -97,7 +95,7 @@ func (f fileSink) Cancel() error {
 	return errors.Join(f.SnapshotSink.Cancel(), os.RemoveAll(f.dir))
 }
 
-// List returns the snapshots whose metadata is as it was written, the newest first.
+// List returns the snapshots with intact metadata, newest first.
 func (s *fileSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.files.List()
 	if err != nil {
@@ -135,7 +133,7 @@ func readHead(m *raft.SnapshotMeta, r io.Reader) error {
 		return fmt.Errorf("state.bin does not begin with %q: it is damaged, or was written by another build of tesd", strings.TrimSpace(snapshotHead))
 	}
 	if binary.LittleEndian.Uint32(head[len(snapshotHead):]) != metaChecksum(m) {
-		return fmt.Errorf("checksum of meta.json: %w", errChecksum)
+		return fmt.Errorf("meta.json: %w", errChecksum)
 	}
 	return nil
 }
@@ -213,13 +211,11 @@ func (d *Disk) Snapshots() (all []*raft.SnapshotMeta, err error) {
 	return all, err
 }
 
-// RaftSnapshots returns the snapshots for raft. received is called with the outcome of each
-// snapshot that a leader has sent; nil if it was written.
+// RaftSnapshots returns raft's snapshot store. received gets the outcome of each snapshot from a leader.
 //
-// The node writes its own snapshots beside everything else: one that fails is tried again, and
-// one that hangs delays only the next one. But raft writes one that a leader has sent on its main
-// goroutine. So the watchdog watches these writes: if they hang, the node must stop. After an
-// error the leader sends the snapshot again.
+// Local snapshots are written in the background, where a failure is retried and a hang delays only the
+// next one. But raft installs a received snapshot on its main goroutine, so those writes run under the
+// watchdog. After an error, the leader resends the snapshot.
 func (d *Disk) RaftSnapshots(received func(error)) raft.SnapshotStore {
 	return raftSnapshots{d.storage.Snapshots, d, received}
 }
@@ -270,10 +266,8 @@ func (r receivedSink) Close() error {
 	return err
 }
 
-// At full speed the encoding of a snapshot occupies a whole core, and bumps take longer meanwhile.
-// So the writer pauses after each piece, three times as long as the piece took: it uses a quarter
-// of a core. The limit makes sure that a large snapshot is done in time when pieces take long,
-// because the disk is slow or the node is busy.
+// Encoding a snapshot at full speed takes a whole core and slows bumps down, so the writer is throttled
+// to a quarter of a core. Pauses are capped, so that a slow or busy node still finishes in time.
 const (
 	pacePiece  = 256 << 10 // bytes
 	pacePauses = 3
@@ -288,7 +282,7 @@ type pacedWriter struct {
 	began time.Time // end of the last pause
 }
 
-// Paced returns a writer that leaves processor time to others, until hurry ends.
+// Paced returns a writer that is throttled until hurry is done.
 func Paced(hurry context.Context, to io.Writer) io.Writer {
 	return &pacedWriter{hurry: hurry, to: to, began: time.Now()}
 }

@@ -20,7 +20,7 @@ const (
 	votedForKey  = "LastVoteCand" // raft's
 )
 
-// Set writes a value. On disk a CRC-32C of the key and the value stands before the value.
+// Set writes a value, prefixed with a CRC-32C of the key and the value.
 func (d *Disk) Set(key, value []byte) error {
 	sealed := append(binary.LittleEndian.AppendUint32(make([]byte, 0, 4+len(value)), valueChecksum(key, value)), value...)
 	return d.write(operation{what: "writing " + string(key)}, func() error { return d.storage.Stable.Set(key, sealed) })
@@ -37,7 +37,7 @@ func (d *Disk) Get(key []byte) ([]byte, error) {
 	case err != nil:
 		return nil, d.fail(op, err)
 	case len(sealed) < 4 || binary.LittleEndian.Uint32(sealed) != valueChecksum(key, sealed[4:]):
-		return nil, d.fail(op, fmt.Errorf("checksum of %q: %w, or it was written by a build of tesd from before there were checksums", key, errChecksum))
+		return nil, d.fail(op, fmt.Errorf("key %q: %w, or it was written by a tesd build that predates checksums", key, errChecksum))
 	}
 	return sealed[4:], nil
 }
@@ -57,7 +57,7 @@ func (d *Disk) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, d.fail(operation{what: "reading " + string(key)}, fmt.Errorf("it has %d bytes, which is no number", len(value)))
+		return 0, d.fail(operation{what: "reading " + string(key)}, fmt.Errorf("a number cannot have %d bytes", len(value)))
 	}
 	return binary.BigEndian.Uint64(value), nil
 }
@@ -67,8 +67,7 @@ func (d *Disk) RaftStable() raft.StableStore { return raftStable{d} }
 
 type raftStable struct{ *Disk }
 
-// SetUint64 writes a number. raft panics when it cannot write its term. So the goroutine ends
-// instead, as in [Disk.RaftLog].
+// SetUint64 writes a number. Raft would panic on failure, so the goroutine exits, as in [Disk.RaftLog].
 func (s raftStable) SetUint64(key []byte, value uint64) error {
 	err := s.Disk.SetUint64(key, value)
 	if err != nil {

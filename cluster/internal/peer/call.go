@@ -8,19 +8,18 @@ import (
 	"sync"
 )
 
-// Method is the number of what a node calls at another one.
+// Method identifies an RPC.
 type Method byte
 
-// Handler carries out a call. It returns a pointer to the response, or an error whose text the
-// caller gets.
+// Handler serves an RPC. It returns a pointer to the response, or an error to send to the caller.
 type Handler func(m Method, request []byte) (response any, err error)
 
 var (
-	// ErrNotSent says that a call certainly did not reach the other node.
+	// ErrNotSent means that a call is known not to have reached the other node.
 	ErrNotSent = errors.New("the call was not sent")
 
-	// errConnEnded says that a call was not sent because the connection had ended before.
-	errConnEnded = errors.New("the connection had ended")
+	// errConnEnded means that a call was not sent because the connection was already closed.
+	errConnEnded = errors.New("the connection was closed")
 )
 
 // remoteError is the text of an error that the called node returned.
@@ -28,11 +27,9 @@ type remoteError string
 
 func (e remoteError) Error() string { return string(e) }
 
-// Call calls a method of another node and waits for the response or for ctx. An error
-// that wraps [ErrNotSent] proves that nothing was sent.
+// Call performs an RPC. An error that wraps [ErrNotSent] guarantees that nothing was sent.
 //
-// The other node may have ended the connection, unnoticed, since the last call. A call that was not
-// sent for this reason is sent once more, on a new connection.
+// If the cached connection turns out to be closed before sending, Call retries once on a new one.
 func Call[Response, Request any](ctx context.Context, p *Port, to Node, m Method, request Request) (Response, error) {
 	response := new(Response)
 	err := p.calls.call(ctx, to, m, &request, response)
@@ -55,8 +52,8 @@ func Handle[Request, Response any](request []byte, method func(Request) Response
 	return &response, nil
 }
 
-// caller holds one connection to each other node for each method, and one more for large requests, made
-// when it is first needed. So neither reads nor small commands wait behind a large one.
+// caller lazily opens one connection per peer and method, plus one for large requests, to avoid
+// head-of-line blocking.
 type caller struct {
 	dial func(ctx context.Context, to Node) (net.Conn, error)
 
@@ -72,7 +69,7 @@ type callee struct {
 	large  bool
 }
 
-// Sized is a request that may be large. One of more than 256 KiB is sent beside the others.
+// Sized is a request that may be large. Above 256 KiB, it uses a separate connection.
 type Sized interface{ Size() int }
 
 func newCaller(dial func(context.Context, Node) (net.Conn, error)) *caller {
@@ -212,7 +209,7 @@ func (c *clientConn) take(number uint64) chan outcome {
 	return done
 }
 
-// receive hands out the responses until the connection ends.
+// receive dispatches responses until the connection closes.
 func (c *clientConn) receive() {
 	for {
 		f, err := c.frames.read()
@@ -240,8 +237,7 @@ func (c *clientConn) end(err error) {
 	c.frames.conn.Close() // after the calls have got err: receive would give them another reason
 }
 
-// serveCalls carries out the calls of a connection, each in its own goroutine, and returns after
-// all of them have ended. A malformed request ends the connection.
+// serveCalls serves each call in a goroutine and waits for them. A malformed request closes conn.
 func serveCalls(conn net.Conn, handle Handler) {
 	f := newFrameConn(conn)
 	var handlers sync.WaitGroup

@@ -7,15 +7,15 @@ import (
 	"fmt"
 )
 
-// Compact is a message with its own binary form: unsigned varints, and strings behind their length.
-// Messages that go with every request of a user have one. All others travel as JSON.
+// Compact is a message encoded as uvarints and length-prefixed strings. Messages on the request path
+// implement it; all others use JSON.
 type Compact interface {
 	Encode(dst []byte) []byte
 	Decode(d *Decoder)
 }
 
-// ErrMalformed says that received data is not a message.
-var ErrMalformed = errors.New("it is not well-formed")
+// ErrMalformed means that a received message cannot be decoded.
+var ErrMalformed = errors.New("malformed message")
 
 // AppendMessage appends a message that m points to, or a remoteError.
 func AppendMessage(dst []byte, m any) ([]byte, error) {
@@ -45,12 +45,12 @@ func DecodeMessage(b []byte, m any) error {
 	return nil
 }
 
-// AppendString appends a string or bytes behind their length.
+// AppendString appends a length-prefixed string.
 func AppendString[T ~string | ~[]byte](dst []byte, s T) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }
 
-// Decoder reads the parts of a compact message. After the first fault every part is zero.
+// Decoder reads the fields of a compact message. After an error, it returns zero values.
 type Decoder struct {
 	buf []byte
 	err error
@@ -78,7 +78,7 @@ func (d *Decoder) Uint() uint64 {
 	return n
 }
 
-// UintMax reads a number of at most max. Use it for the length of a list, which may be forged.
+// UintMax reads a number of at most max. Use it for untrusted lengths.
 func (d *Decoder) UintMax(max uint64) uint64 {
 	n := d.Uint()
 	if n > max {

@@ -8,8 +8,7 @@ import (
 	"net"
 )
 
-// A connection for calls carries frames in both directions. Many calls share it, and their
-// responses come in any order. A frame is:
+// Calls are multiplexed over a connection, and responses arrive in any order. A frame is:
 //
 //	4 bytes  length of the rest, big-endian
 //	uvarint  number of the call; the response has the same one
@@ -28,15 +27,14 @@ const (
 	// result may take more. Text that another program sends starts with a larger number.
 	maxFrame = 512 << 20
 
-	firstRead  = 1 << 20   // memory for a frame of which nothing has arrived, in case its length is forged
+	firstRead  = 1 << 20   // initial allocation for a frame, whose length is untrusted
 	readBuffer = 16 << 10  // most batches of commands and their results are smaller
 	keepBuffer = 512 << 10 // the largest buffer that is kept for the next frame to write
 )
 
 var errFrameSize = errors.New("the message is too large to be sent")
 
-// frame is one that was read. Nothing else uses its memory: commands and results are parts of it,
-// and outlive the call.
+// frame is a received frame. It owns its memory, because commands and results alias it after the call.
 type frame struct {
 	number uint64
 	kind   byte // the method of a request, or the status of a response
@@ -49,7 +47,7 @@ type frameConn struct {
 	in   *bufio.Reader
 	max  int // size of a frame
 
-	writing chan struct{} // a mutex, for which one can wait until a context ends; guards buffer and writes
+	writing chan struct{} // a cancelable mutex; guards buffer and writes
 	buffer  []byte
 }
 
@@ -111,9 +109,8 @@ func (f *frameConn) encode(number uint64, kind byte, message any) ([]byte, error
 	return b, nil
 }
 
-// write writes a frame. After an error the connection is useless: part of the frame may have been
-// sent. A peer that reads nothing loses its connection, because every other call waits behind the
-// write.
+// write writes a frame. An error may leave a partial frame, so the connection must be closed. A peer that
+// stops reading is disconnected, because it blocks every other call.
 func (f *frameConn) write(b []byte) error {
 	_, err := writeParts(f.conn, b)
 	return err

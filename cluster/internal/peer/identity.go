@@ -16,10 +16,9 @@ import (
 	"github.com/tesd/tesd/internal/certs"
 )
 
-// This file is the beginning of a connection, on both sides: who the other node is, and whether to talk to it.
+// This file implements both sides of the connection handshake.
 
-// identify reads the beginning of a connection. It returns the connection to go on with, and the node that calls if
-// its certificate says so.
+// identify performs the server handshake. from is the node id in the caller's certificate, if any.
 func (p *Port) identify(conn net.Conn) (_ net.Conn, from string, protocol byte, err error) {
 	protocol, err = readByte(conn)
 	if err == nil && protocol == protocolTLS && p.config.Credentials != nil {
@@ -30,7 +29,7 @@ func (p *Port) identify(conn net.Conn) (_ net.Conn, from string, protocol byte, 
 		conn, from = tlsConn{secured}, certs.NodeID(secured.ConnectionState())
 		protocol, err = readByte(conn)
 	} else if p.config.RequireTLS {
-		return conn, "", 0, errors.New("the caller does without TLS")
+		return conn, "", 0, errors.New("the caller does not use TLS")
 	}
 	if err == nil && protocol == protocolRaft {
 		err = p.checkExpected(conn)
@@ -38,9 +37,8 @@ func (p *Port) identify(conn net.Conn) (_ net.Conn, from string, protocol byte, 
 	return conn, from, protocol, err
 }
 
-// dialCalls connects to another node for calls. It makes an empty call first, which every release answers. A node
-// that refuses this one closes the connection only when that has sent something: a command would be lost, and nobody
-// would know whether it was carried out.
+// dialCalls opens an RPC connection and makes an empty call, which every release answers. A peer rejects
+// a certificate only after data was sent, which would give a real command an unknown outcome.
 func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
 	conn, err := p.dial(ctx, to, []byte{protocolCalls, 0, 0, 0, 2, 0, 0})
 	if err != nil {
@@ -56,8 +54,8 @@ func (p *Port) dialCalls(ctx context.Context, to Node) (net.Conn, error) {
 	return conn, nil
 }
 
-// dial connects to another node, with TLS if this node has a certificate, and sends hello. A node without a certificate
-// closes the connection when it sees TLS. It is then called without, unless this node requires TLS.
+// dial connects and sends hello, using TLS if this node has a certificate. A peer without one closes the
+// connection; dial then falls back to plaintext, unless TLS is required.
 func (p *Port) dial(ctx context.Context, to Node, hello []byte) (net.Conn, error) {
 	if p.config.Credentials == nil {
 		return p.connect(ctx, to, hello, false)
@@ -79,8 +77,8 @@ func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) 
 	}
 	conn.SetDeadline(time.Now().Add(helloTimeout))
 	if secure {
-		cert, authorities := p.config.Credentials()
-		secured := tls.Client(conn, certs.Client(cert, authorities, to.ID))
+		cert, roots := p.config.Credentials()
+		secured := tls.Client(conn, certs.Client(cert, roots, to.ID))
 		if _, err = conn.Write([]byte{protocolTLS}); err == nil {
 			err = secured.HandshakeContext(ctx)
 		}
@@ -97,14 +95,14 @@ func (p *Port) connect(ctx context.Context, to Node, hello []byte, secure bool) 
 	return conn, nil
 }
 
-// ErrUntrusted says that a node answers, but that one of the two does not accept the certificate of the other.
-var ErrUntrusted = errors.New("it cannot be connected with TLS")
+// ErrUntrusted means that a peer is reachable, but one side rejects the other's certificate.
+var ErrUntrusted = errors.New("the TLS handshake failed")
 
 // untrusted wraps ErrUntrusted around an error that comes from TLS and not from the network.
 func untrusted(err error) error {
 	network, ok := errors.AsType[*net.OpError](err)
 	switch {
-	case ok && network.Op == "remote error": // as crypto/tls names what the other side says
+	case ok && network.Op == "remote error": // crypto/tls's name for a received alert
 		return fmt.Errorf("%w: it refuses the certificate of this node: %w", ErrUntrusted, network.Err)
 	case ok && network.Op != "local error", isClosed(err), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return err
@@ -122,17 +120,15 @@ func isClosed(err error) bool {
 	return false
 }
 
-// tlsConn closes a connection without a last message, for which it would have to wait if the other side reads nothing.
-// Nothing relies on that message: what nodes send has a length.
+// tlsConn omits close_notify, which could block. Messages carry their length, so truncation is detected.
 type tlsConn struct{ *tls.Conn }
 
 func (c tlsConn) Close() error { return c.NetConn().Close() }
 
-// maxStrangers is how many callers may be unknown at a time. A node needs milliseconds to say who it is.
+// maxStrangers limits concurrent handshakes. A real peer needs only milliseconds.
 const maxStrangers = 256
 
-// strangers are the connections whose callers are still unknown. When there are too many, the oldest one is closed.
-// So nodes get through, whoever else connects.
+// strangers tracks connections in the handshake. It evicts the oldest, so that peers always get through.
 type strangers struct {
 	mu    sync.Mutex
 	conns list.List // of net.Conn, the oldest first

@@ -1,7 +1,6 @@
-// Package peer connects the nodes of a cluster with each other.
+// Package peer implements communication between the nodes of a cluster.
 //
-// Each node has one [Port], which carries two protocols: that of hashicorp/raft, which a
-// [Transport] speaks, and the calls that nodes make for everything else, see [Call].
+// Each node has one [Port], which multiplexes raft (see [Transport]) and tesd's RPCs (see [Call]).
 package peer
 
 import (
@@ -21,15 +20,13 @@ import (
 
 // The first byte of a connection says which protocol it speaks.
 //
-// For raft, the server id that the caller expects to reach follows, behind its length. The port
-// closes the connection if it has another id: another node may have the address by now, or the same
-// node as a member of another cluster. Otherwise the leader of a cluster that was given up would
-// take over the cluster that was restored from its backup.
+// For raft, the expected server id follows, with a length prefix. The port closes the connection on a
+// mismatch, because the address may now belong to a different node or cluster. Otherwise, the leader of
+// an abandoned cluster could take over the one restored from its backup.
 //
 // With TLS, one of these two follows after the handshake.
 //
-// A change of how calls are encoded needs another byte, so that nodes of different releases refuse
-// each other's calls at once. 'C' was used before 'D'.
+// A new RPC encoding needs a new byte, so that incompatible releases fail fast. 'C' is retired.
 const (
 	protocolRaft  byte = 'R'
 	protocolCalls byte = 'D'
@@ -37,14 +34,14 @@ const (
 )
 
 const (
-	// helloTimeout bounds how long a new connection may take to say who calls and what it speaks.
+	// helloTimeout bounds the handshake.
 	helloTimeout = 5 * time.Second
 
-	// acceptPause is the pause after an error that says nothing about the next connection.
+	// acceptPause is the delay after a temporary accept error.
 	acceptPause = 50 * time.Millisecond
 )
 
-// Network is how a port listens and dials.
+// Network abstracts listening and dialing.
 type Network interface {
 	Listen(address string) (net.Listener, error)
 	Dial(ctx context.Context, address string) (net.Conn, error)
@@ -52,22 +49,20 @@ type Network interface {
 
 // Node is a node to connect to.
 type Node struct {
-	ID      string // that its certificate must have
+	ID      string // the expected common name of its certificate
 	Address string
 }
 
-// Config is what a port needs.
+// Config configures a [Port].
 type Config struct {
 	ID      raft.ServerID // of this node
 	Listen  string        // the address to listen on
 	Address string        // the address that the other nodes dial
 	Network Network
 
-	// Credentials returns the certificate of this node and the authorities of the others. It is called
-	// for each connection. Nil means that the node has none, and does without TLS.
+	// Credentials is called per connection for this node's certificate and CAs. Nil disables TLS.
 	Credentials func() (*tls.Certificate, *x509.CertPool)
-	// RequireTLS refuses nodes that do without TLS. Otherwise they are accepted as well, so that the
-	// nodes of a cluster can get their certificates one after the other.
+	// RequireTLS rejects plaintext peers. Without it, TLS can be enabled one node at a time.
 	RequireTLS bool
 
 	// MemberAt returns the member that the cluster's configuration has at an address.
@@ -76,12 +71,11 @@ type Config struct {
 	// Dialed is called with the server id that each incoming raft connection expects. May be nil.
 	Dialed func(expected raft.ServerID)
 
-	// Handle carries out a call. from is the node that calls, by its certificate; empty without TLS.
+	// Handle serves an RPC. from is the node id in the caller's certificate, or "" without TLS.
 	Handle func(from string, m Method, request []byte) (response any, err error)
 }
 
-// Port is the listener of a node and its connections to the other nodes. It is the
-// [raft.StreamLayer] of the node's [Transport].
+// Port holds a node's listener and peer connections. It implements [raft.StreamLayer].
 type Port struct {
 	config    Config
 	listener  net.Listener
@@ -111,7 +105,7 @@ func Listen(config Config) (*Port, error) {
 // ID returns the raft server id of the node.
 func (p *Port) ID() raft.ServerID { return p.config.ID }
 
-// Serve accepts connections until Close. It returns after everything that it started has ended.
+// Serve accepts connections until Close, and then waits for their handlers.
 func (p *Port) Serve() error {
 	var handlers sync.WaitGroup
 	defer handlers.Wait()
@@ -134,8 +128,7 @@ func (p *Port) Serve() error {
 	}
 }
 
-// isTemporary reports whether the next connection may be accepted all the same: too many files are
-// open, memory is short, or the caller has gone away.
+// isTemporary reports whether an accept error is transient.
 func isTemporary(err error) bool {
 	for _, e := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED} {
 		if errors.Is(err, e) {
@@ -146,7 +139,7 @@ func isTemporary(err error) bool {
 	return ok && netErr.Timeout()
 }
 
-// serveConn finds out who calls and which protocol the connection speaks, and serves it or hands it to raft.
+// serveConn performs the handshake, and then serves RPCs or hands the connection to raft.
 func (p *Port) serveConn(conn net.Conn) {
 	known := p.strangers.add(conn)
 	conn.SetDeadline(time.Now().Add(helloTimeout))
@@ -204,8 +197,7 @@ func (p *Port) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial connects raft to another node. It fails if the cluster's configuration has no member at the
-// address.
+// Dial opens a raft connection. It fails if no member has the address.
 func (p *Port) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.raftOpen, timeout)
 	defer cancel()
@@ -243,9 +235,8 @@ func (c boundConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseRaft closes raft's connections and stops what raft dials. When raft shuts down it waits for
-// its requests, and one of them may never get a response. Calls continue, because responses to
-// commands that were just applied may be in flight.
+// CloseRaft closes raft's connections and cancels its dials, because raft's shutdown waits for pending
+// requests. RPCs continue, because results of applied commands may still be in flight.
 func (p *Port) CloseRaft() { p.closeRaft() }
 
 // Close stops listening and closes all connections. Calls in flight fail.

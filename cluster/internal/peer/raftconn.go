@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// A message may be large and the line slow, so no deadline covers a whole message. Each part has
-// partTimeout.
+// A message may be large and the link slow, so the timeout applies to each part rather than the whole.
 const (
 	partTimeout = 5 * time.Second
 	partSize    = 256 << 10
 )
 
-// writeParts writes b. It fails if the line does not take a part in time.
+// writeParts writes b, with a timeout for each part.
 func writeParts(conn net.Conn, b []byte) (written int, err error) {
 	for part := range slices.Chunk(b, partSize) {
 		if err := conn.SetWriteDeadline(time.Now().Add(partTimeout)); err != nil {
@@ -31,8 +30,8 @@ func writeParts(conn net.Conn, b []byte) (written int, err error) {
 	return written, nil
 }
 
-// raftConn is a connection of raft, which carries one request at a time and its response. Raft sets
-// one deadline for both, whatever their size. A raftConn ignores it and sets its own.
+// raftConn carries one raft request and response at a time. It replaces raft's fixed deadline with
+// deadlines that depend on progress.
 type raftConn struct {
 	net.Conn
 	dialled bool // this node sends the requests
@@ -59,7 +58,7 @@ func (c *raftConn) Read(b []byte) (int, error) {
 	if c.arriving.Load() {
 		deadline = time.Now().Add(partTimeout)
 	} else if c.dialled {
-		// Much of the request may still be on the line, and the other node must write it to its disk.
+		// Much of the request may still be in transit, and the peer must write it to disk.
 		deadline = time.Now().Add(partTimeout * time.Duration(1+c.sent.Load()/partSize))
 	}
 	c.Conn.SetReadDeadline(deadline) // if this fails, so does Read

@@ -6,18 +6,16 @@ import (
 	"time"
 )
 
-// TCP is the network of a real node. It notices within about five seconds that a peer has vanished:
-// by keep-alives while a connection is idle, and by unacknowledgedTimeout otherwise.
+// TCP is the real network. It detects a dead peer within about five seconds: by keep-alives on an idle
+// connection, and by unacknowledgedTimeout otherwise.
 type TCP struct{}
 
 const (
-	// unacknowledgedTimeout is how long sent data may stay unacknowledged before the connection
-	// fails. Without a limit TCP sends again after longer and longer pauses, of minutes in the end,
-	// and a connection stays useless for that long after the network is back.
+	// unacknowledgedTimeout limits how long sent data may stay unacknowledged. Without it, TCP's
+	// retransmission backoff can stall a connection for minutes after the network recovers.
 	unacknowledgedTimeout = 5 * time.Second
 
-	// dialTimeout bounds one attempt to connect for the same reason: TCP repeats its first packet
-	// after 1, 3 and 7 seconds, and a new attempt sends one at once.
+	// dialTimeout is short for the same reason: TCP retransmits a SYN only after 1, 3 and 7 seconds.
 	dialTimeout = 2 * time.Second
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Transport carries raft's messages. It guards against three faults of hashicorp/raft v1.7.3 that
-// let replicas differ at the same applied index; see decisions 0002 and 0022:
+// Transport carries raft's messages. It works around three bugs in hashicorp/raft v1.7.3 that let
+// replicas diverge; see decisions 0002 and 0022:
 //
 //   - The library can handle heartbeats on the connection's goroutine, beside its main loop. This
 //     can turn a node's term back (hashicorp/raft issues 695 and 701). SetHeartbeatHandler does
@@ -22,15 +22,15 @@ import (
 //   - A former leader goes on sending entries: see checkLeads.
 //   - An append can claim that too much is committed: see limitCommit.
 //
-// It also serves a follower that comes back at once: see waitForFollower. And a leader keeps its role
-// while a large message is on a slow line: see heartbeat.
+// It also resumes replication as soon as a follower returns (see waitForFollower), and preserves
+// leadership while a large message crosses a slow link (see heartbeat).
 type Transport struct {
 	*raft.NetworkTransport
 	port   *Port
 	retry  time.Duration             // how long the leader waits for a follower that is down
 	leader atomic.Pointer[raft.Raft] // nil until SetRaft
 
-	busy       sync.Map // has the raft.ServerID of each follower to which a large message is under way
+	busy       sync.Map // set of the raft.ServerIDs with a large message in flight
 	heartbeats sync.Map // *heartbeats by raft.ServerID
 }
 
@@ -38,18 +38,16 @@ const (
 	retryPause       = 100 * time.Millisecond
 	reconnectTimeout = time.Second
 
-	// A heartbeat does not wait for the response to the one before for longer than heartbeatPause. The
-	// follower then hears from the leader often enough, even if the line holds a second of data.
+	// Heartbeats are pipelined after heartbeatPause, so that they arrive often enough even if the link
+	// buffers a second of data.
 	heartbeatPause = 100 * time.Millisecond
 	maxHeartbeats  = 5 // without a response, to one follower; each needs a connection
 )
 
 // NewTransport returns the transport of a port.
 //
-// The leader waits for a follower that is down for as long as retry says. It has maxInFlight
-// messages in flight to each follower. That must be 1: with 2, a follower whose disk fails for a
-// moment can stay behind for ever (decision 0002). The library's pipeline, which is not guarded, is
-// unused then.
+// retry is how long the leader polls a dead follower. maxInFlight must be 1, which disables raft's
+// unguarded pipeline: with 2, a brief disk error can leave a follower behind forever (decision 0002).
 func NewTransport(port *Port, retry time.Duration, maxInFlight int, logger hclog.Logger) *Transport {
 	config := &raft.NetworkTransportConfig{
 		Stream: port, MaxPool: maxHeartbeats + 1, MaxRPCsInFlight: maxInFlight, Timeout: partTimeout, Logger: logger,
@@ -57,14 +55,13 @@ func NewTransport(port *Port, retry time.Duration, maxInFlight int, logger hclog
 	return &Transport{NetworkTransport: raft.NewNetworkTransportWithConfig(config), port: port, retry: retry}
 }
 
-// SetRaft tells the transport whose messages it carries. Raft sends none before.
+// SetRaft attaches the transport to its raft instance. No messages are sent before.
 func (t *Transport) SetRaft(r *raft.Raft) { t.leader.Store(r) }
 
 // SetHeartbeatHandler does nothing.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// AppendEntries sends entries to a follower and waits for the response. If the follower is down, it
-// sends them once more when the follower is back.
+// AppendEntries sends entries to a follower. If the follower is down, it retries once when it returns.
 func (t *Transport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if args.PrevLogEntry == 0 && len(args.Entries) == 0 {
 		return t.heartbeat(id, at, args, resp)
@@ -94,7 +91,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args 
 	return send()
 }
 
-// heartbeats are those of this node to one follower.
+// heartbeats tracks the outstanding heartbeats to one follower.
 type heartbeats struct {
 	unanswered chan struct{}        // holds a token for each
 	responses  chan heartbeatResult // has room for one
@@ -107,10 +104,9 @@ type heartbeatResult struct {
 
 // heartbeat sends heartbeats to a follower until one of them, or an earlier one, gets a response.
 //
-// A large message fills the line, and the follower does nothing else while it writes the message to its
-// disk. The leader would take such a follower for lost and give up its role. So the message itself
-// counts as a sign of life: its connection breaks when the line takes no more of it. No read relies on
-// that (decision 0003).
+// A large message saturates the link and occupies the follower, which would cost the leader its lease. So
+// the transfer itself counts as contact: its connection breaks if it stops making progress. Reads do not
+// rely on the lease (decision 0003).
 func (t *Transport) heartbeat(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	known, _ := t.heartbeats.LoadOrStore(id, &heartbeats{make(chan struct{}, maxHeartbeats), make(chan heartbeatResult, 1)})
 	h := known.(*heartbeats)
@@ -148,7 +144,7 @@ func (t *Transport) heartbeat(id raft.ServerID, at raft.ServerAddress, args *raf
 	}
 }
 
-// errFollowerBack makes the library look again what the follower needs.
+// errFollowerBack makes raft reevaluate what the follower needs.
 var errFollowerBack = errors.New("the follower has come back")
 
 // InstallSnapshot sends a snapshot to a follower and waits for the response. If the follower was
@@ -167,16 +163,15 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, arg
 	return t.NetworkTransport.InstallSnapshot(id, at, args, resp, data)
 }
 
-// waitForFollower waits until the leader can connect to a follower, as long as the node leads the
-// term and the follower is a member at the address. The library alone would wait longer after each
-// failure, 10 s in the end, and a follower that comes back would have to wait for that.
+// waitForFollower polls a follower until it is reachable, while this node leads the term and the follower
+// is a member at the address. Raft's own backoff would delay it by up to 10 s.
 func (t *Transport) waitForFollower(term uint64, id raft.ServerID, at raft.ServerAddress) (waited bool, err error) {
 	for end := time.Now().Add(t.retry); ; waited = true {
 		if err := t.checkLeads(term); err != nil {
 			return waited, err
 		}
 		if member, err := t.port.config.MemberAt(at); err != nil || member != id {
-			return waited, fmt.Errorf("%s is not the address of %s any more", at, id)
+			return waited, fmt.Errorf("%s is no longer the address of %s", at, id)
 		}
 		conn, err := t.port.Dial(at, reconnectTimeout)
 		if err == nil {
@@ -193,20 +188,17 @@ func (t *Transport) waitForFollower(term uint64, id raft.ServerID, at raft.Serve
 	}
 }
 
-// checkLeads refuses to send in the name of a term that this node does not lead any more.
+// checkLeads refuses to send for a term that this node no longer leads.
 //
-// The library's goroutine for a follower can outlive the term of its leader by seconds, while it
-// waits to try again. It then reads what the next leader has written to the log, or part of it if
-// the log is just being changed. A follower that has not heard of the next term would accept that
-// as the log of the leader that it knows.
+// Raft's replication goroutine can outlive its term by seconds while it backs off. It then reads entries
+// of the next leader, possibly half written, and a follower that is still in the old term accepts them.
 //
-// The check comes after the entries were read. A node adopts the next term before it changes what
-// it wrote in the last one. So if the term is still the same, the leader of that term had these
-// entries.
+// The check runs after the entries were read. A node adopts a new term before overwriting its log, so an
+// unchanged term proves that they are this leader's entries.
 func (t *Transport) checkLeads(term uint64) error {
 	r := t.leader.Load()
 	if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
-		return fmt.Errorf("the node does not lead in term %d any more", term)
+		return fmt.Errorf("the node is no longer the leader of term %d", term)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type Cluster struct {
 	Nodes []*Node
 
 	t         *testing.T
-	founders  int // how many of the nodes found the cluster: the first ones
+	initial   int // number of initial voters, which come first in Nodes
 	configure func(*cluster.Config)
 }
 
@@ -68,20 +68,20 @@ func (n *Node) Running() bool {
 	return n.cancel != nil
 }
 
-// Propose is that of the current node.
+// Propose delegates to the current node.
 func (n *Node) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
 	return n.Current().Propose(ctx, c)
 }
 
-// Read is that of the current node.
+// Read delegates to the current node.
 func (n *Node) Read(ctx context.Context, o cluster.ReadOptions) (fsm.View, error) {
 	return n.Current().Read(ctx, o)
 }
 
-// View is that of the current node.
+// View delegates to the current node.
 func (n *Node) View() fsm.View { return n.Current().View() }
 
-// Status is that of the current node.
+// Status delegates to the current node.
 func (n *Node) Status() cluster.Status { return n.Current().Status() }
 
 // Member returns the node as it sees itself in the cluster's configuration, or nil.
@@ -94,7 +94,7 @@ func (n *Node) Member() *cluster.Member {
 	return nil
 }
 
-// Sign is that of the current node.
+// Sign delegates to the current node.
 func (n *Node) Sign(payload []byte) (string, error) { return n.Current().Sign(payload) }
 
 // Check returns the first check of readiness that the current node fails; ok is false if it passes all.
@@ -121,7 +121,7 @@ func New(t *testing.T, size int, configure func(*cluster.Config)) *Cluster {
 // Prepare is New without starting the nodes.
 func Prepare(t *testing.T, size int, configure func(*cluster.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{Net: memnet.New(), t: t, founders: size, configure: configure}
+	c := &Cluster{Net: memnet.New(), t: t, initial: size, configure: configure}
 	t.Cleanup(c.Net.Close)
 	for range size {
 		c.Add()
@@ -129,7 +129,7 @@ func Prepare(t *testing.T, size int, configure func(*cluster.Config)) *Cluster {
 	return c
 }
 
-// Add returns another node, which does not run yet and is not a founder.
+// Add returns another node, which does not run yet and is not an initial voter.
 func (c *Cluster) Add() *Node {
 	n := &Node{ID: fmt.Sprintf("n%d", len(c.Nodes)+1)}
 	n.Wipe()
@@ -167,7 +167,7 @@ func (c *Cluster) TryStart(n *Node) error {
 		Storage: &cluster.Storage{Log: l, Stable: l, Snapshots: l},
 		Network: host{c.Net, n.ID},
 	}
-	for _, peer := range c.Nodes[:c.founders] {
+	for _, peer := range c.Nodes[:c.initial] {
 		cfg.Peers = append(cfg.Peers, cluster.Peer{ID: peer.ID, Address: address(peer.ID)})
 	}
 	if c.configure != nil {

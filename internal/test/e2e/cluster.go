@@ -24,17 +24,17 @@ import (
 	"github.com/tesd/tesd/internal/test/loopback"
 )
 
-// Cluster is three founding nodes, and those that were added later.
+// Cluster is three initial voters, and those that were added later.
 type Cluster struct {
 	Nodes   []*Node
-	Trusted *x509.CertPool // the authorities that clients trust
+	Trusted *x509.CertPool // the CAs that clients trust
 
-	t        *testing.T
-	dir      string
-	binary   string
-	args     []string // of each node's serve command
-	founders []string // as --peers takes them
-	http     *http.Client
+	t       *testing.T
+	dir     string
+	binary  string
+	args    []string // of each node's serve command
+	initial []string // as --peers takes them
+	http    *http.Client
 }
 
 // Node is a member or a future member. Its process can be ended and started again.
@@ -78,7 +78,7 @@ func NewOn(t *testing.T, hosts []*Host, binary string, args ...string) *Cluster 
 	t.Cleanup(c.end)
 	for i, host := range hosts {
 		n := c.add(fmt.Sprintf("n%d", i+1), host)
-		c.founders = append(c.founders, n.ID+"="+n.Raft)
+		c.initial = append(c.initial, n.ID+"="+n.Raft)
 	}
 	for _, n := range c.Nodes {
 		c.Start(n)
@@ -161,8 +161,8 @@ func (c *Cluster) StartWith(n *Node, args ...string) {
 	}()
 }
 
-// Peers returns the founding nodes as --peers takes them.
-func (c *Cluster) Peers() string { return strings.Join(c.founders, ",") }
+// Peers returns the initial voters as --peers takes them.
+func (c *Cluster) Peers() string { return strings.Join(c.initial, ",") }
 
 // Signal sends a running node a signal.
 func (c *Cluster) Signal(n *Node, s os.Signal) {

@@ -13,7 +13,7 @@ import (
 // A write blocks when so many bytes of its connection are unread.
 const (
 	window     = 16 << 20
-	slowWindow = 64 << 10 // on a slow line, where a larger one only makes the queue longer
+	slowWindow = 64 << 10 // on a slow link, where a larger one only makes the queue longer
 )
 
 // pipe is one direction of a connection. Its state is guarded by the network.

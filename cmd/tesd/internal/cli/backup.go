@@ -19,14 +19,12 @@ func Backup(a *App) *cobra.Command {
 	var dataDir string
 	c := &cobra.Command{
 		Use:   "backup FILE [flags]",
-		Short: "Write the whole state of the cluster to a file",
-		Long: `Writes all registries with their history, and all idempotency keys, to FILE; "-" is standard
-output. The cluster keeps working. Only the owner can read FILE, because it may contain the
-signing key.
+		Short: "Back up the cluster to a file",
+		Long: `Writes all registries, their history and the idempotency keys to FILE, without blocking writes;
+"-" is standard output. FILE is readable only by its owner, because it may contain the signing key.
 
-A normal backup needs a leader and contains everything that was acknowledged before. If most
-nodes are lost for good, --stale takes the state of one running node, and --data-dir that of a
-stopped one.`,
+A normal backup needs a leader and includes every acknowledged write. If the quorum is permanently
+lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 		Example: `  tesd backup tesd-2026-11-24.backup
   tesd backup - | gzip > tesd.backup.gz
   tesd backup rescue.backup --stale --endpoints http://127.0.0.1:8002
@@ -35,10 +33,10 @@ stopped one.`,
 	}
 	r := a.remoteCluster(c)
 	r.addStale(c)
-	c.Flags().StringVar(&dataDir, "data-dir", "", "take the state from the data `dir` of a stopped node")
+	c.Flags().StringVar(&dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if r.stale && dataDir != "" {
-			return Usagef("--stale is for nodes that run, and --data-dir for one that does not")
+			return Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
 		}
 		if err := CheckValue(args[0]); err != nil {
 			return Usagef("%q %v", args[0], err)

@@ -29,8 +29,7 @@ func Cert(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "cert",
 		Short: "Create certificates for TLS",
-		Long: `Creates certificates for clusters whose operators have no authority of their own: first that of
-an authority, then one for each node. Existing files stay, unless you give --force.`,
+		Long:  `Creates a private CA and node certificates. Existing files are replaced only with --force.`,
 		Example: `  tesd cert ca
   tesd cert node n1 --host n1.example --host 10.0.0.1`,
 		Args: cobra.NoArgs,
@@ -49,20 +48,20 @@ func certCA(a *App) *cobra.Command {
 	var f certFlags
 	c := &cobra.Command{
 		Use:   "ca [flags]",
-		Short: "Create an authority, which signs the certificates of nodes",
-		Long: `Writes the certificate of an authority to ca.crt and its private key to ca.key. Whoever has the
-key can join the cluster: keep it in a safe place, and on no node.`,
+		Short: "Create a certificate authority (CA)",
+		Long: `Writes a CA certificate to ca.crt and its private key to ca.key. Anyone with the key can join the
+cluster, so store it safely and never copy it to a node.`,
 		Example: `  tesd cert ca --dir certs`,
 		Args:    cobra.NoArgs,
 	}
 	f.add(c)
 	return a.Command(c, func(context.Context, []string) error {
-		authority, err := certs.NewAuthority()
+		ca, err := certs.NewAuthority()
 		if err != nil {
-			return fmt.Errorf("creating the authority: %w", err)
+			return fmt.Errorf("creating the CA: %w", err)
 		}
-		return f.write(a, "ca", authority, func(p *Page) {
-			p.line("Keep ca.key secret, and on no node. Now create a certificate for each node, with the names by which others reach it:")
+		return f.write(a, "ca", ca, func(p *Page) {
+			p.line("Keep ca.key secret and off the nodes. Now create a certificate for each node, with its host names:")
 			p.line("  tesd cert node n1 --dir %s --host n1.example --host 10.0.0.1", shellQuote(f.dir))
 		})
 	})
@@ -74,12 +73,11 @@ func certNode(a *App) *cobra.Command {
 	var caDir string
 	c := &cobra.Command{
 		Use:   "node ID [flags]",
-		Short: "Create the certificate of a node",
-		Long: `Writes a certificate for the node ID to ID.crt and its private key to ID.key, signed by the
-authority in the same directory. It serves for HTTP and between nodes.
+		Short: "Create a node certificate",
+		Long: `Writes a certificate for the node ID to ID.crt and its private key to ID.key, signed by the CA in
+--ca-dir or --dir. It is valid for both HTTP and peer connections.
 
-To renew it, run the command again with --force and copy both files to the node, which takes them
-while it runs.`,
+To renew it, rerun the command with --force and copy both files to the node, which reloads them.`,
 		Example: `  tesd cert node n1 --host n1.example --host 10.0.0.1 --host localhost`,
 		Args:    cobra.ExactArgs(1),
 	}
@@ -91,28 +89,28 @@ while it runs.`,
 		if err := cluster.CheckNodeID(id); err != nil {
 			return Usagef("%v", err)
 		} else if strings.EqualFold(id, "ca") {
-			return Usagef("the files of a node %q would be those of the authority", id)
+			return Usagef("a node named %q would overwrite the CA's files", id)
 		} else if len(hosts) == 0 {
-			return Usagef("--host is needed: a name or IP address by which clients reach the node")
+			return Usagef("--host is required: a name or IP address that clients use to reach the node")
 		}
 		for _, host := range hosts {
 			if !regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*$|^[0-9a-fA-F:.]*:[0-9a-fA-F:.]*$`).MatchString(host) {
-				return Usagef("--host %q is no name or IP address; leave out the scheme and the port", host)
+				return Usagef("--host %q is not a name or IP address; leave out the scheme and the port", host)
 			}
 		}
-		authority, err := readCA(cmp.Or(caDir, f.dir))
+		ca, err := readCA(cmp.Or(caDir, f.dir))
 		if err != nil {
 			return err
 		}
-		node, err := authority.NewNode(id, hosts)
+		node, err := ca.NewNode(id, hosts)
 		if err != nil {
 			return fmt.Errorf("signing with the CA in %s: %w", cmp.Or(caDir, f.dir), err)
 		}
-		if err := f.copyCA(authority.Cert); err != nil {
+		if err := f.copyCA(ca.Cert); err != nil {
 			return err
 		}
 		return f.write(a, id, node, func(p *Page) {
-			p.line("Copy both files and ca.crt to the node, and start it with these settings, too:")
+			p.line("Copy both files and ca.crt to the node, and add these settings:")
 			p.line("  --tls-cert %[1]s.crt --tls-key %[1]s.key --raft-tls-cert %[1]s.crt --raft-tls-key %[1]s.key --raft-tls-ca ca.crt --raft-tls-required", id)
 			p.line("Clients need ca.crt, in --ca-file or TESD_CA_FILE.")
 		})
@@ -149,7 +147,7 @@ func (f *certFlags) write(a *App, name string, c certs.PEM, next func(*Page)) er
 	cert, key := filepath.Join(f.dir, name+".crt"), filepath.Join(f.dir, name+".key")
 	for _, path := range []string{cert, key} {
 		if _, err := os.Lstat(path); err == nil && !f.force {
-			return fmt.Errorf("%s exists already; --force replaces it", path)
+			return fmt.Errorf("%s already exists; --force replaces it", path)
 		}
 	}
 	err := os.MkdirAll(f.dir, 0o755)

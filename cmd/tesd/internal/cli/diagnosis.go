@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// diagnosis is the cluster as its nodes see it together.
+// diagnosis combines the status reports of several nodes.
 type diagnosis struct {
 	*client.ClusterStatus          // from the node that knows most
 	AcceptsWrites         bool     `json:"acceptsWrites"`
@@ -21,8 +21,7 @@ type diagnosis struct {
 	cutOff []string // members that answer here, but not to the node that knows most
 }
 
-// askAll is how long "tesd status" waits for nodes if others respond. A node responds within half a
-// second, unless it hangs.
+// askAll is the timeout for each node. A node that is not hung responds within 500 ms.
 const askAll = 2 * time.Second
 
 // diagnose asks all endpoints for the cluster. It returns an error only if none responds.
@@ -56,8 +55,7 @@ func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
 	return newDiagnosis(reports), nil
 }
 
-// newDiagnosis finds out what is wrong with a cluster from what some of its nodes say. Nodes of the
-// first release neither say who they are nor what is wrong.
+// newDiagnosis merges reports. Those from the first release have neither a node id nor problems.
 func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	best := slices.MaxFunc(reports, func(a, b *client.ClusterStatus) int {
 		return cmp.Or(cmp.Compare(knowledge(a), knowledge(b)), cmp.Compare(a.Term, b.Term))
@@ -73,7 +71,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	}
 	for _, other := range reports {
 		if other.ClusterID != "" && other.ClusterID != best.ClusterID {
-			d.say("The endpoints belong to different clusters, %s and %s. Name those of one cluster.", best.ClusterID, other.ClusterID)
+			d.say("The endpoints belong to different clusters, %s and %s. Use the endpoints of one cluster.", best.ClusterID, other.ClusterID)
 		} else {
 			d.add(other)
 		}
@@ -83,7 +81,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 	} else {
 		d.AcceptsWrites = best.Nodes[leader].Ready == nil || *best.Nodes[leader].Ready
 	}
-	serves := func(n client.NodeStatus) int { // what is wrong with a node that serves can wait
+	serves := func(n client.NodeStatus) int { // problems of ready nodes are less urgent
 		if n.Ready != nil && *n.Ready {
 			return 1
 		}
@@ -96,7 +94,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 			d.say("%s: %s", n.ID, n.Problem)
 		case n.Reachable || !slices.ContainsFunc(best.Nodes, leads): // without a leader, the nodes to start are named already
 		case n.Voter:
-			d.say("%s does not answer. Start it before another node fails. If it ends again, its last log line says why.", n.ID)
+			d.say("%s does not answer. Start it before another node fails. If it exits again, its last log line says why.", n.ID)
 		default:
 			d.say("%s does not answer, and has no vote yet. Start it, or run: tesd node remove %s", n.ID, n.ID)
 		}
@@ -147,7 +145,7 @@ func (d *diagnosis) explainNoLeader() {
 
 func leads(n client.NodeStatus) bool { return n.Reachable && n.Role != nil && *n.Role == "leader" }
 
-// knowledge says how much a node knows about the cluster.
+// knowledge scores how complete a report is.
 func knowledge(s *client.ClusterStatus) (points int) {
 	for i, known := range []bool{s.Node != "", slices.ContainsFunc(s.Nodes, leads), s.ClusterID != ""} {
 		if known {

@@ -12,8 +12,8 @@ import (
 func Key(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "key",
-		Short: "Show the public keys, or change the signing key",
-		Long:  "Shows the keys that check what the cluster has signed, or makes it sign with the next key.",
+		Short: "List or rotate signing keys",
+		Long:  "Lists the public keys that verify the cluster's signatures, or rotates the signing key.",
 		Example: `  tesd key list
   tesd key rotate`,
 		Args: cobra.NoArgs,
@@ -43,18 +43,17 @@ func keyRotate(a *App) *cobra.Command {
 	var req client.RotateKeyRequest
 	c := &cobra.Command{
 		Use:   "rotate [flags]",
-		Short: "Sign with the next key",
-		Long: `Makes the cluster sign with the next key. First start every node, one after the other, with this
-key in VERSION_SIGNING_KEY_NEXT, or the variable of --signing-key-env with _NEXT appended. What
-was signed before stays valid.
+		Short: "Rotate the signing key",
+		Long: `Switches the cluster to the next signing key. First do a rolling restart with that key in
+VERSION_SIGNING_KEY_NEXT (the --signing-key-env variable plus _NEXT). Old signatures stay valid.
 
-The command fails if a node does not have the key or does not answer. With --force it goes on
-without these nodes. They serve nothing until they are started with the key.`,
+The command fails if a node lacks the key or is unreachable. With --force, such nodes serve
+nothing until they are restarted with the key.`,
 		Example: `  tesd key rotate`,
 		Args:    cobra.NoArgs,
 	}
 	r := a.remoteCluster(c)
-	c.Flags().BoolVar(&req.Force, "force", false, "go on without the nodes that do not have the key or do not answer")
+	c.Flags().BoolVar(&req.Force, "force", false, "proceed even if some nodes lack the key or are unreachable")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		return show(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
 	})

@@ -15,7 +15,7 @@ func Node(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "node",
 		Short: "Add or remove a node, or change the leader",
-		Long:  "Changes the members of the cluster or its leader, and shows the cluster afterwards.",
+		Long:  "Changes the cluster's membership or leader, and then prints its status.",
 		Example: `  tesd node add n4=127.0.0.1:9004
   tesd node remove n4
   tesd node transfer n2`,
@@ -31,11 +31,10 @@ func nodeAdd(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "add ID=RAFT_ADDRESS [flags]",
 		Short: "Add a node to the cluster",
-		Long: `Makes the node at RAFT_ADDRESS a member. First start it with an empty data directory and the same
---peers as the other nodes. It gets a vote when it has caught up; "tesd status" shows that. For a
-node that is a member already, the command changes the address.
+		Long: `Makes the node at RAFT_ADDRESS a member. First start it with an empty data directory and --join.
+It becomes a voter once it has caught up. For an existing member, this changes the address.
 
-If a node lost its disk, --replace removes the old member first. This fails while that responds.`,
+If a node lost its disk, --replace removes the old member first, unless that still responds.`,
 		Example: `  tesd node add n4=127.0.0.1:9004
   tesd node add n2=127.0.0.1:9002 --replace`,
 		Args: cobra.ExactArgs(1),
@@ -59,8 +58,8 @@ func nodeRemove(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove ID [flags]",
 		Short: "Remove a node from the cluster",
-		Long: `Removes a node from the cluster, whether it runs or not. If it leads, another node takes over
-first. The command fails if too few of the remaining nodes respond. Stop the node afterwards.`,
+		Long: `Removes a node, running or not. A leader transfers leadership first. The command fails if the
+remaining nodes would have no quorum. Stop the node afterwards.`,
 		Example: `  tesd node remove n4`,
 		Args:    cobra.ExactArgs(1),
 	}
@@ -74,8 +73,8 @@ first. The command fails if too few of the remaining nodes respond. Stop the nod
 func nodeTransfer(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "transfer [ID] [flags]",
-		Short: "Make another node the leader",
-		Long:  "Makes the node ID the leader. Without ID, it is the voter with the most recent data.",
+		Short: "Transfer leadership to another node",
+		Long:  "Transfers leadership to the node ID, or by default to the most up-to-date voter.",
 		Example: `  tesd node transfer
   tesd node transfer n2`,
 		Args: cobra.MaximumNArgs(1),

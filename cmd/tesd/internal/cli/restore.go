@@ -99,7 +99,7 @@ nodes had a signing key, the new ones need the same key.`,
 	})
 }
 
-// notBackup says what happened to a backup that cannot be read, or "" if it does not know.
+// notBackup guesses why a backup is unreadable, or returns "".
 func notBackup(text []byte) string {
 	first, _, _ := bytes.Cut(text[:min(len(text), 64)], []byte("\n"))
 	switch {

@@ -14,15 +14,14 @@ func Status(a *App) *cobra.Command {
 	var ready, checks bool
 	c := &cobra.Command{
 		Use:   "status [flags]",
-		Short: "Show the nodes of the cluster",
-		Long: `Says what is wrong with the cluster and what to do, and shows which node leads and how far each
-node is. This asks all --endpoints and works without a majority. Below are the clients that watch
-at the node that knows most, if any.
+		Short: "Show the health of the cluster",
+		Long: `Diagnoses the cluster and shows each node's role and progress, followed by the watchers of the
+best-informed node. It queries all --endpoints and works without a quorum.
 
 With --ready, the exit code is 5 unless the cluster accepts writes. With --checks, it is 5 unless
-one node is ready. That needs no token, so it also serves as the health check of a container.
+a node is ready; this needs no token, so it suits container health checks.
 
-STATE is a hash of the data. Nodes with the same APPLIED but another STATE have different data.`,
+STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
 		Example: `  tesd status
   tesd status --endpoints http://127.0.0.1:8002 -o json
   until tesd status --ready; do sleep 1; done`,
@@ -49,7 +48,7 @@ STATE is a hash of the data. Nodes with the same APPLIED but another STATE have 
 	})
 }
 
-// checks shows what a node needs to serve. It is the first ready one of the endpoints, if any is.
+// checks prints the readiness checks of the first ready endpoint.
 func (r *remote) checks(ctx context.Context) error {
 	if r.format != FormatTable {
 		return Usagef("--checks prints only text")
@@ -83,7 +82,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 	p.status(d.ClusterStatus)
 }
 
-// warnings returns what is not safe, and on which nodes.
+// warnings groups the nodes' warnings by text.
 func warnings(nodes []client.NodeStatus) (lines []string) {
 	on := make(map[string][]string) // ids of nodes by what they warn of
 	for _, n := range nodes {

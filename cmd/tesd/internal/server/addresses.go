@@ -16,9 +16,9 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-// A node listens on some addresses, and tells others at which addresses they reach it.
+// This file handles listen addresses and advertised addresses.
 
-// advertise sets the raft address that the other nodes dial, unless a setting has it.
+// advertise sets the default advertised raft address.
 func (o *options) advertise() {
 	if o.cluster.RaftAddress != "" {
 		return
@@ -32,8 +32,7 @@ func (o *options) advertise() {
 	}
 }
 
-// withHost returns an address for other machines. If it means all interfaces, the host is that of another address of
-// the node. Both are host:port.
+// withHost replaces a wildcard host in address with the host of other.
 func withHost(address, other string) string {
 	host, port, _ := net.SplitHostPort(address)
 	if !isEverywhere(host) {
@@ -43,7 +42,7 @@ func withHost(address, other string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// isEverywhere reports whether a listener on a host is on all interfaces of the machine.
+// isEverywhere reports whether host is a wildcard.
 func isEverywhere(host string) bool {
 	ip, _ := netip.ParseAddr(host)
 	return host == "" || ip.IsUnspecified()
@@ -54,7 +53,7 @@ func advertisedRaft(s string) (string, error) {
 		return "", errors.New("not host:port, with a port from 1 to 65535")
 	}
 	if host, _, _ := net.SplitHostPort(s); isEverywhere(host) {
-		return "", errors.New("means all interfaces of a machine; give the address that the other nodes dial")
+		return "", errors.New("is a wildcard address; give the address that the other nodes dial")
 	}
 	return s, cli.CheckValue(s)
 }
@@ -105,9 +104,7 @@ func hostPort(s string) string {
 	return net.JoinHostPort(u.Hostname(), port)
 }
 
-// isLoopback reports whether only this machine can reach a listener on address. All addresses of a
-// host name, which lookup finds, must be loopback addresses. Without a host, the listener is on all
-// interfaces.
+// isLoopback reports whether a listen address resolves only to loopback addresses.
 func isLoopback(ctx context.Context, address string, lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)) (bool, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

@@ -15,20 +15,20 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// newAdmin makes a token for an administrator, and writes it to the file admin-token in the data directory.
+// newAdmin generates an admin token and writes it to admin-token in the data directory.
 func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 	token, path := "tesd_"+rand.Text(), filepath.Join(dataDir, "admin-token")
-	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) { // its mode could be another one
-		return fsm.Grant{}, fmt.Errorf("replacing the token of the administrator: %w", err)
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) { // the old file may have a different mode
+		return fsm.Grant{}, fmt.Errorf("replacing the admin token: %w", err)
 	}
 	if err := os.WriteFile(path, []byte(token+"\n"), 0o600); err != nil {
-		return fsm.Grant{}, fmt.Errorf("writing the token of the administrator: %w", err)
+		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
 	}
 	log.Warn("admin_token_written", "file", path, "token", name)
 	return fsm.Grant{Name: name, Secret: sha256.Sum256([]byte(token)), Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}, nil
 }
 
-// addAdmin gives the cluster another administrator, as soon as it takes commands.
+// addAdmin creates another admin token as soon as the cluster accepts writes.
 func (m *member) addAdmin(ctx context.Context, dataDir string) error {
 	grant, err := newAdmin(dataDir, "admin-"+strings.ToLower(rand.Text()[:6]), m.log)
 	if err != nil {
@@ -36,7 +36,7 @@ func (m *member) addAdmin(ctx context.Context, dataDir string) error {
 	}
 	command := fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: fsm.AllowAccess{Grant: grant}}
 	for {
-		result, err := m.node.Propose(ctx, command) // to repeat it does no harm
+		result, err := m.node.Propose(ctx, command) // idempotent
 		switch {
 		case err == nil && result.Refusal != nil:
 			return fmt.Errorf("adding an administrator: %w", result.Refusal)

@@ -30,10 +30,10 @@ const devNodes = 3
 type devFlags struct {
 	portBase uint16
 	dataDir  string
-	example  []byte // the registry to start with
+	example  []byte // the initial registry
 }
 
-// Dev returns the command that runs three nodes in one process. They start with the registry example.
+// Dev returns the command that runs three nodes in one process, seeded with the example registry.
 func Dev(a *cli.App, example []byte) *cobra.Command {
 	f := devFlags{example: example}
 	c := &cobra.Command{
@@ -62,7 +62,7 @@ If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
 			return cli.Usagef("--data-dir %q: %v", f.dataDir, err)
 		}
 		if f.portBase == 0 && f.dataDir != "" {
-			return cli.Usagef("--port-base 0 goes with no --data-dir: its nodes would be at other addresses each time")
+			return cli.Usagef("--port-base 0 cannot be combined with --data-dir: the addresses would change on every start")
 		}
 		nodes, err := f.nodes([]byte(a.Getenv(cli.DefaultKeyEnv)), []byte(a.Getenv(cli.DefaultKeyEnv+cli.NextKeyEnv)))
 		if err != nil {
@@ -113,7 +113,7 @@ func (f devFlags) addresses() ([]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("looking for a free port: %w", err)
 		}
-		defer l.Close() // at the end of the function, so that each port is another one
+		defer l.Close() // held until the function returns, so that the ports differ
 		addresses = append(addresses, l.Addr().String())
 	}
 	return addresses, nil
@@ -124,7 +124,7 @@ func (f devFlags) run(ctx context.Context, stdout io.Writer, nodes []options, lo
 	dir := f.dataDir
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "tesd-dev-"); err != nil {
-			return fmt.Errorf("making a directory for the data: %w", err)
+			return fmt.Errorf("creating the data directory: %w", err)
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	} else if err := f.checkPorts(); err != nil {
@@ -165,8 +165,7 @@ func (f devFlags) run(ctx context.Context, stdout io.Writer, nodes []options, lo
 	return group.Wait()
 }
 
-// checkPorts checks that --data-dir was not used with other ports, and stores the ports there. The
-// data of a node has the addresses of the others, so it only works with the same ports.
+// checkPorts binds --data-dir to its ports, because the raft configuration contains the addresses.
 func (f devFlags) checkPorts() error {
 	file, own := filepath.Join(f.dataDir, "port-base"), strconv.Itoa(int(f.portBase))
 	was, err := os.ReadFile(file)
@@ -180,7 +179,7 @@ func (f devFlags) checkPorts() error {
 	case err != nil:
 		return fmt.Errorf("checking which ports the data directory is used with: %w", err)
 	case string(was) != own:
-		return fmt.Errorf("the data in %s is that of nodes with --port-base %s; start it with that one", f.dataDir, was)
+		return fmt.Errorf("the data in %s was created with --port-base %s; use the same value", f.dataDir, was)
 	}
 	return nil
 }

@@ -11,10 +11,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// jsonLog writes most log lines faster than hclog: those from level info on whose values are strings,
-// numbers, booleans, errors or durations. hclog writes all others, and the lines look the same, except
-// that jsonLog writes durations in milliseconds and hclog in nanoseconds. hclog encodes each line with a
-// map and reflection, which takes a seventh of the processor time of a bump.
+// jsonLog is a fast path for hclog, whose reflection takes a seventh of a bump's CPU time. It handles
+// info and above with string, number, boolean, error and duration values, and leaves the rest to hclog.
+// The output is the same, except that durations are in milliseconds rather than nanoseconds.
 type jsonLog struct {
 	hclog.Logger
 	out io.Writer // gets one line per Write
@@ -46,8 +45,7 @@ func (l *jsonLog) Error(msg string, args ...any) {
 	}
 }
 
-// write writes a line with keys and values. It returns false if it leaves the line to hclog: because
-// of the type of a value, or because a key may be there twice.
+// write writes a line. It returns false for an unsupported value type or a possibly duplicate key.
 func (l *jsonLog) write(level, msg string, args []any) bool {
 	if len(args)%2 != 0 {
 		return false

@@ -35,9 +35,8 @@ func withLog(out io.Writer, asJSON bool, level hclog.Level, do func(hclog.Logger
 	return do(log)
 }
 
-// logBuffer keeps log lines in memory, and another goroutine writes them. So a slow terminal or
-// pipe does not slow down requests. If the buffer is full, it drops lines and counts them. It is
-// safe for concurrent use.
+// logBuffer writes log lines asynchronously, so that a slow terminal or pipe does not delay requests.
+// When full, it drops and counts lines. It is safe for concurrent use.
 type logBuffer struct {
 	out  io.Writer
 	size int
@@ -59,8 +58,7 @@ func (b *logBuffer) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// run writes the lines until ctx ends and the buffer is empty. It calls report with the number of
-// lines that were dropped; report may log that.
+// run flushes until ctx is done and the buffer is empty. It passes drop counts to report, which may log.
 func (b *logBuffer) run(ctx context.Context, report func(lost int)) {
 	tick := time.NewTicker(logFlushEvery)
 	defer tick.Stop()
@@ -89,9 +87,8 @@ func (b *logBuffer) flush(report func(lost int)) {
 	}
 }
 
-// httpLog receives the error log of an [http.Server]. Most of it is about broken connections of
-// clients, and is logged as debug. That the server cannot accept connections, for example because
-// too many files are open, is a warning.
+// httpLog adapts the error log of an [http.Server]. Accept errors are warnings; the rest, mostly broken
+// client connections, is logged at debug level.
 type httpLog struct{ log hclog.Logger }
 
 func newHTTPLog(l hclog.Logger) *log.Logger { return log.New(httpLog{l}, "", 0) }

@@ -10,8 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// watchLogLevel changes the level of the log when the process gets a signal: SIGUSR1 sets debug,
-// and SIGUSR2 restores the configured one. The caller must call stop at the end.
+// watchLogLevel switches to debug on SIGUSR1 and back on SIGUSR2, until stop is called.
 func watchLogLevel(log hclog.Logger, configured hclog.Level) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGUSR2)

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// drainTime is how long a stopping node still accepts requests, and responds that it is not
-	// ready. Load balancers and clients then move on without a failed connection.
+	// drainTime is how long a stopping node reports that it is not ready before closing its listener, so
+	// that load balancers and clients can move on without connection errors.
 	drainTime = 300 * time.Millisecond
 
 	// httpGrace is how long a stopping node waits for the requests in flight after that.
@@ -35,12 +35,11 @@ type member struct {
 	security *security
 	log      hclog.Logger
 
-	newAdminIn string // the data directory for the token of another administrator; "" for none
-	notifyAt   string // the socket on which systemd awaits messages; "" for none
+	newAdminIn string // where to write a new admin token; "" for none
+	notifyAt   string // systemd's notification socket; "" for none
 }
 
-// openMember opens the data directory and the ports of a node. The caller must call run, which
-// starts the node and closes them at the end.
+// openMember opens a node's data directory and ports. The caller must call run, which closes them.
 func openMember(o options, log hclog.Logger) (*member, error) {
 	storage, err := cluster.OpenDir(o.dataDir, log)
 	if err != nil {
@@ -83,15 +82,15 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	return m, nil
 }
 
-// endedContext returns a context that has ended. To run a node with it only closes the node.
+// endedContext returns a canceled context. Running a node with it just closes the node.
 func endedContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }
 
-// run serves until ctx ends. Then it stops in good order: the node reports that it is not ready,
-// finishes the requests in flight, and hands over leadership. An error means that the node failed.
+// run serves until ctx is done, and then shuts down gracefully: it fails readiness, drains requests and
+// transfers leadership. An error means that the node failed.
 func (m *member) run(ctx context.Context) error {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
@@ -131,7 +130,7 @@ func (m *member) run(ctx context.Context) error {
 		grace, cancel := context.WithTimeout(life, httpGrace)
 		defer cancel()
 		if err := server.Shutdown(grace); err != nil {
-			m.log.Warn("requests were cut off", "error", err)
+			m.log.Warn("requests were aborted at shutdown", "error", err)
 			server.Close()
 		}
 		end()

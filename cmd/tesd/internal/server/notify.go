@@ -10,15 +10,13 @@ import (
 	"github.com/tesd/tesd/cluster"
 )
 
-// notifyEvery is much shorter than the WatchdogSec of the unit, so that a busy machine stops no node.
+// notifyEvery is far below the unit's WatchdogSec, so that a busy machine does not trip the watchdog.
 const notifyEvery = time.Second
 
-// notify tells systemd every second that the process lives, and why the node is not ready, until ctx ends. See
-// sd_notify(3).
+// notify sends systemd watchdog pings and the node's readiness until ctx is done. See sd_notify(3).
 //
-// Alive is a node that can say how it does, also if it is not ready: a restart brings back neither the other nodes
-// nor room on the disk. When a disk hangs, the node itself stops after 8 s and says why. systemd only has to end a
-// process that cannot do even that.
+// An unready node still counts as alive, because a restart restores neither quorum nor disk space. A node
+// with a hung disk exits by itself after 8 s; the watchdog is for one that cannot.
 func (m *member) notify(ctx context.Context) error {
 	systemd, err := net.Dial("unixgram", m.notifyAt)
 	if err != nil {
@@ -31,7 +29,7 @@ func (m *member) notify(ctx context.Context) error {
 			_, err = systemd.Write([]byte(state))
 		}
 		if err != nil {
-			m.log.Warn("systemd cannot be told how the node does", "error", err)
+			m.log.Warn("cannot notify systemd", "error", err)
 		}
 	}
 	for ctx.Err() == nil {

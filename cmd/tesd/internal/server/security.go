@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// security is how a node protects its two ports, which have the names of their settings: http and raft.
+// security holds the TLS state of the two ports, keyed by their settings: http and raft.
 type security struct {
 	http, raft certs.Files
 	keepers    map[string]*certs.Keeper // of the ports with TLS
@@ -24,19 +24,19 @@ type security struct {
 	public     bool                     // other machines reach the HTTP port
 }
 
-// load loads the certificates that the settings name. It returns all faults.
-func (s *security) load(o *options) (faults []error) {
+// load loads the configured certificates and returns all errors.
+func (s *security) load(o *options) (errs []error) {
 	s.keepers, s.exposed = make(map[string]*certs.Keeper), make(map[string]bool)
 	load := func(port string, files certs.Files, node, names string, complete bool) {
 		if files == (certs.Files{}) {
 			return
 		} else if !complete {
-			faults = append(faults, fmt.Errorf("%s belong together", names))
+			errs = append(errs, fmt.Errorf("%s must be given together", names))
 			return
 		}
 		k, err := certs.Load(files, node)
 		if err != nil {
-			faults = append(faults, fmt.Errorf("%s: %w", names, err))
+			errs = append(errs, fmt.Errorf("%s: %w", names, err))
 		}
 		s.keepers[port] = k
 	}
@@ -44,10 +44,10 @@ func (s *security) load(o *options) (faults []error) {
 	load("raft", s.raft, o.cluster.NodeID, "--raft-tls-cert, --raft-tls-key and --raft-tls-ca", s.raft.Cert != "" && s.raft.Key != "" && s.raft.CA != "")
 	if k := s.keepers["raft"]; k != nil {
 		o.cluster.Credentials = k.Current
-	} else if o.cluster.RequireTLS && len(faults) == 0 {
-		faults = append(faults, errors.New("--raft-tls-required needs --raft-tls-cert, --raft-tls-key and --raft-tls-ca"))
+	} else if o.cluster.RequireTLS && len(errs) == 0 {
+		errs = append(errs, errors.New("--raft-tls-required needs --raft-tls-cert, --raft-tls-key and --raft-tls-ca"))
 	}
-	return faults
+	return errs
 }
 
 // listener puts TLS on the HTTP port. With --insecure, the port accepts plain requests as well.
@@ -62,7 +62,7 @@ func (s *security) listener(l net.Listener, insecure bool) net.Listener {
 	}
 }
 
-// warning says what others can do without a certificate, and which certificates to replace.
+// warning lists unprotected ports and certificates that need replacing.
 func (o *options) warning() string {
 	var lines []string
 	switch {
@@ -75,7 +75,7 @@ func (o *options) warning() string {
 	case o.security.keepers["raft"] != nil && !o.cluster.RequireTLS:
 		lines = append(lines, "nodes without certificates are accepted, too; when all nodes have one, start with --raft-tls-required")
 	case o.security.exposed["raft"]:
-		lines = append(lines, "whoever reaches the port for other nodes can change everything; set --raft-tls-cert, --raft-tls-key and --raft-tls-ca")
+		lines = append(lines, "anyone who can reach the raft port has full control; set --raft-tls-cert, --raft-tls-key and --raft-tls-ca")
 	}
 	for _, port := range []string{"http", "raft"} {
 		if k := o.security.keepers[port]; k != nil && k.Warning() != "" && !slices.Contains(lines, k.Warning()) { // they may share their files
@@ -85,7 +85,7 @@ func (o *options) warning() string {
 	return strings.Join(lines, "\n")
 }
 
-// openWarning says whether other machines can change everything without a token.
+// openWarning returns a warning if remote anonymous callers have admin rights.
 func (s *security) openWarning(view fsm.View) string {
 	if !s.public || !view.Founded() || view.Authorize(fsm.Caller{Actor: fsm.Anonymous}, 0, fsm.VerbAdmin, "") != nil {
 		return ""
@@ -93,7 +93,7 @@ func (s *security) openWarning(view fsm.View) string {
 	return "callers without a token may do everything; create a token that allows admin, and then revoke the token anonymous"
 }
 
-// follow takes changed certificates until ctx ends.
+// follow reloads changed certificates until ctx is done.
 func (s *security) follow(ctx context.Context, log hclog.Logger) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for port, k := range s.keepers {
@@ -111,7 +111,7 @@ func (s *security) follow(ctx context.Context, log hclog.Logger) error {
 	return group.Wait()
 }
 
-// addMetrics adds when the certificates expire to the metrics of a node.
+// addMetrics registers the certificate expiry gauges.
 func (s *security) addMetrics(to prometheus.Registerer) {
 	for port, k := range s.keepers {
 		to.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{

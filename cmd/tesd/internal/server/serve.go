@@ -1,11 +1,11 @@
-// Package server has the commands that run nodes: "tesd serve" runs one, and "tesd dev" three.
+// Package server implements the commands that run nodes: "tesd serve" and "tesd dev".
 //
 //	settings.go  the settings of a node, and where their values come from
 //	start.go     --init, and the settings that a data directory remembers
 //	serve.go     tesd serve
 //	dev.go       tesd dev
 //	member.go    a node with its HTTP server
-//	notify.go    telling systemd how the node does
+//	notify.go    systemd notifications
 //	log.go       writing the log
 package server
 
@@ -63,11 +63,11 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
 	addFlags(c.Flags())
 	c.Flags().BoolVar(&show, "print-config", false, "print each setting with its value and origin, and exit")
 	c.Flags().BoolVar(&newAdminToken, "new-admin-token", false,
-		"create another token for an administrator, in the file admin-token of the data directory; for when the last one is lost")
+		"recover from a lost admin token: write a new one to admin-token in the data directory")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		o := options{newAdminToken: newAdminToken}
 		all := o.settings()
-		fileFaults := resolve(a, all, c.Flags())
+		fileErr := resolve(a, all, c.Flags())
 		if show {
 			var rows [][]string
 			for _, s := range all {
@@ -80,12 +80,12 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
 				return err
 			}
 		}
-		if err := errors.Join(fileFaults, o.parse(ctx, all, a.Getenv)); err != nil {
-			faults := strings.Split(err.Error(), "\n")
-			if len(faults) == 1 {
-				return cli.Usagef("%s", faults[0])
+		if err := errors.Join(fileErr, o.parse(ctx, all, a.Getenv)); err != nil {
+			errs := strings.Split(err.Error(), "\n")
+			if len(errs) == 1 {
+				return cli.Usagef("%s", errs[0])
 			}
-			return cli.Usagef("the configuration has %d faults:\n  %s", len(faults), strings.Join(faults, "\n  "))
+			return cli.Usagef("the configuration has %d errors:\n  %s", len(errs), strings.Join(errs, "\n  "))
 		}
 		if show {
 			return nil
@@ -94,8 +94,8 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
 	})
 }
 
-// gcPercent replaces Go's default for GOGC, which is 100. A node keeps little data but makes much
-// garbage: with 100, the garbage collector takes a tenth of a busy leader's processor time.
+// gcPercent is the default GOGC. A node has a small heap and a high allocation rate, so at 100 the
+// garbage collector takes a tenth of a busy leader's CPU time.
 const gcPercent = 400
 
 // serve runs a node until ctx ends.
@@ -131,7 +131,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 	})
 }
 
-// warnings logs what is not safe about a configuration.
+// warnings logs the insecure parts of a configuration.
 func warnings(log hclog.Logger, o options) {
 	if o.security.keepers["http"] == nil {
 		log.Warn("any program that reaches the HTTP port can change the registry, until the token \"anonymous\" is revoked", "http", o.http)
@@ -144,19 +144,18 @@ func warnings(log hclog.Logger, o options) {
 	const recommended = 32 // bytes; a shorter key has no public key
 	keys := [][]byte{o.cluster.SigningKey, o.cluster.NextSigningKey}
 	if len(keys[0])+len(keys[1]) == 0 {
-		log.Warn("no signing key is given: the cluster makes one, which lies in the data of every node, readable by its owner only")
+		log.Warn("no signing key is configured: the cluster generates one and stores it in every data directory")
 	}
 	for _, key := range keys {
 		if n := len(key); n >= recommended {
-			log.Info("the signing key is given", "keyId", client.KeyID(key))
+			log.Info("using the configured signing key", "keyId", client.KeyID(key))
 		} else if n > 0 {
 			log.Warn("the signing key is short, so there are no public signatures", "bytes", n, "recommended", recommended, "keyId", client.KeyID(key))
 		}
 	}
 }
 
-// addRaftMetrics adds the metrics of the raft library to those of a node. The library has only one
-// set of metrics per process, so "tesd dev" cannot use it.
+// addRaftMetrics registers raft's metrics. They are process-wide, so "tesd dev" cannot use them.
 func addRaftMetrics(to prometheus.Registerer) error {
 	sink, err := raftsink.NewPrometheusSinkFrom(raftsink.PrometheusOpts{Registerer: to})
 	if err != nil {
@@ -165,8 +164,7 @@ func addRaftMetrics(to prometheus.Registerer) error {
 	cfg := &metrics.Config{
 		TimerGranularity: time.Second,
 		FilterDefault:    true,
-		// These are measured for every log entry, and cost 2.5% of a busy node's processor time.
-		// Other metrics show the same.
+		// These are redundant, and measuring them per log entry costs 2.5% of a busy node's CPU time.
 		BlockedPrefixes: []string{"raft.boltdb", "raft.fsm.apply", "raft.fsm.enqueue", "raft.net", "raft.rpc", "raft.thread"},
 	}
 	if _, err := metrics.NewGlobal(cfg, sink); err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// options are the values of the settings of a node. Most are fields of the configuration of its parts.
+// options holds the parsed settings of a node.
 type options struct {
 	cluster       cluster.Config
 	api           httpapi.Config
@@ -68,33 +68,33 @@ func (o *options) settings() settings {
 		{name: "node-id", kind: "id", required: true, remember: true, set: store(&o.cluster.NodeID, text),
 			help: "name of this node in the cluster"},
 		{name: "data-dir", kind: "dir", required: true, set: store(&o.dataDir, text),
-			help: "directory for the data of this node; created if it does not exist"},
+			help: "data directory; created if it does not exist"},
 		{name: "http", kind: "address", fallback: "127.0.0.1:8001", remember: true, set: store(&o.http, text),
 			help: "host:port of the HTTP API"},
 		{name: "http-advertise", kind: "address|URL", remember: true, set: store(&o.httpAdvertise, advertisedHTTP),
-			help: "how others reach the HTTP API, such as https://n1.example; default the address in http"},
+			help: "advertised address of the HTTP API, such as https://n1.example; defaults to http"},
 		{name: "allowed-origins", kind: "URL,...", set: store(&o.api.AllowedOrigins, origins),
-			help: "web pages that may use this node, besides those of the cluster's own nodes, such as https://ci.example"},
+			help: "browser origins to allow besides the cluster's own nodes, such as https://ci.example"},
 		{name: "raft", kind: "address", fallback: cli.DefaultRaftAddress, remember: true, set: store(&o.cluster.RaftListen, text),
-			help: "host:port for the connections between nodes"},
+			help: "host:port for peer connections"},
 		{name: "raft-advertise", kind: "address", remember: true, set: store(&o.cluster.RaftAddress, advertisedRaft),
-			help: "host:port that the other nodes dial; default the address in raft, or that in peers if raft means all interfaces"},
+			help: "host:port that peers dial; defaults to raft, or to this node's entry in peers if raft is a wildcard"},
 		{name: "peers", kind: "id=address,...", set: store(&o.cluster.Peers, cli.ParsePeers),
-			help: "first nodes of the cluster with their raft addresses; the same on every node"},
+			help: "initial voters and their raft addresses; the same on every node"},
 		{name: "init", kind: "bool", fallback: "false", set: store(&o.init, trueOrFalse),
 			help: "if the data directory is empty, create a single-node cluster; node-id defaults to n1"},
 		{name: "join", kind: "bool", fallback: "false", set: store(&o.cluster.Join, trueOrFalse),
 			help: "if the data directory is empty, wait to be added to an existing cluster and never bootstrap one"},
 		{name: "tls-cert", kind: "file", remember: true, set: store(&o.security.http.Cert, text),
-			help: "certificate of the HTTP API, in PEM format; a changed file is taken while the node runs"},
+			help: "PEM certificate of the HTTP API; reloaded when it changes"},
 		{name: "tls-key", kind: "file", remember: true, set: store(&o.security.http.Key, text),
 			help: "private key of tls-cert"},
 		{name: "raft-tls-cert", kind: "file", remember: true, set: store(&o.security.raft.Cert, text),
-			help: "certificate for the connections between nodes; its common name is the node-id"},
+			help: "certificate for peer connections; needs the node-id as common name, and both serverAuth and clientAuth"},
 		{name: "raft-tls-key", kind: "file", remember: true, set: store(&o.security.raft.Key, text),
 			help: "private key of raft-tls-cert"},
 		{name: "raft-tls-ca", kind: "file", remember: true, set: store(&o.security.raft.CA, text),
-			help: "certificates of the authorities that sign those of the nodes"},
+			help: "CA certificates for verifying peers"},
 		{name: "raft-tls-required", kind: "bool", fallback: "false", remember: true, set: store(&o.cluster.RequireTLS, trueOrFalse),
 			help: "refuse nodes without a certificate; set it when all nodes have one"},
 		{name: "registry-file", kind: "file", set: store(&o.registryFile, text),
@@ -110,17 +110,17 @@ func (o *options) settings() settings {
 		{name: "alarm-timeout", kind: "duration", fallback: "5m", set: store(&o.api.AlarmTimeout, duration),
 			help: "a registry without transactions for this long counts as TERMINATED"},
 		{name: "election-timeout", kind: "duration", fallback: "500ms", set: store(&o.cluster.Timing.Heartbeat, electionTimeout),
-			help: "a node that does not hear from the leader for this long starts an election; the same on every node; increase it for slow disks"},
+			help: "time without a leader before a node starts an election; the same on every node; increase it for slow disks"},
 		{name: "max-websocket-connections", kind: "N", fallback: "100", set: store(&o.api.MaxConnections, wholeNumber[int](math.MaxInt32)),
 			help: "maximum number of watchers of this node, over WebSockets and event streams"},
 		{name: "token-rate", kind: "N", fallback: "20000", set: store(&o.api.TokenRate, wholeNumber[int](math.MaxInt32)),
-			help: "requests per second that one token may make at this node"},
+			help: "requests per second allowed for each token on this node"},
 		{name: "log-format", kind: "json|text", fallback: "json", set: store(&o.logJSON, logFormat),
 			help: "format of the log, which goes to standard error"},
 		{name: "log-level", kind: "trace|debug|info|warn|error", fallback: "info", set: store(&o.logLevel, logLevel),
 			help: "lowest level to log"},
 		{name: "insecure", kind: "bool", fallback: "false", set: store(&o.insecure, trueOrFalse),
-			help: "allow addresses that other machines can reach without TLS; with tls-cert, accept plain HTTP requests as well"},
+			help: "allow non-loopback addresses without TLS; with tls-cert, also accept plain HTTP"},
 		{name: configName, kind: "file", set: func(string) error { return nil },
 			help: "configuration file: a JSON or YAML object whose keys are the names of these flags"},
 	}
@@ -144,8 +144,7 @@ func (s *setting) envName() string {
 	return "TESD_" + strings.ToUpper(strings.ReplaceAll(s.name, "-", "_"))
 }
 
-// textFlag is a flag that accepts any text. The value is parsed later, together with those from
-// other places, so that all faults are reported at once.
+// textFlag is a flag whose parsing is deferred, so that all errors can be reported together.
 type textFlag struct{ value, kind string }
 
 func (f *textFlag) String() string     { return f.value }
@@ -166,9 +165,8 @@ func addFlags(flags *pflag.FlagSet) {
 	}
 }
 
-// resolve finds the value of each setting. A flag wins over the environment, the environment over
-// the configuration file, and the file over the default. An empty value counts as absent. If the
-// file has faults, resolve returns them and uses the rest of it.
+// resolve picks the first nonempty value of each setting from: flag, environment, configuration file,
+// data directory, default. It returns the errors in the files, but uses their valid parts.
 func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
 	path := cmp.Or(flags.Lookup(configName).Value.String(), a.Getenv("TESD_CONFIG"))
 	file, err := readConfigFile(a, path, all[:len(all)-1]) // the last one is --config itself
@@ -189,8 +187,8 @@ func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
 	return errors.Join(err, all.recall(a))
 }
 
-// readConfigFile reads a configuration file: an object with strings, numbers and booleans, in JSON or YAML.
-// If it has faults, the result has the other values, or is nil if nothing could be read.
+// readConfigFile reads a JSON or YAML object of scalars. On error, it still returns the valid values, or
+// nil if the file is unreadable.
 func readConfigFile(a *cli.App, path string, all settings) (values map[string]string, err error) {
 	if path == "" {
 		return nil, nil
@@ -203,7 +201,7 @@ func readConfigFile(a *cli.App, path string, all settings) (values map[string]st
 			value := members[name]
 			switch isSetting := func(s setting) bool { return s.name == name }; {
 			case !slices.ContainsFunc(all, isSetting):
-				f.Add(name, "is not the name of a setting%s", suggestion(name, all))
+				f.Add(name, "unknown setting%s", suggestion(name, all))
 			case value.Kind() == '"':
 				text, _ := jsontext.AppendUnquote(nil, value) // it is valid
 				values[name] = string(text)
@@ -229,66 +227,66 @@ func suggestion(name string, all settings) string {
 	return ""
 }
 
-// parse parses the resolved settings and checks how they fit together. It returns all faults at once.
+// parse parses and cross-checks the resolved settings, and returns all errors.
 func (o *options) parse(ctx context.Context, all settings, getenv func(string) string) error {
-	var faults []error
-	fault := func(s setting, err error) {
-		faults = append(faults, fmt.Errorf("--%s %q (%s): %w", s.name, s.text, s.origin, err))
+	var errs []error
+	report := func(s setting, err error) {
+		errs = append(errs, fmt.Errorf("--%s %q (%s): %w", s.name, s.text, s.origin, err))
 	}
 	for _, s := range all {
 		if s.text != "" {
 			if err := s.set(s.text); err != nil {
-				fault(s, err)
+				report(s, err)
 			}
 		}
 	}
-	faults = append(faults, o.security.load(o)...)
+	errs = append(errs, o.security.load(o)...)
 	for _, s := range all {
-		if s.name != "http" && s.name != "raft" || cli.CheckValue(s.text) != nil { // the latter is a fault already
+		if s.name != "http" && s.name != "raft" || cli.CheckValue(s.text) != nil { // already reported
 			continue
 		}
 		local, err := isLoopback(ctx, s.text, net.DefaultResolver.LookupNetIP)
 		o.security.public = o.security.public || s.name == "http" && !local
 		switch {
 		case err != nil:
-			fault(s, err)
+			report(s, err)
 		case local:
 		case o.security.keepers[s.name] == nil && !o.insecure:
-			fault(s, errors.New("not a loopback address: it would be open to the network without TLS; give it a certificate, or allow that with --insecure"))
+			report(s, errors.New("not a loopback address: it would be open to the network without TLS; give it a certificate, or allow that with --insecure"))
 		case o.security.keepers[s.name] == nil:
 			o.security.exposed[s.name] = true
 		}
 		if s.name == "raft" && o.http == s.text && !strings.HasSuffix(s.text, ":0") {
-			fault(s, errors.New("that is the address of --http, too"))
+			report(s, errors.New("must differ from --http"))
 		}
 	}
 	o.advertise()
 	if o.httpAdvertise != "" {
 		address := hostPort(o.httpAdvertise)
 		if err := cluster.CheckReachable(address, o.cluster.RaftAddress); err != nil {
-			fault(*all.named("http-advertise"), err)
+			report(*all.named("http-advertise"), err)
 		}
 		if cluster.CheckReachable(address, "another.example:1") == nil { // a proxy forwards requests from other machines
 			o.security.public = true
 		}
 	}
-	faults = append(faults, o.checkStart(all))
+	errs = append(errs, o.checkStart(all))
 	for _, s := range all {
 		if s.text == "" && s.required {
-			faults = append(faults, fmt.Errorf("--%s is required (or %s)", s.name, s.envName()))
+			errs = append(errs, fmt.Errorf("--%s is required (or %s)", s.name, s.envName()))
 		}
 	}
-	if o.cluster.NodeID != "" && (o.cluster.Peers != nil || all.named("peers").text == "") { // otherwise that is a fault already
+	if o.cluster.NodeID != "" && (o.cluster.Peers != nil || all.named("peers").text == "") { // otherwise already reported
 		o.cluster.Storage = new(cluster.Storage) // Validate wants one; openMember opens it
 		if err := o.cluster.Validate(); err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 		}
 	}
 	if key := getenv(o.signingKeyEnv); key != "" {
 		o.cluster.SigningKey = []byte(key)
 	}
 	o.cluster.NextSigningKey = []byte(getenv(o.signingKeyEnv + cli.NextKeyEnv))
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 // store returns a function that parses a text and stores the value in to.
@@ -309,7 +307,7 @@ func wholeNumber[T int | uint64](limit uint64) func(string) (T, error) {
 	return func(s string) (T, error) {
 		n, err := strconv.ParseUint(s, 10, 64)
 		if err != nil || n > limit {
-			return 0, fmt.Errorf("not a whole number from 0 to %d", limit)
+			return 0, fmt.Errorf("must be an integer from 0 to %d", limit)
 		}
 		return T(n), nil
 	}
@@ -318,7 +316,7 @@ func wholeNumber[T int | uint64](limit uint64) func(string) (T, error) {
 func trueOrFalse(s string) (bool, error) {
 	b, err := strconv.ParseBool(s)
 	if err != nil {
-		return false, errors.New("not true or false")
+		return false, errors.New("must be true or false")
 	}
 	return b, nil
 }
@@ -327,9 +325,9 @@ func duration(s string) (time.Duration, error) {
 	d, err := time.ParseDuration(s)
 	switch {
 	case err != nil:
-		return 0, errors.New("not a duration such as 90s or 5m")
+		return 0, errors.New("must be a duration such as 90s or 5m")
 	case d <= 0:
-		return 0, errors.New("not above zero")
+		return 0, errors.New("must be positive")
 	}
 	return d, nil
 }
@@ -337,21 +335,21 @@ func duration(s string) (time.Duration, error) {
 func electionTimeout(s string) (time.Duration, error) {
 	d, err := duration(s)
 	if err == nil && (d < 100*time.Millisecond || d > time.Minute) {
-		return 0, errors.New("not from 100ms to 1m")
+		return 0, errors.New("must be between 100ms and 1m")
 	}
 	return d, err
 }
 
 func logFormat(s string) (asJSON bool, err error) {
 	if s != "json" && s != "text" {
-		return false, errors.New("neither json nor text")
+		return false, errors.New("must be json or text")
 	}
 	return s == "json", nil
 }
 
 func logLevel(s string) (hclog.Level, error) {
 	if !slices.Contains([]string{"trace", "debug", "info", "warn", "error"}, s) {
-		return 0, errors.New("not trace, debug, info, warn or error")
+		return 0, errors.New("must be trace, debug, info, warn or error")
 	}
 	return hclog.LevelFromString(s), nil
 }

@@ -1,6 +1,5 @@
-// Package timerslack lets the kernel wake the threads of a process a little later than they asked for. While system
-// calls take long, such as writes to a disk, Go's monitor thread sleeps for 20 µs at a time. With several processes per
-// core, waking it takes a large part of all processor time.
+// Package timerslack raises the timer slack of the process. During slow system calls such as fsync, Go's
+// sysmon thread wakes every 20 µs, which costs much CPU time when processes share a core.
 package timerslack
 
 import (
@@ -18,9 +17,8 @@ const kernelDefault = 50 * time.Microsecond
 // Choose sets the slack of all threads, unless the process was started with a value other than the kernel's default. Call
 // it before anything else.
 //
-// Threads inherit the slack from the thread that created them, but Go creates threads before main. So Choose executes the
-// program again in the same process, with the same arguments, and does not return. It returns if there is nothing to do
-// or if it fails; then nothing has changed.
+// Threads inherit the slack, but Go starts threads before main, so Choose re-executes the program. It
+// returns, having changed nothing, only if there is nothing to do or it fails.
 func Choose(slack time.Duration) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

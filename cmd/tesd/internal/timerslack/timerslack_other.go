@@ -1,6 +1,6 @@
 //go:build !linux
 
-// Package timerslack changes a setting of threads that only Linux has.
+// Package timerslack raises the timer slack of the process on Linux.
 package timerslack
 
 import "time"
