@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestReturningCallersShareEntries: eight callers bump again and again. All of them are in each
@@ -42,7 +43,7 @@ func TestReturningCallersShareEntries(t *testing.T) {
 // and for their own, and not for each other. Some of the first ones do, because the leader tries
 // more often then.
 func TestIndependentCallersDoNotWait(t *testing.T) {
-	for _, perSecond := range []int{30, 100, 300, 1000} {
+	for _, perSecond := range testenv.Pick([]int{300}, []int{30, 100, 300, 1000}) {
 		t.Run(fmt.Sprint(perSecond), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				_, leader := distant(t)
@@ -79,6 +80,7 @@ func TestIndependentCallersDoNotWait(t *testing.T) {
 // more than if entries did not wait for commands. Then each of the two would wait for the entry of
 // the other and for its own.
 func TestSlowCallersDelayNobody(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	for pause, most := range map[time.Duration]time.Duration{2: 13, 4: 15, 8: 19, 15: 16, 19: 16, 30: 14} {
 		t.Run((pause * time.Millisecond).String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/powerloss"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -100,6 +101,7 @@ func operations(t *testing.T, s scenario) map[powerloss.Kind]int {
 // continues, or it stops with an error that names the file. When the disk works again, the node
 // starts with all that was acknowledged, also after a loss of power.
 func TestEveryOperationFails(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	skipWithoutDisk(t)
 	type test struct {
 		scenario
@@ -175,6 +177,7 @@ func failOnce(t *testing.T, s scenario, f fault) (failed, stopped bool) {
 // TestPowerLostAtEverySync loses power at the nth sync of a new node, for every n, and once more in
 // its next life. Then the node starts with all that was acknowledged.
 func TestPowerLostAtEverySync(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	skipWithoutDisk(t)
 	for _, partly := range []bool{false, true} {
 		losses := 0

@@ -205,6 +205,7 @@ func TestHungSnapshot(t *testing.T) {
 func TestFailedSnapshotIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, n := snapshotting(t)
+		<-time.After(1250 * time.Millisecond) // let startup writes finish, and avoid the housekeeping tick
 		for n.Status().SnapshotsFailed == 0 {
 			if n.Disk.Failed() == "" {
 				n.Disk.FailAt(2, false, syscall.EIO) // the first is that of the log

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // releases says which nodes of a cluster run the first release. The others run this build.
@@ -171,6 +173,7 @@ func slow(c *clustertest.Cluster, nodes []*clustertest.Node, delay time.Duration
 // wants to join, each time at another moment. In half of the cases the leader crashes then. The cluster must
 // either take the node in or raise its level.
 func TestUpgradeWhileOldNodeJoins(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	risen, joined := 0, 0
 	for i := range 40 {
 		synctest.Test(t, func(t *testing.T) {
@@ -308,6 +311,45 @@ func TestSnapshotOfNewerRelease(t *testing.T) {
 			if !ended || !errors.Is(err, fsm.ErrNewerFormat) || errors.Is(err, cluster.ErrDiskFailed) {
 				t.Errorf("ended %v, with %v", ended, err)
 			}
+		}
+	})
+}
+
+// TestUpgradeInSteps upgrades a history that is too long for one command. The leader keeps its role
+// and accepts writes meanwhile.
+func TestUpgradeInSteps(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	synctest.Test(t, func(t *testing.T) {
+		level := uint64(fsm.LedgerLevel - 1)
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) { seeded(cfg); cfg.MaxLevel = level })
+		c.Ready()
+		const batches, size = 100, 100
+		batch := fsm.Batch{Requests: slices.Repeat([]fsm.Bump{patch("global:main").Op.(fsm.Bump)}, size)}
+		for range batches {
+			if r, err := c.Leader().Propose(t.Context(), clustertest.Command(batch)); err != nil || r.Refusal != nil {
+				t.Fatal(err, r.Refusal)
+			}
+		}
+		level = fsm.MaxLevel
+		c.Crash(c.Nodes...)
+		slow(c, c.Nodes, 20*time.Millisecond)
+		for _, n := range c.Nodes {
+			c.Start(n)
+		}
+		leader := c.Leader()
+		term, want := leader.Status().Term, 1+batches*size
+		c.Wait("the feature level does not rise", 5*time.Second, func() bool {
+			mustBump(t, leader, "api:a", "")
+			want++
+			return atLevel(c, fsm.MaxLevel)
+		})
+		r, _ := c.Agree().Registry(clustertest.Registry)
+		got := 0
+		for range r.Versions(fsm.VersionFilter{EntityID: "api:a"}) {
+			got++
+		}
+		if got != want || leader.Status().Term != term {
+			t.Errorf("got %d versions in term %d, want %d in term %d", got, leader.Status().Term, want, term)
 		}
 	})
 }

@@ -17,11 +17,12 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var (
-	histories    = flag.Int("histories", 6, "how many random histories to check for linearizability") // immutable: set by the command line
-	firstHistory = flag.Uint64("histories.first", 1, "the seed of the first one")                     // immutable: set by the command line
+	histories    = flag.Int("histories", testenv.Pick(1, 6), "how many random histories to check for linearizability") // immutable: set by the command line
+	firstHistory = flag.Uint64("histories.first", 1, "the seed of the first one")                                      // immutable: set by the command line
 )
 
 // access is one read or write of the display name of an entity, as a client saw it. Every write has

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestPartitions splits a cluster under load in every way that leaves a majority, and compares
@@ -49,8 +50,8 @@ func TestPartitions(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			if testing.Short() && tc.off == nil {
-				t.Skip("partial partitions take the race detector a minute; without -short they run")
+			if tc.off == nil {
+				testenv.SkipUnlessLong(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.New(t, 3, seeded)

@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestSnapshotComesTwice: a snapshot is delayed, so the leader sends it again. When the delayed one
@@ -224,6 +225,7 @@ func TestFollowerThatComesBack(t *testing.T) {
 // forever, without an election or an error. The errors come from above the disk, because a disk
 // that fails stops its node.
 func TestFollowerRefusesForAMoment(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for range 3 {
 		synctest.Test(t, func(t *testing.T) {
@@ -238,9 +240,7 @@ func TestFollowerRefusesForAMoment(t *testing.T) {
 // the library may have been fixed. It runs in real time, because the goroutines that it leaves
 // behind never end.
 func TestPipeliningLeavesAFollowerBehind(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it shows a fault of the library in real time, which takes some seconds")
-	}
+	testenv.SkipUnlessLong(t)
 	for run := range 8 {
 		behind := false
 		t.Run(fmt.Sprint("run ", run+1), func(t *testing.T) { behind = leftBehind(t, 2, time.Second) })

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // backup is what the command line says about a backup.
@@ -46,6 +47,7 @@ func restore(t *testing.T, c *e2e.Cluster, on *e2e.Node, file string) backup {
 // TestBackup loses a whole cluster twice. It goes on from a backup that was taken under load, and then from the data
 // directory of one node.
 func TestBackup(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	first, err := c.Client().Bump(t.Context(), patch(), client.IdempotencyKey("first"))

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestLeaderCutOff loses all packets from and to the leader for a while. It runs this test again in a new network
 // namespace, where each node has a namespace, too, and a link to a bridge. All of that ends with the processes.
 func TestLeaderCutOff(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	if os.Getenv(insideBinary) != "" {
 		cutOffLeader(t)
 		return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // others returns the nodes of a cluster besides one.
@@ -47,6 +48,7 @@ func TestKilledAndPausedNodes(t *testing.T) {
 
 // TestRollingRestart restarts each node in turn, as an upgrade does. No request fails or waits long.
 func TestRollingRestart(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	l := startLoad(t, c, 12)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // run runs a command that must succeed, and returns its output.
@@ -53,6 +54,7 @@ func waitForVoter(t *testing.T, c *e2e.Cluster, n *e2e.Node) {
 
 // TestMembership adds a node, replaces one that lost its disk, and removes one.
 func TestMembership(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	l := startLoad(t, c, 0)

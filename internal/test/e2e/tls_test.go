@@ -10,10 +10,12 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestSwitchToTLS switches a running cluster to TLS, as docs/operations.md says, while clients bump. No bump fails.
 func TestSwitchToTLS(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	dir := t.TempDir()
