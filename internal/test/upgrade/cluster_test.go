@@ -51,9 +51,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	for _, n := range c.Nodes {
 		restart(n, b.current)
 	}
-	if b.level < fsm.MaxLevel {
-		refusesData(t, c, c.Nodes[0], b)
-	}
+	refusesData(t, c, c.Nodes[0], b)
 	load.stop()
 	load.check(t, c)
 	for node := range c.Nodes {
@@ -63,8 +61,10 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 			}
 		}
 	}
+	checkLedger(t, c, b, load)
 	keepsPreReleases(t, c)
 	checkData()
+	checkOldClientReadsLevel6(t, c, b)
 	c.Status()
 }
 

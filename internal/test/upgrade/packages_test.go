@@ -3,9 +3,11 @@ package upgrade_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/loopback"
 	"github.com/tesd/tesd/internal/test/testenv"
 	"golang.org/x/exp/apidiff"
@@ -20,15 +22,43 @@ func TestExportedNamesStay(t *testing.T) { forEachRelease(t, testExportedNamesSt
 
 func testExportedNamesStay(t *testing.T, b *builds) {
 	old, current := load(t, b.source), load(t, ".")
+	harmless := regexp.MustCompile(`^(` + strings.Join([]string{
+		`httpapi\.Node\.\w+: added`, // only tesd implements it
+		`fsm\.MaxLevel: value changed .*`,
+		// apidiff does not follow aliases into another package; see TestAliasedTypes.
+		`fsm\.\S+: changed from Scope to \S+/internal/version\.Scope`,
+		`fsm\.(Version|ParseVersion|ParseScope): changed from .*`,
+	}, "|") + `)$`)
 	for _, name := range public {
 		path := "github.com/tesd/tesd/" + name
 		for _, change := range apidiff.Changes(old[path].Types, current[path].Types).Changes {
-			// Only tesd implements httpapi.Node, so it may grow.
-			grown := strings.HasPrefix(change.Message, "Node.") && strings.HasSuffix(change.Message, ": added")
-			newLevel := name == "fsm" && strings.HasPrefix(change.Message, "MaxLevel: value changed")
-			if !change.Compatible && !(name == "httpapi" && grown) && !newLevel {
+			if !change.Compatible && !harmless.MatchString(name+"."+change.Message) {
 				t.Errorf("%s: %s", name, change.Message)
 			}
+		}
+	}
+}
+
+// TestAliasedTypes pins the released shape of the types that fsm now aliases.
+func TestAliasedTypes(t *testing.T) {
+	var (
+		_ func(string) (fsm.Scope, error)   = fsm.ParseScope
+		_ func(string) (fsm.Version, error) = fsm.ParseVersion
+		_ struct {
+			Major, Minor, Patch uint64
+			Pre, Build          string
+		} = fsm.Version{}
+		_ interface {
+			Bump(fsm.Scope) (fsm.Version, error)
+			Compare(fsm.Version) int
+			Inc(fsm.Scope, string) (fsm.Version, error)
+			StepTo(fsm.Version) fsm.Scope
+			String() string
+		} = fsm.Version{}
+	)
+	for i, scope := range []fsm.Scope{fsm.Major, fsm.Minor, fsm.Patch, fsm.Premajor, fsm.Preminor, fsm.Prepatch, fsm.Prerelease, fsm.Release} {
+		if int(scope) != i+1 {
+			t.Errorf("%s is %d, want %d", scope.String(), scope, i+1)
 		}
 	}
 }

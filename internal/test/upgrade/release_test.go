@@ -39,8 +39,12 @@ type builds struct {
 // buildOnce has a function for each release that builds it on first use. TestMain sets it.
 var buildOnce map[release]func() (*builds, error)
 
-// keyEnv names the variable with the nodes' signing key. Clients do not read it.
-const keyEnv = "UPGRADE_TEST_KEY"
+// The nodes' signing keys, and the variable that holds them. Clients do not read it.
+const (
+	keyEnv    = "UPGRADE_TEST_KEY"
+	firstKey  = "the first signing key of the test"
+	secondKey = "the second signing key of the test"
+)
 
 // forEachRelease runs test for the newest release, and with TESD_TEST_LONG=1 for all of them.
 func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
@@ -69,8 +73,8 @@ func TestMain(m *testing.M) {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	os.Setenv(keyEnv, "the first signing key of the test")
-	os.Setenv(keyEnv+"_NEXT", "the second signing key of the test")
+	os.Setenv(keyEnv, firstKey)
+	os.Setenv(keyEnv+"_NEXT", secondKey)
 	current := filepath.Join(dir, "tesd")
 	buildCurrent := sync.OnceValue(func() error { return build(".", current) })
 	buildOnce = make(map[release]func() (*builds, error))

@@ -1,0 +1,7 @@
+- {id: api, currentVersion: 1.4.2}
+- {id: build, scheme: counter, currentVersion: "41", updateStrategy: linked-to-parent, parentVersionId: api}
+- {id: python, scheme: pep440, currentVersion: 1.0.0.post1}
+- {id: windows, scheme: numeric, currentVersion: 1.4.0.27}
+- {id: calendar, scheme: "calver:YYYY.0M.MICRO", currentVersion: 2020.02.0}
+- {id: core, group: sdk, currentVersion: 1.0.0}
+- {id: plugin, group: sdk, currentVersion: 1.0.0}
