@@ -150,6 +150,8 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 		waited time.Duration // before all attempts
 		asked  time.Duration // the longest wait that a server has asked for in this round
 	)
+	progress, stop := c.watchSlow(&call, first)
+	defer stop()
 	timeLeft := func() time.Duration {
 		if deadline, ok := ctx.Deadline(); ok && deadline.Before(end) {
 			return time.Until(deadline)
@@ -168,6 +170,7 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 		if failed == nil || !failed.notTesd {
 			left, start := timeLeft(), time.Now()
 			limit := min(max(left/2, minAttempt), maxAttempt, left)
+			progress(t.at, nil)
 			var header http.Header
 			if header, failed = c.attempt(ctx, c.endpoints[t.at], &call, limit); failed == nil {
 				c.good.Store(int64(t.at))
@@ -175,6 +178,7 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			}
 			end = end.Add(max(0, time.Since(start)-limit)) // what a large body took
 			t.add(failed, limit < minAttempt)
+			progress(t.at, failed)
 		}
 		if !failed.retry || failed.Outcome == OutcomeUnknown && call.membership && !failed.absent {
 			if failed.Status != 0 {
@@ -201,6 +205,33 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 		case write && !t.unknown && timeLeft() < minAttempt && !t.every(func(e *Error) bool { return e.Status == 0 }):
 			// Another attempt might be cut off and make the outcome unknown. Now it is known.
 			return nil, t.gaveUp(context.DeadlineExceeded)
+		}
+	}
+}
+
+// watchSlow implements [WithSlowCall]. progress records the current endpoint and any failure there.
+// stop waits for a report in progress, so that none follows the end of the call.
+func (c *Client) watchSlow(call *call, first int) (progress func(endpoint int, failed *Error), stop func()) {
+	if c.slow == nil || call.stream != nil {
+		return func(int, *Error) {}, func() {}
+	}
+	var at atomic.Int64
+	var last atomic.Pointer[Error]
+	at.Store(int64(first))
+	reported := make(chan struct{})
+	timer := time.AfterFunc(c.slowAfter, func() {
+		defer close(reported)
+		c.slow(c.endpoints[at.Load()], last.Load())
+	})
+	progress = func(endpoint int, failed *Error) {
+		at.Store(int64(endpoint))
+		if failed != nil {
+			last.Store(new(*failed)) // a copy, because send modifies it
+		}
+	}
+	return progress, func() {
+		if !timer.Stop() {
+			<-reported
 		}
 	}
 }

@@ -511,3 +511,23 @@ func TestRealConnections(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var reports []string
+		nodes := hosts{"n1": noLeader, "n2": hang, "n3": done}
+		c := newClient(t, []string{"http://n1", "http://n2", "http://n3"}, client.WithHTTPClient(&http.Client{Transport: nodes}),
+			client.WithSlowCall(2*time.Second, func(endpoint string, last *client.Error) {
+				reports = append(reports, endpoint+" "+string(last.Code))
+			}))
+		for range 2 { // the second call starts at n3, and is fast
+			if _, err := c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-time.After(time.Minute)
+		if len(reports) != 1 || reports[0] != "http://n2 NO_LEADER" {
+			t.Errorf("got %q", reports)
+		}
+	})
+}

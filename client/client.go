@@ -35,6 +35,9 @@ type Client struct {
 	insecure  bool                                  // the token may be sent over plain HTTP
 	tls       *tls.Config                           // nil for the default, or if http has its own
 
+	slowAfter time.Duration
+	slow      func(endpoint string, last *Error) // see WithSlowCall; may be nil
+
 	// good is the index of the endpoint that last responded. The next call starts there.
 	good atomic.Int64
 
@@ -56,6 +59,13 @@ func WithRegistry(id string) Option {
 // WithTimeout limits each call, including retries, to d instead of [DefaultTimeout].
 func WithTimeout(d time.Duration) Option {
 	return func(c *Client) { c.timeout = d }
+}
+
+// WithSlowCall calls report once, on another goroutine, for each call that takes longer than after.
+// endpoint is the one tried most recently, and last is the latest failed attempt, or nil. Backups
+// and watch connections are not reported.
+func WithSlowCall(after time.Duration, report func(endpoint string, last *Error)) Option {
+	return func(c *Client) { c.slowAfter, c.slow = after, report }
 }
 
 // WithTLS sets the TLS configuration, such as a private CA. It cannot be combined with [WithHTTPClient].
