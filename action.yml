@@ -1,21 +1,38 @@
 name: tesd release
-description: Takes a version from a tesd cluster, publishes it, and makes it current
+description: Reserves a version in a tesd cluster, publishes it, and makes it current
 
-# The job needs the permission "id-token: write", the variable TESD_ENDPOINTS, and a trust of the cluster.
+# The job needs TESD_ENDPOINTS, the permission "id-token: write", and a trust in the cluster. See docs/releases.md.
 inputs:
   entity:
-    description: What to release, such as @harbor/ui. Without it, the action only installs tesd.
+    description: What to release, such as @harbor/ui. Without entity, targets and publish, the action only installs tesd.
   scope:
-    description: How far the version moves, such as patch, minor or major.
+    description: How to bump the entity, such as patch, minor, major or next.
     default: patch
+  targets:
+    description: Several entities instead of one, such as "ui=minor core=patch".
+  from:
+    description: The version or line to count from, such as 1.4.x for a hotfix.
+  preid:
+    description: The pre-release identifier, such as rc.
+  once:
+    description: Allocate one version for this commit, the same in every job and workflow run.
+    default: "false"
+  publish:
+    description: Release the checkout with "tesd publish".
+    default: "false"
   run:
-    description: The script that publishes $TESD_VERSION.
+    description: The bash script that publishes $TESD_VERSION.
+  key:
+    description: Distinguishes otherwise identical releases in one workflow run, so that each gets its own version.
   identity:
-    description: "github, or github:AUDIENCE if the trust has an audience of its own."
+    description: "github, github:AUDIENCE if the trust has its own audience, or empty to use TESD_TOKEN."
     default: github
+  install:
+    description: "download, source (needs Go), or auto, which downloads only if the action is used at a version tag."
+    default: auto
 outputs:
   version:
-    description: The released version.
+    description: The version of entity.
     value: ${{ steps.release.outputs.version }}
 
 runs:
@@ -23,20 +40,80 @@ runs:
   steps:
     - name: Install tesd
       shell: bash
+      env:
+        TESD_INPUT_INSTALL: ${{ inputs.install }}
+        TESD_ACTION_REF: ${{ github.action_ref }}
       run: |
-        "$GITHUB_ACTION_PATH/packaging/install.sh" "$RUNNER_TEMP/tesd-bin"
-        echo "$RUNNER_TEMP/tesd-bin" >> "$GITHUB_PATH"
+        bin=$RUNNER_TEMP/tesd-bin how=${TESD_INPUT_INSTALL:-auto}
+        if [[ $TESD_ACTION_REF == v[0-9]*.*.* ]]; then export TESD_RELEASE=${TESD_RELEASE:-${TESD_ACTION_REF#v}}; fi
+        if [[ $how == auto ]]; then
+          if [[ -n $TESD_RELEASE$TESD_DOWNLOADS ]]; then how=download; else how=source; fi
+        fi
+        case $how in
+          download) "$GITHUB_ACTION_PATH/packaging/install.sh" "$bin" ;;
+          source)
+            command -v go > /dev/null || { echo "::error::Building tesd needs Go. Add actions/setup-go before this step."; exit 1; }
+            # The job may be set up to cross-compile its own project.
+            GOOS= GOARCH= GOWORK=off go build -C "$GITHUB_ACTION_PATH" -mod=readonly -buildvcs=false -o "$bin/" ./cmd/tesd ;;
+          *) echo "::error::The input install must be auto, download or source."; exit 2 ;;
+        esac
+        echo "$bin" >> "$GITHUB_PATH"
     - name: Release
       id: release
-      if: inputs.entity != ''
       shell: bash
       env:
-        ENTITY: ${{ inputs.entity }}
-        SCOPE: ${{ inputs.scope }}
-        RUN: ${{ inputs.run }}
-        IDENTITY: ${{ inputs.identity }}
+        TESD_INPUT_ENTITY: ${{ inputs.entity }}
+        TESD_INPUT_SCOPE: ${{ inputs.scope }}
+        TESD_INPUT_TARGETS: ${{ inputs.targets }}
+        TESD_INPUT_FROM: ${{ inputs.from }}
+        TESD_INPUT_PREID: ${{ inputs.preid }}
+        TESD_INPUT_ONCE: ${{ inputs.once }}
+        TESD_INPUT_PUBLISH: ${{ inputs.publish }}
+        TESD_INPUT_RUN: ${{ inputs.run }}
+        TESD_INPUT_KEY: ${{ inputs.key }}
+        TESD_INPUT_IDENTITY: ${{ inputs.identity }}
+        TESD_MATRIX_JOBS: ${{ strategy.job-total }}
       run: |
-        export TESD_IDEMPOTENCY_KEY="$GITHUB_RUN_ID-$ENTITY" # a job that runs again gets its version again
-        tesd release "$SCOPE" "$ENTITY" --identity "$IDENTITY" -- bash -ec "$RUN"
-        version=$(tesd reserve "$SCOPE" "$ENTITY" --identity "$IDENTITY" -o version)
-        echo "version=$version" >> "$GITHUB_OUTPUT"
+        refuse() { echo "::error::$1"; exit 2; }
+        for input in "$TESD_INPUT_ONCE" "$TESD_INPUT_PUBLISH"; do
+          [[ $input =~ ^(true|false)?$ ]] || refuse "The inputs once and publish must be true or false."
+        done
+        [[ -z $TESD_INPUT_ENTITY || -z $TESD_INPUT_TARGETS ]] || refuse "Set entity or targets, not both."
+        [[ $TESD_INPUT_ONCE != true || $TESD_INPUT_PUBLISH != true ]] || refuse "Set once or publish, not both."
+        if [[ -z $TESD_INPUT_ENTITY$TESD_INPUT_TARGETS && $TESD_INPUT_PUBLISH != true ]]; then
+          [[ -z $TESD_INPUT_RUN && $TESD_INPUT_ONCE != true ]] || echo "::warning::Nothing was released: the inputs entity, targets and publish are empty."
+          exit 0
+        fi
+
+        set -f # targets are split into words, but are not file patterns
+        args=($TESD_INPUT_TARGETS ${TESD_INPUT_FROM:+--from "$TESD_INPUT_FROM"} ${TESD_INPUT_PREID:+--preid "$TESD_INPUT_PREID"})
+        args+=(${TESD_INPUT_ENTITY:+"$TESD_INPUT_ENTITY=$TESD_INPUT_SCOPE"} ${TESD_INPUT_IDENTITY:+--identity "$TESD_INPUT_IDENTITY"})
+        script=(bash -eo pipefail -c "$TESD_INPUT_RUN")
+
+        if [[ $TESD_INPUT_ONCE == true ]]; then
+          version=$(tesd bump "${args[@]}" --ref "$GITHUB_SHA" --once -o version)
+          echo "version=$version" >> "$GITHUB_OUTPUT"
+          TESD_VERSION=$version TESD_ENTITY=$TESD_INPUT_ENTITY TESD_IDENTITY=$TESD_INPUT_IDENTITY exec "${script[@]}"
+        fi
+        [[ $TESD_INPUT_RUN == *[![:space:]]* ]] || echo "::warning::The input run is missing: the version is committed, but nothing is published."
+        if [[ $TESD_INPUT_PUBLISH == true ]]; then exec tesd publish "${args[@]}" -- "${script[@]}"; fi
+
+        # A rerun has the same key, and so gets the same version.
+        request=$(printf '%s\n' "$GITHUB_REPOSITORY" "$TESD_REGISTRY" "$TESD_INPUT_KEY" "${args[@]}" | cksum)
+        args+=(--idempotency-key "github-$GITHUB_RUN_ID-${request// /-}")
+        # In a first attempt or in a matrix, a committed version may be another job's work, so the script still has to run.
+        always=false
+        if [[ $GITHUB_RUN_ATTEMPT == 1 || $TESD_MATRIX_JOBS -gt 1 ]]; then always=true; fi
+
+        # GitHub cancels a job by signaling only this shell, which runs traps only while it is in "wait".
+        skipped=$(mktemp)
+        trap 'rm -f "$skipped"' EXIT
+        trap 'trap "" INT TERM; kill $!; wait $!; exit 1' INT TERM
+        tesd release "${args[@]}" --always-run=$always -- bash -c 'rm "$0"; exec "$@"' "$skipped" "${script[@]}" &
+        wait $!
+        trap - INT TERM
+        [[ ! -e $skipped ]] || echo "::warning::The script was skipped: this workflow run has already released the version. Set the input key for a separate release."
+        if [[ -n $TESD_INPUT_ENTITY ]]; then
+          version=$(tesd reserve "${args[@]}" -o version)
+          echo "version=$version" >> "$GITHUB_OUTPUT"
+        fi

@@ -1,33 +1,91 @@
-# A job for GitLab that releases one entity with the identity of the pipeline. docs/releases.md shows how to use it.
+# A GitLab job that releases with the identity of the pipeline. See docs/releases.md.
 spec:
   inputs:
     entity:
       description: What to release, such as @harbor/ui.
+      default: ""
     scope:
-      description: How far the version moves, such as patch, minor or major.
+      description: How to bump the entity, such as patch, minor, major or next.
       default: patch
+    targets:
+      description: Several entities instead of one, such as "ui=minor core=patch".
+      default: ""
+    from:
+      description: The version or line to count from, such as 1.4.x for a hotfix.
+      default: ""
+    preid:
+      description: The pre-release identifier, such as rc.
+      default: ""
+    once:
+      description: Allocate one version for this commit, the same in every job and pipeline.
+      type: boolean
+      default: false
+    publish:
+      description: Release the checkout with "tesd publish".
+      type: boolean
+      default: false
     run:
       description: The script that publishes $TESD_VERSION.
+    name:
+      description: The start of the job's name. Change it to release one entity twice in a pipeline.
+      default: release
+    rules:
+      description: When the job runs.
+      type: array
+      default:
+        - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
     stage:
       default: deploy
     audience:
-      description: That of the trust.
+      description: The audience of the trust.
       default: tesd
+    downloads:
+      description: The URL of a mirror of tesd's releases; also the variable TESD_DOWNLOADS. Without one, a tesd in the image is preferred.
+      default: ""
 ---
-"release $[[ inputs.entity ]]":
+"$[[ inputs.name ]] $[[ inputs.entity ]]$[[ inputs.targets ]]":
   stage: $[[ inputs.stage ]]
+  rules: $[[ inputs.rules ]]
   id_tokens:
     TESD_TOKEN:
       aud: $[[ inputs.audience ]]
-  variables:
-    TESD_DOWNLOADS: https://github.com/tesd/tesd/releases/download
-    ENTITY: $[[ inputs.entity ]]
-    SCOPE: $[[ inputs.scope ]]
-    RUN:
+  variables: # prefixed, because project variables override those of a job
+    TESD_INPUT_ENTITY: $[[ inputs.entity ]]
+    TESD_INPUT_SCOPE: $[[ inputs.scope ]]
+    TESD_INPUT_TARGETS: $[[ inputs.targets ]]
+    TESD_INPUT_FROM: $[[ inputs.from ]]
+    TESD_INPUT_PREID: $[[ inputs.preid ]]
+    TESD_INPUT_MODE: once=$[[ inputs.once ]] publish=$[[ inputs.publish ]]
+    TESD_INPUT_NAME: $[[ inputs.name ]]
+    TESD_INPUT_DOWNLOADS: $[[ inputs.downloads ]]
+    TESD_INPUT_RUN:
       value: $[[ inputs.run ]]
       expand: false # TESD_VERSION is not known yet
   script:
-    - bin=$(mktemp -d)
-    - curl -fsSL "$TESD_DOWNLOADS/v0.1.0/install.sh" | sh -s -- "$bin"
-    - export PATH="$bin:$PATH" TESD_IDEMPOTENCY_KEY="$CI_PIPELINE_ID-$ENTITY" # a job that runs again gets its version again
-    - tesd release "$SCOPE" "$ENTITY" -- sh -ec "$RUN"
+    - |
+      mirror=${TESD_INPUT_DOWNLOADS:-${TESD_DOWNLOADS:-}}
+      if [ -n "$mirror" ] || ! command -v tesd > /dev/null; then
+        bin=$(mktemp -d)
+        export PATH="$bin:$PATH" TESD_DOWNLOADS="${mirror:-https://github.com/tesd/tesd/releases/download}"
+        curl -fsSL -o "$bin/install.sh" "$TESD_DOWNLOADS/v${TESD_RELEASE:-0.1.0}/install.sh"
+        sh "$bin/install.sh" "$bin"
+      fi
+    - |
+      [ -n "$TESD_INPUT_RUN" ] || echo "WARNING: the input run is empty: the version is committed, but nothing is published." >&2
+      shell=$(command -v bash || echo sh) # dash may lack pipefail; BusyBox has it
+      set -f
+      set -- ${TESD_INPUT_ENTITY:+"$TESD_INPUT_ENTITY=$TESD_INPUT_SCOPE"} $TESD_INPUT_TARGETS \
+        ${TESD_INPUT_FROM:+"--from=$TESD_INPUT_FROM"} ${TESD_INPUT_PREID:+"--preid=$TESD_INPUT_PREID"}
+      set +f
+      case $TESD_INPUT_MODE in
+        "once=false publish=false")
+          # A retry has the same key, and so gets the same version. Parallel jobs share it, and each runs the script.
+          request=$(printf '%s\n' "${CI_PROJECT_URL:-}" "${TESD_REGISTRY:-}" "$TESD_INPUT_NAME" "$@" | cksum | tr ' ' -)
+          tesd release "$@" --idempotency-key "gitlab-$CI_PIPELINE_ID-$request" ${CI_NODE_INDEX:+--always-run} -- "$shell" -eo pipefail -c "$TESD_INPUT_RUN" ;;
+        "once=true publish=false")
+          version=$(tesd bump "$@" --ref "$CI_COMMIT_SHA" --once -o version)
+          TESD_VERSION=$version TESD_ENTITY=$TESD_INPUT_ENTITY "$shell" -eo pipefail -c "$TESD_INPUT_RUN" ;;
+        "once=false publish=true")
+          tesd publish "$@" -- "$shell" -eo pipefail -c "$TESD_INPUT_RUN" ;;
+        *) echo "Set the input once or publish, not both." >&2; exit 2 ;;
+      esac

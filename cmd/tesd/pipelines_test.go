@@ -6,12 +6,14 @@ import (
 	"compress/gzip"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
-	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -23,78 +25,194 @@ const commandName = "tesd-of-the-tests"
 
 func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){commandName: main}) }
 
-// TestPipelines runs the scripts of the action for GitHub and of the template for GitLab. They install tesd and release
-// a version with the identity of the job. A job that runs again does not release again.
-func TestPipelines(t *testing.T) {
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("the scripts need curl")
+// A step is a script of a GitHub workflow or action.
+type step struct {
+	Run string
+	Env map[string]string
+}
+
+type declaredInputs map[string]struct{ Default any }
+
+// values returns the values of expressions: the defaults of the inputs, overridden by a YAML map.
+func (d declaredInputs) values(t *testing.T, with string) map[string]string {
+	values := make(map[string]string)
+	for name, input := range d {
+		if input.Default != nil {
+			values[name] = fmt.Sprint(input.Default)
+		}
 	}
-	const dir = "../../packaging/"
-	install, err := os.ReadFile(dir + "install.sh")
-	if err != nil {
+	maps.Copy(values, parseYAML[map[string]string](t, "{"+with+"}"))
+	return values
+}
+
+func parseYAML[T any](t *testing.T, text string) (v T) {
+	t.Helper()
+	if err := yaml.Unmarshal([]byte(text), &v); err != nil {
 		t.Fatal(err)
 	}
+	return v
+}
+
+// step returns the command of a step. It replaces the expressions of GitHub and GitLab in the step's variables.
+func (r *runner) step(s step, values map[string]string) *exec.Cmd {
+	expression := regexp.MustCompile(`\$[{[]{2} (?:inputs\.)?(\S+) [}\]]{2}`)
+	cmd := r.shell(s.Run)
+	for name, value := range s.Env {
+		cmd.Env = append(cmd.Env, name+"="+expression.ReplaceAllStringFunc(value, func(e string) string {
+			return values[expression.FindStringSubmatch(e)[1]]
+		}))
+	}
+	return cmd
+}
+
+// action returns the commands of the action's two steps.
+func (r *runner) action(with string) (install, release *exec.Cmd) {
+	action := parseYAML[struct {
+		Inputs declaredInputs
+		Runs   struct{ Steps []step }
+	}](r.t, r.source("action.yml"))
+	values := action.Inputs.values(r.t, with)
+	return r.step(action.Runs.Steps[0], values), r.step(action.Runs.Steps[1], values)
+}
+
+// gitlab returns the command of the template's job.
+func (r *runner) gitlab(with string) *exec.Cmd {
+	head, body, _ := strings.Cut(r.source("packaging/gitlab.yml"), "\n---\n")
+	s := step{Env: make(map[string]string)}
+	for _, job := range parseYAML[map[string]struct {
+		Variables map[string]any
+		Script    []string
+	}](r.t, body) {
+		s.Run = `export TESD_TOKEN=$(curl -sH "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=tesd" | jq -r .value)` +
+			"\n" + strings.Join(job.Script, "\n")
+		for name, value := range job.Variables {
+			if long, ok := value.(map[string]any); ok {
+				value = long["value"]
+			}
+			s.Env[name] = value.(string)
+		}
+	}
+	return r.step(s, parseYAML[struct {
+		Spec struct{ Inputs declaredInputs }
+	}](r.t, head).Spec.Inputs.values(r.t, with))
+}
+
+// newPipelineRunner returns a runner whose cluster accepts only the identity of the job, and has the entities a and b.
+func newPipelineRunner(t *testing.T) *runner {
+	r := newRunner(t)
+	needTools(t, "curl", "jq", "git")
 	name := fmt.Sprintf("tesd_0.1.0_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH)
 	archive := packed(t, "tesd", "#!/bin/sh\nexec "+commandName+` "$@"`)
 	github, identity := newGitHub(t, map[string][]byte{
-		"/v0.1.0/install.sh":    install,
+		"/v0.1.0/install.sh":    []byte(r.source("packaging/install.sh")),
 		"/v0.1.0/" + name:       archive,
 		"/v0.1.0/checksums.txt": fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), name),
 	})
-	dev := start(t, nil, "dev", "--port-base", "0")
-	env := []string{"TESD_ENDPOINTS=" + strings.Join(strings.Fields(dev.out.await(t, `three nodes is ready:\n(.*)\n`)[1]), ",")}
-	tesd(t, env, "trust", "add", "ci", "--issuer", github, "--claim", "repository=harbor/ui", "--allow", "read", "--allow", "bump")
-
-	temp := t.TempDir()
-	output := filepath.Join(temp, "output")
-	shell := func(script string, more ...string) {
-		t.Helper()
-		c := exec.Command("bash", "-eo", "pipefail", "-c", script)
-		c.Dir = temp
-		c.Env = slices.Concat(os.Environ(), env, identity, []string{"TESD_DOWNLOADS=" + github}, more)
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Fatalf("%v:\n%s", err, out)
-		}
-	}
-	text, err := os.ReadFile("../../action.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var action struct {
-		Runs struct{ Steps []struct{ Run string } }
-	}
-	if err := yaml.Unmarshal(text, &action); err != nil {
-		t.Fatal(err)
-	}
+	r.want(r.shell(`echo '[{"id":"a","currentVersion":"1.0.0"},{"id":"b","currentVersion":"1.0.0"}]' | tesd apply -`), 0, "")
+	tesd(t, r.env, "trust", "add", "ci", "--issuer", github, "--claim", "repository=harbor/ui", "--allow", "admin")
+	r.requireTokens()
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.env = append(append(r.env, identity...), "TESD_DOWNLOADS="+github, "GITHUB_ACTION_PATH="+root, "RUNNER_TEMP="+r.dir,
+		"GITHUB_PATH="+r.dir+"/path", "GITHUB_OUTPUT="+r.dir+"/output", "GITHUB_RUN_ID=7", "GITHUB_SHA=4e8f8e5", "CI_PIPELINE_ID=8", "CI_COMMIT_SHA=4e8f8e5")
+	tesd(t, r.env, "list", "--identity", "github")
+	return r
+}
+
+// TestPipelineInputs runs the same jobs with the action and with the GitLab template.
+func TestPipelineInputs(t *testing.T) {
+	const run = `, run: 'echo "got $TESD_VERSION"'`
+	for name, job := range map[string]func(*runner, string) *exec.Cmd{
+		"gitlab": (*runner).gitlab,
+		"github": func(r *runner, with string) *exec.Cmd {
+			_, release := r.action(with)
+			return release
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newPipelineRunner(t)
+			r.env = append(r.env, "SCOPE=mine")
+			for _, c := range []struct {
+				with string
+				code int
+				want string
+			}{
+				{`entity: a, scope: preminor, preid: rc` + run, 0, "got 1.1.0-rc.0\n"},
+				{`entity: a, scope: release` + run, 0, "got 1.1.0\n"},
+				{`entity: a, scope: release, run: exit 1`, 0, "was skipped"},
+				{`entity: a, run: false | cat`, 1, "1.1.1 was not released"},
+				{`entity: a, run: 'tesd stamp --reservation $TESD_RESERVATION && echo "$SCOPE $TESD_VERSION"'`, 0, "mine 1.1.1\n"},
+				{`entity: a, key: second, name: second`, 0, "nothing is published"},
+				{`entity: a, from: 1.0.x` + run, 0, "got 1.0.1\n"},
+				{`targets: b=major a=patch` + run, 0, "got 2.0.0\ntesd: b is at 2.0.0.\ntesd: a is at 1.1.3."},
+				{`entity: b, once: true` + run, 0, "got 2.0.1\n"},
+				{`entity: b, once: true` + run, 0, "got 2.0.1\n"},
+				{`entity: b, once: true, publish: true`, 2, "not both"},
+			} {
+				r.want(job(r, c.with), c.code, c.want)
+			}
+			r.want(r.shell(`git init -q repo; cd repo; git config user.name CI; git config user.email ci@example.com
+				echo '{"name":"lib","version":"1.0.0"}' > package.json; git add .; git commit -qm start; git tag v1.0.0`), 0, "")
+			publish := job(r, `publish: true, targets: lib=minor, run: cat package.json`)
+			publish.Dir += "/repo"
+			r.want(publish, 0, `"version":"1.1.0"`)
+		})
+	}
+}
+
+func TestAction(t *testing.T) {
+	t.Parallel()
+	r := newPipelineRunner(t)
+	installs := []string{""}
+	if os.Getenv("TESD_TEST_LONG") == "1" {
+		installs = append(installs, "install: source")
+	}
+	for _, with := range installs {
+		install, release := r.action(with)
+		r.want(install, 0, "")
+		r.want(release, 0, "")
+		r.want(r.shell(`"$(cat path)/tesd" version; rm -r "$(cat path)" path`), 0, "")
+	}
+
+	for _, c := range []struct{ attempt, jobs, want string }{
+		{"1", "1", "got 1.0.1"},
+		{"1", "1", "got 1.0.1"}, // another job of the run
+		{"2", "3", "got 1.0.1"}, // a rerun in a matrix
+		{"2", "1", "::warning::The script was skipped"},
+	} {
+		_, release := r.action(`entity: a, run: 'echo "got $TESD_VERSION"', strategy.job-total: ` + c.jobs)
+		release.Env = append(release.Env, "GITHUB_RUN_ATTEMPT="+c.attempt)
+		r.want(release, 0, c.want)
+		r.want(r.shell("cat output; rm output"), 0, "version=1.0.1\n")
+	}
+
+	_, release := r.action(`entity: b, run: "sh -c 'echo started; exec sleep 600'; true"`)
+	finish := r.background(release, "started")
+	release.Process.Signal(syscall.SIGTERM)
+	finish(143, "canceled")
+	r.want(r.shell("tesd reservations --all --entity b --identity github"), 0, "abandoned")
+}
+
+// TestMatrixRecipe runs the steps of the workflow in docs/releases.md.
+func TestMatrixRecipe(t *testing.T) {
+	t.Parallel()
+	r := newPipelineRunner(t)
+	workflow := parseYAML[struct {
+		Env  map[string]string
+		Jobs map[string]struct{ Steps []step }
+	}](t, r.recipe("Build matrices"))
+	r.env = append(r.env, "TESD_IDENTITY="+workflow.Env["TESD_IDENTITY"])
+	r.want(r.step(workflow.Jobs["reserve"].Steps[1], nil), 0, "")
+	values := map[string]string{"needs.reserve.outputs.json": r.want(r.shell("sed s/^json=// output"), 0, "")}
+	r.program("publish.sh", `echo "$TESD_VERSION after $(tesd get @harbor/ui -o version)"`)
 	for range 2 {
-		shell(action.Runs.Steps[0].Run, "GITHUB_ACTION_PATH="+root, "RUNNER_TEMP="+temp, "GITHUB_PATH="+temp+"/path")
-		shell(`PATH="$(tail -n 1 path):$PATH"`+"\n"+action.Runs.Steps[1].Run, "GITHUB_OUTPUT="+output, "GITHUB_RUN_ID=7",
-			"ENTITY=@harbor/ui", "SCOPE=minor", "IDENTITY=github", "RUN=echo \"$TESD_VERSION\" >> published")
+		r.want(r.step(workflow.Jobs["build"].Steps[1], values), 0, "5.1.0 after 5.0.2")
 	}
-	template, err := os.ReadFile(dir + "gitlab.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, template, _ = bytes.Cut(template, []byte("\n---\n")) // before it are the inputs
-	var jobs map[string]struct{ Script []string }
-	if err := yaml.Unmarshal(template, &jobs); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		for _, job := range jobs {
-			shell(`export TESD_TOKEN=$(curl -sH "Authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=tesd" | cut -d '"' -f 4)`+
-				"\n"+strings.Join(job.Script, "\n"), "CI_PIPELINE_ID=8", "ENTITY=@harbor/ui", "SCOPE=patch", "RUN=echo \"$TESD_VERSION\" >> published")
-		}
-	}
-	for file, want := range map[string]string{"output": "version=5.1.0\nversion=5.1.0\n", "published": "5.1.0\n5.1.1\n"} {
-		if got, err := os.ReadFile(filepath.Join(temp, file)); err != nil || string(got) != want {
-			t.Errorf("%s has %q, want %q (%v)", file, got, want, err)
-		}
-	}
+	r.want(r.step(workflow.Jobs["commit"].Steps[1], values), 0, "")
+	r.want(r.shell("tesd get @harbor/ui -o version"), 0, "5.1.0")
 }
 
 // packed returns a tar.gz archive with one program.

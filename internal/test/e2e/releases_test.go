@@ -114,7 +114,7 @@ func TestReleaseAcrossRestore(t *testing.T) {
 	}{
 		{kept, "exit 0", "is at 1.0.1", 0},
 		{succeeds, "exit 0", "tesd record global:hot 1.0.2", 3},
-		{fails, `"$BINARY" commit "$TESD_RESERVATION"; exit`, "1.0.3 has lost its reservation", 3},
+		{fails, `"$BINARY" stamp --check || "$BINARY" commit "$TESD_RESERVATION"; exit`, "1.0.3 has lost its reservation", 3},
 	} {
 		job.run.do(job.step)
 		if code, output := job.run.wait(); code != job.code || !strings.Contains(output, job.want) {

@@ -1,0 +1,194 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+// A runner runs shell scripts in a directory of its own, with tesd on the PATH and a "tesd dev" cluster.
+type runner struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+func newRunner(t *testing.T) *runner {
+	needTools(t, "bash")
+	dev := start(t, nil, "dev", "--port-base", "0")
+	r := &runner{t: t, dir: t.TempDir()}
+	r.env = []string{
+		"TESD_ENDPOINTS=" + strings.Join(strings.Fields(dev.out.await(t, `three nodes is ready:\n(.*)\n`)[1]), ","),
+		"PATH=" + r.dir + ":" + os.Getenv("PATH"), "TMPDIR=" + r.dir, "GITHUB_RUN_ATTEMPT=", "GORACE=atexit_sleep_ms=0",
+	}
+	r.program("tesd", "exec "+commandName+` "$@"`)
+	return r
+}
+
+func needTools(t *testing.T, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if _, err := exec.LookPath(name); err != nil && os.Getenv("TESD_TEST_LONG") == "1" {
+			t.Fatal(err)
+		} else if err != nil {
+			t.Skip(err)
+		}
+	}
+}
+
+// program installs a script. A shell writes it, because a file that this process has open during a fork cannot be executed.
+func (r *runner) program(name, script string) {
+	cmd := r.shell("cat > " + name + "; chmod +x " + name)
+	cmd.Stdin = strings.NewReader("#!/bin/sh\n" + script)
+	r.want(cmd, 0, "")
+}
+
+// requireTokens revokes anonymous access, and leaves an admin token in the file "token".
+func (r *runner) requireTokens() {
+	r.want(r.shell("tesd token create root --allow admin > token; tesd token revoke anonymous --token-file token"), 0, "")
+}
+
+// source returns a file of the repository.
+func (r *runner) source(path string) string {
+	text, err := os.ReadFile(filepath.Join("../..", path))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// recipe returns the first code block of a section in docs/releases.md.
+func (r *runner) recipe(heading string) string {
+	return regexp.MustCompile("(?s)# " + heading + "\n.*?```\\w+\n(.*?)```").FindStringSubmatch(r.source("docs/releases.md"))[1]
+}
+
+func (r *runner) shell(script string) *exec.Cmd {
+	cmd := exec.CommandContext(r.t.Context(), "bash", "-eo", "pipefail", "-c", script)
+	cmd.Dir, cmd.Env = r.dir, slices.Concat(os.Environ(), r.env)
+	return cmd
+}
+
+// want runs a command, checks its exit code and that its output contains text, and returns the output.
+func (r *runner) want(cmd *exec.Cmd, code int, text string) string {
+	r.t.Helper()
+	return r.background(cmd, "")(code, text)
+}
+
+// background starts a command and waits until its output matches ready. finish does the rest of want. It returns only
+// when all processes of the command have exited.
+func (r *runner) background(cmd *exec.Cmd, ready string) (finish func(code int, text string) string) {
+	r.t.Helper()
+	out := newTranscript()
+	cmd.Stdout, cmd.Stderr = out, out
+	if err := cmd.Start(); err != nil {
+		r.t.Fatal(err)
+	}
+	out.await(r.t, ready)
+	return func(code int, text string) string {
+		r.t.Helper()
+		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != code || !strings.Contains(out.String(), text) {
+			r.t.Errorf("got %v, want exit code %d and %q in:\n%s", err, code, text, out)
+		}
+		return out.String()
+	}
+}
+
+// TestReleasesGuide runs the console sessions of docs/releases.md.
+func TestReleasesGuide(t *testing.T) {
+	t.Parallel()
+	r := newRunner(t)
+	for _, m := range regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(r.source("docs/releases.md"), -1) {
+		out, _ := r.shell(m[1]).CombinedOutput()
+		if !regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(m[2]), "…\n", ".*") + "$").Match(out) {
+			t.Errorf("%s printed\n%swant\n%s", m[1], out, m[2])
+		}
+	}
+}
+
+// TestLatestRecipe has a second release overtake the first just before that writes the tag.
+func TestLatestRecipe(t *testing.T) {
+	t.Parallel()
+	needTools(t, "jq")
+	r := newRunner(t)
+	r.program("job", "tesd release $1 @harbor/ui -- true\n"+r.recipe("Moving a `latest` tag"))
+	r.program("npm", `if mkdir overtaken; then job minor; fi; echo "$3" > "$4"`)
+	for _, scope := range []string{"minor", "premajor", "patch --from 5.1.x"} {
+		r.want(r.shell("job '"+scope+"'; cat latest"), 0, "@harbor/ui@5.2.0\n")
+	}
+}
+
+func TestNestedCommands(t *testing.T) {
+	t.Parallel()
+	r := newRunner(t)
+	r.want(r.shell(`echo '[{"id":"a","currentVersion":"1.0.0","files":[{"path":"V","pattern":"v=(.*)"}]},{"id":"b","currentVersion":"2.0.0"}]' |
+		tesd apply - --registry team; echo v=1.0.0 > V`), 0, "")
+	r.requireTokens()
+	const outer = `TESD_TOKEN=stale TESD_ENDPOINTS=ftp://stale tesd release patch a --idempotency-key job --registry team \
+		--endpoints "$TESD_ENDPOINTS" --token-file <(cat token) -- `
+	r.want(r.shell(outer+`tesd release patch b -- tesd release patch a -- true`), 4, "inside the release of a 1.0.1")
+	r.want(r.shell(outer+`sh -c 'tesd stamp; cat V; exit 1'`), 1, "v=1.0.1")
+	r.want(r.shell(outer+`tesd release minor b -- sh -c 'echo "$TESD_VERSION, rerun ${TESD_RERUN-unset}"'`), 0, "2.1.0, rerun unset")
+}
+
+func TestReleaseSignals(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs the Linux versions of script and env")
+	}
+	t.Parallel()
+	needTools(t, "script", "setsid")
+	r := newRunner(t)
+	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
+	r.program("upload", `sleep 600 & echo started; wait`) // a background process ignores SIGINT
+	const release = "tesd release patch @harbor/ui --reuse -- "
+	for _, c := range []struct {
+		command string
+		signal  syscall.Signal
+		input   string
+		code    int
+		want    string
+	}{
+		{"setsid " + release + "upload", syscall.SIGINT, "", 130, "Other releases will skip it"},
+		{release + "upload", syscall.SIGHUP, "", 129, "Other releases will skip it"},
+		{"nohup " + release + "sh -c 'echo started; read line'", syscall.SIGHUP, "\n", 0, "is at 5.0.5"},
+		{"script -qec 'exec " + release + "prompt' /dev/null", 0, "123456\n", 0, "got 123456"},
+		{"script -qec 'exec " + release + "upload' /dev/null", 0, "\x03", 130, "Other releases will skip it"},
+	} {
+		cmd := r.shell("exec env --default-signal " + c.command)
+		stdin, err := cmd.StdinPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		finish := r.background(cmd, "started")
+		cmd.Process.Signal(c.signal)
+		io.WriteString(stdin, c.input)
+		finish(c.code, c.want)
+	}
+}
+
+// TestCommitOutlastsTokenService takes the token service down after the command, for longer than --timeout.
+func TestCommitOutlastsTokenService(t *testing.T) {
+	t.Parallel()
+	r := newRunner(t)
+	token := strings.TrimSpace(tesd(t, r.env, "token", "create", "job", "--allow", "admin"))
+	var failures atomic.Int64
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if _, err := os.Stat(r.dir + "/published"); err == nil && failures.Add(1) <= 7 { // 4.5 s of backoff
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		io.WriteString(w, `{"value":"`+token+`"}`)
+	}))
+	defer service.Close()
+	r.env = append(r.env, "ACTIONS_ID_TOKEN_REQUEST_URL="+service.URL, "ACTIONS_ID_TOKEN_REQUEST_TOKEN=secret")
+	r.want(r.shell("tesd release patch @harbor/ui --identity github --timeout 4s -- touch published"), 0, "is at 5.0.3")
+}
