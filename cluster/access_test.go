@@ -11,11 +11,13 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestFirstAdmin bootstraps clusters that are closed to callers without a token. A node stops at some moment on the way,
 // and still the cluster has one administrator, whose token was made.
 func TestFirstAdmin(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	for at := range 12 {
 		synctest.Test(t, func(t *testing.T) {
 			var made []fsm.Hash // only one node leads at a time

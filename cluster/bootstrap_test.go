@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // waitsFor waits until the node says that it is no member, with this text as the reason.
@@ -23,6 +24,7 @@ func waitsFor(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, text st
 }
 
 func TestBootstrapWaitsForAll(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Prepare(t, 3, seeded)
 		c.Start(c.Nodes[1])
@@ -47,6 +49,7 @@ func TestBootstrapWaitsForAll(t *testing.T) {
 
 // TestBootstrapIsRepeatable stops nodes at many moments of the first second.
 func TestBootstrapIsRepeatable(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	for at := range 20 {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.New(t, 3, seeded)
@@ -98,6 +101,7 @@ func TestLostDisk(t *testing.T) {
 }
 
 func TestOtherPeers(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Prepare(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID == "n3" { // believes that there are only two
@@ -160,6 +164,7 @@ func TestNothingBeforeTheRegistry(t *testing.T) {
 // TestIncompleteClusterServesNobody writes to a restored cluster that waits for a node. The write
 // must fail, because it would be on one disk only.
 func TestIncompleteClusterServesNobody(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()

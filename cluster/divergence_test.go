@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // How long it takes at most until a wrong node stops.
@@ -345,6 +346,7 @@ func TestSnapshotHealsWhileItAsks(t *testing.T) {
 // TestOperationsAreNoDivergence does what operators do to a cluster, and lets all nodes compare
 // their states after each step.
 func TestOperationsAreNoDivergence(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWrongs()
@@ -404,6 +406,7 @@ func TestOperationsAreNoDivergence(t *testing.T) {
 
 // TestFaultsAreNoDivergence: no node stops because of faults of links, nodes and operators.
 func TestFaultsAreNoDivergence(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

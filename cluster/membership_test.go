@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // mustAdd adds a running node to the cluster through another node, and waits until it is a voter.
@@ -291,6 +292,7 @@ func TestLastVoterStays(t *testing.T) {
 
 // TestPromotionWaits: no node becomes a voter while another voter does not respond.
 func TestPromotionWaits(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()

@@ -188,6 +188,7 @@ func TestFormerLeaderSendsNothing(t *testing.T) {
 // TestFollowerThatComesBack: a follower was down for so long that the library would try to reach it
 // only every ten seconds. It must be ready soon after it returns, even if it needs a snapshot.
 func TestFollowerThatComesBack(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for _, snapshot := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -11,11 +11,13 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestDeadNodeInTheLog: a node is down for two minutes. The others say once that it does not answer and
 // once that it answers again, and what raft repeats meanwhile does not fill their logs.
 func TestDeadNodeInTheLog(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log syncBuffer

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // Each test here drives a cluster into a state in which only one step of the read index prevents a
@@ -178,6 +179,7 @@ func TestNonvoterAsks(t *testing.T) {
 // TestConfigurationOfNow: two voters were a majority of the three when the leader became ready.
 // They are a minority of the five now.
 func TestConfigurationOfNow(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		byID := make(map[string]*disk)
 		c := clustertest.New(t, 3, disks(byID))

@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // threePeers are the peers of a cluster of three.
@@ -45,7 +46,7 @@ func mustRestore(t *testing.T, n *clustertest.Node, peers []cluster.Peer, from [
 // time of three.
 func TestRestore(t *testing.T) {
 	t.Parallel()
-	for at := range 3 {
+	for at := range testenv.Pick(1, 3) {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.New(t, 3, seeded)
 			c.Ready()
@@ -118,6 +119,7 @@ func waitsForSetting(t *testing.T, c *clustertest.Cluster, n *clustertest.Node, 
 // TestRestoreBesideTheLiving restores a backup while nodes of the old cluster still run, at
 // the addresses that they had: neither takes over the other.
 func TestRestoreBesideTheLiving(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()

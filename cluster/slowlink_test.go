@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // slowDisk takes a second to write 4 MiB.
@@ -28,6 +29,7 @@ func (d slowDisk) StoreLogs(logs []*raft.Log) error {
 // TestLargeWriteOnASlowLink imports 8 MiB while each node can send 5 Mbit/s. The leader must keep its
 // role, bumps must wait no longer than the transfer takes, and reads not even that.
 func TestLargeWriteOnASlowLink(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	const lineRate = 5_000_000 / 8
 	large, random := fsm.Migrate{Source: "test"}, rand.New(rand.NewPCG(1, 2))

@@ -11,11 +11,13 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestLeaderStopsUnderLoad stops one leader after the other while clients write through all nodes.
 // Clients of the other nodes notice little.
 func TestLeaderStopsUnderLoad(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
