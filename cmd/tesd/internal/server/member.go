@@ -98,6 +98,7 @@ func (m *member) run(ctx context.Context) error {
 		Handler:                      m.api.Handler(),
 		ReadHeaderTimeout:            5 * time.Second,
 		IdleTimeout:                  2 * time.Minute,
+		ConnState:                    limitIdle(maxIdleConnections),
 		MaxHeaderBytes:               32 << 10,
 		DisableGeneralOptionsHandler: true, // "OPTIONS *" is an unknown path like any other
 		ErrorLog:                     newHTTPLog(m.log.Named("http")),
