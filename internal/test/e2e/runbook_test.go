@@ -30,7 +30,7 @@ func (r runbook) run(heading string, i int, on *e2e.Node) {
 		r.t.Fatalf("no section %q: %v", heading, err)
 	}
 	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[i][1]
-	pairs := []string{"/var/lib/tesd", on.DataDir, "/etc/tesd", r.dir, "-R tesd:", "-R $(id -u)", "--data-dir data", "--data-dir " + r.dir + "/data"}
+	pairs := []string{"/var/lib/tesd", on.DataDir, "/etc/tesd", r.dir, "record app", "record " + hot, "-R tesd:", "-R $(id -u)", "--data-dir data", "--data-dir " + r.dir + "/data"}
 	var endpoints []string
 	for _, n := range r.c.Nodes {
 		k := n.ID[1:]
@@ -116,6 +116,7 @@ func TestRunbookRecovery(t *testing.T) {
 	r.bump(2)
 
 	r.run("Back up and restore", 0, n1)
+	r.bump(3) // not in the backup
 	c.Kill(n1, n3)
 	r.run("When the majority is gone", 0, n2)
 	r.run("When the majority is gone", 1, n2)
@@ -129,5 +130,10 @@ func TestRunbookRecovery(t *testing.T) {
 	for _, n := range c.Nodes {
 		c.Start(n)
 	}
-	r.bump(3)
+	c.Ready()
+	if _, code := c.Run("bump", "patch", hot); code != 4 {
+		t.Errorf("a bump of the frozen registry exited with %d, want 4", code)
+	}
+	r.run("Back up and restore", 2, n1)
+	r.bump(4)
 }

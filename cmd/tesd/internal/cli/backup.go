@@ -17,6 +17,7 @@ import (
 // Backup returns the command that writes the state of the cluster to a file.
 func Backup(a *App) *cobra.Command {
 	var dataDir string
+	var check bool
 	c := &cobra.Command{
 		Use:   "backup FILE [flags]",
 		Short: "Back up the cluster to a file",
@@ -34,7 +35,11 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 	r := a.remoteCluster(c)
 	r.addStale(c)
 	c.Flags().StringVar(&dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
+	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
 	return a.Command(c, func(ctx context.Context, args []string) error {
+		if check && (r.stale || dataDir != "") {
+			return Usagef("--check reads only FILE, and cannot be combined with --stale or --data-dir")
+		}
 		if r.stale && dataDir != "" {
 			return Usagef("--stale and --data-dir cannot be combined: the first reads a running node, the second a stopped one")
 		}
@@ -42,13 +47,21 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 			return Usagef("%q %v", args[0], err)
 		}
 		write := func(w io.Writer) error { return r.backup(ctx, w, dataDir) }
-		if args[0] == "-" {
+		var view fsm.View
+		var err error
+		switch {
+		case check:
+			view, err = readBackup(a, args[0], checkBackup)
+		case args[0] == "-":
 			return write(a.Stdout)
+		default:
+			view, err = writeBackup(args[0], write)
 		}
-		state, err := writeBackup(args[0], write)
 		if err != nil {
 			return err
 		}
+		state := newBackupState(view)
+		state.File = args[0]
 		return a.Print(r.format, state, func(p *Page) { p.backup(state) })
 	})
 }
@@ -71,20 +84,23 @@ func (r *remote) backup(ctx context.Context, w io.Writer, dataDir string) error 
 }
 
 // writeBackup replaces the file at path with a backup, after verifying it.
-func writeBackup(path string, write func(io.Writer) error) (state backupState, err error) {
-	err = fillFile(path, func(f *os.File) error {
-		if err := write(f); err != nil {
-			return err
+func writeBackup(path string, write func(io.Writer) error) (view fsm.View, err error) {
+	err = fillFile(path, func(f *os.File) (err error) {
+		if err = write(f); err == nil {
+			view, err = checkBackup(io.NewSectionReader(f, 0, math.MaxInt64))
 		}
-		m, err := fsm.Restore(io.NewSectionReader(f, 0, math.MaxInt64))
-		if err != nil {
-			return fmt.Errorf("checking the backup: %w", err)
-		}
-		state = newBackupState(m.View())
-		return nil
+		return err
 	})
-	state.File = path
-	return state, err
+	return view, err
+}
+
+// checkBackup verifies a backup as a restore does, and returns its state.
+func checkBackup(backup io.Reader) (fsm.View, error) {
+	m, err := fsm.Restore(backup)
+	if err != nil {
+		return fsm.View{}, fmt.Errorf("checking the backup: %w", err)
+	}
+	return m.View(), nil
 }
 
 // backupState is what backup and restore print about the state that they wrote.

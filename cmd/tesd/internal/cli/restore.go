@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
@@ -31,6 +33,7 @@ func SaveSettings(dataDir string, values map[string]string) error {
 // Restore returns the command that makes a data directory from a backup.
 func Restore(a *App) *cobra.Command {
 	var format, nodeID, dataDir, peers string
+	var frozen bool
 	c := &cobra.Command{
 		Use:   "restore FILE [flags]",
 		Short: "Start a new cluster from a backup",
@@ -41,6 +44,7 @@ directories; they join automatically. The cluster serves once all have the data.
 
 Versions that were allocated after the backup can be allocated again. Before releases resume,
 run "tesd record --tags" in each checkout, or "tesd record ENTITY VERSION", to skip them.
+With --frozen, a registry rejects bumps and reservations until "tesd registry unfreeze".
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. If the old
 nodes had a signing key, the new ones need the same key.`,
@@ -53,6 +57,7 @@ nodes had a signing key, the new ones need the same key.`,
 	c.Flags().StringVar(&nodeID, "node-id", "", "`id` of the node to restore")
 	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or missing")
 	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
+	c.Flags().BoolVar(&frozen, "frozen", false, "freeze all registries, so that you can record lost versions first")
 	return a.Command(c, func(_ context.Context, args []string) error {
 		switch {
 		case dataDir == "":
@@ -69,12 +74,13 @@ nodes had a signing key, the new ones need the same key.`,
 		if err != nil {
 			return Usagef("--peers: %v", err)
 		}
-		view, err := readFile(a, args[0], "backup", func(backup []byte) (fsm.View, error) {
-			view, err := cluster.RestoreDir(dataDir, nodeID, members, bytes.NewReader(backup), nil)
-			if what := notBackup(backup); errors.Is(err, fsm.ErrBadSnapshot) && what != "" {
-				err = fmt.Errorf("%s: %w", what, err)
+		view, err := readBackup(a, args[0], func(backup io.Reader) (_ fsm.View, err error) {
+			if frozen {
+				if backup, err = freezeBackup(backup); err != nil {
+					return fsm.View{}, err
+				}
 			}
-			return view, err
+			return cluster.RestoreDir(dataDir, nodeID, members, backup, nil)
 		})
 		if err != nil {
 			return err
@@ -90,6 +96,9 @@ nodes had a signing key, the new ones need the same key.`,
 		return a.Print(format, state, func(p *Page) {
 			p.backup(state)
 			p.gap()
+			if frozen {
+				p.line("All registries are frozen. After recording the lost versions, run for each: tesd registry unfreeze")
+			}
 			if len(members) == 1 {
 				p.line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, shellQuote(dataDir))
 				return
@@ -97,6 +106,29 @@ nodes had a signing key, the new ones need the same key.`,
 			p.line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
 		})
 	})
+}
+
+// readBackup passes a backup file to load, and adds the likely cause if it is corrupt.
+func readBackup(a *App, path string, load func(io.Reader) (fsm.View, error)) (fsm.View, error) {
+	return readFile(a, path, "backup", func(backup []byte) (fsm.View, error) {
+		view, err := load(bytes.NewReader(backup))
+		if what := notBackup(backup); errors.Is(err, fsm.ErrBadSnapshot) && what != "" {
+			err = fmt.Errorf("%s: %w", what, err)
+		}
+		return view, err
+	})
+}
+
+// freezeBackup returns a copy of a backup in which all registries are frozen.
+func freezeBackup(backup io.Reader) (io.Reader, error) {
+	m, err := fsm.Restore(backup)
+	if err != nil {
+		return nil, fmt.Errorf("reading the backup: %w", err)
+	}
+	m.FreezeAll(time.Now().UnixMilli(), "restored from a backup; later versions must be recorded first")
+	var frozen bytes.Buffer
+	_, err = m.View().WriteTo(&frozen)
+	return &frozen, err
 }
 
 // notBackup guesses why a backup is unreadable, or returns "".
