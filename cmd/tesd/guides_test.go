@@ -19,6 +19,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var renovate = flag.String("renovate", "", "run the Renovate recipe with this `program`")
@@ -33,8 +34,8 @@ type guide struct {
 // openGuide reads a page, and saves each code block that starts with a file name in a comment.
 func openGuide(t *testing.T, page string) *guide {
 	t.Parallel()
-	if err := exec.Command("bash", "-c", "type jq curl").Run(); err != nil && os.Getenv("TESD_TEST_LONG") == "" {
-		t.Skip("the guides need bash, jq and curl")
+	if err := exec.Command("bash", "-c", "type jq curl").Run(); err != nil {
+		testenv.Missing(t, "bash, jq and curl")
 	}
 	text, err := os.ReadFile("../../docs/" + page)
 	if err != nil {

@@ -131,6 +131,15 @@ func TestVersion(t *testing.T) {
 	}
 }
 
+func TestSlowCallsSayWhatTheyWaitFor(t *testing.T) {
+	t.Parallel()
+	url := newFake(t).URL
+	silent := start(t, nil, "list", "--endpoints", url, "--registry", "hang")
+	refused := start(t, nil, "bump", "patch", "fail.NO_LEADER", "--endpoints", url)
+	silent.log.await(t, "^Waiting for a response from "+url)
+	refused.log.await(t, `^Waiting for the cluster: .*\(NO_LEADER\)`)
+}
+
 // brokenWriter is a pipe whose reader has gone.
 type brokenWriter struct{}
 

@@ -18,6 +18,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"unicode"
 
@@ -41,6 +42,7 @@ type App struct {
 	suggest func(context.Context, *client.Error) string // see suggestID; nil until there is a client
 
 	interrupted   <-chan struct{} // closed when the command's context is canceled
+	telling       sync.Mutex      // slow calls are reported from other goroutines
 	passesSignals atomic.Bool     // signals are forwarded to a child process, which decides what they mean
 	graceful      atomic.Bool     // see [App.Graceful]
 }

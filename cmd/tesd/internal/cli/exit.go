@@ -158,7 +158,11 @@ func (a *App) escape(message string) string {
 }
 
 // tell writes to standard error. It ignores errors, because there is no other place to report them.
-func (a *App) tell(format string, args ...any) { fmt.Fprintf(a.Stderr, format, args...) }
+func (a *App) tell(format string, args ...any) {
+	a.telling.Lock()
+	defer a.telling.Unlock()
+	fmt.Fprintf(a.Stderr, format, args...)
+}
 
 // refusalText formats a failed call with its details and advice.
 func refusalText(e *client.Error) string {

@@ -87,13 +87,24 @@ func (r *remote) client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	options = append(options, client.WithRegistry(r.registryID()), client.WithTimeout(r.timeout))
+	options = append(options, client.WithRegistry(r.registryID()), client.WithTimeout(r.timeout), client.WithSlowCall(slowCall, r.tellWaiting))
 	c, err := client.New(r.endpointList(), options...)
 	if err != nil {
 		return nil, Usagef("%s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), "making a tesd client: "), "\n", "; "))
 	}
 	r.suggest = func(ctx context.Context, e *client.Error) string { return suggestID(ctx, c, r.registryID(), e) }
 	return c, nil
+}
+
+// slowCall is how long a command waits for the cluster before it says so.
+const slowCall = 2 * time.Second
+
+func (a *App) tellWaiting(endpoint string, last *client.Error) {
+	if last != nil {
+		a.tell("Waiting for the cluster: %s\n", printable(reasonOf(last)))
+	} else {
+		a.tell("Waiting for a response from %s.\n", printable(cmp.Or(endpoint, "the cluster")))
+	}
 }
 
 // writeClient creates the client, and the option that gives a write its idempotency key.
