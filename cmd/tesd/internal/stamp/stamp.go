@@ -194,15 +194,23 @@ func (s *stamper) applyTags(ctx context.Context, checkout Checkout, versions map
 			followed[d.ID] = followed[d.ID] || d.From != version.Major.String()
 		}
 	}
-	for id, v := range versions {
-		p := s.workspace.Package(id)
+	for _, p := range s.workspace.Packages {
+		v := versions[p.ID]
+		if v == "" || !p.TagsOnly {
+			continue
+		}
 		i, tagged := slices.BinarySearchFunc(tags[p], p.Parse(v), version.Version.Compare)
 		if i > 0 {
 			p.Released = tags[p][i-1].String()
 		}
-		unreleased := v == "0.0.0" // earlier scans gave this even to a module that ends in /v2
-		if p.TagsOnly && (unreleased || v == p.Version || tagged && !followed[s.bound[p].ID]) {
-			delete(versions, id)
+		inProgress := i > 0 && !tagged // an interrupted run may have moved only some requirements
+		switch id := s.bound[p].ID; {
+		case v == "0.0.0", v == p.Version && !inProgress, tagged && !followed[id]:
+			delete(versions, p.ID)
+		case p.Ecosystem == workspace.Go && p.Parse(v).Part(0) == 0 && p.Parse(p.Version).Part(0) > 1:
+			// Earlier scans started every module without tags at 0.0.0.
+			s.note("%s: %s is skipped: its module path does not allow version %s; run \"tesd record %[2]s %[4]s\"", p.Position, id, v, p.Version)
+			delete(versions, p.ID)
 		}
 	}
 	return err
