@@ -83,10 +83,10 @@ func (f *File) Parse() (err error) {
 	}
 	var root *Value
 	switch base, ext := path.Base(f.Path), strings.ToLower(path.Ext(f.Path)); {
+	case ext == ".jsonc", base == "bun.lock", base == "deno.json", base == "lerna.json":
+		root, err = f.parseJSON(standardJSON(f.Text))
 	case ext == ".json":
 		root, err = f.parseJSON(f.Text)
-	case ext == ".jsonc", base == "bun.lock":
-		root, err = f.parseJSON(standardJSON(f.Text))
 	case ext == ".yaml", ext == ".yml", ext == ".cff", base == "yarn.lock":
 		root, err = f.parseYAML()
 	case ext == ".toml", ext == ".lock":

@@ -80,6 +80,9 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		for _, d := range m.requires {
 			e.moveRange(d, opts.Raise && e.moved[m] != "")
 		}
+		if m.ecosystem == (golang{}) {
+			e.moveGoConstants(m)
+		}
 	}
 	e.updateLocks()
 	e.result.Checked = len(e.checked)

@@ -68,12 +68,21 @@ func (l *loader) releasable(m *member, schemeName string) bool {
 		l.leaveOut(m, "%s has no version, so it is left out", m.name)
 	case m.version == "":
 		l.leaveOut(m, "%s has no version, so it is left out; to release it by tags, add to tesd.yaml: packages: {%[1]q: {dir: %s}}", m.name, m.dir)
+	case m.isExample() && m.id == "" && !l.wanted[m.dir]:
+		l.leaveOut(m, "%s is an example, so it is left out", m.name)
 	case invalid != nil:
 		l.leaveOut(m, "%s is left out: %v", m.name, invalid)
 	default:
 		return true
 	}
 	return false
+}
+
+// isExample reports whether a member is a private example. Unlike npm and Cargo, Go and Python do not let it opt out of
+// releases by omitting its version.
+func (m *member) isExample() bool {
+	return m.private && (m.ecosystem == golang{} || m.ecosystem == python{}) &&
+		slices.ContainsFunc(strings.Split(m.dir, "/"), func(name string) bool { return name == "examples" || name == "example" })
 }
 
 // withoutDuplicates returns at most one member for each ecosystem, out of members that have the same ID. Configured

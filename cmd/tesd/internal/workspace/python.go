@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
-// python reads pyproject.toml, setup.cfg and the literals in setup.py, and the workspaces of uv.
+// python reads pyproject.toml, setup.cfg and the literals in setup.py, and the workspaces of uv, Rye and Hatch.
 type python struct{}
 
 func (python) String() string { return Python }
@@ -45,12 +45,8 @@ func (p python) load(l *loader) {
 		}
 		workspace := cmp.Or(root.Get("tool", "uv", "workspace"), root.Get("tool", "rye", "workspace"))
 		l.covered[dir] = workspace != nil || m.name != "" && !m.private
-		for _, pattern := range workspace.All("members") {
-			for _, found := range l.expand(dir, pattern, "pyproject.toml") {
-				if !slices.ContainsFunc(workspace.All("exclude"), func(v *manifest.Value) bool { return matches(dir, v.Text, found) }) {
-					roots[found] = dir
-				}
-			}
+		for _, found := range p.expand(l, dir, root, workspace) {
+			roots[found] = dir
 		}
 		for _, d := range m.requires {
 			if d.dir != "" && !auxiliary(d.dir) {
@@ -64,6 +60,24 @@ func (p python) load(l *loader) {
 		}
 		m.locked = l.tree.has(m.root, "uv.lock", "poetry.lock", "pdm.lock")
 	}
+}
+
+// expand returns the members of the workspace of uv or Rye at top, and of the workspaces in Hatch's environments.
+func (python) expand(l *loader, top string, root, workspace *manifest.Value) (dirs []string) {
+	add := func(found []string, exclude []*manifest.Value) {
+		dirs = append(dirs, slices.DeleteFunc(found, func(dir string) bool {
+			return slices.ContainsFunc(exclude, func(v *manifest.Value) bool { return matches(top, v.Text, dir) })
+		})...)
+	}
+	for _, pattern := range workspace.All("members") {
+		add(l.expand(top, pattern, "pyproject.toml"), workspace.All("exclude"))
+	}
+	for _, env := range slices.Concat(root.All("tool", "hatch", "envs"), l.parse(path.Join(top, "hatch.toml"), false).All("envs")) {
+		for _, v := range env.All("workspace", "members") { // they can be in other repositories
+			add(l.tree.match(top, cmp.Or(v.Get("path"), v).Text, "pyproject.toml"), env.All("workspace", "exclude"))
+		}
+	}
+	return dirs
 }
 
 // add adds the project in a directory. Its pyproject.toml, root, can be nil.

@@ -134,12 +134,18 @@ func (m *member) setVersion(v *manifest.Value) {
 }
 
 func (m *member) addLocation(at location) {
-	if len(at.Text) > 1 && at.Text[0] == 'v' {
-		at.Span = at.Slice(1, len(at.Text))
-	}
+	at.Span = trimV(at.Span)
 	if m.locations = append(m.locations, at); len(m.locations) == 1 {
 		m.version, m.tagsOnly = at.Text, false
 	}
+}
+
+// trimV returns a version without its leading "v".
+func trimV(at manifest.Span) manifest.Span {
+	if len(at.Text) > 1 && at.Text[0] == 'v' {
+		return at.Slice(1, len(at.Text))
+	}
+	return at
 }
 
 func (m *member) spell(v string) (string, error) {

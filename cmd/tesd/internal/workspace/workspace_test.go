@@ -102,8 +102,25 @@ func (c testCase) run(dir string) (description string, files []workspace.FileEdi
 	return strings.Join(lines, "\n") + "\n", files
 }
 
+// savedOnWindows returns the case with a byte-order mark and CRLF in each file, and no line break at the end.
+func (c testCase) savedOnWindows() testCase {
+	convert := func(files map[string]string) map[string]string {
+		converted := make(map[string]string)
+		for name, text := range files {
+			converted[name] = "\uFEFF" + strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "\n", "\r\n")
+		}
+		return converted
+	}
+	c.name, c.before, c.after = c.name+"/windows", convert(c.before), convert(c.after)
+	return c
+}
+
 func TestEdit(t *testing.T) {
+	var cases []testCase
 	for _, c := range readCases(t) {
+		cases = append(cases, c, c.savedOnWindows())
+	}
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			dir := checkout(t, c.before)
 			got, files := c.run(dir)

@@ -1,0 +1,87 @@
+package workspace
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+)
+
+// moveGoConstants updates declarations such as `const Version = "1.2.3"`. Both the name and the value must identify the
+// version of the module, because that of a protocol can happen to be the same.
+func (e *editor) moveGoConstants(m *member) {
+	p := m.pkg
+	if e.moved[m] == "" || p.Released == "" {
+		return
+	}
+	for _, f := range e.goSources(m) {
+		if !strings.Contains(f.Text, p.Released) && !strings.Contains(f.Text, p.Version) {
+			continue
+		}
+		for _, at := range goVersionLiterals(f) {
+			if at = trimV(at); at.Text == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
+				e.replace(at, e.moved[m], p)
+			}
+		}
+	}
+}
+
+// goSources returns the files of the packages in which modules usually declare their version.
+func (w *Workspace) goSources(m *member) (files []*manifest.File) {
+	for _, dir := range []string{".", "version", "internal", "internal/version", "pkg/version"} {
+		top, _, _ := strings.Cut(dir, "/")
+		if dir = path.Join(m.dir, dir); dir != m.dir && (w.tree.has(dir, "go.mod") || w.tree.has(path.Join(m.dir, top), "go.mod") || w.tree.excludes(dir)) {
+			continue
+		}
+		entries, _ := fs.ReadDir(os.DirFS(w.Root()), dir) // most do not exist
+		for _, entry := range entries {
+			name := path.Join(dir, entry.Name())
+			if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || w.tree.ignored[name] || w.tree.ignored[dir] {
+				continue
+			}
+			if f, err := w.dir.Read(name); err == nil && w.patterns[f] == nil { // tesd.yaml takes precedence
+				files = append(files, f)
+			}
+		}
+	}
+	return files
+}
+
+// goVersionLiterals returns the strings of the top-level constants, variables and one-statement functions that are
+// named like the version of their package.
+func goVersionLiterals(f *manifest.File) (spans []manifest.Span) {
+	file, err := parser.ParseFile(token.NewFileSet(), f.Path, f.Text, parser.ParseComments|parser.SkipObjectResolution)
+	if err != nil || ast.IsGenerated(file) {
+		return nil
+	}
+	names := regexp.MustCompile(`(?i)^((sdk|lib|library|client|package|module|app|` + file.Name.Name + `)_?)?(version|release)$`)
+	add := func(name *ast.Ident, value ast.Expr) {
+		if s, ok := value.(*ast.BasicLit); ok && s.Kind == token.STRING && names.MatchString(name.Name) {
+			spans = append(spans, f.Span(int(s.Pos()-file.FileStart)+1, int(s.End()-file.FileStart)-1))
+		}
+	}
+	ast.Inspect(file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.File, *ast.GenDecl:
+			return true
+		case *ast.ValueSpec:
+			for i := range min(len(n.Names), len(n.Values)) {
+				add(n.Names[i], n.Values[i])
+			}
+		case *ast.FuncDecl:
+			if n.Recv == nil && n.Body != nil && len(n.Body.List) == 1 {
+				if r, ok := n.Body.List[0].(*ast.ReturnStmt); ok && len(r.Results) == 1 {
+					add(n.Name, r.Results[0])
+				}
+			}
+		}
+		return false
+	})
+	return spans
+}
