@@ -239,6 +239,10 @@ func (m *membership) add(ctx context.Context, ch changeCall) error {
 		}
 	}
 	if only := m.servers[0]; len(m.servers) == 1 && nodeIDOf(only.ID) != ch.NodeID {
+		// A single node works with any address in the configuration, but a peer would have to dial it.
+		if self := m.n.cfg; string(only.Address) != self.RaftAddress {
+			return membershipError("node %s has moved from %s; first run: tesd node add %[1]s=%[3]s", self.NodeID, only.Address, self.RaftAddress)
+		}
 		if err := CheckReachable(string(only.Address), ch.Address); err != nil {
 			return membershipError("change the address of node %s first: %v", nodeIDOf(only.ID), err)
 		}

@@ -484,3 +484,29 @@ func TestMembershipChangesMeanwhile(t *testing.T) {
 		}
 	})
 }
+
+func TestSingleNodeMovesBeforeItGrows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		address := "n1:9000"
+		c := clustertest.New(t, 1, func(cfg *cluster.Config) {
+			if cfg.NodeID == "n1" {
+				cfg.RaftAddress, cfg.Peers[0].Address = address, address
+			}
+		})
+		c.Ready()
+		n1, n2 := c.Nodes[0], c.Add()
+		c.Stop(n1)
+		address = "n1:9001"
+		c.Start(n1)
+		c.Ready()
+		c.Start(n2)
+		add := func(id, address string) error { return n1.Current().AddNode(t.Context(), id, address, false) }
+		if err := add("n2", "n2:9000"); err == nil || !strings.HasSuffix(err.Error(), "tesd node add n1=n1:9001") {
+			t.Fatalf("adding a node that could not reach n1: %v", err)
+		}
+		if err := errors.Join(add("n1", address), add("n2", "n2:9000")); err != nil {
+			t.Fatal(err)
+		}
+		c.Wait("n2 does not become a voter", time.Minute, func() bool { return voters(t, n2) == 2 })
+	})
+}
