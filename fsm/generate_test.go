@@ -105,6 +105,9 @@ func (d dice) entity(view fsm.View, registry string) fsm.Entity {
 			e.Files[0].From = "minor"
 		}
 	}
+	if view.Level() >= fsm.LedgerLevel && d.rarely(4) {
+		e.Scheme, e.Group = d.scheme(), pick(d, nil, new(""), new("g"))
+	}
 	if d.rarely(40) {
 		*pick(d, &e.ID, &e.ParentVersionID, &e.DisplayName) = pick(d, "a//b", "\xff", "..", "")
 	}
@@ -179,6 +182,17 @@ func (d dice) command(view fsm.View) fsm.Command {
 }
 
 func (d dice) op(view fsm.View, registry string) fsm.Op {
+	if frozen(view, registry) && d.rarely(3) {
+		return fsm.Freeze{}
+	}
+	if r, ok := view.Registry(registry); (!ok || r.Revision() == 0) && d.rarely(8) {
+		root := d.entity(view, registry)
+		root.UpdateStrategy, root.ParentVersionID = fsm.Independent, ""
+		return fsm.Migrate{Source: "test", Entities: []fsm.Entity{root, d.entity(view, registry)}[:1+d(2)]}
+	}
+	if d.rarely(25) {
+		return pick[fsm.Op](d, fsm.Freeze{Frozen: true, Reason: pick(d, "", "because")}, fsm.Freeze{}, fsm.DeleteRegistry{})
+	}
 	if view.Level() >= 4 && d.rarely(2) || d.rarely(40) {
 		return d.release(view, registry)
 	}
@@ -221,6 +235,13 @@ func (d dice) op(view fsm.View, registry string) fsm.Op {
 	return d.bump(view, registry)
 }
 
+func frozen(view fsm.View, registry string) (yes bool) {
+	if r, ok := view.Registry(registry); ok {
+		_, yes = r.Frozen()
+	}
+	return yes
+}
+
 // release returns a command about reservations and earlier transactions.
 func (d dice) release(view fsm.View, registry string) fsm.Op {
 	known := []uint64{uint64(d(30))}
@@ -233,9 +254,10 @@ func (d dice) release(view fsm.View, registry string) fsm.Op {
 	}
 	switch d(6) {
 	case 0:
-		return fsm.Commit{Reservation: pick(d, known...), Ref: pick(d, "", "0123abcd")}
+		return fsm.Commit{Reservation: pick(d, known...), Ref: d.ref(), Reason: pick(d, "", "published")}
 	case 1:
-		return fsm.Abandon{Reservation: pick(d, known...), Reuse: d.rarely(2), Reason: pick(d, "", "because")}
+		reuse := d.rarely(2)
+		return fsm.Abandon{Reservation: pick(d, known...), Reuse: reuse, Exclusive: reuse && d.rarely(2), Reason: pick(d, "", "because")}
 	case 2, 3:
 		return fsm.Revert{Revision: max(last+1, 6) - uint64(d(6)), Rest: d.rarely(2), Reuse: d.rarely(3)}
 	}
@@ -271,6 +293,7 @@ func (d dice) runLog(m *fsm.Machine, n int, after func(step, fsm.View, fsm.Resul
 		after(s, before, results[0])
 	}
 	var keyed []fsm.Command
+	command := pick(d, d.command, d.releaseCommand, d.releaseCommand)
 	for range n {
 		if d.rarely(100) { // a day passes, in steps that the age clock follows
 			for range 6 * 24 {
@@ -280,8 +303,8 @@ func (d dice) runLog(m *fsm.Machine, n int, after func(step, fsm.View, fsm.Resul
 		}
 		stamp += d.pause()
 		before := m.View()
-		c := d.command(before)
-		if len(keyed) > 0 && d.rarely(4) {
+		c := command(before)
+		if len(keyed) > 0 && d.rarely(6) {
 			c = pick(d, keyed...)
 		} else if c.Key != "" {
 			keyed = append(keyed, c)

@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path"
@@ -20,6 +21,8 @@ func modelVerb(op fsm.Op) fsm.Verb {
 	switch op.(type) {
 	case fsm.Put, fsm.Delete, fsm.Migrate, fsm.Apply:
 		return fsm.VerbWrite
+	case fsm.Freeze, fsm.DeleteRegistry:
+		return fsm.VerbAdmin
 	}
 	return fsm.VerbBump
 }
@@ -60,16 +63,13 @@ func (m *model) refusal(c fsm.Command, verb fsm.Verb, named []string) outcome {
 	if ok, _ := path.Match(g.Registries, c.Registry); g.Registries != "" && !ok || !some {
 		return refused
 	}
-	for i, id := range named {
+	for _, id := range named {
 		allowed := slices.ContainsFunc(g.Rules, func(r fsm.Rule) bool {
 			ok, _ := path.Match(r.Entities, id)
 			return r.Verb == fsm.VerbAdmin || r.Verb == verb && (r.Entities == "" || ok && id != "")
 		})
 		if allowed {
 			continue
-		}
-		if _, batch := c.Op.(fsm.Batch); batch {
-			refused.Item = i + 1
 		}
 		if id != "" {
 			refused.EntityID = id
@@ -79,11 +79,47 @@ func (m *model) refusal(c fsm.Command, verb fsm.Verb, named []string) outcome {
 	return outcome{}
 }
 
+// authorize refuses a command if its caller lacks the right for an entity that it names, or for a member of their groups.
+func (m *model) authorize(c fsm.Command) outcome {
+	verb, r := modelVerb(c.Op), cmp.Or(m.registries[c.Registry], newModelRegistry())
+	if refused := m.refusal(c, verb, nil); refused.Code != "" {
+		return refused
+	}
+	if batch, ok := c.Op.(fsm.Batch); ok {
+		for i, request := range batch.Requests {
+			c.Op = request
+			if refused := m.authorize(c); refused.Code != "" {
+				refused.Item = i + 1
+				return refused
+			}
+		}
+		return outcome{}
+	}
+	named := m.named(c)
+	var groups []string
+	if verb == fsm.VerbBump {
+		for _, id := range named {
+			groups = append(groups, groupOf(r.entities[id]))
+		}
+		return m.refusal(c, verb, slices.Concat(named, r.members(groups...)))
+	}
+	written := entitiesOf(c.Op)
+	for _, e := range written {
+		links := func(e fsm.Entity) string {
+			return fmt.Sprintln(groupOf(e), e.ParentVersionID, e.UpdateStrategy, e.DependsOn)
+		}
+		if e = inherit(e, r.entities[e.ID]); links(e) != links(r.entities[e.ID]) {
+			groups = append(groups, groupOf(e))
+		}
+	}
+	return m.refusal(c, verb, slices.Insert(named, min(len(written), len(named)), r.members(groups...)...))
+}
+
 // named returns the entities that a command names. The log remembers those of earlier commands.
 func (m *model) named(c fsm.Command) []string {
 	earlier := func(revision uint64) []string {
 		if r := m.registries[c.Registry]; r != nil && revision > 0 && revision <= r.revision() {
-			if r.log[revision-1].Kind == "apply" { // its request has only a hash of the entities, and it cannot be reverted
+			if kind := r.log[revision-1].Kind; kind == "apply" || kind == "record" { // neither can be reverted
 				return []string{""}
 			}
 			return r.log[revision-1].named
@@ -101,10 +137,18 @@ func (m *model) named(c fsm.Command) []string {
 		return earlier(number)
 	}
 	switch op := c.Op.(type) {
-	case fsm.Batch:
+	case fsm.Bump, fsm.Batch, fsm.Reserve:
 		var ids []string
-		for _, b := range op.Requests {
-			ids = append(ids, b.EntityID)
+		for _, b := range bumpsOf(op) {
+			for _, t := range modelTargets(b) {
+				ids = append(ids, t.EntityID)
+			}
+		}
+		return ids
+	case fsm.Record:
+		var ids []string
+		for _, v := range op.Versions {
+			ids = append(ids, v.EntityID)
 		}
 		return ids
 	case fsm.Apply:
@@ -145,8 +189,10 @@ func (m *model) changeAccess(c fsm.Command) outcome {
 	for name, g := range m.access.grants {
 		next.grants[name] = g
 	}
+	var action, subject string
 	switch op := c.Op.(type) {
 	case fsm.AllowAccess:
+		action, subject = "token.create", op.Grant.Name
 		g := op.Grant
 		g.Number, g.Created, g.CreatedBy = next.changes, m.stamp, c.Actor
 		old, exists := next.grants[g.Name]
@@ -158,6 +204,7 @@ func (m *model) changeAccess(c fsm.Command) outcome {
 		}
 		next.grants[g.Name] = g
 	case fsm.RevokeAccess:
+		action, subject = "token.revoke", op.Name
 		if _, exists := next.grants[op.Name]; !exists && op.Name != fsm.Anonymous {
 			return outcome{Code: fsm.CodeNoGrant, Actual: op.Name}
 		}
@@ -170,6 +217,7 @@ func (m *model) changeAccess(c fsm.Command) outcome {
 		return outcome{Code: fsm.CodeLastAdmin}
 	}
 	m.access = next
+	m.audit(c, action, subject)
 	return outcome{}
 }
 
@@ -184,12 +232,16 @@ func (m *model) rotateKey(c fsm.Command, op fsm.RotateKey) outcome {
 	if op.OldID != m.cluster.KeyID || slices.Contains(m.oldKeys, op.NewID) {
 		return outcome{Code: fsm.CodeInvalidRequest}
 	}
+	m.audit(c, "key.rotate", op.NewID)
 	m.oldKeys, m.cluster.KeyID = append(m.oldKeys, op.OldID), op.NewID
 	return outcome{}
 }
 
-// access returns a command that changes who may do what, or the signing key.
+// access returns a command about tokens, the signing key or the audit log.
 func (d dice) access(view fsm.View) fsm.Op {
+	if d.rarely(10) {
+		return fsm.Audit{Action: "member.add", Subject: "n4"}
+	}
 	if d.rarely(6) {
 		return fsm.RotateKey{OldID: pick(d, view.Cluster().KeyID, view.Cluster().KeyID, "k0"), NewID: fmt.Sprint("k", d(20)), Old: []byte("sealed")}
 	}

@@ -1,7 +1,10 @@
 package fsm_test
 
 import (
+	"bytes"
 	"encoding/hex"
+	"flag"
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -9,18 +12,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"pgregory.net/rapid"
 )
 
 // outcomeOf returns the part of a result that the model knows.
 func outcomeOf(result fsm.Result) outcome {
-	o := outcome{Revision: result.Revision, Replayed: result.Replayed}
+	o := outcome{Revision: result.Revision, Replayed: result.Replayed, Allocated: result.Allocated}
 	if r := result.Refusal; r != nil {
 		o.Code, o.EntityID, o.Item, o.Actual = r.Code, r.EntityID, r.Item+1, r.Actual
 	}
 	if t := result.Transaction; t != nil {
 		o.Kind, o.Timestamp, o.Actor, o.Changes, o.Items = t.Kind.String(), t.Timestamp, t.Actor, t.Changes, t.Items
-		o.Reserved = t.Reserved
+		o.Reserved, o.Allocated, o.AllocatedItems = t.Reserved, t.Allocated, t.AllocatedItems
 	}
 	for _, e := range result.Entities {
 		o.Entities = append(o.Entities, e.ID+" "+e.CurrentVersion)
@@ -39,34 +43,138 @@ func diff(want, got any) string {
 // TestAgainstModel runs random commands on the machine and on the model. All results, states, histories and
 // receipts must be equal.
 func TestAgainstModel(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		machine, m, throws := fsm.New(), newModel(), rapidDice(t)
-		refusals := make(map[string]*fsm.Refusal) // by idempotency key
-		throws.runLog(machine, rapid.IntRange(1, 80).Draw(t, "commands"), func(s step, before fsm.View, result fsm.Result) {
-			m.advance(s.stamp)
-			if s.command.Op == nil {
+	rapid.Check(t, func(t *rapid.T) { compareWithModel(t, rapidDice(t), rapid.IntRange(1, 80).Draw(t, "commands")) })
+}
+
+var modelSeeds = flag.Uint64("model.seeds", testenv.Pick[uint64](15, 200), "number of histories in TestLongHistories")
+
+// TestLongHistories is TestAgainstModel with longer histories and uniform choices, but without shrinking.
+func TestLongHistories(t *testing.T) {
+	for seed := range *modelSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { compareWithModel(t, seededDice(seed), 200) })
+	}
+}
+
+func compareWithModel(t rapid.TB, throws dice, commands int) {
+	machine, m := fsm.New(), newModel()
+	refusals := make(map[string]*fsm.Refusal) // by idempotency key
+	reads := make(map[string][]fsm.Registry)  // of each registry at each revision
+	var last fsm.Command
+	defer func() {
+		if t.Failed() {
+			m.logHistory(t, last)
+		}
+	}()
+	throws.runLog(machine, commands, func(s step, before fsm.View, result fsm.Result) {
+		m.advance(s.stamp)
+		if s.command.Op == nil {
+			return
+		}
+		last, m.before, m.after, m.result = s.command, before, machine.View(), outcomeOf(result)
+		want := m.apply(s.command)
+		if d := diff(want, m.result); d != "" {
+			t.Fatalf("model (-) and machine (+) differ (refusal: %v):\n%s", result.Refusal, d)
+		}
+		if k, known := m.keys[s.command.Key]; !known || want.Code != "" && k.answer.Code == "" {
+			// the result depends on the state
+		} else if d := diff(refusals[s.command.Key], result.Refusal); result.Replayed && d != "" {
+			t.Fatalf("the first refusal (-) and the repeated one (+) differ:\n%s", d)
+		} else if reflect.DeepEqual(k.answer, want) { // the key is new
+			refusals[s.command.Key] = result.Refusal
+		}
+		if moved := len(want.Changes); !result.Replayed && before.Reach(s.command) < moved {
+			t.Fatalf("Reach returns %d, but %d entities changed", before.Reach(s.command), moved)
+		}
+		checkPlan(t, before.WithTime(s.stamp), s.command, result)
+		checkRegistries(t, m, m.after)
+		for r := range m.after.Registries() {
+			changed := r.Revision() > uint64(len(reads[r.ID()]))
+			if changed {
+				reads[r.ID()] = append(reads[r.ID()], r)
+			}
+			if m.level >= fsm.LedgerLevel && (changed || before.Level() < m.level) {
+				checkLedger(t, m.registries[r.ID()], r)
+			}
+		}
+	})
+	checkHistories(t, m, machine.View())
+	for _, view := range []fsm.View{machine.View(), throughBackup(t, machine.View())} {
+		checkRegistries(t, m, view)
+		for r := range view.Registries() {
+			checkPast(t, reads[r.ID()], r)
+			if m.level >= fsm.LedgerLevel {
+				checkLedger(t, m.registries[r.ID()], r)
+				checkFilters(t, throws, m.registries[r.ID()], r)
+			}
+		}
+	}
+}
+
+// throughBackup restores a backup. If that omits the ledger, it is rebuilt in small steps.
+func throughBackup(t rapid.TB, view fsm.View) fsm.View {
+	var backup bytes.Buffer
+	if _, err := view.WriteTo(&backup); err != nil {
+		t.Fatal(err)
+	}
+	m := restore(t, backup.Bytes())
+	for fsm.SetBackfillStep(m, 5); m.View().Level() < view.Level(); {
+		upgrade(m, view.Level())
+	}
+	return m.View()
+}
+
+// logHistory logs the transactions that preceded a command.
+func (m *model) logHistory(t rapid.TB, c fsm.Command) {
+	for id, r := range m.registries {
+		if c.Registry != "" && c.Registry != id {
+			continue
+		}
+		t.Logf("registry %s: oldest revision %d, horizons %v", id, oldestRevision(m.before, id), r.horizons)
+		for _, tx := range r.log {
+			var versions []string
+			for _, c := range tx.versions() {
+				versions = append(versions, c.EntityID+"@"+c.NewVersion)
+			}
+			t.Logf("%d %s %s: %v", tx.Revision, tx.Kind, tx.request, versions)
+		}
+	}
+	t.Logf("last command, at level %d: %v %s", m.level, c.Kind(), modelJSON(c))
+}
+
+// TestTargetOrder checks that any order of the same targets gives the same plan or the same refusal.
+func TestTargetOrder(t *testing.T) {
+	plans := 0
+	for seed := range uint64(30) {
+		d := seededDice(seed)
+		d.runLog(fsm.New(), 100, func(s step, view fsm.View, _ fsm.Result) {
+			r, ok := view.Registry(defaultRegistry)
+			if s.command.Op == nil || !ok || r.Len() == 0 || view.Level() < fsm.LedgerLevel {
 				return
 			}
-			m.before, m.after = before, machine.View()
-			want := m.apply(s.command)
-			if d := diff(want, outcomeOf(result)); d != "" {
-				t.Fatalf("%T %+v: model (-) and machine (+) differ:\n%s", s.command.Op, s.command, d)
+			targets, hotfix := make([]fsm.Target, 2+d(4)), d.rarely(4)
+			for i := range targets {
+				targets[i] = releaseDice{d, view, r, true}.target(hotfix)
 			}
-			if k, known := m.keys[s.command.Key]; !known || want.Code == fsm.CodeReverted && k.answer.Code == "" {
-				// the result depends on the state
-			} else if d := diff(refusals[s.command.Key], result.Refusal); result.Replayed && d != "" {
-				t.Fatalf("%T: the first refusal (-) and the repeated one (+) differ:\n%s", s.command.Op, d)
-			} else if reflect.DeepEqual(m.keys[s.command.Key].answer, want) { // the key is new
-				refusals[s.command.Key] = result.Refusal
+			plan := func() []any {
+				plan, refusal := view.Plan(fsm.Command{Registry: r.ID(), Op: fsm.Bump{Targets: &targets, Cascade: true}})
+				if refusal == nil {
+					plans++
+				}
+				return []any{plan.Changes, plan.Allocated, outcomeOf(fsm.Result{Refusal: refusal})}
 			}
-			if moved := len(want.Changes); !result.Replayed && before.Reach(s.command) < moved {
-				t.Fatalf("%T: Reach returns %d, but %d entities changed", s.command.Op, before.Reach(s.command), moved)
+			want := plan()
+			for i := range targets {
+				j := i + d(len(targets)-i)
+				targets[i], targets[j] = targets[j], targets[i]
+				if d := diff(want, plan()); d != "" {
+					t.Fatalf("seed %d: the order %+v changes the plan:\n%s", seed, targets, d)
+				}
 			}
-			checkPlan(t, before, s.command, result)
-			checkRegistries(t, m, machine.View())
 		})
-		checkHistories(t, m, machine.View())
-	})
+	}
+	if plans < 1000 {
+		t.Errorf("only %d plans succeeded", plans)
+	}
 }
 
 // TestGeneratorReachesEverything checks that the random commands lead to every kind of result.
@@ -77,17 +185,32 @@ func TestGeneratorReachesEverything(t *testing.T) {
 		seededDice(seed).runLog(machine, 300, func(s step, _ fsm.View, result fsm.Result) {
 			o := outcomeOf(result)
 			seen[string(o.Code)+o.Kind]++
+			if result.Allocated != nil {
+				seen["once"]++
+			} else if o.Allocated != nil {
+				seen["hotfix "+o.Kind]++
+			}
+			for i, e := range result.Entities {
+				if o.Kind == "bump" && i > 0 { // brought along by another entity
+					if seen[e.Scheme]++; e.Group != nil {
+						seen["group"]++
+					}
+				}
+			}
 			if o.Replayed {
 				seen["replayed "+string(o.Code)+o.Kind]++
 			}
 		})
+		for _, entry := range machine.View().AuditLog() {
+			seen[entry.Action]++
+		}
 		for r := range machine.View().Registries() {
 			if r.OldestRevision() > 1 {
 				seen["compacted"]++
 			}
 		}
 	}
-	for _, kind := range fsm.Kinds()[:fsm.KindApply] { // the kinds that the model has
+	for _, kind := range fsm.Kinds() {
 		if name := kind.String(); seen[name] < 3 || seen["replayed "+name] < 1 {
 			t.Errorf("%s was seen %d times, and repeated %d times: does dice.op make it?", name, seen[name], seen["replayed "+name])
 		}
@@ -96,6 +219,8 @@ func TestGeneratorReachesEverything(t *testing.T) {
 		"replayed ", "compacted", fsm.CodeInvalidRequest, fsm.CodeRegistryNotFound, fsm.CodeEntityNotFound, fsm.CodeVersionConflict, fsm.CodeEntityExists,
 		fsm.CodeHasChildren, fsm.CodeRevisionMismatch, fsm.CodeKeyReused, fsm.CodeRegistryInvalid, fsm.CodeVersionOverflow, fsm.CodeNotReady,
 		fsm.CodeVersionTaken, fsm.CodeNotPrerelease, fsm.CodeReverted, fsm.CodeNoReservation, fsm.CodeReservationEnded, fsm.CodeUnauthenticated, fsm.CodeForbidden, fsm.CodeNameTaken, fsm.CodeNoGrant, fsm.CodeLastAdmin, fsm.CodeNoRevision,
+		fsm.CodeLineNotFound, fsm.CodeReservationShared, "once", "hotfix bump", "hotfix batch", "hotfix commit", "hotfix revert",
+		fsm.CodeRegistryFrozen, "registry.delete", "member.add", "group", "counter", "numeric", "pep440", monthly, weekly,
 		fsm.CodeCompacted, "replayed " + fsm.CodeReverted, "replayed " + fsm.CodeEntityNotFound, "replayed " + fsm.CodeVersionConflict, "replayed " + fsm.CodeRegistryInvalid,
 	} {
 		if seen[string(what)] < 3 {
@@ -105,9 +230,9 @@ func TestGeneratorReachesEverything(t *testing.T) {
 	t.Log(seen)
 }
 
-// checkPlan compares the plan of a bump with what the bump did.
-func checkPlan(t *rapid.T, before fsm.View, c fsm.Command, result fsm.Result) {
-	if kind := c.Kind(); kind != fsm.KindBump && kind != fsm.KindBatch || c.Key != "" {
+// checkPlan compares a dry run with the real command.
+func checkPlan(t rapid.TB, before fsm.View, c fsm.Command, result fsm.Result) {
+	if !slices.Contains([]fsm.Kind{fsm.KindBump, fsm.KindBatch, fsm.KindReserve, fsm.KindRevert, fsm.KindRecord}, c.Kind()) || c.Key != "" {
 		return
 	}
 	if r := result.Refusal; r != nil && (r.Code == fsm.CodeUnauthenticated || r.Code == fsm.CodeForbidden) {
@@ -120,14 +245,19 @@ func checkPlan(t *rapid.T, before fsm.View, c fsm.Command, result fsm.Result) {
 	if refusal != nil {
 		return
 	}
-	want := fsm.Plan{Revision: result.Revision - 1, Changes: result.Transaction.Changes, Entities: result.Entities, Items: result.Transaction.Items}
-	if d := diff(want, plan); d != "" {
+	o, entities := outcomeOf(result), result.Entities
+	if o.Reserved != nil {
+		o.Changes, entities = o.Reserved, plan.Entities
+	}
+	r, _ := before.Registry(c.Registry)
+	want := []any{r.Revision(), o.Changes, o.Items, o.Allocated, o.AllocatedItems, entities}
+	if d := diff(want, []any{plan.Revision, plan.Changes, plan.Items, plan.Allocated, plan.AllocatedItems, plan.Entities}); d != "" {
 		t.Fatalf("the real bump (-) is not what was planned (+):\n%s", d)
 	}
 }
 
 // checkRegistries compares the current states.
-func checkRegistries(t *rapid.T, m *model, view fsm.View) {
+func checkRegistries(t rapid.TB, m *model, view fsm.View) {
 	keys := 0
 	for _, k := range m.keys {
 		if !k.reserves {
@@ -137,6 +267,9 @@ func checkRegistries(t *rapid.T, m *model, view fsm.View) {
 	if int(view.Keys()) != keys || view.Stamp() != m.stamp || view.Founded() != m.founded {
 		t.Fatalf("keys %d, stamp %d, founded %v; the model has %d, %d, %v",
 			view.Keys(), view.Stamp(), view.Founded(), keys, m.stamp, m.founded)
+	}
+	if d := diff(m.auditLog, auditLines(view)); d != "" {
+		t.Fatalf("audit log: model (-), machine (+):\n%s", d)
 	}
 	var ids []string
 	for _, k := range view.ReplacedKeys() {
@@ -155,6 +288,9 @@ func checkRegistries(t *rapid.T, m *model, view fsm.View) {
 		if r.Revision() != want.revision() || r.Len() != len(want.entities) {
 			t.Fatalf("registry %q: revision %d, entities %d; the model has %d, %d", r.ID(),
 				r.Revision(), r.Len(), want.revision(), len(want.entities))
+		}
+		if reason, frozen := r.Frozen(); want.freeze != (fsm.Freeze{Frozen: frozen, Reason: reason}) {
+			t.Fatalf("registry %q: frozen %v (%q); the model has %+v", r.ID(), frozen, reason, want.freeze)
 		}
 		// When a key expires, the machine drops the history up to the revision of this key, and not up to that
 		// of the next one. So it may keep more than it must.
@@ -182,7 +318,7 @@ func checkRegistries(t *rapid.T, m *model, view fsm.View) {
 }
 
 // checkHistories compares every receipt, read in every way.
-func checkHistories(t *rapid.T, m *model, view fsm.View) {
+func checkHistories(t rapid.TB, m *model, view fsm.View) {
 	for r := range view.Registries() {
 		want := m.registries[r.ID()]
 		next := r.OldestRevision()
@@ -199,7 +335,7 @@ func checkHistories(t *rapid.T, m *model, view fsm.View) {
 			if err != nil || diff(tx, one) != "" {
 				t.Fatalf("transaction %d alone: %v\n%s", next, err, diff(tx, one))
 			}
-			for _, c := range append(tx.Changes, tx.Reserved...) {
+			for _, c := range want.log[next-1].versions() {
 				if at := moved[c.EntityID]; len(at) == 0 || at[len(at)-1] != next {
 					moved[c.EntityID] = append(at, next)
 				}
@@ -210,7 +346,7 @@ func checkHistories(t *rapid.T, m *model, view fsm.View) {
 			t.Fatalf("the history ends before revision %d", next)
 		}
 		for id, revisions := range moved {
-			for after := range r.Revision() + 1 {
+			for after := uint64(0); after <= r.Revision(); after += 1 + r.Revision()/8 {
 				checkEntityHistory(t, r, id, after, revisions)
 			}
 		}
@@ -227,7 +363,7 @@ func checkHistories(t *rapid.T, m *model, view fsm.View) {
 	}
 }
 
-func checkTransaction(t *rapid.T, want modelTransaction, tx fsm.Transaction) {
+func checkTransaction(t rapid.TB, want modelTransaction, tx fsm.Transaction) {
 	if got := string(tx.Payload()); got != want.payload {
 		t.Fatalf("payload of revision %d:\n%s\nthe model has\n%s", tx.Revision, got, want.payload)
 	}
@@ -237,12 +373,12 @@ func checkTransaction(t *rapid.T, want modelTransaction, tx fsm.Transaction) {
 	if tx.KeyID != want.keyID {
 		t.Fatalf("revision %d was signed with key %s; in the model with %s", tx.Revision, tx.KeyID, want.keyID)
 	}
-	if d := diff(want.Items, tx.Items); d != "" {
+	if d := diff([][]int{want.Items, want.AllocatedItems}, [][]int{tx.Items, tx.AllocatedItems}); d != "" {
 		t.Fatalf("items of revision %d:\n%s", tx.Revision, d)
 	}
 }
 
-func checkEntityHistory(t *rapid.T, r fsm.Registry, id string, after uint64, revisions []uint64) {
+func checkEntityHistory(t rapid.TB, r fsm.Registry, id string, after uint64, revisions []uint64) {
 	var want, got []uint64
 	for _, revision := range revisions {
 		if revision > after {

@@ -48,7 +48,10 @@ func entityObject(e fsm.Entity) jsonObject {
 			"defaultVersion": f.DefaultVersion, "required": f.Required, "from": f.From}
 		files = append(files, without(without(o, "", "defaultVersion", "from"), false, "required"))
 	}
-	var dependsOn any
+	var group, dependsOn any
+	if e.Group != nil {
+		group = *e.Group
+	}
 	if len(e.DependsOn) > 0 {
 		list := []any{}
 		for _, d := range e.DependsOn {
@@ -56,19 +59,32 @@ func entityObject(e fsm.Entity) jsonObject {
 		}
 		dependsOn = list
 	}
-	return without(without(jsonObject{"dependsOn": dependsOn, "id": e.ID, "type": e.Type, "currentVersion": e.CurrentVersion, "updateStrategy": e.UpdateStrategy,
+	return without(without(jsonObject{"scheme": e.Scheme, "group": group,
+		"dependsOn": dependsOn, "id": e.ID, "type": e.Type, "currentVersion": e.CurrentVersion, "updateStrategy": e.UpdateStrategy,
 		"parentVersionId": e.ParentVersionID, "files": files, "displayInUi": e.DisplayInUI, "displayName": e.DisplayName,
-		"description": e.Description, "apiEndpointPrefix": e.APIEndpointPrefix, "cliCommandName": e.CLICommandName}, nil, "dependsOn"),
-		"", "currentVersion", "parentVersionId", "description", "apiEndpointPrefix", "cliCommandName")
+		"description": e.Description, "apiEndpointPrefix": e.APIEndpointPrefix, "cliCommandName": e.CLICommandName}, nil, "dependsOn", "group"),
+		"", "scheme", "currentVersion", "parentVersionId", "description", "apiEndpointPrefix", "cliCommandName")
+}
+
+func targetObject(t fsm.Target) jsonObject {
+	o := jsonObject{"entityId": t.EntityID, "preid": t.Preid, "version": t.Version, "from": t.From}
+	if t.Scope != 0 {
+		o["scope"] = t.Scope.String()
+	}
+	return without(o, "", "entityId", "preid", "version", "from")
 }
 
 func bumpObject(b fsm.Bump) jsonObject {
-	o := jsonObject{"scope": b.Scope.String(), "entityId": b.EntityID, "cascade": b.Cascade, "expectedVersion": b.ExpectedVersion,
-		"reason": b.Reason, "preid": b.Preid, "version": b.Version, "ref": b.Ref}
-	if b.Version != "" {
-		delete(o, "scope")
+	o := targetObject(fsm.Target{EntityID: b.EntityID, Scope: b.Scope, Version: b.Version, Preid: b.Preid, From: b.From})
+	o["cascade"], o["expectedVersion"], o["reason"], o["ref"], o["once"] = b.Cascade, b.ExpectedVersion, b.Reason, b.Ref, b.Once
+	if b.Targets != nil {
+		var targets []any
+		for _, t := range *b.Targets {
+			targets = append(targets, targetObject(t))
+		}
+		o["targets"] = targets
 	}
-	return without(o, "", "entityId", "expectedVersion", "reason", "preid", "version", "ref")
+	return without(without(o, "", "expectedVersion", "reason", "ref"), false, "once")
 }
 
 // requestObject returns the request as receipts contain it.
@@ -89,7 +105,17 @@ func requestObject(op fsm.Op) jsonObject {
 	case fsm.Commit:
 		return without(jsonObject{"reservation": op.Reservation, "ref": op.Ref, "reason": op.Reason}, "", "ref", "reason")
 	case fsm.Abandon:
-		return without(jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason}, "", "reason")
+		o := jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason, "exclusive": op.Exclusive}
+		return without(without(o, "", "reason"), false, "exclusive")
+	case fsm.Freeze, fsm.DeleteRegistry: // they have no receipt
+		return jsonObject{"op": op}
+	case fsm.Record:
+		var versions []any
+		for _, v := range op.Versions {
+			o := jsonObject{"entityId": v.EntityID, "version": v.Version, "ref": v.Ref, "releasedAt": v.ReleasedAt}
+			versions = append(versions, without(without(o, "", "ref"), int64(0), "releasedAt"))
+		}
+		return jsonObject{"versions": versions}
 	case fsm.Revert:
 		return without(jsonObject{"revision": op.Revision, "rest": op.Rest, "reuse": op.Reuse, "reason": op.Reason}, "", "reason")
 	case fsm.Put:
@@ -123,8 +149,8 @@ func modelIdentity(c fsm.Command) string {
 	return fmt.Sprintf("%T %s %s %v %s", c.Op, c.Registry, ifMatch, put.CreateOnly, modelJSON(requestObject(c.Op)))
 }
 
-// record makes a transaction with its payload and hash.
-func (m *model) record(c fsm.Command, r *modelRegistry, o outcome) modelTransaction {
+// seal makes a transaction with its payload and hash.
+func (m *model) seal(c fsm.Command, r *modelRegistry, o outcome) modelTransaction {
 	previous := strings.Repeat("0", 64)
 	if len(r.log) > 0 {
 		previous = r.log[len(r.log)-1].hash
@@ -137,9 +163,12 @@ func (m *model) record(c fsm.Command, r *modelRegistry, o outcome) modelTransact
 	if strings.Contains("reserve commit abandon", o.Kind) {
 		payload["reserved"] = changeObjects(o.Reserved)
 	}
+	if o.Allocated != nil {
+		payload["allocated"] = changeObjects(o.Allocated)
+	}
 	text := modelJSON(payload)
 	sum := sha256.Sum256([]byte(text))
-	return modelTransaction{o, text, hex.EncodeToString(sum[:]), m.cluster.KeyID, m.named(c)}
+	return modelTransaction{o, modelJSON(payload["request"]), text, hex.EncodeToString(sum[:]), m.cluster.KeyID, m.named(c)}
 }
 
 func changeObjects(from []fsm.Change) []any {
@@ -189,15 +218,22 @@ func modelEntityInShape(e fsm.Entity) bool {
 		}
 	}
 	return modelIDInShape(e.ID) && (e.ParentVersionID == "" || modelIDInShape(e.ParentVersionID)) &&
-		utf8.ValidString(e.DisplayName)
+		utf8.ValidString(e.DisplayName) && slices.Contains([]string{"", "semver", "counter", "numeric", "pep440", monthly, weekly}, e.Scheme)
 }
 
-func modelBumpInShape(b fsm.Bump) bool {
+func modelBumpInShape(b fsm.Bump, level uint64) bool {
+	if b.Once && (b.Ref == "" || b.EntityID == "") {
+		return false
+	}
+	if b.Targets != nil { // the generator makes only well-formed targets
+		return true
+	}
 	if b.Version != "" {
 		_, ok := refParse(b.Version)
+		ok = ok || level >= fsm.LedgerLevel && strings.ContainsAny(b.Version, "0123456789") // it may suit another scheme
 		return ok && b.Scope == 0 && !b.Cascade && b.EntityID != "" && b.Preid == "" && modelIDInShape(b.EntityID)
 	}
-	if b.Preid != "" && (b.Scope < fsm.Premajor || b.Scope > fsm.Prerelease) {
+	if b.Preid != "" && !isPre(b.Scope) {
 		return false
 	}
 	if b.EntityID == "" && (b.ExpectedVersion != "" || !b.Cascade) {
@@ -207,30 +243,73 @@ func modelBumpInShape(b fsm.Bump) bool {
 }
 
 // modelInShape makes those checks of Command.Check that random commands fail.
-func modelInShape(c fsm.Command) bool {
+func modelInShape(c fsm.Command, level uint64) bool {
 	if !modelRegistryID.MatchString(c.Registry) || c.Key != "" && !modelKeyShape.MatchString(c.Key) || !utf8.ValidString(c.Actor) {
 		return false
 	}
+	if slices.ContainsFunc(bumpsOf(c.Op), func(b fsm.Bump) bool { return !modelBumpInShape(b, level) }) {
+		return false
+	}
 	switch op := c.Op.(type) {
-	case fsm.Bump:
-		return modelBumpInShape(op)
 	case fsm.Batch:
-		for _, b := range op.Requests {
-			if !modelBumpInShape(b) {
-				return false
-			}
-		}
 		return len(op.Requests) > 0
 	case fsm.Reserve:
-		return op.Bump.EntityID != "" && modelBumpInShape(op.Bump)
-	case fsm.Put:
-		return modelEntityInShape(op.Entity)
+		return op.Bump.EntityID != "" || op.Bump.Targets != nil
 	case fsm.Delete:
 		return modelIDInShape(op.EntityID)
-	case fsm.Migrate:
-		return !slices.ContainsFunc(op.Entities, func(e fsm.Entity) bool { return !modelEntityInShape(e) })
-	case fsm.Apply:
-		return !slices.ContainsFunc(op.Entities, func(e fsm.Entity) bool { return !modelEntityInShape(e) })
 	}
-	return true
+	return !slices.ContainsFunc(entitiesOf(c.Op), func(e fsm.Entity) bool { return !modelEntityInShape(e) })
+}
+
+func bumpsOf(op fsm.Op) []fsm.Bump {
+	switch op := op.(type) {
+	case fsm.Bump:
+		return []fsm.Bump{op}
+	case fsm.Batch:
+		return op.Requests
+	case fsm.Reserve:
+		return []fsm.Bump{op.Bump}
+	}
+	return nil
+}
+
+func entitiesOf(op fsm.Op) []fsm.Entity {
+	switch op := op.(type) {
+	case fsm.Put:
+		return []fsm.Entity{op.Entity}
+	case fsm.Migrate:
+		return op.Entities
+	case fsm.Apply:
+		return op.Entities
+	}
+	return nil
+}
+
+// modelLevel returns the feature level that an operation requires.
+func modelLevel(op fsm.Op) (level uint64) {
+	since := func(n uint64, used bool) {
+		if used {
+			level = max(level, n)
+		}
+	}
+	switch op := op.(type) {
+	case fsm.Reserve, fsm.Commit, fsm.Revert:
+		level = 4
+	case fsm.Abandon:
+		level = 4
+		since(6, op.Exclusive)
+	case fsm.Apply, fsm.AllowAccess, fsm.RevokeAccess, fsm.RotateKey:
+		level = 5
+	case fsm.Record, fsm.Freeze, fsm.DeleteRegistry, fsm.Audit:
+		level = 6
+	}
+	for _, b := range bumpsOf(op) {
+		since(4, b.Scope > fsm.Patch || b.Preid+b.Version+b.Ref != "")
+		since(6, b.Scope == fsm.Next || b.From != "" || b.Once || b.Targets != nil)
+	}
+	for _, e := range entitiesOf(op) {
+		since(5, len(e.DependsOn) > 0)
+		since(6, e.Scheme != "" || e.Group != nil)
+	}
+	return level
 }

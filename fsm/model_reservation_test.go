@@ -1,17 +1,20 @@
 package fsm_test
 
 import (
-	"math/big"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/fsm"
 )
 
 type modelReservation struct {
-	state    fsm.ReservationState
-	end      uint64
-	born     int64
-	reserved []fsm.Change
+	state     fsm.ReservationState
+	end       uint64
+	born      int64
+	reserved  []fsm.Change
+	hotfix    bool // the request had From
+	exclusive bool // its key is known not to have been replayed
 }
 
 // modelRevert says what a transaction has to do with reverts. It has the fields for an original and those for a revert.
@@ -22,118 +25,22 @@ type modelRevert struct {
 	reuse    bool
 }
 
-func modelNeedsReservations(op fsm.Op) bool {
-	switch op := op.(type) {
-	case fsm.Bump:
-		return op.Scope > fsm.Patch || op.Preid+op.Version+op.Ref != ""
-	case fsm.Batch:
-		for _, b := range op.Requests {
-			if modelNeedsReservations(b) {
-				return true
-			}
-		}
-		return false
-	case fsm.Reserve, fsm.Commit, fsm.Abandon, fsm.Revert:
-		return true
+func (r *modelRegistry) reserve(op fsm.Reserve) outcome {
+	before := maps.Clone(r.entities)
+	o := r.bump(op.Bump)
+	if r.entities = before; o.Code != "" {
+		return o
 	}
-	return false
+	return outcome{Kind: "reserve", Reserved: o.Allocated}
 }
 
-func (v refVersion) final() refVersion { return refVersion{part: v.part} }
-
-func (r *modelRegistry) isGiven(id string, v refVersion) bool {
-	v.build = ""
-	return r.given[id+" "+v.String()]
-}
-
-// next returns the next version of an entity. It counts up until it finds a number that was not given.
-func (r *modelRegistry) next(e fsm.Entity, b fsm.Bump, named bool, level uint64) (string, fsm.Code) {
-	old, _ := refParse(e.CurrentVersion)
-	if b.Version != "" {
-		v, _ := refParse(b.Version)
-		if !refLess(old, v) || r.isGiven(e.ID, v) {
-			return v.String(), fsm.CodeVersionTaken
-		}
-		return v.String(), ""
+// rerun notes that the idempotency key of a reservation was replayed.
+func (m *model) rerun(r *modelRegistry, number uint64) {
+	v := r.reservations[number]
+	if v.exclusive = false; v.state == fsm.Abandoned && m.level >= fsm.LedgerLevel {
+		v.born = m.age
 	}
-	scope, preid := b.Scope, b.Preid
-	if old.pre != "" && !named && scope != fsm.Release && level >= 3 {
-		scope, preid = fsm.Prerelease, ""
-	}
-	part := map[fsm.Scope]fsm.Scope{fsm.Major: fsm.Major, fsm.Premajor: fsm.Major, fsm.Minor: fsm.Minor, fsm.Preminor: fsm.Minor}[scope]
-	if part == 0 {
-		part = fsm.Patch
-	}
-	fits := true
-	raise := func(v refVersion) refVersion {
-		text, ok := refBump(v.String(), part)
-		fits = fits && ok
-		v, _ = refParse(text)
-		return v
-	}
-	v := old
-	switch {
-	case scope == fsm.Release && old.pre == "":
-		return e.CurrentVersion, fsm.CodeNotPrerelease
-	case scope == fsm.Release:
-		v = old.final()
-	case scope <= fsm.Patch:
-		v = raise(old)
-	case scope == fsm.Prerelease && old.pre != "":
-		v, _ = refParse(old.nextPre())
-		v.pre = refPreid(v.pre, preid)
-	default:
-		v = raise(old.final())
-		v.pre = refPreid("0", preid)
-	}
-	for fits {
-		if r.isGiven(e.ID, v.final()) {
-			pre := v.pre
-			if v = raise(v.final()); pre != "" {
-				v.pre = refRestart(pre)
-			}
-		} else if v.pre != "" && r.isGiven(e.ID, v) {
-			v, _ = refParse(v.nextPre())
-		} else {
-			break
-		}
-	}
-	if !fits {
-		return e.CurrentVersion, fsm.CodeVersionOverflow
-	}
-	if !refLess(old, v) {
-		return v.String(), fsm.CodeVersionTaken
-	}
-	return v.String(), ""
-}
-
-// refPreid names a pre-release. The preids in these tests are single words, and no version has one of them before a word.
-func refPreid(pre, preid string) string {
-	first, rest, _ := strings.Cut(pre, ".")
-	if preid == "" || first == preid && rest != "" {
-		return pre
-	}
-	return preid + ".0"
-}
-
-// refRestart sets the counter of a pre-release to 0.
-func refRestart(pre string) string {
-	ids := strings.Split(pre, ".")
-	for i := len(ids) - 1; i >= 0; i-- {
-		if n, ok := new(big.Int).SetString(ids[i], 10); ok && ids[i][0] != '-' && n.Cmp(big.NewInt(1<<53-1)) < 0 {
-			ids[i] = "0"
-			return strings.Join(ids, ".")
-		}
-	}
-	return pre + ".0"
-}
-
-func (r *modelRegistry) reserve(op fsm.Reserve, level uint64) outcome {
-	o := r.bump(op.Bump, level)
-	if o.Code == "" {
-		o = outcome{Kind: "reserve", Reserved: o.Changes}
-	}
-	return o
+	r.reservations[number] = v
 }
 
 // undone reports whether a transaction was taken back.
@@ -189,14 +96,13 @@ func (m *model) commit(r *modelRegistry, id string, op fsm.Commit) outcome {
 	o := outcome{Kind: "commit", Reserved: v.reserved}
 	for _, c := range v.reserved {
 		e, exists := r.entities[c.EntityID]
-		now, _ := refParse(e.CurrentVersion)
-		if next, _ := refParse(c.NewVersion); !exists || !refLess(now, next) {
-			continue
+		if _, ok := r.read(c.EntityID, c.NewVersion); exists && ok && r.compare(e.ID, c.NewVersion, e.CurrentVersion) > 0 {
+			c.OldVersion, c.DisplayName, c.Type = e.CurrentVersion, e.DisplayName, e.Type
+			r.move(&o, c)
 		}
-		o.Changes = append(o.Changes, fsm.Change{EntityID: e.ID, OldVersion: e.CurrentVersion, NewVersion: c.NewVersion, DisplayName: e.DisplayName, Type: e.Type, Cause: c.Cause})
-		o.Entities = append(o.Entities, e.ID+" "+c.NewVersion)
-		e.CurrentVersion = c.NewVersion
-		r.entities[e.ID] = e
+		if v.hotfix {
+			o.Allocated = append(o.Allocated, c)
+		}
 	}
 	return o
 }
@@ -216,6 +122,9 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 		} else if v.state == fsm.Released {
 			return ended
 		}
+	}
+	if op.Exclusive && !v.exclusive {
+		return outcome{Code: fsm.CodeReservationShared, Actual: decimal(op.Reservation)}
 	}
 	return outcome{Kind: "abandon", Reserved: v.reserved}
 }
@@ -247,19 +156,23 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 	moved := ""
 	for _, entity := range order {
 		e, exists := r.entities[entity]
-		if !exists || e.CurrentVersion != last[entity] {
+		if _, ok := r.read(entity, first[entity]); !ok || !exists || e.CurrentVersion != last[entity] {
 			if moved == "" {
 				moved = entity
 			}
 			continue
 		}
-		o.Changes = append(o.Changes, fsm.Change{EntityID: entity, OldVersion: last[entity], NewVersion: first[entity], DisplayName: e.DisplayName, Type: e.Type})
-		o.Entities = append(o.Entities, entity+" "+first[entity])
-		e.CurrentVersion = first[entity]
-		r.entities[entity] = e
+		r.move(&o, modelChange(e, first[entity]))
 	}
-	if moved != "" && (!op.Rest || o.Changes == nil) {
-		return outcome{Code: fsm.CodeVersionConflict, EntityID: moved, Actual: decimal(uint64(len(o.Changes)))}
+	o.Allocated = slices.Clone(o.Changes)
+	for _, c := range t.Allocated {
+		if !t.madeCurrent(c) {
+			c.OldVersion, c.NewVersion, c.Cause = c.NewVersion, c.OldVersion, ""
+			o.Allocated = append(o.Allocated, c)
+		}
+	}
+	if moved != "" && (!op.Rest || o.Allocated == nil) {
+		return outcome{Code: fsm.CodeVersionConflict, EntityID: moved, Actual: decimal(uint64(len(o.Allocated)))}
 	}
 	return o
 }
@@ -273,14 +186,19 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome) {
 			r.given[c.EntityID+" "+v.String()] = given
 		}
 	}
+	end := func(number uint64, state fsm.ReservationState) {
+		v := r.reservations[number]
+		v.state, v.end, v.born = state, o.Revision, m.age
+		r.reservations[number] = v
+	}
 	switch op := op.(type) {
 	case fsm.Bump, fsm.Batch:
 		give(o.Changes, true)
 	case fsm.Reserve:
 		give(o.Reserved, true)
-		r.reservations[o.Revision] = modelReservation{state: fsm.Open, reserved: o.Reserved}
+		r.reservations[o.Revision] = modelReservation{state: fsm.Open, reserved: o.Reserved, hotfix: hasFrom(op.Bump), exclusive: m.level >= fsm.LedgerLevel}
 	case fsm.Commit:
-		r.reservations[op.Reservation] = modelReservation{fsm.Committed, o.Revision, m.age, o.Reserved}
+		end(op.Reservation, fsm.Committed)
 	case fsm.Abandon:
 		state := fsm.Abandoned
 		if op.Reuse {
@@ -288,7 +206,7 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome) {
 			give(o.Reserved, false)
 			m.dropKey(op.Reservation, r)
 		}
-		r.reservations[op.Reservation] = modelReservation{state, o.Revision, m.age, o.Reserved}
+		end(op.Reservation, state)
 	case fsm.Revert:
 		t := r.log[op.Revision-1]
 		if op.Reuse {
@@ -318,8 +236,13 @@ func (m *model) forget(id string, r *modelRegistry) {
 	if oldest == oldestRevision(m.before, id) {
 		return
 	}
+	due := func(v modelReservation) bool { return v.end < oldest && m.age-v.born >= modelDay }
+	all := slices.Collect(maps.Values(r.reservations))
 	for number, v := range r.reservations {
-		if (v.state == fsm.Committed || v.state == fsm.Released) && v.end < oldest && m.age-v.born >= modelDay {
+		// Abandoned reservations expire in order, so one that was rerun delays those after it.
+		waits := v.state == fsm.Abandoned && (m.level < fsm.LedgerLevel ||
+			slices.ContainsFunc(all, func(w modelReservation) bool { return w.state == fsm.Abandoned && w.end < v.end && !due(w) }))
+		if v.state != fsm.Open && due(v) && !waits {
 			delete(r.reservations, number)
 			m.dropKey(number, r)
 		}

@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -18,25 +19,38 @@ type model struct {
 	keys       map[string]modelKey
 	access     modelAccess
 	oldKeys    []string // ids of signing keys
+	deleted    []string // ids of registries
+	auditLog   []string
 
 	before, after fsm.View // of the machine, around the command: how much history it keeps is up to it
+	result        outcome  // of the machine: so is the member that the refusal for a group names
 }
 
 type modelRegistry struct {
 	entities map[string]fsm.Entity
-	graves   map[string]string // last versions of deleted entities
+	graves   map[string]fsm.Entity // deleted entities
+	freeze   fsm.Freeze
 	log      []modelTransaction
 	oldest   uint64 // oldest revision that must be kept
 	loose    uint64 // oldest revision that may be kept, see checkRegistries
 	released uint64 // newest revision whose key has expired
 
-	given        map[string]bool // every number that an entity ever got, as "ID VERSION"
+	given        map[string]bool // the allocated versions by the rules before the ledger, as "ID VERSION"
 	reservations map[uint64]modelReservation
 	reverts      map[uint64]modelRevert
+
+	ledger   []modelEntry      // in the order of allocation
+	freed    []modelEntry      // by a revert with reuse
+	held     map[string]bool   // reserved and reverted versions, which are known without the history; by holdName
+	horizons map[string]string // nil unless history was dropped before the upgrade
+
+	level uint64 // during the current command
+	now   int64  // likewise
 }
 
 type modelTransaction struct {
 	outcome
+	request string
 	payload string
 	hash    string
 	keyID   string
@@ -66,6 +80,18 @@ type outcome struct {
 	Reserved  []fsm.Change
 	Entities  []string // ids and versions
 	Replayed  bool
+
+	Allocated      []fsm.Change
+	AllocatedItems []int
+}
+
+// versions returns the longest list of changes, which includes the others.
+func (o outcome) versions() []fsm.Change {
+	return slices.MaxFunc([][]fsm.Change{o.Allocated, o.Reserved, o.Changes}, func(a, b []fsm.Change) int { return len(a) - len(b) })
+}
+
+func (o outcome) madeCurrent(c fsm.Change) bool {
+	return slices.ContainsFunc(o.Changes, func(d fsm.Change) bool { return d.EntityID == c.EntityID && d.NewVersion == c.NewVersion })
 }
 
 const (
@@ -79,16 +105,18 @@ func newModel() *model {
 
 func newModelRegistry() *modelRegistry {
 	return &modelRegistry{
-		entities: make(map[string]fsm.Entity), graves: make(map[string]string), oldest: 1, given: make(map[string]bool),
-		reservations: make(map[uint64]modelReservation), reverts: make(map[uint64]modelRevert),
+		entities: make(map[string]fsm.Entity), graves: make(map[string]fsm.Entity), oldest: 1, given: make(map[string]bool),
+		reservations: make(map[uint64]modelReservation), reverts: make(map[uint64]modelRevert), held: make(map[string]bool),
 	}
 }
 
 func (r *modelRegistry) revision() uint64 { return uint64(len(r.log)) }
 
 func (r *modelRegistry) clone() *modelRegistry {
-	return &modelRegistry{maps.Clone(r.entities), maps.Clone(r.graves), slices.Clone(r.log), r.oldest, r.loose, r.released,
-		maps.Clone(r.given), maps.Clone(r.reservations), maps.Clone(r.reverts)}
+	c := *r
+	c.entities, c.graves, c.given, c.held = maps.Clone(r.entities), maps.Clone(r.graves), maps.Clone(r.given), maps.Clone(r.held)
+	c.reservations, c.reverts, c.ledger = maps.Clone(r.reservations), maps.Clone(r.reverts), slices.Clone(r.ledger)
+	return &c // the other lists grow only when a command succeeds
 }
 
 func (m *model) advance(stamp int64) {
@@ -114,6 +142,11 @@ func (m *model) apply(c fsm.Command) outcome {
 	case fsm.Lead:
 		return outcome{}
 	case fsm.Upgrade:
+		for id, r := range m.registries {
+			if oldest := oldestRevision(m.before, id); oldest > 1 && m.level < fsm.LedgerLevel && op.Level >= fsm.LedgerLevel {
+				r.truncate(oldest)
+			}
+		}
 		m.level = max(m.level, op.Level)
 		return outcome{}
 	case fsm.Genesis:
@@ -129,7 +162,7 @@ func (m *model) apply(c fsm.Command) outcome {
 	if !m.founded {
 		return outcome{Code: fsm.CodeNotReady, EntityID: c.EntityID()}
 	}
-	if level := max(m.level, 1); level < 4 && modelNeedsReservations(c.Op) || level < 5 && (c.Grant != 0 || allow || revoke || rotates || modelNeedsLevel5(c.Op)) {
+	if level := max(m.level, 1); level < modelLevel(c.Op) || level < 5 && c.Grant != 0 {
 		return outcome{Code: fsm.CodeNotReady, EntityID: c.EntityID(), Actual: decimal(level)}
 	}
 	if allow || revoke {
@@ -138,25 +171,41 @@ func (m *model) apply(c fsm.Command) outcome {
 	if rotates {
 		return m.rotateKey(c, rotate)
 	}
-	if !modelInShape(c) {
+	if op, ok := c.Op.(fsm.Audit); ok {
+		refused := m.refusal(c, fsm.VerbAdmin, nil)
+		if refused.Code == "" {
+			m.audit(c, op.Action, op.Subject)
+		}
+		return refused
+	}
+	if !modelInShape(c, m.level) {
 		return outcome{Code: fsm.CodeInvalidRequest, EntityID: c.EntityID()}
 	}
-	if refused := m.refusal(c, modelVerb(c.Op), m.named(c)); refused.Code != "" {
+	if refused := m.authorize(c); refused.Code != "" {
 		return refused
 	}
 	if c.Key == "" {
 		return m.execute(c)
 	}
+	return m.executeOnce(c)
+}
+
+// executeOnce executes a command with an idempotency key.
+func (m *model) executeOnce(c fsm.Command) outcome {
 	request := modelIdentity(c)
 	if k, ok := m.keys[c.Key]; ok {
 		if k.request != request {
 			return outcome{Code: fsm.CodeKeyReused, EntityID: c.EntityID()}
+		}
+		if _, deletes := c.Op.(fsm.DeleteRegistry); !deletes && k.answer.Code == "" && slices.Contains(m.deleted, c.Registry) {
+			return outcome{Code: fsm.CodeRegistryNotFound, EntityID: c.EntityID()}
 		}
 		k.answer.Replayed = true
 		if r := m.registries[k.registry]; k.answer.Kind != "" {
 			revision := k.answer.Revision
 			if k.reserves {
 				revision = r.reservations[revision].end
+				m.rerun(r, k.answer.Revision)
 			}
 			if r.undone(revision) {
 				return outcome{Code: fsm.CodeReverted, EntityID: c.EntityID(), Actual: decimal(revision), Replayed: true}
@@ -165,7 +214,10 @@ func (m *model) apply(c fsm.Command) outcome {
 		return k.answer
 	}
 	answer := m.execute(c)
-	if _, revert := c.Op.(fsm.Revert); !answer.Replayed && answer.Code != fsm.CodeCompacted && !(revert && answer.Code == fsm.CodeInvalidRequest) {
+	_, put := c.Op.(fsm.Put)
+	forgotten := slices.Contains([]fsm.Code{fsm.CodeCompacted, fsm.CodeReservationShared, fsm.CodeRegistryFrozen}, answer.Code) ||
+		answer.Code == fsm.CodeInvalidRequest && !put
+	if !answer.Replayed && !forgotten {
 		m.keys[c.Key] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve"}
 	}
 	return answer
@@ -177,7 +229,7 @@ func (m *model) execute(c fsm.Command) outcome {
 		_, put := c.Op.(fsm.Put)
 		_, migrate := c.Op.(fsm.Migrate)
 		_, apply := c.Op.(fsm.Apply)
-		if !put && !migrate && !apply {
+		if !put && !migrate && !apply || slices.Contains(m.deleted, c.Registry) {
 			return outcome{Code: fsm.CodeRegistryNotFound, EntityID: c.EntityID()}
 		}
 		r = newModelRegistry()
@@ -185,7 +237,14 @@ func (m *model) execute(c fsm.Command) outcome {
 	if c.IfMatch != nil && *c.IfMatch != r.revision() {
 		return outcome{Code: fsm.CodeRevisionMismatch, EntityID: c.EntityID(), Actual: decimal(r.revision())}
 	}
+	switch op := c.Op.(type) {
+	case fsm.Freeze:
+		return m.freeze(r, c, op)
+	case fsm.DeleteRegistry:
+		return m.deleteRegistry(r, c)
+	}
 	r = r.clone()
+	r.level, r.now = m.level, m.stamp
 	o := m.carryOut(r, c.Registry, c.Op)
 	if o.Replayed {
 		return o
@@ -194,6 +253,9 @@ func (m *model) execute(c fsm.Command) outcome {
 		if o.EntityID == "" {
 			o.EntityID = c.EntityID()
 		}
+		if slices.Contains(r.members(groupOf(r.entities[o.EntityID])), m.result.EntityID) {
+			o.EntityID = m.result.EntityID
+		}
 		return o
 	}
 	if o.Kind == "" {
@@ -201,7 +263,14 @@ func (m *model) execute(c fsm.Command) outcome {
 		return o
 	}
 	o.Revision, o.Timestamp, o.Actor = r.revision()+1, m.stamp, c.Actor
-	r.log = append(r.log, m.record(c, r, o))
+	if len(o.Allocated) == len(o.Changes) {
+		o.Allocated, o.AllocatedItems = nil, nil
+	}
+	if m.registries[c.Registry] == nil {
+		m.audit(c, "registry.create", c.Registry)
+	}
+	m.post(r, c, o)
+	r.log = append(r.log, m.seal(c, r, o))
 	m.registries[c.Registry] = r
 	m.noteNumbers(r, c.Op, o)
 	m.trim(c.Registry, r)
@@ -227,11 +296,13 @@ func (m *model) trim(id string, r *modelRegistry) {
 func (m *model) carryOut(r *modelRegistry, id string, op fsm.Op) outcome {
 	switch op := op.(type) {
 	case fsm.Bump:
-		return r.bump(op, m.level)
+		return r.bump(op)
 	case fsm.Batch:
-		return r.batch(op, m.level)
+		return r.batch(op)
 	case fsm.Reserve:
-		return r.clone().reserve(op, m.level)
+		return r.reserve(op)
+	case fsm.Record:
+		return r.record(op)
 	case fsm.Commit:
 		return m.commit(r, id, op)
 	case fsm.Abandon:
@@ -282,51 +353,52 @@ func (r *modelRegistry) everything(parent string) []string {
 	return ids
 }
 
-func (r *modelRegistry) bump(b fsm.Bump, level uint64) outcome {
-	e, exists := r.entities[b.EntityID]
-	var ids []string
-	switch {
-	case b.EntityID == "":
-		ids = r.everything("")
-		if len(ids) == 0 {
-			return outcome{Code: fsm.CodeEntityNotFound}
+func groupOf(e fsm.Entity) string { return *cmp.Or(e.Group, new("")) }
+
+// members returns the members of some groups, by group and then by id.
+func (r *modelRegistry) members(groups ...string) (ids []string) {
+	for _, group := range slices.Sorted(slices.Values(groups)) {
+		for _, id := range slices.Sorted(maps.Keys(r.entities)) {
+			if group != "" && groupOf(r.entities[id]) == group {
+				ids = append(ids, id)
+			}
 		}
-	case !exists:
-		return outcome{Code: fsm.CodeEntityNotFound, EntityID: b.EntityID}
-	case b.ExpectedVersion != "" && b.ExpectedVersion != e.CurrentVersion:
-		return outcome{Code: fsm.CodeVersionConflict, EntityID: b.EntityID, Actual: e.CurrentVersion}
-	case b.Cascade && r.hasDependencies():
-		return r.follow(b, level)
-	case b.Cascade:
-		ids = r.cascade(b.EntityID)
-	default:
-		ids = []string{b.EntityID}
 	}
-	o := outcome{Kind: "bump"}
-	for _, id := range ids {
-		e := r.entities[id]
-		next, code := r.next(e, b, b.EntityID == "" || b.EntityID == id, level)
-		if code == fsm.CodeNotPrerelease && id != b.EntityID {
-			continue
-		}
-		if code != "" {
-			return outcome{Code: code, EntityID: id, Actual: next}
-		}
-		o.Changes = append(o.Changes, fsm.Change{EntityID: id, OldVersion: e.CurrentVersion, NewVersion: next, DisplayName: e.DisplayName, Type: e.Type})
-		o.Entities = append(o.Entities, id+" "+next)
-		e.CurrentVersion = next
-		r.entities[id] = e
-	}
-	if o.Changes == nil {
-		return outcome{Code: fsm.CodeNotPrerelease}
-	}
-	return o
+	return ids
 }
 
-func (r *modelRegistry) batch(b fsm.Batch, level uint64) outcome {
+// inherit returns e as it is stored when it replaces old.
+func inherit(e, old fsm.Entity) fsm.Entity {
+	if e.Scheme = cmp.Or(e.Scheme, old.Scheme); e.Scheme == "semver" {
+		e.Scheme = ""
+	}
+	if e.Group = cmp.Or(e.Group, old.Group); groupOf(e) == "" {
+		e.Group = nil
+	}
+	return e
+}
+
+// checkReturn refuses the version of an entity that has just been created again. resume allows its last version.
+func (r *modelRegistry) checkReturn(e fsm.Entity, resume bool) outcome {
+	last, deleted := r.graves[e.ID]
+	if _, ok := r.read(e.ID, e.CurrentVersion); !ok || !deleted {
+		return outcome{}
+	}
+	before := r.clone() // the version must be free in the old scheme, too
+	delete(before.entities, e.ID)
+	switch order := r.compare(e.ID, e.CurrentVersion, last.CurrentVersion); {
+	case order < 0 || order == 0 && !resume:
+		return outcome{Code: fsm.CodeVersionConflict, EntityID: e.ID, Actual: last.CurrentVersion}
+	case order > 0 && (r.allocated(e.ID, e.CurrentVersion) || before.allocated(e.ID, e.CurrentVersion)):
+		return outcome{Code: fsm.CodeVersionTaken, EntityID: e.ID, Actual: e.CurrentVersion}
+	}
+	return outcome{}
+}
+
+func (r *modelRegistry) batch(b fsm.Batch) outcome {
 	all := outcome{Kind: "batch"}
 	for i, request := range b.Requests {
-		o := r.bump(request, level)
+		o := r.bump(request)
 		if o.Code != "" {
 			o.Item = i + 1
 			return o
@@ -334,13 +406,14 @@ func (r *modelRegistry) batch(b fsm.Batch, level uint64) outcome {
 		all.Changes = append(all.Changes, o.Changes...)
 		all.Entities = append(all.Entities, o.Entities...)
 		all.Items = append(all.Items, len(o.Changes))
+		all.Allocated, all.AllocatedItems = append(all.Allocated, o.Allocated...), append(all.AllocatedItems, len(o.Allocated))
 	}
 	return all
 }
 
 func (r *modelRegistry) put(p fsm.Put) outcome {
-	e := p.Entity
-	old, exists := r.entities[e.ID]
+	old, exists := r.entities[p.Entity.ID]
+	e := inherit(p.Entity, old)
 	switch {
 	case exists && p.CreateOnly:
 		return outcome{Code: fsm.CodeEntityExists, Actual: old.CurrentVersion}
@@ -356,15 +429,8 @@ func (r *modelRegistry) put(p fsm.Put) outcome {
 	if !r.valid() {
 		return outcome{Code: fsm.CodeRegistryInvalid}
 	}
-	if last, deleted := r.graves[e.ID]; deleted && !exists {
-		was, _ := refParse(last)
-		is, _ := refParse(e.CurrentVersion)
-		if !refLess(was, is) {
-			return outcome{Code: fsm.CodeVersionConflict, Actual: last}
-		}
-		if r.isGiven(e.ID, is) {
-			return outcome{Code: fsm.CodeVersionTaken, Actual: e.CurrentVersion}
-		}
+	if refused := r.checkReturn(e, false); !exists && refused.Code != "" {
+		return refused
 	}
 	o := outcome{Kind: "put", Entities: []string{e.ID + " " + e.CurrentVersion}}
 	if exists && modelJSON(entityObject(e)) == modelJSON(entityObject(old)) {
@@ -389,7 +455,7 @@ func (r *modelRegistry) delete(d fsm.Delete) outcome {
 		}
 	}
 	delete(r.entities, e.ID)
-	r.graves[e.ID] = e.CurrentVersion
+	r.graves[e.ID] = e
 	return outcome{Kind: "delete", Changes: []fsm.Change{{EntityID: e.ID, OldVersion: e.CurrentVersion, DisplayName: e.DisplayName, Type: e.Type}}}
 }
 
@@ -401,7 +467,7 @@ func (r *modelRegistry) migrate(m fsm.Migrate) outcome {
 		if _, twice := r.entities[e.ID]; twice {
 			return outcome{Code: fsm.CodeRegistryInvalid}
 		}
-		r.entities[e.ID] = e
+		r.entities[e.ID] = inherit(e, fsm.Entity{})
 	}
 	if len(m.Entities) == 0 || !r.valid() {
 		return outcome{Code: fsm.CodeRegistryInvalid}
@@ -419,18 +485,15 @@ func (r *modelRegistry) apply(a fsm.Apply) outcome {
 	twice := len(a.Entities) == 0
 	for _, e := range a.Entities {
 		old, exists := before[e.ID]
-		last, deleted := r.graves[e.ID]
-		is, readable := refParse(e.CurrentVersion)
-		was, _ := refParse(last)
-		switch {
+		e = inherit(e, old)
+		r.entities[e.ID] = e
+		switch refused := r.checkReturn(e, true); {
 		case exists:
 			e.CurrentVersion = old.CurrentVersion
 		case e.CurrentVersion == "":
 			return outcome{Code: fsm.CodeRegistryInvalid, EntityID: e.ID}
-		case deleted && readable && refLess(is, was):
-			return outcome{Code: fsm.CodeVersionConflict, EntityID: e.ID, Actual: last}
-		case deleted && readable && refLess(was, is) && r.isGiven(e.ID, is):
-			return outcome{Code: fsm.CodeVersionTaken, EntityID: e.ID, Actual: e.CurrentVersion}
+		case refused.Code != "":
+			return refused
 		}
 		twice = twice || listed[e.ID]
 		r.entities[e.ID], listed[e.ID] = e, true
@@ -440,7 +503,7 @@ func (r *modelRegistry) apply(a fsm.Apply) outcome {
 		if a.Prune && !listed[id] {
 			e := before[id]
 			delete(r.entities, id)
-			r.graves[id] = e.CurrentVersion
+			r.graves[id] = e
 			o.Changes = append(o.Changes, fsm.Change{EntityID: id, OldVersion: e.CurrentVersion, DisplayName: e.DisplayName, Type: e.Type})
 		}
 	}
@@ -463,7 +526,8 @@ func (r *modelRegistry) apply(a fsm.Apply) outcome {
 // valid makes the checks of Report.checkStructure.
 func (r *modelRegistry) valid() bool {
 	for _, e := range r.entities {
-		if _, ok := refParse(e.CurrentVersion); !ok {
+		mixed := slices.ContainsFunc(r.members(groupOf(e)), func(id string) bool { return r.entities[id].Scheme != e.Scheme })
+		if _, ok := r.read(e.ID, e.CurrentVersion); !ok || mixed {
 			return false
 		}
 		if e.UpdateStrategy == fsm.LinkedToParent && e.ParentVersionID == "" {
