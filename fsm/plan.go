@@ -129,7 +129,8 @@ func (p *planner) bumpAll(step version.Step) *Refusal {
 	}
 	p.Changes = slices.Grow(p.Changes, p.r.entities)
 	c := cascade{planner: p}
-	for s := range p.r.descendants() {
+	all := slices.Collect(p.r.descendants())
+	for _, s := range all {
 		n := c.node(s)
 		if n.next.IsZero() {
 			n.unit.named = true
@@ -144,8 +145,12 @@ func (p *planner) bumpAll(step version.Step) *Refusal {
 				p.nodes[member].next = next
 			}
 		}
-		if refusal := p.add(s, version.Version{}, n.next, ""); refusal != nil {
-			return refusal
+	}
+	for _, s := range all { // a later member may have moved the group of a skipped entity
+		if next := p.nodes[s].next; !next.IsZero() {
+			if refusal := p.add(s, version.Version{}, next, ""); refusal != nil {
+				return refusal
+			}
 		}
 	}
 	if len(p.Changes) == 0 {
