@@ -38,7 +38,7 @@ func (b Bump) check(c *checker) {
 	case b.Targets != nil:
 		b.checkTargets(c)
 	case b.Version != "" && (b.Scope != 0 || b.Cascade || b.EntityID == ""):
-		c.add("version", "needs an entityId, and goes with neither a scope nor a cascade")
+		c.add("version", "needs an entityId, and cannot be combined with a scope or a cascade")
 	default:
 		b.targets()[0].check(c)
 	}

@@ -89,7 +89,7 @@ func (c *checker) from(s string) {
 
 func (c *checker) preid(s string, allowed bool) {
 	if s != "" && !allowed {
-		c.add("preid", "goes only with premajor, preminor, prepatch and prerelease")
+		c.add("preid", "applies only to premajor, preminor, prepatch and prerelease")
 	} else if s != "" {
 		c.err("preid", version.CheckPreid(s))
 	}

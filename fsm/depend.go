@@ -30,7 +30,7 @@ func checkDependencies(c *checker, all []Dependency) {
 		one := checker{}
 		one.err("id", CheckEntityID(d.ID))
 		if seen[d.ID] {
-			one.add("id", "stands twice")
+			one.add("id", "is duplicated")
 		}
 		seen[d.ID] = true
 		checkStep(&one, d.From)

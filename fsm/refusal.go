@@ -82,17 +82,17 @@ func (r *Refusal) Error() string {
 		return fmt.Sprintf("entity %q does not exist in registry %q", r.EntityID, r.Registry)
 	case CodeVersionConflict:
 		if r.Deleted {
-			return fmt.Sprintf("entity %q was deleted at version %q, and cannot come back at %q", r.EntityID, r.Actual, r.Expected)
+			return fmt.Sprintf("entity %q was deleted at version %q, and cannot be recreated at %q", r.EntityID, r.Actual, r.Expected)
 		}
 		if len(r.Findings) > 0 {
 			if r.Actual == "0" {
-				return "every entity has moved since, so there is nothing to take back"
+				return "every entity has moved since, so there is nothing to revert"
 			}
-			return fmt.Sprintf("entities have moved since, %q among them: set rest to take back only the others (%s)", r.EntityID, r.Actual)
+			return fmt.Sprintf("entities have moved since, %q among them: set rest to revert only the others (%s)", r.EntityID, r.Actual)
 		}
 		return fmt.Sprintf("version of %q is %q, not %q", r.EntityID, r.Actual, r.Expected)
 	case CodeEntityExists:
-		return fmt.Sprintf("entity %q exists already, at version %q", r.EntityID, r.Actual)
+		return fmt.Sprintf("entity %q already exists, at version %q", r.EntityID, r.Actual)
 	case CodeHasChildren:
 		return fmt.Sprintf("entity %q is the parent of others or they depend on it, %q among them", r.EntityID, r.Actual)
 	case CodeRevisionMismatch:
@@ -105,7 +105,7 @@ func (r *Refusal) Error() string {
 		}
 		return fmt.Sprintf("the registry would be invalid: %s", r.Findings[0].Message)
 	case CodeVersionOverflow:
-		return fmt.Sprintf("version %q of %q cannot be raised: %v", r.Actual, r.EntityID, ErrOverflow)
+		return fmt.Sprintf("version %q of %q cannot be incremented: %v", r.Actual, r.EntityID, ErrOverflow)
 	case CodeVersionTaken:
 		return fmt.Sprintf("version %s of %q is already allocated or is not above the current version: choose a higher one, or use --from for an older line", r.Actual, r.EntityID)
 	case CodeNotPrerelease:
@@ -114,7 +114,7 @@ func (r *Refusal) Error() string {
 		}
 		return fmt.Sprintf("version %q of %q is not a pre-release, so there is nothing to finish: use major, minor or patch", r.Actual, r.EntityID)
 	case CodeReverted:
-		return fmt.Sprintf("revision %s was taken back already: for a new number, make a new request with a new idempotency key", r.Actual)
+		return fmt.Sprintf("revision %s has already been reverted: for a new number, make a new request with a new idempotency key", r.Actual)
 	case CodeNoReservation:
 		return fmt.Sprintf("registry %q has no reservation %s", r.Registry, r.Actual)
 	case CodeReservationEnded:
@@ -137,16 +137,16 @@ func (r *Refusal) Error() string {
 	case CodeForbidden:
 		return r.forbidden()
 	case CodeNameTaken:
-		return fmt.Sprintf("%q exists already, with other rights or another secret: revoke it first, or take another name", r.Actual)
+		return fmt.Sprintf("%q already exists, with other rights or another secret: revoke it first, or choose another name", r.Actual)
 	case CodeNoGrant:
 		return fmt.Sprintf("there is no %q", r.Actual)
 	case CodeLastAdmin:
-		return "nobody could administer the cluster any more: first create a token that allows admin and does not expire"
+		return "no administrator would remain: first create a token that allows admin and does not expire"
 	case CodeNotReady:
 		if r.Expected != "" {
-			return fmt.Sprintf("this needs level %s of the cluster, which is at level %s until all nodes run a newer tesd", r.Expected, r.Actual)
+			return fmt.Sprintf("this needs feature level %s, but the cluster stays at level %s until all nodes run a newer tesd", r.Expected, r.Actual)
 		}
-		return "the cluster has not been founded yet"
+		return "the cluster has not been bootstrapped yet"
 	}
 	return string(r.Code)
 }

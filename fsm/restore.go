@@ -184,7 +184,7 @@ func (s *snapshotReader) registry(d *decoder) error {
 		return fmt.Errorf("registry %s is not in its place", quoteShort(id))
 	}
 	if _, ok := s.m.registries.Get(id); ok {
-		return fmt.Errorf("registry %s is there twice", quoteShort(id))
+		return fmt.Errorf("registry %s is duplicated", quoteShort(id))
 	}
 	r := newRegistry(id, uint32(ordinal))
 	r.revision, r.lastHash, r.stamp, r.oldest = d.uint(), d.hash(), int64(d.uint()), d.uint()
@@ -217,7 +217,7 @@ func (s *snapshotReader) slots(d *decoder) error {
 			sl = sl.deleted(r.id)
 		}
 		if _, twice := r.slots.Get(e.ID); twice {
-			return fmt.Errorf("entity %s is there twice", quoteShort(e.ID))
+			return fmt.Errorf("entity %s is duplicated", quoteShort(e.ID))
 		}
 		r.set(e.ID, sl)
 		s.m.sum.add(sl.sum)
@@ -414,7 +414,7 @@ func (s *snapshotReader) keys(d *decoder) error {
 			k.owner = keyOwner(d.uint())
 		}
 		if _, twice := m.keyNumbers[k.name]; twice {
-			return errors.New("an idempotency key is there twice")
+			return errors.New("an idempotency key is duplicated")
 		}
 		if !k.saved.refused() && (uint64(k.registry) >= uint64(len(m.names)) || !m.hasResult(&k)) {
 			return errors.New("an idempotency key refers to something that is not there")

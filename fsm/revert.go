@@ -146,12 +146,12 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
 	case t.Kind != KindRevert:
-		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit and a revert can be taken back"}})
+		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit and a revert can be reverted"}})
 	case r.r.holds.mark(op.Revision).final:
-		return t, refuseShape([]Problem{{"revision", "is a revert that released its numbers, which is final"}})
+		return t, refuseShape([]Problem{{"revision", "is a revert that freed its versions, which is final"}})
 	}
 	if op.Reuse {
-		return t, refuseShape([]Problem{{"reuse", "goes only with a bump, a batch or a commit, not with a revert"}})
+		return t, refuseShape([]Problem{{"reuse", "applies only to a bump, a batch or a commit, not to a revert"}})
 	}
 	return t, nil
 }

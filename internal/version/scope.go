@@ -10,7 +10,7 @@ import (
 
 // Errors of [Semantic.Inc].
 var (
-	ErrOverflow      = errors.New("a part of the version would exceed 9223372036854775807")
+	ErrOverflow      = errors.New("a part of the version would exceed its maximum")
 	ErrNotPrerelease = errors.New("the version is not a pre-release")
 )
 
