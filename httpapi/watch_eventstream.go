@@ -36,7 +36,7 @@ func (c *call) events(w watch) (*response, error) {
 	}}, nil
 }
 
-// stream writes events until the client leaves, the server stops, or the watch cannot go on here.
+// stream writes events until the client leaves, the server stops, or the watch cannot continue here.
 func (n *session) stream() error {
 	ctx, cancel := context.WithCancel(n.call.r.Context())
 	defer cancel()

@@ -114,7 +114,7 @@ func (r *Reader) read(text []byte, at string, v any, f *Faults) (readable bool) 
 			return readable
 		}
 	}
-	// Without valid JSON, the other faults mean nothing.
+	// Without valid JSON, the other errors mean nothing.
 	f.addSyntax(text, string(d.path), end, err)
 	return false
 }
@@ -286,7 +286,7 @@ func (d *decoder) array(v reflect.Value) error {
 		}
 		d.path = AppendIndex(d.path, i)
 		v.Grow(1)
-		v.SetLen(i + 1) // an element with a fault stays, so that the next elements keep their places
+		v.SetLen(i + 1) // an element with an error stays, so that the next elements keep their places
 		if err := d.value(v.Index(i)); err != nil {
 			return err
 		}
@@ -381,7 +381,7 @@ func (d *decoder) more() bool {
 	return kind != ']' && kind != '}'
 }
 
-// refuse skips the next value and adds the reason as a fault.
+// refuse skips the next value and adds the reason as an error.
 func (d *decoder) refuse(why string) error {
 	outside := d.json.StackDepth()
 	for {
@@ -399,10 +399,10 @@ func (d *decoder) refuse(why string) error {
 	}
 }
 
-// fault adds a fault at the current path.
+// fault adds an error at the current path.
 func (d *decoder) fault(message string) {
 	path := ""
-	if !d.faults.Full() { // else the path is not used, and a large text may have many faults
+	if !d.faults.Full() { // else the path is not used, and a large text may have many errors
 		path = string(d.path)
 	}
 	d.faults.Add(path, "%s", message)

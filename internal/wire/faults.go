@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// maxFaults is how many faults are reported at most.
+// maxFaults is how many errors are reported at most.
 const maxFaults = 256
 
 // Faults collects the validation errors of a request or a file, in order. Paths refer to the JSON, such as
@@ -52,7 +52,7 @@ func (f *Faults) addAll(others *Faults) {
 	f.more = f.more || others.more
 }
 
-// has reports whether there is a fault at this path.
+// has reports whether there is an error at this path.
 func (f *Faults) has(path string) bool {
 	_, known := f.at[path]
 	return known

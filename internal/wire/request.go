@@ -221,7 +221,7 @@ func (r *Reader) ReadMessage(text []byte, f *Faults) Message {
 		Type      string `json:"type"`
 		RequestID string `json:"requestId"`
 	}
-	_ = json.Unmarshal(bytes.TrimPrefix(text, []byte(ByteOrderMark)), &head) // decode reports the faults
+	_ = json.Unmarshal(bytes.TrimPrefix(text, []byte(ByteOrderMark)), &head) // decode reports the errors
 	m := Message{Type: head.Type, RequestID: head.RequestID}
 	if m.Type != "bump" {
 		var b plainMessage
