@@ -34,7 +34,8 @@ const largeAtOnce = 2
 // are delayed, not refused, because a client that retries at once would use just as much CPU.
 const (
 	contention = 2 * time.Second // how long a token counts as writing
-	minShare   = 200             // requests per second, and the size of a burst
+	minShare   = 200             // requests per second
+	shareBurst = 10
 )
 
 // isUnlimited reports whether the caller has no token and needs none. All others without a token share one quota.
@@ -78,7 +79,7 @@ func (q *quotas) of(who fsm.Caller) *quota {
 	own := q.quotas[who.Grant]
 	if own == nil {
 		own = &quota{rate: rate.NewLimiter(rate.Limit(q.perSecond), q.perSecond), large: make(chan struct{}, largeAtOnce)}
-		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), minShare)
+		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), shareBurst)
 		q.quotas[who.Grant] = own
 	}
 	return own

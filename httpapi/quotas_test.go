@@ -40,8 +40,8 @@ func TestFairShare(t *testing.T) {
 			want  time.Duration
 		}{
 			{400, "noisy", 0},
-			{20, "quiet", 0},
-			{400, "noisy", time.Second},
+			{10, "quiet", 0},
+			{210, "noisy", time.Second},
 			{1000, "noisy", time.Second}, // until the other token has been idle for two seconds
 		} {
 			if got := send(step.n, step.token, "bump", bumpMain); got != step.want {
