@@ -26,6 +26,7 @@ func TestMain(m *testing.M) {
 var (
 	seeds = flag.Int("chaos.seeds", 0, "how many seeds to run; 0 for the usual ones")
 	first = flag.Uint64("chaos.first", 1, "the first of the seeds")
+	light = flag.Bool("chaos.light", false, "inject more faults per CPU second: three nodes, few clients, no HTTP and no watchers")
 )
 
 // knownSeeds once exposed faults of the raft library or of our use of it.
@@ -77,6 +78,10 @@ func runOnce(t *testing.T, o chaos.Options) (r *chaos.Report) {
 // those cost little time.
 func options(seed uint64) chaos.Options {
 	o := chaos.Options{Seed: seed, Storms: 20, Direct: 12, Think: 60 * time.Millisecond, Keyless: seed%4 == 1, Releasers: 3, Upgrade: seed%7 < 4}
+	if *light {
+		o.Storms, o.Direct, o.Think = 40, 2, 150*time.Millisecond
+		return o
+	}
 	switch {
 	case seed%6 == 3: // many users, who share log entries
 		o.Direct, o.Think, o.Storms = 160, 10*time.Millisecond, 10
@@ -136,6 +141,8 @@ func checkEnough(t *testing.T, total *chaos.Report, seeds int) {
 		for _, name := range chaos.FaultNames(false) {
 			least["fault: "+name] = 1
 		}
+	}
+	if seeds >= 12 && !*light {
 		maps.Copy(least, map[string]int{"events": 2000, "watches": 50, "bookmarks": 20, "gap REVISION_COMPACTED": 1, "snapshots taken": 2, "snapshots given": 1})
 	}
 	if seeds >= 40 {
