@@ -26,13 +26,35 @@ func (r *Repo) CheckWritable(ctx context.Context) error {
 			return fmt.Errorf("another git operation is in progress or was killed: %s exists", filepath.Join(r.GitDir, name))
 		}
 	}
+	if sign, err := r.signsTags(ctx); err != nil || !sign {
+		return err
+	}
+	// Tags come after publishing, and some versions of git leave them unsigned if an SSH key fails.
+	if _, err := r.run(ctx, "signing test", "commit-tree", "-S", "HEAD^{tree}"); err != nil {
+		return fmt.Errorf("tag.gpgSign is set, but git cannot sign: %w", err)
+	}
 	return nil
+}
+
+func (r *Repo) signsTags(ctx context.Context) (bool, error) {
+	out, err := r.run(ctx, "", "config", "--type=bool", "--default=false", "tag.gpgSign")
+	return out == "true", err
 }
 
 // At returns the repository with a fixed date for new commits and tags, which makes their ids reproducible.
 func (r *Repo) At(t time.Time) *Repo {
 	date := fmt.Sprintf("@%d +0000", t.Unix())
 	return r.with("GIT_AUTHOR_DATE="+date, "GIT_COMMITTER_DATE="+date)
+}
+
+// CommitTime returns when a commit was made or last amended.
+func (r *Repo) CommitTime(ctx context.Context, commit string) (time.Time, error) {
+	out, err := r.run(ctx, "", "rev-list", "-1", "--format=%cI", commit, "--")
+	if err != nil {
+		return time.Time{}, err
+	}
+	_, date, _ := strings.Cut(out, "\n")
+	return time.Parse(time.RFC3339, date)
 }
 
 // CommitAll commits the whole work tree and returns the new commit. Hooks run as usual.
@@ -92,7 +114,7 @@ func (r *Repo) CreateTags(ctx context.Context, commit string, messages map[strin
 	if err != nil {
 		return err
 	}
-	sign, err := r.run(ctx, "", "config", "--type=bool", "--default=false", "tag.gpgSign")
+	sign, err := r.signsTags(ctx)
 	if err != nil {
 		return err
 	}
@@ -107,7 +129,7 @@ func (r *Repo) CreateTags(ctx context.Context, commit string, messages map[strin
 		case exists && tag.Commit != commit:
 			errs = append(errs, fmt.Errorf("tag %s already names commit %.12s", name, tag.Commit))
 		case exists:
-		case sign == "true":
+		case sign:
 			_, err := r.run(ctx, messages[name], "tag", "--sign", "--cleanup=verbatim", "--file=-", name, commit)
 			errs = append(errs, err)
 		default:
