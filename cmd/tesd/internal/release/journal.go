@@ -10,7 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +24,10 @@ import (
 //
 // The files that tesd writes are known by their content. Those that prepare and git hooks write are known by their
 // modification time, which lies between that of the journal and that of a heartbeat.
-type journal struct{ repo *git.Repo }
+type journal struct {
+	repo *git.Repo
+	logf func(format string, args ...any)
+}
 
 // The files of a journal.
 const (
@@ -33,7 +36,10 @@ const (
 	journalDiscarded = "discarded" // keeps the files that were undone without knowing their content
 )
 
-const heartbeatInterval = 5 * time.Millisecond
+const (
+	heartbeatInterval = 5 * time.Millisecond
+	orphanLifetime    = time.Minute // for how long after a kill a change to a lock file counts as that of prepare
+)
 
 type journalRecord struct {
 	Source string            `json:"source"` // the commit that was edited
@@ -68,13 +74,15 @@ func (j journal) transact(ctx context.Context, source string, files []workspace.
 	if err := os.WriteFile(j.path(journalEdits), text, 0o666); err != nil {
 		return err
 	}
-	if err = workspace.Write(j.repo.Root, files); err == nil {
+	err = workspace.Write(j.repo.Root, files)
+	prepared := err == nil // otherwise, any other change is a person's
+	if prepared {
 		stop := j.beat()
 		err = commit()
 		stop()
 	}
 	if err != nil {
-		return errors.Join(err, j.undo(context.WithoutCancel(ctx), record, func(string) bool { return true }))
+		return errors.Join(err, j.undo(context.WithoutCancel(ctx), record, func(string) bool { return prepared }))
 	}
 	return j.clear()
 }
@@ -119,15 +127,12 @@ func (j journal) recover(ctx context.Context) error {
 		if err != nil || neverPrepared != nil || info.ModTime().Before(began.ModTime()) {
 			return false
 		}
-		return info.ModTime().Before(alive.ModTime()) || isLockFile(name) // prepare can outlive tesd
+		late := info.ModTime().Sub(alive.ModTime())
+		return late < 0 || late < orphanLifetime && lockFile.MatchString(name)
 	})
 }
 
-func isLockFile(name string) bool {
-	return slices.ContainsFunc([]string{".lock", ".lockb", "-lock.json", "-lock.yaml", "-shrinkwrap.json", ".sum"}, func(suffix string) bool {
-		return strings.HasSuffix(name, suffix)
-	})
-}
+var lockFile = regexp.MustCompile(`\b(lock(b|file|\.json|\.ya?ml|\.txt)?|shrinkwrap\.json|go(\.work)?\.sum)$`)
 
 // undo discards the recorded edits, and the changes for which prepared returns true.
 func (j journal) undo(ctx context.Context, record journalRecord, prepared func(path string) bool) error {
@@ -135,13 +140,18 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 	if err != nil {
 		return err
 	}
-	var own []git.Change
+	var (
+		own         []git.Change
+		saved, kept []string
+	)
 	for _, c := range changes {
 		content, _ := os.ReadFile(filepath.Join(j.repo.Root, c.Path)) // nil if deleted, as in a FileEdit
 		if record.Files[c.Path] != digest(content) && !strings.HasSuffix(c.Path, workspace.TempSuffix) {
 			if !prepared(c.Path) {
+				kept = append(kept, c.Path)
 				continue
 			}
+			saved = append(saved, c.Path)
 			backup := j.path(path.Join(journalDiscarded, c.Path)) // a person may have saved it while prepare ran
 			if err := errors.Join(os.MkdirAll(filepath.Dir(backup), 0o777), os.WriteFile(backup, content, 0o600)); err != nil {
 				return err
@@ -151,6 +161,12 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 	}
 	if err := j.repo.Discard(ctx, own); err != nil {
 		return err
+	}
+	if saved != nil {
+		j.logf("undid the changes of the unfinished release to %s; copies are in %s", enumerate(saved), j.path(journalDiscarded))
+	}
+	if kept != nil {
+		j.logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", enumerate(kept))
 	}
 	return j.clear()
 }

@@ -46,7 +46,7 @@ func Publish(ctx context.Context, o Options, runner Runner) (*Plan, error) {
 	} else if c.repo == nil {
 		return nil, fmt.Errorf("%s: %w", c.root, git.ErrNoRepository)
 	}
-	j := journal{c.repo}
+	j := journal{c.repo, c.Logf}
 	unlock, err := j.lock()
 	if err != nil {
 		return nil, err
