@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -98,9 +99,13 @@ type changeset struct {
 	consumed bool // by a lost release
 }
 
+// changesetHeadings returns the heading of each level.
+func changesetHeadings() []string {
+	return []string{headingOther, headingPatch, headingMinor, headingMajor}
+}
+
 func (s *changeset) intent(p *pkg) intent {
-	heading := [...]string{headingOther, headingPatch, headingMinor, headingMajor}[s.levels[p]]
-	return intent{level: s.levels[p], note: note{heading, s.summary}}
+	return intent{level: s.levels[p], note: note{changesetHeadings()[s.levels[p]], s.summary}}
 }
 
 // readChangesets reads all changesets. The error lists every problem with its line.
@@ -207,7 +212,11 @@ func (c *checkout) changesetIntents(ctx context.Context, sets []*changeset) (int
 		for p := range s.levels {
 			lost := p.lost()
 			i := slices.IndexFunc(lost, func(r *pastRelease) bool {
-				return !r.version.IsPrerelease() && normalize(blobs[blobName(r, s)]) == normalize(s.content)
+				old := &changeset{path: s.path, content: blobs[blobName(r, s)], levels: make(map[*pkg]level)}
+				c.parseChangeset(old) // it may name packages that are gone by now
+				// Until the files have caught up, another summary is a rewording. Afterwards, the name was reused.
+				same := old.summary == s.summary || r.version.Compare(p.manifest) > 0
+				return !r.version.IsPrerelease() && same && maps.Equal(old.levels, s.levels)
 			})
 			if i >= 0 {
 				lost[i].notes, s.consumed = append(lost[i].notes, s.intent(p).note), true

@@ -56,7 +56,7 @@ type checkout struct {
 type pkg struct {
 	*workspace.Package
 	scheme  version.Scheme
-	ignored bool // by the settings of Changesets
+	ignored bool // by the settings of Changesets, or because it is held back
 	group   *group
 
 	tagPrefix string

@@ -3,6 +3,7 @@ package release
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -32,9 +33,7 @@ func (p *Plan) edits(withCommit bool) (files []workspace.FileEdit, needed bool, 
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
 		e := entry{version: r.NewVersion, notes: r.notes, marked: r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.last.IsZero())}
-		if !r.pkg.pending.IsZero() {
-			e.replaces = r.pkg.pending.String()
-		}
+		e.replaces = r.pkg.superseded()
 		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0
 	}
@@ -61,7 +60,34 @@ func (p *Plan) edits(withCommit bool) (files []workspace.FileEdit, needed bool, 
 		files = append(files, *keep)
 	}
 	changelogs, err := c.changelogEdits(entries)
-	return append(files, changelogs...), needed, err
+	return slices.Concat(files, changelogs, p.restoredChangesets()), needed, err
+}
+
+// superseded returns the unreleased version whose changelog section the next release takes over, or "".
+func (p *pkg) superseded() string {
+	overtaken := p.ledger[p.manifest.Key()].is(stateAbandoned) && p.manifest.Compare(p.lastFinal()) > 0 // by a lost pre-release
+	if p.pending.IsZero() && !overtaken {
+		return ""
+	}
+	return p.manifest.String()
+}
+
+// restoredChangesets returns changesets for the notes that pre-releases inherit from final versions. A failed release or a
+// pull request has removed the originals, which the final release still needs.
+func (p *Plan) restoredChangesets() (files []workspace.FileEdit) {
+	folder := p.checkout.changesets
+	for _, r := range p.Releases {
+		if folder == nil || !r.new.IsPrerelease() || r.pkg.manifest.IsPrerelease() {
+			continue
+		}
+		for _, n := range sortNotes(r.inherited) {
+			l := level(max(0, slices.Index(changesetHeadings(), n.heading)))
+			text := fmt.Sprintf("---\n%q: %s\n---\n\n%s\n", r.EntityID, l, n.text)
+			name := fmt.Sprintf("%s/%.12s.md", folder.dir, digest([]byte(r.NewVersion+text)))
+			files = append(files, workspace.FileEdit{Path: name, New: []byte(text)})
+		}
+	}
+	return files
 }
 
 // isReleased reports whether a changeset has served its purpose after these releases.

@@ -3,6 +3,7 @@ package release
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -45,23 +46,52 @@ func parseCommitMessage(message string) (reservation uint64, versions []string) 
 	return reservation, versions
 }
 
-const summarySeparator = ": "
+const (
+	summarySeparator = ": "
+	maxSummary       = 500 // bytes; the ledger's list repeats it for each package
+)
 
-// summary returns the reason for the cluster's history: the command line, and the first line of as many notes as fit.
+// summary returns the reason for the cluster's history: the command line, and as much as fits of why each package moved.
+// Packages that moved for the same reason are listed together.
 func (p *Plan) summary() string {
-	const limit = 300 // it is repeated for each package in the ledger's list
-	text, separator := p.command, summarySeparator
+	var first, further []string
+	moved := make(map[string][]string)
+	add := func(list *[]string, why, id string) {
+		if moved[why] == nil {
+			*list = append(*list, why)
+		}
+		moved[why] = append(moved[why], id)
+	}
 	for _, r := range p.Releases {
+		list := &first
+		if r.Cause != "" {
+			add(list, r.Why, r.EntityID)
+		} else if len(r.Notes) == 0 && len(r.updated) > 0 && !r.pkg.pending.IsZero() {
+			// On a release commit or a merged pull request, the range that caused the move is already rewritten.
+			add(list, "depends on "+enumerate(r.updated), r.EntityID)
+		}
 		for _, note := range r.Notes {
-			line, _, _ := strings.Cut(note, "\n")
-			// The cluster must not refuse the commit because of a note.
-			line = strings.Join(strings.FieldsFunc(line, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }), " ")
-			if len(text+separator+line) <= limit && !strings.Contains(text, line) {
-				text, separator = text+separator+line, "; "
-			}
+			add(list, headline(note), r.EntityID)
+			list = &further
+		}
+	}
+	text, separator := p.command, summarySeparator
+	for _, why := range append(first, further...) {
+		if len(p.Releases) > 1 {
+			why = enumerate(slices.Compact(moved[why])) + ": " + why
+		}
+		if len(text)+len(separator)+len(why) <= maxSummary {
+			text, separator = text+separator+why, "; "
 		}
 	}
 	return text
+}
+
+// headline returns the start of a note, without the characters for which the cluster would refuse a reason.
+func headline(note string) string {
+	line, _, _ := strings.Cut(note, "\n")
+	words := strings.FieldsFunc(line, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
+	return fmt.Sprintf("%.100s", strings.Join(words, " "))
 }
 
 // Markdown describes the plan for a pull request.

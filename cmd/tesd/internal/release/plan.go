@@ -3,6 +3,7 @@ package release
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
@@ -35,9 +36,11 @@ type Release struct {
 	Current  string `json:"-"` // the version in the registry
 	Backport bool   `json:"-"` // a higher final version is released
 
-	pkg      *pkg
-	old, new version.Version
-	notes    []note
+	pkg       *pkg
+	old, new  version.Version
+	notes     []note
+	inherited []note   // those of notes that come from the section of a version that was never released
+	updated   []string // the dependencies that move with it
 }
 
 func (r *Release) String() string { return r.EntityID + "@" + r.NewVersion }
@@ -139,7 +142,7 @@ func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan
 	if err != nil {
 		return nil, err
 	}
-	moves, err := solve(c.packages, in, p.rules())
+	moves, err := p.solve(in)
 	for _, pkg := range c.packages { // a missing history explains other errors, so it comes first
 		if p.rerun == nil && (len(named) == 0 || named[pkg] != nil || moves[pkg] != nil) {
 			if err := c.checkDepth(pkg); err != nil {
@@ -159,6 +162,7 @@ func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan
 			p.Releases = append(p.Releases, r)
 		}
 	}
+	p.warnOfGaps(moves)
 	return p, nil
 }
 
@@ -189,6 +193,58 @@ func (p *Plan) intents(ctx context.Context, named intents) (in intents, err erro
 	return named, nil
 }
 
+// solve decides the moves. Unlike an argument or a changeset, a commit cannot be corrected. So a package that cannot get
+// the version that its commits ask for is held back with its group, as long as anything else moves.
+func (p *Plan) solve(in intents) (map[*pkg]*move, error) {
+	c := p.checkout
+	var held []error
+	for {
+		moves, err := solve(c.packages, in, p.rules())
+		if e, ok := errors.AsType[*unfitError](err); ok && c.changesets == nil && len(c.Args) == 0 {
+			for _, member := range e.pkg.group.members {
+				member.ignored = true
+			}
+			held = append(held, err)
+			continue
+		}
+		if len(moves) == 0 {
+			return nil, cmp.Or(err, errors.Join(held...))
+		}
+		for _, err := range held {
+			c.Logf("held back: %v", err)
+		}
+		return moves, nil
+	}
+}
+
+// warnOfGaps reports what users of the releases would miss: a dependency, or the tag of an earlier release.
+func (p *Plan) warnOfGaps(moves map[*pkg]*move) {
+	c := p.checkout
+	for _, r := range p.Releases {
+		if r.Private || r.pkg.tags == nil { // without tags, nothing shows what was released before tesd
+			continue
+		}
+		for _, d := range r.pkg.Dependencies {
+			if on := c.byID[d.On.ID]; moves[on] == nil && on.last.IsZero() && !on.Private && !on.ignored && d.Kind != workspace.Dev && d.Tied() {
+				c.Logf("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.manifest)
+			}
+		}
+	}
+	for _, pkg := range c.packages {
+		if _, tagged := pkg.tag(pkg.last); tagged || pkg.untagged || pkg.past == nil || c.history.shallow {
+			continue
+		}
+		last := pkg.past[len(pkg.past)-1]
+		if written := c.written(pkg, pkg.last); last.commit != nil && (written != nil || last.lostCommand != "") {
+			at := last.commit
+			if written != nil && slices.Equal(written.parents, []string{at.id}) { // not rebased
+				at = written
+			}
+			c.Logf(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.id)
+		}
+	}
+}
+
 func (p *Plan) rules() rules {
 	c := p.checkout
 	r := rules{dependents: c.config.Dependents, preid: c.Preid, nextFree: c.NextFree, defaultBranch: c.defaultBranch, now: c.Now}
@@ -205,12 +261,13 @@ func (p *Plan) rules() rules {
 func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release, error) {
 	m := moves[p]
 	r := &Release{EntityID: p.ID, Dir: p.Dir, Private: p.Private, Notes: []string{}, Why: m.why, pkg: p, old: higher(p.manifest, p.last), new: m.version}
-	if !p.pending.IsZero() {
+	if v := p.superseded(); v != "" {
 		log, err := c.changelog(p)
 		if err != nil {
 			return nil, err
 		}
-		r.notes = slices.DeleteFunc(log.notes(p.pending.String()), func(n note) bool { return n.heading == headingDependencies })
+		r.inherited = slices.DeleteFunc(log.notes(v), func(n note) bool { return n.heading == headingDependencies })
+		r.notes = slices.Clone(r.inherited)
 		if p.failed || !m.exact.IsZero() {
 			r.old = orElse(p.last, r.old)
 		}
@@ -231,6 +288,7 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 	for _, d := range p.Dependencies {
 		if moved := moves[c.byID[d.On.ID]]; moved != nil && (d.Kind != workspace.Dev && d.Tied() || m.cause == c.byID[d.On.ID]) {
 			r.notes = append(r.notes, dependencyNote(d.On.ID, moved.version))
+			r.updated = append(r.updated, d.On.ID)
 		}
 	}
 	if m.cause != nil {

@@ -200,11 +200,21 @@ func (s *solver) follows(d dependent, p *pkg, v version.Version) bool {
 	return s.inRange || d.candidate && p.candidate && !v.IsPrerelease() || !d.dependency.Accepts(v.String())
 }
 
+// An unfitError reports a version that the scheme or the ecosystem of a package does not allow.
+type unfitError struct {
+	pkg *pkg
+	err error
+}
+
+func (e *unfitError) Error() string {
+	return fmt.Sprintf("%v; to choose another version, pass %s=VERSION", e.err, e.pkg)
+}
+
 // accept returns v in the scheme of the package, or why the package cannot have it.
 func (p *pkg) accept(v version.Version) (version.Version, error) {
 	own, err := p.scheme.Parse(v.String())
 	if err = cmp.Or(err, p.CheckVersion(v.String())); err != nil {
-		return v, fmt.Errorf("%s cannot get version %s: %w; to choose another, pass %[1]s=VERSION", p, v, err)
+		return v, &unfitError{p, err}
 	}
 	if own.Compare(p.last) <= 0 {
 		return v, conflictf("%s cannot get version %s, because this branch has already released %s", p, v, p.last)
