@@ -2,6 +2,7 @@ package git
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,27 +25,54 @@ type Commit struct {
 // Log visits the commits that rev contains, children before their parents, and at most limit of them unless that is
 // negative. A branch without commits has none.
 func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit)) error {
-	args := []string{"rev-list", "--ignore-missing", "--date-order", "--parents", "--encoding=UTF-8", "--format=%B%x00", "-n", strconv.Itoa(limit), rev, "--"}
-	return r.records(ctx, "", args, func(record string) {
+	return r.revList(ctx, "", "%B", visit, "--ignore-missing", "--date-order", "-n", strconv.Itoa(limit), rev, "--")
+}
+
+// revList visits the commits that args select, with messages in the given format.
+func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Commit), args ...string) error {
+	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=" + format + "%x00"}, args...)
+	return r.records(ctx, stdin, args, func(record string) {
 		header, message, _ := strings.Cut(strings.TrimPrefix(record, "\n"), "\n")
 		ids := strings.Fields(strings.Clone(header)) // "commit", the commit, its parents
 		visit(Commit{ids[1], ids[2:], message})
 	})
 }
 
-// ForkPoints returns, for each of the commits, the nearest of its first-parent ancestors that HEAD contains, or "".
-func (r *Repo) ForkPoints(ctx context.Context, commits []string) (forks []string, err error) {
-	out, err := r.run(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "rev-list", "--parents", "--topo-order", "--reverse", "--stdin")
-	fork := make(map[string]string)
-	for line := range strings.Lines(out) {
-		ids := append(strings.Fields(line), "")
-		if point, outside := fork[ids[1]]; outside {
-			ids[1] = point
-		}
-		fork[ids[0]] = ids[1]
+// A Fork relates a commit on another branch to HEAD.
+type Fork struct {
+	Point  string          // the nearest first-parent ancestor that HEAD contains, or ""
+	Copies map[string]bool // the commits of HEAD that the branch has as a cherry-pick or a rebased copy
+}
+
+// Forks returns the Fork of each of the commits. Copies have the same author date and subject, even after a conflict.
+func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, error) {
+	branches, originals := make(map[string]Commit), make(map[string][]string)
+	err := r.revList(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "%at %s", func(c Commit) {
+		branches[c.ID], originals[c.Message] = c, nil
+	}, "--stdin")
+	if err != nil {
+		return nil, err
 	}
-	for _, commit := range commits {
-		forks = append(forks, fork[commit])
+	err = r.revList(ctx, "", "%at %s", func(c Commit) {
+		if ids, ok := originals[c.Message]; ok {
+			originals[c.Message] = append(ids, c.ID)
+		}
+	}, "HEAD", "--")
+	forks := make(map[string]Fork)
+	for _, tip := range slices.Compact(slices.Sorted(slices.Values(commits))) {
+		fork, seen := Fork{Point: tip, Copies: make(map[string]bool)}, make(map[string]bool)
+		for branches[fork.Point].ID != "" {
+			fork.Point = cmp.Or(branches[fork.Point].Parents...)
+		}
+		for queue := []string{tip}; len(queue) > 0; queue = queue[1:] {
+			if c, ok := branches[queue[0]]; ok && !seen[c.ID] {
+				seen[c.ID], queue = true, append(queue, c.Parents...)
+				for _, id := range originals[c.Message] {
+					fork.Copies[id] = true
+				}
+			}
+		}
+		forks[tip] = fork
 	}
 	return forks, err
 }

@@ -19,6 +19,9 @@ type base struct {
 	pending version.Version
 	failed  bool
 
+	// sharedTag is the tag of another package with the version of the manifest, if the two seem to be released together.
+	sharedTag versionTag
+
 	candidate bool // last is a pre-release that publish made, and its intents still apply
 
 	// A scope counts from the version from, and gives at least floor. So the intents of a candidate or of a failed
@@ -62,7 +65,7 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		p.past, p.last = append(p.past, &r), higher(p.last, r.version)
 	}
 	for _, tag := range p.tags {
-		if commit := c.history.byID[tag.Commit]; commit != nil {
+		if commit := c.history.byID[tag.Commit]; commit != nil && !c.dropped(p, tag) {
 			add(pastRelease{version: tag.version, commit: commit})
 		}
 	}
@@ -91,6 +94,9 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 	if p.manifest.Compare(p.last) > 0 && !p.ignored && (released || written || planned.Compare(p.manifest) == 0) {
 		p.pending = p.manifest
 		p.failed = released && (written || p.ledger[p.manifest.Key()].is(stateAbandoned))
+		if tag, ok := c.tags["v"+p.Version]; ok && !p.failed && p.entity == nil && p.TagPrefix == "" && p.tagPrefix != "v" {
+			c.Logf("%s@%s has no tag of its own, so it counts as unreleased. If %s is its tag, %s", p, p.Version, tag.Name, tagHint(p, "v"))
+		}
 	}
 	if p.last.IsPrerelease() {
 		command, err := c.commandOf(ctx, p.ledger[p.last.Key()])
@@ -106,6 +112,19 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		p.Released = p.last.String()
 	}
 	return nil
+}
+
+// dropped reports whether a tag is a pre-release that the project gave up: it went back to a lower version afterwards.
+// Without a manifest to say so, a later patch is no evidence, because it can be a merged hotfix.
+func (c *checkout) dropped(p *pkg, tag versionTag) bool {
+	if !tag.version.IsPrerelease() || !p.TagsOnly && tag.version.Compare(p.manifest) <= 0 {
+		return false
+	}
+	return slices.ContainsFunc(p.tags, func(later versionTag) bool {
+		v := later.version
+		return later.Time.After(tag.Time) && !v.IsPrerelease() && v.Compare(tag.version) < 0 &&
+			c.history.byID[later.Commit] != nil && (!p.TagsOnly || v.Part(2) == 0)
+	})
 }
 
 // reserved reports whether the version was allocated by a reservation.
@@ -154,6 +173,8 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 		// Without the word of the cluster, a tag on another commit counts, or the commit of a package that gets no tags.
 		if _, ok := p.tag(p.manifest); ok || p.untagged && p.entity == nil && c.written(p, p.manifest) != nil {
 			add(pastRelease{version: p.manifest, commit: c.written(p, p.manifest)})
+		} else if p.sharedTag.Name != "" && p.tags != nil {
+			add(pastRelease{version: p.manifest, commit: c.history.byID[p.sharedTag.Commit]})
 		}
 	}
 	return nil

@@ -138,6 +138,8 @@ type section struct {
 // versionHeading matches the headings of common tools, such as "## 1.2.3", "# [1.2.3](url)" and "## Version 1.2.3".
 var versionHeading = regexp.MustCompile(`^#{1,3} +\[?(\S+[ @])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
 
+var unreleasedHeading = regexp.MustCompile(`(?im)^#{1,2} +\[?unreleased\b.*\n`)
+
 // sections yields the sections from the top. "Unreleased" is part of the introduction.
 func (c changelog) sections(yield func(section) bool) {
 	var open *section
@@ -209,6 +211,7 @@ type entry struct {
 }
 
 // with returns the text with an entry. It changes no other section, and nothing at all if the entry is there already.
+// A final version takes over the notes that people have collected under "Unreleased".
 func (c changelog) with(e entry) string {
 	newline := "\n"
 	if first, _, _ := strings.Cut(c.text, "\n"); strings.HasSuffix(first, "\r") {
@@ -226,6 +229,10 @@ func (c changelog) with(e entry) string {
 			break
 		}
 		s.body, s.end = s.start, s.start
+		at := unreleasedHeading.FindStringIndex(c.text[:s.end])
+		if at != nil && c.label == "" && strings.Trim(e.version, "0123456789.") == "" && parseNotes(c.text[at[1]:s.end]) != nil {
+			s.start, s.body = at[1], at[1]
+		}
 	}
 	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
 	body := addNotes(old, e.notes)

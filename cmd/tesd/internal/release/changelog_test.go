@@ -39,6 +39,18 @@ func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
 	}
 }
 
+func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
+	const head, notes, old = "# Changelog\n\n## [Unreleased]\n\n", "### Added\n\n* By hand\n\n", "## 1.0.0\n"
+	for v, want := range map[string]string{
+		"1.1.0":      head + "## 1.1.0\n\n" + notes + old,
+		"1.1.0-rc.0": head + notes + "## 1.1.0-rc.0\n\n" + old,
+	} {
+		if got := (changelog{text: head + notes + old}).with(entry{version: v}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestSharedChangelog(t *testing.T) {
 	got := changelog{"## a 1.0.0\n", "b "}.with(entry{version: "1.0.0"})
 	if want := "## b 1.0.0\n\n## a 1.0.0\n"; got != want {

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -74,7 +75,8 @@ func parseFooters(body string) (explanation string, breaking bool, releaseAs str
 // commitIntents returns the intents of the commits since the last release of each package. The notes of the commits that a
 // lost release covers go to that release.
 func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
-	if err := c.placeStrayTags(ctx); err != nil {
+	shipped, err := c.placeStrayTags(ctx)
+	if err != nil {
 		return nil, err
 	}
 	// A package has one position in the walk, followed by one for each of its lost releases.
@@ -92,10 +94,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 		}
 		n++
 	}
-	var (
-		candidates []git.Commit
-		err        error
-	)
+	var candidates []git.Commit
 	c.history.walk(n, anchors, func(commit *commit, isNew func(int) bool) {
 		if commit.truncated {
 			i := slices.IndexFunc(c.packages, func(p *pkg) bool { return isNew(position[p]) })
@@ -118,7 +117,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 				covered++
 			}
 			switch {
-			case !isNew(position[p]):
+			case !isNew(position[p]), shipped[p][commit.id]:
 			case covered < len(lost[p]):
 				lost[p][covered].notes = append(lost[p][covered].notes, commit.intent.note)
 			default:
@@ -126,36 +125,47 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 			}
 		}
 	})
-	unreleased := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return in[p] == nil || len(c.anchors(p)) > 0 || p.candidate })
+	unreleased := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return in[p] == nil || p.ignored || len(c.anchors(p)) > 0 || p.candidate })
 	if len(unreleased) > 0 && len(c.tags) > 0 && len(c.Args) == 0 {
-		c.Logf("found no release tag of %s, so the whole history counts. To leave a package out, list its folder under \"exclude\"; "+
-			"if its tags have another form, %s", enumerate(unreleased), tagHint(unreleased[0], "NAME-v"))
+		p := unreleased[0]
+		hint := fmt.Sprintf("To count from a release, run \"git tag %sVERSION COMMIT\"", p.tagPrefix)
+		if p.TagPrefix == "" {
+			hint += "; if its tags have another form, such as v1.2.3, " + tagHint(p, "v")
+		}
+		if p.Dir != "." {
+			hint += fmt.Sprintf("; to leave it out, add to tesd.yaml: exclude: [%q]", p.Dir)
+		}
+		c.Logf("found no release tag of %s, so the whole history counts. %s", enumerate(unreleased), hint)
 	}
 	return in, err
 }
 
 // placeStrayTags handles releases whose version is in the manifest although HEAD does not contain their tag, as after a
-// squash merge. Commits count from where the tag's branch forked.
-func (c *checkout) placeStrayTags(ctx context.Context) error {
-	var (
-		stray   []*pastRelease
-		commits []string
-	)
+// squash merge. Commits count from where the tag's branch forked, except those that it returns: the branch has them too.
+func (c *checkout) placeStrayTags(ctx context.Context) (shipped map[*pkg]map[string]bool, err error) {
+	var commits []string
 	for _, p := range c.packages {
 		for _, r := range p.past {
 			if tag, ok := p.tag(r.version); ok && r.commit == nil {
-				stray, commits = append(stray, r), append(commits, tag.Commit)
+				commits = append(commits, tag.Commit)
 			}
 		}
 	}
-	if stray == nil {
-		return nil
+	if commits == nil {
+		return nil, nil
 	}
-	forks, err := c.repo.ForkPoints(ctx, commits)
-	for i, r := range stray {
-		r.commit = c.history.byID[forks[i]]
+	forks, err := c.repo.Forks(ctx, commits)
+	shipped = make(map[*pkg]map[string]bool)
+	for _, p := range c.packages {
+		for _, r := range p.past {
+			if tag, ok := p.tag(r.version); ok && r.commit == nil {
+				if r.commit = c.history.byID[forks[tag.Commit].Point]; !r.version.IsPrerelease() {
+					shipped[p] = forks[tag.Commit].Copies
+				}
+			}
+		}
 	}
-	return err
+	return shipped, err
 }
 
 // anchors returns the releases whose commits no longer count for a package. A final release repeats the notes of its
@@ -166,7 +176,11 @@ func (c *checkout) anchors(p *pkg) []*pastRelease {
 	if len(finals) > 0 || p.candidate {
 		return finals
 	}
-	if shared := c.history.byID[c.tags["v"+p.Version].Commit]; shared != nil && len(known) == 0 {
+	id := c.tags["v"+p.Version].Commit
+	if !isInitial(p.Version) {
+		id = cmp.Or(id, c.tags[p.Version].Commit, p.sharedTag.Commit)
+	}
+	if shared := c.history.byID[id]; shared != nil && len(known) == 0 {
 		return []*pastRelease{{commit: shared}} // one tag for several packages
 	}
 	return known

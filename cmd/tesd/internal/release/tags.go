@@ -6,9 +6,11 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -132,7 +134,79 @@ func (c *checkout) assignTags() {
 			p.untagged = !p.TagsOnly // otherwise publish refuses it
 		}
 	}
+	c.shareTags()
+	c.ignoreScaffolding()
 }
+
+// ignoreScaffolding ignores the test and tool packages that the project has never tagged, unless something asks for them.
+func (c *checkout) ignoreScaffolding() {
+	if c.changesets != nil || len(c.tags) == 0 || len(c.packages) == 1 {
+		return
+	}
+	wanted := make(map[string]bool)
+	for _, arg := range c.Args {
+		id, _, _ := strings.Cut(arg, "=")
+		wanted[id] = true
+	}
+	for _, p := range c.packages {
+		for _, d := range p.Dependencies {
+			wanted[d.On.ID] = wanted[d.On.ID] || p.Ecosystem == workspace.Go && !p.Private // its users need a tag
+		}
+	}
+	var ignored []*pkg
+	for _, p := range c.packages {
+		if _, configured := c.config.Packages[p.ID]; configured || wanted[p.ID] || p.tags != nil || len(p.group.members) > 1 || !p.IsScaffolding() {
+			continue
+		}
+		if log, err := c.changelog(p); err == nil && log.planned() == "" {
+			p.ignored, ignored = true, append(ignored, p)
+		}
+	}
+	if ignored != nil {
+		c.Logf("leaving out internal packages without tags: %s. To release one, add to tesd.yaml: packages: {%q: {dir: %s}}",
+			enumerate(ignored), ignored[0].ID, ignored[0].Dir)
+	}
+}
+
+// shareTags handles repositories that release several packages with one version, but tag only one of them. For a package
+// with tags of its own, an equal version can be chance, so it takes a group.
+func (c *checkout) shareTags() {
+	for _, ids := range partition(c.workspace.Packages, func(p *workspace.Package) string {
+		if p.TagsOnly || p.Private || isInitial(p.Version) {
+			return ""
+		}
+		return p.Version
+	}) {
+		var (
+			leader    *pkg
+			shared    versionTag
+			followers []*pkg
+		)
+		for _, id := range ids {
+			p := c.byID[id]
+			if tag, ok := p.tag(p.Parse(p.Version)); !ok {
+				followers = append(followers, p)
+			} else if c.history.byID[tag.Commit] != nil {
+				leader, shared = p, tag
+			}
+		}
+		if leader == nil {
+			continue
+		}
+		for _, p := range followers {
+			if p.tags == nil || p.group == leader.group {
+				p.sharedTag = shared
+			}
+		}
+		if slices.ContainsFunc(followers, func(p *pkg) bool { return p.group != leader.group && (p.tags != nil || c.changesets == nil) }) {
+			c.Logf("%s has the tag %s, and other packages have that version without a tag. If they are released together, %s",
+				leader, shared.Name, groupHint(append([]*pkg{leader}, followers...)))
+		}
+	}
+}
+
+// isInitial reports whether new packages usually start with this version, so that sharing it means nothing.
+func isInitial(v string) bool { return v == "0.0.0" || v == "0.0.1" || v == "0.1.0" || v == "1.0.0" }
 
 // tagOwners maps the names that tags may have to packages. An ambiguous name maps to nil.
 func (c *checkout) tagOwners() map[string]*pkg {
@@ -174,8 +248,8 @@ func (c *checkout) plainTagOwners(index tagIndex, candidates []*pkg) []*pkg {
 		}
 	}
 	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
-		c.Logf("the tag of %s has no package name. If %s are released together, list them under \"groups\" in tesd.yaml; "+
-			"if it belongs to one of them, %s", highest, enumerate(shared), tagHint(shared[0], "v"))
+		c.Logf("the tag of %s has no package name. If it stands for several packages, %s; if for one, %s",
+			highest, groupHint(shared), tagHint(shared[0], "v"))
 	}
 	return nil
 }
@@ -202,6 +276,14 @@ func (p *pkg) tag(v version.Version) (versionTag, bool) {
 		return versionTag{}, false
 	}
 	return p.tags[i], true
+}
+
+func groupHint(packages []*pkg) string {
+	var ids []string
+	for _, p := range packages {
+		ids = append(ids, strconv.Quote(p.ID))
+	}
+	return "add to tesd.yaml: groups: [[" + strings.Join(ids, ", ") + "]]"
 }
 
 func tagHint(p *pkg, prefix string) string {

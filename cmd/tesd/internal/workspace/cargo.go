@@ -155,6 +155,15 @@ func (c cargo) updateLock(e *editor, root string, _ []*member) {
 	}
 }
 
+// moveDocURL updates the version in the html_root_url of a crate.
+func (e *editor) moveDocURL(m *member) {
+	f, _ := e.dir.Read(path.Join(m.dir, "src/lib.rs")) // a program has none
+	if v := search(f, `\bhtml_root_url *= *"[^"]*/(\d[^"/]*)/?"`); v.Str() == m.version && v != nil {
+		e.replace(v.Span, e.moved[m], m.pkg)
+		e.writeFirst(f, m)
+	}
+}
+
 func hasLocalCrate(lock *manifest.Value, m *member) bool {
 	return slices.ContainsFunc(lock.All("package"), func(entry *manifest.Value) bool {
 		return entry.Str("name") == m.name && entry.Get("source") == nil

@@ -80,8 +80,12 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		for _, d := range m.requires {
 			e.moveRange(d, opts.Raise && e.moved[m] != "")
 		}
-		if m.ecosystem == (golang{}) {
+		switch {
+		case e.moved[m] == "":
+		case m.ecosystem == golang{}:
 			e.moveGoConstants(m)
+		case m.ecosystem == cargo{}:
+			e.moveDocURL(m)
 		}
 	}
 	e.updateLocks()

@@ -17,15 +17,14 @@ import (
 // version of the module, because that of a protocol can happen to be the same.
 func (e *editor) moveGoConstants(m *member) {
 	p := m.pkg
-	if e.moved[m] == "" || p.Released == "" {
+	if p.Released == "" {
 		return
 	}
 	for _, f := range e.goSources(m) {
-		if !strings.Contains(f.Text, p.Released) && !strings.Contains(f.Text, p.Version) {
-			continue
-		}
 		for _, at := range goVersionLiterals(f) {
-			if at = trimV(at); at.Text == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
+			at = trimV(at)
+			upcoming := p.Parse(at.Text).IsPrerelease() && p.Parse(at.Text).Compare(p.Parse(p.Released)) > 0 // such as 1.3.0-dev
+			if upcoming || at.Text == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
 				e.replace(at, e.moved[m], p)
 			}
 		}

@@ -8,6 +8,7 @@ package workspace
 import (
 	"fmt"
 	"path"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 	"github.com/tesd/tesd/internal/version"
@@ -128,7 +129,7 @@ type location struct {
 
 // setVersion takes the version of m from a value, if there is one.
 func (m *member) setVersion(v *manifest.Value) {
-	if v != nil && v.Kind == manifest.Scalar && v.Text != "" {
+	if v != nil && v.Kind == manifest.Scalar && v.Text != "" && v.Text != "null" {
 		m.addLocation(location{Span: v.Span})
 	}
 }
@@ -166,6 +167,17 @@ func (p *Package) CheckVersion(v string) error {
 		}
 	}
 	return nil
+}
+
+// IsScaffolding reports whether a crate or Go module seems to exist only for tests, benchmarks or documentation.
+func (p *Package) IsScaffolding() bool {
+	switch p.Ecosystem {
+	case Cargo:
+		return p.Private && (p.Version == "0.0.0" || auxiliary(p.Dir))
+	case Go:
+		return p.TagsOnly && (p.Private || strings.Contains("/"+p.Dir+"/", "/internal/"))
+	}
+	return false
 }
 
 // Locations returns where the ecosystems of the package store its version.
