@@ -95,7 +95,7 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		p.pending = p.manifest
 		p.failed = released && (written || p.ledger[p.manifest.Key()].is(stateAbandoned))
 		if tag, ok := c.tags["v"+p.Version]; ok && !p.failed && p.entity == nil && p.TagPrefix == "" && p.tagPrefix != "v" {
-			c.Logf("%s@%s has no tag of its own, so it counts as unreleased. If %s is its tag, %s", p, p.Version, tag.Name, tagHint(p, "v"))
+			c.Logf("%s@%s has no tag of its own, so it counts as unreleased. If %s is its tag, %s", p, p.Version, tag.Name, c.plainTagHint(p))
 		}
 	}
 	if p.last.IsPrerelease() {

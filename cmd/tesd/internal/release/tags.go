@@ -278,6 +278,14 @@ func (p *pkg) tag(v version.Version) (versionTag, bool) {
 	return p.tags[i], true
 }
 
+// plainTagHint says how to give p the tags without a name. Setting its tag would take them from those that have them.
+func (c *checkout) plainTagHint(p *pkg) string {
+	if i := slices.IndexFunc(c.packages, func(other *pkg) bool { return other.tagPrefix == "v" }); i >= 0 {
+		return groupHint([]*pkg{c.packages[i], p})
+	}
+	return tagHint(p, "v")
+}
+
 func groupHint(packages []*pkg) string {
 	var ids []string
 	for _, p := range packages {
