@@ -42,10 +42,7 @@ func bind(w *workspace.Workspace, entities []*entity) map[*workspace.Package]*en
 	for _, p := range w.Packages {
 		for _, at := range p.Locations() {
 			for _, e := range byPath[at.File.Path] {
-				if bound[p] != nil {
-					break
-				}
-				if !moved[e] && (byID[p.ID] == nil || !e.cascaded()) && e.finds(at) {
+				if bound[p] == nil && !moved[e] && (byID[p.ID] == nil || !e.cascaded()) && e.finds(at) {
 					link(p, e)
 				}
 			}

@@ -13,7 +13,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/mod/modfile"
-	"golang.org/x/mod/semver"
 )
 
 // readTags returns the tagged versions, in ascending order, of the packages that have none in their files. Tags of all
@@ -75,9 +74,5 @@ func readTags(ctx context.Context, c Checkout, w *workspace.Workspace) (tags map
 
 func withoutRetracted(versions []version.Version, goMod []byte) []version.Version {
 	mod, err := modfile.ParseLax("go.mod", goMod, nil)
-	return slices.DeleteFunc(versions, func(v version.Version) bool {
-		return err == nil && slices.ContainsFunc(mod.Retract, func(r *modfile.Retract) bool {
-			return semver.Compare(r.Low, "v"+v.String()) <= 0 && semver.Compare("v"+v.String(), r.High) <= 0
-		})
-	})
+	return slices.DeleteFunc(versions, func(v version.Version) bool { return err == nil && workspace.Retracts(mod.Retract, v.String()) })
 }

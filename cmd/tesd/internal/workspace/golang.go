@@ -31,12 +31,17 @@ func (golang) spell(m *member, v string) (string, error) {
 		}
 		return "", fmt.Errorf("this major version needs the module path %s", prefix)
 	}
-	for _, r := range m.retracted {
-		if semver.Compare(r[0], tag) <= 0 && semver.Compare(tag, r[1]) <= 0 {
-			return "", errors.New("go.mod retracts it")
-		}
+	if Retracts(m.retracted, v) {
+		return "", errors.New("go.mod retracts it")
 	}
 	return v, nil
+}
+
+// Retracts reports whether one of the directives covers a version.
+func Retracts(directives []*modfile.Retract, v string) bool {
+	return slices.ContainsFunc(directives, func(r *modfile.Retract) bool {
+		return semver.Compare(r.Low, "v"+v) <= 0 && semver.Compare("v"+v, r.High) <= 0
+	})
 }
 
 // updateLock notes the requirements that stay because go.sum would need the checksum of an unpublished version.
@@ -117,9 +122,7 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 	fixture := auxiliary(dir) && !l.wanted[dir] && !strings.HasSuffix(prefix, "/"+dir) // nobody can import it
 	m.version = cmp.Or(module.PathMajorPrefix(major), "v0")[1:] + ".0.0"
 	m.tagsOnly, m.outside, m.private = true, outside || fixture, auxiliary(dir)
-	for _, r := range mod.Retract {
-		m.retracted = append(m.retracted, [2]string{r.Low, r.High})
-	}
+	m.retracted = mod.Retract
 	replaces := make(map[module.Version]goReplace)
 	for _, r := range append(goReplaces(f, dir, mod.Replace), shared...) {
 		replaces[r.old] = r

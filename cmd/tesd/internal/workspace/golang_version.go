@@ -4,9 +4,9 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -38,7 +38,7 @@ func (w *Workspace) goSources(m *member) (files []*manifest.File) {
 		if dir = path.Join(m.dir, dir); dir != m.dir && (w.tree.has(dir, "go.mod") || w.tree.has(path.Join(m.dir, top), "go.mod") || w.tree.excludes(dir)) {
 			continue
 		}
-		entries, _ := fs.ReadDir(os.DirFS(w.Root()), dir) // most do not exist
+		entries, _ := os.ReadDir(filepath.Join(w.Root(), dir)) // most do not exist
 		for _, entry := range entries {
 			name := path.Join(dir, entry.Name())
 			if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || w.tree.ignored[name] || w.tree.ignored[dir] {

@@ -34,9 +34,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 	}
 	w := &Workspace{dir: dir, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
 	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
-	for _, err := range t.errs {
-		l.Notes = append(l.Notes, err.Error())
-	}
+	l.Notes = t.notes
 	for _, p := range opts.Packages {
 		if p.Dir != "" {
 			l.wanted[path.Clean(p.Dir)] = true

@@ -24,7 +24,7 @@ type tree struct {
 	files   map[string]bool
 	links   []string
 	foreign []string // manifests that no ecosystem reads
-	errs    []error  // unreadable directories
+	notes   []string // about unreadable directories
 }
 
 // IsManifest reports whether [Load] looks for packages in files with this name.
@@ -71,7 +71,7 @@ func (t *tree) walk(dir string) error {
 	}
 	for _, name := range slices.DeleteFunc(subdirs, t.excludes) {
 		if err := t.walk(name); err != nil {
-			t.errs = append(t.errs, err)
+			t.notes = append(t.notes, err.Error())
 		}
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 	"github.com/tesd/tesd/internal/version"
+	"golang.org/x/mod/modfile"
 )
 
 // The names of the ecosystems.
@@ -112,7 +113,7 @@ type member struct {
 	outside   bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked    bool   // a lock file pins what it needs from other workspaces to published versions
 	skip      string // why it is not released
-	retracted [][2]string
+	retracted []*modfile.Retract
 	requires  []*Dependency
 
 	id  string   // from [Options]
