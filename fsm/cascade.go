@@ -61,6 +61,8 @@ func (c *cascade) node(s *slot) *node {
 			c.nodes[member] = &node{unit: u}
 		}
 		n = c.nodes[s]
+	} else if n.unit.members[0] != s { // their order decides causes, so it must not depend on an earlier request
+		n.unit.members = c.r.members(s)
 	}
 	*n.unit = unit{members: n.unit.members}
 	for _, s := range n.unit.members {
