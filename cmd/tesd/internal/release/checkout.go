@@ -103,6 +103,15 @@ func findCheckout(ctx context.Context, o Options) (c *checkout, err error) {
 	return c, nil
 }
 
+// findRepository is findCheckout for the commands that need git.
+func findRepository(ctx context.Context, o Options) (*checkout, error) {
+	c, err := findCheckout(ctx, o)
+	if err == nil && c.repo == nil {
+		return nil, fmt.Errorf("%s: %w", c.root, git.ErrNoRepository)
+	}
+	return c, err
+}
+
 // read reads the packages, git and the ledger. It can be called again.
 func (c *checkout) read(ctx context.Context) error {
 	var g errgroup.Group

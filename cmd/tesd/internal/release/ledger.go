@@ -97,7 +97,7 @@ const plainCommand = "tesd publish"
 
 // commandOf returns the command line of the run that reserved a version, or "" if that was not "tesd publish".
 func (c *checkout) commandOf(ctx context.Context, a *allocatedVersion) (string, error) {
-	if a == nil || a.Reservation == 0 || a.Ref == "" {
+	if !a.reserved() || a.Ref == "" {
 		return "", nil
 	}
 	if command, _, _ := strings.Cut(a.Reason, summarySeparator); strings.HasPrefix(command, plainCommand) {

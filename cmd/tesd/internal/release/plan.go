@@ -8,7 +8,6 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // A Plan says what a checkout releases.
@@ -20,44 +19,6 @@ type Plan struct {
 	source     string
 	rerun      *run // nil for a first run
 	changesets []*changeset
-}
-
-// A Release is the new version of one package.
-type Release struct {
-	EntityID   string   `json:"entityId"`
-	Dir        string   `json:"dir"`
-	Private    bool     `json:"private"`
-	OldVersion string   `json:"oldVersion"`
-	NewVersion string   `json:"newVersion"`
-	Cause      string   `json:"cause,omitzero"` // the package that brought it along
-	Notes      []string `json:"notes"`
-
-	Why      string `json:"-"` // for people
-	Current  string `json:"-"` // the version in the registry
-	Backport bool   `json:"-"` // a higher final version is released
-
-	pkg       *pkg
-	old, new  version.Version
-	notes     []note
-	inherited []note   // those of notes that come from the section of a version that was never released
-	updated   []string // the dependencies that move with it
-}
-
-func (r *Release) String() string { return r.EntityID + "@" + r.NewVersion }
-
-func (r *Release) compareWithRegistry() {
-	r.Current, r.Backport = r.OldVersion, r.new.Compare(r.pkg.highestFinal()) < 0
-	if r.pkg.entity != nil {
-		r.Current = r.pkg.entity.CurrentVersion
-	}
-}
-
-// tag returns the name of its tag, or "" if it gets none.
-func (r *Release) tag() string {
-	if r.pkg.untagged {
-		return ""
-	}
-	return r.pkg.tagPrefix + r.NewVersion
 }
 
 // Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.
@@ -255,52 +216,6 @@ func (p *Plan) rules() rules {
 		r.pinned = p.rerun.versions
 	}
 	return r
-}
-
-// describe returns the release of a package that moves.
-func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release, error) {
-	m := moves[p]
-	r := &Release{EntityID: p.ID, Dir: p.Dir, Private: p.Private, Notes: []string{}, Why: m.why, pkg: p, old: higher(p.manifest, p.last), new: m.version}
-	if v := p.superseded(); v != "" {
-		log, err := c.changelog(p)
-		if err != nil {
-			return nil, err
-		}
-		r.inherited = slices.DeleteFunc(log.notes(v), func(n note) bool { return n.heading == headingDependencies })
-		r.notes = slices.Clone(r.inherited)
-		if p.failed || !m.exact.IsZero() {
-			r.old = orElse(p.last, r.old)
-		}
-		if p.raised() && !p.last.IsZero() {
-			if due, err := p.last.Increment(version.Step{Scope: m.level.scope()}); err == nil && due.Compare(r.new.Final()) > 0 {
-				c.Logf("%s is released as %s, although it has a %s change", p, r.new, m.level)
-			}
-		}
-	}
-	r.OldVersion, r.NewVersion = r.old.String(), r.new.String()
-	r.compareWithRegistry()
-	for _, i := range in {
-		r.notes = append(r.notes, i.note)
-	}
-	for _, n := range sortNotes(r.notes) {
-		r.Notes = append(r.Notes, n.text)
-	}
-	for _, d := range p.Dependencies {
-		if moved := moves[c.byID[d.On.ID]]; moved != nil && (d.Kind != workspace.Dev && d.Tied() || m.cause == c.byID[d.On.ID]) {
-			r.notes = append(r.notes, dependencyNote(d.On.ID, moved.version))
-			r.updated = append(r.updated, d.On.ID)
-		}
-	}
-	if m.cause != nil {
-		if r.Cause = m.cause.ID; len(sortNotes(r.notes)) == 0 {
-			r.notes = []note{{headingOther, "Released together with `" + r.Cause + "`."}}
-		}
-	}
-	return r, nil
-}
-
-func dependencyNote(id string, v version.Version) note {
-	return note{headingDependencies, "`" + id + "` " + v.String()}
 }
 
 // checkFresh returns an error if the default branch would release a version below the highest.

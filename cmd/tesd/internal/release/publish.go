@@ -34,17 +34,20 @@ type publisher struct {
 	runner      Runner
 	files       []workspace.FileEdit
 	needsCommit bool
-	reservation
+	reserved    *client.ReserveResponse
+	released    bool // by an earlier run
+
+	// key is the idempotency key if this run made the reservation with the key that its reruns replay. Only then can the
+	// cluster tell whether another run shares the versions, so only then may they be freed.
+	key string
 }
 
 // Publish releases a checkout and returns its plan. After the reservation, the error is a [*client.ReleaseError], unless
 // the versions are released and only git has failed.
 func Publish(ctx context.Context, o Options, runner Runner) (*Plan, error) {
-	c, err := findCheckout(ctx, o)
+	c, err := findRepository(ctx, o)
 	if err != nil {
 		return nil, err
-	} else if c.repo == nil {
-		return nil, fmt.Errorf("%s: %w", c.root, git.ErrNoRepository)
 	}
 	j := journal{c.repo, c.Logf}
 	unlock, err := j.lock()

@@ -3,11 +3,10 @@ package release
 import (
 	"context"
 	"errors"
-	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -17,11 +16,9 @@ const recordBatch = 2000
 // RecordTags records the release tags of all branches that the ledger lacks, and returns their versions. It creates the
 // entities that are missing.
 func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedVersion, error) {
-	c, err := findCheckout(ctx, o)
+	c, err := findRepository(ctx, o)
 	if err != nil {
 		return nil, err
-	} else if c.repo == nil {
-		return nil, fmt.Errorf("%s: %w", c.root, git.ErrNoRepository)
 	}
 	if err := c.read(ctx); err != nil {
 		return nil, err
@@ -29,20 +26,14 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if c.history.shallow {
 		return nil, errShallow("release tags")
 	}
-	var others []string
-	known := make(map[string]bool)
+	others := maps.Clone(c.tags)
 	for _, p := range c.packages {
 		for _, tag := range p.tags {
-			known[tag.Name] = true
+			delete(others, tag.Name)
 		}
 	}
-	for name := range c.tags {
-		if !known[name] {
-			others = append(others, name)
-		}
-	}
-	if slices.Sort(others); others != nil {
-		c.Logf("skipping tags that are not releases of a package: %s", enumerate(others))
+	if len(others) > 0 {
+		c.Logf("skipping tags that are not releases of a package: %s", enumerate(slices.Sorted(maps.Keys(others))))
 	}
 	versions := unrecordedTags(c.packages)
 	if dryRun {

@@ -10,16 +10,6 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// A reservation is the hold of a run on its versions.
-type reservation struct {
-	reserved *client.ReserveResponse
-	released bool // by an earlier run
-
-	// key is the idempotency key if this run made the reservation with the key that its reruns replay. Only then can the
-	// cluster tell whether another run shares the versions, so only then may they be freed.
-	key string
-}
-
 // lostRace reports whether a reservation was refused because of one that the plan did not know.
 func lostRace(err error) bool {
 	return hasCode(err, client.CodeVersionTaken) || hasCode(err, client.CodeIdempotencyKeyReused) || hasCode(err, client.CodeReverted)
