@@ -73,6 +73,12 @@ func TestPublish(t *testing.T) {
 		Dir:           "testdata/publish",
 		Cmds:          commands,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
+		Condition: func(name string) (bool, error) {
+			if name != "long" {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return os.Getenv("TESD_TEST_LONG") != "", nil
+		},
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, gitEnviron()...)
 			e.Setenv("TESD_ENDPOINTS", clienttest.New(e.T().(testing.TB)).URL)

@@ -185,7 +185,8 @@ func (r *Repo) Status(ctx context.Context) (changes []Change, err error) {
 }
 
 // OnDefaultBranch reports whether head, the commit of HEAD, is checked out as the default branch. That is the branch that
-// GitLab CI or origin/HEAD names, or else main, master or trunk.
+// GitLab CI or origin/HEAD names, or else main, master or trunk. A detached HEAD also counts if it is an older commit of
+// that branch, as in a CI job that was overtaken, unless another branch or a tag names it.
 func (r *Repo) OnDefaultBranch(ctx context.Context, head string) (bool, error) {
 	const origin = "refs/remotes/origin/"
 	out, err := r.run(ctx, "", "for-each-ref", "--format=%(refname):%(objectname):%(symref):%(HEAD)", "refs/heads", origin)
@@ -202,9 +203,22 @@ func (r *Repo) OnDefaultBranch(ctx context.Context, head string) (bool, error) {
 	if name := r.getenv("CI_DEFAULT_BRANCH"); name != "" {
 		defaults = []string{name}
 	}
-	return slices.ContainsFunc(defaults, func(name string) bool {
-		return current == name || current == "" && tips[origin+name] == head
-	}), err
+	if err != nil || current != "" {
+		return slices.Contains(defaults, current), err
+	}
+	for _, name := range defaults {
+		if tip := tips[origin+name]; tip == head {
+			return true, nil
+		} else if tip != "" && head != "" {
+			ahead, err := r.run(ctx, "", "rev-list", "-1", head, "^"+tip, "--")
+			if err != nil || ahead != "" {
+				return false, err
+			}
+			names, err := r.run(ctx, "", "for-each-ref", "--points-at", head, "--format=%(refname)")
+			return names == "" || names == "refs/heads/"+name, err
+		}
+	}
+	return false, nil
 }
 
 func (r *Repo) getenv(name string) string {

@@ -149,7 +149,7 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 		switch {
 		case written != nil: // its tag was not pushed, or the commit was rebased
 			add(pastRelease{version: a.version, commit: cmp.Or(source, written)})
-		case order < 0:
+		case order < 0 && a.version.Final().Compare(p.manifest) != 0: // not a candidate for the version of the files
 			if !a.version.IsPrerelease() && a.version.Compare(older.version) > 0 && (source != nil || taggedFinal.IsZero()) {
 				older = pastRelease{version: a.version, commit: source}
 			}
@@ -166,7 +166,7 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 			}
 		}
 	}
-	if older.version.Compare(p.lastFinal()) > 0 {
+	if older.commit != nil || older.version.Compare(p.lastFinal()) > 0 {
 		add(older)
 	}
 	if p.ledger[p.manifest.Key()] == nil && p.manifest.Compare(p.last) > 0 {
