@@ -188,11 +188,26 @@ func (c *checkout) readPackages() (err error) {
 	return nil
 }
 
-// changelogPath returns the changelog of a folder. That is often a link to the one in the root.
+// changelogPath returns the changelog of a folder. That is often a link to the one in the root. A file with
+// another common name counts only if it lists versions.
 func (c *checkout) changelogPath(dir string) string {
 	name := path.Join(dir, "CHANGELOG.md")
 	if target, err := os.Readlink(filepath.Join(c.root, name)); err == nil && !filepath.IsAbs(target) {
 		return path.Join(dir, filepath.ToSlash(target))
+	}
+	if _, err := os.Stat(filepath.Join(c.root, name)); err == nil {
+		return name
+	}
+	files, _ := os.ReadDir(filepath.Join(c.root, dir)) // reading the changelog reports any error
+	for _, f := range files {
+		if f.Type().IsRegular() && slices.Contains([]string{"changelog.md", "changes.md", "history.md", "releases.md"}, strings.ToLower(f.Name())) {
+			text, _ := c.readFile(path.Join(dir, f.Name()))
+			for s := range (changelog{text: string(text)}).sections {
+				if s.version != "" {
+					return path.Join(dir, f.Name())
+				}
+			}
+		}
 	}
 	return name
 }

@@ -65,6 +65,9 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 			}
 		}
 	}
+	if r.old.Compare(r.new) == 0 && p.last.IsZero() && p.pending.IsZero() && m.cause == nil {
+		r.Why = "first release"
+	}
 	r.OldVersion, r.NewVersion = r.old.String(), r.new.String()
 	r.compareWithRegistry()
 	for _, i := range in {
