@@ -137,6 +137,8 @@ const (
 	// s; timing out before that would leave a write's outcome unknown.
 	minAttempt = 2500 * time.Millisecond
 	maxAttempt = 30 * time.Second
+
+	largeBody = 256 << 10 // bytes
 )
 
 // send makes attempts until one settles the call or the time is up. It returns the headers of the response.
@@ -172,7 +174,7 @@ func (c *Client) send(ctx context.Context, call call) (http.Header, error) {
 			limit := min(max(left/2, minAttempt), maxAttempt, left)
 			progress(t.at, nil)
 			var header http.Header
-			if header, failed = c.attempt(ctx, c.endpoints[t.at], &call, limit); failed == nil {
+			if header, failed = c.attempt(ctx, c.endpoints[t.at], &call, limit, n < len(c.endpoints)); failed == nil {
 				c.good.Store(int64(t.at))
 				return header, nil
 			}
@@ -323,22 +325,30 @@ func (e *Error) settles() bool {
 	case http.StatusNotFound:
 		return e.Code != CodeNotFound
 	case http.StatusConflict, http.StatusPreconditionFailed, http.StatusUnprocessableEntity:
-		return true
+		return e.Code != CodeRegistryFrozen // which is not stored, so a delayed attempt can still succeed
 	}
 	return false
 }
 
 // attempt makes one request and reads the response. limit is extended while a large body makes progress.
-func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit time.Duration) (http.Header, *Error) {
+// If the call has untried endpoints, the attempt ends as soon as this one stalls.
+func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit time.Duration, untried bool) (http.Header, *Error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	late := time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) })
+	abort := func() { cancel(context.DeadlineExceeded) }
+	late := time.AfterFunc(limit, abort)
 	defer late.Stop()
 	// After a large body the cluster needs time, too: a server takes up to 10 s, and 2 s more for each MiB.
 	patience := c.timeout + time.Duration(len(call.body)>>20)*2*time.Second
 	call.moved = func() { late.Reset(patience) }
 	start := time.Now()
-	resp, failed := c.open(ctx, endpoint, call)
+	var resp *http.Response
+	var failed *Error
+	if untried {
+		resp, failed = c.openOrSkip(ctx, endpoint, call, abort)
+	} else {
+		resp, failed = c.open(ctx, endpoint, call)
+	}
 	if failed != nil {
 		return nil, failed
 	}
@@ -425,7 +435,7 @@ type meter struct {
 // Read reads from the body.
 func (m *meter) Read(b []byte) (int, error) {
 	n, err := m.ReadCloser.Read(b)
-	if m.read += n; m.read >= 256<<10 {
+	if m.read += n; m.read >= largeBody {
 		m.read = 0
 		m.moved()
 	}

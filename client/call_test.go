@@ -515,7 +515,7 @@ func TestRealConnections(t *testing.T) {
 func TestSlowCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reports []string
-		nodes := hosts{"n1": noLeader, "n2": hang, "n3": done}
+		nodes := hosts{"n1": noLeader, "n2": delayed(0, time.Hour), "n3": done}
 		c := newClient(t, []string{"http://n1", "http://n2", "http://n3"}, client.WithHTTPClient(&http.Client{Transport: nodes}),
 			client.WithSlowCall(2*time.Second, func(endpoint string, last *client.Error) {
 				reports = append(reports, endpoint+" "+string(last.Code))

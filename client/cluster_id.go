@@ -41,16 +41,9 @@ func (c *Client) clusterIDs(ctx context.Context, skip string) []string {
 	ids := make([]string, len(c.endpoints))
 	var group sync.WaitGroup
 	for i, endpoint := range c.endpoints {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/livez", nil)
-		if err != nil || endpoint == skip {
-			continue
+		if endpoint != skip {
+			group.Go(func() { ids[i] = c.probe(ctx, endpoint).Get("Tes-Cluster") })
 		}
-		group.Go(func() {
-			if resp, err := c.http.Do(req); err == nil {
-				ids[i] = resp.Header.Get("Tes-Cluster")
-				resp.Body.Close()
-			}
-		})
 	}
 	group.Wait()
 	return ids

@@ -80,6 +80,9 @@ type script struct {
 }
 
 func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/livez" { // a probe is not an attempt
+		return done(r)
+	}
 	next := s.nodes[min(len(s.attempts), len(s.nodes)-1)]
 	s.attempts = append(s.attempts, attempt{r.URL.Host, time.Since(s.start), r.Header.Get("Idempotency-Key")})
 	return next(r)

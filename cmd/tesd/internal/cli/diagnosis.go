@@ -24,6 +24,9 @@ type diagnosis struct {
 // askAll is the timeout for each node. A node that is not hung responds within 500 ms.
 const askAll = 2 * time.Second
 
+// askRest is how long the other nodes still get once one has reported a leader.
+const askRest = 250 * time.Millisecond
+
 // diagnose asks all endpoints for the cluster. It returns an error only if none responds.
 func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
 	c, err := r.client()
@@ -37,10 +40,17 @@ func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
 	options = append(options, client.WithTimeout(min(r.timeout, askAll)))
 	endpoints := r.endpointList()
 	reports := make([]*client.ClusterStatus, len(endpoints)) // nil for those that do not respond
+	asking, stop := context.WithCancel(ctx)
+	defer stop()
+	due := time.Now().Add(500 * time.Millisecond) // see askAll
 	var group sync.WaitGroup
 	for i, endpoint := range endpoints {
 		if one, err := client.New([]string{endpoint}, options...); err == nil {
-			group.Go(func() { reports[i], _ = one.Cluster(ctx) })
+			group.Go(func() {
+				if reports[i], _ = one.Cluster(asking); reports[i] != nil && reports[i].Leader != "" {
+					time.AfterFunc(max(time.Until(due), 0)+askRest, stop)
+				}
+			})
 		}
 	}
 	group.Wait()
