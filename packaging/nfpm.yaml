@@ -17,6 +17,8 @@ recommends: [ca-certificates]
 contents:
   - {src: tesd, dst: /usr/bin/tesd}
   - {src: packaging/tesd.service, dst: /lib/systemd/system/tesd.service}
+  - {src: packaging/tesd-backup.service, dst: /lib/systemd/system/tesd-backup.service}
+  - {src: packaging/tesd-backup.timer, dst: /lib/systemd/system/tesd-backup.timer}
   - {src: copyright, dst: /usr/share/doc/tesd/copyright}
   - {src: "*.md", dst: /usr/share/doc/tesd/}
   - {src: "docs/*.md", dst: /usr/share/doc/tesd/docs/}

@@ -55,3 +55,12 @@ groups:
         annotations:
           summary: "The {{ $labels.port }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdcertificateexpires
+
+      # Any node may have sent the backup, and a restart resets its gauge to 0.
+      - alert: TesdOldBackup
+        expr: time() - max by (job) (max_over_time(tesd_last_backup_timestamp_seconds[26h])) > 26 * 3600
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: no backup was taken in the last 26 hours"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdoldbackup

@@ -54,3 +54,19 @@ tests:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldReservation", severity="ticket", job="tesd", registry="many"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldReservation", severity="ticket", job="tesd", registry="old"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdCertificateExpires", severity="ticket", job="tesd", instance="n1", port="raft"}'}
+
+  - name: backups
+    interval: 1h
+    input_series:
+      - {series: 'tesd_last_backup_timestamp_seconds{job="tesd", instance="n1"}', values: '0x9 36000 0x30'} # a backup at 10h, then a restart
+      - {series: 'tesd_last_backup_timestamp_seconds{job="tesd", instance="n2"}', values: '0x40'}
+      - {series: 'tesd_last_backup_timestamp_seconds{job="tesd-new", instance="o1"}', values: '0x35 129600x4'} # none until 36h
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 35h
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldBackup", severity="ticket", job="tesd-new"}'}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 37h
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldBackup", severity="ticket", job="tesd"}'}

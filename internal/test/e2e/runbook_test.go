@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,11 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
-// A runbook runs the commands of docs/operations.md. It substitutes the paths and addresses of a
+// A runbook runs the commands of the manual. It substitutes the paths and addresses of a
 // test cluster, and stands in for systemd.
 type runbook struct {
 	t   *testing.T
@@ -21,23 +23,47 @@ type runbook struct {
 	dir string // the working directory, and /etc/tesd
 }
 
-// run runs the i-th shell block below a heading on the machine of a node.
+// block returns the i-th shell block below a heading.
+func (r runbook) block(heading string, i int) string {
+	r.t.Helper()
+	for _, name := range []string{"install.md", "operations.md"} {
+		page, err := os.ReadFile("../../../docs/" + name)
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		if _, section, ok := strings.Cut(string(page), "# "+heading+"\n"); ok {
+			return regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[i][1]
+		}
+	}
+	r.t.Fatalf("no section %q", heading)
+	return ""
+}
+
+// shell runs a script as a client of the cluster.
+func (r runbook) shell(script string, env ...string) {
+	r.t.Helper()
+	var endpoints []string
+	for _, n := range r.c.Nodes {
+		endpoints = append(endpoints, n.URL)
+	}
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir = r.dir
+	cmd.Env = append(env, "HOME="+r.dir, "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "TESD_ENDPOINTS="+strings.Join(endpoints, ","))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		r.t.Fatalf("%q\n%s\n%v\n%s", env, script, err, out)
+	}
+}
+
+// run runs a block on the machine of a node.
 func (r runbook) run(heading string, i int, on *e2e.Node) {
 	r.t.Helper()
-	page, err := os.ReadFile("../../../docs/operations.md")
-	_, section, ok := strings.Cut(string(page), "# "+heading+"\n")
-	if !ok {
-		r.t.Fatalf("no section %q: %v", heading, err)
-	}
-	block := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)[i][1]
-	pairs := []string{"/var/lib/tesd", on.DataDir, "/etc/tesd", r.dir, "record app", "record " + hot, "-R tesd:", "-R $(id -u)", "--data-dir data", "--data-dir " + r.dir + "/data"}
-	var endpoints []string
+	pairs := []string{"/var/lib/tesd", on.DataDir, "/etc/tesd", r.dir, "-R tesd:", "-R $(id -u)", "--data-dir data", "--data-dir " + r.dir + "/data"}
 	for _, n := range r.c.Nodes {
 		k := n.ID[1:]
 		pairs = append(pairs, "10.0.0."+k+":9001", n.Raft, "https://10.0.0."+k+":8001", n.URL, "127.0.0.1:900"+k, n.Raft, "127.0.0.1:800"+k, n.HTTP)
-		endpoints = append(endpoints, n.URL)
 	}
-	for line := range strings.Lines(strings.NewReplacer(pairs...).Replace(block)) {
+	for line := range strings.Lines(strings.NewReplacer(pairs...).Replace(r.block(heading, i))) {
+		var err error
 		switch words := strings.Fields(strings.TrimSuffix(line, "&\n")); words[0] + " " + words[1] {
 		case "systemctl stop":
 			err = r.c.Stop(on)
@@ -50,10 +76,7 @@ func (r runbook) run(heading string, i int, on *e2e.Node) {
 			named := slices.IndexFunc(r.c.Nodes, func(n *e2e.Node) bool { return slices.Contains(words, n.ID) })
 			r.c.StartWith(r.c.Nodes[max(named, 0)], words[1:]...)
 		default:
-			cmd := exec.Command("sh", "-c", line)
-			cmd.Dir, cmd.Stderr = r.dir, r.t.Output()
-			cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"), "TESD_ENDPOINTS="+strings.Join(endpoints, ","))
-			err = cmd.Run()
+			r.shell(line)
 		}
 		if err != nil {
 			r.t.Fatalf("%s: %s%v", heading, line, err)
@@ -76,18 +99,18 @@ func TestRunbookSingleNode(t *testing.T) {
 	r, n1 := runbook{t, c, c.Dir()}, c.Add("n1")
 	addresses := []string{"TESD_HTTP=" + n1.HTTP, "TESD_RAFT=" + n1.Raft}
 	n1.Env = addresses
-	r.run("Run a single node", 0, n1)
+	r.run("One node", 0, n1)
 	c.Ready()
 	seed(t, c)
 	r.bump(1)
 
 	c.Kill(n1)
 	n1.Env = nil // the directory remembers them
-	r.run("Run a single node", 1, n1)
+	r.run("One node", 2, n1)
 	r.bump(2)
 
 	n2, n3 := c.Add("n2"), c.Add("n3")
-	r.run("Run a single node", 2, n1)
+	r.run("Change members", 0, n1)
 	waitForVoter(t, c, n2)
 	waitForVoter(t, c, n3)
 	r.bump(3)
@@ -98,7 +121,7 @@ func TestRunbookSingleNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	n1.Env = addresses
-	r.run("Run a single node", 0, n1)
+	r.run("One node", 0, n1)
 	join(t, c, n1)
 	r.bump(4)
 }
@@ -109,31 +132,42 @@ func TestRunbookRecovery(t *testing.T) {
 	r, n1, n2, n3 := runbook{t, c, c.Dir()}, c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	r.bump(1)
 	run(t, c, "cert", "ca", "--dir", r.dir)
-	for _, alert := range []string{"TesdNodeNotReady", "TesdSlowWrites", "TesdOldReservation", "TesdCertificateExpires"} {
+	for _, alert := range []string{"TesdNodeNotReady", "TesdSlowWrites", "TesdOldReservation", "TesdOldBackup", "TesdCertificateExpires"} {
 		r.run(alert, 0, n1)
 	}
 	r.run("Replace a lost disk", 0, n2)
 	r.bump(2)
 
-	r.run("Back up and restore", 0, n1)
-	r.bump(3) // not in the backup
 	c.Kill(n1, n3)
 	r.run("When the majority is gone", 0, n2)
 	r.run("When the majority is gone", 1, n2)
-	for _, n := range c.Nodes {
-		n.DataDir += "-volume"
-		if err := os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.run("Back up and restore", 1, n1)
-	for _, n := range c.Nodes {
-		c.Start(n)
-	}
+	r.shell("tesd backup --check rescue.backup")
+}
+
+func TestRunbookGrowWithTLS(t *testing.T) {
+	t.Parallel()
+	const heading = "From one node to three with TLS"
+	c := e2e.NewOn(t, nil, binary)
+	r, single := runbook{t, c, c.Dir()}, c.Add("single") // n1 at its first addresses
+	single.Env = []string{"TESD_HTTP=" + single.HTTP, "TESD_RAFT=" + single.Raft}
+	r.run("One node", 0, single)
 	c.Ready()
-	if _, code := c.Run("bump", "patch", hot); code != 4 {
-		t.Errorf("a bump of the frozen registry exited with %d, want 4", code)
+	r.run("One node", 1, single)
+	r.shell(strings.ReplaceAll(r.block(heading, 0), "10.0.0.$n", "127.0.0.1"))
+	c.Kill(single)
+	r.shell("mv data n1")
+
+	add := r.block(heading, 2)
+	for _, k := range []string{"1", "2", "3"} {
+		n := c.Add("n" + k)
+		local := strings.NewReplacer("10.0.0."+k+":8001", n.HTTP, "10.0.0."+k+":9001", n.Raft, " data ", " "+n.DataDir+" ", " certs", " "+r.dir+"/certs", "\\\n", "")
+		c.StartWith(n, strings.Fields(local.Replace(strings.ReplaceAll(r.block(heading, 1), "$n", k)))[1:]...)
+		c.Wait(n.ID+" does not listen", 30*time.Second, func() bool {
+			conn, err := net.Dial("tcp", n.HTTP)
+			return err == nil && conn.Close() == nil
+		})
+		add = local.Replace(add)
 	}
-	r.run("Back up and restore", 2, n1)
-	r.bump(4)
+	r.shell(add + `test "$(tesd bump patch app -o version --endpoints "${TESD_ENDPOINTS##*,}")" = 1.0.2
+		! TESD_TOKEN= tesd get app`)
 }

@@ -1,0 +1,133 @@
+package e2e_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// A team releases from a registry and a checkout of its own. It fails the test if it gets a published version again.
+type team struct {
+	t        *testing.T
+	registry string
+	client   *client.Client
+	random   *rand.Rand
+
+	requests  []client.BumpRequest
+	published map[string]bool
+	// What survives the cluster: the registry file, input for git update-ref, and the package index.
+	file, tags, index string
+}
+
+// release publishes the next version of an entity, which it creates on first use.
+func (m *team) release(req client.BumpRequest) {
+	id := req.EntityID
+	if !m.published[id] {
+		e := client.Entity{ID: id, Type: "component", UpdateStrategy: "independent", DisplayName: id, Scheme: "semver", CurrentVersion: "1.0.0"}
+		switch id {
+		case "app:build":
+			e.Scheme, e.CurrentVersion = "counter", "1"
+		case "wheel":
+			e.Scheme = "pep440"
+		}
+		if _, err := m.client.Put(m.t.Context(), e); err != nil {
+			m.t.Fatalf("%s: %v", m.registry, err)
+		}
+		m.published[id] = true
+		m.file += fmt.Sprintf("- {id: %q, scheme: %s, currentVersion: %q}\n", id, e.Scheme, e.CurrentVersion)
+	}
+	r, err := m.client.Reserve(m.t.Context(), req)
+	if err == nil && m.random.IntN(4) > 0 { // otherwise the job dies after publishing
+		_, err = m.client.Commit(m.t.Context(), r.Reservation, client.CommitRequest{})
+	}
+	if err != nil {
+		m.t.Fatalf("%s: %+v: %v", m.registry, req, err)
+	}
+	line := id + " " + r.Version() + "\n"
+	if m.published[line] {
+		m.t.Errorf("%s: allocated again: %s", m.registry, line)
+	}
+	m.published[line] = true
+	if id == "app" && m.random.IntN(3) > 0 {
+		m.tags += "create refs/tags/v" + r.Version() + " HEAD\n"
+	} else if id != "app:build" { // nobody has a list of build numbers
+		m.index += line
+	}
+}
+
+// work makes n random releases.
+func (m *team) work(n int) {
+	for range n {
+		req := []client.BumpRequest{
+			{Scope: client.Patch}, {Scope: client.Minor}, {Scope: client.Major}, {Scope: "preminor", Preid: "rc"}, {Scope: client.Patch, From: "1.0.x"},
+		}[m.random.IntN(5)]
+		if req.EntityID = []string{"app", "app", "wheel", "app:build"}[m.random.IntN(4)]; req.EntityID == "app:build" {
+			req = nextBuild()
+		}
+		m.requests = append(m.requests, req)
+		m.release(req)
+	}
+}
+
+func nextBuild() client.BumpRequest {
+	return client.BumpRequest{EntityID: "app:build", Scope: client.Next}
+}
+
+// TestRunbookDisaster loses all nodes, follows the manual, and repeats every request. Each seed is a team. They share one
+// cluster, because starting it is the expensive part.
+func TestRunbookDisaster(t *testing.T) {
+	t.Parallel()
+	c := e2e.New(t, binary)
+	r, n1 := runbook{t, c, c.Dir()}, c.Nodes[0]
+	var teams []*team
+	for seed := range testenv.Pick(4, 100) {
+		m := &team{t: t, registry: fmt.Sprint("seed", seed), random: rand.New(rand.NewPCG(uint64(seed), 0)), published: map[string]bool{}}
+		var err error
+		if m.client, err = client.New([]string{n1.URL}, client.WithRegistry(m.registry), client.WithHTTPClient(c.HTTP())); err != nil {
+			t.Fatal(err)
+		}
+		m.work(seed % 4 * 2) // every fourth registry is not in the backup
+		teams = append(teams, m)
+	}
+	r.run("Back up and restore", 0, n1)
+	for _, m := range teams {
+		m.work(8)
+		m.release(nextBuild())
+	}
+
+	c.Kill(c.Nodes...)
+	for _, n := range c.Nodes {
+		n.DataDir += "-volume"
+		if err := os.MkdirAll(filepath.Join(n.DataDir, "lost+found"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.run("Disaster recovery", 0, n1)
+	for _, n := range c.Nodes {
+		c.Start(n)
+	}
+	c.Ready()
+	if _, code := c.Run("bump", "patch", teams[1].requests[0].EntityID, "--registry", teams[1].registry); code != 4 {
+		t.Errorf("a bump of a frozen registry exited with %d, want 4", code)
+	}
+
+	const checkout = `mkdir $TESD_REGISTRY; cd $TESD_REGISTRY
+		printf %s "$FILE" > registry.yaml; printf %s "$INDEX" > published.txt
+		echo '{"name": "app", "version": "1.0.0"}' > package.json
+		git init -q --template=; git add .; git -c user.name=t -c user.email=t@example.com commit -qm start
+		printf %s "$TAGS" | git update-ref --stdin
+	`
+	script := checkout + r.block("Disaster recovery", 1) + r.block("Disaster recovery", 2) + r.block("Disaster recovery", 3) + r.block("Disaster recovery", 4)
+	for _, m := range teams {
+		r.shell(script, "TESD_REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
+		for _, req := range append(m.requests, nextBuild()) {
+			m.release(req)
+		}
+	}
+}
