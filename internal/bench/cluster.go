@@ -24,7 +24,10 @@ type system struct {
 	status func(n node) (leads bool, term int, err error)
 	// prepare writes what the loads need. It may be nil.
 	prepare func(leader node) error
+	// connect opens a client that all workers share. It may be nil.
+	connect func(nodes []node) (disconnect func() error, err error)
 	loads   []load
+	targets targets
 	tls     *tls.Config // of its clients; nil without TLS
 }
 
@@ -55,6 +58,8 @@ type cluster struct {
 	processes []*exec.Cmd
 	leader    node
 	term      int
+
+	disconnect func() error // nil without a shared client
 }
 
 // start runs three nodes with empty data directories below dir, and prepares them.
@@ -72,6 +77,9 @@ func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 	}
 	if err = c.launch(ctx); err == nil && s.prepare != nil {
 		err = s.prepare(c.leader)
+	}
+	if err == nil && s.connect != nil {
+		c.disconnect, err = s.connect(c.nodes)
 	}
 	if err != nil {
 		c.stop()
@@ -145,6 +153,9 @@ func (c *cluster) kill() {
 
 // stop ends the cluster and removes its data.
 func (c *cluster) stop() {
+	if c.disconnect != nil {
+		_ = c.disconnect()
+	}
 	c.kill()
 	c.ports.Release()
 	_ = os.RemoveAll(c.dir)

@@ -11,12 +11,13 @@ import (
 )
 
 // etcd builds the version in go.mod. It keeps the version of each entity under a key, and clients use its HTTP gateway,
-// because release jobs use curl. The gRPC of etcd's own clients is faster.
+// because release jobs use curl.
 func etcd(ctx context.Context, place workplace) (system, error) {
 	binary, err := place.build(ctx, ".", "go.etcd.io/etcd/server/v3")
 	versions := new(knownVersions)
 	return system{
-		name: "etcd",
+		name:    "etcd",
+		targets: targets{"bumps over all nodes": 2, "linearizable reads": 3},
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "--name", n.id, "--data-dir", dir, "--listen-client-urls", "http://" + n.api, "--advertise-client-urls", "http://" + n.api,
 				"--listen-peer-urls", "http://" + n.peer, "--initial-advertise-peer-urls", "http://" + n.peer,

@@ -14,14 +14,8 @@ import (
 
 const targetClients = 64
 
-// targets say how many times the rate of the other system tesd must reach under the same load, with
-// targetClients.
-var targets = map[string]float64{"bumps over all nodes": 2, "bumps at the leader": 1.2, "linearizable reads": 3}
-
-// bumpTargets returns the targets for a comparison of two variants of tesd.
-func bumpTargets(ratio float64) map[string]float64 {
-	return map[string]float64{"bumps over all nodes": ratio, "bumps at the leader": ratio}
-}
+// targets are the minimum ratios of the comparison with a system, by load. They apply with targetClients.
+type targets map[string]float64
 
 // A result is what one load reached in one round.
 type result struct {
@@ -33,18 +27,17 @@ type result struct {
 type comparison struct {
 	clients, rounds int
 	duration        time.Duration
-	systems         []system // tesd is the first
-	targets         map[string]float64
+	systems         []system            // tesd is the first
 	results         map[string][]result // by system and load; one for each round
 	incidents       []string            // what makes the results doubtful
 }
 
 func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
-	c := comparison{targets: targets, results: map[string][]result{}}
+	c := comparison{results: map[string][]result{}}
 	f.IntVar(&c.clients, "clients", targetClients, "how `many` clients send requests at the same time")
 	f.IntVar(&c.rounds, "rounds", 5, "how `many` times to measure each load")
 	f.DurationVar(&c.duration, "duration", 3*time.Second, "how long to measure each load in a round")
-	secure := f.Bool("tls", false, "compare tesd with TLS to tesd without")
+	secure := f.Bool("tls", false, "only compare tesd with and without TLS and tokens")
 	against := f.String("against", "", "compare this checkout to tesd at another `commit`")
 	short := f.Bool("short", false, "take a quick look: one round of one second for each load")
 	if err := f.Parse(args); err != nil {
@@ -59,15 +52,15 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	}
 	defer place.remove()
 	type builder = func(context.Context, workplace) (system, error)
-	builds := []builder{tesd, raftLibrary, etcd}
+	builds := []builder{tesd, raftLibrary, etcd, etcdGRPC, tesdWithTLS}
 	switch {
 	case *secure && *against != "":
 		return errors.New("--tls and --against cannot be combined")
 	case *secure:
-		builds, c.targets = []builder{tesdWithTLS, tesd}, bumpTargets(0.8)
+		builds = []builder{tesd, tesdWithTLS}
 	case *against != "":
 		baseline := func(ctx context.Context, place workplace) (system, error) { return tesdAt(ctx, place, *against) }
-		builds, c.targets = []builder{tesd, baseline}, bumpTargets(0.9)
+		builds = []builder{tesd, baseline}
 	}
 	for _, build := range builds {
 		s, err := build(ctx, place)
@@ -146,7 +139,7 @@ func (c *comparison) print(out io.Writer) error {
 	var missed []string
 	for _, l := range c.systems[0].loads {
 		ours := c.results[c.systems[0].name+", "+l.name]
-		row := []string{l.name, describe(ours), "", "", ""}
+		before := len(rows)
 		for _, s := range c.systems[1:] {
 			theirs := c.results[s.name+", "+l.name]
 			if theirs == nil {
@@ -155,19 +148,24 @@ func (c *comparison) print(out io.Writer) error {
 			var ratios []float64
 			for i := range ours {
 				ratios = append(ratios, ours[i].rate/theirs[i].rate)
+				if s.tls != nil { // the share of its rate that tesd keeps
+					ratios[i] = 1 / ratios[i]
+				}
 			}
-			ratio, target := median(ratios), c.targets[l.name]
+			ratio, target := median(ratios), s.targets[l.name]
 			verdict := fmt.Sprintf("%v: reached", target)
 			if c.clients != targetClients || target == 0 {
 				verdict = ""
 			} else if ratio < target {
 				verdict = fmt.Sprintf("%v: **missed**", target)
-				missed = append(missed, l.name)
+				missed = append(missed, l.name+" ("+s.name+")")
 			}
-			row = []string{l.name, describe(ours), s.name + ": " + describe(theirs),
-				fmt.Sprintf("%.2f (%.2f to %.2f)", ratio, slices.Min(ratios), slices.Max(ratios)), verdict}
+			rows = append(rows, []string{l.name, describe(ours), s.name + ": " + describe(theirs),
+				fmt.Sprintf("%.2f (%.2f to %.2f)", ratio, slices.Min(ratios), slices.Max(ratios)), verdict})
 		}
-		rows = append(rows, row)
+		if len(rows) == before {
+			rows = append(rows, []string{l.name, describe(ours), "", "", ""})
+		}
 	}
 	printTable(out, rows)
 	fmt.Fprintf(out, "\nRounds: %d, with %v for each load. Figures are medians; the lowest and the highest ratio are in brackets.\n", c.rounds, c.duration)

@@ -19,8 +19,9 @@ const usage = `Usage: scripts/bench [load|releases|watch|growth] [options]
 Measures a cluster of three tesd processes on this machine and prints a table.
 
   load     bumps and reads by clients that each wait for a response before they
-           send the next request. Compares tesd with etcd and with the raft
-           library alone, and fails if tesd misses a target. This is the default;
+           send the next request. Compares tesd with etcd (gateway and gRPC),
+           with the raft library alone, and with itself using TLS and tokens.
+           Fails if tesd misses a target. This is the default;
            --short is a quick run, and --against COMMIT compares two builds
   releases reservations compared with bumps, also while 9,900 others are open
   watch    the time from a bump until all watchers have its event

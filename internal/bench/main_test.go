@@ -33,8 +33,8 @@ func TestMissedTarget(t *testing.T) {
 	}
 	bumps, reads := load{name: "bumps over all nodes"}, load{name: "linearizable reads"}
 	c := comparison{
-		clients: targetClients, targets: targets,
-		systems: []system{{name: "tesd", loads: []load{bumps, reads}}, {name: "etcd", loads: []load{bumps, reads}}},
+		clients: targetClients,
+		systems: []system{{name: "tesd", loads: []load{bumps, reads}}, {name: "etcd", targets: targets{bumps.name: 2, reads.name: 3}, loads: []load{bumps, reads}}},
 		results: map[string][]result{
 			"tesd, " + bumps.name: rates(1000, 1000, 1000), "etcd, " + bumps.name: rates(400, 625, 1000),
 			"tesd, " + reads.name: rates(900, 900, 900), "etcd, " + reads.name: rates(300, 300, 300),
@@ -42,7 +42,7 @@ func TestMissedTarget(t *testing.T) {
 	}
 	var out strings.Builder
 	err := c.print(&out)
-	if err == nil || err.Error() != "missed the target for bumps over all nodes" {
+	if err == nil || err.Error() != "missed the target for bumps over all nodes (etcd)" {
 		t.Errorf("print returned %v", err)
 	}
 	for _, want := range []string{"1.60 (1.00 to 2.50) | 2: **missed** |", "3.00 (3.00 to 3.00) | 3: reached    |"} {

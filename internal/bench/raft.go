@@ -25,7 +25,8 @@ const raftCommand = "serve-raft"
 func raftLibrary(context.Context, workplace) (system, error) {
 	binary, err := os.Executable()
 	return system{
-		name: "raft library",
+		name:    "raft library",
+		targets: targets{"bumps at the leader": 1.2},
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, raftCommand, n.id, dir, n.api, n.peer, strings.Join(peers, ",")}
 		},
@@ -71,10 +72,11 @@ func serveRaft(_ context.Context, _ *flag.FlagSet, args []string, _ io.Writer) e
 	if err != nil {
 		return err
 	}
-	http.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(library.Stats())
 	})
-	http.HandleFunc("POST /version/bump", func(w http.ResponseWriter, r *http.Request) {
+	mux.HandleFunc("POST /version/bump", func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err == nil {
 			entry := library.Apply(body, 10*time.Second)
@@ -85,7 +87,7 @@ func serveRaft(_ context.Context, _ *flag.FlagSet, args []string, _ io.Writer) e
 		}
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	})
-	return http.ListenAndServe(api, nil)
+	return http.ListenAndServe(api, mux)
 }
 
 // counter is a state machine. A run ends before the library takes a snapshot.

@@ -31,7 +31,9 @@ func tesdAt(ctx context.Context, place workplace, commit string) (system, error)
 		}
 	}
 	binary, err := place.build(ctx, place.dir, "./cmd/tesd")
-	return tesdSystem("tesd "+commit, binary), err
+	s := tesdSystem("tesd "+commit, binary)
+	s.targets = targets{"bumps over all nodes": 0.9, "bumps at the leader": 0.9}
+	return s, err
 }
 
 func tesdSystem(name, binary string) system {
@@ -70,7 +72,7 @@ func tesdSystem(name, binary string) system {
 	}
 }
 
-// tesdWithTLS is tesd with certificates for HTTP and between nodes.
+// tesdWithTLS is tesd with certificates for HTTP and between nodes. Every request has a token.
 func tesdWithTLS(ctx context.Context, place workplace) (system, error) {
 	s, err := tesd(ctx, place)
 	if err != nil {
@@ -91,7 +93,8 @@ func tesdWithTLS(ctx context.Context, place workplace) (system, error) {
 	if err != nil {
 		return s, err
 	}
-	s.name, s.tls = "tesd with TLS", &tls.Config{RootCAs: x509.NewCertPool()}
+	s.name, s.tls = "tesd with TLS and tokens", &tls.Config{RootCAs: x509.NewCertPool()}
+	s.targets = targets{"bumps over all nodes": 0.85, "bumps at the leader": 0.85, "linearizable reads": 0.85}
 	s.tls.RootCAs.AppendCertsFromPEM(pem)
 	s.command = func(n node, data string, peers []string) []string {
 		file := filepath.Join(dir, n.id)
