@@ -45,6 +45,8 @@
 //   - An attempt gets half of the time that is left, at least 2.5 s and at most 30 s, so that a node that hangs
 //     does not use up the call. A large body gets more: the time counts from the last 256 KiB that were sent or
 //     received, and for each MiB that was sent the cluster gets 2 s more.
+//   - After 150 ms without a response, it probes /livez. If the endpoint stays silent while another one answers, it
+//     moves on, about 350 ms into the attempt. Large bodies and membership changes are sent only after such a probe.
 //   - A write that all endpoints have temporarily refused is not retried in the last 2.5 s, because its outcome could
 //     become unknown.
 //   - [Client.Health], [Client.Cluster], [Client.Ready] and [Client.Backup] ask each endpoint at most once and do not

@@ -1,13 +1,16 @@
 package client_test
 
 import (
+	"context"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/client/clienttest"
 )
 
 // delayed responds to probes and to other requests after the given times.
@@ -76,5 +79,22 @@ func TestStalledEndpoint(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestWatchLeavesStalledEndpoint(t *testing.T) {
+	paused := httptest.NewUnstartedServer(nil) // listens, but never accepts
+	defer paused.Close()
+	s := clienttest.New(t)
+	if _, err := s.Client().Put(t.Context(), client.Entity{ID: "a", Type: "component", UpdateStrategy: "independent", DisplayName: "A", CurrentVersion: "1.0.0"}); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second) // less than the handshake timeout
+	defer cancel()
+	for event, err := range newClient(t, []string{paused.Listener.Addr().String(), s.URL}).Watch(ctx, client.WatchOptions{}) {
+		if err != nil || event.Revision != 1 {
+			t.Errorf("got revision %d, %v", event.Revision, err)
+		}
+		break
 	}
 }

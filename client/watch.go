@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
@@ -231,12 +232,25 @@ func (w *watcher) dial(ctx context.Context) (*websocket.Conn, error) {
 	if err := w.c.authorize(ctx, &call); err != nil {
 		return nil, w.lost("%w", err)
 	}
+	if w.failed < len(w.c.endpoints)-1 {
+		// The dialer ignores cancellation once it is connected, so a stall also closes the connection.
+		stall, abort := context.WithCancel(ctx)
+		defer abort()
+		keep := func() bool { return true }
+		defer func() { keep() }()
+		defer w.c.onStall(ctx, w.endpoint(), abort)()
+		ctx = httptrace.WithClientTrace(stall, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+			keep = context.AfterFunc(stall, func() { got.Conn.Close() })
+		}})
+	}
 	ws, resp, err := w.c.dialer().DialContext(ctx, target, call.header)
 	if err == nil {
 		return ws, nil
 	}
 	if resp == nil {
-		w.foreign = 0
+		if w.foreign = 0; ctx.Err() != nil {
+			return nil, w.lost("no response")
+		}
 		return nil, w.lost("%w", err)
 	}
 	body := make([]byte, 4<<10) // the library keeps no more than this
