@@ -49,7 +49,7 @@ is already committed. Give each release its own key, such as the pipeline id plu
 	}
 	r := &releaser{remote: a.remoteWrite(c)}
 	addBumpFlags(c, &r.req)
-	c.Flags().BoolVar(&r.req.DryRun, "dry-run", false, "show what would be reserved, and do not run COMMAND")
+	c.Flags().BoolVar(&r.req.DryRun, "dry-run", false, "show what a first run would reserve, and do not run COMMAND")
 	c.Flags().BoolVar(&r.options.Reuse, "reuse", false, "assert that COMMAND publishes nothing if it fails, so the next release can get the version")
 	c.Flags().BoolVar(&r.options.AlwaysRun, "always-run", false, "run COMMAND even if a run with the same key has committed the version, as in a build matrix")
 	c.Flags().DurationVar(&r.spec.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
@@ -151,7 +151,7 @@ func (r *releaser) release(ctx context.Context) error {
 	// Fail before reserving: a token that may not read would use up a version, and the refusal of a missing entity
 	// would be stored under the key and repeated to a rerun.
 	for _, id := range named {
-		if _, err := c.Entity(ctx, id); err != nil {
+		if _, err := c.Entity(ctx, id); err != nil && !(errors.Is(err, client.ErrNotFound) && r.mayBeRerun(ctx, c, id)) {
 			return err
 		}
 	}
@@ -192,6 +192,14 @@ func (r *releaser) release(ctx context.Context) error {
 		r.reportSkipped(ctx, c, resp)
 	}
 	return nil
+}
+
+// mayBeRerun reports whether the idempotency key may belong to a release of an entity that has since been deleted.
+func (r *releaser) mayBeRerun(ctx context.Context, c *client.Client, id string) bool {
+	for _, err := range c.Reservations(ctx, client.ReservationOptions{EntityID: id, State: "committed", Limit: 1}) {
+		return err == nil && r.options.Key != ""
+	}
+	return false
 }
 
 // run runs the command with the reserved versions.
