@@ -23,7 +23,6 @@ func TestSignals(t *testing.T) {
 		{"reading", "validate -", large, false},
 		{"reading a configuration", "serve --config -", large, false},
 		{"writing", "validate -", "[" + strings.TrimSuffix(large, ",") + "]", true},
-		{"running a command", "watch --since 0 --exec 'echo started; sleep 100; true' --endpoints " + newWatched(t), "", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -46,5 +45,14 @@ func TestSignals(t *testing.T) {
 				t.Errorf("tesd %s ended with %v, want SIGTERM", c.args, err)
 			}
 		})
+	}
+}
+
+func TestInterruptedWatchFinishesCommand(t *testing.T) {
+	t.Parallel()
+	const script = `kill $PPID; i=0; while [ $i -lt 50000 ]; do i=$((i+1)); done; echo finished`
+	out, err := exec.CommandContext(t.Context(), commandName, "watch", "--since", "0", "--timeout", "30s", "--exec", script, "--endpoints", newWatched(t)).Output()
+	if err != nil || string(out) != "finished\n" {
+		t.Errorf("the watch printed %q and ended with %v, want one finished command and success", out, err)
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
 )
 
 // watchOptions are the flags of watch.
@@ -35,7 +34,8 @@ interrupted. If a node fails, the watch resumes on another.
 
 --exec runs a shell command for one transaction at a time, with JSON on standard
 input and the revision in TESD_REVISION. If it fails, the watch stops and prints
-the --since that retries that transaction.
+the --since that retries that transaction. After SIGINT or SIGTERM, the watch
+waits for a running command; a second signal ends the wait.
 
 The exit code is 5 after --timeout, 8 if --verify fails, and 3 if the watch
 would have a gap: --since is compacted, in the future, or from another cluster.`,
@@ -129,10 +129,10 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		case len(o.kinds) > 0 && !slices.Contains(o.kinds, e.Kind):
 			continue
 		}
-		if err := r.showEvent(interrupted, e, o); err != nil {
+		if err := r.showEvent(e, o); err != nil {
 			return err
 		}
-		if shown++; shown == o.limit {
+		if shown++; shown == o.limit || interrupted.Err() != nil {
 			break
 		}
 	}
@@ -140,13 +140,13 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 }
 
 // showEvent prints a transaction, or runs the command of --exec for it.
-func (r *remote) showEvent(ctx context.Context, e client.Event, o watchOptions) error {
+func (r *remote) showEvent(e client.Event, o watchOptions) error {
 	text, err := encodeJSON(e, "")
 	switch {
 	case err != nil:
 		return err
 	case o.exec != "":
-		return r.execute(ctx, o.exec, e.Revision, text)
+		return r.execute(o.exec, e.Revision, text)
 	case r.format == formatJSON:
 		return r.write(text)
 	}
@@ -158,12 +158,14 @@ func (r *remote) showEvent(ctx context.Context, e client.Event, o watchOptions) 
 	return r.write([]byte(printable(line) + "\n"))
 }
 
-// execute runs a shell command for a transaction. Interrupting the watch stops all of its processes.
-func (a *App) execute(ctx context.Context, command string, revision uint64, event []byte) error {
+// execute runs a shell command for a transaction. An interrupted watch waits for it, so that no transaction is left half
+// handled.
+func (a *App) execute(command string, revision uint64, event []byte) error {
 	cmd := exec.Command("/bin/sh", "-c", command)
 	cmd.Env = append(a.Environ, "TESD_REVISION="+number(revision))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
-	if err := job.Run(ctx, cmd, job.Options{Handling: a.graceful.Store}); err != nil {
+	a.Graceful()
+	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("the command for revision %d failed: %w; to retry it: --since %d", revision, err, revision-1)
 	}
 	return nil
