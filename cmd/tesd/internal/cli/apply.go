@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -29,7 +31,9 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 	c.Flags().BoolVar(&req.Prune, "prune", false, "delete the entities that FILE does not have")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would change, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
+		var source []byte
 		entities, err := readFile(r.App, args[0], "registry", func(text []byte) ([]fsm.Entity, error) {
+			source = text
 			entities, report := registryfile.ReadPartial(text)
 			if req.Prune {
 				return entities, report.Err()
@@ -44,9 +48,27 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
 		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.ApplyResponse, error) {
-			return c.Apply(ctx, req, key)
+			resp, err := c.Apply(ctx, req, key)
+			if errors.Is(err, client.ErrInvalid) {
+				err = cmp.Or(locateBadVersions(ctx, c, args[0], source), err)
+			}
+			return resp, err
 		}, (*Page).applied)
 	})
+}
+
+// locateBadVersions returns an error with the lines of new entities that lack a valid version, or nil if it finds none.
+func locateBadVersions(ctx context.Context, c *client.Client, path string, text []byte) error {
+	var stored []client.Entity
+	if resp, err := c.Registry(ctx, client.RegistryOptions{}); err == nil {
+		stored = resp.Entities
+	} else if !errors.Is(err, client.ErrNotFound) {
+		return nil
+	}
+	if err := registryfile.CheckNew(text, stored); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
 }
 
 func (p *Page) applied(resp *client.ApplyResponse) {

@@ -66,7 +66,9 @@ and 2 for a general error. In -o json, null means absent or empty.
 
 // diff compares the file at path with the cluster, and prints the difference.
 func (r *remote) diff(ctx context.Context, path string) (d difference, err error) {
+	var source []byte
 	entities, err := readFile(r.App, path, "registry", func(text []byte) ([]fsm.Entity, error) {
+		source = text
 		entities, report := registryfile.ReadPartial(text)
 		return entities, report.Err(fsm.FindingEmpty) // an import needs entities, a comparison does not
 	})
@@ -77,6 +79,9 @@ func (r *remote) diff(ctx context.Context, path string) (d difference, err error
 		resp, err := c.Registry(ctx, client.RegistryOptions{}, r.freshness()...)
 		if err != nil {
 			return nil, err
+		}
+		if err := registryfile.CheckNew(source, resp.Entities); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		d = compare(wire.Entities(entities), resp.Entities)
 		d.RegistryID, d.Revision = resp.RegistryID, resp.Revision

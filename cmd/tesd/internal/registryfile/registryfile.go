@@ -4,9 +4,9 @@ package registryfile
 
 import (
 	"cmp"
-
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
@@ -20,6 +20,22 @@ func Read(text []byte) ([]fsm.Entity, Report) { return new(file).registry(text) 
 
 // ReadPartial is like [Read] for a file that is applied to a registry, where existing entities keep their version and scheme.
 func ReadPartial(text []byte) ([]fsm.Entity, Report) { return (&file{partial: true}).registry(text) }
+
+// CheckNew completes [ReadPartial]: it checks the versions of the entities that are not stored, and so inherit nothing.
+func CheckNew(text []byte, stored []client.Entity) error {
+	exists := make(map[string]bool, len(stored))
+	for _, e := range stored {
+		exists[e.ID] = true
+	}
+	f := file{partial: true}
+	entities, _ := f.registry(text)
+	bad := slices.DeleteFunc(fsm.Validate(entities).Errors, func(found fsm.Finding) bool {
+		return found.Code != fsm.FindingBadVersion || exists[found.EntityID]
+	})
+	f.partial = false
+	report := f.report(fsm.Report{Errors: bad}, entities)
+	return report.Err()
+}
 
 func (f *file) registry(text []byte) (entities []fsm.Entity, r Report) {
 	f.list = "entities"
@@ -108,6 +124,9 @@ func (f *file) report(report fsm.Report, entities []fsm.Entity) Report {
 			i, path := index[found.EntityID], cmp.Or(inFiles.FindString(found.Message), fields[found.Code], "id")
 			if f.partial && (path == "group" || path == "currentVersion" && found.Code == fsm.FindingBadVersion && inherits(&entities[i])) {
 				continue // only the cluster can check these
+			}
+			if path == "currentVersion" && entities[i].CurrentVersion == "" {
+				found.Message = "a new entity needs a currentVersion"
 			}
 			if f.list != "" {
 				path = fmt.Sprintf("%s[%d].%s", f.list, i, path)
