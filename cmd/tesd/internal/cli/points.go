@@ -30,7 +30,15 @@ func (r *remote) at(ctx context.Context, c *client.Client, point string) (*clien
 	if err := checkPoints(point); err != nil {
 		return nil, err
 	}
-	return c.At(ctx, point, r.freshness()...)
+	at, err := c.At(ctx, point, r.freshness()...)
+	if i := strings.LastIndexByte(point, '@'); err == nil && i > 0 {
+		for _, v := range at.Versions {
+			if v.EntityID == point[:i] && v.Version != point[i+1:] { // a hotfix, or a version that was recorded later
+				r.tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, v.EntityID, v.Version)
+			}
+		}
+	}
+	return at, err
 }
 
 // entityAt returns the version that an entity had at a point. Its other fields are not kept in the history.
