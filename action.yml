@@ -100,7 +100,10 @@ runs:
 
         # A rerun has the same key, and so gets the same version.
         request=$(printf '%s\n' "$GITHUB_REPOSITORY" "$TESD_REGISTRY" "$TESD_INPUT_KEY" "${args[@]}" | cksum)
-        args+=(--idempotency-key "github-$GITHUB_RUN_ID-${request// /-}")
+        unique=github-$GITHUB_RUN_ID-${request// /-}
+        # An entity's first plain release uses the key of earlier versions of this action, so that a rerun survives an upgrade.
+        key=$GITHUB_RUN_ID-$TESD_INPUT_ENTITY
+        [[ -z $TESD_INPUT_TARGETS$TESD_INPUT_FROM$TESD_INPUT_PREID$TESD_INPUT_KEY ]] || key=$unique
         # In a first attempt or in a matrix, a committed version may be another job's work, so the script still has to run.
         always=false
         if [[ $GITHUB_RUN_ATTEMPT == 1 || $TESD_MATRIX_JOBS -gt 1 ]]; then always=true; fi
@@ -109,11 +112,21 @@ runs:
         skipped=$(mktemp)
         trap 'rm -f "$skipped"' EXIT
         trap 'trap "" INT TERM; kill $!; wait $!; exit 1' INT TERM
-        tesd release "${args[@]}" --always-run=$always -- bash -c 'rm "$0"; exec "$@"' "$skipped" "${script[@]}" &
-        wait $!
+        release() {
+          tesd release "${args[@]}" --idempotency-key "$key" --always-run=$always -- bash -c 'rm "$0"; exec "$@"' "$skipped" "${script[@]}" &
+          wait $!
+        }
+        reserved() { tesd reserve "${args[@]}" --idempotency-key "$key" -o version; }
+        release || {
+          code=$?
+          [[ -e $skipped && $key != "$unique" && $code == [14] && $(reserved 2>&1) == *IDEMPOTENCY_KEY_REUSED* ]] || exit $code
+          echo "This workflow run has another release of $TESD_INPUT_ENTITY. Continuing with a separate key."
+          key=$unique
+          release
+        }
         trap - INT TERM
         [[ ! -e $skipped ]] || echo "::warning::The script was skipped: this workflow run has already released the version. Set the input key for a separate release."
         if [[ -n $TESD_INPUT_ENTITY ]]; then
-          version=$(tesd reserve "${args[@]}" -o version)
+          version=$(reserved)
           echo "version=$version" >> "$GITHUB_OUTPUT"
         fi

@@ -145,6 +145,7 @@ func TestPipelineInputs(t *testing.T) {
 				{`entity: a, scope: release, run: exit 1`, 0, "was skipped"},
 				{`entity: a, run: false | cat`, 1, "1.1.1 was not released"},
 				{`entity: a, run: 'tesd stamp --reservation $TESD_RESERVATION && echo "$SCOPE $TESD_VERSION"'`, 0, "mine 1.1.1\n"},
+				{`entity: a, run: exit 1`, 0, "was skipped"},
 				{`entity: a, key: second, name: second`, 0, "nothing is published"},
 				{`entity: a, from: 1.0.x` + run, 0, "got 1.0.1\n"},
 				{`targets: b=major a=patch` + run, 0, "got 2.0.0\ntesd: b is at 2.0.0.\ntesd: a is at 1.1.3."},
@@ -177,6 +178,8 @@ func TestAction(t *testing.T) {
 		r.want(r.shell(`"$(cat path)/tesd" version; rm -r "$(cat path)" path`), 0, "")
 	}
 
+	// An earlier version of the action failed in this workflow run.
+	r.want(r.shell("tesd release patch a --identity github --idempotency-key 7-a -- false"), 1, "1.0.1 was not released")
 	for _, c := range []struct{ attempt, jobs, want string }{
 		{"1", "1", "got 1.0.1"},
 		{"1", "1", "got 1.0.1"}, // another job of the run
