@@ -68,13 +68,16 @@ function navigate() {
   if (previous && document.activeElement === document.body) find('main').focus({ preventScroll: true })
 }
 
-/** Offers the other registries, if there are any. */
+/** Offers the other registries, if there are any, and shows a banner while this one is frozen. */
 function showRegistries() {
   const menu = /** @type {HTMLSelectElement} */ (find('#registries'))
   patch(menu, store.registries.map(({ registryId }) => el('option', { value: registryId }, registryId)))
   const selected = api.registry || store.registryId
   menu.hidden = store.registries.every((r) => r.registryId === selected)
   if (menu.value !== selected) menu.value = selected
+  const { frozen, frozenReason = '' } = store.registries.find((r) => r.registryId === selected) ?? {}
+  find('#frozen').hidden = !frozen
+  patch(find('#frozen'), frozen ? [el('strong', {}, 'This registry is frozen and refuses new releases. '), el('bdi', {}, frozenReason)] : [])
 }
 find('#registries').addEventListener('change', (event) => {
   location.hash = href('registry', { registry: /** @type {HTMLSelectElement} */ (event.target).value })

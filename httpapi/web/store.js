@@ -32,7 +32,7 @@ class Store extends EventTarget {
   complete = false
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{registryId: string, revision: number}[]} */
+  /** @type {{registryId: string, revision: number, frozen?: boolean, frozenReason?: string}[]} */
   registries = []
   /** Who the caller is, and the caller's rights in this registry. @type {{actor: string, allow: string[]} | undefined} */
   access

@@ -86,6 +86,7 @@ func TestPageViews(t *testing.T) {
 		{"past", site.answersQuestionsAboutThePast},
 		{"paging", site.pages},
 		{"revert", site.reverts},
+		{"freeze", site.showsAFreeze},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -435,6 +436,13 @@ func (s site) pages() {
 	p.want("td.version", "1.0.5", "1.0.4", "1.0.3", "1.0.2", "1.0.1", "1.0.0")
 	p.fill("#version", "1.0.3")
 	p.want("td.version", "1.0.3")
+}
+
+func (s site) showsAFreeze() {
+	s.must(s.api.Freeze(s.t.Context(), client.FreezeRequest{Reason: "until <Monday>"}))
+	p := s.open("registry", nil)
+	p.wantPart("#frozen:not([hidden])", "until <Monday>")
+	p.checkAccessibility()
 }
 
 func (s site) reverts() {
