@@ -201,7 +201,7 @@ func (e *Error) class() error {
 		return ErrUnavailable
 	}
 	if e.Status == 0 && e.Outcome == OutcomeRejected {
-		return ErrInvalid // this package refused it before it asked a node
+		return ErrInvalid // client-side validation failed
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func unzip(body []byte) []byte {
 
 // refusal returns the error for an unsuccessful response.
 func (call *call) refusal(endpoint string, resp *http.Response, body []byte) *Error {
-	if failed := call.stranger(endpoint, resp, body); failed != nil {
+	if failed := call.foreignResponse(endpoint, resp, body); failed != nil {
 		return failed
 	}
 	status := resp.StatusCode
@@ -66,9 +66,9 @@ func (call *call) refusal(endpoint string, resp *http.Response, body []byte) *Er
 	return e
 }
 
-// stranger returns the error of a response that is not from tesd, such as the page of a proxy, or nil if it is from
-// tesd. Such a response says nothing about the cluster, whatever its status, so another endpoint has to be tried.
-func (call *call) stranger(endpoint string, resp *http.Response, body []byte) *Error {
+// foreignResponse returns an error if the response did not come from tesd, such as a proxy's error page. Its status does
+// not reflect the cluster's state, so the caller must try another endpoint.
+func (call *call) foreignResponse(endpoint string, resp *http.Response, body []byte) *Error {
 	if resp.Header.Get(mark) != "" {
 		return nil
 	}

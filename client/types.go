@@ -392,7 +392,7 @@ type ApplyResponse struct {
 	Replayed bool `json:"-"` // as in BumpResponse
 }
 
-// A Finding is an error, a warning or a remark about an entity.
+// A Finding is a validation error, warning or note about an entity.
 type Finding struct {
 	Code     string `json:"code"`
 	EntityID string `json:"entityId"`

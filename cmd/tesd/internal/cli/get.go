@@ -126,7 +126,7 @@ func dependenciesText(all []client.Dependency) string {
 func parseConstraint(flag, text, scheme string) (func(version string) bool, error) {
 	matches, err := constraint.Parse(text, scheme)
 	if err != nil {
-		return nil, Usagef("%s %q is not a constraint that a version can meet, such as '>=1.4.0' or '^2'", flag, text)
+		return nil, Usagef("%s %q is not a satisfiable version range, such as '>=1.4.0' or '^2'", flag, text)
 	}
 	return matches, nil
 }

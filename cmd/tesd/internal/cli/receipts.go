@@ -97,7 +97,7 @@ type receipts struct {
 	oldest uint64           // the oldest revision that was kept, according to the file
 }
 
-// checkFrame checks what a history says about itself, which is not signed.
+// checkFrame validates the unsigned metadata of a history.
 func (r receipts) checkFrame(done client.Verified) error {
 	if r.end > 0 && done.Receipts > 0 && (r.end < done.Last || r.oldest == 0 || r.oldest > done.First) {
 		return &client.VerificationError{Revision: done.Last, Reason: "the file names another first or last revision than it has"}

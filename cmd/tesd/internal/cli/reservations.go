@@ -236,7 +236,7 @@ If some of the entities have moved since, the command names them and changes not
 func readNumber(what, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return 0, Usagef("%s %q is not a number from 1 up", what, text)
+		return 0, Usagef("%s %q is not a positive integer", what, text)
 	}
 	return n, nil
 }

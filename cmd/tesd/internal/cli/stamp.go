@@ -49,7 +49,7 @@ than versions only for an ENTITY or the entity of the release. A file may be mis
 			return Usagef("--root %q: %v", dir, err)
 		}
 		if r.given("reservation") && o.Reservation == 0 {
-			return Usagef("--reservation is a number from 1 up")
+			return Usagef("--reservation must be a positive integer")
 		}
 		if o.Implied = !r.given("reservation"); o.Implied {
 			o.Reservation = r.enclosingReservation()
