@@ -20,27 +20,31 @@ func Release(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "release <SCOPE> <ENTITY> [flags] -- <COMMAND> [ARG...]",
 		Short: "Reserve a version, publish it, and make it current",
-		Long: `Reserves the versions that "tesd bump SCOPE ENTITY" would allocate, and runs COMMAND to publish
-them. If COMMAND succeeds, they become current. If it fails, the current versions stay, and tesd
-exits with its exit code. To release several entities, write ENTITY=SCOPE for each.
+		Long: `Reserves the versions that "tesd bump SCOPE ENTITY" would allocate, and runs
+COMMAND to publish them. If COMMAND succeeds, they become current. If it fails,
+the current versions stay, and tesd exits with its exit code. To release several
+entities, write ENTITY=SCOPE for each.
 
 COMMAND gets these environment variables:
 
   TESD_ENTITY           ENTITY, or the first of several
   TESD_VERSION          its new version
   TESD_OLD_VERSION      its version when the new one was reserved
-  TESD_CURRENT_VERSION  its version when COMMAND starts; another release may change it later
+  TESD_CURRENT_VERSION  its version when COMMAND starts; it may change later
   TESD_ENTITIES         every ENTITY, one per line
-  TESD_CHANGES          a JSON file with the old and new versions of all reserved entities
-  TESD_RERUN            1 if an earlier run had this version; treat "already published" as success
+  TESD_CHANGES          a JSON file with all old and new versions
+  TESD_RERUN            1 if an earlier run had this version;
+                        treat "already published" as success
   TESD_RESERVATION      the number of the reservation
   TESD_RESERVATION_ID   its transaction id
 
-A tesd command inside COMMAND inherits the endpoints, registry, CA and credentials.
-A signal cancels the release: tesd stops all processes of COMMAND and abandons the reservation.
+A tesd command inside COMMAND inherits the endpoints, registry, CA and
+credentials. A signal cancels the release: tesd stops all processes of COMMAND
+and abandons the reservation.
 
-A rerun with the same --idempotency-key gets the same version, and skips COMMAND if that version
-is already committed. Give each release its own key, such as the pipeline id plus ENTITY.`,
+A rerun with the same --idempotency-key gets the same version, and skips COMMAND
+if that version is already committed. Give each release its own key, such as the
+pipeline id plus ENTITY.`,
 		Example: `  tesd release minor component:booking-service -- ./publish.sh
   tesd release patch @harbor/ui --idempotency-key "$GITHUB_RUN_ID-ui" -- npm run release
   tesd release preminor @harbor/ui --preid rc --reuse -- make image

@@ -18,11 +18,12 @@ func Reserve(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reserve <SCOPE | VERSION> <ENTITY> [flags]",
 		Short: "Allocate a version without making it current",
-		Long: `Reserves the versions that "tesd bump" would allocate, also for several ENTITY=SCOPE targets.
-Finish with "tesd commit" or "tesd abandon". "tesd release" does all of this around one command.
+		Long: `Reserves the versions that "tesd bump" would allocate, also for several
+ENTITY=SCOPE targets. Finish with "tesd commit" or "tesd abandon". "tesd
+release" does all of this around one command.
 
-A job that repeats the command with the same --idempotency-key gets the same versions, as long as
-the reservation exists.`,
+A job that repeats the command with the same --idempotency-key gets the same
+versions, as long as the reservation exists.`,
 		Example: `  tesd reserve minor component:booking-service
   VERSION=$(tesd reserve patch @harbor/ui --idempotency-key "$CI_PIPELINE_ID" -o version)`,
 	}
@@ -68,8 +69,8 @@ func Commit(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "commit <RESERVATION> [flags]",
 		Short: "Make reserved versions current",
-		Long: `Makes the versions of a reservation current. Entities that have a higher version by now keep it.
-The command is safe to repeat.`,
+		Long: `Makes the versions of a reservation current. Entities that have a higher version
+by now keep it. The command is safe to repeat.`,
 		Example: `  tesd commit 12 --ref "$(git rev-parse HEAD)"`,
 	}
 	r := a.remoteWrite(c)
@@ -134,11 +135,12 @@ func Abandon(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "abandon <RESERVATION> [flags]",
 		Short: "End the reservation of a failed job",
-		Long: `Ends a reservation whose job has failed. Its versions stay allocated, because the job may have
-published them, and "tesd commit" can still make them current.
+		Long: `Ends a reservation whose job has failed. Its versions stay allocated, because
+the job may have published them, and "tesd commit" can still make them current.
 
---reuse asserts that nothing was published and that no job with these versions is still running.
-They can then be allocated again, and the reservation can no longer be committed.`,
+--reuse asserts that nothing was published and that no job with these versions
+is still running. They can then be allocated again, and the reservation can no
+longer be committed.`,
 		Example: `  tesd abandon 12
   tesd abandon 12 --reuse --reason "the tests failed"`,
 	}
@@ -170,8 +172,9 @@ func Reservations(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "reservations [flags]",
 		Short: "List the open reservations",
-		Long: `Lists the reservations that are neither committed nor abandoned, oldest first. If the job of one
-has died, commit it if the version was published, and abandon it otherwise.`,
+		Long: `Lists the reservations that are neither committed nor abandoned, oldest first.
+If the job of one has died, commit it if the version was published, and abandon
+it otherwise.`,
 		Example: `  tesd reservations
   tesd reservations --all --entity component:booking-service -o json`,
 	}
@@ -210,10 +213,12 @@ func Revert(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revert <REVISION> [flags]",
 		Short: "Revert a bump",
-		Long: `Restores the versions from before a bump, batch, commit or revert. "tesd history" shows the
-revisions. The reverted versions stay allocated, because someone may have seen them.
+		Long: `Restores the versions from before a bump, batch, commit or revert. "tesd
+history" shows the revisions. The reverted versions stay allocated, because
+someone may have seen them.
 
-If some of the entities have moved since, the command names them and changes nothing (exit code 4).`,
+If some of the entities have moved since, the command names them and changes
+nothing (exit code 4).`,
 		Example: `  tesd revert 17
   tesd revert 17 --rest --reason "wrong entity"`,
 	}
