@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -125,6 +126,9 @@ func (b *modelBump) addTarget(t fsm.Target) fsm.Code {
 		return fsm.CodeInvalidRequest
 	}
 	b.targets[e.ID], u.named = t, true
+	if partial, _ := regexp.MatchString(`^v?\d+(\.\d+)?$`, t.From); partial && e.Scheme == "" && t.Version == "" && !b.allocated(e.ID, t.From) {
+		return fsm.CodeInvalidRequest
+	}
 	if strings.HasSuffix(t.From, ".x") {
 		if t.From, u.fromLine = b.highestRelease(u.members, numbers(t.From), numbers(t.From)), true; t.From == "" {
 			return fsm.CodeLineNotFound

@@ -11,6 +11,12 @@ import (
 // rewrite makes the tests write their output to testdata. Read the difference before you commit it.
 var rewrite = flag.Bool("rewrite", false, "rewrite the expected outputs in testdata")
 
+// TestMain fixes the seed of the property tests. -rapid.seed=0 picks a random one.
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1")
+	m.Run()
+}
+
 // TestScripts runs the scripts in testdata. A script consists of blocks: directives, a line "----", and their
 // output up to an empty line. Lines between blocks are comments. [stage.run] lists the directives.
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/internal/version"
 )
@@ -112,6 +113,9 @@ func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
 		} else if err != nil {
 			return refuseField(s, path+"scope", err)
 		}
+		if s.def.Scheme == "" && isPartial(t.From) && !c.r.allocated(c.level, s, s.parse(t.From)) {
+			return refuseField(s, path+"from", fmt.Errorf("%s is ambiguous: write %[1]s.x for the line, or %v", t.From, s.parse(t.From)))
+		}
 		c.seed(n, step)
 		return nil
 	}
@@ -152,4 +156,9 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 		u.from = base
 	}
 	return nil
+}
+
+// isPartial reports whether text consists of one or two numbers.
+func isPartial(text string) bool {
+	return text != "" && strings.Trim(text, "v0123456789.") == "" && strings.Count(text, ".") < 2
 }
