@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -143,8 +144,7 @@ func (c *checkout) read(ctx context.Context) error {
 	if err := c.assignGroups(); err != nil {
 		return err
 	}
-	c.assignTags()
-	return nil
+	return c.assignTags(ctx)
 }
 
 func (c *checkout) readPackages() (err error) {
@@ -188,8 +188,7 @@ func (c *checkout) readPackages() (err error) {
 	return nil
 }
 
-// changelogPath returns the changelog of a folder. That is often a link to the one in the root. A file with
-// another common name counts only if it lists versions.
+// changelogPath returns the changelog of a folder. That is often a link to the one in the root.
 func (c *checkout) changelogPath(dir string) string {
 	name := path.Join(dir, "CHANGELOG.md")
 	if target, err := os.Readlink(filepath.Join(c.root, name)); err == nil && !filepath.IsAbs(target) {
@@ -198,18 +197,30 @@ func (c *checkout) changelogPath(dir string) string {
 	if _, err := os.Stat(filepath.Join(c.root, name)); err == nil {
 		return name
 	}
+	return cmp.Or(c.findChangelog(dir), name)
+}
+
+var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes)\.md$`)
+
+// findChangelog returns a file in dir or its documentation that has a common name and lists versions, or "".
+func (c *checkout) findChangelog(dir string) (inDocs string) {
 	files, _ := os.ReadDir(filepath.Join(c.root, dir)) // reading the changelog reports any error
 	for _, f := range files {
-		if f.Type().IsRegular() && slices.Contains([]string{"changelog.md", "changes.md", "history.md", "releases.md"}, strings.ToLower(f.Name())) {
-			text, _ := c.readFile(path.Join(dir, f.Name()))
+		switch name := path.Join(dir, f.Name()); {
+		case f.IsDir() && f.Name() == "docs":
+			if !slices.ContainsFunc(c.workspace.Packages, func(p *workspace.Package) bool { return p.Dir == name }) {
+				inDocs = c.findChangelog(name)
+			}
+		case f.Type().IsRegular() && changelogName.MatchString(f.Name()):
+			text, _ := c.readFile(name)
 			for s := range (changelog{text: string(text)}).sections {
 				if s.version != "" {
-					return path.Join(dir, f.Name())
+					return name
 				}
 			}
 		}
 	}
-	return name
+	return inDocs
 }
 
 // changelog reads the changelog of a package. It is empty if there is none.

@@ -2,6 +2,7 @@ package release
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"path"
@@ -84,7 +85,7 @@ func (c *checkout) fixedTagPrefix(p *pkg) (string, bool) {
 
 // assignTags finds the release tags of each package, and the prefix of its next one: that of its highest tag, or else
 // the form that most packages use.
-func (c *checkout) assignTags() {
+func (c *checkout) assignTags(ctx context.Context) error {
 	index, forms, owners := indexTags(c.tags), tagForms(), c.tagOwners()
 	taken := make(map[string]bool)
 	var free []*pkg
@@ -115,8 +116,18 @@ func (c *checkout) assignTags() {
 		}
 	}
 	if !taken["v"] && !taken[""] {
-		for _, p := range c.plainTagOwners(index, free) {
-			p.tags = append(p.tags, index.of(p, "v", "")...)
+		plain := c.plainTags(index)
+		owners, err := c.inferLockstep(ctx, plain, free)
+		if err != nil {
+			return err
+		}
+		if owners == nil {
+			owners = c.plainTagOwners(plain, free)
+		}
+		for _, p := range owners {
+			if p.TagPrefix == "" {
+				p.tags = append(p.tags, index.of(p, "v", "")...)
+			}
 		}
 		if len(c.packages) == 1 {
 			c.packages[0].tagPrefix = "v"
@@ -135,37 +146,10 @@ func (c *checkout) assignTags() {
 		}
 	}
 	c.shareTags()
-	c.ignoreScaffolding()
-}
-
-// ignoreScaffolding ignores the test and tool packages that the project has never tagged, unless something asks for them.
-func (c *checkout) ignoreScaffolding() {
-	if c.changesets != nil || len(c.tags) == 0 || len(c.packages) == 1 {
-		return
+	if err := c.adoptPlainTags(ctx); err != nil {
+		return err
 	}
-	wanted := make(map[string]bool)
-	for _, arg := range c.Args {
-		id, _, _ := strings.Cut(arg, "=")
-		wanted[id] = true
-	}
-	for _, p := range c.packages {
-		for _, d := range p.Dependencies {
-			wanted[d.On.ID] = wanted[d.On.ID] || p.Ecosystem == workspace.Go && !p.Private // its users need a tag
-		}
-	}
-	var ignored []*pkg
-	for _, p := range c.packages {
-		if _, configured := c.config.Packages[p.ID]; configured || wanted[p.ID] || p.tags != nil || len(p.group.members) > 1 || !p.IsScaffolding() {
-			continue
-		}
-		if log, err := c.changelog(p); err == nil && log.planned() == "" {
-			p.ignored, ignored = true, append(ignored, p)
-		}
-	}
-	if ignored != nil {
-		c.Logf("leaving out internal packages without tags: %s. To release one, add to tesd.yaml: packages: {%q: {dir: %s}}",
-			enumerate(ignored), ignored[0].ID, ignored[0].Dir)
-	}
+	return c.ignoreScaffolding(ctx)
 }
 
 // shareTags handles repositories that release several packages with one version, but tag only one of them. For a package
@@ -226,9 +210,12 @@ func (c *checkout) tagOwners() map[string]*pkg {
 }
 
 // plainTagOwners returns those of the candidates that tags without a name, such as v1.2.3, belong to.
-func (c *checkout) plainTagOwners(index tagIndex, candidates []*pkg) []*pkg {
+func (c *checkout) plainTagOwners(plain []versionTag, candidates []*pkg) []*pkg {
 	var root, matching, tagsOnly []*pkg
-	highest := c.highestPlainTag(index)
+	highest := ""
+	if plain != nil {
+		highest = strings.TrimPrefix(plain[0].Name, "v")
+	}
 	for _, p := range candidates {
 		if p.Dir == "." {
 			root = append(root, p)
@@ -244,7 +231,7 @@ func (c *checkout) plainTagOwners(index tagIndex, candidates []*pkg) []*pkg {
 	}
 	for _, list := range [][]*pkg{public(root), c.single(), public(matching), root, tagsOnly, matching} {
 		if owners := soleGroup(list); owners != nil {
-			return slices.DeleteFunc(slices.Clone(owners), func(p *pkg) bool { return p.TagPrefix != "" })
+			return owners
 		}
 	}
 	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
@@ -254,19 +241,19 @@ func (c *checkout) plainTagOwners(index tagIndex, candidates []*pkg) []*pkg {
 	return nil
 }
 
-// highestPlainTag returns the highest version among the tags without a name that HEAD contains, or "".
-func (c *checkout) highestPlainTag(index tagIndex) (text string) {
-	var top version.Version
+// plainTags returns the tags without a package name that HEAD contains, one for each version, highest first.
+func (c *checkout) plainTags(index tagIndex) (tags []versionTag) {
 	for _, tag := range slices.Concat(index["v"], index[""]) {
 		v, err := version.SemVer{}.Parse(tag.Name)
 		if err != nil {
 			v, err = version.PEP440{}.Parse(tag.Name)
 		}
-		if err == nil && strings.Contains(tag.Name, ".") && c.history.byID[tag.Commit] != nil && v.Compare(top) > 0 {
-			top, text = v, strings.TrimPrefix(tag.Name, "v")
+		if err == nil && strings.Contains(tag.Name, ".") && c.history.byID[tag.Commit] != nil {
+			tags = append(tags, versionTag{Tag: tag, version: v})
 		}
 	}
-	return text
+	slices.SortStableFunc(tags, func(a, b versionTag) int { return b.version.Compare(a.version) })
+	return slices.CompactFunc(tags, func(a, b versionTag) bool { return a.version.Compare(b.version) == 0 })
 }
 
 // tag returns the tag of a version, on any branch.
