@@ -110,6 +110,30 @@ func (r *Repo) ChangedFiles(ctx context.Context, commits []Commit, visit func(co
 	})
 }
 
+// Patches visits the diff, without context, of each modification of the files that rev contains, newest first.
+func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit func(commit, path, diff string)) error {
+	args := []string{
+		"log", "--stdin", "--format=%x00%H", "-U0", "--diff-filter=M", "--no-merges", "--no-renames", "--no-prefix",
+		"--no-color", "--no-ext-diff", "--no-textconv", "--no-show-signature",
+	}
+	stdin := rev + "\n--\n" + strings.Join(paths, "\n") + "\n"
+	return r.with("GIT_LITERAL_PATHSPECS=1").stream(ctx, stdin, args, func(in *bufio.Reader) error {
+		for {
+			record, err := in.ReadString(0)
+			commit, _, _ := strings.Cut(record, "\n")
+			for _, file := range strings.Split(record, "\n+++ ")[1:] {
+				path, diff, _ := strings.Cut(file, "\n")
+				visit(commit, strings.TrimSuffix(path, "\t"), diff)
+			}
+			if err == io.EOF {
+				return nil
+			} else if err != nil {
+				return err
+			}
+		}
+	})
+}
+
 // Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do not exist.
 func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })

@@ -22,6 +22,9 @@ type base struct {
 	// sharedTag is the tag of another package with the version of the manifest, if the two seem to be released together.
 	sharedTag versionTag
 
+	bumpedAt    *commit         // see [checkout.findBumps]
+	sideRelease version.Version // see [checkout.findSideReleases]
+
 	candidate bool // last is a pre-release that publish made, and its intents still apply
 
 	// A scope counts from the version from, and gives at least floor. So the intents of a candidate or of a failed
@@ -68,6 +71,9 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		if commit := c.history.byID[tag.Commit]; commit != nil && !c.dropped(p, tag) {
 			add(pastRelease{version: tag.version, commit: commit})
 		}
+	}
+	if !p.sideRelease.IsZero() {
+		add(pastRelease{version: p.sideRelease})
 	}
 	var planned version.Version
 	if p.TagsOnly || p.untagged || p.last.IsZero() {

@@ -60,6 +60,7 @@ type pkg struct {
 	ignored bool // by the settings of Changesets, or because it is held back
 	group   *group
 
+	shortName string // "pool" for db-pool, if db is a package too
 	tagPrefix string
 	untagged  bool         // its releases get no tags
 	tags      []versionTag // on all branches, lowest first

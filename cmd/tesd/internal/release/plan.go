@@ -186,7 +186,7 @@ func (p *Plan) warnOfGaps(moves map[*pkg]*move) {
 			continue
 		}
 		for _, d := range r.pkg.Dependencies {
-			if on := c.byID[d.On.ID]; moves[on] == nil && on.last.IsZero() && !on.Private && !on.ignored && d.Kind != workspace.Dev && d.Tied() {
+			if on := c.byID[d.On.ID]; moves[on] == nil && on.last.IsZero() && on.bumpedAt == nil && !on.Private && !on.ignored && d.Kind != workspace.Dev && d.Tied() {
 				c.Logf("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.manifest)
 			}
 		}

@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
-// precedents is the number of consecutive releases that establish a convention. One can be a coincidence.
+// precedents is the number of releases that establish a convention. One can be a coincidence.
 const precedents = 2
 
 // versionFile returns the git name of the file that has the version of p, at a commit.
@@ -19,6 +20,17 @@ func (p *pkg) versionFile(commit string) string {
 		return commit + ":" + at[0].File.Path
 	}
 	return commit + ":" + p.Manifest
+}
+
+// declaration returns the start of the line that would declare the version v of p, or "" if no file has its version.
+// Searching old files for that text works for every format.
+func (p *pkg) declaration(v string) string {
+	at := p.Locations()
+	if at == nil {
+		return ""
+	}
+	before, after := at[0].File.Text[:at[0].Start], at[0].File.Text[at[0].End:]+"\n"
+	return before[strings.LastIndex(before, "\n")+1:] + v + after[:1]
 }
 
 // pastFiles holds version files by their git names.
@@ -40,7 +52,6 @@ func (c *checkout) readPast(ctx context.Context, packages []*pkg, tags func(*pkg
 }
 
 // count returns at how many of the tags p existed, and at how many it had the version that is the name of the tag.
-// It looks for the line that declares the version today, which works for every file format.
 func (files pastFiles) count(p *pkg, tags []git.Tag) (existed, matched int) {
 	for _, tag := range tags {
 		old, ok := files[p.versionFile(tag.Commit)]
@@ -48,12 +59,8 @@ func (files pastFiles) count(p *pkg, tags []git.Tag) (existed, matched int) {
 			continue
 		}
 		existed++
-		if at := p.Locations(); at != nil {
-			before, after := at[0].File.Text[:at[0].Start], at[0].File.Text[at[0].End:]+"\n"
-			line := before[strings.LastIndex(before, "\n")+1:] + strings.TrimPrefix(tag.Name, "v") + after[:1]
-			if strings.Contains("\n"+string(old)+"\n", "\n"+line) {
-				matched++
-			}
+		if line := p.declaration(strings.TrimPrefix(tag.Name, "v")); line != "" && strings.Contains("\n"+string(old)+"\n", "\n"+line) {
+			matched++
 		}
 	}
 	return existed, matched
@@ -66,11 +73,12 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 		return nil, nil
 	}
 	var latest []git.Tag
-	for _, tag := range plain[:precedents] {
+	for _, tag := range plain[:min(len(plain), precedents+1)] { // one may be on the wrong commit
 		latest = append(latest, tag.Tag)
 	}
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(p *pkg) bool {
-		return p.TagsOnly || slices.ContainsFunc(p.tags, func(own versionTag) bool { return own.version.Compare(plain[precedents-1].version) >= 0 })
+		return p.TagsOnly || p.Parse(p.Version).Compare(plain[0].version) < 0 ||
+			slices.ContainsFunc(p.tags, func(own versionTag) bool { return own.version.Compare(plain[precedents-1].version) >= 0 })
 	})
 	files, err := c.readPast(ctx, candidates, func(*pkg) []git.Tag { return latest })
 	if err != nil {
@@ -79,12 +87,12 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 	var leader *pkg
 	groups := make(map[string]map[*group]bool) // by version
 	for _, p := range candidates {
-		if existed, matched := files.count(p, latest); matched == existed { // includes packages that were added since
+		if existed, matched := files.count(p, latest); matched >= min(existed, precedents) { // includes packages that were added since
 			if groups[p.Version] == nil {
 				groups[p.Version] = make(map[*group]bool)
 			}
 			groups[p.Version][p.group] = true
-			if matched == precedents && !p.Private && (leader == nil || p.Parse(p.Version).Compare(leader.Parse(leader.Version)) > 0) {
+			if matched >= precedents && !p.Private && (leader == nil || p.Parse(p.Version).Compare(leader.Parse(leader.Version)) > 0) {
 				leader = p
 			}
 		}
@@ -100,8 +108,8 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 	}
 	if len(groups[leader.Version]) > 1 {
 		last := merged.members[len(merged.members)-1]
-		c.Logf("%s share one version, as at the tags %s and %s. To release one separately, %s",
-			enumerate(merged.members), latest[1].Name, latest[0].Name, tagHint(last, last.ID+"@"))
+		c.Logf("%s share one version, because they share tags such as %s. To release one separately, %s",
+			enumerate(merged.members), latest[0].Name, tagHint(last, last.ID+"@"))
 	}
 	return merged.members, nil
 }
@@ -146,9 +154,70 @@ func (c *checkout) foreignReleases() (latest []git.Tag) {
 	return latest
 }
 
+// findBumps handles packages that the project releases without tagging them. The commit that raised one to its version
+// stands in for the tag, if a release contains that commit.
+func (c *checkout) findBumps(ctx context.Context) error {
+	byFile := make(map[string][]*pkg)
+	for _, p := range c.packages {
+		if at := p.Locations(); at != nil && p.tags == nil && c.changesets == nil {
+			byFile[at[0].File.Path] = append(byFile[at[0].File.Path], p)
+		}
+	}
+	latest := c.foreignReleases()
+	if len(byFile) == 0 || len(latest) < precedents {
+		return nil
+	}
+	return c.repo.Patches(ctx, latest[0].Commit, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
+		for _, p := range byFile[name] {
+			if line := p.declaration(p.Version); p.bumpedAt == nil && strings.Contains(diff, "\n+"+line) && !strings.Contains(diff, "\n-"+line) {
+				p.bumpedAt = c.history.byID[commit]
+			}
+		}
+	})
+}
+
+// findSideReleases handles projects that tag each release on a branch that they never merge. Without a version in a file,
+// their default branch would count from a long outdated tag. Hotfixes fork at a release, and the tags that a stale clone
+// lacks fork at HEAD, so neither is evidence.
+func (c *checkout) findSideReleases(ctx context.Context) error {
+	var commits []string
+	side, contained := make(map[*pkg][]versionTag), make(map[*pkg]string)
+	for _, p := range c.packages {
+		if !p.TagsOnly || !c.defaultBranch || c.history.shallow {
+			continue
+		}
+		for _, tag := range slices.Backward(p.tags) {
+			if tag.version.IsPrerelease() {
+				continue
+			}
+			if c.history.byID[tag.Commit] != nil || p.ledger[tag.version.Key()].reserved() {
+				contained[p] = tag.Commit
+				break
+			}
+			side[p], commits = append(side[p], tag), append(commits, tag.Commit)
+		}
+	}
+	if len(commits) < precedents {
+		return nil
+	}
+	forks, err := c.repo.Forks(ctx, commits)
+	for p, tags := range side {
+		points := make(map[string]bool)
+		for _, tag := range tags {
+			if at := forks[tag.Commit].Point; at != "" && at != contained[p] && at != c.history.head() {
+				points[at] = true
+			}
+		}
+		if len(points) >= precedents && points[forks[tags[0].Commit].Point] {
+			p.sideRelease = tags[0].version
+		}
+	}
+	return err
+}
+
 // ignoreScaffolding ignores the internal packages that the project has never tagged, unless something asks for them.
-// A package is internal if it looks like a test, or if it is private and the latest releases skipped it. Go modules
-// cannot be marked private, so being skipped is enough for them.
+// A package is internal if it looks like a test, or if the latest releases skipped it and it is private or a tool.
+// Go modules cannot be marked private, so being skipped is enough for them.
 func (c *checkout) ignoreScaffolding(ctx context.Context) error {
 	if c.changesets != nil || len(c.tags) == 0 || len(c.packages) == 1 {
 		return nil
@@ -167,7 +236,8 @@ func (c *checkout) ignoreScaffolding(ctx context.Context) error {
 	}
 	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
 		_, configured := c.config.Packages[p.ID]
-		internal := p.IsScaffolding() || p.Private && !tagsPrivate || p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
+		internal := p.IsScaffolding() || p.Private && !tagsPrivate || p.InAuxiliaryDir() && p.bumpedAt == nil ||
+			p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
 		return !internal || configured || wanted[p.ID] || p.tags != nil || len(p.group.members) > 1
 	})
 	latest := c.foreignReleases()

@@ -29,15 +29,15 @@ type tagForm struct {
 }
 
 // tagNames returns what tags may call a package, the most specific first. release-please leaves out the scope.
-func (p *pkg) tagNames() [4]string {
-	return [...]string{p.ID, path.Base(p.ID), p.Dir, path.Base(p.Dir)}
+func (p *pkg) tagNames() [5]string {
+	return [...]string{p.ID, path.Base(p.ID), p.Dir, path.Base(p.Dir), cmp.Or(p.shortName, p.ID)}
 }
 
 func (f tagForm) prefix(p *pkg) string { return p.tagNames()[f.name] + f.separator }
 
 // tagForms returns the forms that tesd recognizes. The first is the default.
 func tagForms() (forms []tagForm) {
-	for name := range 4 {
+	for name := range 5 {
 		for _, separator := range []string{"@", "-v", "@v", "/v", "-", "/", "==", "_v"} {
 			forms = append(forms, tagForm{name, separator})
 		}
@@ -86,6 +86,11 @@ func (c *checkout) fixedTagPrefix(p *pkg) (string, bool) {
 // assignTags finds the release tags of each package, and the prefix of its next one: that of its highest tag, or else
 // the form that most packages use.
 func (c *checkout) assignTags(ctx context.Context) error {
+	for _, p := range c.packages {
+		if i := strings.LastIndexAny(p.ID, "-_"); i > 0 && c.byID[p.ID[:i]] != nil && !slices.Contains(c.workspace.Skipped, p.ID[i+1:]) {
+			p.shortName = p.ID[i+1:]
+		}
+	}
 	index, forms, owners := indexTags(c.tags), tagForms(), c.tagOwners()
 	taken := make(map[string]bool)
 	var free []*pkg
@@ -146,7 +151,7 @@ func (c *checkout) assignTags(ctx context.Context) error {
 		}
 	}
 	c.shareTags()
-	if err := c.adoptPlainTags(ctx); err != nil {
+	if err := cmp.Or(c.adoptPlainTags(ctx), c.findBumps(ctx), c.findSideReleases(ctx)); err != nil {
 		return err
 	}
 	return c.ignoreScaffolding(ctx)
@@ -195,7 +200,7 @@ func isInitial(v string) bool { return v == "0.0.0" || v == "0.0.1" || v == "0.1
 // tagOwners maps the names that tags may have to packages. An ambiguous name maps to nil.
 func (c *checkout) tagOwners() map[string]*pkg {
 	owners := make(map[string]*pkg)
-	for i := 3; i >= 0; i-- { // more specific names overwrite
+	for i := 4; i >= 0; i-- { // more specific names overwrite
 		level := make(map[string]*pkg)
 		for _, p := range c.packages {
 			name := p.tagNames()[i]

@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
@@ -23,25 +24,42 @@ func (e *editor) moveGoConstants(m *member) {
 	for _, f := range e.goSources(m) {
 		for _, at := range goVersionLiterals(f) {
 			at = trimV(at)
-			upcoming := p.Parse(at.Text).IsPrerelease() && p.Parse(at.Text).Compare(p.Parse(p.Released)) > 0 // such as 1.3.0-dev
-			if upcoming || at.Text == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
+			v := p.Parse(at.Text)
+			upcoming := v.IsPrerelease() && v.Compare(p.Parse(p.Released)) > 0 && slices.Contains(goVersionDirs(m), path.Dir(f.Path)) // such as 1.3.0-dev
+			if upcoming || strings.TrimSuffix(at.Text, "-dev") == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
 				e.replace(at, e.moved[m], p)
 			}
 		}
 	}
 }
 
-// goSources returns the files of the packages in which modules usually declare their version.
-func (w *Workspace) goSources(m *member) (files []*manifest.File) {
+// goVersionDirs returns the packages in which modules usually declare their version.
+func goVersionDirs(m *member) (dirs []string) {
 	for _, dir := range []string{".", "version", "internal", "internal/version", "pkg/version"} {
-		top, _, _ := strings.Cut(dir, "/")
-		if dir = path.Join(m.dir, dir); dir != m.dir && (w.tree.has(dir, "go.mod") || w.tree.has(path.Join(m.dir, top), "go.mod") || w.tree.excludes(dir)) {
+		dirs = append(dirs, path.Join(m.dir, dir))
+	}
+	return dirs
+}
+
+// goSources returns the files in [goVersionDirs], and the version.go of every other top-level package.
+func (w *Workspace) goSources(m *member) (files []*manifest.File) {
+	dirs := goVersionDirs(m)
+	usual := len(dirs)
+	children, _ := os.ReadDir(filepath.Join(w.Root(), m.dir)) // Load has read it
+	for _, child := range children {
+		if dir := path.Join(m.dir, child.Name()); child.IsDir() && !auxiliary(child.Name()) && !slices.Contains(dirs[:usual], dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	for i, dir := range dirs {
+		if parent := path.Dir(dir); dir != m.dir && (w.tree.has(dir, "go.mod") || parent != m.dir && w.tree.has(parent, "go.mod") || w.tree.excludes(dir)) {
 			continue
 		}
 		entries, _ := os.ReadDir(filepath.Join(w.Root(), dir)) // most do not exist
 		for _, entry := range entries {
 			name := path.Join(dir, entry.Name())
-			if path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || w.tree.ignored[name] || w.tree.ignored[dir] {
+			source := entry.Name() == "version.go" || i < usual && path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+			if !source || w.tree.ignored[name] || w.tree.ignored[dir] {
 				continue
 			}
 			if f, err := w.dir.Read(name); err == nil && w.patterns[f] == nil { // tesd.yaml takes precedence

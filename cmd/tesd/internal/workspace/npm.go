@@ -103,6 +103,13 @@ func (npm) expand(l *loader, top string, patterns []*manifest.Value, pnpm bool) 
 func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m := l.add(dir, top, root.File, root.Get("name"))
 	m.setVersion(root.Get("version"))
+	for _, base := range []string{"jsr.json", "deno.json"} { // the same package in another registry
+		if name := path.Join(dir, base); slices.Contains(l.tree.foreign, name) {
+			if twin := l.parse(name, false); twin.Str("name") == m.name && twin.Str("version") == m.version {
+				m.setVersion(twin.Get("version"))
+			}
+		}
+	}
 	m.private = root.Str("private") == "true"
 	fields := []string{Runtime: "dependencies", Dev: "devDependencies", Peer: "peerDependencies", Optional: "optionalDependencies"}
 	for kind, field := range fields {

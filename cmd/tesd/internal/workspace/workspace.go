@@ -181,6 +181,12 @@ func (p *Package) IsScaffolding() bool {
 	return false
 }
 
+// InAuxiliaryDir reports whether a package is in a directory for tests, examples, documentation or build tools.
+func (p *Package) InAuxiliaryDir() bool {
+	top, _, _ := strings.Cut(p.Dir, "/")
+	return auxiliary(p.Dir) || top == "tools" || top == "scripts" || top == "ci"
+}
+
 // Locations returns where the ecosystems of the package store its version.
 func (p *Package) Locations() (spans []manifest.Span) {
 	for _, m := range p.members {
