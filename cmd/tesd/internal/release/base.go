@@ -181,6 +181,8 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 			add(pastRelease{version: p.manifest, commit: c.written(p, p.manifest)})
 		} else if p.sharedTag.Name != "" && p.tags != nil {
 			add(pastRelease{version: p.manifest, commit: c.history.byID[p.sharedTag.Commit]})
+		} else if p.bumpedAt != nil && p.tags != nil {
+			c.Logf(`%s@%s has no tag, so it counts as unreleased. If it was published, run "git tag %s %.7s"`, p, p.Version, p.tagPrefix+p.Version, p.bumpedAt.id)
 		}
 	}
 	return nil

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 // The headings of notes. Changesets keep those of Changesets.
@@ -132,6 +134,7 @@ type changelog struct {
 // A section is the part of a changelog about one version.
 type section struct {
 	version          string // empty if the heading has none, or belongs to another package
+	label            string
 	start, body, end int
 }
 
@@ -165,7 +168,7 @@ func (c changelog) sections(yield func(section) bool) {
 		}
 		open = &section{start: start, body: offset, end: len(c.text)}
 		if m != nil && (c.label == "" || c.label == m[1]) {
-			open.version = m[2]
+			open.label, open.version = m[1], m[2]
 		}
 	}
 	if open != nil {
@@ -173,13 +176,20 @@ func (c changelog) sections(yield func(section) bool) {
 	}
 }
 
-func (c changelog) find(version string) (section, bool) {
-	if version != "" && strings.Contains(c.text, version) {
-		for s := range c.sections {
-			if s.version == version {
-				return s, true
-			}
+// find returns the section of a version. It skips a heading such as "Rust 0.11.0" below lower versions, which is about
+// another product.
+func (c changelog) find(text string) (section, bool) {
+	if text == "" || !strings.Contains(c.text, text) {
+		return section{}, false
+	}
+	want, _ := version.SemVer{}.Parse(text) // if it is invalid, nothing is lower
+	passed := false
+	for s := range c.sections {
+		if s.version == text && (!passed || s.label == c.label) {
+			return s, true
 		}
+		v, err := version.SemVer{}.Parse(s.version)
+		passed = passed || err == nil && s.label == c.label && v.Compare(want) < 0
 	}
 	return section{}, false
 }

@@ -16,6 +16,7 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"byte-order mark":  "\ufeff|## v1.0.0\n",
 		"Keep a Changelog": "# Changelog\n\n## [Unreleased]\n\n### Added\n\n|## [1.0.0] - 2026-01-01\n",
 		"code":             "# Changelog\n\n```\n## 1.1.0\n```\n\n|## Version 1.0.0",
+		"another product":  "# Changelog\n\n|## 1.0.0\n\n## Rust 1.1.0\n",
 		"candidate":        "# Changelog\n\n|## 1.1.0-rc.0\n",
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {

@@ -51,15 +51,19 @@ func (c *checkout) readPast(ctx context.Context, packages []*pkg, tags func(*pkg
 	return c.repo.Blobs(ctx, slices.Compact(names))
 }
 
+// had reports whether p had the version v at a commit.
+func (files pastFiles) had(p *pkg, v, commit string) bool {
+	line := p.declaration(v)
+	return line != "" && strings.Contains("\n"+string(files[p.versionFile(commit)])+"\n", "\n"+line)
+}
+
 // count returns at how many of the tags p existed, and at how many it had the version that is the name of the tag.
 func (files pastFiles) count(p *pkg, tags []git.Tag) (existed, matched int) {
 	for _, tag := range tags {
-		old, ok := files[p.versionFile(tag.Commit)]
-		if !ok {
-			continue
+		if _, ok := files[p.versionFile(tag.Commit)]; ok {
+			existed++
 		}
-		existed++
-		if line := p.declaration(strings.TrimPrefix(tag.Name, "v")); line != "" && strings.Contains("\n"+string(old)+"\n", "\n"+line) {
+		if files.had(p, strings.TrimPrefix(tag.Name, "v"), tag.Commit) {
 			matched++
 		}
 	}
@@ -136,7 +140,7 @@ func (c *checkout) adoptPlainTags(ctx context.Context) error {
 	return err
 }
 
-// foreignReleases returns a tag for each of the latest commits that were released without tesd.
+// foreignReleases returns a tag for each commit that was released without tesd, newest first.
 func (c *checkout) foreignReleases() (latest []git.Tag) {
 	byCommit := make(map[string]git.Tag)
 	for _, p := range c.packages {
@@ -147,7 +151,7 @@ func (c *checkout) foreignReleases() (latest []git.Tag) {
 		}
 	}
 	for _, commit := range c.history.commits {
-		if tag, ok := byCommit[commit.id]; ok && len(latest) < precedents {
+		if tag, ok := byCommit[commit.id]; ok {
 			latest = append(latest, tag)
 		}
 	}
@@ -156,20 +160,37 @@ func (c *checkout) foreignReleases() (latest []git.Tag) {
 
 // findBumps handles packages that the project releases without tagging them. The commit that raised one to its version
 // stands in for the tag, if a release contains that commit.
+//
+// A package with older tags may instead have been raised ahead of its release. So it only gets a hint, if the commit
+// is itself a release or the previous version has no tag either.
 func (c *checkout) findBumps(ctx context.Context) error {
-	byFile := make(map[string][]*pkg)
-	for _, p := range c.packages {
-		if at := p.Locations(); at != nil && p.tags == nil && c.changesets == nil {
-			byFile[at[0].File.Path] = append(byFile[at[0].File.Path], p)
-		}
-	}
-	latest := c.foreignReleases()
-	if len(byFile) == 0 || len(latest) < precedents {
+	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
+		_, tagged := p.tag(p.Parse(p.Version))
+		return tagged || p.TagsOnly || c.changesets != nil || p.tags != nil && p.Parse(p.Version).IsPrerelease()
+	})
+	releases := c.foreignReleases()
+	if len(releases) < precedents {
 		return nil
 	}
-	return c.repo.Patches(ctx, latest[0].Commit, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
+	files, err := c.readPast(ctx, candidates, func(*pkg) []git.Tag { return releases[:1] })
+	byFile := make(map[string][]*pkg)
+	for _, p := range candidates {
+		if files.had(p, p.Version, releases[0].Commit) {
+			name := p.Locations()[0].File.Path
+			byFile[name] = append(byFile[name], p)
+		}
+	}
+	if err != nil || len(byFile) == 0 {
+		return err
+	}
+	return c.repo.Patches(ctx, releases[0].Commit, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
 		for _, p := range byFile[name] {
-			if line := p.declaration(p.Version); p.bumpedAt == nil && strings.Contains(diff, "\n+"+line) && !strings.Contains(diff, "\n-"+line) {
+			removes := func(v string) bool { return strings.Contains(diff, "\n-"+p.declaration(v)) }
+			if p.bumpedAt != nil || !strings.Contains(diff, "\n+"+p.declaration(p.Version)) || removes(p.Version) {
+				continue
+			}
+			if slices.ContainsFunc(releases, func(t git.Tag) bool { return t.Commit == commit }) ||
+				!slices.ContainsFunc(p.tags, func(t versionTag) bool { return removes(t.version.String()) }) {
 				p.bumpedAt = c.history.byID[commit]
 			}
 		}
@@ -241,6 +262,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context) error {
 		return !internal || configured || wanted[p.ID] || p.tags != nil || len(p.group.members) > 1
 	})
 	latest := c.foreignReleases()
+	latest = latest[:min(len(latest), precedents)]
 	files, err := c.readPast(ctx, candidates, func(*pkg) []git.Tag { return latest })
 	if err != nil {
 		return err

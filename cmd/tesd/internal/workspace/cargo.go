@@ -155,8 +155,11 @@ func (c cargo) updateLock(e *editor, root string, _ []*member) {
 	}
 }
 
-// moveDocURL updates the version in the html_root_url of a crate.
+// moveDocURL updates the version in the documentation link and the html_root_url of a crate.
 func (e *editor) moveDocURL(m *member) {
+	if v := search(m.at.File, `\bdocumentation *= *"[^"]*/(\d[^"/]*)[/"]`); v != nil && v.Str() == m.version {
+		e.replace(v.Span, e.moved[m], m.pkg)
+	}
 	f, _ := e.dir.Read(path.Join(m.dir, "src/lib.rs")) // a program has none
 	if v := search(f, `\bhtml_root_url *= *"[^"]*/(\d[^"/]*)/?"`); v.Str() == m.version && v != nil {
 		e.replace(v.Span, e.moved[m], m.pkg)

@@ -22,10 +22,14 @@ func (e *editor) moveGoConstants(m *member) {
 		return
 	}
 	for _, f := range e.goSources(m) {
+		usual := slices.Contains(goVersionDirs(m), path.Dir(f.Path))
 		for _, at := range goVersionLiterals(f) {
 			at = trimV(at)
+			if !usual && (strings.HasSuffix(at.Text, ".0.0") || at.Text == "0.1.0") { // too common to mean anything
+				continue
+			}
 			v := p.Parse(at.Text)
-			upcoming := v.IsPrerelease() && v.Compare(p.Parse(p.Released)) > 0 && slices.Contains(goVersionDirs(m), path.Dir(f.Path)) // such as 1.3.0-dev
+			upcoming := v.IsPrerelease() && v.Compare(p.Parse(p.Released)) > 0 && usual // such as 1.3.0-dev
 			if upcoming || strings.TrimSuffix(at.Text, "-dev") == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
 				e.replace(at, e.moved[m], p)
 			}
@@ -41,14 +45,16 @@ func goVersionDirs(m *member) (dirs []string) {
 	return dirs
 }
 
-// goSources returns the files in [goVersionDirs], and the version.go of every other top-level package.
+// goSources returns the files in [goVersionDirs], and version.go and NAME.go of each package NAME or internal/NAME.
 func (w *Workspace) goSources(m *member) (files []*manifest.File) {
 	dirs := goVersionDirs(m)
 	usual := len(dirs)
-	children, _ := os.ReadDir(filepath.Join(w.Root(), m.dir)) // Load has read it
-	for _, child := range children {
-		if dir := path.Join(m.dir, child.Name()); child.IsDir() && !auxiliary(child.Name()) && !slices.Contains(dirs[:usual], dir) {
-			dirs = append(dirs, dir)
+	for _, parent := range []string{m.dir, path.Join(m.dir, "internal")} {
+		children, _ := os.ReadDir(filepath.Join(w.Root(), parent)) // internal need not exist
+		for _, child := range children {
+			if dir := path.Join(parent, child.Name()); child.IsDir() && !auxiliary(child.Name()) && !slices.Contains(dirs[:usual], dir) {
+				dirs = append(dirs, dir)
+			}
 		}
 	}
 	for i, dir := range dirs {
@@ -58,7 +64,8 @@ func (w *Workspace) goSources(m *member) (files []*manifest.File) {
 		entries, _ := os.ReadDir(filepath.Join(w.Root(), dir)) // most do not exist
 		for _, entry := range entries {
 			name := path.Join(dir, entry.Name())
-			source := entry.Name() == "version.go" || i < usual && path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
+			source := entry.Name() == "version.go" || entry.Name() == path.Base(dir)+".go" ||
+				i < usual && path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
 			if !source || w.tree.ignored[name] || w.tree.ignored[dir] {
 				continue
 			}
