@@ -154,8 +154,10 @@ func (r *registry) allocated(level uint64, s *slot, v version.Version) bool {
 	if _, held := r.runOf(s.def.ID, v); held || level < LedgerLevel {
 		return held
 	}
-	for range r.ledger.equal(s.def.ID, v.Key()) {
-		return true
+	if s.top == "" || v.Key() <= s.top {
+		for range r.ledger.equal(s.def.ID, v.Key()) {
+			return true
+		}
 	}
 	if s.def.Scheme == "" || r.ledger.horizon(s).IsZero() || strings.Contains(v.String(), "+") {
 		return false

@@ -55,6 +55,9 @@ func (c *cascade) node(s *slot) *node {
 	if n != nil && n.request == request {
 		return n
 	}
+	if c.nodes == nil {
+		c.nodes = make(map[*slot]*node)
+	}
 	if n == nil {
 		u := &unit{members: c.r.members(s)}
 		for _, member := range u.members {

@@ -43,7 +43,7 @@ func (h *history) append(t *Transaction) {
 	if h.open.count >= blockTransactions || h.open.size >= blockBytes {
 		h.open.compress()
 		h.full = append(h.full, h.open)
-		h.open = block{}
+		h.open = block{data: make([]byte, 0, min(h.open.size+h.open.size/16, blockBytes))}
 	}
 	if h.open.count == 0 {
 		h.open.first, h.open.previous = t.Revision, t.PreviousHash

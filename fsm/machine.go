@@ -36,6 +36,7 @@ type Machine struct {
 	epoch        uint64 // grows with each view: what is older is copied before it is changed
 	maxKeys      uint64 // MaxKeys, except in tests
 	backfillStep int    // likewise
+	scratch      [512]byte
 }
 
 // New returns the machine of a cluster that has not been bootstrapped.
@@ -250,6 +251,9 @@ func (d *draft) begin() {
 
 // set replaces a slot of the registry.
 func (d *draft) set(id string, s *slot) {
+	if kind := d.t.Kind; kind != KindBump && kind != KindBatch && kind != KindReserve {
+		s.top = "" // only posting.allocate maintains it
+	}
 	s.revs.append(d.t.Revision, d.r.oldest)
 	old := d.r.set(id, s)
 	d.m.sum.sub(old)
@@ -264,13 +268,16 @@ func (d *draft) commit() Result {
 	r.causes = r.causes || t.causes()
 	r.history.append(t)
 	if l := r.ledger; l != nil && (l.backfill == nil || l.backfill.next == t.Revision) {
-		l.essential = l.essential || d.c.Level() >= LedgerLevel
+		l.essential = l.essential || m.levelOf(d.c) >= LedgerLevel
 		posting{l, d.view(), t, d.mayFree}.post()
 	}
 	m.trim(r)
 	m.rehash(r)
 	return Result{Revision: t.Revision, Transaction: t}
 }
+
+// levelOf is [Command.Level] without the garbage.
+func (m *Machine) levelOf(c *Command) uint64 { return c.encode(m.scratch[:0]).level }
 
 // trim drops the history that the cluster need not keep, except for what idempotency keys or a backfill need.
 func (m *Machine) trim(r *registry) {

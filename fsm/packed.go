@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/tidwall/btree"
@@ -15,8 +17,8 @@ type packedMap struct {
 }
 
 const (
-	maxPage    = 1536 // bytes; each write copies one page
-	pageDegree = 8    // of the B-tree; the first write after a view copies a path of nodes
+	maxPage    = 1024 // bytes; each write copies one page
+	pageDegree = 4    // of the B-tree; the first write after a view copies a path of nodes
 )
 
 func newPackedMap() packedMap { return packedMap{btree.NewMap[string, []byte](pageDegree)} }
@@ -62,11 +64,9 @@ func appendRecord(page, previous, key, value []byte) []byte {
 	for shared < min(len(previous), len(key)) && previous[shared] == key[shared] {
 		shared++
 	}
-	e := encoder{buf: page}
-	e.uint(uint64(shared))
-	e.bytes(key[shared:])
-	e.bytes(value)
-	return e.buf
+	page = binary.AppendUvarint(page, uint64(shared))
+	page = append(binary.AppendUvarint(page, uint64(len(key)-shared)), key[shared:]...)
+	return append(binary.AppendUvarint(page, uint64(len(value))), value...)
 }
 
 // scan iterates in order over the records whose keys start with prefix and are at least prefix+start. It yields the
@@ -117,26 +117,41 @@ func (m packedMap) swap(key string, value []byte) (old []byte) {
 	if more { // the next record has a new predecessor
 		middle = appendRecord(middle, previous, r.key, r.value)
 	}
-	m.store(bound, slices.Concat(page[:offset], middle, r.buf))
+	m.store(bound, slices.Concat(page[:offset], middle, r.buf), offset == 0)
 	return old
 }
 
-// store replaces a page, splitting it if it is too large.
-func (m packedMap) store(bound string, page []byte) {
+// store replaces a page, splitting it if it is too large. New versions arrive at the front of their entity's records, so
+// a page that grew at its front keeps only its first record: that leaves a full page behind, and a short one to copy.
+func (m packedMap) store(bound string, page []byte, grewAtFront bool) {
 	if len(page) == 0 {
 		m.pages.Delete(bound)
 		return
 	}
 	if len(page) > maxPage {
 		r := readPage(page)
-		for r.next() && len(r.buf) > len(page)/2 {
+		for end := splitPoint(page); r.next() && !grewAtFront && len(page)-len(r.buf) < end; {
 		}
-		if half := len(page) - len(r.buf); r.next() {
-			m.pages.Set(string(r.key), slices.Concat(appendRecord(nil, nil, r.key, r.value), r.buf))
-			page = bytes.Clone(page[:half])
+		shared, _ := binary.Uvarint(r.buf)
+		if end := len(page) - len(r.buf); r.next() {
+			m.pages.Set(string(r.key[:shared+1]), slices.Concat(appendRecord(nil, nil, r.key, r.value), r.buf))
+			page = bytes.Clone(page[:end])
 		}
 	}
 	m.pages.Set(bound, page)
+}
+
+// splitPoint returns the offset of the record that shares the least with its predecessor, such as the first of an
+// entity. It ignores the outer quarters of the page.
+func splitPoint(page []byte) int {
+	best, least := len(page)/4, uint64(math.MaxUint64)
+	for r := readPage(page); r.next() && len(r.buf) > len(page)/4; {
+		shared, _ := binary.Uvarint(r.buf)
+		if offset := len(page) - len(r.buf); offset > len(page)/4 && shared <= least {
+			best, least = offset, shared
+		}
+	}
+	return best
 }
 
 // appendPage adds a page from a snapshot and visits its records, which must sort after all others.

@@ -70,7 +70,7 @@ type planner struct {
 }
 
 func (r Registry) planner(hotfixes bool) planner {
-	return planner{r: r.r, level: r.s.level, now: r.s.stamp, hotfixes: hotfixes, nodes: make(map[*slot]*node)}
+	return planner{r: r.r, level: r.s.level, now: r.s.stamp, hotfixes: hotfixes}
 }
 
 func (b Bump) plan(r Registry) (*Plan, *Refusal) {
@@ -113,6 +113,13 @@ func (p *planner) bump(b *Bump) *Refusal {
 	if b.EntityID == "" && b.Targets == nil {
 		return p.bumpAll(p.step(b.Scope, b.Preid))
 	}
+	if s := p.r.alone(b); s != nil && b.ExpectedVersion == "" {
+		next, refusal := p.allocate(&unit{members: []*slot{s}, named: true}, p.step(b.Scope, ""), false)
+		if refusal != nil {
+			return refusal
+		}
+		return p.add(s, version.Version{}, next, "")
+	}
 	c := cascade{planner: p, spreads: b.Cascade && !b.hasFrom()}
 	// Where only parent links can move an entity, its cause is implied.
 	c.causes = b.Targets != nil || p.r.dependents.Len() > 0 || p.r.groups.Len() > 0
@@ -120,6 +127,22 @@ func (p *planner) bump(b *Bump) *Refusal {
 		return refusal
 	}
 	return c.run()
+}
+
+// alone returns the entity of the most common kind of bump, which needs no cascade: one that moves a single entity from
+// its current version, by a scope that all schemes have. It returns nil for any other.
+func (r *registry) alone(b *Bump) *slot {
+	s := r.live(b.EntityID)
+	if s == nil || s.def.Group != nil || b.From != "" || b.Scope != b.Scope.Part() {
+		return nil
+	}
+	for range childrenOf(r.linked, b.EntityID) {
+		return nil
+	}
+	for range r.dependentsOf(b.EntityID) {
+		return nil
+	}
+	return s
 }
 
 // bumpAll bumps every entity as if the request named it. Release skips what has no pre-release to finish.

@@ -61,7 +61,8 @@ func (p posting) allocate() {
 	}
 	for request, changes := range all.split(p.t) {
 		for _, c := range changes {
-			e := p.r.r.slot(c.EntityID).ledgerEntry(c.NewVersion)
+			s := p.r.r.slot(c.EntityID)
+			e := s.ledgerEntry(c.NewVersion)
 			if cause := cmp.Or(c.Cause, request.EntityID); cause != "" && cause != e.id {
 				e.cause, e.implied = p.intern(cause), c.Cause == ""
 			}
@@ -73,8 +74,21 @@ func (p posting) allocate() {
 				e.signature = (&Bump{Scope: scope, Version: request.Version, Preid: request.Preid, From: request.From}).signature()
 			}
 			p.enter(e, state)
+			if p.backfill == nil {
+				p.raiseTop(s, e.key)
+			}
 		}
 	}
+}
+
+func (p posting) raiseTop(s *slot, key string) {
+	if s.top == "" {
+		for highest := range p.entries(s.def.ID+separator, "") {
+			s.top = highest.key
+			break
+		}
+	}
+	s.top = max(s.top, key)
 }
 
 func (p posting) endReservation() {

@@ -27,6 +27,9 @@ func (b Bump) reach(r *registry) int {
 	if b.EntityID == "" && b.Targets == nil {
 		return r.entities
 	}
+	if r.alone(&b) != nil {
+		return 1
+	}
 	var moved []string
 	seen := make(map[string]bool)
 	add := func(id string) bool {

@@ -55,6 +55,10 @@ type slot struct {
 	version string
 	revs    revisions
 	sum     Hash // what the slot adds to the state hash
+
+	// top caches the key of the entity's highest version in the ledger, or is empty. Most bumps land above it and so need
+	// no lookup. It may be set only by the transaction that made the slot.
+	top string
 }
 
 func newSlot(registryID string, e *Entity, revs revisions) *slot {

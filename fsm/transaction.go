@@ -73,7 +73,11 @@ type Change struct {
 // Payload returns the bytes that a receipt signs: the transaction and the hash of the previous one,
 // as canonical JSON (RFC 8785).
 func (t *Transaction) Payload() []byte {
-	dst := make([]byte, 0, 400+len(t.Request)+128*len(t.Changes))
+	return t.appendPayload(nil)
+}
+
+func (t *Transaction) appendPayload(dst []byte) []byte {
+	dst = slices.Grow(dst, 400+len(t.Request)+128*len(t.Changes))
 	dst = appendString(append(dst, `{"actor":`...), t.Actor)
 	if t.Allocated != nil {
 		dst = appendChanges(append(dst, `,"allocated":`...), t.Allocated)
@@ -94,7 +98,14 @@ func (t *Transaction) Payload() []byte {
 }
 
 func appendChanges(dst []byte, changes []Change) []byte {
-	return appendArray(dst, len(changes), func(dst []byte, i int) []byte { return changes[i].AppendJSON(dst) })
+	dst = append(dst, '[') // appendArray would make dst escape to the heap
+	for i := range changes {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = changes[i].AppendJSON(dst)
+	}
+	return append(dst, ']')
 }
 
 // AppendJSON appends the change as canonical JSON (RFC 8785). A version that does not exist is null.
@@ -120,7 +131,7 @@ func appendVersion(dst []byte, version string) []byte {
 // seal sets the id and the hash, which follow from the other fields.
 func (t *Transaction) seal() {
 	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
-	t.Hash = sha256.Sum256(t.Payload())
+	t.Hash = sha256.Sum256(t.appendPayload(make([]byte, 0, 1024)))
 }
 
 // transactionID returns a UUID of version 8 (RFC 9562, section 5.8). Its custom bits are a hash, so

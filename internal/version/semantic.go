@@ -70,14 +70,14 @@ func parseSemantic(s string) (v Semantic, err error) {
 func parsePart(s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 63) // up to maxPart
 	switch {
+	case err == nil:
+		return n, nil
 	case s == "":
 		return 0, errors.New("a numeric part is empty")
 	case errors.Is(err, strconv.ErrRange):
 		return 0, fmt.Errorf("part %s is above 9223372036854775807", Quote(s))
-	case err != nil:
-		return 0, fmt.Errorf("part %s is not a number", Quote(s))
 	}
-	return n, nil
+	return 0, fmt.Errorf("part %s is not a number", Quote(s))
 }
 
 // checkIdentifiers checks a pre-release or a build by items 9 and 10 of SemVer 2.0.0: identifiers of
