@@ -1,6 +1,9 @@
 package fsm
 
-import "strconv"
+import (
+	"encoding/binary"
+	"strconv"
+)
 
 // Canonical JSON (RFC 8785) is written by hand, because the bytes are hashed and signed: no new version of
 // a library may change them. The names of members are ASCII and the callers write them in order. Numbers
@@ -13,7 +16,7 @@ const hexDigits = "0123456789abcdef"
 func appendString(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	start := 0
-	for i := 0; i < len(s); i++ {
+	for i := plainPrefix(s); i < len(s); i++ {
 		c := s[i]
 		if c >= 0x20 && c != '"' && c != '\\' {
 			continue
@@ -38,6 +41,19 @@ func appendString(dst []byte, s string) []byte {
 		}
 	}
 	return append(append(dst, s[start:]...), '"')
+}
+
+// plainPrefix returns the length of a prefix of s that needs no escaping. It tests eight bytes at a time.
+func plainPrefix(s string) (n int) {
+	const ones = 0x0101010101010101
+	for ; n+8 <= len(s); n += 8 {
+		w := binary.LittleEndian.Uint64([]byte(s[n : n+8]))
+		// A subtraction sets the high bit of a byte that is below 0x20, a quote or a backslash.
+		if ((w-ones*0x20)|((w^ones*'"')-ones)|((w^ones*'\\')-ones))&(ones*0x80) != 0 {
+			break
+		}
+	}
+	return n
 }
 
 // object writes a JSON object. Add the members in the order of their names.

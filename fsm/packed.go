@@ -18,7 +18,7 @@ type packedMap struct {
 
 const (
 	maxPage    = 1024 // bytes; each write copies one page
-	pageDegree = 4    // of the B-tree; the first write after a view copies a path of nodes
+	pageDegree = 8    // of the B-tree; the first write after a view copies a path of nodes
 )
 
 func newPackedMap() packedMap { return packedMap{btree.NewMap[string, []byte](pageDegree)} }
@@ -59,11 +59,15 @@ func (r *pageReader) next() bool {
 	return r.err == nil
 }
 
-func appendRecord(page, previous, key, value []byte) []byte {
-	shared := 0
-	for shared < min(len(previous), len(key)) && previous[shared] == key[shared] {
-		shared++
+func commonPrefix(a, b []byte) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
 	}
+	return n
+}
+
+func appendRecord(page, previous, key, value []byte) []byte {
+	shared := commonPrefix(previous, key)
 	page = binary.AppendUvarint(page, uint64(shared))
 	page = append(binary.AppendUvarint(page, uint64(len(key)-shared)), key[shared:]...)
 	return append(binary.AppendUvarint(page, uint64(len(value))), value...)
@@ -100,19 +104,26 @@ func (m packedMap) get(key string) []byte {
 // swap sets the value of key and returns the previous one. A nil value means that there is no record.
 func (m packedMap) swap(key string, value []byte) (old []byte) {
 	bound, page := m.page(key)
-	r, previous, offset := readPage(page), make([]byte, 0, 64), 0
-	more := r.next()
-	for ; more && string(r.key) < key; more = r.next() {
-		previous, offset = append(previous[:0], r.key...), len(page)-len(r.buf)
+	// Find the first record that is not below key, without rebuilding keys: matched is what key shares with the record before.
+	d, matched, offset := decoder{buf: page}, 0, 0
+	for ; len(d.buf) > 0; offset = len(page) - len(d.buf) {
+		shared, rest := int(d.uint()), d.bytes()
+		if shared < matched || shared == matched && string(rest) >= key[matched:] {
+			break
+		} else if d.bytes(); shared == matched {
+			matched += commonPrefix(rest, []byte(key[matched:]))
+		}
 	}
+	previous := []byte(key[:matched])
+	r := pageReader{decoder: decoder{buf: page[offset:]}, key: []byte(key)}
+	more := r.next()
 	if more && string(r.key) == key {
 		old = r.value
 		more = r.next()
 	}
 	middle := make([]byte, 0, 128)
 	if value != nil {
-		middle = appendRecord(middle, previous, []byte(key), value)
-		previous = append(previous[:0], key...)
+		middle, previous = appendRecord(middle, previous, []byte(key), value), []byte(key)
 	}
 	if more { // the next record has a new predecessor
 		middle = appendRecord(middle, previous, r.key, r.value)

@@ -113,7 +113,7 @@ func (p *planner) bump(b *Bump) *Refusal {
 	if b.EntityID == "" && b.Targets == nil {
 		return p.bumpAll(p.step(b.Scope, b.Preid))
 	}
-	if s := p.r.alone(b); s != nil && b.ExpectedVersion == "" {
+	if s := p.r.live(b.EntityID); s != nil && b.ExpectedVersion == "" && p.r.isPlain(b) {
 		next, refusal := p.allocate(&unit{members: []*slot{s}, named: true}, p.step(b.Scope, ""), false)
 		if refusal != nil {
 			return refusal
@@ -129,20 +129,18 @@ func (p *planner) bump(b *Bump) *Refusal {
 	return c.run()
 }
 
-// alone returns the entity of the most common kind of bump, which needs no cascade: one that moves a single entity from
-// its current version, by a scope that all schemes have. It returns nil for any other.
-func (r *registry) alone(b *Bump) *slot {
-	s := r.live(b.EntityID)
-	if s == nil || s.def.Group != nil || b.From != "" || b.Scope != b.Scope.Part() {
-		return nil
-	}
+// isPlain reports whether a bump is of the most common kind, which needs no cascade: it moves a single entity from its
+// current version, by a scope that all schemes have.
+func (r *registry) isPlain(b *Bump) bool {
 	for range childrenOf(r.linked, b.EntityID) {
-		return nil
+		return false
 	}
-	for range r.dependentsOf(b.EntityID) {
-		return nil
+	if r.dependents.Len() > 0 {
+		for range r.dependentsOf(b.EntityID) {
+			return false
+		}
 	}
-	return s
+	return b.From == "" && b.Scope == b.Scope.Part() && (r.groups.Len() == 0 || len(r.withGroups([]string{b.EntityID})) == 1)
 }
 
 // bumpAll bumps every entity as if the request named it. Release skips what has no pre-release to finish.

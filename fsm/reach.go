@@ -27,7 +27,7 @@ func (b Bump) reach(r *registry) int {
 	if b.EntityID == "" && b.Targets == nil {
 		return r.entities
 	}
-	if r.alone(&b) != nil {
+	if r.isPlain(&b) {
 		return 1
 	}
 	var moved []string
