@@ -69,7 +69,11 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 		}
 		c.systems = append(c.systems, s)
 	}
-	if err := c.measure(ctx, place.dir); err != nil {
+	measure := c.measure
+	if len(c.systems) == 2 {
+		measure = c.interleave
+	}
+	if err := measure(ctx, place.dir); err != nil {
 		return err
 	}
 	missed := c.print(out)
@@ -100,9 +104,37 @@ func (c *comparison) measure(ctx context.Context, dir string) error {
 	return nil
 }
 
+// interleave is like measure, but keeps all systems running and alternates between them for each load. With many short
+// rounds, it resolves small differences on a machine whose speed drifts.
+func (c *comparison) interleave(ctx context.Context, dir string) error {
+	var clusters []*cluster
+	for _, s := range c.systems {
+		running, err := s.start(ctx, dir)
+		if err != nil {
+			return err
+		}
+		defer running.stop()
+		clusters = append(clusters, running)
+	}
+	for _, first := range c.systems[0].loads {
+		for turn := range c.rounds * len(clusters) {
+			i := (turn + turn/len(clusters)) % len(clusters)
+			for _, l := range c.systems[i].loads {
+				if l.name != first.name {
+					continue
+				}
+				if err := c.measureLoad(ctx, clusters[i], l); err != nil {
+					return fmt.Errorf("%s: %w", c.systems[i].name, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
 func (c *comparison) measureLoad(ctx context.Context, running *cluster, l load) error {
 	name, term := running.name+", "+l.name, running.term
-	const warmUp = time.Second
+	warmUp := min(time.Second, c.duration/3)
 	begin := time.Now().Add(warmUp)
 	end := begin.Add(c.duration)
 	samples, failed := running.run(ctx, c.clients, l.do, func() bool { return time.Now().Before(end) })
