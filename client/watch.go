@@ -277,9 +277,10 @@ func (w *watcher) refused(e *Error) error {
 func (c *Client) dialer() *websocket.Dialer {
 	d := &websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: 10 * time.Second, Subprotocols: []string{"tes-subproto-v1"}}
 	if t, ok := c.http.Transport.(*http.Transport); ok {
+		t = t.Clone() // the first request initializes the TLS settings, and Clone synchronizes with that
 		d.Proxy, d.NetDialContext, d.NetDialTLSContext = t.Proxy, t.DialContext, t.DialTLSContext
 		if t.TLSClientConfig != nil {
-			d.TLSClientConfig = t.TLSClientConfig.Clone()
+			d.TLSClientConfig = t.TLSClientConfig
 			d.TLSClientConfig.NextProtos = nil // WebSockets need HTTP/1.1
 		}
 	}
