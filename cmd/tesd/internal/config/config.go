@@ -158,7 +158,7 @@ func (d *decoder) pkg(n *yaml.Node) (p Package) {
 		"dir":     func(n *yaml.Node) { p.Dir = d.path(n) },
 		"scheme":  func(n *yaml.Node) { p.Scheme = d.checked(n, checkScheme) },
 		"private": func(n *yaml.Node) { p.Private = new(d.bool(n)) },
-		"files":   func(n *yaml.Node) { p.Files = list(d, n, d.versionFile) },
+		"files":   func(n *yaml.Node) { p.Files = append([]workspace.File{}, list(d, n, d.versionFile)...) }, // an empty list is not nil
 		"tag": func(n *yaml.Node) {
 			prefix, ok := strings.CutSuffix(d.string(n), "{version}")
 			if p.TagPrefix = &prefix; !ok || strings.Contains(prefix, "{") {

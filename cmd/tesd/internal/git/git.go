@@ -58,6 +58,14 @@ func (r Repo) with(env ...string) *Repo {
 	return &r
 }
 
+// A failure is an unsuccessful exit of git.
+type failure struct {
+	command, message string
+	code             int
+}
+
+func (f *failure) Error() string { return "git " + f.command + ": " + f.message }
+
 // stream runs git and passes its output to read.
 func (r *Repo) stream(ctx context.Context, stdin string, args []string, read func(*bufio.Reader) error) error {
 	// By default git maps whole packs and caches 96 MB of them, although tesd reads each object once.
@@ -78,7 +86,7 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	readErr := read(bufio.NewReaderSize(stdout, 64<<10))
 	stdout.Close()
 	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a hook may leave a daemon behind
-		return cmp.Or(ctx.Err(), fmt.Errorf("git %s: %s", args[0], cmp.Or(strings.TrimSpace(stderr.String()), err.Error())))
+		return cmp.Or[error](ctx.Err(), &failure{args[0], cmp.Or(strings.TrimSpace(stderr.String()), err.Error()), cmd.ProcessState.ExitCode()})
 	}
 	return readErr
 }

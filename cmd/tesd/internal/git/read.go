@@ -134,6 +134,30 @@ func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit fu
 	})
 }
 
+// Grep visits the lines of the tracked text files that match an extended regular expression.
+func (r *Repo) Grep(ctx context.Context, pattern string, visit func(path string, number int, line string)) error {
+	args := []string{"grep", "-E", "-I", "-n", "-z", "--no-color", "--no-column", "--no-recurse-submodules", "-f", "-"}
+	err := r.with("LC_ALL=C").stream(ctx, pattern+"\n", args, func(in *bufio.Reader) error {
+		for {
+			path, _ := in.ReadString(0)
+			digits, _ := in.ReadString(0)
+			line, err := in.ReadString('\n')
+			if err == io.EOF {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			if number, err := strconv.Atoi(strings.TrimSuffix(digits, "\x00")); err == nil {
+				visit(strings.TrimSuffix(path, "\x00"), number, strings.TrimRight(line, "\r\n"))
+			}
+		}
+	})
+	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 { // no match
+		return nil
+	}
+	return err
+}
+
 // Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do not exist.
 func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })

@@ -74,6 +74,18 @@ func (f *File) Span(start, end int) Span {
 	return Span{File: f, Start: start, End: end, Text: f.Text[start:end]}
 }
 
+// Find returns the span of text at a line, counted from 1, and a byte offset in that line, if the text is there.
+func (f *File) Find(line, column int, text string) (Span, bool) {
+	if line > len(f.lines) {
+		return Span{}, false
+	}
+	start := min(f.lines[line-1]+column, len(f.Text))
+	if !strings.HasPrefix(f.Text[start:], text) {
+		return Span{}, false
+	}
+	return f.Span(start, start+len(text)), true
+}
+
 // Slice returns the span of s.Text[i:j].
 func (s Span) Slice(i, j int) Span {
 	switch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/tesd/tesd/internal/version"
@@ -22,7 +23,7 @@ type base struct {
 	// sharedTag is the tag of another package with the version of the manifest, if the two seem to be released together.
 	sharedTag versionTag
 
-	bumpedAt    *commit         // see [checkout.findBumps]
+	presumed    *pastRelease    // see [checkout.findUntagged]
 	sideRelease version.Version // see [checkout.findSideReleases]
 
 	candidate bool // last is a pre-release that publish made, and its intents still apply
@@ -76,7 +77,7 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		add(pastRelease{version: p.sideRelease})
 	}
 	var planned version.Version
-	if p.TagsOnly || p.untagged || p.last.IsZero() {
+	if p.TagsOnly || p.untagged || p.last.IsZero() || isDevelopment(p.manifest) {
 		log, err := c.changelog(p)
 		if err != nil {
 			return err
@@ -92,12 +93,22 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 	if err := c.untaggedReleases(ctx, p, add); err != nil {
 		return err
 	}
+	if r := p.presumed; r != nil && r.version.Compare(planned) != 0 && !slices.ContainsFunc(p.past, func(known *pastRelease) bool {
+		return known.commit != nil && known.version.Compare(r.version) >= 0
+	}) {
+		add(*r)
+	} else {
+		p.presumed = nil
+	}
+	if v := c.lastStable(p); v.Compare(p.last) > 0 {
+		add(pastRelease{version: v})
+	}
 	slices.SortStableFunc(p.past, func(a, b *pastRelease) int { return a.version.Compare(b.version) })
 
 	// Old tags of a package that no longer gets any do not show that its version was raised.
 	released := !p.last.IsZero() && (!p.untagged || p.tags == nil || p.ledger[p.last.Key()].reserved())
 	written := c.written(p, p.manifest) != nil
-	if p.manifest.Compare(p.last) > 0 && !p.ignored && (released || written || planned.Compare(p.manifest) == 0) {
+	if p.manifest.Compare(p.last) > 0 && !p.ignored && (released && !isDevelopment(p.manifest) || written || planned.Compare(p.manifest) == 0) {
 		p.pending = p.manifest
 		p.failed = released && (written || p.ledger[p.manifest.Key()].is(stateAbandoned))
 		if tag, ok := c.tags["v"+p.Version]; ok && !p.failed && p.entity == nil && p.TagPrefix == "" && p.tagPrefix != "v" {
@@ -120,17 +131,40 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 	return nil
 }
 
-// dropped reports whether a tag is a pre-release that the project gave up: it went back to a lower version afterwards.
-// Without a manifest to say so, a later patch is no evidence, because it can be a merged hotfix.
+var developmentSuffix = regexp.MustCompile(`(?i)[-.+]?(dev|development|snapshot|git)[.\d]*$`)
+
+// isDevelopment reports whether a version only marks the time between two releases, as 1.3.0.dev0 and 1.3.0-SNAPSHOT do.
+func isDevelopment(v version.Version) bool { return developmentSuffix.MatchString(v.String()) }
+
+// lastStable returns the highest tag of a version before the manifest's, if that is an untagged pre-release. A project that
+// keeps its default branch at such a version makes its releases on other branches.
+func (c *checkout) lastStable(p *pkg) (v version.Version) {
+	if _, tagged := p.tag(p.manifest); tagged || !p.manifest.IsPrerelease() || p.TagsOnly {
+		return v
+	}
+	for _, tag := range p.tags {
+		if tag.version.Final().Compare(p.manifest.Final()) < 0 && c.isForeign(p, tag.version) {
+			v = tag.version
+		}
+	}
+	return v
+}
+
+// dropped reports whether the project gave up the version of a tag, and went back to lower ones afterwards. A later
+// patch can be a merged hotfix, so it is evidence only against a pre-release, and only if the manifest is lower too.
 func (c *checkout) dropped(p *pkg, tag versionTag) bool {
-	if !tag.version.IsPrerelease() || !p.TagsOnly && tag.version.Compare(p.manifest) <= 0 {
+	pre := tag.version.IsPrerelease()
+	if p.TagsOnly && !pre || !p.TagsOnly && tag.version.Compare(p.manifest) <= 0 {
 		return false
 	}
-	return slices.ContainsFunc(p.tags, func(later versionTag) bool {
-		v := later.version
-		return later.Time.After(tag.Time) && !v.IsPrerelease() && v.Compare(tag.version) < 0 &&
-			c.history.byID[later.Commit] != nil && (!p.TagsOnly || v.Part(2) == 0)
-	})
+	later := 0
+	for _, t := range p.tags {
+		if v := t.version; t.Time.After(tag.Time) && !v.IsPrerelease() && v.Compare(tag.version) < 0 &&
+			c.history.byID[t.Commit] != nil && (pre && !p.TagsOnly || v.Part(2) == 0) {
+			later++
+		}
+	}
+	return later >= precedents || pre && later > 0
 }
 
 // reserved reports whether the version was allocated by a reservation.
@@ -179,10 +213,8 @@ func (c *checkout) untaggedReleases(ctx context.Context, p *pkg, add func(pastRe
 		// Without the word of the cluster, a tag on another commit counts, or the commit of a package that gets no tags.
 		if _, ok := p.tag(p.manifest); ok || p.untagged && p.entity == nil && c.written(p, p.manifest) != nil {
 			add(pastRelease{version: p.manifest, commit: c.written(p, p.manifest)})
-		} else if p.sharedTag.Name != "" && p.tags != nil {
+		} else if p.sharedTag.Name != "" && (p.tags != nil || p.presumed != nil) {
 			add(pastRelease{version: p.manifest, commit: c.history.byID[p.sharedTag.Commit]})
-		} else if p.bumpedAt != nil && p.tags != nil {
-			c.Logf(`%s@%s has no tag, so it counts as unreleased. If it was published, run "git tag %s %.7s"`, p, p.Version, p.tagPrefix+p.Version, p.bumpedAt.id)
 		}
 	}
 	return nil

@@ -3,127 +3,14 @@ package release
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/version"
 )
 
-// The headings of notes. Changesets keep those of Changesets.
-const (
-	headingBreaking     = "Breaking Changes"
-	headingMajor        = "Major Changes"
-	headingFeatures     = "Features"
-	headingMinor        = "Minor Changes"
-	headingFixes        = "Bug Fixes"
-	headingPatch        = "Patch Changes"
-	headingPerformance  = "Performance"
-	headingOther        = "Other Changes"
-	headingDependencies = "Updated Dependencies"
-)
-
-func headingRank(heading string) int {
-	return slices.Index([]string{
-		headingBreaking, headingMajor, headingFeatures, headingMinor, headingFixes, headingPatch, headingPerformance,
-		headingOther, headingDependencies,
-	}, heading)
-}
-
 // plannedMarker follows the heading of a version that the manifest alone cannot announce: the package has its version only
 // in tags, or no earlier release to compare the manifest with.
 const plannedMarker = "<!-- version planned by tesd -->"
-
-// A note is one item of a changelog, in Markdown.
-type note struct{ heading, text string }
-
-var commitSuffix = regexp.MustCompile(`(?m) \([0-9a-f]{7}\)$`)
-
-// key identifies a note, even after a formatter has rewrapped it or a person has reworded the note of a commit.
-func (n note) key() string {
-	if n.heading == headingDependencies {
-		name, _, _ := strings.Cut(n.text, " ")
-		return name
-	}
-	return cmp.Or(commitSuffix.FindString(n.text), strings.Join(strings.Fields(n.text), " "))
-}
-
-func (n note) item() string {
-	lines := strings.Split(n.text, "\n")
-	for i := 1; i < len(lines); i++ {
-		if lines[i] != "" {
-			lines[i] = "  " + lines[i]
-		}
-	}
-	return "- " + strings.Join(lines, "\n") + "\n"
-}
-
-// sortNotes returns the notes in the order of their headings, without empty and repeated ones.
-func sortNotes(notes []note) (sorted []note) {
-	seen := map[string]bool{"": true}
-	for _, n := range notes {
-		if key := n.key(); !seen[key] {
-			seen[key], sorted = true, append(sorted, n)
-		}
-	}
-	slices.SortStableFunc(sorted, func(a, b note) int { return headingRank(a.heading) - headingRank(b.heading) })
-	return sorted
-}
-
-// formatNotes returns the body of a section. Unless it is empty, it starts with a blank line.
-func formatNotes(notes []note) string {
-	var b strings.Builder
-	notes = sortNotes(notes)
-	for i, n := range notes {
-		if i == 0 || n.heading != notes[i-1].heading {
-			b.WriteString("\n### " + cmp.Or(n.heading, "Changes") + "\n\n")
-		}
-		b.WriteString(n.item())
-	}
-	return b.String()
-}
-
-// parseNotes is the inverse of formatNotes. It skips text outside of lists.
-func parseNotes(body string) (notes []note) {
-	heading, inItem := "", false
-	for line := range strings.Lines(strings.ReplaceAll(body, "\r\n", "\n")) {
-		switch {
-		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
-			notes, inItem = append(notes, note{heading, line[2:]}), true
-		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
-			notes[len(notes)-1].text += strings.TrimPrefix(line, "  ")
-		case strings.HasPrefix(line, "### "):
-			heading, inItem = strings.TrimSpace(line[4:]), false
-		default:
-			inItem = false
-		}
-	}
-	for i := range notes {
-		notes[i].text = strings.TrimSpace(notes[i].text)
-	}
-	return notes
-}
-
-// addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
-func addNotes(body string, notes []note) string {
-	present := make(map[string]note)
-	for _, n := range parseNotes(body) {
-		present[n.key()] = n
-	}
-	var rest []note
-	for _, n := range sortNotes(notes) {
-		heading := "\n### " + n.heading + "\n\n"
-		switch old, ok := present[n.key()]; {
-		case ok && n.heading == headingDependencies:
-			body = strings.Replace(body, old.item(), n.item(), 1)
-		case ok:
-		case strings.Contains(body, heading):
-			body = strings.Replace(body, heading, heading+n.item(), 1)
-		default:
-			rest = append(rest, n)
-		}
-	}
-	return body + formatNotes(rest)
-}
 
 // A changelog is the text of a CHANGELOG.md, seen from one package.
 type changelog struct {
@@ -131,44 +18,49 @@ type changelog struct {
 	label string // precedes the version in headings if several packages share the file
 }
 
-// A section is the part of a changelog about one version.
+// A section is the part of a changelog about one release.
 type section struct {
-	version          string // empty if the heading has none, or belongs to another package
-	label            string
-	start, body, end int
+	heading   heading
+	version   string // empty if the heading has only a date, or belongs to another package
+	label     string
+	body, end int
 }
 
-// versionHeading matches the headings of common tools, such as "## 1.2.3", "# [1.2.3](url)" and "## Version 1.2.3".
-var versionHeading = regexp.MustCompile(`^#{1,3} +\[?(\S+[ @])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+var (
+	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
+	versionTitle    = regexp.MustCompile(`^[\[*]*(\S+[ @-])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+`)
+	titlePrefix     = regexp.MustCompile(`^((?:Version |Release )?v?)\d`)
+	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(unreleased\b|(upcoming|next)( release| version)?\W*$|(main|master|head|latest changes)\W*(unreleased\W*)?$)`)
+	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/–—-]+(unreleased|not (yet )?released( yet)?|in development|tb[ad])[)\]*_]*$`)
+	unreleasedLink  = regexp.MustCompile(`(?im)^(\[unreleased\]: +\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master))`)
+)
 
-var unreleasedHeading = regexp.MustCompile(`(?im)^#{1,2} +\[?unreleased\b.*\n`)
-
-// sections yields the sections from the top. "Unreleased" is part of the introduction.
+// sections yields the sections from the top. "Unreleased" is none.
 func (c changelog) sections(yield func(section) bool) {
-	var open *section
-	offset, fenced := 0, false
-	for line := range strings.Lines(c.text) {
-		if rest, ok := strings.CutPrefix(line, byteOrderMark); ok {
-			line, offset = rest, offset+len(byteOrderMark)
-		}
-		start := offset
-		offset += len(line)
-		fenced = fenced != (strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~"))
-		if fenced || !strings.HasPrefix(line, "#") {
-			continue
-		}
-		m := versionHeading.FindStringSubmatch(strings.TrimSpace(line))
-		if m == nil && (start == 0 || !strings.HasPrefix(line, "## ") || strings.Contains(strings.ToLower(line), "unreleased")) {
-			continue
-		}
-		if open != nil {
-			if open.end = start; !yield(*open) {
+	var (
+		open  *section
+		level = 3 // of the heading that the current part is under
+	)
+	for h := range headings(c.text) {
+		m, unreleased := versionTitle.FindStringSubmatch(h.title), unreleasedTitle.MatchString(h.title)
+		outer := h.level <= min(level, 2)
+		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is no release.
+		starts := !unreleased && (m != nil && (m[1] == "" || m[1] == c.label || h.level <= level) || outer && datedTitle.MatchString(h.title))
+		if open != nil && (starts || outer) {
+			if open.end = h.start; !yield(*open) {
 				return
 			}
+			open = nil
 		}
-		open = &section{start: start, body: offset, end: len(c.text)}
-		if m != nil && (c.label == "" || c.label == m[1]) {
-			open.label, open.version = m[1], m[2]
+		if starts || unreleased {
+			level = h.level
+		}
+		if starts {
+			open = &section{heading: h, body: h.end, end: len(c.text)}
+			if m != nil && (c.label == "" || c.label == m[1]) {
+				open.label, open.version = m[1], m[2]
+			}
 		}
 	}
 	if open != nil {
@@ -216,48 +108,75 @@ func (c changelog) planned() string {
 type entry struct {
 	version  string
 	replaces string // a version that was never released, whose section is taken over
+	tag      string
 	notes    []note
 	marked   bool // with the plannedMarker
 }
 
+// place returns the part of the text that an entry takes over, and its new heading. A final version takes over the notes
+// that people have collected under "Unreleased", or under a lower version that is marked as unreleased.
+func (c changelog) place(e entry) (s section, heading string) {
+	rename := func(s section) (section, string) {
+		title := strings.ReplaceAll(unreleasedDate.ReplaceAllString(s.heading.title, ""), s.version, e.version)
+		return s, strings.Replace(strings.TrimSpace(strings.ReplaceAll(c.text[s.heading.start:s.body], "\r", "")), s.heading.title, title, 1)
+	}
+	for _, v := range []string{e.version, e.replaces} {
+		if s, ok := c.find(v); ok {
+			return rename(s)
+		}
+	}
+	final := c.label == "" && strings.Trim(e.version, "0123456789.") == ""
+	s.end, heading = len(c.text), "## "+c.label+e.version
+	for next := range c.sections {
+		if h := next.heading; !unreleasedDate.MatchString(h.title) {
+			prefix := c.label
+			if m := titlePrefix.FindStringSubmatch(h.title); m != nil {
+				prefix = cmp.Or(prefix, m[1])
+			}
+			if h.level > 2 || strings.Contains(h.title, "](") { // the level depends on the size of the release
+				h.level = 2
+			}
+			s.end, heading = h.start, h.format(prefix+e.version)
+			break
+		} else if final && next.version != "" && parseLoosely(next.version).Compare(parseLoosely(e.version)) <= 0 {
+			return rename(next)
+		}
+	}
+	s.body = s.end
+	for h := range headings(c.text[:s.end]) {
+		if final && unreleasedTitle.MatchString(h.title) && parseNotes(c.text[h.end:s.end]) != nil {
+			s.body = h.end
+			break
+		}
+	}
+	s.heading.start = s.body
+	return s, heading
+}
+
 // with returns the text with an entry. It changes no other section, and nothing at all if the entry is there already.
-// A final version takes over the notes that people have collected under "Unreleased".
 func (c changelog) with(e entry) string {
 	newline := "\n"
 	if first, _, _ := strings.Cut(c.text, "\n"); strings.HasSuffix(first, "\r") {
 		newline = "\r\n"
 	}
-	s, found := c.find(e.version)
-	if !found {
-		s, found = c.find(e.replaces)
-	}
-	heading := strings.ReplaceAll(strings.TrimSpace(c.text[s.start:s.body]), s.version, e.version)
-	if !found {
-		s.start, heading = len(c.text), "## "+c.label+e.version
-		for first := range c.sections {
-			s.start = first.start
-			break
-		}
-		s.body, s.end = s.start, s.start
-		at := unreleasedHeading.FindStringIndex(c.text[:s.end])
-		if at != nil && c.label == "" && strings.Trim(e.version, "0123456789.") == "" && parseNotes(c.text[at[1]:s.end]) != nil {
-			s.start, s.body = at[1], at[1]
-		}
-	}
+	s, heading := c.place(e)
 	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
 	body := addNotes(old, e.notes)
 	if e.marked && !strings.Contains(body, plannedMarker) {
 		body = "\n\n" + plannedMarker + body
 	}
-	if s.version == e.version && body == old {
+	if s.version == e.version && body == old && !unreleasedDate.MatchString(s.heading.title) {
 		return c.text
 	}
-	before, after := c.text[:s.start], c.text[s.end:]
+	before, after := c.text[:s.heading.start], c.text[s.end:]
 	for strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
 		before += newline
 	}
 	if after != "" {
 		body += "\n"
+	}
+	if e.tag != "" && c.label == "" && !parseLoosely(e.version).IsPrerelease() {
+		after = unreleasedLink.ReplaceAllString(after, "${1}"+strings.ReplaceAll(e.tag, "$", "$$")+"${2}")
 	}
 	return before + strings.ReplaceAll(heading+body, "\n", newline) + after
 }

@@ -13,10 +13,13 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"Changesets":       "# @h/ui\n\n|## 1.0.0\n\n- Old\n",
 		"release-please":   "# Changelog\n\n|## [1.0.0](https://git.example/v1.1.0) (2026-01-01)\n",
 		"no title":         "|# [1.0.0](https://git.example)\n",
-		"byte-order mark":  "\ufeff|## v1.0.0\n",
+		"byte-order mark":  "\ufeff|## 1.0.0\n",
 		"Keep a Changelog": "# Changelog\n\n## [Unreleased]\n\n### Added\n\n|## [1.0.0] - 2026-01-01\n",
-		"code":             "# Changelog\n\n```\n## 1.1.0\n```\n\n|## Version 1.0.0",
+		"code":             "# Changelog\n\n```\n## 1.1.0\n```\n\n|## 1.0.0",
 		"another product":  "# Changelog\n\n|## 1.0.0\n\n## Rust 1.1.0\n",
+		"introduction":     "# Changelog\n\n## Conventions\n\n<!--\n## 0.0.0\n-->\n\n|## 1.0.0\n",
+		"future version":   "## 2.0.0 - TBD\n\n- Later\n\n|## 1.0.0\n",
+		"dates":            "# Changelog\n\n|## Release of 2026-01-01\n",
 		"candidate":        "# Changelog\n\n|## 1.1.0-rc.0\n",
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
@@ -56,5 +59,27 @@ func TestSharedChangelog(t *testing.T) {
 	got := changelog{"## a 1.0.0\n", "b "}.with(entry{version: "1.0.0"})
 	if want := "## b 1.0.0\n\n## a 1.0.0\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
+	for text, want := range map[string]string{
+		"# Version 1.0.0\n":               "# Version 1.1.0\n\n# Version 1.0.0\n",
+		"Log\n===\n\nv1.0.0 (May)\n---\n": "Log\n===\n\nv1.1.0\n------\n\nv1.0.0 (May)\n---\n",
+
+		"# Unreleased\n\n## Go 1.26\n- A\n\n# 1.0.0\n": "# Unreleased\n\n# 1.1.0\n\n## Go 1.26\n- A\n\n# 1.0.0\n",
+		"## 1.0.1 (unreleased)\n\n- A\n\n## 1.0.0\n":   "## 1.1.0\n\n- A\n\n## 1.0.0\n",
+		"## [1.1.0] - Unreleased\n\n- A\n":             "## [1.1.0]\n\n- A\n",
+
+		"## 1.0.0\n[Unreleased]: /r/compare/v1.0.0...HEAD\n": "## 1.1.0\n\n## 1.0.0\n[Unreleased]: /r/compare/v1.1.0...HEAD\n",
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			text, want := strings.ReplaceAll(text, "\n", newline), strings.ReplaceAll(want, "\n", newline)
+			for range 2 {
+				if text = (changelog{text: text}).with(entry{version: "1.1.0", tag: "v1.1.0"}); text != want {
+					t.Errorf("got %q, want %q", text, want)
+				}
+			}
+		}
 	}
 }

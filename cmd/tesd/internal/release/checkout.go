@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -48,6 +47,8 @@ type checkout struct {
 
 	history       history
 	tags          map[string]git.Tag
+	plainPrefixes []string     // of the tags that name no package, such as "v"
+	plainTags     []versionTag // those of this branch, highest first
 	defaultBranch bool
 	entities      map[string]*client.Entity // nil if the registry does not exist
 	commands      map[uint64]string         // caches commandOf
@@ -60,13 +61,12 @@ type pkg struct {
 	ignored bool // by the settings of Changesets, or because it is held back
 	group   *group
 
-	shortName string // "pool" for db-pool, if db is a package too
 	tagPrefix string
 	untagged  bool         // its releases get no tags
 	tags      []versionTag // on all branches, lowest first
 
-	changelogPath   string
-	sharesChangelog bool
+	changelogPath    string
+	namedInChangelog bool // the file also has the versions of other packages
 
 	entity *client.Entity               // nil if the registry lacks it
 	ledger map[string]*allocatedVersion // by the key of the version
@@ -145,7 +145,11 @@ func (c *checkout) read(ctx context.Context) error {
 	if err := c.assignGroups(); err != nil {
 		return err
 	}
-	return c.assignTags(ctx)
+	if err := c.assignTags(ctx); err != nil {
+		return err
+	}
+	c.assignChangelogs()
+	return c.followPrecedent(ctx)
 }
 
 func (c *checkout) readPackages() (err error) {
@@ -171,9 +175,8 @@ func (c *checkout) readPackages() (err error) {
 		return err
 	}
 	c.packages, c.byID = nil, make(map[string]*pkg)
-	changelogs := make(map[string]*pkg)
 	for _, member := range c.workspace.Packages {
-		p := &pkg{Package: member, ledger: make(map[string]*allocatedVersion), changelogPath: c.changelogPath(member.Dir)}
+		p := &pkg{Package: member, ledger: make(map[string]*allocatedVersion)}
 		if p.scheme, err = version.ParseScheme(p.Scheme); err != nil {
 			return fmt.Errorf("%s: %w", p, err)
 		}
@@ -181,60 +184,9 @@ func (c *checkout) readPackages() (err error) {
 			p.ignored = selects(f.Ignore, p.ID) || p.Private && !f.Private.Version
 			p.untagged = p.Private && !f.Private.Tag && !p.TagsOnly
 		}
-		if other := changelogs[p.changelogPath]; other != nil {
-			p.sharesChangelog, other.sharesChangelog = true, true
-		}
-		c.packages, c.byID[p.ID], changelogs[p.changelogPath] = append(c.packages, p), p, p
+		c.packages, c.byID[p.ID] = append(c.packages, p), p
 	}
 	return nil
-}
-
-// changelogPath returns the changelog of a folder. That is often a link to the one in the root.
-func (c *checkout) changelogPath(dir string) string {
-	name := path.Join(dir, "CHANGELOG.md")
-	if target, err := os.Readlink(filepath.Join(c.root, name)); err == nil && !filepath.IsAbs(target) {
-		return path.Join(dir, filepath.ToSlash(target))
-	}
-	if _, err := os.Stat(filepath.Join(c.root, name)); err == nil {
-		return name
-	}
-	return cmp.Or(c.findChangelog(dir), name)
-}
-
-var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes)\.md$`)
-
-// findChangelog returns a file in dir or its documentation that has a common name and lists versions, or "".
-func (c *checkout) findChangelog(dir string) (inDocs string) {
-	files, _ := os.ReadDir(filepath.Join(c.root, dir)) // reading the changelog reports any error
-	for _, f := range files {
-		switch name := path.Join(dir, f.Name()); {
-		case f.IsDir() && f.Name() == "docs":
-			if !slices.ContainsFunc(c.workspace.Packages, func(p *workspace.Package) bool { return p.Dir == name }) {
-				inDocs = c.findChangelog(name)
-			}
-		case f.Type().IsRegular() && changelogName.MatchString(f.Name()):
-			text, _ := c.readFile(name)
-			for s := range (changelog{text: string(text)}).sections {
-				if s.version != "" {
-					return name
-				}
-			}
-		}
-	}
-	return inDocs
-}
-
-// changelog reads the changelog of a package. It is empty if there is none.
-func (c *checkout) changelog(p *pkg) (changelog, error) {
-	text, err := c.readFile(p.changelogPath)
-	return p.changelog(text), err
-}
-
-func (p *pkg) changelog(text []byte) changelog {
-	if p.sharesChangelog {
-		return changelog{string(text), p.ID + " "}
-	}
-	return changelog{text: string(text)}
 }
 
 // readFile returns the content of a file, or nil if it does not exist. It follows no link out of the checkout, because

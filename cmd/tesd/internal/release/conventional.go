@@ -176,9 +176,6 @@ func (c *checkout) anchors(p *pkg) []*pastRelease {
 	if len(finals) > 0 || p.candidate {
 		return finals
 	}
-	if p.bumpedAt != nil && len(known) == 0 && p.sharedTag.Name == "" {
-		return []*pastRelease{{commit: p.bumpedAt}}
-	}
 	id := c.tags["v"+p.Version].Commit
 	if !isInitial(p.Version) {
 		id = cmp.Or(id, c.tags[p.Version].Commit, p.sharedTag.Commit)

@@ -3,19 +3,21 @@ package release
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // edits returns the files that the plan changes, including what lost releases would have changed. needed is false if the
 // checkout can be published without them, as after the merge of a pull request that raised the versions.
 //
 // Without a release commit, only a marker shows that the version of a package without tags awaits its release.
-func (p *Plan) edits(withCommit bool) (files []workspace.FileEdit, needed bool, err error) {
+func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.FileEdit, needed bool, err error) {
 	c := p.checkout
 	versions, entries := make(map[string]string), make(map[*pkg][]entry)
 	for _, pkg := range c.packages {
@@ -32,24 +34,17 @@ func (p *Plan) edits(withCommit bool) (files []workspace.FileEdit, needed bool, 
 	}
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
-		e := entry{version: r.NewVersion, notes: r.notes, marked: r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.last.IsZero())}
-		e.replaces = r.pkg.superseded()
+		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), tag: r.tag(), notes: r.notes}
+		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.last.IsZero() || isDevelopment(r.new))
 		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0
 	}
 	if len(entries) == 0 && len(versions) == 0 {
 		return nil, false, nil
 	}
-	manifests, err := c.workspace.Edit(versions, workspace.EditOptions{Raise: true})
-	if err != nil {
+	if files, err = c.versionEdits(ctx, versions, withCommit); err != nil {
 		return nil, false, err
 	}
-	if c.config.Prepare == "" { // they are about lock files
-		for _, note := range manifests.Notes {
-			c.Logf("%s", note)
-		}
-	}
-	files = manifests.Files
 	for _, s := range p.changesets {
 		if s.consumed || p.command == plainCommand && s.isReleased(released) {
 			files = append(files, workspace.FileEdit{Path: s.path, Old: s.content})
@@ -60,7 +55,38 @@ func (p *Plan) edits(withCommit bool) (files []workspace.FileEdit, needed bool, 
 		files = append(files, *keep)
 	}
 	changelogs, err := c.changelogEdits(entries)
+	if err == nil && needed {
+		err = p.warnOfOmissions(ctx, files)
+	}
 	return slices.Concat(files, changelogs, p.restoredChangesets()), needed, err
+}
+
+// versionEdits returns the edits of versions, their copies, ranges and lock files.
+func (c *checkout) versionEdits(ctx context.Context, versions map[string]string, withCommit bool) ([]workspace.FileEdit, error) {
+	next := make(map[*pkg]version.Version)
+	for id, text := range versions {
+		// A merged pull request is published as it is.
+		if p := c.byID[id]; (!withCommit || text != p.pending.String()) && c.config.Packages[id].Files == nil {
+			next[p] = version.Adopt(p.scheme, text)
+		}
+	}
+	copies, err := c.findCopies(ctx, next)
+	if err != nil {
+		return nil, err
+	}
+	edits, err := c.workspace.Edit(versions, workspace.EditOptions{Raise: true, Copies: copies})
+	if err != nil {
+		return nil, err
+	}
+	if edits.Copied != nil {
+		c.Logf("also updating the version in %s, as the last release did", enumerate(edits.Copied))
+	}
+	if c.config.Prepare == "" { // they are about lock files
+		for _, note := range edits.Notes {
+			c.Logf("%s", note)
+		}
+	}
+	return edits.Files, nil
 }
 
 // superseded returns the unreleased version whose changelog section the next release takes over, or "".

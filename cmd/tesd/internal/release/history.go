@@ -11,6 +11,7 @@ import (
 // A commit is what planning needs of a git commit.
 type commit struct {
 	id          string
+	position    int // in history.commits
 	parents     []string
 	intent      *intent // nil unless its message asks for a release
 	reservation uint64  // of a release commit
@@ -29,7 +30,7 @@ type history struct {
 func readHistory(ctx context.Context, repo *git.Repo, parse func(git.Commit) *intent) (history, error) {
 	h := history{byID: make(map[string]*commit), written: make(map[string]*commit)}
 	err := repo.Log(ctx, "HEAD", -1, func(g git.Commit) {
-		c := &commit{id: g.ID, parents: g.Parents}
+		c := &commit{id: g.ID, position: len(h.commits), parents: g.Parents}
 		var versions []string
 		c.reservation, versions = parseCommitMessage(g.Message)
 		for _, v := range versions {

@@ -51,7 +51,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string) erro
 	if err != nil {
 		return nil, err
 	}
-	files, _, err := p.edits(false)
+	files, _, err := p.edits(ctx, false)
 	if err = cmp.Or(p.checkFresh(), err); err != nil || len(files) == 0 {
 		return p, err
 	}
@@ -95,6 +95,9 @@ func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan
 		}
 	}
 	for _, pkg := range c.packages {
+		if r := pkg.presumed; r != nil && slices.ContainsFunc(named[pkg], func(i intent) bool { return i.exact == r.version.String() }) {
+			pkg.presumed = nil
+		}
 		if err := c.locate(ctx, pkg, p.rerun); err != nil {
 			return nil, err
 		}
@@ -123,6 +126,7 @@ func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan
 			p.Releases = append(p.Releases, r)
 		}
 	}
+	p.warnOfGuesses()
 	p.warnOfGaps(moves)
 	return p, nil
 }
@@ -178,34 +182,6 @@ func (p *Plan) solve(in intents) (map[*pkg]*move, error) {
 	}
 }
 
-// warnOfGaps reports what users of the releases would miss: a dependency, or the tag of an earlier release.
-func (p *Plan) warnOfGaps(moves map[*pkg]*move) {
-	c := p.checkout
-	for _, r := range p.Releases {
-		if r.Private || r.pkg.tags == nil { // without tags, nothing shows what was released before tesd
-			continue
-		}
-		for _, d := range r.pkg.Dependencies {
-			if on := c.byID[d.On.ID]; moves[on] == nil && on.last.IsZero() && on.bumpedAt == nil && !on.Private && !on.ignored && d.Kind != workspace.Dev && d.Tied() {
-				c.Logf("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.manifest)
-			}
-		}
-	}
-	for _, pkg := range c.packages {
-		if _, tagged := pkg.tag(pkg.last); tagged || pkg.untagged || pkg.past == nil || c.history.shallow {
-			continue
-		}
-		last := pkg.past[len(pkg.past)-1]
-		if written := c.written(pkg, pkg.last); last.commit != nil && (written != nil || last.lostCommand != "") {
-			at := last.commit
-			if written != nil && slices.Equal(written.parents, []string{at.id}) { // not rebased
-				at = written
-			}
-			c.Logf(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.id)
-		}
-	}
-}
-
 func (p *Plan) rules() rules {
 	c := p.checkout
 	r := rules{dependents: c.config.Dependents, preid: c.Preid, nextFree: c.NextFree, defaultBranch: c.defaultBranch, now: c.Now}
@@ -221,6 +197,10 @@ func (p *Plan) rules() rules {
 // checkFresh returns an error if the default branch would release a version below the highest.
 func (p *Plan) checkFresh() error {
 	for _, r := range p.Releases {
+		last, _ := r.pkg.tag(r.pkg.last)
+		if top, ok := r.pkg.tag(r.pkg.highestFinal()); ok && top.Time.Before(last.Time) && p.checkout.isForeign(r.pkg, top.version) {
+			continue // the branch has made releases since, so it is not behind
+		}
 		if r.Backport && p.checkout.defaultBranch && (p.rerun == nil || !p.rerun.released) {
 			return conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
 				"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, r.pkg.highestFinal())

@@ -97,7 +97,7 @@ func (c *checkout) preflight(ctx context.Context, runner Runner) (*publisher, er
 	}
 	p := &publisher{Plan: plan, runner: runner}
 	if len(p.Releases) > 0 && p.source == c.history.head() {
-		if p.files, p.needsCommit, err = p.edits(true); err != nil {
+		if p.files, p.needsCommit, err = p.edits(ctx, true); err != nil {
 			return nil, err
 		}
 	}

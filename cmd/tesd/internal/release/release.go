@@ -2,6 +2,7 @@ package release
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -42,7 +43,17 @@ func (r *Release) tag() string {
 	if r.pkg.untagged {
 		return ""
 	}
-	return r.pkg.tagPrefix + r.NewVersion
+	text := r.NewVersion
+	if tags := r.pkg.tags; tags != nil { // it is spelled like the last one
+		last := strings.TrimPrefix(tags[len(tags)-1].Name, tags[len(tags)-1].prefix)
+		if !strings.Contains(last, "+") && r.pkg.Ecosystem == workspace.Cargo {
+			text, _, _ = strings.Cut(text, "+")
+		}
+		if strings.Contains(last, "_") && !strings.Contains(last, ".") {
+			text = strings.ReplaceAll(text, ".", "_")
+		}
+	}
+	return r.pkg.tagPrefix + text
 }
 
 // describe returns the release of a package that moves.
@@ -59,7 +70,7 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 		if p.failed || !m.exact.IsZero() {
 			r.old = orElse(p.last, r.old)
 		}
-		if p.raised() && !p.last.IsZero() {
+		if p.raised() && !p.last.IsZero() && m.level != none {
 			if due, err := p.last.Increment(version.Step{Scope: m.level.scope()}); err == nil && due.Compare(r.new.Final()) > 0 {
 				c.Logf("%s is released as %s, although it has a %s change", p, r.new, m.level)
 			}
@@ -78,12 +89,13 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 	}
 	for _, d := range p.Dependencies {
 		if moved := moves[c.byID[d.On.ID]]; moved != nil && (d.Kind != workspace.Dev && d.Tied() || m.cause == c.byID[d.On.ID]) {
-			r.notes = append(r.notes, dependencyNote(d.On.ID, moved.version))
-			r.updated = append(r.updated, d.On.ID)
+			if r.updated = append(r.updated, d.On.ID); !p.sharesSection(c.byID[d.On.ID]) {
+				r.notes = append(r.notes, dependencyNote(d.On.ID, moved.version))
+			}
 		}
 	}
 	if m.cause != nil {
-		if r.Cause = m.cause.ID; len(sortNotes(r.notes)) == 0 {
+		if r.Cause = m.cause.ID; len(sortNotes(r.notes)) == 0 && !p.sharesSection(m.cause) {
 			r.notes = []note{{headingOther, "Released together with `" + r.Cause + "`."}}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
@@ -212,7 +213,11 @@ func (e *unfitError) Error() string {
 
 // accept returns v in the scheme of the package, or why the package cannot have it.
 func (p *pkg) accept(v version.Version) (version.Version, error) {
-	own, err := p.scheme.Parse(v.String())
+	text := v.String()
+	if _, build, ok := strings.Cut(p.Version, "+"); ok && p.Ecosystem == workspace.Cargo && !strings.Contains(text, "+") && !isDevelopment(p.manifest) {
+		text += "+" + build // crates use it for the version of the library or specification that they contain
+	}
+	own, err := p.scheme.Parse(text)
 	if err = cmp.Or(err, p.CheckVersion(v.String())); err != nil {
 		return v, &unfitError{p, err}
 	}

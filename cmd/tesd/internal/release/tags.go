@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -29,16 +28,16 @@ type tagForm struct {
 }
 
 // tagNames returns what tags may call a package, the most specific first. release-please leaves out the scope.
-func (p *pkg) tagNames() [5]string {
-	return [...]string{p.ID, path.Base(p.ID), p.Dir, path.Base(p.Dir), cmp.Or(p.shortName, p.ID)}
+func (p *pkg) tagNames() [4]string {
+	return [...]string{p.ID, path.Base(p.ID), p.Dir, path.Base(p.Dir)}
 }
 
 func (f tagForm) prefix(p *pkg) string { return p.tagNames()[f.name] + f.separator }
 
 // tagForms returns the forms that tesd recognizes. The first is the default.
 func tagForms() (forms []tagForm) {
-	for name := range 5 {
-		for _, separator := range []string{"@", "-v", "@v", "/v", "-", "/", "==", "_v"} {
+	for name := range 4 {
+		for _, separator := range []string{"@", "-v", "@v", "/v", "-", "/", "==", "_v", "_", "-v/"} {
 			forms = append(forms, tagForm{name, separator})
 		}
 	}
@@ -60,11 +59,43 @@ func indexTags(tags map[string]git.Tag) tagIndex {
 	return index
 }
 
+// tagVersion returns what follows the prefix of a tag. Some projects write 1.2.3 as 1_2_3.
+func tagVersion(tag git.Tag, prefix string) string {
+	text := tag.Name[len(prefix):]
+	if strings.Contains(text, ".") || prefix == "" {
+		return text
+	}
+	return strings.ReplaceAll(text, "_", ".")
+}
+
+// parseLoosely parses a version whose scheme is unknown. It returns the zero Version if the text is none.
+func parseLoosely(text string) version.Version {
+	v, err := version.SemVer{}.Parse(text)
+	if err != nil {
+		v, _ = version.PEP440{}.Parse(text)
+	}
+	return v
+}
+
+// series returns the tags that have one of the prefixes, one for each version, highest first.
+func (index tagIndex) series(prefixes ...string) (tags []versionTag) {
+	for _, prefix := range prefixes {
+		for _, tag := range index[prefix] {
+			text := tagVersion(tag, prefix)
+			if v := parseLoosely(text); !v.IsZero() && strings.Contains(text, ".") {
+				tags = append(tags, versionTag{tag, prefix, v})
+			}
+		}
+	}
+	slices.SortStableFunc(tags, func(a, b versionTag) int { return b.version.Compare(a.version) })
+	return slices.CompactFunc(tags, func(a, b versionTag) bool { return a.version.Compare(b.version) == 0 })
+}
+
 // of returns the tags that consist of one of the prefixes and a version that p can have.
 func (index tagIndex) of(p *pkg, prefixes ...string) (tags []versionTag) {
 	for _, prefix := range prefixes {
 		for _, tag := range index[prefix] {
-			text := tag.Name[len(prefix):]
+			text := tagVersion(tag, prefix)
 			v, err := p.scheme.Parse(text)
 			floating := err == nil && (v.String() != text || v.HasLines() && !strings.Contains(text, ".")) // such as v1
 			if err == nil && !floating && p.CheckVersion(text) == nil {
@@ -86,11 +117,6 @@ func (c *checkout) fixedTagPrefix(p *pkg) (string, bool) {
 // assignTags finds the release tags of each package, and the prefix of its next one: that of its highest tag, or else
 // the form that most packages use.
 func (c *checkout) assignTags(ctx context.Context) error {
-	for _, p := range c.packages {
-		if i := strings.LastIndexAny(p.ID, "-_"); i > 0 && c.byID[p.ID[:i]] != nil && !slices.Contains(c.workspace.Skipped, p.ID[i+1:]) {
-			p.shortName = p.ID[i+1:]
-		}
-	}
 	index, forms, owners := indexTags(c.tags), tagForms(), c.tagOwners()
 	taken := make(map[string]bool)
 	var free []*pkg
@@ -120,18 +146,22 @@ func (c *checkout) assignTags(ctx context.Context) error {
 			p.tagPrefix = usual.prefix(p)
 		}
 	}
+	c.plainPrefixes = []string{"v", ""}
+	if err := c.adoptSeries(ctx, index, free); err != nil {
+		return err
+	}
+	c.plainTags = c.branchTags(index.series(c.plainPrefixes...))
 	if !taken["v"] && !taken[""] {
-		plain := c.plainTags(index)
-		owners, err := c.inferLockstep(ctx, plain, free)
+		owners, err := c.inferLockstep(ctx, c.plainTags, free)
 		if err != nil {
 			return err
 		}
 		if owners == nil {
-			owners = c.plainTagOwners(plain, free)
+			owners = c.plainTagOwners(c.plainTags, free)
 		}
 		for _, p := range owners {
 			if p.TagPrefix == "" {
-				p.tags = append(p.tags, index.of(p, "v", "")...)
+				p.tags = append(p.tags, index.of(p, c.plainPrefixes...)...)
 			}
 		}
 		if len(c.packages) == 1 {
@@ -150,57 +180,13 @@ func (c *checkout) assignTags(ctx context.Context) error {
 			p.untagged = !p.TagsOnly // otherwise publish refuses it
 		}
 	}
-	c.shareTags()
-	if err := cmp.Or(c.adoptPlainTags(ctx), c.findBumps(ctx), c.findSideReleases(ctx)); err != nil {
-		return err
-	}
-	return c.ignoreScaffolding(ctx)
+	return nil
 }
-
-// shareTags handles repositories that release several packages with one version, but tag only one of them. For a package
-// with tags of its own, an equal version can be chance, so it takes a group.
-func (c *checkout) shareTags() {
-	for _, ids := range partition(c.workspace.Packages, func(p *workspace.Package) string {
-		if p.TagsOnly || p.Private || isInitial(p.Version) {
-			return ""
-		}
-		return p.Version
-	}) {
-		var (
-			leader    *pkg
-			shared    versionTag
-			followers []*pkg
-		)
-		for _, id := range ids {
-			p := c.byID[id]
-			if tag, ok := p.tag(p.Parse(p.Version)); !ok {
-				followers = append(followers, p)
-			} else if c.history.byID[tag.Commit] != nil {
-				leader, shared = p, tag
-			}
-		}
-		if leader == nil {
-			continue
-		}
-		for _, p := range followers {
-			if p.tags == nil || p.group == leader.group {
-				p.sharedTag = shared
-			}
-		}
-		if slices.ContainsFunc(followers, func(p *pkg) bool { return p.group != leader.group && (p.tags != nil || c.changesets == nil) }) {
-			c.Logf("%s has the tag %s, and other packages have that version without a tag. If they are released together, %s",
-				leader, shared.Name, groupHint(append([]*pkg{leader}, followers...)))
-		}
-	}
-}
-
-// isInitial reports whether new packages usually start with this version, so that sharing it means nothing.
-func isInitial(v string) bool { return v == "0.0.0" || v == "0.0.1" || v == "0.1.0" || v == "1.0.0" }
 
 // tagOwners maps the names that tags may have to packages. An ambiguous name maps to nil.
 func (c *checkout) tagOwners() map[string]*pkg {
 	owners := make(map[string]*pkg)
-	for i := 4; i >= 0; i-- { // more specific names overwrite
+	for i := 3; i >= 0; i-- { // more specific names overwrite
 		level := make(map[string]*pkg)
 		for _, p := range c.packages {
 			name := p.tagNames()[i]
@@ -212,53 +198,6 @@ func (c *checkout) tagOwners() map[string]*pkg {
 		maps.Copy(owners, level)
 	}
 	return owners
-}
-
-// plainTagOwners returns those of the candidates that tags without a name, such as v1.2.3, belong to.
-func (c *checkout) plainTagOwners(plain []versionTag, candidates []*pkg) []*pkg {
-	var root, matching, tagsOnly []*pkg
-	highest := ""
-	if plain != nil {
-		highest = strings.TrimPrefix(plain[0].Name, "v")
-	}
-	for _, p := range candidates {
-		if p.Dir == "." {
-			root = append(root, p)
-		}
-		if p.tags == nil && p.Version == highest {
-			matching = append(matching, p)
-		} else if p.tags == nil && p.TagsOnly {
-			tagsOnly = append(tagsOnly, p)
-		}
-	}
-	public := func(list []*pkg) []*pkg {
-		return slices.DeleteFunc(slices.Clone(list), func(p *pkg) bool { return p.Private })
-	}
-	for _, list := range [][]*pkg{public(root), c.single(), public(matching), root, tagsOnly, matching} {
-		if owners := soleGroup(list); owners != nil {
-			return owners
-		}
-	}
-	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
-		c.Logf("the tag of %s has no package name. If it stands for several packages, %s; if for one, %s",
-			highest, groupHint(shared), tagHint(shared[0], "v"))
-	}
-	return nil
-}
-
-// plainTags returns the tags without a package name that HEAD contains, one for each version, highest first.
-func (c *checkout) plainTags(index tagIndex) (tags []versionTag) {
-	for _, tag := range slices.Concat(index["v"], index[""]) {
-		v, err := version.SemVer{}.Parse(tag.Name)
-		if err != nil {
-			v, err = version.PEP440{}.Parse(tag.Name)
-		}
-		if err == nil && strings.Contains(tag.Name, ".") && c.history.byID[tag.Commit] != nil {
-			tags = append(tags, versionTag{Tag: tag, version: v})
-		}
-	}
-	slices.SortStableFunc(tags, func(a, b versionTag) int { return b.version.Compare(a.version) })
-	return slices.CompactFunc(tags, func(a, b versionTag) bool { return a.version.Compare(b.version) == 0 })
 }
 
 // tag returns the tag of a version, on any branch.

@@ -149,7 +149,7 @@ func (c cargo) updateLock(e *editor, root string, _ []*member) {
 		for _, v := range entry.All("dependencies") {
 			name, version, _ := strings.Cut(v.Text, " ")
 			if m := e.find(c, root, name); e.moved[m] != "" && version == m.version && hasLocalCrate(lock, m) {
-				e.replace(v.Span, name+" "+e.moved[m], m.pkg)
+				e.replace(v.Span, name+" "+e.moved[m], cmp.Or(m.pkg, e.follows[m]))
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package workspace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,6 +33,9 @@ type EditOptions struct {
 	// Raise also moves a range that accepts the new version, if the version of its own package changes too: that
 	// release may rely on the new version. Peer dependencies and lists of alternatives stay.
 	Raise bool
+
+	// Copies are more places that repeat a version.
+	Copies []Copy
 }
 
 // Edits is the result of [Workspace.Edit].
@@ -39,7 +43,8 @@ type Edits struct {
 	Files   []FileEdit
 	Changes []Change
 	Notes   []string
-	Checked int // number of versions and ranges examined, whether or not they changed
+	Copied  []string // the files in which one of the [EditOptions.Copies] was needed
+	Checked int      // number of versions and ranges examined, whether or not they changed
 }
 
 // A Change is a version or a range that an edit replaces.
@@ -59,6 +64,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		checked:      make(map[manifest.Span]bool),
 		versions:     versions,
 		moved:        make(map[*member]string),
+		follows:      make(map[*member]*Package),
 		texts:        make(map[manifest.Span]string),
 		replacements: make(map[*manifest.File][]manifest.Replacement),
 		before:       make(map[*manifest.File][]*manifest.File),
@@ -88,6 +94,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 			e.moveDocURL(m)
 		}
 	}
+	e.moveCopies(opts.Copies)
 	e.updateLocks()
 	e.result.Checked = len(e.checked)
 	for _, f := range slices.SortedFunc(maps.Keys(e.replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) }) {
@@ -107,6 +114,7 @@ type editor struct {
 	checked      map[manifest.Span]bool
 	versions     map[string]string
 	moved        map[*member]string       // new versions that differ, as the member spells them
+	follows      map[*member]*Package     // members that are not released, but have a copy of the version of a package
 	texts        map[manifest.Span]string // new text of each replaced span
 	replacements map[*manifest.File][]manifest.Replacement
 	before       map[*manifest.File][]*manifest.File // the files that have ranges for the versions in a file
@@ -177,9 +185,14 @@ func (e *editor) noteMove(m *member) {
 // textAt returns what a location of m must contain.
 func (e *editor) textAt(m *member, at location) string {
 	v := e.versions[m.pkg.ID]
+	if at.tuple && v != "" && (strings.Trim(v, ".0123456789") != "" || strings.Count(v, ".") != 2) {
+		e.errs = append(e.errs, at.Errorf("this tuple cannot hold the version %s; write the version as a string", v))
+	}
 	switch {
 	case v == "", at.highest && e.moved[m] == "":
 		return at.Text
+	case at.tuple:
+		return strings.ReplaceAll(v, ".", ", ")
 	case at.foreign:
 		return v
 	case m.sameVersion(v, at.Text):
@@ -244,7 +257,7 @@ func (e *editor) updateLocks() {
 	for _, ecosystem := range ecosystems() {
 		byRoot := make(map[string][]*member)
 		for _, m := range e.members {
-			if m.ecosystem == ecosystem && (m.pkg != nil || len(m.requires) > 0) {
+			if m.ecosystem == ecosystem && (m.pkg != nil || len(m.requires) > 0 || e.follows[m] != nil) {
 				byRoot[m.root] = append(byRoot[m.root], m)
 			}
 		}
@@ -280,7 +293,7 @@ func (e *editor) staleLock(root, base, command string, members []*member) {
 // copyVersion updates the version in the entry of a lock file, if m has moved. Both can be nil.
 func (e *editor) copyVersion(entry *manifest.Value, m *member) {
 	if v := entry.Get("version"); v != nil && e.moved[m] != "" && !m.tagsOnly {
-		e.replace(v.Span, e.moved[m], m.pkg)
+		e.replace(v.Span, e.moved[m], cmp.Or(m.pkg, e.follows[m]))
 		e.writeFirst(v.File, m)
 	}
 }

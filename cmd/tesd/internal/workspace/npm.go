@@ -105,7 +105,7 @@ func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m.setVersion(root.Get("version"))
 	for _, base := range []string{"jsr.json", "deno.json"} { // the same package in another registry
 		if name := path.Join(dir, base); slices.Contains(l.tree.foreign, name) {
-			if twin := l.parse(name, false); twin.Str("name") == m.name && twin.Str("version") == m.version {
+			if twin := l.parse(name, false); path.Base(twin.Str("name")) == path.Base(m.name) && twin.Str("version") == m.version {
 				m.setVersion(twin.Get("version"))
 			}
 		}

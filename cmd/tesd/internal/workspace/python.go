@@ -32,9 +32,11 @@ func (python) spell(_ *member, v string) (string, error) {
 func (p python) load(l *loader) {
 	roots := make(map[string]string) // of the members that a workspace declares
 	l.sources = make(map[string]map[string]*manifest.Value)
-	first := len(l.members)
+	first, declared := len(l.members), false
 	for _, dir := range parentsFirst(l.tree.dirs["pyproject.toml"], l.tree.dirs["setup.cfg"], l.tree.dirs["setup.py"]) {
-		outside := roots[dir] == "" && l.isOutside(dir)
+		// Python needs no workspace, so a repository may keep more projects beside the one in its root without declaring them.
+		sibling := !declared && !auxiliary(dir) && slices.Contains([]string{"packages", "projects", "libs", "plugins"}, path.Dir(dir))
+		outside := roots[dir] == "" && !sibling && l.isOutside(dir)
 		root := l.parse(path.Join(dir, "pyproject.toml"), !outside && l.tree.has(dir, "pyproject.toml"))
 		m := p.add(l, dir, cmp.Or(roots[dir], dir), root)
 		if m == nil {
@@ -44,6 +46,7 @@ func (p python) load(l *loader) {
 			continue
 		}
 		workspace := cmp.Or(root.Get("tool", "uv", "workspace"), root.Get("tool", "rye", "workspace"))
+		declared = declared || dir == "." && workspace != nil
 		l.covered[dir] = workspace != nil || m.name != "" && !m.private
 		for _, found := range p.expand(l, dir, root, workspace) {
 			roots[found] = dir
@@ -101,7 +104,7 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	if project.member = m; name != nil {
 		project.findVersion()
 	}
-	virtual := m.version == "0.0.0" && root.Get("build-system") == nil
+	virtual := m.version == "0.0.0" && root.Get("build-system") == nil || strings.HasSuffix(m.name, "workspace") || strings.HasSuffix(m.name, "monorepo")
 	if (m.private || virtual) && root.Get("tool", "uv", "workspace") != nil && !l.wanted[dir] {
 		m.skip = "the root of the workspace is private, so it is left out"
 	}

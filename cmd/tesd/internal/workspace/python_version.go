@@ -26,6 +26,7 @@ func (p *pythonProject) findVersion() {
 	case m.version == "":
 		if p.root.Get("project") == nil || p.root.Get("project", "dynamic") != nil {
 			m.setVersion(p.conventionalVersion())
+			p.findTuple()
 		}
 	case path.Base(m.locations[0].File.Path) == "Cargo.toml", path.Base(m.locations[0].File.Path) == "package.json":
 		m.locations[0].foreign = true
@@ -92,21 +93,40 @@ func (p *pythonProject) versionFromTags() bool {
 		search(p.script, `\b(use_scm_version|versioneer|pbr)\b`) != nil
 }
 
-// conventionalVersion looks for __version__ in the module that is named like the project, as Flit and most setup
-// scripts do.
-func (p *pythonProject) conventionalVersion() *manifest.Value {
+// versionModules returns the files in which projects usually keep their version: the module that is named like the
+// project, and some of its submodules.
+func (p *pythonProject) versionModules() (files []*manifest.File) {
 	name := strings.ReplaceAll(p.member.name, "-", "_")
 	lower := strings.ToLower(name)
 	for _, module := range slices.Compact([]string{
-		cmp.Or(p.root.Str("tool", "flit", "module", "name"), lower), name, strings.ReplaceAll(lower, "_", "."), strings.TrimPrefix(lower, "python_"),
+		cmp.Or(p.root.Str("tool", "flit", "module", "name"), lower), name, strings.ReplaceAll(lower, "_", "."),
+		strings.TrimPrefix(strings.TrimPrefix(lower, "python_"), "django_"),
 	}) {
 		if p.module(module) == nil {
 			continue
 		}
 		for _, inner := range []string{"", ".__version__", "._version", ".version", ".__about__"} {
-			if v := p.assigned(p.module(module+inner), `(?:__version__|VERSION|version)`, maxHops); v != nil && !pythonSyntax.parse(v.Text).IsZero() {
-				return v
-			}
+			files = append(files, p.module(module+inner))
+		}
+	}
+	return files
+}
+
+// findTuple handles a project that computes its version from a tuple such as (1, 2, 3).
+func (p *pythonProject) findTuple() {
+	const tuple = `^_*(?i:version(?:_info|_tuple)?)_*(?: *:[^=\n]+)? *= *\((\d+, \d+, \d+)(?:, (?:None|["']final["'](?:, \d)?))?\)`
+	for _, f := range p.versionModules() {
+		if v := search(f, tuple); v != nil && p.member.version == "" {
+			p.member.addLocation(location{Span: v.Span, tuple: true})
+		}
+	}
+}
+
+// conventionalVersion looks for __version__, as Flit and most setup scripts do.
+func (p *pythonProject) conventionalVersion() *manifest.Value {
+	for _, f := range p.versionModules() {
+		if v := p.assigned(f, `(?:__version__|VERSION|version)`, maxHops); v != nil && !pythonSyntax.parse(v.Text).IsZero() {
+			return v
 		}
 	}
 	if file := search(p.script, `["']((?:[\w/]+/)?(?:VERSION|VERSION\.txt|version\.txt))["']`); file != nil {

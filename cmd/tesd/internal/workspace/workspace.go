@@ -8,6 +8,7 @@ package workspace
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
@@ -126,6 +127,7 @@ type location struct {
 	foreign bool // in the manifest of another ecosystem, so it has SemVer's spelling
 	highest bool // has the highest version of all members that share it
 	custom  bool // from [Options]
+	tuple   bool // spelled as 1, 2, 3
 }
 
 // setVersion takes the version of m from a value, if there is one.
@@ -138,7 +140,7 @@ func (m *member) setVersion(v *manifest.Value) {
 func (m *member) addLocation(at location) {
 	at.Span = trimV(at.Span)
 	if m.locations = append(m.locations, at); len(m.locations) == 1 {
-		m.version, m.tagsOnly = at.Text, false
+		m.version, m.tagsOnly = strings.ReplaceAll(at.Text, ", ", "."), false
 	}
 }
 
@@ -187,11 +189,18 @@ func (p *Package) InAuxiliaryDir() bool {
 	return auxiliary(p.Dir) || top == "tools" || top == "scripts" || top == "ci"
 }
 
+// LooksAuxiliary is like [Package.InAuxiliaryDir], but also goes by a part of the name, as in "systest" or "db-bench".
+func (p *Package) LooksAuxiliary() bool {
+	return p.InAuxiliaryDir() || p.Dir != "." && slices.ContainsFunc([]string{"test", "bench", "fuzz", "example", "demo", "xtask", "tooling"}, func(word string) bool {
+		return strings.Contains(path.Base(p.Dir), word)
+	})
+}
+
 // Locations returns where the ecosystems of the package store its version.
 func (p *Package) Locations() (spans []manifest.Span) {
 	for _, m := range p.members {
 		for _, at := range m.locations {
-			if !at.custom && !at.highest {
+			if !at.custom && !at.highest && !at.tuple {
 				spans = append(spans, at.Span)
 			}
 		}

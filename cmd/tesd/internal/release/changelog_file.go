@@ -1,0 +1,95 @@
+package release
+
+import (
+	"cmp"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// assignChangelogs finds the changelog of each package. Packages that share the plain tags of the repository also share
+// the changelog in its root, if that describes their releases and they have none of their own.
+func (c *checkout) assignChangelogs() {
+	root := c.changelogPath(".")
+	text, _ := c.readFile(root) // an edit reports any error
+	newest := ""
+	for s := range (changelog{text: string(text)}).sections {
+		if slices.ContainsFunc(c.plainPrefixes, func(prefix string) bool { return c.tags[prefix+s.version].Name != "" }) {
+			newest = s.version
+			break
+		}
+	}
+	users := make(map[string][]*pkg)
+	for _, p := range c.packages {
+		p.changelogPath = c.changelogPath(p.Dir)
+		if p.changelogPath == "" && c.changesets == nil && slices.Contains(c.plainPrefixes, p.tagPrefix) &&
+			slices.ContainsFunc(p.tags, func(t versionTag) bool { return t.version.String() == newest }) {
+			p.changelogPath = root
+		}
+		p.changelogPath = cmp.Or(p.changelogPath, path.Join(p.Dir, "CHANGELOG.md"))
+		users[p.changelogPath] = append(users[p.changelogPath], p)
+	}
+	for _, list := range users {
+		separate := soleGroup(list) == nil
+		for _, p := range list {
+			p.namedInChangelog = separate
+		}
+	}
+}
+
+// sharesSection reports whether the notes of two packages go under one heading.
+func (p *pkg) sharesSection(other *pkg) bool {
+	return p.changelogPath == other.changelogPath && !p.namedInChangelog
+}
+
+// changelogPath returns the changelog of a folder, or "". It is often a link to the one in the root.
+func (c *checkout) changelogPath(dir string) string {
+	name := path.Join(dir, "CHANGELOG.md")
+	if target, err := os.Readlink(filepath.Join(c.root, name)); err == nil && !filepath.IsAbs(target) {
+		return path.Join(dir, filepath.ToSlash(target))
+	}
+	if _, err := os.Stat(filepath.Join(c.root, name)); err == nil {
+		return name
+	}
+	return c.findChangelog(dir)
+}
+
+var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes)\.md$`)
+
+// findChangelog returns a file in dir or its documentation that has a common name and lists versions, or "".
+func (c *checkout) findChangelog(dir string) (inDocs string) {
+	files, _ := os.ReadDir(filepath.Join(c.root, dir)) // reading the changelog reports any error
+	for _, f := range files {
+		switch name := path.Join(dir, f.Name()); {
+		case f.IsDir() && slices.Contains([]string{"doc", "docs"}, f.Name()), f.IsDir() && path.Base(dir) == "docs" && slices.Contains([]string{"en", "src", "source", "about", "community"}, f.Name()):
+			if !slices.ContainsFunc(c.workspace.Packages, func(p *workspace.Package) bool { return p.Dir == name }) {
+				inDocs = cmp.Or(inDocs, c.findChangelog(name))
+			}
+		case f.Type().IsRegular() && changelogName.MatchString(f.Name()):
+			text, _ := c.readFile(name)
+			for s := range (changelog{text: string(text)}).sections {
+				if s.version != "" {
+					return name
+				}
+			}
+		}
+	}
+	return inDocs
+}
+
+// changelog reads the changelog of a package. It is empty if there is none.
+func (c *checkout) changelog(p *pkg) (changelog, error) {
+	text, err := c.readFile(p.changelogPath)
+	return p.changelog(text), err
+}
+
+func (p *pkg) changelog(text []byte) changelog {
+	if p.namedInChangelog {
+		return changelog{string(text), p.ID + " "}
+	}
+	return changelog{text: string(text)}
+}

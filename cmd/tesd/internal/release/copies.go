@@ -1,0 +1,221 @@
+package release
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A spelling is a way to write a version in source code or documentation.
+type spelling int
+
+const (
+	spellFull  spelling = iota // 1.2.3
+	spellTuple                 // 1, 2, 3
+	spellMinor                 // 1.2; so common that the line must say what it is the version of
+)
+
+// of returns v in the spelling, or "" if it cannot be written so.
+func (s spelling) of(v version.Version) string {
+	switch {
+	case s == spellFull:
+		return v.String()
+	case v.IsPrerelease() || strings.Count(v.String(), ".") != 2:
+		return ""
+	case s == spellTuple:
+		return fmt.Sprintf("%d, %d, %d", v.Part(0), v.Part(1), v.Part(2))
+	}
+	return fmt.Sprintf("%d.%d", v.Part(0), v.Part(1))
+}
+
+// A trace is the last change of a package's version in one spelling. A line that changed in the same way between the two
+// tags is a copy of the version.
+type trace struct {
+	pkg      *pkg
+	spelling spelling
+	from, to versionTag
+}
+
+// traces returns the traces of a package by the text that a copy has today. Many copies skip pre-releases.
+func (p *pkg) traces() map[string][]trace {
+	traces := make(map[string][]trace)
+	past := slices.DeleteFunc(slices.Clone(p.tags), func(t versionTag) bool { return t.version.Compare(p.last) > 0 })
+	finals := slices.DeleteFunc(slices.Clone(past), func(t versionTag) bool { return t.version.IsPrerelease() })
+	add := func(s spelling, tags []versionTag) {
+		for _, from := range slices.Backward(tags) {
+			if to := tags[len(tags)-1]; s.of(from.version) != s.of(to.version) {
+				for _, text := range slices.Compact([]string{s.of(to.version), s.of(p.manifest)}) {
+					traces[text] = append(traces[text], trace{p, s, from, to})
+				}
+				return
+			}
+		}
+	}
+	for _, s := range []spelling{spellFull, spellTuple, spellMinor} {
+		add(s, finals)
+	}
+	if len(past) > len(finals) {
+		add(spellFull, past)
+	}
+	delete(traces, "")
+	return traces
+}
+
+// A mention is a place where a file has the current version of a package, perhaps by chance.
+type mention struct {
+	workspace.Copy
+	trace
+	before, after string // the rest of the line
+}
+
+// confirmed reports whether the line went from one version of the trace to the other.
+func (m *mention) confirmed(files pastFiles) bool {
+	has := func(at, of versionTag) bool {
+		text := "\n" + strings.TrimPrefix(strings.ReplaceAll(string(files[at.Commit+":"+m.Path]), "\r", ""), byteOrderMark) + "\n"
+		return strings.Contains(text, "\n"+strings.ReplaceAll(m.before+m.Old+m.after, m.Old, m.spelling.of(of.version))+"\n")
+	}
+	return has(m.from, m.from) && has(m.to, m.to) && !has(m.from, m.to) && !has(m.to, m.from)
+}
+
+// findCopies returns the copies of the versions of packages that get new ones: constants, install instructions, the
+// settings of other tools.
+func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
+	owners, wanted := make(map[string]*ownerIndex), make(map[string]bool)
+	for _, p := range c.packages {
+		for text, traces := range p.traces() {
+			if owners[text] == nil {
+				owners[text] = &ownerIndex{byName: make(map[string][]trace), byDir: make(map[string][]trace)}
+			}
+			if owners[text].add(traces, next); !next[p].IsZero() {
+				wanted[regexp.QuoteMeta(text)] = true
+			}
+		}
+	}
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	pattern := `[0-9](\.|, )[0-9]`
+	if len(wanted) < 100 {
+		pattern = strings.Join(slices.Sorted(maps.Keys(wanted)), "|")
+	}
+	if copies, err = c.findSplitCopies(ctx, owners, next); err != nil {
+		return nil, err
+	}
+	mentions, err := c.findMentions(ctx, pattern, owners, next)
+	if err != nil || mentions == nil {
+		return copies, err
+	}
+	var names []string
+	for _, m := range mentions {
+		names = append(names, m.from.Commit+":"+m.Path, m.to.Commit+":"+m.Path)
+	}
+	slices.Sort(names)
+	files, err := c.repo.Blobs(ctx, slices.Compact(names))
+	for _, m := range mentions {
+		repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1])
+		if !repeated && m.confirmed(files) {
+			copies = append(copies, m.Copy)
+		}
+	}
+	return copies, err
+}
+
+func (m *mention) overlaps(c workspace.Copy) bool {
+	return m.Path == c.Path && m.Line == c.Line && m.Column < c.Column+len(c.Old)
+}
+
+// maxCopyLine excludes minified code and data.
+const maxCopyLine = 400
+
+var (
+	versionText = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
+	versionKey  = regexp.MustCompile(`(?i)(version|release)\W*$`)
+	nameText    = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
+)
+
+// findMentions searches the lines that match a pattern for the current versions of the packages in next.
+func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[string]*ownerIndex, next map[*pkg]version.Version) (mentions []mention, err error) {
+	changelogs := make(map[string]bool)
+	for _, p := range c.packages {
+		changelogs[p.changelogPath] = true
+	}
+	err = c.repo.Grep(ctx, pattern, func(name string, number int, line string) {
+		if len(line) > maxCopyLine || changelogs[name] || isGenerated(name) || c.changesets.has(name) {
+			return
+		}
+		line = strings.TrimPrefix(line, byteOrderMark)
+		for _, at := range versionText.FindAllStringIndex(line, -1) {
+			m := mention{before: line[:at[0]], after: line[at[1]:]}
+			m.Path, m.Line, m.Column, m.Old = name, number, at[0], line[at[0]:at[1]]
+			if owners[m.Old] == nil {
+				continue
+			}
+			traces, named := owners[m.Old].find(name, line)
+			for _, m.trace = range traces {
+				v := next[m.pkg]
+				m.Of, m.New = m.pkg.Package, m.spelling.of(v)
+				switch ext := path.Ext(name); {
+				case m.New == "", m.New == m.Old:
+				case v.IsPrerelease() && !parseLoosely(m.Old).IsPrerelease() && (ext == ".md" || ext == ".rst"): // users should install a final version
+				case !named && !versionKey.MatchString(m.before) && (m.spelling == spellMinor || workspace.IsManifest(name)):
+				default:
+					mentions = append(mentions, m)
+				}
+			}
+		}
+	})
+	return mentions, err
+}
+
+// isGenerated reports whether a file must be rebuilt, not edited.
+func isGenerated(name string) bool {
+	return lockFile.MatchString(name) || path.Base(name) == "go.mod" || strings.Contains("/"+name, "/dist/") || strings.Contains("/"+name, "/vendor/")
+}
+
+// An ownerIndex tells apart the packages that have the same version.
+type ownerIndex struct {
+	byName, byDir map[string][]trace
+	first         []trace
+	diverge       bool // they get different new versions
+}
+
+func (o *ownerIndex) add(traces []trace, next map[*pkg]version.Version) {
+	p := traces[0].pkg
+	for _, name := range p.tagNames() {
+		if o.byName[name] == nil || name == p.ID {
+			o.byName[name] = traces
+		}
+	}
+	if o.byDir[p.Dir] = traces; o.first == nil {
+		o.first = traces
+	}
+	o.diverge = o.diverge || next[p].Compare(next[o.first[0].pkg]) != 0
+}
+
+// find returns the traces of the package that a line names last, or else of the one around the file.
+func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
+	for _, name := range slices.Backward(nameText.FindAllString(line, -1)) {
+		family, _, _ := strings.Cut(name, "-") // of a companion such as db-binary
+		for _, part := range slices.Concat([]string{name}, strings.Split(name, "/"), []string{family}) {
+			if traces := o.byName[part]; traces != nil {
+				return traces, true
+			}
+		}
+	}
+	for dir := file; dir != "."; {
+		if dir = path.Dir(dir); o.byDir[dir] != nil {
+			return o.byDir[dir], false
+		}
+	}
+	if o.diverge {
+		return nil, false
+	}
+	return o.first, false
+}

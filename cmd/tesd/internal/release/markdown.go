@@ -1,0 +1,58 @@
+package release
+
+import (
+	"iter"
+	"strings"
+)
+
+// A heading is a Markdown heading with the extent of its lines.
+type heading struct {
+	level      int
+	title      string
+	underlined bool
+	start, end int
+}
+
+// headings yields the headings that are not indented, and not in a code block or a comment.
+func headings(text string) iter.Seq[heading] {
+	return func(yield func(heading) bool) {
+		var (
+			offset    = len(text) - len(strings.TrimPrefix(text, byteOrderMark))
+			closer    string  // ends the open code block or comment
+			paragraph heading // the previous line, if it can be underlined
+		)
+		for line := range strings.Lines(text[offset:]) {
+			h, above := heading{start: offset, end: offset + len(line)}, paragraph
+			offset, line, paragraph = h.end, strings.TrimRight(line, " \t\r\n"), heading{}
+			marks, title, _ := strings.Cut(line, " ")
+			switch {
+			case closer != "":
+				if strings.Contains(line, closer) {
+					closer = ""
+				}
+			case strings.HasPrefix(line, "```") && !strings.Contains(strings.TrimLeft(line, "`"), "`"), strings.HasPrefix(line, "~~~"):
+				closer = line[:3]
+			case strings.HasPrefix(line, "<!--") && !strings.Contains(line, "-->"):
+				closer = "-->"
+			case marks == "", marks == "-", marks == "*":
+			case strings.Trim(marks, "#") == "":
+				h.level, h.title = len(marks), strings.TrimSpace(title)
+			case above.title != "" && (strings.Trim(line, "=") == "" || strings.Trim(line, "-") == ""):
+				h = heading{strings.Index("=-", line[:1]) + 1, above.title, true, above.start, h.end}
+			default:
+				paragraph = heading{title: line, start: h.start}
+			}
+			if h.level > 0 && !yield(h) {
+				return
+			}
+		}
+	}
+}
+
+// format returns a title in the style of h, without a final newline.
+func (h heading) format(title string) string {
+	if h.underlined {
+		return title + "\n" + strings.Repeat("=-"[h.level-1:h.level], max(len(title), 3))
+	}
+	return strings.Repeat("#", h.level) + " " + title
+}

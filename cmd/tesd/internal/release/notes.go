@@ -1,0 +1,121 @@
+package release
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The headings of notes. Changesets keep those of Changesets.
+const (
+	headingBreaking     = "Breaking Changes"
+	headingMajor        = "Major Changes"
+	headingFeatures     = "Features"
+	headingMinor        = "Minor Changes"
+	headingFixes        = "Bug Fixes"
+	headingPatch        = "Patch Changes"
+	headingPerformance  = "Performance"
+	headingOther        = "Other Changes"
+	headingDependencies = "Updated Dependencies"
+)
+
+func headingRank(heading string) int {
+	return slices.Index([]string{
+		headingBreaking, headingMajor, headingFeatures, headingMinor, headingFixes, headingPatch, headingPerformance,
+		headingOther, headingDependencies,
+	}, heading)
+}
+
+// A note is one item of a changelog, in Markdown.
+type note struct{ heading, text string }
+
+var commitSuffix = regexp.MustCompile(`(?m) \([0-9a-f]{7}\)$`)
+
+// key identifies a note, even after a formatter has rewrapped it or a person has reworded the note of a commit.
+func (n note) key() string {
+	if n.heading == headingDependencies {
+		name, _, _ := strings.Cut(n.text, " ")
+		return name
+	}
+	return cmp.Or(commitSuffix.FindString(n.text), strings.Join(strings.Fields(n.text), " "))
+}
+
+func (n note) item() string {
+	lines := strings.Split(n.text, "\n")
+	for i := 1; i < len(lines); i++ {
+		if lines[i] != "" {
+			lines[i] = "  " + lines[i]
+		}
+	}
+	return "- " + strings.Join(lines, "\n") + "\n"
+}
+
+// sortNotes returns the notes in the order of their headings, without empty and repeated ones.
+func sortNotes(notes []note) (sorted []note) {
+	seen := map[string]bool{"": true}
+	for _, n := range notes {
+		if key := n.key(); !seen[key] {
+			seen[key], sorted = true, append(sorted, n)
+		}
+	}
+	slices.SortStableFunc(sorted, func(a, b note) int { return headingRank(a.heading) - headingRank(b.heading) })
+	return sorted
+}
+
+// formatNotes returns the body of a section. Unless it is empty, it starts with a blank line.
+func formatNotes(notes []note) string {
+	var b strings.Builder
+	notes = sortNotes(notes)
+	for i, n := range notes {
+		if i == 0 || n.heading != notes[i-1].heading {
+			b.WriteString("\n### " + cmp.Or(n.heading, "Changes") + "\n\n")
+		}
+		b.WriteString(n.item())
+	}
+	return b.String()
+}
+
+// parseNotes is the inverse of formatNotes. It skips text outside of lists.
+func parseNotes(body string) (notes []note) {
+	heading, inItem := "", false
+	for line := range strings.Lines(strings.ReplaceAll(body, "\r\n", "\n")) {
+		switch {
+		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
+			notes, inItem = append(notes, note{heading, line[2:]}), true
+		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
+			notes[len(notes)-1].text += strings.TrimPrefix(line, "  ")
+		case strings.HasPrefix(line, "### "):
+			heading, inItem = strings.TrimSpace(line[4:]), false
+		default:
+			inItem = false
+		}
+	}
+	for i := range notes {
+		notes[i].text = strings.TrimSpace(notes[i].text)
+	}
+	return notes
+}
+
+// addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
+func addNotes(body string, notes []note) string {
+	present := make(map[string]note)
+	for _, n := range parseNotes(body) {
+		present[n.key()] = n
+	}
+	var rest []note
+	for _, n := range sortNotes(notes) {
+		heading := "\n### " + n.heading + "\n\n"
+		switch old, ok := present[n.key()]; {
+		case ok && n.heading == headingDependencies:
+			body = strings.Replace(body, old.item(), n.item(), 1)
+		case ok:
+		case n.heading == headingDependencies && strings.Contains(body, strings.Replace(n.text[1:], "` ", "@", 1)): // as Changesets writes it
+		case strings.Contains(body, heading):
+			body = strings.Replace(body, heading, heading+n.item(), 1)
+		default:
+			rest = append(rest, n)
+		}
+	}
+	return body + formatNotes(rest)
+}

@@ -1,0 +1,59 @@
+package release
+
+import (
+	"context"
+	"path"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// ignoreScaffolding ignores the internal packages that the project has never tagged, unless something asks for them.
+// A package is internal if it looks like a test, or if the latest releases skipped it and it is private or a tool.
+// Go modules cannot be marked private, so being skipped is enough for them.
+func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag) error {
+	if c.changesets != nil || len(c.tags) == 0 || len(c.packages) == 1 {
+		return nil
+	}
+	wanted, private, tagged := make(map[string]bool), 0, 0
+	for _, arg := range c.Args {
+		if p, _, err := c.splitArgument(arg); err == nil { // argumentIntents reports the error
+			wanted[p.ID] = true
+		}
+	}
+	for _, p := range c.packages {
+		if p.Private && len(p.group.members) == 1 {
+			private, tagged = private+1, tagged+min(len(p.tags), 1)
+		}
+		for _, d := range p.Dependencies {
+			wanted[d.On.ID] = wanted[d.On.ID] || p.Ecosystem == workspace.Go && p.tags != nil && d.Tied() // its users need a tag
+		}
+	}
+	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
+		_, configured := c.config.Packages[p.ID]
+		internal := p.IsScaffolding() || p.Private && 2*tagged < private || p.Version == "0.0.0" && !p.TagsOnly ||
+			p.LooksAuxiliary() && (p.presumed == nil || isInitial(p.Version)) ||
+			p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
+		return !internal || configured || wanted[p.ID] || p.tags != nil || len(p.group.members) > 1
+	})
+	latest := releases[:min(len(releases), precedents)]
+	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return latest })
+	if err != nil {
+		return err
+	}
+	var ignored []*pkg
+	for _, p := range candidates {
+		obvious := p.IsScaffolding() || len(latest) == precedents && (p.InAuxiliaryDir() || p.Private && p.Ecosystem == workspace.Cargo && private > 1)
+		if skipped, _ := files.count(p, latest); skipped < precedents && !obvious {
+			continue
+		}
+		if log, err := c.changelog(p); err == nil && log.planned() == "" {
+			p.ignored, ignored = true, append(ignored, p)
+		}
+	}
+	if ignored != nil {
+		c.Logf("leaving out internal packages without tags: %s. To release one, add to tesd.yaml: packages: {%q: {dir: %s}}",
+			enumerate(ignored), ignored[0].ID, ignored[0].Dir)
+	}
+	return nil
+}

@@ -1,0 +1,180 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// recent returns the tags of a series that serve as evidence. One may be on the wrong commit.
+func recent(series []versionTag) []versionTag { return series[:min(len(series), precedents+1)] }
+
+// branchTags returns the tags of a series that HEAD contains. If the project tags only on other branches, it returns those
+// that are not ahead of all packages.
+func (c *checkout) branchTags(series []versionTag) []versionTag {
+	contained := slices.DeleteFunc(slices.Clone(series), func(t versionTag) bool { return c.history.byID[t.Commit] == nil })
+	if len(contained) > 0 {
+		return contained
+	}
+	var top version.Version
+	for _, p := range c.packages {
+		top = higher(top, p.Parse(p.Version))
+	}
+	return slices.DeleteFunc(series, func(t versionTag) bool { return t.version.Compare(top) > 0 })
+}
+
+// unclaimedSeries returns the recent tags of each prefix that no package has, the newest series first.
+func (c *checkout) unclaimedSeries(index tagIndex) (all [][]versionTag) {
+	claimed := make(map[string]bool)
+	for _, p := range c.packages {
+		for _, tag := range p.tags {
+			claimed[tag.Name] = true
+		}
+	}
+	for _, prefix := range slices.Sorted(maps.Keys(index)) { // "v" comes before "v1."
+		if claimed[index[prefix][0].Name] {
+			continue
+		}
+		series := index.series(prefix)
+		for _, tag := range series {
+			claimed[tag.Name] = true
+		}
+		if series != nil && !slices.Contains(c.plainPrefixes, prefix) && !slices.Contains(c.workspace.Skipped, tagStem(prefix)) {
+			all = append(all, recent(series))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b []versionTag) int { return b[0].Time.Compare(a[0].Time) })
+	return all
+}
+
+// tagStem returns the name in the prefix of a tag.
+func tagStem(prefix string) string {
+	return strings.TrimRight(strings.TrimSuffix(prefix, "v"), "-_/@=")
+}
+
+func foldName(name string) string { return strings.ReplaceAll(strings.ToLower(name), "_", "-") }
+
+// adoptSeries handles tags in a form that tesd does not know. They belong to a package that had their versions when they
+// were created, if they have a part of its name, as pool-1.2.3 has of db-pool. Other tags that match a package, such as
+// release/1.2.3, count as plain tags.
+func (c *checkout) adoptSeries(ctx context.Context, index tagIndex, candidates []*pkg) error {
+	all, plain := c.unclaimedSeries(index), index.series(c.plainPrefixes...)
+	below := func(tags []versionTag, series []versionTag) bool {
+		return !slices.ContainsFunc(tags, func(t versionTag) bool { return t.version.Compare(series[0].version) >= 0 })
+	}
+	named, unnamed, evidence := make([][]*pkg, len(all)), make([][]*pkg, len(all)), make(map[*pkg][]versionTag)
+	for i, series := range all {
+		stem := foldName(tagStem(series[0].prefix))
+		for _, p := range candidates {
+			switch {
+			case p.TagsOnly:
+				continue
+			case len(stem) > 1 && strings.HasSuffix(foldName(p.ID), stem) && below(p.tags, series):
+				named[i] = append(named[i], p)
+			case i < 3 && !p.Private && below(plain, series) && below(p.tags, series):
+				unnamed[i] = append(unnamed[i], p)
+			default:
+				continue
+			}
+			evidence[p] = append(evidence[p], series...)
+		}
+	}
+	files, err := c.readPast(ctx, candidates, func(p *pkg) []versionTag { return evidence[p] })
+	for i, series := range all {
+		matching := func(list []*pkg, need int) []*pkg {
+			return slices.DeleteFunc(list, func(p *pkg) bool { _, matched := files.count(p, series); return matched < need })
+		}
+		if owners := matching(named[i], min(len(series), precedents)); len(owners) > 0 {
+			p := slices.MinFunc(owners, func(a, b *pkg) int { return len(a.ID) - len(b.ID) })
+			p.tags = append(p.tags, index.of(p, series[0].prefix)...)
+		} else if owners := matching(unnamed[i], precedents); len(owners) == 1 && len(c.packages) > 1 {
+			owners[0].tags = append(owners[0].tags, index.of(owners[0], series[0].prefix)...)
+		} else if len(owners) > 0 {
+			c.plainPrefixes = append(c.plainPrefixes, series[0].prefix)
+		}
+	}
+	return err
+}
+
+// inferLockstep returns the packages that had the versions of the latest plain tags when these were created, and still
+// share a version. It groups them, because one tag cannot stand for different versions.
+func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candidates []*pkg) ([]*pkg, error) {
+	if len(plain) < precedents || len(c.packages) == 1 || c.changesets != nil {
+		return nil, nil
+	}
+	latest := recent(plain)
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(p *pkg) bool {
+		return p.TagsOnly || p.Parse(p.Version).Compare(plain[0].version) < 0 ||
+			slices.ContainsFunc(p.tags, func(own versionTag) bool { return own.version.Compare(plain[precedents-1].version) >= 0 })
+	})
+	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return latest })
+	if err != nil {
+		return nil, err
+	}
+	var leaders []*pkg
+	groups := make(map[string]map[*group]bool) // by version
+	for _, p := range candidates {
+		if existed, matched := files.count(p, latest); matched >= min(existed, precedents) { // includes packages that were added since
+			if groups[p.Version] == nil {
+				groups[p.Version] = make(map[*group]bool)
+			}
+			if groups[p.Version][p.group] = true; matched >= precedents && !p.Private {
+				leaders = append(leaders, p)
+			}
+		}
+	}
+	if leaders == nil {
+		return nil, nil
+	}
+	leader := slices.MaxFunc(leaders, func(a, b *pkg) int {
+		return cmp.Or(len(groups[a.Version])-len(groups[b.Version]), a.Parse(a.Version).Compare(b.Parse(b.Version)))
+	})
+	merged := &group{}
+	for _, p := range c.packages {
+		if groups[leader.Version][p.group] {
+			p.group, merged.members = merged, append(merged.members, p)
+		}
+	}
+	if len(groups[leader.Version]) > 1 {
+		last := merged.members[len(merged.members)-1]
+		c.Logf("%s share one version, because they share tags such as %s. To release one separately, %s",
+			enumerate(merged.members), latest[0].Name, tagHint(last, last.ID+"@"))
+	}
+	return merged.members, nil
+}
+
+// plainTagOwners returns those of the candidates that tags without a name, such as v1.2.3, belong to.
+func (c *checkout) plainTagOwners(plain []versionTag, candidates []*pkg) []*pkg {
+	var root, matching, tagsOnly []*pkg
+	highest := ""
+	if len(plain) > 0 {
+		highest = plain[0].version.String()
+	}
+	for _, p := range candidates {
+		if p.Dir == "." {
+			root = append(root, p)
+		}
+		if p.tags == nil && p.Version == highest {
+			matching = append(matching, p)
+		} else if p.tags == nil && p.TagsOnly {
+			tagsOnly = append(tagsOnly, p)
+		}
+	}
+	public := func(list []*pkg) []*pkg {
+		return slices.DeleteFunc(slices.Clone(list), func(p *pkg) bool { return p.Private })
+	}
+	for _, list := range [][]*pkg{public(root), c.single(), public(matching), root, tagsOnly, matching} {
+		if owners := soleGroup(list); owners != nil {
+			return owners
+		}
+	}
+	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
+		c.Logf("the tag of %s has no package name. If it stands for several packages, %s; if for one, %s",
+			highest, groupHint(shared), tagHint(shared[0], "v"))
+	}
+	return nil
+}

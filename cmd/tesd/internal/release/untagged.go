@@ -1,0 +1,175 @@
+package release
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// shareTags handles repositories that release several packages with one version, but tag only one of them. For a package
+// with tags of its own, an equal version can be chance, so it takes a group.
+func (c *checkout) shareTags() {
+	for _, ids := range partition(c.workspace.Packages, func(p *workspace.Package) string {
+		if p.TagsOnly || p.Private || isInitial(p.Version) {
+			return ""
+		}
+		return p.Version
+	}) {
+		var (
+			leader    *pkg
+			shared    versionTag
+			followers []*pkg
+		)
+		for _, id := range ids {
+			p := c.byID[id]
+			if tag, ok := p.tag(p.Parse(p.Version)); !ok {
+				followers = append(followers, p)
+			} else if c.history.byID[tag.Commit] != nil {
+				leader, shared = p, tag
+			}
+		}
+		if leader == nil {
+			continue
+		}
+		for _, p := range followers {
+			if p.sharedTag.Name == "" && (p.tags == nil || p.group == leader.group) {
+				p.sharedTag = shared
+			}
+		}
+		if slices.ContainsFunc(followers, func(p *pkg) bool {
+			return p.group != leader.group && (p.tags != nil && p.presumed == nil || p.tags == nil && c.changesets == nil)
+		}) {
+			c.Logf("%s has the tag %s, and other packages have that version without a tag. If they are released together, %s",
+				leader, shared.Name, groupHint(append([]*pkg{leader}, followers...)))
+		}
+	}
+}
+
+// isInitial reports whether new packages usually start with this version, so that sharing it means nothing.
+func isInitial(v string) bool { return v == "0.0.0" || v == "0.0.1" || v == "0.1.0" || v == "1.0.0" }
+
+// adoptPlainTags handles packages that do not own the plain tags. If one already had its version at the plain tag of
+// that version, that was its release.
+func (c *checkout) adoptPlainTags(ctx context.Context) error {
+	plain := func(p *pkg) []versionTag {
+		if _, tagged := p.tag(p.Parse(p.Version)); !tagged && !p.TagsOnly {
+			for _, name := range []string{"v" + p.Version, p.Version} {
+				if tag, ok := c.tags[name]; ok {
+					return []versionTag{{Tag: tag, version: p.Parse(p.Version)}}
+				}
+			}
+		}
+		return nil
+	}
+	files, err := c.readPast(ctx, c.packages, plain)
+	for _, p := range c.packages {
+		if _, matched := files.count(p, plain(p)); matched > 0 {
+			p.sharedTag = plain(p)[0]
+		}
+	}
+	return err
+}
+
+// findUntagged handles packages that the project publishes without tagging them. It presumes that the version which a
+// package had at the latest foreign release is published, and that the commit which raised it stands in for the tag.
+//
+// A package with older tags may instead have been raised ahead of its release. So it takes more evidence: the commit is
+// itself a release, the previous version has no tag either, or a package that was released since needs the version.
+func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) error {
+	if len(releases) < precedents || c.changesets != nil {
+		return nil
+	}
+	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
+		_, tagged := p.tag(p.Parse(p.Version))
+		return tagged || p.TagsOnly
+	})
+	latest := releases[0].Commit
+	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return releases[:1] })
+	byFile, shipped := make(map[string][]*pkg), make(map[*pkg]version.Version)
+	for _, p := range candidates {
+		v := files.version(p, latest)
+		if v.IsZero() || isDevelopment(v) || v.Compare(p.Parse(p.Version)) > 0 || !c.isForeign(p, v) ||
+			p.tags != nil && (v.IsPrerelease() || v.Compare(p.tags[len(p.tags)-1].version) <= 0) {
+			continue
+		}
+		name := p.Locations()[0].File.Path
+		byFile[name], shipped[p] = append(byFile[name], p), v
+	}
+	if err != nil || len(byFile) == 0 {
+		return err
+	}
+	needed := c.neededSinceTags()
+	return c.repo.Patches(ctx, latest, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
+		for _, p := range byFile[name] {
+			old, v := p.declared(diff, "-"), p.declared(diff, "+")
+			if p.presumed != nil || v.Compare(shipped[p]) != 0 || old.Compare(v) == 0 || old.IsZero() && p.tags != nil {
+				continue
+			}
+			_, tagged := p.tag(old)
+			follows := func(id string) bool { return c.history.byID[id].position <= c.history.byID[commit].position }
+			if !tagged || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
+				p.presumed = &pastRelease{version: v, commit: c.history.byID[commit]}
+			}
+		}
+	})
+}
+
+// neededSinceTags returns, for each package, the latest release commits of the dependents that need more than its highest tag.
+func (c *checkout) neededSinceTags() map[*pkg][]string {
+	needed := make(map[*pkg][]string)
+	for _, p := range c.packages {
+		tag, _ := p.tag(p.Parse(p.Version))
+		if c.history.byID[tag.Commit] == nil || !c.isForeign(p, tag.version) {
+			continue
+		}
+		for _, d := range p.Dependencies {
+			if on := c.byID[d.On.ID]; on.tags != nil && d.Kind != workspace.Dev && d.Tied() && !d.Accepts(on.tags[len(on.tags)-1].version.String()) {
+				needed[on] = append(needed[on], tag.Commit)
+			}
+		}
+	}
+	return needed
+}
+
+// findSideReleases handles projects that tag each release on a branch that they never merge. Without a version in a file,
+// their default branch would count from a long outdated tag. Hotfixes fork at a release, and the tags that a stale clone
+// lacks fork at HEAD, so neither is evidence. One tag is enough if HEAD contains a later release of another package.
+func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) error {
+	var commits []string
+	side, contained := make(map[*pkg][]versionTag), make(map[*pkg]string)
+	for _, p := range c.packages {
+		if !p.TagsOnly || !c.defaultBranch || c.history.shallow {
+			continue
+		}
+		for _, tag := range slices.Backward(p.tags) {
+			if tag.version.IsPrerelease() {
+				continue
+			}
+			if c.history.byID[tag.Commit] != nil || p.ledger[tag.version.Key()].reserved() {
+				contained[p] = tag.Commit
+				break
+			}
+			side[p], commits = append(side[p], tag), append(commits, tag.Commit)
+		}
+	}
+	if commits == nil {
+		return nil
+	}
+	forks, err := c.repo.Forks(ctx, commits)
+	for p, tags := range side {
+		points := make(map[string]bool)
+		for _, tag := range tags {
+			if at := forks[tag.Commit].Point; at != "" && at != contained[p] && at != c.history.head() {
+				points[at] = true
+			}
+		}
+		passed := releases != nil && releases[0].Time.After(tags[0].Time)
+		if (len(points) >= precedents || passed) && points[forks[tags[0].Commit].Point] {
+			p.sideRelease = tags[0].version
+		}
+	}
+	return err
+}

@@ -1,0 +1,91 @@
+package release
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// warnOfGuesses reports what the plan assumes about versions without tags.
+func (p *Plan) warnOfGuesses() {
+	c := p.checkout
+	presumed := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
+		return p.presumed == nil || p.tags == nil || p.presumed.version.Compare(p.manifest) != 0
+	})
+	if len(presumed) > 0 {
+		c.Logf("the versions of %s have no tags, but count as published, because later releases contain them. If one is not, pass it, as in %s=%s",
+			enumerate(presumed), presumed[0], presumed[0].manifest)
+	}
+	// Before the first release, only tags say what is published.
+	if i := slices.IndexFunc(p.Releases, func(r *Release) bool {
+		return r.pkg.raised() && r.new.Compare(r.pkg.pending) == 0 && r.pkg.entity == nil && len(r.pkg.past) >= precedents && r.tag() != ""
+	}); i >= 0 {
+		c.Logf(`%s has no tag, so it counts as unreleased. If it was published, run "git tag %s COMMIT"`, p.Releases[i], p.Releases[i].tag())
+	}
+}
+
+// warnOfGaps reports what users of the releases would miss: a dependency, or the tag of an earlier release.
+func (p *Plan) warnOfGaps(moves map[*pkg]*move) {
+	c := p.checkout
+	for _, r := range p.Releases {
+		if r.Private || r.pkg.tags == nil { // without tags, nothing shows what was released before tesd
+			continue
+		}
+		for _, d := range r.pkg.Dependencies {
+			if on := c.byID[d.On.ID]; moves[on] == nil && on.last.IsZero() && !on.Private && !on.ignored && d.Kind != workspace.Dev && d.Tied() {
+				c.Logf("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.manifest)
+			}
+		}
+	}
+	for _, pkg := range c.packages {
+		if _, tagged := pkg.tag(pkg.last); tagged || pkg.untagged || pkg.past == nil || c.history.shallow {
+			continue
+		}
+		last := pkg.past[len(pkg.past)-1]
+		if written := c.written(pkg, pkg.last); last.commit != nil && (written != nil || last.lostCommand != "") {
+			at := last.commit
+			if written != nil && slices.Equal(written.parents, []string{at.id}) { // not rebased
+				at = written
+			}
+			c.Logf(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.id)
+		}
+	}
+}
+
+// warnOfOmissions names the files that the latest release commits changed and this one does not, if another tool made them.
+func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) error {
+	c := p.checkout
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return len(r.pkg.past) > precedents && c.isForeign(r.pkg, r.pkg.last) })
+	if i < 0 || c.config.Prepare != "" || c.changesets != nil {
+		return nil
+	}
+	pkg := p.Releases[i].pkg
+	var commits []git.Commit
+	for _, r := range pkg.past[len(pkg.past)-precedents-1:] {
+		if r.commit != nil && r.commit.intent == nil {
+			commits = append(commits, git.Commit{ID: r.commit.id, Parents: r.commit.parents})
+		}
+	}
+	changes := make(map[string]int)
+	err := c.repo.ChangedFiles(ctx, commits, func(_, name string) { changes[name]++ })
+	for _, f := range files {
+		delete(changes, f.Path)
+	}
+	for _, other := range c.packages {
+		delete(changes, other.changelogPath)
+		for _, at := range other.Locations() {
+			delete(changes, at.File.Path)
+		}
+	}
+	maps.DeleteFunc(changes, func(name string, n int) bool {
+		return n <= precedents || workspace.IsManifest(name) || lockFile.MatchString(name)
+	})
+	if len(changes) > 0 {
+		c.Logf("earlier releases of %s also changed %s. To update such files with a script, add to tesd.yaml: prepare: COMMAND",
+			pkg, enumerate(slices.Sorted(maps.Keys(changes))))
+	}
+	return err
+}
