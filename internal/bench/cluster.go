@@ -58,6 +58,7 @@ type cluster struct {
 	processes []*exec.Cmd
 	leader    node
 	term      int
+	conns     [][]*conn // of each worker; they stay open, so that no round measures handshakes
 
 	disconnect func() error // nil without a shared client
 }
@@ -148,7 +149,10 @@ func (c *cluster) kill() {
 		_ = p.Process.Kill()
 		_ = p.Wait()
 	}
-	c.processes = nil
+	for _, conn := range slices.Concat(c.conns...) {
+		conn.close()
+	}
+	c.processes, c.conns = nil, nil
 }
 
 // stop ends the cluster and removes its data.
@@ -188,11 +192,11 @@ func (c *cluster) run(ctx context.Context, clients int, do operation, more func(
 	samples, failed := make([][]sample, clients), make([]failures, clients)
 	var group sync.WaitGroup
 	for i := range clients {
+		if i == len(c.conns) {
+			c.conns = append(c.conns, []*conn{newConn(c.nodes[0]), newConn(c.nodes[1]), newConn(c.nodes[2])})
+		}
+		one := worker{nodes: c.conns[i], requests: i}
 		group.Go(func() {
-			one := worker{requests: i}
-			for _, n := range c.nodes {
-				one.nodes = append(one.nodes, newConn(n))
-			}
 			one.leader = one.nodes[slices.Index(c.nodes, c.leader)]
 			for ctx.Err() == nil && more() {
 				begin := time.Now()
@@ -202,9 +206,6 @@ func (c *cluster) run(ctx context.Context, clients int, do operation, more func(
 					continue
 				}
 				samples[i] = append(samples[i], sample{begin, time.Now()})
-			}
-			for _, n := range one.nodes {
-				n.close()
 			}
 		})
 	}

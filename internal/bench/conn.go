@@ -26,7 +26,7 @@ func newConn(n node) *conn {
 		scheme = "https://"
 	}
 	c := &conn{scheme: scheme, client: fasthttp.HostClient{
-		Addr: n.api, MaxConns: 1, MaxIdemponentCallAttempts: 1, IsTLS: n.tls != nil, TLSConfig: n.tls,
+		Addr: n.api, MaxConns: 1, MaxIdleConnDuration: time.Minute, MaxIdemponentCallAttempts: 1, IsTLS: n.tls != nil, TLSConfig: n.tls,
 	}}
 	if token := n.token(); token != "" {
 		c.request.Header.Set("Authorization", "Bearer "+token)

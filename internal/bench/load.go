@@ -35,10 +35,11 @@ type comparison struct {
 func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
 	c := comparison{results: map[string][]result{}}
 	f.IntVar(&c.clients, "clients", targetClients, "how `many` clients send requests at the same time")
-	f.IntVar(&c.rounds, "rounds", 5, "how `many` times to measure each load")
-	f.DurationVar(&c.duration, "duration", 3*time.Second, "how long to measure each load in a round")
+	f.IntVar(&c.rounds, "rounds", 9, "how `many` times to measure each load")
+	f.DurationVar(&c.duration, "duration", 2*time.Second, "how long to measure each load in a round")
 	secure := f.Bool("tls", false, "only compare tesd with and without TLS and tokens")
 	against := f.String("against", "", "compare this checkout to tesd at another `commit`")
+	only := f.String("only", "", "run only the loads whose name contains this `text`")
 	short := f.Bool("short", false, "take a quick look: one round of one second for each load")
 	if err := f.Parse(args); err != nil {
 		return err
@@ -67,7 +68,11 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 		if err != nil {
 			return err
 		}
+		s.loads = slices.DeleteFunc(s.loads, func(l load) bool { return !strings.Contains(l.name, *only) })
 		c.systems = append(c.systems, s)
+	}
+	if len(c.systems[0].loads) == 0 {
+		return fmt.Errorf("--only: no load is named like %q", *only)
 	}
 	measure := c.measure
 	if len(c.systems) == 2 {
@@ -105,7 +110,8 @@ func (c *comparison) measure(ctx context.Context, dir string) error {
 }
 
 // interleave is like measure, but keeps all systems running and alternates between them for each load. With many short
-// rounds, it resolves small differences on a machine whose speed drifts.
+// rounds, it resolves small differences on a machine whose speed drifts. It is fair only between clusters of tesd,
+// because an idle one uses more CPU time than an idle etcd.
 func (c *comparison) interleave(ctx context.Context, dir string) error {
 	var clusters []*cluster
 	for _, s := range c.systems {
