@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/feed"
 	"golang.org/x/time/rate"
 )
 
@@ -17,21 +19,30 @@ type quotas struct {
 
 	mu     sync.Mutex
 	quotas map[uint64]*quota // by the number of the grant
+	byName map[string]*quota
+}
+
+func newQuotas(perSecond, atOnce int) *quotas {
+	return &quotas{perSecond: perSecond, atOnce: atOnce, quotas: make(map[uint64]*quota), byName: make(map[string]*quota)}
 }
 
 type quota struct {
 	rate   *rate.Limiter
-	share  *rate.Limiter // paces requests while other tokens are writing
+	share  *rate.Limiter // paces requests while the token crowds out another
 	atOnce int           // requests that are being served
 	large  chan struct{} // holds one value for each large request, until its response is written
+
+	peak   int // of atOnce; it expires after the period of contention
+	peakAt time.Time
 }
 
 // largeAtOnce is how many large requests of one token a node serves at once: an apply, a migrate, or the dry run of a batch.
 // Each can take 400 MiB of memory and minutes of processor time, and for dry runs the caller need only be allowed to read.
 const largeAtOnce = 2
 
-// A token alone may saturate the cluster. While another token is writing, it gets a hundredth of its rate. Excess requests
-// are delayed, not refused, because a client that retries at once would use just as much CPU.
+// A token alone may saturate the cluster. Latency grows with the requests in flight, so a token that has more than twice as
+// many as another one that is writing would triple that one's latency. It then gets a hundredth of its rate. Excess
+// requests are delayed, not refused, because a client that retries at once would use just as much CPU.
 const (
 	contention = 2 * time.Second // how long a token counts as writing
 	minShare   = 200             // requests per second
@@ -46,13 +57,13 @@ func (c *call) enter() (leave func(), err error) {
 	if c.isUnlimited() {
 		return func() {}, nil
 	}
-	leave, err = c.s.quotas.enter(c.caller)
-	if time.Since(c.s.node.Feed().LastOtherWriter(c.caller.Actor)) > contention {
+	own, now := c.s.quotas.of(c.caller), time.Now()
+	if leave, err = c.s.quotas.enter(own, now); !c.s.quotas.crowds(own, c.s.node.Feed(), now.Add(-contention)) {
 		return leave, err
 	}
 	if err != nil {
 		time.Sleep(100 * time.Millisecond) // slows down a client that ignores Retry-After
-	} else if err = c.s.quotas.of(c.caller).share.Wait(c.r.Context()); err != nil {
+	} else if err = own.share.Wait(c.r.Context()); err != nil {
 		leave()
 	}
 	return leave, err
@@ -80,22 +91,36 @@ func (q *quotas) of(who fsm.Caller) *quota {
 	if own == nil {
 		own = &quota{rate: rate.NewLimiter(rate.Limit(q.perSecond), q.perSecond), large: make(chan struct{}, largeAtOnce)}
 		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), shareBurst)
-		q.quotas[who.Grant] = own
+		name, _, _ := strings.Cut(who.Actor, ":")
+		q.quotas[who.Grant], q.byName[name] = own, own
 	}
 	return own
 }
 
-func (q *quotas) enter(who fsm.Caller) (leave func(), err error) {
-	own := q.of(who)
+// crowds reports whether a token has more than twice as many requests in flight on this node as one that wrote recently.
+func (q *quotas) crowds(own *quota, f *feed.Feed, since time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for name := range f.Writers(since) {
+		if other := q.byName[name]; other != own && (other == nil || other.peakAt.Before(since.Add(-contention)) || own.peak > 2*other.peak) {
+			return own.peak > 1
+		}
+	}
+	return false
+}
+
+func (q *quotas) enter(own *quota, now time.Time) (leave func(), err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
 	case own.atOnce >= q.atOnce:
 		return nil, tooMany("%d requests of this token are in flight", q.atOnce)
-	case !own.rate.Allow():
+	case !own.rate.AllowN(now, 1):
 		return nil, tooMany("this token made %d requests in a second", q.perSecond)
 	}
-	own.atOnce++
+	if own.atOnce++; own.atOnce >= own.peak || now.Sub(own.peakAt) > contention {
+		own.peak, own.peakAt = own.atOnce, now
+	}
 	return func() {
 		q.mu.Lock()
 		own.atOnce--

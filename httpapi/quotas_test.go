@@ -1,50 +1,70 @@
 package httpapi_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
 )
 
-// TestFairShare checks in virtual time that a busy token is paced only while another token is writing.
+// A slowNode takes a millisecond for each write, so that requests overlap.
+type slowNode struct{ httpapi.Node }
+
+func (n slowNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+	<-time.After(time.Millisecond)
+	return n.Node.Propose(ctx, c)
+}
+
+// TestFairShare checks in virtual time that a token is paced only while one with far fewer clients is writing.
 func TestFairShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &harness{t: t, node: newFakeNode(0)}
-		s, err := httpapi.New(httpapi.Config{Node: h.node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
+		s, err := httpapi.New(httpapi.Config{Node: slowNode{h.node}, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &silent{}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer s.Close()
-		send := func(n int, token, route, body string) time.Duration {
+		send := func(clients, each int, token, route, body string) time.Duration {
 			start := time.Now()
-			for range n {
-				r, w := httptest.NewRequest("POST", "/version/"+route, strings.NewReader(body)), httptest.NewRecorder()
-				r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + token}}
-				if s.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
-					t.Fatalf("status %d: %s", w.Code, w.Body)
-				}
+			var all sync.WaitGroup
+			for range clients {
+				all.Go(func() {
+					for range each {
+						r, w := httptest.NewRequest("POST", "/version/"+route, strings.NewReader(body)), httptest.NewRecorder()
+						r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + token}}
+						if s.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
+							t.Errorf("status %d: %s", w.Code, w.Body)
+						}
+					}
+				})
 			}
-			return time.Since(start).Round(100 * time.Millisecond)
+			all.Wait()
+			return time.Since(start).Round(500 * time.Millisecond)
 		}
+		h.allow("rival", "", 0, "bump")
 		h.allow("noisy", "", 0, "bump")
 		h.allow("quiet", "", 0, "bump", "write")
-		send(1, "quiet", "migrate", `{"source":"test","entities":`+example()+`}`)
+		send(1, 1, "quiet", "migrate", `{"source":"test","entities":`+example()+`}`)
 		for i, step := range []struct {
-			n     int
-			token string
-			want  time.Duration
+			clients, each int
+			token         string
+			want          time.Duration
 		}{
-			{400, "noisy", 0},
-			{10, "quiet", 0},
-			{210, "noisy", time.Second},
-			{1000, "noisy", time.Second}, // until the other token has been idle for two seconds
+			{10, 20, "noisy", 0},
+			{8, 20, "rival", 0},
+			{10, 20, "noisy", 0},
+			{1, 200, "quiet", 0},
+			{10, 20, "noisy", time.Second},
+			{8, 100, "rival", time.Second}, // until the quiet token has been idle for two seconds
 		} {
-			if got := send(step.n, step.token, "bump", bumpMain); got != step.want {
+			if got := send(step.clients, step.each, step.token, "bump", bumpMain); got != step.want {
 				t.Errorf("step %d took %v, want %v", i, got, step.want)
 			}
 		}

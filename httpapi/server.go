@@ -141,7 +141,7 @@ func New(cfg Config) (*Server, error) {
 		patience:    cmp.Or(cfg.Patience, 5*time.Second),
 		connections: newConnections(cfg.MaxConnections),
 		encodings:   newEncodings(cmp.Or(cfg.CacheTTL, 60*time.Second)),
-		quotas:      &quotas{perSecond: cmp.Or(cfg.TokenRate, 20_000), atOnce: cmp.Or(cfg.TokenAtOnce, 256), quotas: make(map[uint64]*quota)},
+		quotas:      newQuotas(cmp.Or(cfg.TokenRate, 20_000), cmp.Or(cfg.TokenAtOnce, 256)),
 		issuers:     cfg.Issuers,
 		onlyLocal:   cfg.OnlyLocal,
 		lookups:     make(chan struct{}, lookups),

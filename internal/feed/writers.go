@@ -1,14 +1,15 @@
 package feed
 
 import (
+	"iter"
 	"strings"
 	"time"
 
 	"github.com/tesd/tesd/fsm"
 )
 
-// writers holds the last two distinct tokens that allocated versions, the latest first.
-type writers [2]struct {
+// writers holds the last distinct tokens that allocated versions, the latest first.
+type writers [8]struct {
 	token string
 	at    time.Time
 }
@@ -17,24 +18,23 @@ func (w *writers) note(t *fsm.Transaction, now time.Time) {
 	if t.Kind != fsm.KindBump && t.Kind != fsm.KindBatch && t.Kind != fsm.KindReserve {
 		return
 	}
-	if token := tokenOf(t.Actor); token != w[0].token {
-		w[1], w[0].token = w[0], token
+	token, _, _ := strings.Cut(t.Actor, ":") // the actor of a trust is NAME:SUBJECT
+	i := 0
+	for i < len(w)-1 && w[i].token != token {
+		i++
 	}
-	w[0].at = now
+	copy(w[1:], w[:i])
+	w[0].token, w[0].at = token, now
 }
 
-// tokenOf returns the name of an actor's token or trust.
-func tokenOf(actor string) string {
-	name, _, _ := strings.Cut(actor, ":")
-	return name
-}
-
-// LastOtherWriter returns when this node last applied a bump or a reservation of a token other than the actor's,
-// whichever node served the request. The time is zero if there was none.
-func (f *Feed) LastOtherWriter(actor string) time.Time {
-	w := f.writers.Load()
-	if w[0].token == tokenOf(actor) {
-		return w[1].at
+// Writers yields the names of the last few tokens and trusts whose bumps or reservations this node applied after a time,
+// whichever node served the request.
+func (f *Feed) Writers(after time.Time) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, w := range f.writers.Load() {
+			if !w.at.After(after) || !yield(w.token) {
+				return
+			}
+		}
 	}
-	return w[0].at
 }
