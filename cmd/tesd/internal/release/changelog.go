@@ -44,6 +44,9 @@ func (c changelog) sections(yield func(section) bool) {
 	)
 	for h := range headings(c.text) {
 		m, unreleased := versionTitle.FindStringSubmatch(h.title), unreleasedTitle.MatchString(h.title)
+		if m != nil && h.level == 1 && !strings.Contains(m[2], ".") && m[1] != c.label && !titlePrefix.MatchString(h.title) {
+			m = nil // the title of the file, such as "base-64"
+		}
 		outer := h.level <= min(level, 2)
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is no release.
 		starts := !unreleased && (m != nil && (m[1] == "" || m[1] == c.label || h.level <= level) || outer && datedTitle.MatchString(h.title))
@@ -97,7 +100,7 @@ func (c changelog) planned() string {
 	for s := range c.sections {
 		if s.version != "" && strings.Contains(c.text[s.body:s.end], plannedMarker) {
 			return s.version
-		} else if s.version != "" {
+		} else if s.version != "" && !unreleasedDate.MatchString(s.heading.title) {
 			break
 		}
 	}

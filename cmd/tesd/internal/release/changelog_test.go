@@ -20,6 +20,10 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"introduction":     "# Changelog\n\n## Conventions\n\n<!--\n## 0.0.0\n-->\n\n|## 1.0.0\n",
 		"future version":   "## 2.0.0 - TBD\n\n- Later\n\n|## 1.0.0\n",
 		"dates":            "# Changelog\n\n|## Release of 2026-01-01\n",
+		"numbered name":    "# @h/base-64\n\n|## 1.0.0\n",
+		"front matter":     "---\ntitle: Changes\nsidebar_position: 3\n---\n\n|## 1.0.0\n",
+		"rule":             "---\n\n|## 1.0.0\n\n---\n",
+		"nested code":      "````\n```\n## 0.0.0\n```\n````\n\n|## 1.0.0\n",
 		"candidate":        "# Changelog\n\n|## 1.1.0-rc.0\n",
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
@@ -52,6 +56,13 @@ func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
 		if got := (changelog{text: head + notes + old}).with(entry{version: v}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestPlannedVersionBelowAFutureOne(t *testing.T) {
+	text := changelog{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.with(entry{version: "1.1.0", marked: true})
+	if got := (changelog{text: text}).planned(); got != "1.1.0" {
+		t.Errorf("got %q from %q, want 1.1.0", got, text)
 	}
 }
 

@@ -2,6 +2,7 @@ package release
 
 import (
 	"iter"
+	"regexp"
 	"strings"
 )
 
@@ -13,7 +14,10 @@ type heading struct {
 	start, end int
 }
 
-// headings yields the headings that are not indented, and not in a code block or a comment.
+// frontMatter matches the YAML block that site generators read from the start of a page.
+var frontMatter = regexp.MustCompile(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
+
+// headings yields the headings that are not indented, and not in front matter, a code block or a comment.
 func headings(text string) iter.Seq[heading] {
 	return func(yield func(heading) bool) {
 		var (
@@ -21,6 +25,7 @@ func headings(text string) iter.Seq[heading] {
 			closer    string  // ends the open code block or comment
 			paragraph heading // the previous line, if it can be underlined
 		)
+		offset += len(frontMatter.FindString(text[offset:]))
 		for line := range strings.Lines(text[offset:]) {
 			h, above := heading{start: offset, end: offset + len(line)}, paragraph
 			offset, line, paragraph = h.end, strings.TrimRight(line, " \t\r\n"), heading{}
@@ -31,7 +36,7 @@ func headings(text string) iter.Seq[heading] {
 					closer = ""
 				}
 			case strings.HasPrefix(line, "```") && !strings.Contains(strings.TrimLeft(line, "`"), "`"), strings.HasPrefix(line, "~~~"):
-				closer = line[:3]
+				closer = line[:len(line)-len(strings.TrimLeft(line, line[:1]))]
 			case strings.HasPrefix(line, "<!--") && !strings.Contains(line, "-->"):
 				closer = "-->"
 			case marks == "", marks == "-", marks == "*":
