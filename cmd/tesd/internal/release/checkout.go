@@ -47,8 +47,9 @@ type checkout struct {
 
 	history       history
 	tags          map[string]git.Tag
-	plainPrefixes []string     // of the tags that name no package, such as "v"
-	plainTags     []versionTag // those of this branch, highest first
+	plainPrefixes []string        // of the tags that name no package, such as "v"
+	plainTags     []versionTag    // those of this branch, highest first
+	ownReleases   map[string]bool // the commits with a tag that tesd created
 	defaultBranch bool
 	entities      map[string]*client.Entity // nil if the registry does not exist
 	commands      map[uint64]string         // caches commandOf

@@ -180,7 +180,7 @@ func (c *checkout) anchors(p *pkg) []*pastRelease {
 	if !isInitial(p.Version) {
 		id = cmp.Or(id, c.tags[p.Version].Commit, p.sharedTag.Commit)
 	}
-	if shared := c.history.byID[id]; shared != nil && len(known) == 0 {
+	if shared := c.history.byID[id]; shared != nil && len(known) == 0 && !c.releasedWithout(p, id) {
 		return []*pastRelease{{commit: shared}} // one tag for several packages
 	}
 	return known

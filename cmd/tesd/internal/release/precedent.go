@@ -14,7 +14,8 @@ const precedents = 2
 
 // followPrecedent infers from the releases that were made without tesd what the tags of a package do not say.
 func (c *checkout) followPrecedent(ctx context.Context) error {
-	releases := c.foreignReleases()
+	var releases []versionTag
+	releases, c.ownReleases = c.splitReleases()
 	if err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases), c.findSideReleases(ctx, releases)); err != nil {
 		return err
 	}
@@ -81,8 +82,8 @@ func (files pastFiles) count(p *pkg, tags []versionTag) (existed, matched int) {
 	return existed, matched
 }
 
-// foreignReleases returns a tag for each commit that was released without tesd, newest first.
-func (c *checkout) foreignReleases() (latest []versionTag) {
+// splitReleases returns a tag for each commit that was released without tesd, newest first, and the other tagged commits.
+func (c *checkout) splitReleases() (latest []versionTag, own map[string]bool) {
 	byCommit, own := make(map[string]versionTag), make(map[string]bool)
 	for _, tag := range c.plainTags { // also those that belong to no package
 		byCommit[tag.Commit] = tag
@@ -101,7 +102,12 @@ func (c *checkout) foreignReleases() (latest []versionTag) {
 			latest = append(latest, tag)
 		}
 	}
-	return latest
+	return latest, own
+}
+
+// releasedWithout reports whether tesd released a commit, but not the version of p. Then no tag there stands for p.
+func (c *checkout) releasedWithout(p *pkg, commit string) bool {
+	return c.ownReleases[commit] && c.isForeign(p, p.Parse(p.Version))
 }
 
 // isForeign reports whether tesd had no part in a version.

@@ -115,10 +115,13 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 	if err != nil {
 		return nil, err
 	}
-	var leaders []*pkg
+	var leaders, sharers []*pkg
 	groups := make(map[string]map[*group]bool) // by version
 	for _, p := range candidates {
 		if existed, matched := files.count(p, latest); matched >= min(existed, precedents) { // includes packages that were added since
+			if matched > 0 {
+				sharers = append(sharers, p)
+			}
 			if groups[p.Version] == nil {
 				groups[p.Version] = make(map[*group]bool)
 			}
@@ -129,6 +132,9 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 	}
 	if leaders == nil {
 		return nil, nil
+	}
+	if len(sharers) == 1 { // nothing has shared the tags, so a new package has the version by chance
+		return sharers[0].group.members, nil
 	}
 	leader := slices.MaxFunc(leaders, func(a, b *pkg) int {
 		return cmp.Or(len(groups[a.Version])-len(groups[b.Version]), a.Parse(a.Version).Compare(b.Parse(b.Version)))
@@ -147,20 +153,47 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 	return merged.members, nil
 }
 
+// matchPlainTag returns the candidates without tags that had the version of a plain tag at that tag. If there are none,
+// or another one had it too, it returns those that have it now, unless tesd gave that other one its first tag.
+func (c *checkout) matchPlainTag(ctx context.Context, tag versionTag, candidates []*pkg) ([]*pkg, error) {
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(p *pkg) bool {
+		return p.tags != nil && (p.Private || p.tags[0].version.Compare(tag.version) <= 0)
+	})
+	tags := []versionTag{tag}
+	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return tags })
+	var then, now []*pkg
+	for _, p := range candidates {
+		if _, matched := files.count(p, tags); matched > 0 {
+			if p.tags != nil && !c.isForeign(p, p.tags[0].version) {
+				return nil, err
+			}
+			then = append(then, p)
+		}
+		if p.tags == nil && p.Version == tag.version.String() {
+			now = append(now, p)
+		}
+	}
+	if then == nil || slices.ContainsFunc(then, func(p *pkg) bool { return p.tags != nil }) {
+		return now, err
+	}
+	return then, err
+}
+
 // plainTagOwners returns those of the candidates that tags without a name, such as v1.2.3, belong to.
-func (c *checkout) plainTagOwners(plain []versionTag, candidates []*pkg) []*pkg {
+func (c *checkout) plainTagOwners(ctx context.Context, plain []versionTag, candidates []*pkg) (owners []*pkg, err error) {
 	var root, matching, tagsOnly []*pkg
 	highest := ""
 	if len(plain) > 0 {
 		highest = plain[0].version.String()
+		if matching, err = c.matchPlainTag(ctx, plain[0], candidates); err != nil {
+			return nil, err
+		}
 	}
 	for _, p := range candidates {
 		if p.Dir == "." {
 			root = append(root, p)
 		}
-		if p.tags == nil && p.Version == highest {
-			matching = append(matching, p)
-		} else if p.tags == nil && p.TagsOnly {
+		if p.tags == nil && p.TagsOnly {
 			tagsOnly = append(tagsOnly, p)
 		}
 	}
@@ -168,13 +201,13 @@ func (c *checkout) plainTagOwners(plain []versionTag, candidates []*pkg) []*pkg 
 		return slices.DeleteFunc(slices.Clone(list), func(p *pkg) bool { return p.Private })
 	}
 	for _, list := range [][]*pkg{public(root), c.single(), public(matching), root, tagsOnly, matching} {
-		if owners := soleGroup(list); owners != nil {
-			return owners
+		if owners = soleGroup(list); owners != nil {
+			return owners, nil
 		}
 	}
 	if shared := slices.Concat(matching, tagsOnly); highest != "" && shared != nil {
 		c.Logf("the tag of %s has no package name. If it stands for several packages, %s; if for one, %s",
 			highest, groupHint(shared), tagHint(shared[0], "v"))
 	}
-	return nil
+	return nil, nil
 }

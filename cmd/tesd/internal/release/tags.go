@@ -153,11 +153,11 @@ func (c *checkout) assignTags(ctx context.Context) error {
 	c.plainTags = c.branchTags(index.series(c.plainPrefixes...))
 	if !taken["v"] && !taken[""] {
 		owners, err := c.inferLockstep(ctx, c.plainTags, free)
+		if err == nil && owners == nil {
+			owners, err = c.plainTagOwners(ctx, c.plainTags, free)
+		}
 		if err != nil {
 			return err
-		}
-		if owners == nil {
-			owners = c.plainTagOwners(c.plainTags, free)
 		}
 		for _, p := range owners {
 			if p.TagPrefix == "" {

@@ -34,6 +34,7 @@ func (c *checkout) shareTags() {
 		if leader == nil {
 			continue
 		}
+		followers = slices.DeleteFunc(followers, func(p *pkg) bool { return c.releasedWithout(p, shared.Commit) })
 		for _, p := range followers {
 			if p.sharedTag.Name == "" && (p.tags == nil || p.group == leader.group) {
 				p.sharedTag = shared
@@ -57,7 +58,7 @@ func (c *checkout) adoptPlainTags(ctx context.Context) error {
 	plain := func(p *pkg) []versionTag {
 		if _, tagged := p.tag(p.Parse(p.Version)); !tagged && !p.TagsOnly {
 			for _, name := range []string{"v" + p.Version, p.Version} {
-				if tag, ok := c.tags[name]; ok {
+				if tag, ok := c.tags[name]; ok && !c.releasedWithout(p, tag.Commit) {
 					return []versionTag{{Tag: tag, version: p.Parse(p.Version)}}
 				}
 			}
