@@ -44,9 +44,13 @@ type trace struct {
 }
 
 // traces returns the traces of a package by the text that a copy has today. Many copies skip pre-releases.
-func (p *pkg) traces() map[string][]trace {
+func (c *checkout) traces(p *pkg) map[string][]trace {
 	traces := make(map[string][]trace)
-	past := slices.DeleteFunc(slices.Clone(p.tags), func(t versionTag) bool { return t.version.Compare(p.last) > 0 })
+	last, _ := p.tag(p.last)
+	past := slices.DeleteFunc(slices.Clone(p.tags), func(t versionTag) bool {
+		hotfix := c.history.byID[last.Commit] != nil && c.history.byID[t.Commit] == nil && t.version.Part(2) > 0
+		return hotfix || t.version.Compare(p.last) > 0
+	})
 	finals := slices.DeleteFunc(slices.Clone(past), func(t versionTag) bool { return t.version.IsPrerelease() })
 	add := func(s spelling, tags []versionTag) {
 		for _, from := range slices.Backward(tags) {
@@ -89,7 +93,7 @@ func (m *mention) confirmed(files pastFiles) bool {
 func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
 	owners, wanted := make(map[string]*ownerIndex), make(map[string]bool)
 	for _, p := range c.packages {
-		for text, traces := range p.traces() {
+		for text, traces := range c.traces(p) {
 			if owners[text] == nil {
 				owners[text] = &ownerIndex{byName: make(map[string][]trace), byDir: make(map[string][]trace)}
 			}
@@ -100,6 +104,11 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	}
 	if len(wanted) == 0 {
 		return nil, nil
+	}
+	for _, p := range c.packages {
+		if o := owners[p.Version]; o != nil && next[p].Compare(next[o.first[0].pkg]) != 0 {
+			o.exclude(p)
+		}
 	}
 	pattern := `[0-9](\.|, )[0-9]`
 	if len(wanted) < 100 {
@@ -135,9 +144,11 @@ func (m *mention) overlaps(c workspace.Copy) bool {
 const maxCopyLine = 400
 
 var (
-	versionText = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
-	versionKey  = regexp.MustCompile(`(?i)(version|release)\W*$`)
-	nameText    = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
+	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
+	candidateText = regexp.MustCompile(`^[\d.]+-[\w.-]+?\.\d+`) // with any preid
+	requirement   = regexp.MustCompile(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
+	versionKey    = regexp.MustCompile(`(?i)(version|release)\W*$`)
+	nameText      = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
 )
 
 // findMentions searches the lines that match a pattern for the current versions of the packages in next.
@@ -152,18 +163,22 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 		}
 		line = strings.TrimPrefix(line, byteOrderMark)
 		for _, at := range versionText.FindAllStringIndex(line, -1) {
+			if text := candidateText.FindString(line[at[0]:]); len(text) > at[1]-at[0] && owners[text] != nil {
+				at[1] = at[0] + len(text)
+			}
 			m := mention{before: line[:at[0]], after: line[at[1]:]}
 			m.Path, m.Line, m.Column, m.Old = name, number, at[0], line[at[0]:at[1]]
 			if owners[m.Old] == nil {
 				continue
 			}
-			traces, named := owners[m.Old].find(name, line)
+			traces, named := owners[m.Old].find(name, m.after+" "+m.before) // a name before the version wins
 			for _, m.trace = range traces {
 				v := next[m.pkg]
 				m.Of, m.New = m.pkg.Package, m.spelling.of(v)
 				switch ext := path.Ext(name); {
 				case m.New == "", m.New == m.Old:
 				case v.IsPrerelease() && !parseLoosely(m.Old).IsPrerelease() && (ext == ".md" || ext == ".rst"): // users should install a final version
+				case !named && (requirement.MatchString(m.before) || path.Base(name) == "Cargo.toml"): // of a third party
 				case !named && !versionKey.MatchString(m.before) && (m.spelling == spellMinor || workspace.IsManifest(name)):
 				default:
 					mentions = append(mentions, m)
@@ -189,8 +204,8 @@ type ownerIndex struct {
 func (o *ownerIndex) add(traces []trace, next map[*pkg]version.Version) {
 	p := traces[0].pkg
 	for _, name := range p.tagNames() {
-		if o.byName[name] == nil || name == p.ID {
-			o.byName[name] = traces
+		if key := foldName(name); o.byName[key] == nil || name == p.ID {
+			o.byName[key] = traces
 		}
 	}
 	if o.byDir[p.Dir] = traces; o.first == nil {
@@ -199,12 +214,22 @@ func (o *ownerIndex) add(traces []trace, next map[*pkg]version.Version) {
 	o.diverge = o.diverge || next[p].Compare(next[o.first[0].pkg]) != 0
 }
 
+// exclude keeps the copies of a package without traces from being taken for those of another.
+func (o *ownerIndex) exclude(p *pkg) {
+	if key := foldName(p.ID); o.byName[key] == nil {
+		o.byName[key] = []trace{}
+	}
+	if o.byDir[p.Dir] == nil {
+		o.byDir[p.Dir] = []trace{}
+	}
+}
+
 // find returns the traces of the package that a line names last, or else of the one around the file.
 func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
 	for _, name := range slices.Backward(nameText.FindAllString(line, -1)) {
 		family, _, _ := strings.Cut(name, "-") // of a companion such as db-binary
 		for _, part := range slices.Concat([]string{name}, strings.Split(name, "/"), []string{family}) {
-			if traces := o.byName[part]; traces != nil {
+			if traces := o.byName[foldName(part)]; traces != nil {
 				return traces, true
 			}
 		}

@@ -38,7 +38,7 @@ func (c *checkout) findSplitCopies(ctx context.Context, owners map[string]*owner
 		text, _ := c.readFile(name) // a file that cannot be read has no copy
 		text = bytes.TrimPrefix(text, []byte(byteOrderMark))
 		if v, _ := joinVersion(text); owners[v] != nil {
-			if found, _ := owners[v].find(name, ""); found != nil && spellTuple.of(next[found[0].pkg]) != "" {
+			if found, _ := owners[v].find(name, ""); len(found) > 0 && spellTuple.of(next[found[0].pkg]) != "" {
 				texts[name], traces[name] = text, found[0]
 				names = append(names, found[0].from.Commit+":"+name, found[0].to.Commit+":"+name)
 			}
