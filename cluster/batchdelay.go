@@ -13,7 +13,8 @@ import (
 // being written.
 //
 // Open-loop clients gain nothing from this. The leader detects them when too few commands arrive in time,
-// or many arrive during a write. It then skips the delay for 8 entries, backing off exponentially.
+// or many arrive during a write. It then skips the delay for 8 entries, backing off exponentially. On a busy
+// machine closed-loop clients are sometimes late too, so each large entry that the delay filled excuses two failures.
 //
 // The proposer's lock guards it.
 type batchDelay struct {
@@ -24,6 +25,7 @@ type batchDelay struct {
 	waited  bool // the entry that is being written waited for enough commands
 	skip    int  // remaining entries without a delay
 	skipped int  // length of the last backoff, in entries
+	credit  int  // failures that start no backoff
 }
 
 const (
@@ -32,6 +34,9 @@ const (
 
 	minSkip = 8
 	maxSkip = 256
+
+	largeEntry = 16 // commands; so many do not arrive together by chance
+	maxCredit  = 8
 )
 
 // entryApplied plans the wait for the next entry. commands and took describe the last entry;
@@ -40,8 +45,8 @@ func (d *batchDelay) entryApplied(commands, meanwhile int, took time.Duration) {
 	if d.waited {
 		if 4*meanwhile > commands {
 			d.fail()
-		} else {
-			d.skipped /= 2
+		} else if d.skipped /= 2; commands >= largeEntry {
+			d.credit = min(d.credit+2, maxCredit)
 		}
 	}
 	d.waited, d.want, d.took = false, 0, took
@@ -69,7 +74,10 @@ func (d *batchDelay) end(queued int) {
 }
 
 func (d *batchDelay) fail() {
-	d.waited = false
+	if d.waited = false; d.credit > 0 {
+		d.credit--
+		return
+	}
 	d.skipped = min(max(2*d.skipped, minSkip), maxSkip)
 	d.skip = d.skipped
 }
