@@ -27,6 +27,7 @@ func newQuotas(perSecond, atOnce int) *quotas {
 }
 
 type quota struct {
+	name   string // of the token or trust
 	rate   *rate.Limiter
 	share  *rate.Limiter // paces requests while the token crowds out another
 	atOnce int           // requests that are being served
@@ -91,8 +92,8 @@ func (q *quotas) of(who fsm.Caller) *quota {
 	if own == nil {
 		own = &quota{rate: rate.NewLimiter(rate.Limit(q.perSecond), q.perSecond), large: make(chan struct{}, largeAtOnce)}
 		own.share = rate.NewLimiter(rate.Limit(max(minShare, q.perSecond/100)), shareBurst)
-		name, _, _ := strings.Cut(who.Actor, ":")
-		q.quotas[who.Grant], q.byName[name] = own, own
+		own.name, _, _ = strings.Cut(who.Actor, ":")
+		q.quotas[who.Grant], q.byName[own.name] = own, own
 	}
 	return own
 }
@@ -102,8 +103,12 @@ func (q *quotas) crowds(own *quota, f *feed.Feed, since time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for name := range f.Writers(since) {
-		if other := q.byName[name]; other != own && (other == nil || other.peakAt.Before(since.Add(-contention)) || own.peak > 2*other.peak) {
-			return own.peak > 1
+		theirs := 1 // if it uses another node
+		if other := q.byName[name]; other != nil && other.peakAt.After(since.Add(-contention)) {
+			theirs = other.peak
+		}
+		if name != own.name && own.atOnce > 1 && own.peak > 2*theirs {
+			return true
 		}
 	}
 	return false
