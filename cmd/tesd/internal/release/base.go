@@ -77,7 +77,7 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		add(pastRelease{version: p.sideRelease})
 	}
 	var planned version.Version
-	if p.TagsOnly || p.untagged || p.last.IsZero() || isDevelopment(p.manifest) {
+	if p.TagsOnly || p.untagged || p.last.IsZero() || p.presumed != nil || isDevelopment(p.manifest) {
 		log, err := c.changelog(p)
 		if err != nil {
 			return err

@@ -2,20 +2,29 @@ package release
 
 import (
 	"cmp"
+	"iter"
 	"regexp"
 	"strings"
 
 	"github.com/tesd/tesd/internal/version"
 )
 
-// plannedMarker follows the heading of a version that the manifest alone cannot announce: the package has its version only
+// plannedMarker is a comment under the heading of a version that the manifest alone cannot announce: the package has its version only
 // in tags, or no earlier release to compare the manifest with.
-const plannedMarker = "<!-- version planned by tesd -->"
+const plannedMarker = "version planned by tesd"
 
 // A changelog is the text of a CHANGELOG.md, seen from one package.
 type changelog struct {
 	text  string
 	label string // precedes the version in headings if several packages share the file
+	rst   bool   // in reStructuredText
+}
+
+func (c changelog) headings() iter.Seq[heading] {
+	if c.rst {
+		return rstHeadings(c.text)
+	}
+	return markdownHeadings(c.text)
 }
 
 // A section is the part of a changelog about one release.
@@ -28,7 +37,7 @@ type section struct {
 
 var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
-	versionTitle    = regexp.MustCompile(`^[\[*]*(\S+[ @-])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+	versionTitle    = regexp.MustCompile(`^[\[*\x60]*(\S+[ @-])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
 	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+`)
 	titlePrefix     = regexp.MustCompile(`^((?:Version |Release )?v?)\d`)
 	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(unreleased\b|(upcoming|next)( release| version)?\W*$|(main|master|head|latest changes)\W*(unreleased\W*)?$)`)
@@ -42,7 +51,7 @@ func (c changelog) sections(yield func(section) bool) {
 		open  *section
 		level = 3 // of the heading that the current part is under
 	)
-	for h := range headings(c.text) {
+	for h := range c.headings() {
 		m, unreleased := versionTitle.FindStringSubmatch(h.title), unreleasedTitle.MatchString(h.title)
 		if m != nil && h.level == 1 && !strings.Contains(m[2], ".") && m[1] != c.label && !titlePrefix.MatchString(h.title) {
 			m = nil // the title of the file, such as "base-64"
@@ -51,7 +60,10 @@ func (c changelog) sections(yield func(section) bool) {
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is no release.
 		starts := !unreleased && (m != nil && (m[1] == "" || m[1] == c.label || h.level <= level) || outer && datedTitle.MatchString(h.title))
 		if open != nil && (starts || outer) {
-			if open.end = h.start; !yield(*open) {
+			if open.end = h.start; c.rst {
+				open.end -= len(rstTargets.FindString(c.text[open.body:h.start]))
+			}
+			if !yield(*open) {
 				return
 			}
 			open = nil
@@ -74,13 +86,13 @@ func (c changelog) sections(yield func(section) bool) {
 // find returns the section of a version. It skips a heading such as "Rust 0.11.0" below lower versions, which is about
 // another product.
 func (c changelog) find(text string) (section, bool) {
-	if text == "" || !strings.Contains(c.text, text) {
+	if text == "" || !strings.Contains(c.text, parseLoosely(text).Final().String()) && !strings.Contains(c.text, text) {
 		return section{}, false
 	}
 	want, _ := version.SemVer{}.Parse(text) // if it is invalid, nothing is lower
 	passed := false
 	for s := range c.sections {
-		if s.version == text && (!passed || s.label == c.label) {
+		if strings.ReplaceAll(s.version, "-", "") == strings.ReplaceAll(text, "-", "") && (!passed || s.label == c.label) {
 			return s, true
 		}
 		v, err := version.SemVer{}.Parse(s.version)
@@ -121,7 +133,7 @@ type entry struct {
 func (c changelog) place(e entry) (s section, heading string) {
 	rename := func(s section) (section, string) {
 		title := strings.ReplaceAll(unreleasedDate.ReplaceAllString(s.heading.title, ""), s.version, e.version)
-		return s, strings.Replace(strings.TrimSpace(strings.ReplaceAll(c.text[s.heading.start:s.body], "\r", "")), s.heading.title, title, 1)
+		return s, s.heading.format(title)
 	}
 	for _, v := range []string{e.version, e.replaces} {
 		if s, ok := c.find(v); ok {
@@ -145,9 +157,10 @@ func (c changelog) place(e entry) (s section, heading string) {
 			return rename(next)
 		}
 	}
+	s.end -= len(rstTargets.FindString(c.text[:s.end]))
 	s.body = s.end
-	for h := range headings(c.text[:s.end]) {
-		if final && unreleasedTitle.MatchString(h.title) && parseNotes(c.text[h.end:s.end]) != nil {
+	for h := range c.headings() {
+		if final && h.end <= s.end && unreleasedTitle.MatchString(h.title) && parseNotes(c.text[h.end:s.end]) != nil {
 			s.body = h.end
 			break
 		}
@@ -164,9 +177,16 @@ func (c changelog) with(e entry) string {
 	}
 	s, heading := c.place(e)
 	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
-	body := addNotes(old, e.notes)
+	add, comment, body := addNotes, "<!-- "+plannedMarker+" -->", old
+	if c.rst {
+		add, comment = addRSTNotes, ".. "+plannedMarker
+	}
+	if rest, ok := strings.CutPrefix(body, "\n\nUnreleased\n"); ok {
+		body = "\n" + rest
+	}
+	body = add(body, e.notes)
 	if e.marked && !strings.Contains(body, plannedMarker) {
-		body = "\n\n" + plannedMarker + body
+		body = strings.TrimRight("\n\n"+comment+"\n\n"+strings.TrimLeft(body, "\n"), "\n") + "\n"
 	}
 	if s.version == e.version && body == old && !unreleasedDate.MatchString(s.heading.title) {
 		return c.text

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
@@ -17,7 +18,7 @@ func (c *checkout) assignChangelogs() {
 	root := c.changelogPath(".")
 	text, _ := c.readFile(root) // an edit reports any error
 	newest := ""
-	for s := range (changelog{text: string(text)}).sections {
+	for s := range newChangelog(root, text).sections {
 		if slices.ContainsFunc(c.plainPrefixes, func(prefix string) bool { return c.tags[prefix+s.version].Name != "" }) {
 			newest = s.version
 			break
@@ -58,20 +59,20 @@ func (c *checkout) changelogPath(dir string) string {
 	return c.findChangelog(dir)
 }
 
-var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes)\.md$`)
+var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes)\.(md|rst)$`)
 
 // findChangelog returns a file in dir or its documentation that has a common name and lists versions, or "".
 func (c *checkout) findChangelog(dir string) (inDocs string) {
 	files, _ := os.ReadDir(filepath.Join(c.root, dir)) // reading the changelog reports any error
 	for _, f := range files {
 		switch name := path.Join(dir, f.Name()); {
-		case f.IsDir() && slices.Contains([]string{"doc", "docs"}, f.Name()), f.IsDir() && path.Base(dir) == "docs" && slices.Contains([]string{"en", "src", "source", "about", "community"}, f.Name()):
+		case f.IsDir() && slices.Contains([]string{"doc", "docs"}, f.Name()), f.IsDir() && path.Base(dir) == "docs" && slices.Contains([]string{"en", "src", "source", "about", "community", "project", "development"}, f.Name()):
 			if !slices.ContainsFunc(c.workspace.Packages, func(p *workspace.Package) bool { return p.Dir == name }) {
 				inDocs = cmp.Or(inDocs, c.findChangelog(name))
 			}
 		case f.Type().IsRegular() && changelogName.MatchString(f.Name()):
 			text, _ := c.readFile(name)
-			for s := range (changelog{text: string(text)}).sections {
+			for s := range newChangelog(name, text).sections {
 				if s.version != "" {
 					return name
 				}
@@ -88,8 +89,13 @@ func (c *checkout) changelog(p *pkg) (changelog, error) {
 }
 
 func (p *pkg) changelog(text []byte) changelog {
+	log := newChangelog(p.changelogPath, text)
 	if p.namedInChangelog {
-		return changelog{string(text), p.ID + " "}
+		log.label = p.ID + " "
 	}
-	return changelog{text: string(text)}
+	return log
+}
+
+func newChangelog(name string, text []byte) changelog {
+	return changelog{text: string(text), rst: strings.EqualFold(path.Ext(name), ".rst")}
 }

@@ -67,7 +67,7 @@ func TestPlannedVersionBelowAFutureOne(t *testing.T) {
 }
 
 func TestSharedChangelog(t *testing.T) {
-	got := changelog{"## a 1.0.0\n", "b "}.with(entry{version: "1.0.0"})
+	got := changelog{text: "## a 1.0.0\n", label: "b "}.with(entry{version: "1.0.0"})
 	if want := "## b 1.0.0\n\n## a 1.0.0\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -91,6 +91,25 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 					t.Errorf("got %q, want %q", text, want)
 				}
 			}
+		}
+	}
+}
+
+func TestChangelogInRST(t *testing.T) {
+	const body = "\n\n.. version planned by tesd\n\n**Features**\n\n- Add ``x``\n\n"
+	e := entry{version: "1.10.0", marked: true, notes: []note{{headingFeatures, "Add `x`"}}}
+	for text, want := range map[string]string{
+		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
+		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",
+		"1.10.0\n------\n\nUnreleased\n\n1.9\n------\n": "1.10.0\n------" + body + "1.9\n------\n",
+	} {
+		for range 2 {
+			if text = (changelog{text: text, rst: true}).with(e); text != want {
+				t.Errorf("got %q, want %q", text, want)
+			}
+		}
+		if got := (changelog{text: text, rst: true}).planned(); got != e.version {
+			t.Errorf("%q plans %q", text, got)
 		}
 	}
 }

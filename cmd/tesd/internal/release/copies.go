@@ -77,15 +77,23 @@ type mention struct {
 	workspace.Copy
 	trace
 	before, after string // the rest of the line
+	named         bool   // the line has the name of the package
 }
 
-// confirmed reports whether the line went from one version of the trace to the other.
+// confirmed reports whether the line went from one version of the trace to the other. If it says what it is the version
+// of, it may also have caught up from an older release.
 func (m *mention) confirmed(files pastFiles) bool {
-	has := func(at, of versionTag) bool {
-		text := "\n" + strings.TrimPrefix(strings.ReplaceAll(string(files[at.Commit+":"+m.Path]), "\r", ""), byteOrderMark) + "\n"
-		return strings.Contains(text, "\n"+strings.ReplaceAll(m.before+m.Old+m.after, m.Old, m.spelling.of(of.version))+"\n")
+	text := func(at versionTag) string {
+		return "\n" + strings.TrimPrefix(strings.ReplaceAll(string(files[at.Commit+":"+m.Path]), "\r", ""), byteOrderMark) + "\n"
 	}
-	return has(m.from, m.from) && has(m.to, m.to) && !has(m.from, m.to) && !has(m.to, m.from)
+	from, to := text(m.from), text(m.to)
+	onlyIn := func(a, b string, of versionTag) bool {
+		line := "\n" + strings.ReplaceAll(m.before+m.Old+m.after, m.Old, m.spelling.of(of.version)) + "\n"
+		return strings.Contains(a, line) && !strings.Contains(b, line)
+	}
+	mayLag := m.spelling == spellFull && (m.named || versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path))
+	return onlyIn(to, from, m.to) &&
+		(onlyIn(from, to, m.from) || mayLag && slices.ContainsFunc(m.pkg.tags, func(t versionTag) bool { return onlyIn(from, to, t) }))
 }
 
 // findCopies returns the copies of the versions of packages that get new ones: constants, install instructions, the
@@ -127,9 +135,19 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	}
 	slices.Sort(names)
 	files, err := c.repo.Blobs(ctx, slices.Compact(names))
+	// A newer install instruction follows one that starts the same.
+	key := func(m mention) string {
+		if m.named && requirement.MatchString(m.before) {
+			m.after = ""
+		}
+		return m.Path + "\n" + m.before + m.Old + m.after
+	}
+	confirmed := make(map[string]bool)
 	for _, m := range mentions {
-		repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1])
-		if !repeated && m.confirmed(files) {
+		confirmed[key(m)] = confirmed[key(m)] || m.confirmed(files)
+	}
+	for _, m := range mentions {
+		if repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1]); !repeated && confirmed[key(m)] {
 			copies = append(copies, m.Copy)
 		}
 	}
@@ -174,7 +192,7 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 			traces, named := owners[m.Old].find(name, m.after+" "+m.before) // a name before the version wins
 			for _, m.trace = range traces {
 				v := next[m.pkg]
-				m.Of, m.New = m.pkg.Package, m.spelling.of(v)
+				m.Of, m.New, m.named = m.pkg.Package, m.spelling.of(v), named
 				switch ext := path.Ext(name); {
 				case m.New == "", m.New == m.Old:
 				case v.IsPrerelease() && !parseLoosely(m.Old).IsPrerelease() && (ext == ".md" || ext == ".rst"): // users should install a final version

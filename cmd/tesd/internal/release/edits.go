@@ -35,7 +35,7 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
 		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), tag: r.tag(), notes: r.notes}
-		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.last.IsZero() || isDevelopment(r.new))
+		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new))
 		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0
 	}

@@ -6,19 +6,20 @@ import (
 	"strings"
 )
 
-// A heading is a Markdown heading with the extent of its lines.
+// A heading is a title in a document, with the extent of its lines.
 type heading struct {
 	level      int
 	title      string
-	underlined bool
+	underline  string // its character, if any
+	overlined  bool
 	start, end int
 }
 
 // frontMatter matches the YAML block that site generators read from the start of a page.
 var frontMatter = regexp.MustCompile(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
 
-// headings yields the headings that are not indented, and not in front matter, a code block or a comment.
-func headings(text string) iter.Seq[heading] {
+// markdownHeadings yields the headings that are not indented, and not in front matter, a code block or a comment.
+func markdownHeadings(text string) iter.Seq[heading] {
 	return func(yield func(heading) bool) {
 		var (
 			offset    = len(text) - len(strings.TrimPrefix(text, byteOrderMark))
@@ -43,7 +44,7 @@ func headings(text string) iter.Seq[heading] {
 			case strings.Trim(marks, "#") == "":
 				h.level, h.title = len(marks), strings.TrimSpace(title)
 			case above.title != "" && (strings.Trim(line, "=") == "" || strings.Trim(line, "-") == ""):
-				h = heading{strings.Index("=-", line[:1]) + 1, above.title, true, above.start, h.end}
+				h = heading{strings.Index("=-", line[:1]) + 1, above.title, line[:1], false, above.start, h.end}
 			default:
 				paragraph = heading{title: line, start: h.start}
 			}
@@ -56,8 +57,12 @@ func headings(text string) iter.Seq[heading] {
 
 // format returns a title in the style of h, without a final newline.
 func (h heading) format(title string) string {
-	if h.underlined {
-		return title + "\n" + strings.Repeat("=-"[h.level-1:h.level], max(len(title), 3))
+	if h.underline == "" {
+		return strings.Repeat("#", h.level) + " " + title
 	}
-	return strings.Repeat("#", h.level) + " " + title
+	line := strings.Repeat(h.underline, max(len(title), 3))
+	if h.overlined {
+		title = line + "\n" + title
+	}
+	return title + "\n" + line
 }

@@ -85,8 +85,8 @@ func parseNotes(body string) (notes []note) {
 			notes, inItem = append(notes, note{heading, line[2:]}), true
 		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
 			notes[len(notes)-1].text += strings.TrimPrefix(line, "  ")
-		case strings.HasPrefix(line, "### "):
-			heading, inItem = strings.TrimSpace(line[4:]), false
+		case strings.HasPrefix(line, "### "), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
+			heading, inItem = strings.Trim(line, "#* \n"), false
 		default:
 			inItem = false
 		}

@@ -16,7 +16,7 @@ const precedents = 2
 func (c *checkout) followPrecedent(ctx context.Context) error {
 	var releases []versionTag
 	releases, c.ownReleases = c.splitReleases()
-	if err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases), c.findSideReleases(ctx, releases)); err != nil {
+	if err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases), c.findLapsed(ctx, releases), c.findSideReleases(ctx, releases)); err != nil {
 		return err
 	}
 	c.shareTags()

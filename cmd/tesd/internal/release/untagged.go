@@ -93,7 +93,7 @@ func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) erro
 	for _, p := range candidates {
 		v := files.version(p, latest)
 		if v.IsZero() || isDevelopment(v) || v.Compare(p.Parse(p.Version)) > 0 || !c.isForeign(p, v) ||
-			p.tags != nil && (v.IsPrerelease() || v.Compare(p.tags[len(p.tags)-1].version) <= 0) {
+			p.tags != nil && v.Compare(p.tags[len(p.tags)-1].version) <= 0 {
 			continue
 		}
 		name := p.Locations()[0].File.Path
@@ -118,6 +118,36 @@ func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) erro
 	})
 }
 
+// findLapsed handles projects that have stopped tagging, until tesd first releases them. If the versions before the current
+// one have no tags either, a missing tag means nothing, so the current one is presumed to be published.
+func (c *checkout) findLapsed(ctx context.Context, releases []versionTag) error {
+	byFile := make(map[string][]*pkg)
+	for _, p := range c.packages {
+		v := p.Parse(p.Version)
+		known := p.tags != nil && p.tags[len(p.tags)-1].version.Compare(v) >= 0 || p.presumed != nil && p.presumed.version.Compare(v) == 0
+		if at := p.Locations(); at != nil && !known && !isDevelopment(v) && !slices.ContainsFunc(slices.Collect(maps.Values(p.ledger)), (*allocatedVersion).reserved) {
+			byFile[at[0].File.Path] = append(byFile[at[0].File.Path], p)
+		}
+	}
+	if len(byFile) == 0 || len(releases) < precedents || c.changesets != nil {
+		return nil
+	}
+	bumps := make(map[*pkg][]*pastRelease)
+	err := c.repo.Patches(ctx, releases[0].Commit+"..HEAD", slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
+		for _, p := range byFile[name] {
+			if v := p.declared(diff, "+"); !v.IsZero() && v.Compare(p.highestFinal()) > 0 && !isDevelopment(v) && c.isForeign(p, v) {
+				bumps[p] = append(bumps[p], &pastRelease{version: v, commit: c.history.byID[commit]})
+			}
+		}
+	})
+	for p, list := range bumps {
+		if len(list) > precedents+1 {
+			p.presumed = list[0]
+		}
+	}
+	return err
+}
+
 // neededSinceTags returns, for each package, the latest release commits of the dependents that need more than its highest tag.
 func (c *checkout) neededSinceTags() map[*pkg][]string {
 	needed := make(map[*pkg][]string)
@@ -135,14 +165,15 @@ func (c *checkout) neededSinceTags() map[*pkg][]string {
 	return needed
 }
 
-// findSideReleases handles projects that tag each release on a branch that they never merge. Without a version in a file,
-// their default branch would count from a long outdated tag. Hotfixes fork at a release, and the tags that a stale clone
+// findSideReleases handles projects that tag each release on a branch that they never merge. Their default branch would
+// count from an outdated version. Hotfixes fork at a release, and the tags that a stale clone
 // lacks fork at HEAD, so neither is evidence. One tag is enough if HEAD contains a later release of another package.
 func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) error {
 	var commits []string
 	side, contained := make(map[*pkg][]versionTag), make(map[*pkg]string)
 	for _, p := range c.packages {
-		if !p.TagsOnly || !c.defaultBranch || c.history.shallow {
+		ahead := p.tags != nil && p.tags[len(p.tags)-1].version.Compare(p.Parse(p.Version)) > 0
+		if !p.TagsOnly && !ahead || !c.defaultBranch || c.history.shallow {
 			continue
 		}
 		for _, tag := range slices.Backward(p.tags) {
@@ -167,7 +198,7 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 				points[at] = true
 			}
 		}
-		passed := releases != nil && releases[0].Time.After(tags[0].Time)
+		passed := p.TagsOnly && releases != nil && releases[0].Time.After(tags[0].Time)
 		if (len(points) >= precedents || passed) && points[forks[tags[0].Commit].Point] {
 			p.sideRelease = tags[0].version
 		}

@@ -16,7 +16,7 @@ func (p *Plan) warnOfGuesses() {
 		return p.presumed == nil || p.tags == nil || p.presumed.version.Compare(p.manifest) != 0
 	})
 	if len(presumed) > 0 {
-		c.Logf("the versions of %s have no tags, but count as published, because later releases contain them. If one is not, pass it, as in %s=%s",
+		c.Logf("the versions of %s have no tags, but count as published, judging by the history. If one is not, pass it, as in %s=%s",
 			enumerate(presumed), presumed[0], presumed[0].manifest)
 	}
 	// Before the first release, only tags say what is published.

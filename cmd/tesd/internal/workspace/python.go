@@ -35,7 +35,7 @@ func (p python) load(l *loader) {
 	first, declared := len(l.members), false
 	for _, dir := range parentsFirst(l.tree.dirs["pyproject.toml"], l.tree.dirs["setup.cfg"], l.tree.dirs["setup.py"]) {
 		// Python needs no workspace, so a repository may keep more projects beside the one in its root without declaring them.
-		sibling := !declared && !auxiliary(dir) && slices.Contains([]string{"packages", "projects", "libs", "plugins"}, path.Dir(dir))
+		sibling := !declared && !auxiliary(dir) && slices.Contains([]string{"packages", "projects", "libs", "plugins", "py", "python"}, path.Dir(dir))
 		outside := roots[dir] == "" && !sibling && l.isOutside(dir)
 		root := l.parse(path.Join(dir, "pyproject.toml"), !outside && l.tree.has(dir, "pyproject.toml"))
 		m := p.add(l, dir, cmp.Or(roots[dir], dir), root)

@@ -1,0 +1,43 @@
+package release
+
+import (
+	"iter"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	rstTitle   = regexp.MustCompile(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
+	rstTargets = regexp.MustCompile(`(?m)(^\.\. _.*:\s*\n)+\z`) // they belong to the title that follows
+	subheading = regexp.MustCompile(`(?m)^### (.+)$`)
+	inlineCode = regexp.MustCompile("`+([^`\n]+)`+")
+)
+
+// rstHeadings yields the titles of a reStructuredText document. Each new style of line starts a deeper level.
+func rstHeadings(text string) iter.Seq[heading] {
+	return func(yield func(heading) bool) {
+		var styles []heading
+		for _, at := range rstTitle.FindAllStringSubmatchIndex(text, -1) {
+			h := heading{underline: text[at[8]:][:1], overlined: at[4] >= 0}
+			if !slices.Contains(styles, h) {
+				styles = append(styles, h)
+			}
+			h.level, h.title, h.start, h.end = slices.Index(styles, h)+1, text[at[6]:at[7]], at[2], at[3]
+			if !yield(h) {
+				return
+			}
+		}
+	}
+}
+
+// addRSTNotes is [addNotes] for reStructuredText. Headings become bold paragraphs, which fit any order of title styles.
+func addRSTNotes(body string, notes []note) string {
+	notes = slices.Clone(notes)
+	for i, n := range notes {
+		if !strings.Contains(body, n.item()) { // otherwise it came from there
+			notes[i].text = inlineCode.ReplaceAllString(n.text, "``${1}``")
+		}
+	}
+	return subheading.ReplaceAllString(addNotes(body, notes), "**${1}**")
+}
