@@ -54,6 +54,7 @@ type Pattern struct {
 // A Package adds to what tesd finds about a package, or describes one that it cannot find.
 type Package struct {
 	workspace.PackageOptions
+	Changelog string  // from the root; empty to find it
 	TagPrefix *string // what precedes the version in a tag
 }
 
@@ -158,7 +159,12 @@ func (d *decoder) pkg(n *yaml.Node) (p Package) {
 		"dir":     func(n *yaml.Node) { p.Dir = d.path(n) },
 		"scheme":  func(n *yaml.Node) { p.Scheme = d.checked(n, checkScheme) },
 		"private": func(n *yaml.Node) { p.Private = new(d.bool(n)) },
-		"files":   func(n *yaml.Node) { p.Files = append([]workspace.File{}, list(d, n, d.versionFile)...) }, // an empty list is not nil
+		"changelog": func(n *yaml.Node) {
+			if p.Changelog = path.Clean(d.path(n)); !slices.Contains([]string{".md", ".rst"}, path.Ext(p.Changelog)) {
+				d.errorf(n, "the changelog must be a .md or .rst file")
+			}
+		},
+		"files": func(n *yaml.Node) { p.Files = list(d, n, d.versionFile) },
 		"tag": func(n *yaml.Node) {
 			prefix, ok := strings.CutSuffix(d.string(n), "{version}")
 			if p.TagPrefix = &prefix; !ok || strings.Contains(prefix, "{") {

@@ -110,10 +110,10 @@ func (r *Repo) ChangedFiles(ctx context.Context, commits []Commit, visit func(co
 	})
 }
 
-// Patches visits the diff, without context, of each modification of the files that rev contains, newest first.
+// Patches visits the diff, without context, of each addition and modification of the files that rev contains, newest first.
 func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit func(commit, path, diff string)) error {
 	args := []string{
-		"log", "--stdin", "--format=%x00%H", "-U0", "--diff-filter=M", "--no-merges", "--no-renames", "--no-prefix",
+		"log", "--stdin", "--format=%x00%H", "-U0", "--diff-filter=AM", "--no-merges", "--no-renames", "--no-prefix",
 		"--no-color", "--no-ext-diff", "--no-textconv", "--no-show-signature",
 	}
 	stdin := rev + "\n--\n" + strings.Join(paths, "\n") + "\n"

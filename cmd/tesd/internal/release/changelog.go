@@ -141,7 +141,9 @@ func (c changelog) place(e entry) (s section, heading string) {
 		}
 	}
 	final := c.label == "" && strings.Trim(e.version, "0123456789.") == ""
-	s.end, heading = len(c.text), "## "+c.label+e.version
+	if s.end, heading = len(c.text), "## "+c.label+e.version; c.rst {
+		heading = c.label + e.version + "\n" + strings.Repeat("-", max(3, len(c.label+e.version)))
+	}
 	for next := range c.sections {
 		if h := next.heading; !unreleasedDate.MatchString(h.title) {
 			prefix := c.label

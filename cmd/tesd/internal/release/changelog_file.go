@@ -12,23 +12,15 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
-// assignChangelogs finds the changelog of each package. Packages that share the plain tags of the repository also share
-// the changelog in its root, if that describes their releases and they have none of their own.
+// assignChangelogs finds the changelog of each package. One without its own uses that in the root, if it is about its group.
 func (c *checkout) assignChangelogs() {
 	root := c.changelogPath(".")
 	text, _ := c.readFile(root) // an edit reports any error
-	newest := ""
-	for s := range newChangelog(root, text).sections {
-		if slices.ContainsFunc(c.plainPrefixes, func(prefix string) bool { return c.tags[prefix+s.version].Name != "" }) {
-			newest = s.version
-			break
-		}
-	}
+	owners := c.changelogOwners(newChangelog(root, text))
 	users := make(map[string][]*pkg)
 	for _, p := range c.packages {
-		p.changelogPath = c.changelogPath(p.Dir)
-		if p.changelogPath == "" && c.changesets == nil && slices.Contains(c.plainPrefixes, p.tagPrefix) &&
-			slices.ContainsFunc(p.tags, func(t versionTag) bool { return t.version.String() == newest }) {
+		p.changelogPath = cmp.Or(c.config.Packages[p.ID].Changelog, c.changelogPath(p.Dir))
+		if p.changelogPath == "" && p.group == owners {
 			p.changelogPath = root
 		}
 		p.changelogPath = cmp.Or(p.changelogPath, path.Join(p.Dir, "CHANGELOG.md"))
@@ -40,6 +32,27 @@ func (c *checkout) assignChangelogs() {
 			p.namedInChangelog = separate
 		}
 	}
+}
+
+// changelogOwners returns the group that has a tag for the latest release in the root's changelog, or nil. If several do,
+// it is the one in the root, or else the one with the shortest name.
+func (c *checkout) changelogOwners(log changelog) *group {
+	if c.changesets != nil {
+		return nil
+	}
+	if i := slices.IndexFunc(c.packages, func(p *pkg) bool { return p.Dir == "." && !p.Private && p.tags != nil }); i >= 0 {
+		return c.packages[i].group
+	}
+	for s := range log.sections {
+		tagged := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
+			tag, ok := p.tag(p.Parse(s.version))
+			return !ok || len(p.tags) < precedents && !slices.Contains(c.plainPrefixes, tag.prefix)
+		})
+		if len(tagged) > 0 {
+			return slices.MinFunc(tagged, func(a, b *pkg) int { return cmp.Or(len(a.tagPrefix)-len(b.tagPrefix), len(a.ID)-len(b.ID)) }).group
+		}
+	}
+	return nil
 }
 
 // sharesSection reports whether the notes of two packages go under one heading.
@@ -59,7 +72,7 @@ func (c *checkout) changelogPath(dir string) string {
 	return c.findChangelog(dir)
 }
 
-var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes)\.(md|rst)$`)
+var changelogName = regexp.MustCompile(`(?i)^(changelog|changes|history|news|releases|release[-_]?notes|versions|version[-_]?history|whats[-_]?new)\.(md|rst)$`)
 
 // findChangelog returns a file in dir or its documentation that has a common name and lists versions, or "".
 func (c *checkout) findChangelog(dir string) (inDocs string) {

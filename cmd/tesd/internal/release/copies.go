@@ -68,6 +68,9 @@ func (c *checkout) traces(p *pkg) map[string][]trace {
 	if len(past) > len(finals) {
 		add(spellFull, past)
 	}
+	if c.history.byID[last.Commit] == nil { // this branch may not have followed the releases of others
+		add(spellFull, slices.DeleteFunc(finals, func(t versionTag) bool { return c.history.byID[t.Commit] == nil }))
+	}
 	delete(traces, "")
 	return traces
 }
@@ -98,7 +101,7 @@ func (m *mention) confirmed(files pastFiles) bool {
 
 // findCopies returns the copies of the versions of packages that get new ones: constants, install instructions, the
 // settings of other tools.
-func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
+func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, unconfirmed []mention, err error) {
 	owners, wanted := make(map[string]*ownerIndex), make(map[string]bool)
 	for _, p := range c.packages {
 		for text, traces := range c.traces(p) {
@@ -111,7 +114,7 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 		}
 	}
 	if len(wanted) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
 	for _, p := range c.packages {
 		if o := owners[p.Version]; o != nil && next[p].Compare(next[o.first[0].pkg]) != 0 {
@@ -123,11 +126,11 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 		pattern = strings.Join(slices.Sorted(maps.Keys(wanted)), "|")
 	}
 	if copies, err = c.findSplitCopies(ctx, owners, next); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	mentions, err := c.findMentions(ctx, pattern, owners, next)
 	if err != nil || mentions == nil {
-		return copies, err
+		return copies, unconfirmed, err
 	}
 	var names []string
 	for _, m := range mentions {
@@ -149,9 +152,11 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	for _, m := range mentions {
 		if repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1]); !repeated && confirmed[key(m)] {
 			copies = append(copies, m.Copy)
+		} else if !repeated {
+			unconfirmed = append(unconfirmed, m)
 		}
 	}
-	return copies, err
+	return copies, unconfirmed, err
 }
 
 func (m *mention) overlaps(c workspace.Copy) bool {
@@ -210,55 +215,4 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 // isGenerated reports whether a file must be rebuilt, not edited.
 func isGenerated(name string) bool {
 	return lockFile.MatchString(name) || path.Base(name) == "go.mod" || strings.Contains("/"+name, "/dist/") || strings.Contains("/"+name, "/vendor/")
-}
-
-// An ownerIndex tells apart the packages that have the same version.
-type ownerIndex struct {
-	byName, byDir map[string][]trace
-	first         []trace
-	diverge       bool // they get different new versions
-}
-
-func (o *ownerIndex) add(traces []trace, next map[*pkg]version.Version) {
-	p := traces[0].pkg
-	for _, name := range p.tagNames() {
-		if key := foldName(name); o.byName[key] == nil || name == p.ID {
-			o.byName[key] = traces
-		}
-	}
-	if o.byDir[p.Dir] = traces; o.first == nil {
-		o.first = traces
-	}
-	o.diverge = o.diverge || next[p].Compare(next[o.first[0].pkg]) != 0
-}
-
-// exclude keeps the copies of a package without traces from being taken for those of another.
-func (o *ownerIndex) exclude(p *pkg) {
-	if key := foldName(p.ID); o.byName[key] == nil {
-		o.byName[key] = []trace{}
-	}
-	if o.byDir[p.Dir] == nil {
-		o.byDir[p.Dir] = []trace{}
-	}
-}
-
-// find returns the traces of the package that a line names last, or else of the one around the file.
-func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
-	for _, name := range slices.Backward(nameText.FindAllString(line, -1)) {
-		family, _, _ := strings.Cut(name, "-") // of a companion such as db-binary
-		for _, part := range slices.Concat([]string{name}, strings.Split(name, "/"), []string{family}) {
-			if traces := o.byName[foldName(part)]; traces != nil {
-				return traces, true
-			}
-		}
-	}
-	for dir := file; dir != "."; {
-		if dir = path.Dir(dir); o.byDir[dir] != nil {
-			return o.byDir[dir], false
-		}
-	}
-	if o.diverge {
-		return nil, false
-	}
-	return o.first, false
 }

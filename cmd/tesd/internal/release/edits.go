@@ -66,11 +66,11 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 	next := make(map[*pkg]version.Version)
 	for id, text := range versions {
 		// A merged pull request is published as it is.
-		if p := c.byID[id]; (!withCommit || text != p.pending.String()) && c.config.Packages[id].Files == nil {
+		if p := c.byID[id]; !withCommit || text != p.pending.String() {
 			next[p] = version.Adopt(p.scheme, text)
 		}
 	}
-	copies, err := c.findCopies(ctx, next)
+	copies, unconfirmed, err := c.findCopies(ctx, next)
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +78,7 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 	if err != nil {
 		return nil, err
 	}
+	c.warnOfConstants(unconfirmed, edits.Files)
 	if edits.Copied != nil {
 		c.Logf("also updating the version in %s, as the last release did", enumerate(edits.Copied))
 	}
@@ -155,7 +156,11 @@ func (c *checkout) changelogEdits(entries map[*pkg][]entry) ([]workspace.FileEdi
 				if err != nil {
 					return nil, err
 				}
-				edit = workspace.FileEdit{Path: p.changelogPath, Old: old, New: []byte(cmp.Or(string(old), "# Changelog\n"))}
+				title := "# Changelog\n"
+				if p.changelog(nil).rst {
+					title = "Changelog\n=========\n"
+				}
+				edit = workspace.FileEdit{Path: p.changelogPath, Old: old, New: []byte(cmp.Or(string(old), title))}
 			}
 			edit.New = []byte(p.changelog(edit.New).with(e))
 			edits[edit.Path] = edit

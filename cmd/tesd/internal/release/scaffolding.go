@@ -8,7 +8,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
-// ignoreScaffolding ignores the internal packages that the project has never tagged, unless something asks for them.
+// ignoreScaffolding ignores the internal packages that the project does not tag, unless something asks for them.
 // A package is internal if it looks like a test, or if the latest releases skipped it and it is private or a tool.
 // Go modules cannot be marked private, so being skipped is enough for them.
 func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag) error {
@@ -34,7 +34,8 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		internal := p.IsScaffolding() || p.Private && 2*tagged < private || p.Version == "0.0.0" && !p.TagsOnly ||
 			p.LooksAuxiliary() && (p.presumed == nil || isInitial(p.Version)) ||
 			p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
-		return !internal || configured || wanted[p.ID] || p.tags != nil || len(p.group.members) > 1
+		retired := p.tags != nil && p.IsScaffolding() && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
+		return !internal || configured || wanted[p.ID] || p.tags != nil && !retired || len(p.group.members) > 1
 	})
 	latest := releases[:min(len(releases), precedents)]
 	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return latest })

@@ -111,7 +111,13 @@ func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) erro
 			}
 			_, tagged := p.tag(old)
 			follows := func(id string) bool { return c.history.byID[id].position <= c.history.byID[commit].position }
-			if !tagged || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
+			if old.IsZero() { // it still has its first version, which the next release published if it needed it
+				for _, t := range releases {
+					if follows(t.Commit) && !p.Private && slices.ContainsFunc(needed[p], follows) {
+						p.presumed = &pastRelease{version: v, commit: c.history.byID[t.Commit]}
+					}
+				}
+			} else if !tagged || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
 				p.presumed = &pastRelease{version: v, commit: c.history.byID[commit]}
 			}
 		}
@@ -157,7 +163,7 @@ func (c *checkout) neededSinceTags() map[*pkg][]string {
 			continue
 		}
 		for _, d := range p.Dependencies {
-			if on := c.byID[d.On.ID]; on.tags != nil && d.Kind != workspace.Dev && d.Tied() && !d.Accepts(on.tags[len(on.tags)-1].version.String()) {
+			if on := c.byID[d.On.ID]; d.Kind != workspace.Dev && d.Tied() && (on.tags == nil || !d.Accepts(on.tags[len(on.tags)-1].version.String())) {
 				needed[on] = append(needed[on], tag.Commit)
 			}
 		}

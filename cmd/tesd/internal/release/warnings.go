@@ -3,7 +3,10 @@ package release
 import (
 	"context"
 	"maps"
+	"path"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
@@ -83,9 +86,40 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	maps.DeleteFunc(changes, func(name string, n int) bool {
 		return n <= precedents || workspace.IsManifest(name) || lockFile.MatchString(name)
 	})
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		text, _ := c.readFile(name) // it is only a hint
+		if _, ok := newChangelog(name, text).find(pkg.last.String()); ok && (path.Ext(name) == ".md" || path.Ext(name) == ".rst") {
+			c.Logf("to write the notes of %s to %s, add to tesd.yaml: packages: {%[1]q: {changelog: %[2]s}}", pkg, name)
+			delete(changes, name)
+		}
+	}
 	if len(changes) > 0 {
 		c.Logf("earlier releases of %s also changed %s. To update such files with a script, add to tesd.yaml: prepare: COMMAND",
 			pkg, enumerate(slices.Sorted(maps.Keys(changes))))
 	}
 	return err
+}
+
+var versionAssignment = regexp.MustCompile(`(?i)\w*version\w*["']? *(: *[&\w' ]+)?[:=] *["']v?$`)
+
+// warnOfConstants names the first few source files that seem to declare an old version, but that no edit changes.
+func (c *checkout) warnOfConstants(mentions []mention, files []workspace.FileEdit) {
+	seen, left := make(map[string]bool), 3
+	for _, f := range files {
+		seen[f.Path] = true
+	}
+	for _, p := range c.packages {
+		for _, at := range p.Locations() {
+			seen[at.File.Path] = true
+		}
+	}
+	for _, m := range mentions {
+		start := versionAssignment.FindString(m.before)
+		source := slices.Contains([]string{".go", ".rs", ".py", ".js", ".mjs", ".cjs", ".ts"}, path.Ext(m.Path)) && !strings.Contains(m.Path, "test")
+		if start != "" && source && m.spelling == spellFull && !seen[m.Path] && !isInitial(m.Old) && left > 0 {
+			seen[m.Path], left = true, left-1
+			c.Logf("%s:%d: keeping %s. If it is the version of %s, add to tesd.yaml: packages: {%[4]q: {files: [{path: %[1]s, pattern: %[5]q}]}}",
+				m.Path, m.Line, m.Old, m.pkg, regexp.QuoteMeta(start)+`([\w.+-]+)`)
+		}
+	}
 }

@@ -69,6 +69,13 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 	}
 	locked := l.tree.has(top, "package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb")
 	fixed := !npmSyntax.parse(lerna.Str("version")).IsZero()
+	// A project that has moved on to another tool leaves an outdated version there.
+	compared := func(order int) bool {
+		return slices.ContainsFunc(l.members[first:], func(m *member) bool {
+			return !m.private && npmSyntax.parse(m.version).Compare(npmSyntax.parse(lerna.Str("version"))) == order
+		})
+	}
+	fixed = fixed && (compared(0) || !compared(+1))
 	for _, m := range l.members[first:] {
 		if m.locked = locked; fixed && m.version != "" {
 			m.addLocation(location{Span: lerna.Get("version").Span, highest: true})

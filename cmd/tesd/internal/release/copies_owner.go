@@ -1,0 +1,60 @@
+package release
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// An ownerIndex tells apart the packages that have the same version.
+type ownerIndex struct {
+	byName, byDir map[string][]trace
+	first         []trace
+	diverge       bool // they get different new versions
+}
+
+func (o *ownerIndex) add(traces []trace, next map[*pkg]version.Version) {
+	p := traces[0].pkg
+	for _, name := range p.tagNames() {
+		if key := foldName(name); o.byName[key] == nil || name == p.ID {
+			o.byName[key] = traces
+		}
+	}
+	if o.byDir[p.Dir] = traces; o.first == nil {
+		o.first = traces
+	}
+	o.diverge = o.diverge || next[p].Compare(next[o.first[0].pkg]) != 0
+}
+
+// exclude keeps the copies of a package without traces from being taken for those of another.
+func (o *ownerIndex) exclude(p *pkg) {
+	if key := foldName(p.ID); o.byName[key] == nil {
+		o.byName[key] = []trace{}
+	}
+	if o.byDir[p.Dir] == nil {
+		o.byDir[p.Dir] = []trace{}
+	}
+}
+
+// find returns the traces of the package that a line names last, or else of the one around the file.
+func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
+	for _, name := range slices.Backward(nameText.FindAllString(line, -1)) {
+		family, _, _ := strings.Cut(foldName(name), "-") // of a companion such as db-binary
+		for _, part := range slices.Concat([]string{name}, strings.Split(name, "/"), []string{family}) {
+			if traces := o.byName[foldName(part)]; traces != nil {
+				return traces, true
+			}
+		}
+	}
+	for dir := file; dir != "."; {
+		if dir = path.Dir(dir); o.byDir[dir] != nil {
+			return o.byDir[dir], false
+		}
+	}
+	if o.diverge {
+		return nil, false
+	}
+	return o.first, false
+}
