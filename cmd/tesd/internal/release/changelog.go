@@ -39,10 +39,10 @@ var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
 	versionTitle    = regexp.MustCompile(`^[\[*\x60]*(\S+[ @-])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
 	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+`)
-	titlePrefix     = regexp.MustCompile(`^((?:Version |Release )?v?)\d`)
+	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
 	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(unreleased\b|(upcoming|next)( release| version)?\W*$|(main|master|head|latest changes)\W*(unreleased\W*)?$)`)
 	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/–—-]+(unreleased|not (yet )?released( yet)?|in development|tb[ad])[)\]*_]*$`)
-	unreleasedLink  = regexp.MustCompile(`(?im)^(\[unreleased\]: +\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master))`)
+	unreleasedLink  = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\()\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master))`)
 )
 
 // sections yields the sections from the top. "Unreleased" is none.
@@ -201,7 +201,8 @@ func (c changelog) with(e entry) string {
 		body += "\n"
 	}
 	if e.tag != "" && c.label == "" && !parseLoosely(e.version).IsPrerelease() {
-		after = unreleasedLink.ReplaceAllString(after, "${1}"+strings.ReplaceAll(e.tag, "$", "$$")+"${2}")
+		link := "${1}" + strings.ReplaceAll(e.tag, "$", "$$") + "${2}"
+		before, after = unreleasedLink.ReplaceAllString(before, link), unreleasedLink.ReplaceAllString(after, link)
 	}
 	return before + strings.ReplaceAll(heading+body, "\n", newline) + after
 }

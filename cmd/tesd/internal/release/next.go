@@ -48,7 +48,7 @@ func (s *solver) next(g *group, set []*pkg) (version.Version, error) {
 			counted = from // the first release of a Go module that ends in /v2
 		}
 		if aim, err := scheme.Parse(developmentSuffix.ReplaceAllString(from.String(), "")); err == nil && s.preid == "" &&
-			aim.Compare(from) > 0 && aim.Final().Compare(counted) == 0 {
+			aim.IsPrerelease() && aim.Compare(from) > 0 && aim.Final().Compare(counted) == 0 {
 			counted = aim // 0.66b0.dev leads to 0.66b0
 		}
 		v = higher(counted, floor)

@@ -80,12 +80,12 @@ func (c *checkout) adoptPlainTags(ctx context.Context) error {
 // A package with older tags may instead have been raised ahead of its release. So it takes more evidence: the commit is
 // itself a release, the previous version has no tag either, or a package that was released since needs the version.
 func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) error {
-	if len(releases) < precedents || c.changesets != nil {
+	if len(releases) < precedents {
 		return nil
 	}
 	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
 		_, tagged := p.tag(p.Parse(p.Version))
-		return tagged || p.TagsOnly
+		return tagged || p.TagsOnly || c.changesets != nil && (p.tags == nil || p.untagged)
 	})
 	latest := releases[0].Commit
 	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return releases[:1] })

@@ -3,6 +3,8 @@ package workspace
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
+	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -26,7 +28,9 @@ func (p *pythonProject) findVersion() {
 	case m.version == "":
 		if p.root.Get("project") == nil || p.root.Get("project", "dynamic") != nil {
 			m.setVersion(p.conventionalVersion())
-			p.findTuple()
+			if p.findTuple(); m.version == "" && !auxiliary(m.dir) {
+				m.setVersion(p.soleVersion())
+			}
 		}
 	case path.Base(m.locations[0].File.Path) == "Cargo.toml", path.Base(m.locations[0].File.Path) == "package.json":
 		m.locations[0].foreign = true
@@ -39,7 +43,7 @@ func (p *pythonProject) findVersion() {
 	}
 	if m.version == "" && !m.private {
 		m.skip = fmt.Sprintf(`%s has no version that tesd can find, so it is left out; add to tesd.yaml: `+
-			`packages: {%[1]q: {files: [{path: FILE, pattern: '__version__ = "(.+)"'}]}}`, m.name)
+			`packages: {%[1]q: {files: [{path: FILE, pattern: '__version__ = .([\w.+-]+)'}]}}`, m.name)
 	}
 }
 
@@ -120,6 +124,28 @@ func (p *pythonProject) findTuple() {
 			p.member.addLocation(location{Span: v.Span, tuple: true})
 		}
 	}
+}
+
+// soleVersion returns __version__ if exactly one module of the project declares it. Setup scripts read it in many ways.
+func (p *pythonProject) soleVersion() *manifest.Value {
+	var found []*manifest.Value
+	t := p.loader.tree
+	fs.WalkDir(os.DirFS(t.root), p.member.dir, func(name string, entry fs.DirEntry, err error) error { // readTree reports errors
+		switch base := path.Base(name); {
+		case err != nil, name == p.member.dir:
+		case entry.IsDir() && (auxiliary(base) || base == "node_modules" || t.ignored[name] || t.excludes(name) || t.has(name, "setup.py", "pyproject.toml")):
+			return fs.SkipDir
+		case slices.Contains([]string{"__init__.py", "__about__.py", "__version__.py", "_version.py", "version.py"}, base):
+			if v := p.assigned(p.read(relative(p.member.dir, name)), `__version__`, 1); !pythonSyntax.parse(v.Str()).IsZero() {
+				found = append(found, v)
+			}
+		}
+		return nil
+	})
+	if len(found) != 1 {
+		return nil
+	}
+	return found[0]
 }
 
 // conventionalVersion looks for __version__, as Flit and most setup scripts do.
