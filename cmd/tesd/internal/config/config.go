@@ -167,7 +167,7 @@ func (d *decoder) pkg(n *yaml.Node) (p Package) {
 		"files": func(n *yaml.Node) { p.Files = list(d, n, d.versionFile) },
 		"tag": func(n *yaml.Node) {
 			prefix, ok := strings.CutSuffix(d.string(n), "{version}")
-			if p.TagPrefix = &prefix; !ok || strings.Contains(prefix, "{") {
+			if p.TagPrefix, p.OwnTags = &prefix, prefix != "v" && prefix != ""; !ok || strings.Contains(prefix, "{") {
 				d.errorf(n, `tag must be a fixed text followed by {version}, such as "v{version}"`)
 			}
 		},

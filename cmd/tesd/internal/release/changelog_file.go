@@ -17,9 +17,12 @@ func (c *checkout) assignChangelogs() {
 	root := c.changelogPath(".")
 	text, _ := c.readFile(root) // an edit reports any error
 	owners := c.changelogOwners(newChangelog(root, text))
-	users := make(map[string][]*pkg)
+	users, configured := make(map[string][]*pkg), make(map[*group]string)
 	for _, p := range c.packages {
-		p.changelogPath = cmp.Or(c.config.Packages[p.ID].Changelog, c.changelogPath(p.Dir))
+		configured[p.group] = cmp.Or(configured[p.group], c.config.Packages[p.ID].Changelog)
+	}
+	for _, p := range c.packages {
+		p.changelogPath = cmp.Or(c.config.Packages[p.ID].Changelog, c.changelogPath(p.Dir), configured[p.group])
 		if p.changelogPath == "" && p.group == owners {
 			p.changelogPath = root
 		}

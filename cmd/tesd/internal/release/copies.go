@@ -214,5 +214,6 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 
 // isGenerated reports whether a file must be rebuilt, not edited.
 func isGenerated(name string) bool {
-	return lockFile.MatchString(name) || path.Base(name) == "go.mod" || strings.Contains("/"+name, "/dist/") || strings.Contains("/"+name, "/vendor/")
+	return strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") ||
+		lockFile.MatchString(name) || path.Base(name) == "go.mod" || strings.Contains("/"+name, "/dist/") || strings.Contains("/"+name, "/vendor/")
 }

@@ -33,6 +33,7 @@ type PackageOptions struct {
 	Scheme  string `json:"scheme"`
 	Private *bool  `json:"private"`
 	Files   []File `json:"files"`
+	OwnTags bool   `json:"ownTags"` // it has a form of tags, so it does not share those without a name
 }
 
 // A File locates a version by a key such as "project.version", or by the first group of a pattern.
@@ -113,7 +114,7 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 		m = &member{name: id, dir: path.Clean(o.Dir), at: config.Span(0, 0)}
 		l.members = append(l.members, m)
 	}
-	m.id, m.skip = id, ""
+	m.id, m.skip, m.plainTags = id, "", m.plainTags && !o.OwnTags
 	for i, f := range o.Files {
 		at, err := l.locate(f)
 		if err != nil {

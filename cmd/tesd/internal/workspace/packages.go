@@ -169,7 +169,7 @@ func (l *loader) group() {
 
 // sources returns the locations of m. The zero location stands for the tags without a package name.
 func (m *member) sources() []location {
-	if m.tagsOnly && m.plainTags && m.id == "" {
+	if m.tagsOnly && m.plainTags {
 		return []location{{}}
 	}
 	return m.locations
