@@ -3,10 +3,11 @@
 // The checkout decides what moves, and the cluster decides who gets a number. A release takes these steps:
 //
 //	read     packages, commits and tags (checkout.go, history.go, tags.go), and the cluster's ledger (ledger.go)
+//	infer    the conventions of releases that were made without tesd (series.go, precedent.go)
 //	locate   each package's last release and the version to count from (base.go)
 //	intents  from arguments, changesets or commits (intent.go, changeset.go, conventional.go)
 //	solve    new versions, groups and dependents; a pure function (solve.go)
-//	edits    manifests and changelogs, as data (edits.go, changelog.go)
+//	edits    manifests, copies of versions and changelogs, as data (edits.go, copies.go, changelog.go)
 //	publish  reserve, commit, run the command, tag (publish.go, journal.go)
 //
 // A run is identified by its source commit and its command line, which are the ref and the reason of its reservation. A

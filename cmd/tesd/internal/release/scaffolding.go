@@ -31,9 +31,11 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 	}
 	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
 		_, configured := c.config.Packages[p.ID]
-		internal := p.IsScaffolding() || p.Private && 2*tagged < private || p.Version == "0.0.0" && !p.TagsOnly ||
-			p.LooksAuxiliary() && (p.presumed == nil || isInitial(p.Version)) ||
-			p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
+		rarelyTagged := p.Private && 2*tagged < private
+		unversioned := p.Version == "0.0.0" && !p.TagsOnly
+		tool := p.LooksAuxiliary() && (p.presumed == nil || isInitial(p.Version))
+		nestedModule := p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
+		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule
 		retired := p.tags != nil && p.IsScaffolding() && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
 		return !internal || configured || wanted[p.ID] || p.tags != nil && !retired || len(p.group.members) > 1
 	})
