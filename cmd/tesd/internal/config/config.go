@@ -54,8 +54,9 @@ type Pattern struct {
 // A Package adds to what tesd finds about a package, or describes one that it cannot find.
 type Package struct {
 	workspace.PackageOptions
-	Changelog string  // from the root; empty to find it
-	TagPrefix *string // what precedes the version in a tag
+	Changelog   string // from the root; empty to find it
+	NoChangelog bool
+	TagPrefix   *string // what precedes the version in a tag
 }
 
 // Workspace returns the settings that decide which packages the checkout has.
@@ -160,8 +161,10 @@ func (d *decoder) pkg(n *yaml.Node) (p Package) {
 		"scheme":  func(n *yaml.Node) { p.Scheme = d.checked(n, checkScheme) },
 		"private": func(n *yaml.Node) { p.Private = new(d.bool(n)) },
 		"changelog": func(n *yaml.Node) {
-			if p.Changelog = path.Clean(d.path(n)); !slices.Contains([]string{".md", ".rst"}, path.Ext(p.Changelog)) {
-				d.errorf(n, "the changelog must be a .md or .rst file")
+			if n.ShortTag() == "!!bool" {
+				p.NoChangelog = !d.bool(n)
+			} else if p.Changelog = d.path(n); !workspace.IsDocument(p.Changelog) {
+				d.errorf(n, "the changelog must be false, or a file in Markdown, reStructuredText or plain text")
 			}
 		},
 		"files": func(n *yaml.Node) { p.Files = list(d, n, d.versionFile) },

@@ -78,7 +78,7 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 	}
 	var planned version.Version
 	if p.TagsOnly || p.untagged || p.last.IsZero() || p.presumed != nil || isDevelopment(p.manifest) {
-		log, err := c.changelog(p)
+		log, err := c.changelog(p, "")
 		if err != nil {
 			return err
 		}

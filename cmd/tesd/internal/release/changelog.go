@@ -1,8 +1,8 @@
 package release
 
 import (
-	"cmp"
 	"iter"
+	"path"
 	"regexp"
 	"strings"
 
@@ -13,18 +13,48 @@ import (
 // in tags, or no earlier release to compare the manifest with.
 const plannedMarker = "version planned by tesd"
 
-// A changelog is the text of a CHANGELOG.md, seen from one package.
+// A changelog is the text of a file with release notes, seen from one package.
 type changelog struct {
 	text  string
 	label string // precedes the version in headings if several packages share the file
-	rst   bool   // in reStructuredText
+	rst   bool   // not in Markdown; plain text is treated as reStructuredText
+	plain bool   // its headings have no markup
+}
+
+// newChangelog detects the format of a file. Of those that its name allows, it is the first in which it lists versions.
+func newChangelog(name, text string) changelog {
+	ext := strings.ToLower(path.Ext(name))
+	rst := ext != ".md" && ext != ".markdown"
+	for _, c := range []changelog{{text: text, rst: rst}, {text: text, rst: ext == ".rst"}, {text: text, rst: rst, plain: true}} {
+		listed := 0
+		for s := range c.sections {
+			if s.version != "" {
+				listed++
+			}
+			if listed >= precedents || listed > 0 && !c.plain {
+				return c
+			}
+		}
+	}
+	return changelog{text: text, rst: rst}
 }
 
 func (c changelog) headings() iter.Seq[heading] {
-	if c.rst {
+	switch {
+	case c.plain:
+		return plainHeadings(c.text)
+	case c.rst:
 		return rstHeadings(c.text)
 	}
 	return markdownHeadings(c.text)
+}
+
+// defaultHeading returns the style of level 1 or 2 for a file that has no example.
+func (c changelog) defaultHeading(level int) heading {
+	if c.rst {
+		return heading{level: level, underline: "=-"[level-1 : level]}
+	}
+	return heading{level: level}
 }
 
 // A section is the part of a changelog about one release.
@@ -37,12 +67,12 @@ type section struct {
 
 var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
-	versionTitle    = regexp.MustCompile(`^[\[*\x60]*(\S+[ @-])??\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
-	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+`)
+	versionTitle    = regexp.MustCompile(`^(?:\d{4}-\d\d-\d\d[ :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:\S+[ @-])??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)\w*.{1,8}\d{4}\b`)
 	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
-	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(unreleased\b|(upcoming|next)( release| version)?\W*$|(main|master|head|latest changes)\W*(unreleased\W*)?$)`)
-	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/–—-]+(unreleased|not (yet )?released( yet)?|in development|tb[ad])[)\]*_]*$`)
-	unreleasedLink  = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\()\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master))`)
+	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version )?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\W*)?$)`)
+	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|tb[ad]|[\dxy?]{4}-[\dxm?]{2}-[xd?]{2})[)\]*_]*$|-dev$`)
+	unreleasedLine  = regexp.MustCompile(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad])[).*_]*\r?\n`)
 )
 
 // sections yields the sections from the top. "Unreleased" is none.
@@ -53,8 +83,11 @@ func (c changelog) sections(yield func(section) bool) {
 	)
 	for h := range c.headings() {
 		m, unreleased := versionTitle.FindStringSubmatch(h.title), unreleasedTitle.MatchString(h.title)
-		if m != nil && h.level == 1 && !strings.Contains(m[2], ".") && m[1] != c.label && !titlePrefix.MatchString(h.title) {
-			m = nil // the title of the file, such as "base-64"
+		if m != nil && (h.level == 1 || datedTitle.MatchString(h.title)) && !strings.Contains(m[2], ".") && m[1] != c.label && !titlePrefix.MatchString(h.title) {
+			m = nil // the title of the file, such as "base-64", or a month
+		}
+		if m != nil && c.label != "" && labelName(m[1])+" " == c.label {
+			m[1] = c.label
 		}
 		outer := h.level <= min(level, 2)
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is no release.
@@ -81,6 +114,14 @@ func (c changelog) sections(yield func(section) bool) {
 	if open != nil {
 		yield(*open)
 	}
+}
+
+// labelName returns the name in what precedes the version in a title.
+func labelName(label string) string { return strings.TrimRight(label, "`]* @-") }
+
+// isUnreleased reports whether the title or the first line of a section says that it is not released yet.
+func (c changelog) isUnreleased(s section) bool {
+	return unreleasedDate.MatchString(s.heading.title) || unreleasedLine.MatchString(c.text[s.body:s.end])
 }
 
 // find returns the section of a version. It skips a heading such as "Rust 0.11.0" below lower versions, which is about
@@ -112,97 +153,9 @@ func (c changelog) planned() string {
 	for s := range c.sections {
 		if s.version != "" && strings.Contains(c.text[s.body:s.end], plannedMarker) {
 			return s.version
-		} else if s.version != "" && !unreleasedDate.MatchString(s.heading.title) {
+		} else if s.version != "" && !c.isUnreleased(s) {
 			break
 		}
 	}
 	return ""
-}
-
-// An entry is what a release adds to a changelog.
-type entry struct {
-	version  string
-	replaces string // a version that was never released, whose section is taken over
-	tag      string
-	notes    []note
-	marked   bool // with the plannedMarker
-}
-
-// place returns the part of the text that an entry takes over, and its new heading. A final version takes over the notes
-// that people have collected under "Unreleased", or under a lower version that is marked as unreleased.
-func (c changelog) place(e entry) (s section, heading string) {
-	rename := func(s section) (section, string) {
-		title := strings.ReplaceAll(unreleasedDate.ReplaceAllString(s.heading.title, ""), s.version, e.version)
-		return s, s.heading.format(title)
-	}
-	for _, v := range []string{e.version, e.replaces} {
-		if s, ok := c.find(v); ok {
-			return rename(s)
-		}
-	}
-	final := c.label == "" && strings.Trim(e.version, "0123456789.") == ""
-	if s.end, heading = len(c.text), "## "+c.label+e.version; c.rst {
-		heading = c.label + e.version + "\n" + strings.Repeat("-", max(3, len(c.label+e.version)))
-	}
-	for next := range c.sections {
-		if h := next.heading; !unreleasedDate.MatchString(h.title) {
-			prefix := c.label
-			if m := titlePrefix.FindStringSubmatch(h.title); m != nil {
-				prefix = cmp.Or(prefix, m[1])
-			}
-			if h.level > 2 || strings.Contains(h.title, "](") { // the level depends on the size of the release
-				h.level = 2
-			}
-			s.end, heading = h.start, h.format(prefix+e.version)
-			break
-		} else if final && next.version != "" && parseLoosely(next.version).Compare(parseLoosely(e.version)) <= 0 {
-			return rename(next)
-		}
-	}
-	s.end -= len(rstTargets.FindString(c.text[:s.end]))
-	s.body = s.end
-	for h := range c.headings() {
-		if final && h.end <= s.end && unreleasedTitle.MatchString(h.title) && parseNotes(c.text[h.end:s.end]) != nil {
-			s.body = h.end
-			break
-		}
-	}
-	s.heading.start = s.body
-	return s, heading
-}
-
-// with returns the text with an entry. It changes no other section, and nothing at all if the entry is there already.
-func (c changelog) with(e entry) string {
-	newline := "\n"
-	if first, _, _ := strings.Cut(c.text, "\n"); strings.HasSuffix(first, "\r") {
-		newline = "\r\n"
-	}
-	s, heading := c.place(e)
-	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
-	add, comment, body := addNotes, "<!-- "+plannedMarker+" -->", old
-	if c.rst {
-		add, comment = addRSTNotes, ".. "+plannedMarker
-	}
-	if rest, ok := strings.CutPrefix(body, "\n\nUnreleased\n"); ok {
-		body = "\n" + rest
-	}
-	body = add(body, e.notes)
-	if e.marked && !strings.Contains(body, plannedMarker) {
-		body = strings.TrimRight("\n\n"+comment+"\n\n"+strings.TrimLeft(body, "\n"), "\n") + "\n"
-	}
-	if s.version == e.version && body == old && !unreleasedDate.MatchString(s.heading.title) {
-		return c.text
-	}
-	before, after := c.text[:s.heading.start], c.text[s.end:]
-	for strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
-		before += newline
-	}
-	if after != "" {
-		body += "\n"
-	}
-	if e.tag != "" && c.label == "" && !parseLoosely(e.version).IsPrerelease() {
-		link := "${1}" + strings.ReplaceAll(e.tag, "$", "$$") + "${2}"
-		before, after = unreleasedLink.ReplaceAllString(before, link), unreleasedLink.ReplaceAllString(after, link)
-	}
-	return before + strings.ReplaceAll(heading+body, "\n", newline) + after
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestChangelogKeepsWhatIsThere(t *testing.T) {
@@ -20,6 +21,7 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"introduction":     "# Changelog\n\n## Conventions\n\n<!--\n## 0.0.0\n-->\n\n|## 1.0.0\n",
 		"future version":   "## 2.0.0 - TBD\n\n- Later\n\n|## 1.0.0\n",
 		"dates":            "# Changelog\n\n|## Release of 2026-01-01\n",
+		"months":           "# Changelog\n\n|## June 2026\n",
 		"numbered name":    "# @h/base-64\n\n|## 1.0.0\n",
 		"front matter":     "---\ntitle: Changes\nsidebar_position: 3\n---\n\n|## 1.0.0\n",
 		"rule":             "---\n\n|## 1.0.0\n\n---\n",
@@ -111,5 +113,29 @@ func TestChangelogInRST(t *testing.T) {
 		if got := (changelog{text: text, rst: true}).planned(); got != e.version {
 			t.Errorf("%q plans %q", text, got)
 		}
+	}
+}
+
+func TestTitleFollowsTheLatestRelease(t *testing.T) {
+	e := entry{version: "1.1.0", tag: "v1.1.0", date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
+	for old, want := range map[string]string{
+		"## [1.0.0] - 2020-01-02":       "## [1.1.0] - 2026-03-04",
+		"## Gin v1.0.0 (May 8th, 2020)": "## Gin v1.1.0 (March 4, 2026)",
+		"## 1.0.0 (27 Apr 2020)":        "## 1.1.0 (4 Mar 2026)",
+		"## 2020-01-02: 1.0.0":          "## 2026-03-04: 1.1.0",
+		"## [v1.0.0] Hazel [YANKED]":    "## v1.1.0",
+		"**1.0.0**\n\n**0.9.0**":        "**1.1.0**",
+
+		"## [1.0.0](https://git.example/compare/v0.9.0...v1.0.0)": "## [1.1.0](https://git.example/compare/v1.0.0...v1.1.0)",
+		"## [1.0.0](https://git.example/milestone/7)":             "## 1.1.0",
+	} {
+		if got := newChangelog("NEWS.md", old).with(e); got != want+"\n\n"+old {
+			t.Errorf("got %q, want it to start with %q", got, want)
+		}
+	}
+	const link = "[1.0.0]: https://git.example/tag/v1.0.0\n"
+	want := "## [1.1.0]\n\n## [1.0.0]\n\n[1.1.0]: https://git.example/tag/v1.1.0\n" + link
+	if got := newChangelog("NEWS.md", "## [1.0.0]\n\n"+link).with(e); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

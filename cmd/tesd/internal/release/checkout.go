@@ -26,7 +26,7 @@ type Options struct {
 	Dir     string         // any directory of the checkout
 	Environ []string       // for git
 	Client  *client.Client // nil plans without the cluster
-	Now     time.Time      // for calendar versions
+	Now     time.Time      // for calendar versions and changelogs
 	Logf    func(format string, args ...any)
 
 	Args     []string // each is PACKAGE=SCOPE or PACKAGE=VERSION; "PACKAGE=" is optional for a single package
@@ -44,6 +44,7 @@ type checkout struct {
 	changesets *changesetFolder // nil without one
 	packages   []*pkg           // sorted by id
 	byID       map[string]*pkg
+	documents  map[string][]string // see [checkout.findDocuments]
 
 	history       history
 	tags          map[string]git.Tag
@@ -66,8 +67,8 @@ type pkg struct {
 	untagged  bool         // its releases get no tags
 	tags      []versionTag // on all branches, lowest first
 
-	changelogPath    string
-	namedInChangelog bool // the file also has the versions of other packages
+	changelogPath    string // can have the [pageVariable]; empty for none
+	namedInChangelog bool   // the file also has the versions of other packages
 
 	entity *client.Entity               // nil if the registry lacks it
 	ledger map[string]*allocatedVersion // by the key of the version

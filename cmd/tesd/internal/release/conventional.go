@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
 var (
@@ -177,7 +178,7 @@ func (c *checkout) anchors(p *pkg) []*pastRelease {
 		return finals
 	}
 	id := c.tags["v"+p.Version].Commit
-	if !isInitial(p.Version) {
+	if !workspace.IsInitial(p.Version) {
 		id = cmp.Or(id, c.tags[p.Version].Commit, p.sharedTag.Commit)
 	}
 	if shared := c.history.byID[id]; shared != nil && len(known) == 0 && !c.releasedWithout(p, id) {

@@ -167,7 +167,7 @@ func (m *mention) overlaps(c workspace.Copy) bool {
 const maxCopyLine = 400
 
 var (
-	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
+	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
 	candidateText = regexp.MustCompile(`^[\d.]+-[\w.-]+?\.\d+`) // with any preid
 	requirement   = regexp.MustCompile(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
 	versionKey    = regexp.MustCompile(`(?i)(version|release)\W*$`)
@@ -176,12 +176,18 @@ var (
 
 // findMentions searches the lines that match a pattern for the current versions of the packages in next.
 func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[string]*ownerIndex, next map[*pkg]version.Version) (mentions []mention, err error) {
+	var bundles []string
 	changelogs := make(map[string]bool)
 	for _, p := range c.packages {
 		changelogs[p.changelogPath] = true
 	}
 	err = c.repo.Grep(ctx, pattern, func(name string, number int, line string) {
-		if len(line) > maxCopyLine || changelogs[name] || isGenerated(name) || c.changesets.has(name) {
+		if isBundle(name) && slices.ContainsFunc(versionText.FindAllString(line, -1), func(text string) bool {
+			return owners[text] != nil && owners[text].first[0].spelling == spellFull && !next[owners[text].first[0].pkg].IsZero()
+		}) {
+			bundles = append(bundles, name)
+		}
+		if pattern, _ := splitPage(name); len(line) > maxCopyLine || changelogs[pattern] || isGenerated(name) || c.changesets.has(name) {
 			return
 		}
 		line = strings.TrimPrefix(line, byteOrderMark)
@@ -209,11 +215,17 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 			}
 		}
 	})
+	if bundles != nil && c.config.Prepare == "" {
+		c.Logf("the old version stays in %s. To rebuild such files, add to tesd.yaml: prepare: COMMAND", enumerate(slices.Compact(bundles)))
+	}
 	return mentions, err
 }
 
 // isGenerated reports whether a file must be rebuilt, not edited.
 func isGenerated(name string) bool {
-	return strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") ||
-		lockFile.MatchString(name) || path.Base(name) == "go.mod" || strings.Contains("/"+name, "/dist/") || strings.Contains("/"+name, "/vendor/")
+	return isBundle(name) || lockFile.MatchString(name) || path.Base(name) == "go.mod" || strings.Contains("/"+name, "/vendor/")
+}
+
+func isBundle(name string) bool {
+	return strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") || strings.Contains("/"+name, "/dist/")
 }

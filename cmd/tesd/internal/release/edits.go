@@ -1,13 +1,10 @@
 package release
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -34,8 +31,11 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	}
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
-		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), tag: r.tag(), notes: r.notes}
+		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), previous: r.old, date: c.Now, tag: r.tag(), notes: r.notes}
 		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new))
+		if e.marked && !withCommit && r.pkg.changelogPath == "" {
+			return nil, false, fmt.Errorf("%s needs a changelog to mark %s as planned; remove its \"changelog: false\" from tesd.yaml, or run \"tesd publish\" directly", r.pkg, r.new)
+		}
 		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0
 	}
@@ -54,11 +54,12 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	if keep := c.placeholder(files); keep != nil {
 		files = append(files, *keep)
 	}
-	changelogs, err := c.changelogEdits(entries)
+	files, err = c.withChangelogs(files, entries)
 	if err == nil && needed {
+		p.warnOfOtherNotes()
 		err = p.warnOfOmissions(ctx, files)
 	}
-	return slices.Concat(files, changelogs, p.restoredChangesets()), needed, err
+	return append(files, p.restoredChangesets()...), needed, err
 }
 
 // versionEdits returns the edits of versions, their copies, ranges and lock files.
@@ -133,6 +134,7 @@ func (s *changeset) isReleased(released map[*pkg]*Release) bool {
 // lostEntry returns the changelog entry of a lost release.
 func (c *checkout) lostEntry(p *pkg, r *pastRelease) entry {
 	e := entry{version: r.version.String(), notes: slices.Clone(r.notes), marked: p.TagsOnly}
+	e.date, _ = time.Parse(time.RFC3339, p.ledger[r.version.Key()].ReleaseTimestamp) // zero if unknown
 	if p.ledger[p.manifest.Key()].is(stateAbandoned) {
 		e.replaces = p.manifest.String()
 	}
@@ -144,30 +146,6 @@ func (c *checkout) lostEntry(p *pkg, r *pastRelease) entry {
 		}
 	}
 	return e
-}
-
-func (c *checkout) changelogEdits(entries map[*pkg][]entry) ([]workspace.FileEdit, error) {
-	edits := make(map[string]workspace.FileEdit)
-	for _, p := range c.packages {
-		for _, e := range entries[p] {
-			edit, ok := edits[p.changelogPath]
-			if !ok {
-				old, err := c.readFile(p.changelogPath)
-				if err != nil {
-					return nil, err
-				}
-				title := "# Changelog\n"
-				if p.changelog(nil).rst {
-					title = "Changelog\n=========\n"
-				}
-				edit = workspace.FileEdit{Path: p.changelogPath, Old: old, New: []byte(cmp.Or(string(old), title))}
-			}
-			edit.New = []byte(p.changelog(edit.New).with(e))
-			edits[edit.Path] = edit
-		}
-	}
-	maps.DeleteFunc(edits, func(_ string, e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
-	return slices.SortedFunc(maps.Values(edits), func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) }), nil
 }
 
 // placeholder returns a file for the .changeset folder if the edits leave it empty. git would drop the folder, and the

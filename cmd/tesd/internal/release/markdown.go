@@ -4,6 +4,7 @@ import (
 	"iter"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
 // A heading is a title in a document, with the extent of its lines.
@@ -12,6 +13,7 @@ type heading struct {
 	title      string
 	underline  string // its character, if any
 	overlined  bool
+	plain      bool // a line without markup
 	start, end int
 }
 
@@ -44,7 +46,7 @@ func markdownHeadings(text string) iter.Seq[heading] {
 			case strings.Trim(marks, "#") == "":
 				h.level, h.title = len(marks), strings.TrimSpace(title)
 			case above.title != "" && (strings.Trim(line, "=") == "" || strings.Trim(line, "-") == ""):
-				h = heading{strings.Index("=-", line[:1]) + 1, above.title, line[:1], false, above.start, h.end}
+				h = heading{level: strings.Index("=-", line[:1]) + 1, title: above.title, underline: line[:1], start: above.start, end: h.end}
 			default:
 				paragraph = heading{title: line, start: h.start}
 			}
@@ -57,10 +59,13 @@ func markdownHeadings(text string) iter.Seq[heading] {
 
 // format returns a title in the style of h, without a final newline.
 func (h heading) format(title string) string {
+	if h.plain {
+		return title
+	}
 	if h.underline == "" {
 		return strings.Repeat("#", h.level) + " " + title
 	}
-	line := strings.Repeat(h.underline, max(len(title), 3))
+	line := strings.Repeat(h.underline, max(utf8.RuneCountInString(title), 3))
 	if h.overlined {
 		title = line + "\n" + title
 	}

@@ -106,7 +106,7 @@ func (p *Plan) Markdown() string {
 	}
 	for _, r := range p.Releases {
 		if len(r.notes) > 0 {
-			fmt.Fprintf(&b, "\n## `%s` %s\n%s", r.EntityID, r.NewVersion, formatNotes(r.notes))
+			fmt.Fprintf(&b, "\n## `%s` %s\n%s", r.EntityID, r.NewVersion, formatNotes(r.notes, level3Notes))
 		}
 	}
 	return b.String()

@@ -2,6 +2,7 @@ package release
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -63,13 +64,24 @@ func sortNotes(notes []note) (sorted []note) {
 	return sorted
 }
 
+// A noteStyle is the format of the headings of notes.
+type noteStyle string
+
+const (
+	level2Notes noteStyle = "## %s"
+	level3Notes noteStyle = "### %s"
+	boldNotes   noteStyle = "**%s**" // fits any order of title styles in reStructuredText
+)
+
+func (s noteStyle) heading(title string) string { return "\n" + fmt.Sprintf(string(s), title) + "\n\n" }
+
 // formatNotes returns the body of a section. Unless it is empty, it starts with a blank line.
-func formatNotes(notes []note) string {
+func formatNotes(notes []note, style noteStyle) string {
 	var b strings.Builder
 	notes = sortNotes(notes)
 	for i, n := range notes {
 		if i == 0 || n.heading != notes[i-1].heading {
-			b.WriteString("\n### " + cmp.Or(n.heading, "Changes") + "\n\n")
+			b.WriteString(style.heading(cmp.Or(n.heading, "Changes")))
 		}
 		b.WriteString(n.item())
 	}
@@ -85,7 +97,7 @@ func parseNotes(body string) (notes []note) {
 			notes, inItem = append(notes, note{heading, line[2:]}), true
 		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
 			notes[len(notes)-1].text += strings.TrimPrefix(line, "  ")
-		case strings.HasPrefix(line, "### "), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
+		case strings.HasPrefix(line, "## "), strings.HasPrefix(line, "### "), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
 			heading, inItem = strings.Trim(line, "#* \n"), false
 		default:
 			inItem = false
@@ -98,14 +110,14 @@ func parseNotes(body string) (notes []note) {
 }
 
 // addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
-func addNotes(body string, notes []note) string {
+func addNotes(body string, notes []note, style noteStyle) string {
 	present := make(map[string]note)
 	for _, n := range parseNotes(body) {
 		present[n.key()] = n
 	}
 	var rest []note
 	for _, n := range sortNotes(notes) {
-		heading := "\n### " + n.heading + "\n\n"
+		heading := style.heading(n.heading)
 		switch old, ok := present[n.key()]; {
 		case ok && n.heading == headingDependencies:
 			body = strings.Replace(body, old.item(), n.item(), 1)
@@ -117,5 +129,5 @@ func addNotes(body string, notes []note) string {
 			rest = append(rest, n)
 		}
 	}
-	return body + formatNotes(rest)
+	return body + formatNotes(rest, style)
 }

@@ -155,6 +155,13 @@ func (p *publisher) commit(ctx context.Context, j journal) (commit string, err e
 	} else if !p.needsCommit {
 		return c.history.head(), nil
 	}
+	// Changelogs have the date of the reservation, so that a rerun on another day creates the same commit.
+	if reserved := time.UnixMilli(p.reserved.Timestamp); reserved.UTC().Format(time.DateOnly) != c.Now.UTC().Format(time.DateOnly) {
+		c.Now = reserved
+		if p.files, _, err = p.edits(ctx, true); err != nil {
+			return "", err
+		}
+	}
 	err = j.transact(ctx, p.source, p.files, func() error {
 		if c.config.Prepare != "" {
 			if err := p.runner.Prepare(ctx, c.root, c.config.Prepare, p.reserved); err != nil {
@@ -222,7 +229,7 @@ func (p *publisher) tag(ctx context.Context, j journal, commit string) error {
 	notes := make(map[string][]note) // the members of a group may share a tag
 	for _, r := range p.Releases {
 		// The changelog is the same for all runs, whereas the intents are gone on the release commit.
-		log, err := p.checkout.changelog(r.pkg)
+		log, err := p.checkout.changelog(r.pkg, r.NewVersion)
 		if err != nil {
 			return err
 		}
@@ -235,7 +242,7 @@ func (p *publisher) tag(ctx context.Context, j journal, commit string) error {
 	delete(notes, "")
 	messages := make(map[string]string)
 	for name, list := range notes {
-		messages[name] = name + "\n" + formatNotes(list)
+		messages[name] = name + "\n" + formatNotes(list, level3Notes)
 	}
 	return p.git().CreateTags(ctx, commit, messages)
 }

@@ -61,7 +61,7 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 	m := moves[p]
 	r := &Release{EntityID: p.ID, Dir: p.Dir, Private: p.Private, Notes: []string{}, Why: m.why, pkg: p, old: higher(p.manifest, p.last), new: m.version}
 	if v := p.superseded(); v != "" {
-		log, err := c.changelog(p)
+		log, err := c.changelog(p, v)
 		if err != nil {
 			return nil, err
 		}

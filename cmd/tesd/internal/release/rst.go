@@ -10,7 +10,6 @@ import (
 var (
 	rstTitle   = regexp.MustCompile(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
 	rstTargets = regexp.MustCompile(`(?m)(^\.\. _.*:\s*\n)+\z`) // they belong to the title that follows
-	subheading = regexp.MustCompile(`(?m)^### (.+)$`)
 	inlineCode = regexp.MustCompile("`+([^`\n]+)`+")
 )
 
@@ -31,13 +30,13 @@ func rstHeadings(text string) iter.Seq[heading] {
 	}
 }
 
-// addRSTNotes is [addNotes] for reStructuredText. Headings become bold paragraphs, which fit any order of title styles.
-func addRSTNotes(body string, notes []note) string {
+// toRST converts the inline code of notes that are added to the body of a section.
+func toRST(notes []note, body string) []note {
 	notes = slices.Clone(notes)
 	for i, n := range notes {
 		if !strings.Contains(body, n.item()) { // otherwise it came from there
 			notes[i].text = inlineCode.ReplaceAllString(n.text, "``${1}``")
 		}
 	}
-	return subheading.ReplaceAllString(addNotes(body, notes), "**${1}**")
+	return notes
 }

@@ -33,7 +33,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		_, configured := c.config.Packages[p.ID]
 		rarelyTagged := p.Private && 2*tagged < private
 		unversioned := p.Version == "0.0.0" && !p.TagsOnly
-		tool := p.LooksAuxiliary() && (p.presumed == nil || isInitial(p.Version))
+		tool := p.LooksAuxiliary() && (p.presumed == nil || workspace.IsInitial(p.Version))
 		nestedModule := p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
 		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule
 		retired := p.tags != nil && p.IsScaffolding() && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
@@ -50,7 +50,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		if skipped, _ := files.count(p, latest); skipped < precedents && !obvious {
 			continue
 		}
-		if log, err := c.changelog(p); err == nil && log.planned() == "" {
+		if log, err := c.changelog(p, ""); err == nil && log.planned() == "" {
 			p.ignored, ignored = true, append(ignored, p)
 		}
 	}

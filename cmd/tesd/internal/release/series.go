@@ -13,18 +13,20 @@ import (
 // recent returns the tags of a series that serve as evidence. One may be on the wrong commit.
 func recent(series []versionTag) []versionTag { return series[:min(len(series), precedents+1)] }
 
-// branchTags returns the tags of a series that HEAD contains. If the project tags only on other branches, it returns those
-// that are not ahead of all packages.
+// branchTags returns the tags of a series that HEAD contains, and those on other branches that are not ahead of all packages.
 func (c *checkout) branchTags(series []versionTag) []versionTag {
-	contained := slices.DeleteFunc(slices.Clone(series), func(t versionTag) bool { return c.history.byID[t.Commit] == nil })
-	if len(contained) > 0 {
-		return contained
-	}
 	var top version.Version
 	for _, p := range c.packages {
 		top = higher(top, p.Parse(p.Version))
 	}
-	return slices.DeleteFunc(series, func(t versionTag) bool { return t.version.Compare(top) > 0 })
+	return slices.DeleteFunc(slices.Clone(series), func(t versionTag) bool {
+		return c.history.byID[t.Commit] == nil && (t.version.Compare(top) > 0 || slices.ContainsFunc(series, t.isStrayFrom))
+	})
+}
+
+// isStrayFrom reports whether a project went on with minor releases of a lower major version after t.
+func (t versionTag) isStrayFrom(later versionTag) bool {
+	return later.Time.After(t.Time) && later.version.Part(2) == 0 && later.version.Part(0) < t.version.Part(0)
 }
 
 // unclaimedSeries returns the recent tags of each prefix that no package has, the newest series first.

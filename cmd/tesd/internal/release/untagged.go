@@ -13,7 +13,7 @@ import (
 // with tags of its own, an equal version can be chance, so it takes a group.
 func (c *checkout) shareTags() {
 	for _, ids := range partition(c.workspace.Packages, func(p *workspace.Package) string {
-		if p.TagsOnly || p.Private || isInitial(p.Version) {
+		if p.TagsOnly || p.Private || workspace.IsInitial(p.Version) {
 			return ""
 		}
 		return p.Version
@@ -48,9 +48,6 @@ func (c *checkout) shareTags() {
 		}
 	}
 }
-
-// isInitial reports whether new packages usually start with this version, so that sharing it means nothing.
-func isInitial(v string) bool { return v == "0.0.0" || v == "0.0.1" || v == "0.1.0" || v == "1.0.0" }
 
 // adoptPlainTags handles packages that do not own the plain tags. If one already had its version at the plain tag of
 // that version, that was its release.

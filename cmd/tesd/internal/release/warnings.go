@@ -88,7 +88,7 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	})
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		text, _ := c.readFile(name) // it is only a hint
-		if _, ok := newChangelog(name, text).find(pkg.last.String()); ok && (path.Ext(name) == ".md" || path.Ext(name) == ".rst") {
+		if _, ok := newChangelog(name, string(text)).find(pkg.last.String()); ok && workspace.IsDocument(name) {
 			c.Logf("to write the notes of %s to %s, add to tesd.yaml: packages: {%[1]q: {changelog: %[2]s}}", pkg, name)
 			delete(changes, name)
 		}
@@ -98,6 +98,25 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 			pkg, enumerate(slices.Sorted(maps.Keys(changes))))
 	}
 	return err
+}
+
+// notesTool matches the marks of tools that generate release notes.
+var notesTool = regexp.MustCompile(`towncrier release notes|scriv-(insert|start)-here|(?m)^\.\. (changelog|release-notes)::|^[-*] :release:`)
+
+// warnOfOtherNotes reports a tool that has written the release notes so far.
+func (p *Plan) warnOfOtherNotes() {
+	c := p.checkout
+	for _, r := range p.Releases {
+		if r.pkg.changelogPath == "" || c.config.Packages[r.EntityID].Changelog != "" || !c.isForeign(r.pkg, r.pkg.last) {
+			continue
+		}
+		for _, name := range c.documents[r.Dir] {
+			if text, _ := c.readFile(name); notesTool.Match(text) { // it is only a hint
+				c.Logf("another tool maintains %s. To leave the notes to it, add to tesd.yaml: packages: {%q: {changelog: false}}", name, r.EntityID)
+				return
+			}
+		}
+	}
 }
 
 var versionAssignment = regexp.MustCompile(`(?i)\w*version\w*["']? *(: *[&\w' ]+)?[:=] *["']v?$`)
@@ -116,7 +135,7 @@ func (c *checkout) warnOfConstants(mentions []mention, files []workspace.FileEdi
 	for _, m := range mentions {
 		start := versionAssignment.FindString(m.before)
 		source := slices.Contains([]string{".go", ".rs", ".py", ".js", ".mjs", ".cjs", ".ts"}, path.Ext(m.Path)) && !strings.Contains(m.Path, "test")
-		if start != "" && source && m.spelling == spellFull && !seen[m.Path] && !isInitial(m.Old) && left > 0 {
+		if start != "" && source && m.spelling == spellFull && !seen[m.Path] && !workspace.IsInitial(m.Old) && left > 0 {
 			seen[m.Path], left = true, left-1
 			c.Logf("%s:%d: keeping %s. If it is the version of %s, add to tesd.yaml: packages: {%[4]q: {files: [{path: %[1]s, pattern: %[5]q}]}}",
 				m.Path, m.Line, m.Old, m.pkg, regexp.QuoteMeta(start)+`([\w.+-]+)`)

@@ -185,14 +185,18 @@ func (e *editor) noteMove(m *member) {
 // textAt returns what a location of m must contain.
 func (e *editor) textAt(m *member, at location) string {
 	v := e.versions[m.pkg.ID]
-	if at.tuple && v != "" && (strings.Trim(v, ".0123456789") != "" || strings.Count(v, ".") != 2) {
-		e.errs = append(e.errs, at.Errorf("this tuple cannot hold the version %s; write the version as a string", v))
-	}
 	switch {
 	case v == "", at.highest && e.moved[m] == "":
 		return at.Text
-	case at.tuple:
-		return strings.ReplaceAll(v, ".", ", ")
+	case at.field != wholeVersion:
+		if m.sameVersion(v, m.version) {
+			return at.Text
+		} else if texts := m.splitFields(v); texts != nil {
+			return texts[at.field]
+		} else if at.field == majorField {
+			e.errs = append(e.errs, at.Errorf("these fields cannot hold the version %s; write the version as a string", v))
+		}
+		return at.Text
 	case at.foreign:
 		return v
 	case m.sameVersion(v, at.Text):

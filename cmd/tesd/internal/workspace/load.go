@@ -34,7 +34,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 	}
 	w := &Workspace{dir: dir, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
 	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
-	l.Notes = t.notes
+	l.Notes, l.Documents = t.notes, t.documents
 	for _, p := range opts.Packages {
 		if p.Dir != "" {
 			l.wanted[path.Clean(p.Dir)] = true

@@ -114,7 +114,9 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 		m = &member{name: id, dir: path.Clean(o.Dir), at: config.Span(0, 0)}
 		l.members = append(l.members, m)
 	}
-	m.id, m.skip, m.plainTags = id, "", m.plainTags && !o.OwnTags
+	if m.id, m.skip = id, ""; o.OwnTags {
+		m.tagFilter = ""
+	}
 	for i, f := range o.Files {
 		at, err := l.locate(f)
 		if err != nil {

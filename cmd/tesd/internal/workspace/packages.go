@@ -167,10 +167,10 @@ func (l *loader) group() {
 	}
 }
 
-// sources returns the locations of m. The zero location stands for the tags without a package name.
+// sources returns the locations of m. A location without a file stands for the tags that its build backend reads.
 func (m *member) sources() []location {
-	if m.tagsOnly && m.plainTags {
-		return []location{{}}
+	if m.tagsOnly && m.tagFilter != "" {
+		return []location{{Span: manifest.Span{Text: m.tagFilter}}}
 	}
 	return m.locations
 }

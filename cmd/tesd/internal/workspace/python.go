@@ -63,6 +63,28 @@ func (p python) load(l *loader) {
 		}
 		m.locked = l.tree.has(m.root, "uv.lock", "poetry.lock", "pdm.lock")
 	}
+	adoptCompanions(l.members[first:])
+}
+
+// adoptCompanions includes the undeclared projects that evidently are released with a member: their names start with the
+// same word, and they have the same version or read the same tags.
+func adoptCompanions(members []*member) {
+	type kinship struct{ family, version, tagFilter string }
+	of := func(m *member) kinship {
+		family, _, _ := strings.Cut(m.canonical(m.name), "-")
+		return kinship{family, m.version, m.tagFilter}
+	}
+	released := make(map[kinship]bool)
+	for _, m := range members {
+		if !m.outside && !m.private && m.version != "" && (m.tagsOnly || !IsInitial(m.version)) {
+			released[of(m)] = true
+		}
+	}
+	for _, m := range members {
+		if released[of(m)] && !m.private && !auxiliary(path.Dir(m.dir)) && (m.tagsOnly || !auxiliary(m.dir)) {
+			m.outside = false
+		}
+	}
 }
 
 // expand returns the members of the workspace of uv or Rye at top, and of the workspaces in Hatch's environments.
@@ -85,7 +107,7 @@ func (python) expand(l *loader, top string, root, workspace *manifest.Value) (di
 
 // add adds the project in a directory. Its pyproject.toml, root, can be nil.
 func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
-	project := &pythonProject{loader: l, root: root}
+	project := &pythonProject{loader: l, root: root, member: &member{dir: dir}} // replaced once the name is known
 	if l.tree.has(dir, "setup.cfg") {
 		project.cfg = l.parse(path.Join(dir, "setup.cfg"), false)
 	}
@@ -94,6 +116,9 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	}
 	poetry := root.Get("tool", "poetry")
 	name := cmp.Or(root.Get("project", "name"), poetry.Get("name"), project.cfg.Get("metadata", "name"), project.setupArgument("name"))
+	if name == nil {
+		name = project.guessName()
+	}
 	if cmp.Or(name, root) == nil {
 		return nil
 	}

@@ -23,14 +23,10 @@ func (p *pythonProject) findVersion() {
 	}
 	switch {
 	case m.version == "" && p.versionFromTags():
-		m.version, m.tagsOnly = "0.0.0", true
-		m.plainTags = search(m.at.File, `(tag[-_](?:regex|pattern|prefix|filter)|describe[-_]command|^(?:pattern|match)\b)`) == nil
+		m.version, m.tagsOnly, m.tagFilter = "0.0.0", true, p.tagFilter()
 	case m.version == "":
 		if p.root.Get("project") == nil || p.root.Get("project", "dynamic") != nil {
-			m.setVersion(p.conventionalVersion())
-			if p.findTuple(); m.version == "" && !auxiliary(m.dir) {
-				m.setVersion(p.soleVersion())
-			}
+			p.guessVersion()
 		}
 	case path.Base(m.locations[0].File.Path) == "Cargo.toml", path.Base(m.locations[0].File.Path) == "package.json":
 		m.locations[0].foreign = true
@@ -93,8 +89,17 @@ func (p *pythonProject) versionFromTags() bool {
 	for _, v := range slices.Concat(p.root.All("build-system", "requires"), p.root.All("tool")) {
 		hints += " " + v.Key.Text + v.Text
 	}
+	if p.root.Get("tool", "setuptools_scm") == nil && p.root.Get("tool", "setuptools", "dynamic", "version") != nil {
+		hints = strings.ReplaceAll(hints, "scm", "") // it only lists the files
+	}
 	return regexp.MustCompile(`(\b|_)(scm|vcs|pbr)\b|versioningit|versioneer|(dynamic|git)[-_]versioning`).MatchString(hints) ||
 		search(p.script, `\b(use_scm_version|versioneer|pbr)\b`) != nil
+}
+
+// tagFilter returns the settings that select the tags of the project. Projects with equal ones have the same version.
+func (p *pythonProject) tagFilter() string {
+	const setting = `(?m)(tag[-_.](regex|pattern|prefix|filter)|describe[-_]command|^(pattern|match|prefix)\b).*(\n+([^\w\[\n].*|[^=\[\n]+$))*`
+	return cmp.Or(strings.Join(regexp.MustCompile(setting).FindAllString(p.member.at.File.Text, -1), "\n"), "all")
 }
 
 // versionModules returns the files in which projects usually keep their version: the module that is named like the
@@ -116,47 +121,87 @@ func (p *pythonProject) versionModules() (files []*manifest.File) {
 	return files
 }
 
-// findTuple handles a project that computes its version from a tuple such as (1, 2, 3).
-func (p *pythonProject) findTuple() {
-	const tuple = `^_*(?i:version(?:_info|_tuple)?)_*(?: *:[^=\n]+)? *= *\((\d+, \d+, \d+)(?:, (?:None|["']final["'](?:, \d)?))?\)`
-	for _, f := range p.versionModules() {
-		if v := search(f, tuple); v != nil && p.member.version == "" {
-			p.member.addLocation(location{Span: v.Span, tuple: true})
+// guessVersion handles a version that code computes or reads. It looks in the module that is named like the project, and
+// then for the only other declaration.
+func (p *pythonProject) guessVersion() {
+	m := p.member
+	m.setVersion(p.conventionalVersion())
+	for _, f := range append(p.versionModules(), p.script) {
+		if m.version == "" {
+			m.setFields(fields(f))
 		}
+	}
+	if m.version != "" || auxiliary(m.dir) {
+		return
+	}
+	modules := p.metadataModules()
+	for _, name := range []string{`__version__`, `_*(?i:version)_*`} {
+		if v := p.soleAssignment(modules, name); m.version == "" && !pythonSyntax.parse(v.Str()).IsZero() {
+			m.setVersion(v)
+		}
+	}
+	if modules = slices.DeleteFunc(modules, func(f *manifest.File) bool { return fields(f) == nil }); m.version == "" && len(modules) == 1 {
+		m.setFields(fields(modules[0]))
 	}
 }
 
-// soleVersion returns __version__ if exactly one module of the project declares it. Setup scripts read it in many ways.
-func (p *pythonProject) soleVersion() *manifest.Value {
-	var found []*manifest.Value
+// guessName handles a setup script that passes the name in a dictionary, or reads it from a module.
+func (p *pythonProject) guessName() *manifest.Value {
+	if search(p.script, `(setuptools|distutils)`) == nil || auxiliary(p.member.dir) {
+		return nil
+	}
+	return cmp.Or(
+		search(p.script, `^\s*\w+(?: *:[^=\n]+)? *= *(?:dict\(|\{)\s*["']?name["']? *[=:] *`+literal),
+		p.soleAssignment(p.metadataModules(), `__(?:title|package_name)__`),
+	)
+}
+
+// metadataModules returns the modules of the project whose names are common for metadata.
+func (p *pythonProject) metadataModules() (files []*manifest.File) {
+	names := []string{"init", "about", "version", "meta", "metadata", "info", "pkginfo", "package_info", "release", "const", "constants"}
 	t := p.loader.tree
 	fs.WalkDir(os.DirFS(t.root), p.member.dir, func(name string, entry fs.DirEntry, err error) error { // readTree reports errors
 		switch base := path.Base(name); {
 		case err != nil, name == p.member.dir:
 		case entry.IsDir() && (auxiliary(base) || base == "node_modules" || t.ignored[name] || t.excludes(name) || t.has(name, "setup.py", "pyproject.toml")):
 			return fs.SkipDir
-		case slices.Contains([]string{"__init__.py", "__about__.py", "__version__.py", "_version.py", "version.py"}, base):
-			if v := p.assigned(p.read(relative(p.member.dir, name)), `__version__`, 1); !pythonSyntax.parse(v.Str()).IsZero() {
-				found = append(found, v)
-			}
+		case path.Ext(base) == ".py" && slices.Contains(names, strings.Trim(strings.TrimSuffix(base, ".py"), "_")):
+			files = append(files, p.read(relative(p.member.dir, name)))
 		}
 		return nil
 	})
-	if len(found) != 1 {
-		return nil
+	return files
+}
+
+// soleAssignment returns the string that is assigned to a variable, if exactly one of the modules does so.
+func (p *pythonProject) soleAssignment(modules []*manifest.File, name string) (found *manifest.Value) {
+	for _, f := range modules {
+		if v := p.assigned(f, name, 1); v != nil && found != nil {
+			return nil
+		} else if v != nil {
+			found = v
+		}
 	}
-	return found[0]
+	return found
 }
 
 // conventionalVersion looks for __version__, as Flit and most setup scripts do.
 func (p *pythonProject) conventionalVersion() *manifest.Value {
-	for _, f := range p.versionModules() {
+	modules := p.versionModules()
+	for _, f := range modules {
 		if v := p.assigned(f, `(?:__version__|VERSION|version)`, maxHops); v != nil && !pythonSyntax.parse(v.Text).IsZero() {
 			return v
 		}
 	}
-	if file := search(p.script, `["']((?:[\w/]+/)?(?:VERSION|VERSION\.txt|version\.txt))["']`); file != nil {
-		return search(p.read(file.Text), wholeFile)
+	for _, f := range append(modules, p.script) {
+		file := search(f, `["']((?:[\w./]+/)?(?:VERSION|VERSION\.txt|version\.txt))["']`)
+		for _, beside := range append([]*manifest.File{f}, modules...) {
+			if file != nil && beside != nil {
+				if v := search(p.read(path.Join(relative(p.member.dir, path.Dir(beside.Path)), file.Text)), wholeFile); v != nil {
+					return v
+				}
+			}
+		}
 	}
 	return nil
 }
@@ -175,6 +220,9 @@ func (p *pythonProject) assigned(f *manifest.File, name string, hops int) *manif
 	assignment := `^(?:\w+ *= *)*` + name + `(?: *:[^=\n]+)? *= *(?:\w+ *= *)*`
 	if v := search(f, assignment+literal+`[ \t]*(?:#|$)`); v != nil {
 		return v
+	}
+	if v := search(f, assignment+`\(?\s*os\.(?:environ|getenv)\b.*(?:,| or| else) *["'](\d+\.[\w.]+)["']`); v != nil && v.Text != "0.0.0" {
+		return v // the default of a variable of the environment
 	}
 	if other := search(f, assignment+`(\w+)[ \t]*(?:#|$)`); other != nil {
 		return p.assigned(f, other.Text, hops-1)

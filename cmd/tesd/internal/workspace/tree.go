@@ -17,14 +17,15 @@ import (
 // A tree lists the manifests and lock files of a checkout. It omits installed packages, other repositories, and what
 // git ignores.
 type tree struct {
-	root    string
-	exclude []string
-	ignored map[string]bool     // nil outside a git repository
-	dirs    map[string][]string // directories by the name of a file in them, parents first
-	files   map[string]bool
-	links   []string
-	foreign []string // manifests that no ecosystem reads
-	notes   []string // about unreadable directories
+	root      string
+	exclude   []string
+	ignored   map[string]bool     // nil outside a git repository
+	dirs      map[string][]string // directories by the name of a file in them, parents first
+	files     map[string]bool
+	links     []string
+	foreign   []string // manifests that no ecosystem reads
+	documents []string
+	notes     []string // about unreadable directories
 }
 
 // IsManifest reports whether [Load] looks for packages in files with this name.
@@ -34,6 +35,11 @@ func IsManifest(name string) bool {
 		return true
 	}
 	return false
+}
+
+// IsDocument reports whether a file, by its name, is in Markdown, reStructuredText or plain text.
+func IsDocument(name string) bool {
+	return slices.Contains([]string{".md", ".markdown", ".rst", ".txt", ""}, strings.ToLower(path.Ext(name)))
 }
 
 func readTree(root string, exclude []string) (*tree, error) {
@@ -67,6 +73,8 @@ func (t *tree) walk(dir string) error {
 			t.foreign = append(t.foreign, name)
 		case entry.Type()&fs.ModeSymlink != 0:
 			t.links = append(t.links, name)
+		case IsDocument(base):
+			t.documents = append(t.documents, name)
 		}
 	}
 	for _, name := range slices.DeleteFunc(subdirs, t.excludes) {

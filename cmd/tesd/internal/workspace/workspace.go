@@ -48,6 +48,7 @@ type Workspace struct {
 	SkippedDirs []string   // their directories
 	Notes       []string   // what was left out, and why
 	Errors      []error    // invalid members, which are left out
+	Documents   []string   // the files in Markdown, reStructuredText or plain text
 
 	dir      *manifest.Dir
 	tree     *tree
@@ -109,7 +110,7 @@ type member struct {
 	version   string
 	locations []location
 	tagsOnly  bool
-	plainTags bool // its build backend reads tags such as v1.2.3
+	tagFilter string // the settings by which its build backend selects tags, if it reads any
 	private   bool
 	outside   bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked    bool   // a lock file pins what it needs from other workspaces to published versions
@@ -127,7 +128,7 @@ type location struct {
 	foreign bool // in the manifest of another ecosystem, so it has SemVer's spelling
 	highest bool // has the highest version of all members that share it
 	custom  bool // from [Options]
-	tuple   bool // spelled as 1, 2, 3
+	field   field
 }
 
 // setVersion takes the version of m from a value, if there is one.
@@ -140,7 +141,7 @@ func (m *member) setVersion(v *manifest.Value) {
 func (m *member) addLocation(at location) {
 	at.Span = trimV(at.Span)
 	if m.locations = append(m.locations, at); len(m.locations) == 1 {
-		m.version, m.tagsOnly = strings.ReplaceAll(at.Text, ", ", "."), false
+		m.version, m.tagsOnly = at.Text, false
 	}
 }
 
@@ -200,7 +201,7 @@ func (p *Package) LooksAuxiliary() bool {
 func (p *Package) Locations() (spans []manifest.Span) {
 	for _, m := range p.members {
 		for _, at := range m.locations {
-			if !at.custom && !at.highest && !at.tuple {
+			if !at.custom && !at.highest && at.field == wholeVersion {
 				spans = append(spans, at.Span)
 			}
 		}
@@ -222,3 +223,6 @@ func (p *Package) current() string {
 	}
 	return p.Version
 }
+
+// IsInitial reports whether new packages usually start with this version, so that sharing it means nothing.
+func IsInitial(v string) bool { return v == "0.0.0" || v == "0.0.1" || v == "0.1.0" || v == "1.0.0" }

@@ -1,0 +1,61 @@
+package release
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// withChangelogs returns the edits, and those that add the entries to the changelogs.
+func (c *checkout) withChangelogs(files []workspace.FileEdit, entries map[*pkg][]entry) ([]workspace.FileEdit, error) {
+	d := &drafts{checkout: c, files: files, index: make(map[string]int)}
+	for i, f := range files {
+		d.index[f.Path] = i
+	}
+	for _, p := range c.packages {
+		for _, e := range entries[p] {
+			if p.changelogPath != "" {
+				d.add(p, e)
+			}
+		}
+	}
+	added := slices.DeleteFunc(d.files[len(files):], func(e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
+	slices.SortFunc(added, func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) })
+	return d.files[:len(files)+len(added)], d.err
+}
+
+// drafts holds files while they are edited in memory.
+type drafts struct {
+	checkout *checkout
+	files    []workspace.FileEdit
+	index    map[string]int // by path
+	err      error          // the first error in reading a file
+}
+
+func (d *drafts) open(name string) *workspace.FileEdit {
+	if _, ok := d.index[name]; !ok {
+		old, err := d.checkout.readFile(name)
+		d.index[name], d.err = len(d.files), cmp.Or(d.err, err)
+		d.files = append(d.files, workspace.FileEdit{Path: name, Old: old, New: old})
+	}
+	return &d.files[d.index[name]]
+}
+
+func (d *drafts) read(name string) string { return string(d.open(name).New) }
+func (d *drafts) write(name, text string) { d.open(name).New = []byte(text) }
+
+// add adds an entry to the changelog of a package, which it creates if necessary.
+func (d *drafts) add(p *pkg, e entry) {
+	name := page(p.changelogPath, e.version)
+	if d.read(name) == "" {
+		d.addPage(p, e)
+	}
+	log := newChangelog(name, d.read(name))
+	if log.label = p.changelogLabel(); log.text == "" {
+		log.text = log.defaultHeading(1).format("Changelog") + "\n"
+	}
+	d.write(name, log.with(e))
+}

@@ -1,0 +1,139 @@
+package release
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+var (
+	realNote        = regexp.MustCompile(`(?m)^ {0,4}[-*+] +([^\\\s]|\\[^\[])`)
+	placeholderNote = regexp.MustCompile(`(?i)\A[\s*-]*(nothing|none|no changes|n/a|tb[ad])\b.{0,20}\s*\z`)
+	unreleasedLink  = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master))`)
+)
+
+// An entry is what a release adds to a changelog.
+type entry struct {
+	version  string
+	replaces string          // a version that was never released, whose section is taken over
+	previous version.Version // zero if unknown
+	date     time.Time
+	tag      string
+	notes    []note
+	marked   bool // with the plannedMarker
+}
+
+// place returns the part of the text that an entry takes over, and the latest released section, which is the example for
+// its style. A final version takes over the notes that people have collected under "Unreleased", or under a lower version
+// that was never released.
+func (c changelog) place(e entry) (s, example section) {
+	s, found := c.find(e.version)
+	if !found {
+		s, found = c.find(e.replaces)
+	}
+	final, end := c.label == "" && strings.Trim(e.version, "0123456789.") == "", len(c.text)
+	for next := range c.sections {
+		v := parseLoosely(next.version)
+		due := final && !v.IsZero() && v.Compare(parseLoosely(e.version)) <= 0
+		skipped := due && !e.previous.IsZero() && v.Compare(e.previous) > 0 && !titleDate.MatchString(next.heading.title)
+		if next != s && !c.isUnreleased(next) && !skipped {
+			example, end = next, next.heading.start
+			break
+		} else if due && !found {
+			s, found = next, true
+		}
+	}
+	if found {
+		return s, example
+	}
+	end -= len(rstTargets.FindString(c.text[:end]))
+	s = section{body: end, end: end}
+	for h := range c.headings() {
+		if h.end > end || !final {
+			break
+		} else if body := c.text[h.end:end]; unreleasedTitle.MatchString(h.title) && realNote.MatchString(body) && !placeholderNote.MatchString(body) {
+			s.body = h.end
+			break
+		}
+	}
+	s.heading.start = s.body
+	return s, example
+}
+
+// heading returns the new heading of the section that [changelog.place] has chosen for an entry.
+func (c changelog) heading(e entry, s, example section) heading {
+	h := cmp.Or(example.heading, c.defaultHeading(2))
+	switch {
+	case s.version != "" && (example.version == "" || !c.isUnreleased(s) && !strings.HasSuffix(s.heading.title, s.version)):
+		h = s.heading
+		h.title = unreleasedDate.ReplaceAllString(strings.ReplaceAll(h.title, s.version, e.version), "")
+		return h
+	case s.version != "":
+		h = s.heading
+	case h.level > 2 && !c.rst && strings.Contains(c.text[h.end:], "\n## "), h.level == 1 && strings.Contains(h.title, "]("): // the level depends on the size of the release
+		h.level = 2
+	}
+	// The latest section may be about another package.
+	foreign := example.label != "" && !titlePrefix.MatchString(example.heading.title) && parseLoosely(example.version).Compare(e.previous) != 0
+	if h.title = e.title(example); example.version == "" || foreign && c.label == "" && !c.onlyAbout(example.label) {
+		h.title = c.label + e.version
+	}
+	return h
+}
+
+// onlyAbout reports whether the latest sections all have a label.
+func (c changelog) onlyAbout(label string) bool {
+	n := 0
+	for s := range c.sections {
+		if n++; s.label != label || n > precedents {
+			return s.label == label
+		}
+	}
+	return true
+}
+
+// with returns the text with an entry. It changes no other section, and nothing at all if the entry is there already.
+func (c changelog) with(e entry) string {
+	newline := "\n"
+	if first, _, _ := strings.Cut(c.text, "\n"); strings.HasSuffix(first, "\r") {
+		newline = "\r\n"
+	}
+	s, example := c.place(e)
+	h := c.heading(e, s, example)
+	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
+	style, comment, body := level3Notes, "<!-- "+plannedMarker+" -->", unreleasedLine.ReplaceAllString(old, "\n")
+	switch {
+	case c.rst:
+		style, comment, e.notes = boldNotes, ".. "+plannedMarker, toRST(e.notes, body)
+	case c.plain:
+		style = boldNotes
+	case h.level == 1 && strings.Contains(body+c.text[example.body:example.end], "\n## "):
+		style = level2Notes
+	}
+	body = addNotes(body, e.notes, style)
+	if e.marked && !strings.Contains(body, plannedMarker) {
+		body = strings.TrimRight("\n\n"+comment+"\n\n"+strings.TrimLeft(body, "\n"), "\n") + "\n"
+	}
+	if s.version == e.version && body == old && !c.isUnreleased(s) {
+		return c.text
+	}
+	before, after := c.text[:s.heading.start], c.text[s.end:]
+	for strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
+		before += newline
+	}
+	if after != "" {
+		body += "\n"
+	}
+	if e.tag != "" && c.label == "" && !parseLoosely(e.version).IsPrerelease() {
+		link := "${1}" + strings.ReplaceAll(e.tag, "$", "$$") + "${2}"
+		before, after = unreleasedLink.ReplaceAllString(before, link), unreleasedLink.ReplaceAllString(after, link)
+	}
+	text := before + strings.ReplaceAll(h.format(h.title)+body, "\n", newline) + after
+	if example.version != "" && strings.ContainsAny(h.title, "]_") {
+		text = e.defineLink(text, example, newline)
+	}
+	return text
+}

@@ -1,0 +1,75 @@
+package release
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// pageVariable stands for the version in the path of a changelog that has a page for each release.
+const pageVariable = "{version}"
+
+var pageName = regexp.MustCompile(`^(.*/[^/\d]*)(\d+\.\d+\.\d+(?:-?[a-z]+\.?\d+)?)(\.\w+)$`)
+
+// page returns the file for the notes of a version.
+func page(pattern, version string) string { return strings.Replace(pattern, pageVariable, version, 1) }
+
+// splitPage is the inverse of [page]. The version is zero if the name has none.
+func splitPage(name string) (pattern string, v version.Version) {
+	if m := pageName.FindStringSubmatch(name); m != nil {
+		return m[1] + pageVariable + m[3], parseLoosely(m[2])
+	}
+	return name, v
+}
+
+// pages returns the versions that have a page, lowest first.
+func (c *checkout) pages(pattern string) (versions []version.Version) {
+	prefix, suffix, ok := strings.Cut(pattern, pageVariable)
+	if !ok {
+		return nil
+	}
+	for _, name := range c.workspace.Documents {
+		if rest, ok := strings.CutPrefix(name, prefix); ok && strings.HasSuffix(rest, suffix) {
+			if v := parseLoosely(strings.TrimSuffix(rest, suffix)); !v.IsZero() {
+				versions = append(versions, v)
+			}
+		}
+	}
+	slices.SortFunc(versions, version.Version.Compare)
+	return versions
+}
+
+// latestPage returns the file with the highest version of a changelog.
+func (c *checkout) latestPage(pattern string) string {
+	if versions := c.pages(pattern); versions != nil {
+		return page(pattern, versions[len(versions)-1].String())
+	}
+	return pattern
+}
+
+// addPage starts the page of an entry with a title like that of the previous page, and lists it beside that page in the
+// tables of contents.
+func (d *drafts) addPage(p *pkg, e entry) {
+	c, name := d.checkout, page(p.changelogPath, e.version)
+	earlier := slices.DeleteFunc(c.pages(p.changelogPath), func(v version.Version) bool { return v.Compare(parseLoosely(e.version)) >= 0 })
+	if len(earlier) == 0 {
+		return
+	}
+	previous := earlier[len(earlier)-1].String()
+	example := page(p.changelogPath, previous)
+	if s, ok := newChangelog(example, d.read(example)).find(previous); ok {
+		d.write(name, s.heading.format(e.title(s))+"\n")
+	}
+	stem := regexp.QuoteMeta(strings.TrimSuffix(path.Base(example), path.Ext(example)))
+	item := regexp.MustCompile(`(?m)^(?:[ *-].*[ /<(])?` + stem + `(?:\.md|\.rst)?[>)]?\r?\n`)
+	dir := path.Dir(name)
+	for _, index := range []string{dir + path.Ext(name), dir + "/index" + path.Ext(name), dir + "/README.md", "mkdocs.yml"} {
+		text := d.read(index)
+		if at := item.FindStringIndex(text); at != nil {
+			d.write(index, text[:at[0]]+strings.ReplaceAll(text[at[0]:at[1]], previous, e.version)+text[at[0]:])
+		}
+	}
+}

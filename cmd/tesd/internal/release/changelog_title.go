@@ -1,0 +1,98 @@
+package release
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"time"
+)
+
+var (
+	titleURL   = regexp.MustCompile(`(?:https?://|\.\./)[^\s)>]+`)
+	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
+	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d[-/]\d\d|[A-Z][a-z]+\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?[A-Z][a-z]+,?[ -]\d{4})\b`)
+	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
+	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|on|notes)*$`)
+)
+
+// title returns the title of e in the style of an earlier section: with the same prefix, and with a date and a link if that
+// has them. If the example says more, such as a code name, it follows only the prefix.
+func (e entry) title(example section) string {
+	prefix, suffix, _ := strings.Cut(example.heading.title, example.version)
+	if example.version == "" {
+		return e.version
+	}
+	complete := decoration.MatchString(titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), ""))
+	suffix = titleURL.ReplaceAllStringFunc(suffix, func(url string) string {
+		url = e.link(url, example.version)
+		complete = complete && url != ""
+		return url
+	})
+	title := titleDate.ReplaceAllStringFunc(prefix+"\n"+suffix, func(date string) string {
+		date = formatLike(date, e.date)
+		complete = complete && date != ""
+		return date
+	})
+	if !complete {
+		return strings.NewReplacer("[", "", "*", "", "`", "").Replace(example.label+versionPrefix(prefix)) + e.version
+	}
+	return strings.Replace(title, "\n", e.version, 1)
+}
+
+func versionPrefix(text string) string { return text[len(strings.TrimSuffix(text, "v")):] }
+
+// link returns the counterpart of a link to the tag or the commits of an earlier version, or "".
+func (e entry) link(example, version string) string {
+	if !strings.Contains(titleURL.FindString(example), version) {
+		return ""
+	}
+	at := comparison.FindStringSubmatchIndex(example)
+	if at == nil {
+		return strings.ReplaceAll(example, version, e.version)
+	}
+	dots, tag := example[at[2]:at[3]], example[at[4]:at[5]]
+	if !strings.HasSuffix(tag, version) {
+		return ""
+	}
+	next := strings.NewReplacer(version, e.version).Replace
+	return next(example[:at[0]]) + "/compare/" + tag + dots + cmp.Or(e.tag, next(tag)) + example[at[1]:]
+}
+
+// defineLink returns a changelog with the link definition that the title of e needs, above that of the example.
+func (e entry) defineLink(text string, example section, newline string) string {
+	definition := func(version string) []int {
+		return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`).FindStringIndex(text)
+	}
+	if at := definition(example.version); at != nil && definition(e.version) == nil {
+		if line := e.link(text[at[0]:at[1]], example.version); line != "" {
+			return text[:at[0]] + line + newline + text[at[0]:]
+		}
+	}
+	return text
+}
+
+var dateField = regexp.MustCompile(`\d+|[A-Z][a-z]+`)
+
+// formatLike formats a date like an example. It returns "" if the example is no date, or the date is unknown.
+func formatLike(example string, date time.Time) string {
+	example = ordinal.ReplaceAllString(example, "$1")
+	small := []string{"01", "02"}
+	layout := dateField.ReplaceAllStringFunc(example, func(field string) string {
+		switch {
+		case field[0] > '9' && len(field) == 3 && field != "May":
+			return "Jan"
+		case field[0] > '9':
+			return "January"
+		case len(field) == 4:
+			return "2006"
+		case strings.ToLower(example) != example: // the month is a word
+			return "2"
+		}
+		field, small = small[0], small[1:]
+		return field
+	})
+	if _, err := time.Parse(layout, example); err != nil || date.IsZero() {
+		return ""
+	}
+	return date.UTC().Format(layout)
+}
