@@ -2,7 +2,6 @@ package git
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +39,7 @@ func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Com
 
 // A Fork relates a commit on another branch to HEAD.
 type Fork struct {
-	Point  string          // the nearest first-parent ancestor that HEAD contains, or ""
+	Point  string          // the newest ancestor that HEAD contains, or ""
 	Copies map[string]bool // the commits of HEAD that the branch has as a cherry-pick or a rebased copy
 }
 
@@ -53,19 +52,20 @@ func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, er
 	if err != nil {
 		return nil, err
 	}
+	age := make(map[string]int)
 	err = r.revList(ctx, "", "%at %s", func(c Commit) {
+		age[c.ID] = len(age)
 		if ids, ok := originals[c.Message]; ok {
 			originals[c.Message] = append(ids, c.ID)
 		}
-	}, "HEAD", "--")
+	}, "--date-order", "HEAD", "--")
 	forks := make(map[string]Fork)
 	for _, tip := range slices.Compact(slices.Sorted(slices.Values(commits))) {
-		fork, seen := Fork{Point: tip, Copies: make(map[string]bool)}, make(map[string]bool)
-		for branches[fork.Point].ID != "" {
-			fork.Point = cmp.Or(branches[fork.Point].Parents...)
-		}
+		fork, seen := Fork{Copies: make(map[string]bool)}, make(map[string]bool)
 		for queue := []string{tip}; len(queue) > 0; queue = queue[1:] {
-			if c, ok := branches[queue[0]]; ok && !seen[c.ID] {
+			if c, ok := branches[queue[0]]; !ok && (fork.Point == "" || age[queue[0]] < age[fork.Point]) {
+				fork.Point = queue[0]
+			} else if ok && !seen[c.ID] {
 				seen[c.ID], queue = true, append(queue, c.Parents...)
 				for _, id := range originals[c.Message] {
 					fork.Copies[id] = true

@@ -18,7 +18,11 @@ func (c *checkout) withChangelogs(files []workspace.FileEdit, entries map[*pkg][
 	for _, p := range c.packages {
 		for _, e := range entries[p] {
 			if p.changelogPath != "" {
-				d.add(p, e)
+				d.add(p.changelogPath, p.changelogLabel(), e)
+			}
+			if p.summaryPath != "" {
+				e.notes = slices.DeleteFunc(slices.Clone(e.notes), note.isAboutOthers)
+				d.add(p.summaryPath, "", e)
 			}
 		}
 	}
@@ -47,14 +51,14 @@ func (d *drafts) open(name string) *workspace.FileEdit {
 func (d *drafts) read(name string) string { return string(d.open(name).New) }
 func (d *drafts) write(name, text string) { d.open(name).New = []byte(text) }
 
-// add adds an entry to the changelog of a package, which it creates if necessary.
-func (d *drafts) add(p *pkg, e entry) {
-	name := page(p.changelogPath, e.version)
+// add adds an entry to a changelog, which it creates if necessary.
+func (d *drafts) add(pattern, label string, e entry) {
+	name := page(pattern, e.version)
 	if d.read(name) == "" {
-		d.addPage(p, e)
+		d.addPage(pattern, e)
 	}
 	log := newChangelog(name, d.read(name))
-	if log.label = p.changelogLabel(); log.text == "" {
+	if log.label = label; log.text == "" {
 		log.text = log.defaultHeading(1).format("Changelog") + "\n"
 	}
 	d.write(name, log.with(e))

@@ -27,6 +27,7 @@ func (c *checkout) assignChangelogs() {
 	log, _ := c.readChangelog(c.latestPage(root)) // an edit reports any error
 	owners := c.namedGroups(log)
 	owners[c.changelogOwners(log)] = true
+	summarized := c.summarizedGroup(root, log)
 	users, shared, disabled := make(map[string][]*pkg), make(map[*group]string), make(map[*group]bool)
 	for _, p := range c.packages {
 		shared[p.group] = cmp.Or(shared[p.group], c.config.Packages[p.ID].Changelog)
@@ -42,6 +43,9 @@ func (c *checkout) assignChangelogs() {
 			p.changelogPath = root
 		}
 		p.changelogPath = cmp.Or(p.changelogPath, path.Join(p.Dir, defaultChangelog))
+		if p.group == summarized && p.changelogPath != root {
+			p.summaryPath = root
+		}
 		users[p.changelogPath] = append(users[p.changelogPath], p)
 	}
 	for _, list := range users {
@@ -184,9 +188,22 @@ func (c *checkout) changelogOwners(log changelog) *group {
 	return nil
 }
 
+// summarizedGroup returns the group whose notes the root's changelog repeats, as Lerna's does, or nil. That changelog is
+// up to date, but belongs to no package.
+func (c *checkout) summarizedGroup(name string, log changelog) *group {
+	g := c.changelogOwners(log)
+	if g == nil || len(g.members) == 1 || slices.ContainsFunc(c.packages, func(p *pkg) bool { return p.Dir == "." }) {
+		return nil
+	}
+	if v, _ := c.latestListed(name, g.members); !slices.ContainsFunc(g.members, func(p *pkg) bool { return p.Version == v.String() }) {
+		return nil
+	}
+	return g
+}
+
 // sharesSection reports whether the notes of two packages go under one heading.
 func (p *pkg) sharesSection(other *pkg) bool {
-	return p.changelogPath != "" && p.changelogPath == other.changelogPath && !p.namedInChangelog
+	return p.changelogPath != "" && (p.changelogPath == other.changelogPath || p.changelogPath == other.summaryPath) && !p.namedInChangelog
 }
 
 // changelog reads the changelog that would have a version of a package, or its latest one for "". It is empty if there is none.

@@ -52,14 +52,14 @@ func (c *checkout) latestPage(pattern string) string {
 
 // addPage starts the page of an entry with a title like that of the previous page, and lists it beside that page in the
 // tables of contents.
-func (d *drafts) addPage(p *pkg, e entry) {
-	c, name := d.checkout, page(p.changelogPath, e.version)
-	earlier := slices.DeleteFunc(c.pages(p.changelogPath), func(v version.Version) bool { return v.Compare(parseLoosely(e.version)) >= 0 })
+func (d *drafts) addPage(pattern string, e entry) {
+	c, name := d.checkout, page(pattern, e.version)
+	earlier := slices.DeleteFunc(c.pages(pattern), func(v version.Version) bool { return v.Compare(parseLoosely(e.version)) >= 0 })
 	if len(earlier) == 0 {
 		return
 	}
 	previous := earlier[len(earlier)-1].String()
-	example := page(p.changelogPath, previous)
+	example := page(pattern, previous)
 	if s, ok := newChangelog(example, d.read(example)).find(previous); ok {
 		d.write(name, s.heading.format(e.title(s))+"\n")
 	}

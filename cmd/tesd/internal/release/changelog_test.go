@@ -127,6 +127,7 @@ func TestTitleFollowsTheLatestRelease(t *testing.T) {
 		"**1.0.0**\n\n**0.9.0**":        "**1.1.0**",
 
 		"## [1.0.0](https://git.example/compare/v0.9.0...v1.0.0)": "## [1.1.0](https://git.example/compare/v1.0.0...v1.1.0)",
+		"## <small>[1.0.0](https://git.example/a@1.0.0)</small>":  "## <small>[1.1.0](https://git.example/a@1.1.0)</small>",
 		"## [1.0.0](https://git.example/milestone/7)":             "## 1.1.0",
 	} {
 		if got := newChangelog("NEWS.md", old).with(e); got != want+"\n\n"+old {

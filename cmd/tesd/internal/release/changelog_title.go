@@ -11,17 +11,18 @@ var (
 	titleURL   = regexp.MustCompile(`(?:https?://|\.\./)[^\s)>]+`)
 	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
 	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d[-/]\d\d|[A-Z][a-z]+\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?[A-Z][a-z]+,?[ -]\d{4})\b`)
+	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
 	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
-	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|on|notes)*$`)
+	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|on|notes|</\w+>)*$`)
 )
 
 // title returns the title of e in the style of an earlier section: with the same prefix, and with a date and a link if that
 // has them. If the example says more, such as a code name, it follows only the prefix.
 func (e entry) title(example section) string {
-	prefix, suffix, _ := strings.Cut(example.heading.title, example.version)
 	if example.version == "" {
 		return e.version
 	}
+	prefix, suffix, _ := strings.Cut(anchor.ReplaceAllString(example.heading.title, ""), example.version)
 	complete := decoration.MatchString(titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), ""))
 	suffix = titleURL.ReplaceAllStringFunc(suffix, func(url string) string {
 		url = e.link(url, example.version)

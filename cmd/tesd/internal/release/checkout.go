@@ -68,6 +68,7 @@ type pkg struct {
 	tags      []versionTag // on all branches, lowest first
 
 	changelogPath    string // can have the [pageVariable]; empty for none
+	summaryPath      string // of the changelog of its whole group, if it has another one
 	namedInChangelog bool   // the file also has the versions of other packages
 
 	entity *client.Entity               // nil if the registry lacks it
@@ -150,6 +151,7 @@ func (c *checkout) read(ctx context.Context) error {
 	if err := c.assignTags(ctx); err != nil {
 		return err
 	}
+	c.groupTwins()
 	c.assignChangelogs()
 	return c.followPrecedent(ctx)
 }

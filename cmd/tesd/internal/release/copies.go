@@ -86,15 +86,16 @@ type mention struct {
 // confirmed reports whether the line went from one version of the trace to the other. If it says what it is the version
 // of, it may also have caught up from an older release.
 func (m *mention) confirmed(files pastFiles) bool {
+	lineEnds := strings.NewReplacer(",\r\n", "\n", ",\n", "\n", "\r", "") // the last item of a list can gain a comma
 	text := func(at versionTag) string {
-		return "\n" + strings.TrimPrefix(strings.ReplaceAll(string(files[at.Commit+":"+m.Path]), "\r", ""), byteOrderMark) + "\n"
+		return lineEnds.Replace("\n" + strings.TrimPrefix(string(files[at.Commit+":"+m.Path]), byteOrderMark) + "\n")
 	}
 	from, to := text(m.from), text(m.to)
 	onlyIn := func(a, b string, of versionTag) bool {
-		line := "\n" + strings.ReplaceAll(m.before+m.Old+m.after, m.Old, m.spelling.of(of.version)) + "\n"
+		line := lineEnds.Replace("\n" + strings.ReplaceAll(m.before+m.Old+m.after, m.Old, m.spelling.of(of.version)) + "\n")
 		return strings.Contains(a, line) && !strings.Contains(b, line)
 	}
-	mayLag := m.spelling == spellFull && (m.named || versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path))
+	mayLag := m.spelling == spellFull && (m.named && !isData(m.Path) || versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path))
 	return onlyIn(to, from, m.to) &&
 		(onlyIn(from, to, m.from) || mayLag && slices.ContainsFunc(m.pkg.tags, func(t versionTag) bool { return onlyIn(from, to, t) }))
 }
@@ -179,7 +180,7 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 	var bundles []string
 	changelogs := make(map[string]bool)
 	for _, p := range c.packages {
-		changelogs[p.changelogPath] = true
+		changelogs[p.changelogPath], changelogs[p.summaryPath] = true, true
 	}
 	err = c.repo.Grep(ctx, pattern, func(name string, number int, line string) {
 		if isBundle(name) && slices.ContainsFunc(versionText.FindAllString(line, -1), func(text string) bool {
@@ -228,4 +229,9 @@ func isGenerated(name string) bool {
 
 func isBundle(name string) bool {
 	return strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") || strings.Contains("/"+name, "/dist/")
+}
+
+// isData reports whether a file holds settings, in which a similar name is more likely a dependency than the package.
+func isData(name string) bool {
+	return slices.Contains([]string{".json", ".toml", ".yaml", ".yml"}, path.Ext(name))
 }

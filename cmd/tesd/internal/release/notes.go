@@ -42,6 +42,13 @@ func (n note) key() string {
 	return cmp.Or(commitSuffix.FindString(n.text), strings.Join(strings.Fields(n.text), " "))
 }
 
+const releasedWith = "Released together with "
+
+// isAboutOthers reports whether a note only refers to another package of the checkout.
+func (n note) isAboutOthers() bool {
+	return n.heading == headingDependencies || strings.HasPrefix(n.text, releasedWith)
+}
+
 func (n note) item() string {
 	lines := strings.Split(n.text, "\n")
 	for i := 1; i < len(lines); i++ {

@@ -96,7 +96,7 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 	}
 	if m.cause != nil {
 		if r.Cause = m.cause.ID; len(sortNotes(r.notes)) == 0 && !p.sharesSection(m.cause) {
-			r.notes = []note{{headingOther, "Released together with `" + r.Cause + "`."}}
+			r.notes = []note{{headingOther, releasedWith + "`" + r.Cause + "`."}}
 		}
 	}
 	return r, nil

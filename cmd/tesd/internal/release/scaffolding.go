@@ -36,7 +36,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		tool := p.LooksAuxiliary() && (p.presumed == nil || workspace.IsInitial(p.Version))
 		nestedModule := p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
 		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule
-		retired := p.tags != nil && p.IsScaffolding() && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
+		retired := p.tags != nil && (p.IsScaffolding() || p.Private && p.LooksAuxiliary()) && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
 		return !internal || configured || wanted[p.ID] || p.tags != nil && !retired || len(p.group.members) > 1
 	})
 	latest := releases[:min(len(releases), precedents)]

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -100,59 +99,6 @@ func (c *checkout) adoptSeries(ctx context.Context, index tagIndex, candidates [
 		}
 	}
 	return err
-}
-
-// inferLockstep returns the packages that had the versions of the latest plain tags when these were created, and still
-// share a version. It groups them, because one tag cannot stand for different versions.
-func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candidates []*pkg) ([]*pkg, error) {
-	if len(plain) < precedents || len(c.packages) == 1 || c.changesets != nil {
-		return nil, nil
-	}
-	latest := recent(plain)
-	candidates = slices.DeleteFunc(slices.Clone(candidates), func(p *pkg) bool {
-		return p.TagsOnly || p.Parse(p.Version).Compare(plain[0].version) < 0 ||
-			slices.ContainsFunc(p.tags, func(own versionTag) bool { return own.version.Compare(plain[precedents-1].version) >= 0 })
-	})
-	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return latest })
-	if err != nil {
-		return nil, err
-	}
-	var leaders, sharers []*pkg
-	groups := make(map[string]map[*group]bool) // by version
-	for _, p := range candidates {
-		if existed, matched := files.count(p, latest); matched >= min(existed, precedents) { // includes packages that were added since
-			if matched > 0 {
-				sharers = append(sharers, p)
-			}
-			if groups[p.Version] == nil {
-				groups[p.Version] = make(map[*group]bool)
-			}
-			if groups[p.Version][p.group] = true; matched >= precedents && !p.Private {
-				leaders = append(leaders, p)
-			}
-		}
-	}
-	if leaders == nil {
-		return nil, nil
-	}
-	if len(sharers) == 1 { // nothing has shared the tags, so a new package has the version by chance
-		return sharers[0].group.members, nil
-	}
-	leader := slices.MaxFunc(leaders, func(a, b *pkg) int {
-		return cmp.Or(len(groups[a.Version])-len(groups[b.Version]), a.Parse(a.Version).Compare(b.Parse(b.Version)))
-	})
-	merged := &group{}
-	for _, p := range c.packages {
-		if groups[leader.Version][p.group] {
-			p.group, merged.members = merged, append(merged.members, p)
-		}
-	}
-	if len(groups[leader.Version]) > 1 {
-		last := merged.members[len(merged.members)-1]
-		c.Logf("%s share one version, because they share tags such as %s. To release one separately, %s",
-			enumerate(merged.members), latest[0].Name, tagHint(last, last.ID+"@"))
-	}
-	return merged.members, nil
 }
 
 // matchPlainTag returns the candidates without tags that had the version of a plain tag at that tag. If there are none,

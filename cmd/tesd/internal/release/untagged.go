@@ -202,7 +202,7 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 			}
 		}
 		passed := p.TagsOnly && releases != nil && releases[0].Time.After(tags[0].Time)
-		if (len(points) >= precedents || passed) && points[forks[tags[0].Commit].Point] {
+		if at := forks[tags[0].Commit].Point; passed && points[at] || len(points) >= precedents && (points[at] || at == c.history.head()) {
 			p.sideRelease = tags[0].version
 		}
 	}

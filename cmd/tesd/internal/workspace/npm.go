@@ -68,17 +68,33 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 		}
 	}
 	locked := l.tree.has(top, "package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb")
-	fixed := !npmSyntax.parse(lerna.Str("version")).IsZero()
-	// A project that has moved on to another tool leaves an outdated version there.
-	compared := func(order int) bool {
-		return slices.ContainsFunc(l.members[first:], func(m *member) bool {
-			return !m.private && npmSyntax.parse(m.version).Compare(npmSyntax.parse(lerna.Str("version"))) == order
-		})
-	}
-	fixed = fixed && (compared(0) || !compared(+1))
 	for _, m := range l.members[first:] {
-		if m.locked = locked; fixed && m.version != "" {
-			m.addLocation(location{Span: lerna.Get("version").Span, highest: true})
+		m.locked = locked
+	}
+	shareLernaVersion(lerna.Get("version"), l.members[first:])
+}
+
+// shareLernaVersion handles Lerna's fixed mode, in which lerna.json has the highest version of the members.
+func shareLernaVersion(at *manifest.Value, members []*member) {
+	shared := npmSyntax.parse(at.Str())
+	if shared.IsZero() {
+		return
+	}
+	lowest, orders := shared, make(map[int]bool)
+	for _, m := range members {
+		if v := npmSyntax.parse(m.version); !m.private && !v.IsZero() {
+			if orders[v.Compare(shared)] = true; v.Compare(lowest) < 0 {
+				lowest = v
+			}
+		}
+	}
+	if orders[+1] && !orders[0] {
+		return // the project has moved on to another tool
+	}
+	for _, m := range members {
+		// A private member below all public ones is skipped, as by "lerna version --no-private".
+		if m.version != "" && npmSyntax.parse(m.version).Compare(lowest) >= 0 {
+			m.addLocation(location{Span: at.Span, highest: true})
 		}
 	}
 }
