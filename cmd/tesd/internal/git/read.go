@@ -39,24 +39,27 @@ func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Com
 
 // A Fork relates a commit on another branch to HEAD.
 type Fork struct {
-	Point  string          // the newest ancestor that HEAD contains, or ""
+	Point  string          // the commit of HEAD with the same files, or else the newest common ancestor, or ""
 	Copies map[string]bool // the commits of HEAD that the branch has as a cherry-pick or a rebased copy
 }
 
 // Forks returns the Fork of each of the commits. Copies have the same author date and subject, even after a conflict.
 func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, error) {
 	branches, originals := make(map[string]Commit), make(map[string][]string)
-	err := r.revList(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "%at %s", func(c Commit) {
+	trees, byTree := make(map[string]string), make(map[string]string)
+	err := r.revList(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "%T %at %s", func(c Commit) {
+		trees[c.ID], c.Message, _ = strings.Cut(c.Message, " ")
 		branches[c.ID], originals[c.Message] = c, nil
 	}, "--stdin")
 	if err != nil {
 		return nil, err
 	}
 	age := make(map[string]int)
-	err = r.revList(ctx, "", "%at %s", func(c Commit) {
-		age[c.ID] = len(age)
-		if ids, ok := originals[c.Message]; ok {
-			originals[c.Message] = append(ids, c.ID)
+	err = r.revList(ctx, "", "%T %at %s", func(c Commit) {
+		tree, identity, _ := strings.Cut(c.Message, " ")
+		age[c.ID], byTree[tree] = len(age), c.ID
+		if ids, ok := originals[identity]; ok {
+			originals[identity] = append(ids, c.ID)
 		}
 	}, "--date-order", "HEAD", "--")
 	forks := make(map[string]Fork)
@@ -72,9 +75,18 @@ func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, er
 				}
 			}
 		}
+		if twin := byTree[trees[tip]]; twin != "" && (fork.Point == "" || age[twin] < age[fork.Point]) {
+			fork.Point = twin
+		}
 		forks[tip] = fork
 	}
 	return forks, err
+}
+
+// UnmergedTags returns the tags that the default branch of origin does not contain. It returns none if that is unknown.
+func (r *Repo) UnmergedTags(ctx context.Context) []string {
+	out, _ := r.run(ctx, "", "for-each-ref", "--format=%(refname:strip=2)", "--no-merged=refs/remotes/origin/HEAD", "refs/tags")
+	return strings.Fields(out)
 }
 
 // Shallow returns the commits whose parents a shallow clone lacks.

@@ -69,6 +69,7 @@ var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
 	versionTitle    = regexp.MustCompile(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\d{4}-\d\d-\d\d[ :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+[ @-])??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
 	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)\w*.{1,8}\d{4}\b`)
+	targets         = regexp.MustCompile(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // they belong to the title that follows
 	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
 	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version )?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\W*)?$)`)
 	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|tb[ad]|[\dxy?]{4}-[\dxm?]{2}-[xd?]{2})[)\]*_]*$|-dev$`)
@@ -93,9 +94,7 @@ func (c changelog) sections(yield func(section) bool) {
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is no release.
 		starts := !unreleased && (m != nil && (m[1] == "" || m[1] == c.label || h.level <= level) || outer && datedTitle.MatchString(h.title))
 		if open != nil && (starts || outer) {
-			if open.end = h.start; c.rst {
-				open.end -= len(rstTargets.FindString(c.text[open.body:h.start]))
-			}
+			open.end = max(open.body, c.startOfTargets(h.start))
 			if !yield(*open) {
 				return
 			}
@@ -114,6 +113,11 @@ func (c changelog) sections(yield func(section) bool) {
 	if open != nil {
 		yield(*open)
 	}
+}
+
+// startOfTargets returns the offset of the link targets that precede the heading at an offset.
+func (c changelog) startOfTargets(offset int) int {
+	return offset - len(targets.FindString(c.text[max(0, offset-200):offset]))
 }
 
 // labelName returns the name in what precedes the version in a title.

@@ -12,7 +12,7 @@ import (
 var (
 	realNote        = regexp.MustCompile(`(?m)^ {0,4}[-*+] +([^\\\s]|\\[^\[])`)
 	placeholderNote = regexp.MustCompile(`(?i)\A[\s*-]*(nothing|none|no changes|n/a|tb[ad])\b.{0,20}\s*\z`)
-	unreleasedLink  = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master))`)
+	unreleasedLink  = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
 // An entry is what a release adds to a changelog.
@@ -49,7 +49,7 @@ func (c changelog) place(e entry) (s, example section) {
 	if found {
 		return s, example
 	}
-	end -= len(rstTargets.FindString(c.text[:end]))
+	end = c.startOfTargets(end)
 	s = section{body: end, end: end}
 	for h := range c.headings() {
 		if h.end > end || !final {
@@ -113,7 +113,7 @@ func (c changelog) with(e entry) string {
 	case h.level == 1 && strings.Contains(body+c.text[example.body:example.end], "\n## "):
 		style = level2Notes
 	}
-	body = addNotes(body, e.notes, style)
+	body = addNotes(body, renameHeadings(e.notes, body+c.text[example.body:example.end]), style)
 	if e.marked && !strings.Contains(body, plannedMarker) {
 		body = strings.TrimRight("\n\n"+comment+"\n\n"+strings.TrimLeft(body, "\n"), "\n") + "\n"
 	}
@@ -123,6 +123,10 @@ func (c changelog) with(e entry) string {
 	before, after := c.text[:s.heading.start], c.text[s.end:]
 	for strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
 		before += newline
+	}
+	if t := c.text[c.startOfTargets(example.heading.start):example.heading.start]; s.version == "" && example.version != "" &&
+		strings.Contains(t, example.version) && !strings.Contains(strings.TrimSpace(t), "\n") {
+		before += strings.ReplaceAll(t, example.version, e.version)
 	}
 	if after != "" {
 		body += "\n"

@@ -59,7 +59,8 @@ func (c *checkout) assignChangelogs() {
 var (
 	changelogName = regexp.MustCompile(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/`)
 	otherDocument = regexp.MustCompile(`(?i)(^|[/_.-])(breaking|old|archived?|legacy|blog|template|api|zh|cn|ja|ko)($|[/._-])`)
-	manualDir     = regexp.MustCompile(`(?i)^(docs?|documentation|sites?|website|change[-_]?logs?|release[-_]?notes)/`)
+	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|old changelog|has moved|moving forward`)
+	manualDir     = regexp.MustCompile(`(?i)^(docs?|documentation|sites?|book|guide|(\w+/)?website|change[-_]?logs?|release[-_]?notes)/`)
 )
 
 // findDocuments returns the files that are named like release notes, by the directory of their package, or else under ".".
@@ -136,15 +137,26 @@ func (c *checkout) chooseChangelog(dir string, documents []string, packages []*p
 	return best
 }
 
-// latestListed returns the first release of the packages in a document, and whether that lists any version.
+// latestListed returns the first release of the packages in a document, and whether that lists any version. A retired
+// changelog lists none.
 func (c *checkout) latestListed(name string, packages []*pkg) (v version.Version, listsAny bool) {
 	log, _ := c.readChangelog(name) // a file that cannot be read lists nothing
 	for s := range log.sections {
+		if !listsAny && retiredNotice.MatchString(log.text[:s.heading.start]) && isOutdated(packages, s.version) {
+			break
+		}
 		if listsAny = listsAny || s.version != ""; hasRelease(packages, s.version) {
 			return parseLoosely(s.version), true
 		}
 	}
 	return v, listsAny
+}
+
+// isOutdated reports whether the packages have had several releases since a version.
+func isOutdated(packages []*pkg, text string) bool {
+	return text != "" && !slices.ContainsFunc(packages, func(p *pkg) bool {
+		return p.tags != nil && p.tags[max(0, len(p.tags)-2*precedents)].version.Compare(p.Parse(text)) <= 0
+	})
 }
 
 func hasRelease(packages []*pkg, text string) bool {

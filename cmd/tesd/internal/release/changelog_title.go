@@ -10,7 +10,7 @@ import (
 var (
 	titleURL   = regexp.MustCompile(`(?:https?://|\.\./)[^\s)>]+`)
 	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
-	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d[-/]\d\d|[A-Z][a-z]+\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?[A-Z][a-z]+,?[ -]\d{4})\b`)
+	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d?[-/]\d\d?|[A-Z][a-z]+\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?[A-Z][a-z]+,?[ -]\d{4})\b`)
 	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
 	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
 	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|on|notes|</\w+>)*$`)
@@ -89,7 +89,7 @@ func formatLike(example string, date time.Time) string {
 		case strings.ToLower(example) != example: // the month is a word
 			return "2"
 		}
-		field, small = small[0], small[1:]
+		field, small = small[0][2-len(field):], small[1:]
 		return field
 	})
 	if _, err := time.Parse(layout, example); err != nil || date.IsZero() {

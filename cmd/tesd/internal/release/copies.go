@@ -83,23 +83,6 @@ type mention struct {
 	named         bool   // the line has the name of the package
 }
 
-// confirmed reports whether the line went from one version of the trace to the other. If it says what it is the version
-// of, it may also have caught up from an older release.
-func (m *mention) confirmed(files pastFiles) bool {
-	lineEnds := strings.NewReplacer(",\r\n", "\n", ",\n", "\n", "\r", "") // the last item of a list can gain a comma
-	text := func(at versionTag) string {
-		return lineEnds.Replace("\n" + strings.TrimPrefix(string(files[at.Commit+":"+m.Path]), byteOrderMark) + "\n")
-	}
-	from, to := text(m.from), text(m.to)
-	onlyIn := func(a, b string, of versionTag) bool {
-		line := lineEnds.Replace("\n" + strings.ReplaceAll(m.before+m.Old+m.after, m.Old, m.spelling.of(of.version)) + "\n")
-		return strings.Contains(a, line) && !strings.Contains(b, line)
-	}
-	mayLag := m.spelling == spellFull && (m.named && !isData(m.Path) || versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path))
-	return onlyIn(to, from, m.to) &&
-		(onlyIn(from, to, m.from) || mayLag && slices.ContainsFunc(m.pkg.tags, func(t versionTag) bool { return onlyIn(from, to, t) }))
-}
-
 // findCopies returns the copies of the versions of packages that get new ones: constants, install instructions, the
 // settings of other tools.
 func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, unconfirmed []mention, err error) {
@@ -135,7 +118,8 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	}
 	var names []string
 	for _, m := range mentions {
-		names = append(names, m.from.Commit+":"+m.Path, m.to.Commit+":"+m.Path)
+		from, parent, to := m.revisions()
+		names = append(names, from, parent, to)
 	}
 	slices.Sort(names)
 	files, err := c.repo.Blobs(ctx, slices.Compact(names))
@@ -229,9 +213,4 @@ func isGenerated(name string) bool {
 
 func isBundle(name string) bool {
 	return strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") || strings.Contains("/"+name, "/dist/")
-}
-
-// isData reports whether a file holds settings, in which a similar name is more likely a dependency than the package.
-func isData(name string) bool {
-	return slices.Contains([]string{".json", ".toml", ".yaml", ".yml"}, path.Ext(name))
 }

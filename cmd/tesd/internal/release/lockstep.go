@@ -17,7 +17,7 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 	}
 	latest := recent(plain)
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(p *pkg) bool {
-		return p.TagsOnly || p.Parse(p.Version).Compare(plain[0].version) < 0 ||
+		return p.TagsOnly || p.Parse(p.Version).Final().Compare(plain[0].version) < 0 ||
 			slices.ContainsFunc(p.tags, func(own versionTag) bool { return own.version.Compare(plain[precedents-1].version) >= 0 })
 	})
 	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return latest })
@@ -74,9 +74,9 @@ func (c *checkout) groupTwins() {
 		for _, id := range ids {
 			p := c.byID[id]
 			shared := c.sharedReleases(leader, p)
-			// A few equal patches can be the result of a dependency.
+			// A few equal patches of a few packages can be the result of a dependency.
 			proven := len(shared) > 4*precedents || len(shared) > precedents+1 &&
-				slices.ContainsFunc(shared[1:], func(t versionTag) bool { return t.version.Part(2) == 0 })
+				(len(ids) > 2*precedents || slices.ContainsFunc(shared[1:], func(t versionTag) bool { return t.version.Part(2) == 0 }))
 			joined := len(shared) > 0 && shared[0].Name == p.tags[0].Name && !workspace.IsInitial(shared[0].version.String())
 			groups[p.group] = groups[p.group] || proven || joined
 			established = established || proven && p.group != leader.group

@@ -17,13 +17,15 @@ const (
 	headingFixes        = "Bug Fixes"
 	headingPatch        = "Patch Changes"
 	headingPerformance  = "Performance"
+	headingAdded        = "Added"
+	headingFixed        = "Fixed"
 	headingOther        = "Other Changes"
 	headingDependencies = "Updated Dependencies"
 )
 
 func headingRank(heading string) int {
 	return slices.Index([]string{
-		headingBreaking, headingMajor, headingFeatures, headingMinor, headingFixes, headingPatch, headingPerformance,
+		headingBreaking, headingMajor, headingFeatures, headingAdded, headingMinor, headingFixes, headingFixed, headingPatch, headingPerformance,
 		headingOther, headingDependencies,
 	}, heading)
 }
@@ -116,6 +118,18 @@ func parseNotes(body string) (notes []note) {
 	return notes
 }
 
+// renameHeadings returns the notes under the headings of Keep a Changelog, if an example uses those.
+func renameHeadings(notes []note, example string) []note {
+	if !strings.Contains(example, "# "+headingAdded) && !strings.Contains(example, "# "+headingFixed) {
+		return notes
+	}
+	notes = slices.Clone(notes)
+	for i, n := range notes {
+		notes[i].heading = cmp.Or(map[string]string{headingFeatures: headingAdded, headingFixes: headingFixed}[n.heading], n.heading)
+	}
+	return notes
+}
+
 // addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
 func addNotes(body string, notes []note, style noteStyle) string {
 	present := make(map[string]note)
@@ -125,6 +139,9 @@ func addNotes(body string, notes []note, style noteStyle) string {
 	var rest []note
 	for _, n := range sortNotes(notes) {
 		heading := style.heading(n.heading)
+		if !strings.Contains(body, heading) {
+			heading = strings.TrimSuffix(heading, "\n") // its list may follow directly
+		}
 		switch old, ok := present[n.key()]; {
 		case ok && n.heading == headingDependencies:
 			body = strings.Replace(body, old.item(), n.item(), 1)

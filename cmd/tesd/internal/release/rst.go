@@ -9,7 +9,6 @@ import (
 
 var (
 	rstTitle   = regexp.MustCompile(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
-	rstTargets = regexp.MustCompile(`(?m)(^\.\. _.*:\s*\n)+\z`) // they belong to the title that follows
 	inlineCode = regexp.MustCompile("`+([^`\n]+)`+")
 )
 

@@ -26,8 +26,13 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 			private, tagged = private+1, tagged+min(len(p.tags), 1)
 		}
 		for _, d := range p.Dependencies {
-			wanted[d.On.ID] = wanted[d.On.ID] || p.Ecosystem == workspace.Go && p.tags != nil && d.Tied() // its users need a tag
+			wanted[d.On.ID] = wanted[d.On.ID] || p.tags != nil && d.Tied() && // its users need it
+				(p.Ecosystem == workspace.Go || !p.Private && !d.On.Private && !d.On.InAuxiliaryDir() && d.Kind != workspace.Dev)
 		}
+	}
+	dormant, err := c.findDormant(ctx, releases)
+	if err != nil {
+		return err
 	}
 	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
 		_, configured := c.config.Packages[p.ID]
@@ -35,7 +40,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		unversioned := p.Version == "0.0.0" && !p.TagsOnly
 		tool := p.LooksAuxiliary() && (p.presumed == nil || workspace.IsInitial(p.Version))
 		nestedModule := p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
-		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule
+		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule || dormant[p]
 		retired := p.tags != nil && (p.IsScaffolding() || p.Private && p.LooksAuxiliary()) && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
 		return !internal || configured || wanted[p.ID] || p.tags != nil && !retired || len(p.group.members) > 1
 	})
@@ -59,4 +64,21 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 			enumerate(ignored), ignored[0].ID, ignored[0].Dir)
 	}
 	return nil
+}
+
+// findDormant returns the packages without any sign of a release that have kept their version through a year of releases.
+func (c *checkout) findDormant(ctx context.Context, releases []versionTag) (map[*pkg]bool, error) {
+	i := slices.IndexFunc(releases, func(t versionTag) bool { return t.Time.Before(releases[0].Time.AddDate(-1, 0, 0)) })
+	if i < precedents {
+		return nil, nil
+	}
+	candidates := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool {
+		return p.tags != nil || p.presumed != nil || p.sharedTag.Name != "" || p.TagsOnly || p.Dir == "."
+	})
+	files, err := c.readPast(ctx, candidates, func(*pkg) []versionTag { return releases[i : i+1] })
+	dormant := make(map[*pkg]bool)
+	for _, p := range candidates {
+		dormant[p] = files.version(p, releases[i].Commit).String() == p.Version
+	}
+	return dormant, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -194,6 +195,11 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 		return nil
 	}
 	forks, err := c.repo.Forks(ctx, commits)
+	if err != nil {
+		return err
+	}
+	unmerged := c.repo.UnmergedTags(ctx)
+	latest, err := c.repo.CommitTime(ctx, c.history.head())
 	for p, tags := range side {
 		points := make(map[string]bool)
 		for _, tag := range tags {
@@ -202,7 +208,10 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 			}
 		}
 		passed := p.TagsOnly && releases != nil && releases[0].Time.After(tags[0].Time)
-		if at := forks[tags[0].Commit].Point; passed && points[at] || len(points) >= precedents && (points[at] || at == c.history.head()) {
+		// A hotfix that the default branch has left behind. No pull would bring it.
+		bypassed := contained[p] != "" && latest.Sub(tags[0].Time) > 7*24*time.Hour && slices.Contains(unmerged, tags[0].Name) &&
+			!slices.ContainsFunc(tags, func(t versionTag) bool { return t.version.Part(2) == 0 })
+		if at := forks[tags[0].Commit].Point; bypassed || passed && points[at] || len(points) >= precedents && (points[at] || at == c.history.head()) {
 			p.sideRelease = tags[0].version
 		}
 	}

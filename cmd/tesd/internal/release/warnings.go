@@ -88,7 +88,9 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	})
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		text, _ := c.readFile(name) // it is only a hint
-		if _, ok := newChangelog(name, string(text)).find(pkg.last.String()); ok && workspace.IsDocument(name) {
+		if _, ok := newChangelog(name, string(text)).find(pkg.last.String()); text == nil {
+			delete(changes, name)
+		} else if ok && workspace.IsDocument(name) {
 			c.Logf("to write the notes of %s to %s, add to tesd.yaml: packages: {%[1]q: {changelog: %[2]s}}", pkg, name)
 			delete(changes, name)
 		}

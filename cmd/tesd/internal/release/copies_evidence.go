@@ -1,0 +1,56 @@
+package release
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// annotation matches the comments with which other release tools mark a copy.
+var annotation = regexp.MustCompile(`x-releaser?-pleaser?-version`)
+
+// revisions returns the git names of the file at the two tags of the trace, and just before the second.
+func (m *mention) revisions() (from, parent, to string) {
+	return m.from.Commit + ":" + m.Path, m.to.Commit + "^:" + m.Path, m.to.Commit + ":" + m.Path
+}
+
+// confirmed reports whether the line went from one version of the trace to the other. If it says what it is the version
+// of, it may also have caught up from an older release, and only the text near the version must have stayed the same.
+func (m *mention) confirmed(files pastFiles) bool {
+	const near = 20 // bytes
+
+	lineEnds := strings.NewReplacer(",\r\n", "\n", ",\n", "\n", "\r", "") // the last item of a list can gain a comma
+	text := func(name string) string {
+		return lineEnds.Replace("\n" + strings.TrimPrefix(string(files[name]), byteOrderMark) + "\n")
+	}
+	first, parent, last := m.revisions()
+	to := text(last)
+	followed := func(line, from string, earlier ...versionTag) bool {
+		onlyIn := func(a, b string, of versionTag) bool {
+			line := lineEnds.Replace(strings.ReplaceAll(line, m.Old, m.spelling.of(of.version)))
+			return strings.Contains(a, line) && !strings.Contains(b, line)
+		}
+		return onlyIn(to, from, m.to) && slices.ContainsFunc(earlier, func(t versionTag) bool { return onlyIn(from, to, t) })
+	}
+	line, from := "\n"+m.before+m.Old+m.after+"\n", text(first)
+	keyed := versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path)
+	switch {
+	case followed(line, from, m.from), followed(line, text(parent), m.from):
+		return true
+	case m.spelling != spellFull:
+		return false
+	case annotation.MatchString(m.after) && strings.Contains(to, m.Old):
+		return true
+	case keyed && len(m.before) > near && followed(m.before[len(m.before)-near:]+m.Old+(m.after + "\n")[:1], from, m.from):
+		return true
+	}
+	return (keyed || m.named && !isData(m.Path)) && followed(line, from, m.pkg.tags...)
+}
+
+// isData reports whether a file holds settings, in which a similar name is more likely a dependency than the package.
+func isData(name string) bool {
+	return slices.Contains([]string{".json", ".toml", ".yaml", ".yml"}, path.Ext(name))
+}
