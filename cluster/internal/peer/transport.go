@@ -22,8 +22,9 @@ import (
 //   - A former leader goes on sending entries: see checkLeads.
 //   - An append can claim that too much is committed: see limitCommit.
 //
-// It also resumes replication as soon as a follower returns (see waitForFollower), and preserves
-// leadership while a large message crosses a slow link (see heartbeat).
+// It also resumes replication as soon as a follower returns (see waitForFollower), preserves
+// leadership while a large message crosses a slow link (see heartbeat), and drops most appends that say nothing
+// new (see idleAppend).
 type Transport struct {
 	*raft.NetworkTransport
 	port   *Port
@@ -32,6 +33,7 @@ type Transport struct {
 
 	busy       sync.Map // set of the raft.ServerIDs with a large message in flight
 	heartbeats sync.Map // *heartbeats by raft.ServerID
+	idle       sync.Map // *idleAppend by raft.ServerID
 }
 
 const (
@@ -79,7 +81,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args 
 			t.busy.Store(id, true)
 			defer t.busy.Delete(id)
 		}
-		return t.NetworkTransport.AppendEntries(id, at, args, resp)
+		return t.appendUnlessIdle(id, at, args, resp)
 	}
 	err := send()
 	if err == nil {
