@@ -135,12 +135,12 @@ func (n *Node) role(c *consensus) Role {
 // A node that timed out recently gets a shorter timeout, so that a hung node does not delay every
 // request. It may just be distant, so it periodically gets the full timeout again.
 const (
-	statusTimeout      = 500 * time.Millisecond
+	statusTimeout      = 400 * time.Millisecond
 	shortStatusTimeout = 50 * time.Millisecond
 	shortStatusPeriod  = 5 * time.Second
 )
 
-// Members returns the members and their statuses, which it polls concurrently for up to 500 ms.
+// Members returns the members and their statuses, which it polls concurrently for up to 400 ms.
 func (n *Node) Members(ctx context.Context) []Member {
 	c := n.started()
 	if c == nil {

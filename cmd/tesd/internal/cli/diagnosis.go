@@ -24,8 +24,8 @@ type diagnosis struct {
 // askAll is the timeout for each node. A node that is not hung responds within 500 ms.
 const askAll = 2 * time.Second
 
-// askRest is how long the other nodes still get once one has reported a leader.
-const askRest = 250 * time.Millisecond
+// hungAfter is when a node that has not even answered a readiness probe is given up, if another one has reported a leader.
+const hungAfter = 400 * time.Millisecond
 
 // diagnose asks all endpoints for the cluster. It returns an error only if none responds.
 func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
@@ -40,18 +40,27 @@ func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
 	options = append(options, client.WithTimeout(min(r.timeout, askAll)))
 	endpoints := r.endpointList()
 	reports := make([]*client.ClusterStatus, len(endpoints)) // nil for those that do not respond
-	asking, stop := context.WithCancel(ctx)
+	probing, stop := context.WithCancel(ctx)
 	defer stop()
-	due := time.Now().Add(500 * time.Millisecond) // see askAll
+	due := time.Now().Add(hungAfter)
 	var group sync.WaitGroup
 	for i, endpoint := range endpoints {
-		if one, err := client.New([]string{endpoint}, options...); err == nil {
-			group.Go(func() {
-				if reports[i], _ = one.Cluster(asking); reports[i] != nil && reports[i].Leader != "" {
-					time.AfterFunc(max(time.Until(due), 0)+askRest, stop)
-				}
-			})
+		one, err := client.New([]string{endpoint}, options...)
+		if err != nil {
+			continue
 		}
+		asking, giveUp := context.WithCancel(ctx)
+		defer giveUp()
+		group.Go(func() {
+			if _, err := one.Ready(probing); err != nil && probing.Err() != nil {
+				giveUp()
+			}
+		})
+		group.Go(func() {
+			if reports[i], _ = one.Cluster(asking); reports[i] != nil && reports[i].Leader != "" {
+				time.AfterFunc(time.Until(due), stop)
+			}
+		})
 	}
 	group.Wait()
 	reports = slices.DeleteFunc(reports, func(s *client.ClusterStatus) bool { return s == nil })
