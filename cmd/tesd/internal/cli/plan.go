@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -49,8 +50,10 @@ With --write, it updates manifests and changelogs for a pull request. After the 
 		var plan *release.Plan
 		if write {
 			a.Graceful()
-			plan, err = release.Write(ctx, o, func(dir, script string) error {
-				if err := job.Run(ctx, a.prepareCommand(dir, script), job.Options{Handling: a.passesSignals.Store}); err != nil {
+			plan, err = release.Write(ctx, o, func(dir, script string, env []string) error {
+				cmd := a.prepareCommand(dir, script)
+				cmd.Env = slices.Concat(cmd.Env, env)
+				if err := job.Run(ctx, cmd, job.Options{Handling: a.passesSignals.Store}); err != nil {
 					return fmt.Errorf("the files are written, but prepare of tesd.yaml failed: %w", err)
 				}
 				return nil

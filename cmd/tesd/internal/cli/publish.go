@@ -137,8 +137,8 @@ func (p *publishJob) Check(ctx context.Context, root string, releases []*release
 }
 
 // Prepare implements [release.Runner].
-func (p *publishJob) Prepare(ctx context.Context, root, script string, reserved *client.ReserveResponse) error {
-	if err := p.runJob(ctx, p.prepareCommand(root, script), jobSpec{reserved: reserved, grace: p.grace}); err != nil {
+func (p *publishJob) Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error {
+	if err := p.runJob(ctx, p.prepareCommand(root, script), jobSpec{reserved: reserved, grace: p.grace, env: env}); err != nil {
 		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
 	}
 	return nil

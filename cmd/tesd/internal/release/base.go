@@ -78,11 +78,11 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 	}
 	var planned version.Version
 	if p.TagsOnly || p.untagged || p.last.IsZero() || p.presumed != nil || isDevelopment(p.manifest) {
-		log, err := c.changelog(p, "")
+		text, err := c.plannedVersion(p)
 		if err != nil {
 			return err
 		}
-		if v, err := p.scheme.Parse(log.planned()); err == nil && p.CheckVersion(v.String()) == nil {
+		if v, err := p.scheme.Parse(text); err == nil && p.CheckVersion(v.String()) == nil {
 			planned = v
 		}
 	}

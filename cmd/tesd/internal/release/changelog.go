@@ -70,6 +70,7 @@ var (
 	versionTitle    = regexp.MustCompile(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\d{4}-\d\d-\d\d[ :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+[ @-])??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
 	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)\w*.{1,8}\d{4}\b`)
 	targets         = regexp.MustCompile(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // they belong to the title that follows
+	optionalDash    = regexp.MustCompile(`-([a-z])`)
 	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
 	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version )?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\W*)?$)`)
 	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|tb[ad]|[\dxy?]{4}-[\dxm?]{2}-[xd?]{2})[)\]*_]*$|-dev$`)
@@ -137,7 +138,7 @@ func (c changelog) find(text string) (section, bool) {
 	want, _ := version.SemVer{}.Parse(text) // if it is invalid, nothing is lower
 	passed := false
 	for s := range c.sections {
-		if strings.ReplaceAll(s.version, "-", "") == strings.ReplaceAll(text, "-", "") && (!passed || s.label == c.label) {
+		if optionalDash.ReplaceAllString(s.version, "$1") == optionalDash.ReplaceAllString(text, "$1") && (!passed || s.label == c.label) {
 			return s, true
 		}
 		v, err := version.SemVer{}.Parse(s.version)

@@ -3,6 +3,10 @@ package release
 import (
 	"bytes"
 	"cmp"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -55,6 +59,9 @@ func (d *drafts) write(name, text string) { d.open(name).New = []byte(text) }
 func (d *drafts) add(pattern, label string, e entry) {
 	name := page(pattern, e.version)
 	if d.read(name) == "" {
+		if _, err := os.Stat(filepath.Join(d.checkout.root, path.Dir(name))); err != nil {
+			d.err = cmp.Or(d.err, fmt.Errorf("cannot create the changelog %s: %w", name, err))
+		}
 		d.addPage(pattern, e)
 	}
 	log := newChangelog(name, d.read(name))

@@ -10,16 +10,18 @@ import (
 )
 
 var (
-	realNote        = regexp.MustCompile(`(?m)^ {0,4}[-*+] +([^\\\s]|\\[^\[])`)
-	placeholderNote = regexp.MustCompile(`(?i)\A[\s*-]*(nothing|none|no changes|n/a|tb[ad])\b.{0,20}\s*\z`)
-	unreleasedLink  = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
+	secondLevelVersion = regexp.MustCompile(`\n## \[?v?\d`)
+	realNote           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +([^\\\s]|\\[^\[])`)
+	placeholderNote    = regexp.MustCompile(`(?i)\A[\s*-]*(nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*\z`)
+	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
 // An entry is what a release adds to a changelog.
 type entry struct {
 	version  string
-	replaces string          // a version that was never released, whose section is taken over
-	previous version.Version // zero if unknown
+	replaces string                    // a version that was never released, whose section is taken over
+	previous version.Version           // zero if unknown
+	released func(version string) bool // on any branch; can be nil
 	date     time.Time
 	tag      string
 	notes    []note
@@ -39,7 +41,7 @@ func (c changelog) place(e entry) (s, example section) {
 		v := parseLoosely(next.version)
 		due := final && !v.IsZero() && v.Compare(parseLoosely(e.version)) <= 0
 		skipped := due && !e.previous.IsZero() && v.Compare(e.previous) > 0 && !titleDate.MatchString(next.heading.title)
-		if next != s && !c.isUnreleased(next) && !skipped {
+		if next != s && (!c.isUnreleased(next) && !skipped || e.released != nil && e.released(next.version)) {
 			example, end = next, next.heading.start
 			break
 		} else if due && !found {
@@ -67,13 +69,13 @@ func (c changelog) place(e entry) (s, example section) {
 func (c changelog) heading(e entry, s, example section) heading {
 	h := cmp.Or(example.heading, c.defaultHeading(2))
 	switch {
-	case s.version != "" && (example.version == "" || !c.isUnreleased(s) && !strings.HasSuffix(s.heading.title, s.version)):
+	case s.version != "" && (example.version == "" || !strings.HasSuffix(strings.TrimRight(unreleasedDate.ReplaceAllString(s.heading.title, ""), "]"), strings.TrimSuffix(s.version, "-dev"))):
 		h = s.heading
 		h.title = unreleasedDate.ReplaceAllString(strings.ReplaceAll(h.title, s.version, e.version), "")
 		return h
 	case s.version != "":
 		h = s.heading
-	case h.level > 2 && !c.rst && strings.Contains(c.text[h.end:], "\n## "), h.level == 1 && strings.Contains(h.title, "]("): // the level depends on the size of the release
+	case h.level > 2 && !c.rst && secondLevelVersion.MatchString(c.text[h.end:]), h.level == 1 && strings.Contains(h.title, "]("): // the level depends on the size of the release
 		h.level = 2
 	}
 	// The latest section may be about another package.
@@ -121,7 +123,12 @@ func (c changelog) with(e entry) string {
 		return c.text
 	}
 	before, after := c.text[:s.heading.start], c.text[s.end:]
-	for strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
+	if s.version != "" && s.version != e.version { // its link target and definition go with it
+		start := c.startOfTargets(len(before))
+		before = before[:start] + strings.ReplaceAll(before[start:], s.version, e.version)
+		after = linkDefinition(s.version).ReplaceAllStringFunc(after, strings.NewReplacer(s.version, e.version).Replace)
+	}
+	for s.version == "" && strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
 		before += newline
 	}
 	if t := c.text[c.startOfTargets(example.heading.start):example.heading.start]; s.version == "" && example.version != "" &&

@@ -51,9 +51,15 @@ func (c *checkout) latestPage(pattern string) string {
 }
 
 // addPage starts the page of an entry with a title like that of the previous page, and lists it beside that page in the
-// tables of contents.
+// tables of contents. If the entry replaces a version, it renames the page of that instead.
 func (d *drafts) addPage(pattern string, e entry) {
 	c, name := d.checkout, page(pattern, e.version)
+	if old := page(pattern, e.replaces); e.replaces != "" && d.read(old) != "" {
+		d.write(name, d.read(old))
+		d.open(old).New = nil
+		d.editIndexes(old, strings.NewReplacer(e.replaces, e.version).Replace)
+		return
+	}
 	earlier := slices.DeleteFunc(c.pages(pattern), func(v version.Version) bool { return v.Compare(parseLoosely(e.version)) >= 0 })
 	if len(earlier) == 0 {
 		return
@@ -63,13 +69,21 @@ func (d *drafts) addPage(pattern string, e entry) {
 	if s, ok := newChangelog(example, d.read(example)).find(previous); ok {
 		d.write(name, s.heading.format(e.title(s))+"\n")
 	}
-	stem := regexp.QuoteMeta(strings.TrimSuffix(path.Base(example), path.Ext(example)))
+	if front := frontMatter.FindString(d.read(example)); front != "" {
+		d.write(name, strings.ReplaceAll(front, previous, e.version)+"\n"+d.read(name))
+	}
+	d.editIndexes(example, func(item string) string { return strings.ReplaceAll(item, previous, e.version) + item })
+}
+
+// editIndexes replaces the line that lists a page in each table of contents.
+func (d *drafts) editIndexes(name string, edit func(line string) string) {
+	dir, ext := path.Dir(name), path.Ext(name)
+	stem := regexp.QuoteMeta(strings.TrimSuffix(path.Base(name), ext))
 	item := regexp.MustCompile(`(?m)^(?:[ *-].*[ /<(])?` + stem + `(?:\.md|\.rst)?[>)]?\r?\n`)
-	dir := path.Dir(name)
-	for _, index := range []string{dir + path.Ext(name), dir + "/index" + path.Ext(name), dir + "/README.md", "mkdocs.yml"} {
+	for _, index := range []string{dir + ext, dir + "/index" + ext, dir + "/README.md", "mkdocs.yml"} {
 		text := d.read(index)
 		if at := item.FindStringIndex(text); at != nil {
-			d.write(index, text[:at[0]]+strings.ReplaceAll(text[at[0]:at[1]], previous, e.version)+text[at[0]:])
+			d.write(index, text[:at[0]]+edit(text[at[0]:at[1]])+text[at[1]:])
 		}
 	}
 }

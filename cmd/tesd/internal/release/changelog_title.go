@@ -11,7 +11,7 @@ var (
 	titleURL   = regexp.MustCompile(`(?:https?://|\.\./)[^\s)>]+`)
 	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
 	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d?[-/]\d\d?|[A-Z][a-z]+\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?[A-Z][a-z]+,?[ -]\d{4})\b`)
-	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
+	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
 	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
 	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|on|notes|</\w+>)*$`)
 )
@@ -61,15 +61,16 @@ func (e entry) link(example, version string) string {
 
 // defineLink returns a changelog with the link definition that the title of e needs, above that of the example.
 func (e entry) defineLink(text string, example section, newline string) string {
-	definition := func(version string) []int {
-		return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`).FindStringIndex(text)
-	}
-	if at := definition(example.version); at != nil && definition(e.version) == nil {
+	if at := linkDefinition(example.version).FindStringIndex(text); at != nil && !linkDefinition(e.version).MatchString(text) {
 		if line := e.link(text[at[0]:at[1]], example.version); line != "" {
 			return text[:at[0]] + line + newline + text[at[0]:]
 		}
 	}
 	return text
+}
+
+func linkDefinition(version string) *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`)
 }
 
 var dateField = regexp.MustCompile(`\d+|[A-Z][a-z]+`)

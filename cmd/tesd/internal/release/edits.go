@@ -31,8 +31,9 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	}
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
-		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), previous: r.old, date: c.Now, tag: r.tag(), notes: r.notes}
-		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new))
+		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), previous: r.old, released: r.pkg.wasReleased, date: c.Now, tag: r.tag(), notes: r.notes}
+		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new) ||
+			r.pkg.raised() && r.new.Compare(r.pkg.pending) != 0)
 		if e.marked && !withCommit && r.pkg.changelogPath == "" {
 			return nil, false, fmt.Errorf("%s needs a changelog to mark %s as planned; remove its \"changelog: false\" from tesd.yaml, or run \"tesd publish\" directly", r.pkg, r.new)
 		}
@@ -91,6 +92,13 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 	return edits.Files, nil
 }
 
+// wasReleased reports whether a version has been released from any branch.
+func (p *pkg) wasReleased(text string) bool {
+	v := p.Parse(text)
+	_, tagged := p.tag(v)
+	return tagged || p.ledger[v.Key()].is(stateReleased)
+}
+
 // superseded returns the unreleased version whose changelog section the next release takes over, or "".
 func (p *pkg) superseded() string {
 	overtaken := p.ledger[p.manifest.Key()].is(stateAbandoned) && p.manifest.Compare(p.lastFinal()) > 0 // by a lost pre-release
@@ -133,7 +141,7 @@ func (s *changeset) isReleased(released map[*pkg]*Release) bool {
 
 // lostEntry returns the changelog entry of a lost release.
 func (c *checkout) lostEntry(p *pkg, r *pastRelease) entry {
-	e := entry{version: r.version.String(), notes: slices.Clone(r.notes), marked: p.TagsOnly}
+	e := entry{version: r.version.String(), released: p.wasReleased, notes: slices.Clone(r.notes), marked: p.TagsOnly}
 	e.date, _ = time.Parse(time.RFC3339, p.ledger[r.version.Key()].ReleaseTimestamp) // zero if unknown
 	if p.ledger[p.manifest.Key()].is(stateAbandoned) {
 		e.replaces = p.manifest.String()

@@ -81,7 +81,7 @@ func (c *checkout) groupTwins() {
 			groups[p.group] = groups[p.group] || proven || joined
 			established = established || proven && p.group != leader.group
 		}
-		if established && c.dominate(groups, leader.tags[len(leader.tags)-1].Time.AddDate(-1, 0, 0)) {
+		if tags := c.foreignTags(leader); established && c.dominate(groups, tags[len(tags)-1].Time.AddDate(-1, 0, 0)) {
 			members := c.mergeGroups(groups)
 			last := members[len(members)-1]
 			c.Logf("%s share one version, as in their latest releases. To release one separately, %s", enumerate(members), tagHint(last, last.tagPrefix))
@@ -94,7 +94,7 @@ func (c *checkout) dominate(groups map[*group]bool, since time.Time) bool {
 	inside, outside := 0, 0
 	for _, p := range c.packages {
 		switch {
-		case p.Private, !slices.ContainsFunc(p.tags, func(t versionTag) bool { return t.Time.After(since) }):
+		case p.Private, !slices.ContainsFunc(c.foreignTags(p), func(t versionTag) bool { return t.Time.After(since) }):
 		case groups[p.group]:
 			inside++
 		default:
@@ -106,10 +106,7 @@ func (c *checkout) dominate(groups map[*group]bool, since time.Time) bool {
 
 // sharedReleases returns the latest tags of b before tesd, as far back as a got the same versions at about the same time.
 func (c *checkout) sharedReleases(a, b *pkg) []versionTag {
-	foreign := func(p *pkg) []versionTag {
-		return slices.DeleteFunc(slices.Clone(p.tags), func(t versionTag) bool { return !c.isForeign(p, t.version) })
-	}
-	x, y := foreign(a), foreign(b)
+	x, y := c.foreignTags(a), c.foreignTags(b)
 	n := 0
 	for ; n < min(len(x), len(y)); n++ {
 		s, t := x[len(x)-1-n], y[len(y)-1-n]
@@ -118,6 +115,12 @@ func (c *checkout) sharedReleases(a, b *pkg) []versionTag {
 		}
 	}
 	return y[len(y)-n:]
+}
+
+// foreignTags returns a tag for each version of p in which tesd had no part.
+func (c *checkout) foreignTags(p *pkg) []versionTag {
+	tags := slices.DeleteFunc(slices.Clone(p.tags), func(t versionTag) bool { return !c.isForeign(p, t.version) })
+	return slices.CompactFunc(tags, func(a, b versionTag) bool { return a.version.Compare(b.version) == 0 })
 }
 
 // mergeGroups makes one group of several, and returns its members.

@@ -33,6 +33,7 @@ func headingRank(heading string) int {
 // A note is one item of a changelog, in Markdown.
 type note struct{ heading, text string }
 
+var pullNumber = regexp.MustCompile(`#\d+`)
 var commitSuffix = regexp.MustCompile(`(?m) \([0-9a-f]{7}\)$`)
 
 // key identifies a note, even after a formatter has rewrapped it or a person has reworded the note of a commit.
@@ -132,9 +133,13 @@ func renameHeadings(notes []note, example string) []note {
 
 // addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
 func addNotes(body string, notes []note, style noteStyle) string {
-	present := make(map[string]note)
+	present, described := make(map[string]note), make(map[string]bool)
 	for _, n := range parseNotes(body) {
-		present[n.key()] = n
+		if present[n.key()] = n; !commitSuffix.MatchString(n.text) {
+			for _, number := range pullNumber.FindAllString(n.text, -1) {
+				described[number] = true
+			}
+		}
 	}
 	var rest []note
 	for _, n := range sortNotes(notes) {
@@ -145,7 +150,7 @@ func addNotes(body string, notes []note, style noteStyle) string {
 		switch old, ok := present[n.key()]; {
 		case ok && n.heading == headingDependencies:
 			body = strings.Replace(body, old.item(), n.item(), 1)
-		case ok:
+		case ok, commitSuffix.MatchString(n.text) && described[pullNumber.FindString(n.text)]: // by hand
 		case n.heading == headingDependencies && strings.Contains(body, strings.Replace(n.text[1:], "` ", "@", 1)): // as Changesets writes it
 		case strings.Contains(body, heading):
 			body = strings.Replace(body, heading, heading+n.item(), 1)

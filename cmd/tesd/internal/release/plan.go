@@ -42,7 +42,7 @@ func Preview(ctx context.Context, o Options) (*Plan, error) {
 
 // Write writes the plan into the work tree for a pull request, and calls prepare with the command of tesd.yaml if any
 // file changed. It reserves nothing.
-func Write(ctx context.Context, o Options, prepare func(dir, script string) error) (*Plan, error) {
+func Write(ctx context.Context, o Options, prepare func(dir, script string, env []string) error) (*Plan, error) {
 	c, err := findCheckout(ctx, o)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,15 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string) erro
 	if c.Logf("changed %s", enumerate(paths)); c.config.Prepare == "" {
 		return p, nil
 	}
-	return p, prepare(c.root, c.config.Prepare)
+	return p, prepare(c.root, c.config.Prepare, p.prepareEnv())
+}
+
+// prepareEnv returns the variables for "prepare": the new version, if all releases have the same.
+func (p *Plan) prepareEnv() []string {
+	if len(p.Releases) == 0 || slices.ContainsFunc(p.Releases, func(r *Release) bool { return r.NewVersion != p.Releases[0].NewVersion }) {
+		return []string{"TESD_VERSION="}
+	}
+	return []string{"TESD_VERSION=" + p.Releases[0].NewVersion}
 }
 
 // plan reads the checkout and plans its release. If there is an earlier run, repeat decides whether to keep its versions.

@@ -19,7 +19,7 @@ type Runner interface {
 	Check(ctx context.Context, root string, releases []*Release) error
 
 	// Prepare runs the script of tesd.yaml after the files are written.
-	Prepare(ctx context.Context, root, script string, reserved *client.ReserveResponse) error
+	Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error
 
 	// Publish publishes the release commit.
 	Publish(ctx context.Context, root string, releases []*Release, reserved *client.ReserveResponse) error
@@ -164,7 +164,7 @@ func (p *publisher) commit(ctx context.Context, j journal) (commit string, err e
 	}
 	err = j.transact(ctx, p.source, p.files, func() error {
 		if c.config.Prepare != "" {
-			if err := p.runner.Prepare(ctx, c.root, c.config.Prepare, p.reserved); err != nil {
+			if err := p.runner.Prepare(ctx, c.root, c.config.Prepare, p.prepareEnv(), p.reserved); err != nil {
 				return err
 			}
 		}

@@ -15,6 +15,12 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 	if c.changesets != nil || len(c.tags) == 0 || len(c.packages) == 1 {
 		return nil
 	}
+	for _, p := range c.packages { // for a project that tags its releases on other branches
+		if i := slices.IndexFunc(p.tags, func(t versionTag) bool { return t.version.Compare(p.sideRelease) == 0 }); i >= 0 && p.Dir == "." {
+			releases = slices.Clone(p.tags[:i+1])
+			slices.Reverse(releases)
+		}
+	}
 	wanted, private, tagged := make(map[string]bool), 0, 0
 	for _, arg := range c.Args {
 		if p, _, err := c.splitArgument(arg); err == nil { // argumentIntents reports the error
@@ -55,7 +61,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		if skipped, _ := files.count(p, latest); skipped < precedents && !obvious {
 			continue
 		}
-		if log, err := c.changelog(p, ""); err == nil && log.planned() == "" {
+		if planned, err := c.plannedVersion(p); err == nil && planned == "" {
 			p.ignored, ignored = true, append(ignored, p)
 		}
 	}

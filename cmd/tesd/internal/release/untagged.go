@@ -145,7 +145,7 @@ func (c *checkout) findLapsed(ctx context.Context, releases []versionTag) error 
 		}
 	})
 	for p, list := range bumps {
-		if len(list) > precedents+1 {
+		if len(list) > precedents+1 && list[0].version.Final().Compare(list[len(list)-1].version.Final()) != 0 {
 			p.presumed = list[0]
 		}
 	}
@@ -176,8 +176,8 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 	var commits []string
 	side, contained := make(map[*pkg][]versionTag), make(map[*pkg]string)
 	for _, p := range c.packages {
-		ahead := p.tags != nil && p.tags[len(p.tags)-1].version.Compare(p.Parse(p.Version)) > 0
-		if !p.TagsOnly && !ahead || !c.defaultBranch || c.history.shallow {
+		current := p.tags != nil && p.tags[len(p.tags)-1].version.Compare(p.Parse(p.Version)) == 0
+		if !p.TagsOnly && current || !c.defaultBranch || c.history.shallow {
 			continue
 		}
 		for _, tag := range slices.Backward(p.tags) {
@@ -209,7 +209,7 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 		}
 		passed := p.TagsOnly && releases != nil && releases[0].Time.After(tags[0].Time)
 		// A hotfix that the default branch has left behind. No pull would bring it.
-		bypassed := contained[p] != "" && latest.Sub(tags[0].Time) > 7*24*time.Hour && slices.Contains(unmerged, tags[0].Name) &&
+		bypassed := contained[p] != "" && latest.Sub(tags[len(tags)-1].Time) > 7*24*time.Hour && slices.Contains(unmerged, tags[0].Name) &&
 			!slices.ContainsFunc(tags, func(t versionTag) bool { return t.version.Part(2) == 0 })
 		if at := forks[tags[0].Commit].Point; bypassed || passed && points[at] || len(points) >= precedents && (points[at] || at == c.history.head()) {
 			p.sideRelease = tags[0].version

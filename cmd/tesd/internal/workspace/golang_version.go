@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // moveGoConstants updates declarations such as `const Version = "1.2.3"`. Both the name and the value must identify the
@@ -29,7 +30,8 @@ func (e *editor) moveGoConstants(m *member) {
 				continue
 			}
 			v := p.Parse(at.Text)
-			upcoming := v.IsPrerelease() && v.Compare(p.Parse(p.Released)) > 0 && usual // such as 1.3.0-dev
+			// It can be ahead, as 1.3.0-dev or 1.2.4 is of 1.2.3.
+			upcoming := usual && v.Compare(p.Parse(p.Released)) > 0 && (v.IsPrerelease() || p.Parse(p.Released).StepTo(v) == version.Patch)
 			if upcoming || strings.TrimSuffix(at.Text, "-dev") == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
 				e.replace(at, e.moved[m], p)
 			}

@@ -53,6 +53,9 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 			m.skip = "the root of the workspace has no version, so it is left out"
 		}
 	}
+	if len(dirs) == 0 && isToolManifest(root) && l.tree.has(top, "pyproject.toml", "setup.py", "Cargo.toml", "go.mod") && !l.wanted[top] && !m.private {
+		m.skip = "this package.json only lists tools, so it is left out"
+	}
 	seen[top], l.covered[top] = true, len(dirs) > 0 || m.version != "" && !m.private
 	n.addSettings(l.add(top, top, m.at.File, nil), root, pnpm, l.parse(path.Join(top, ".yarnrc.yml"), false))
 	// Only Yarn follows the workspaces of members.
@@ -97,6 +100,13 @@ func shareLernaVersion(at *manifest.Value, members []*member) {
 			m.addLocation(location{Span: at.Span, highest: true})
 		}
 	}
+}
+
+// isToolManifest reports whether a package.json has development dependencies, but nothing to publish.
+func isToolManifest(root *manifest.Value) bool {
+	return root.Get("devDependencies") != nil && !slices.ContainsFunc([]string{"main", "module", "exports", "bin", "files", "dependencies"}, func(key string) bool {
+		return root.Get(key) != nil
+	})
 }
 
 func npmPatterns(root *manifest.Value) *manifest.Value {

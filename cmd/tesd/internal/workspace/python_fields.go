@@ -28,7 +28,7 @@ const (
 		`(?:,\s*(?:\w+=)?(?:None|""|''|["'](alpha|beta|rc|dev|final)["'](?:,\s*(?:\w+=)?(\d+))?))?,?\s*[)\]]`
 
 	// constantFields matches consecutive assignments to names such as MAJOR, MINOR and PATCH.
-	constantFields = `(?im)^\w*major` + fieldValue + `\w*minor` + fieldValue + `\w*(?:micro|patch|build)` + fieldValue
+	constantFields = `(?im)^_*(?:version_?)?major` + fieldValue + `\w*minor` + fieldValue + `\w*(?:micro|patch|build)` + fieldValue
 	fieldValue     = `\w*(?: *: *\w+)? *= *["']?(\d+)["']?(?:\s|#.*|\z)+`
 
 	// otherField matches an assignment that adds a suffix to the fields, in a way that only running the code would reveal.
@@ -45,7 +45,7 @@ func fields(f *manifest.File) (found []manifest.Span) {
 			for i := 2; i < len(at) && at[i] >= 0; i += 2 {
 				found = append(found, f.Span(at[i], at[i+1]))
 			}
-			if len(found) >= int(levelField) && !strings.Contains(f.Text, "final") {
+			if len(found) == int(levelField) && !strings.Contains(f.Text, "final") {
 				return nil // it has another way to write a final version
 			}
 			break

@@ -135,10 +135,15 @@ func (p *pythonProject) guessVersion() {
 		return
 	}
 	modules := p.metadataModules()
-	for _, name := range []string{`__version__`, `_*(?i:version)_*`} {
-		if v := p.soleAssignment(modules, name); m.version == "" && !pythonSyntax.parse(v.Str()).IsZero() {
-			m.setVersion(v)
-		}
+	if v := p.soleAssignment(modules, `__version__`); !pythonSyntax.parse(v.Str()).IsZero() {
+		m.setVersion(v)
+	}
+	// Elsewhere, other names could mean the version of a protocol.
+	modules = slices.DeleteFunc(modules, func(f *manifest.File) bool {
+		return f == nil || strings.Count(strings.TrimPrefix(relative(m.dir, f.Path), "src/"), "/") > 1 && !strings.Contains(path.Base(f.Path), "version")
+	})
+	if v := p.soleAssignment(modules, `_*(?i:version)_*`); m.version == "" && !pythonSyntax.parse(v.Str()).IsZero() {
+		m.setVersion(v)
 	}
 	if modules = slices.DeleteFunc(modules, func(f *manifest.File) bool { return fields(f) == nil }); m.version == "" && len(modules) == 1 {
 		m.setFields(fields(modules[0]))
@@ -163,7 +168,7 @@ func (p *pythonProject) metadataModules() (files []*manifest.File) {
 	fs.WalkDir(os.DirFS(t.root), p.member.dir, func(name string, entry fs.DirEntry, err error) error { // readTree reports errors
 		switch base := path.Base(name); {
 		case err != nil, name == p.member.dir:
-		case entry.IsDir() && (auxiliary(base) || base == "node_modules" || t.ignored[name] || t.excludes(name) || t.has(name, "setup.py", "pyproject.toml")):
+		case entry.IsDir() && (auxiliary(base) || slices.Contains([]string{"node_modules", "extern", "external", "externals", "vendored"}, strings.Trim(base, "_")) || t.ignored[name] || t.excludes(name) || t.has(name, "setup.py", "pyproject.toml")):
 			return fs.SkipDir
 		case path.Ext(base) == ".py" && slices.Contains(names, strings.Trim(strings.TrimSuffix(base, ".py"), "_")):
 			files = append(files, p.read(relative(p.member.dir, name)))
