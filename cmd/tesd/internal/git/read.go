@@ -37,52 +37,6 @@ func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Com
 	})
 }
 
-// A Fork relates a commit on another branch to HEAD.
-type Fork struct {
-	Point  string          // the commit of HEAD with the same files, or else the newest common ancestor, or ""
-	Copies map[string]bool // the commits of HEAD that the branch has as a cherry-pick or a rebased copy
-}
-
-// Forks returns the Fork of each of the commits. Copies have the same author date and subject, even after a conflict.
-func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, error) {
-	branches, originals := make(map[string]Commit), make(map[string][]string)
-	trees, byTree := make(map[string]string), make(map[string]string)
-	err := r.revList(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "%T %at %s", func(c Commit) {
-		trees[c.ID], c.Message, _ = strings.Cut(c.Message, " ")
-		branches[c.ID], originals[c.Message] = c, nil
-	}, "--stdin")
-	if err != nil {
-		return nil, err
-	}
-	age := make(map[string]int)
-	err = r.revList(ctx, "", "%T %at %s", func(c Commit) {
-		tree, identity, _ := strings.Cut(c.Message, " ")
-		age[c.ID], byTree[tree] = len(age), c.ID
-		if ids, ok := originals[identity]; ok {
-			originals[identity] = append(ids, c.ID)
-		}
-	}, "--date-order", "HEAD", "--")
-	forks := make(map[string]Fork)
-	for _, tip := range slices.Compact(slices.Sorted(slices.Values(commits))) {
-		fork, seen := Fork{Copies: make(map[string]bool)}, make(map[string]bool)
-		for queue := []string{tip}; len(queue) > 0; queue = queue[1:] {
-			if c, ok := branches[queue[0]]; !ok && (fork.Point == "" || age[queue[0]] < age[fork.Point]) {
-				fork.Point = queue[0]
-			} else if ok && !seen[c.ID] {
-				seen[c.ID], queue = true, append(queue, c.Parents...)
-				for _, id := range originals[c.Message] {
-					fork.Copies[id] = true
-				}
-			}
-		}
-		if twin := byTree[trees[tip]]; twin != "" && (fork.Point == "" || age[twin] < age[fork.Point]) {
-			fork.Point = twin
-		}
-		forks[tip] = fork
-	}
-	return forks, err
-}
-
 // UnmergedTags returns the tags that the default branch of origin does not contain. It returns none if that is unknown.
 func (r *Repo) UnmergedTags(ctx context.Context) []string {
 	out, _ := r.run(ctx, "", "for-each-ref", "--format=%(refname:strip=2)", "--no-merged=refs/remotes/origin/HEAD", "refs/tags")

@@ -124,7 +124,7 @@ func (c *checkout) read(ctx context.Context) error {
 		if err := c.readEntities(ctx); err != nil {
 			return err
 		}
-		return c.readPackages()
+		return c.readPackages(nil)
 	})
 	if c.repo != nil {
 		g.Go(func() (err error) {
@@ -142,6 +142,14 @@ func (c *checkout) read(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
+	if dirs := c.taggedOutsiders(); dirs != nil {
+		if err := c.readPackages(dirs); err != nil {
+			return err
+		}
+	}
+	if err := c.reportWorkspace(); err != nil {
+		return err
+	}
 	if err := c.readLedger(ctx); err != nil {
 		return err
 	}
@@ -156,24 +164,15 @@ func (c *checkout) read(ctx context.Context) error {
 	return c.followPrecedent(ctx)
 }
 
-func (c *checkout) readPackages() (err error) {
+// readPackages reads the packages, including those in some directories that no workspace declares.
+func (c *checkout) readPackages(include []string) (err error) {
 	options := c.config.Workspace()
-	options.KnownIDs = make(map[string]bool)
+	options.Include, options.KnownIDs = include, make(map[string]bool)
 	for id := range c.entities {
 		options.KnownIDs[id] = true
 	}
 	if c.workspace, err = workspace.Load(c.root, options); err != nil {
 		return err
-	}
-	for _, note := range c.workspace.Notes {
-		c.Logf("%s", note)
-	}
-	for _, err := range c.workspace.Errors {
-		c.Logf("%v", err)
-	}
-	if len(c.workspace.Packages) == 0 {
-		return fmt.Errorf("found no package with a version in %s. To release by tags alone, add this line to %s:\n  packages: {%q: {dir: .}}",
-			c.root, config.FileName, filepath.Base(c.root))
 	}
 	if c.changesets, err = findChangesets(c.root, c.workspace.Packages); err != nil {
 		return err
@@ -189,6 +188,21 @@ func (c *checkout) readPackages() (err error) {
 			p.untagged = p.Private && !f.Private.Tag && !p.TagsOnly
 		}
 		c.packages, c.byID[p.ID] = append(c.packages, p), p
+	}
+	return nil
+}
+
+// reportWorkspace reports what was left out, and returns an error if that is everything.
+func (c *checkout) reportWorkspace() error {
+	for _, note := range c.workspace.Notes {
+		c.Logf("%s", note)
+	}
+	for _, err := range c.workspace.Errors {
+		c.Logf("%v", err)
+	}
+	if len(c.workspace.Packages) == 0 {
+		return fmt.Errorf("found no package with a version in %s. To release by tags alone, add this line to %s:\n  packages: {%q: {dir: .}}",
+			c.root, config.FileName, filepath.Base(c.root))
 	}
 	return nil
 }

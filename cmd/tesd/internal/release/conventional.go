@@ -131,7 +131,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 		p := unreleased[0]
 		hint := fmt.Sprintf("To count from a release, run \"git tag %sVERSION COMMIT\"", p.tagPrefix)
 		if p.TagPrefix == "" {
-			hint += "; if its tags have another form, such as v1.2.3, " + tagHint(p, "v")
+			hint += "; if its tags have another form, such as v1.2.3, " + c.plainTagHint(p)
 		}
 		if p.Dir != "." {
 			hint += fmt.Sprintf("; to leave it out, add to tesd.yaml: exclude: [%q]", p.Dir)

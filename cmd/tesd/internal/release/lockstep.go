@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
+
+	"deps.dev/util/pypi"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
@@ -31,10 +34,10 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 			if matched > 0 {
 				sharers = append(sharers, p)
 			}
-			if groups[p.Version] == nil {
-				groups[p.Version] = make(map[*group]bool)
+			if groups[canonical(p.Version)] == nil {
+				groups[canonical(p.Version)] = make(map[*group]bool)
 			}
-			if groups[p.Version][p.group] = true; matched >= precedents && !p.Private {
+			if groups[canonical(p.Version)][p.group] = true; matched >= precedents && !p.Private {
 				leaders = append(leaders, p)
 			}
 		}
@@ -46,10 +49,10 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 		return sharers[0].group.members, nil
 	}
 	leader := slices.MaxFunc(leaders, func(a, b *pkg) int {
-		return cmp.Or(len(groups[a.Version])-len(groups[b.Version]), a.Parse(a.Version).Compare(b.Parse(b.Version)))
+		return cmp.Or(len(groups[canonical(a.Version)])-len(groups[canonical(b.Version)]), a.Parse(a.Version).Compare(b.Parse(b.Version)))
 	})
-	members := c.mergeGroups(groups[leader.Version])
-	if len(groups[leader.Version]) > 1 {
+	members := c.mergeGroups(groups[canonical(leader.Version)])
+	if len(groups[canonical(leader.Version)]) > 1 {
 		last := members[len(members)-1]
 		c.Logf("%s share one version, because they share tags such as %s. To release one separately, %s",
 			enumerate(members), latest[0].Name, tagHint(last, last.ID+"@"))
@@ -58,19 +61,20 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 }
 
 // groupTwins groups the packages that have tags of their own, but have long been released together with equal versions.
-// They must be most of the active packages, because among independent ones, a few move in step by chance.
+// They must pin each other or be most of the active packages, because
+// among independent ones, a few move in step by chance.
 func (c *checkout) groupTwins() {
 	for _, ids := range partition(c.workspace.Packages, func(member *workspace.Package) string {
 		p := c.byID[member.ID]
 		if p.tags == nil || c.changesets != nil || c.config.Packages[p.ID].TagPrefix != nil {
 			return ""
 		} else if p.TagsOnly {
-			return p.tags[len(p.tags)-1].version.String()
+			return canonical(p.tags[len(p.tags)-1].version.String())
 		}
-		return p.Version
+		return canonical(p.Version)
 	}) {
 		leader := c.byID[slices.MaxFunc(ids, func(a, b string) int { return len(c.byID[a].tags) - len(c.byID[b].tags) })]
-		groups, established := map[*group]bool{leader.group: true}, false
+		groups, established, pinned := map[*group]bool{leader.group: true}, false, true
 		for _, id := range ids {
 			p := c.byID[id]
 			shared := c.sharedReleases(leader, p)
@@ -80,8 +84,9 @@ func (c *checkout) groupTwins() {
 			joined := len(shared) > 0 && shared[0].Name == p.tags[0].Name && !workspace.IsInitial(shared[0].version.String())
 			groups[p.group] = groups[p.group] || proven || joined
 			established = established || proven && p.group != leader.group
+			pinned = pinned && (!groups[p.group] || p.group == leader.group || leader.pins(p) || p.pins(leader))
 		}
-		if tags := c.foreignTags(leader); established && c.dominate(groups, tags[len(tags)-1].Time.AddDate(-1, 0, 0)) {
+		if tags := c.foreignTags(leader); established && (pinned || c.dominate(groups, tags[len(tags)-1].Time.AddDate(-1, 0, 0))) {
 			members := c.mergeGroups(groups)
 			last := members[len(members)-1]
 			c.Logf("%s share one version, as in their latest releases. To release one separately, %s", enumerate(members), tagHint(last, last.tagPrefix))
@@ -110,7 +115,7 @@ func (c *checkout) sharedReleases(a, b *pkg) []versionTag {
 	n := 0
 	for ; n < min(len(x), len(y)); n++ {
 		s, t := x[len(x)-1-n], y[len(y)-1-n]
-		if s.version.String() != t.version.String() || s.Time.Sub(t.Time).Abs() > 48*time.Hour {
+		if canonical(s.version.String()) != canonical(t.version.String()) || s.Time.Sub(t.Time).Abs() > 48*time.Hour {
 			break
 		}
 	}
@@ -132,4 +137,17 @@ func (c *checkout) mergeGroups(groups map[*group]bool) []*pkg {
 		}
 	}
 	return merged.members
+}
+
+// pins reports whether p requires an exact version of another crate or Python project.
+func (p *pkg) pins(other *pkg) bool {
+	return slices.ContainsFunc(p.Dependencies, func(d *workspace.Dependency) bool { return d.On == other.Package && strings.HasPrefix(d.Range, "=") })
+}
+
+// canonical returns one spelling for the same version in SemVer and PEP 440, such as 1.0.0-alpha.1 and 1.0.0a1.
+func canonical(text string) string {
+	if strings.Trim(text, "0123456789.") == "" {
+		return text
+	}
+	return pypi.CanonVersion(text)
 }

@@ -75,7 +75,7 @@ func (files pastFiles) count(p *pkg, tags []versionTag) (existed, matched int) {
 		if _, ok := files[p.versionFile(tag.Commit)]; ok {
 			existed++
 		}
-		if files.version(p, tag.Commit).Compare(version.Adopt(p.scheme, tag.version.String())) == 0 {
+		if v, want := files.version(p, tag.Commit), tag.version.String(); v.Compare(version.Adopt(p.scheme, want)) == 0 || canonical(v.String()) == canonical(want) {
 			matched++
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/internal/version"
 )
@@ -158,4 +159,26 @@ func (c *checkout) plainTagOwners(ctx context.Context, plain []versionTag, candi
 			highest, groupHint(shared), tagHint(shared[0], "v"))
 	}
 	return nil, nil
+}
+
+// taggedOutsiders returns the directories of the manifests that no workspace declares, but that have recent release tags.
+func (c *checkout) taggedOutsiders() (dirs []string) {
+	if len(c.workspace.Undeclared) == 0 || c.changesets != nil {
+		return nil
+	}
+	var newest time.Time
+	for _, tag := range c.tags {
+		if tag.Time.After(newest) {
+			newest = tag.Time
+		}
+	}
+	index := indexTags(c.tags)
+	for dir, name := range c.workspace.Undeclared {
+		if c.byID[name] == nil && slices.ContainsFunc(tagForms(), func(f tagForm) bool {
+			return slices.ContainsFunc(index.series(name+f.separator, dir+f.separator), func(t versionTag) bool { return t.Time.After(newest.AddDate(-2, 0, 0)) })
+		}) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }

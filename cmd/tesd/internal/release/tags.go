@@ -142,7 +142,7 @@ func (c *checkout) assignTags(ctx context.Context) error {
 	}
 	usual := slices.MaxFunc(forms, func(a, b tagForm) int { return uses[a] - uses[b] })
 	for _, p := range free {
-		if p.tagPrefix = forms[0].prefix(p); owns(p, usual) {
+		if p.tagPrefix = forms[0].prefix(p); owns(p, usual) && p.tagNames()[usual.name] != "." {
 			p.tagPrefix = usual.prefix(p)
 		}
 	}
@@ -211,7 +211,7 @@ func (p *pkg) tag(v version.Version) (versionTag, bool) {
 
 // plainTagHint says how to give p the tags without a name. Setting its tag would take them from those that have them.
 func (c *checkout) plainTagHint(p *pkg) string {
-	if i := slices.IndexFunc(c.packages, func(other *pkg) bool { return other.tagPrefix == "v" }); i >= 0 {
+	if i := slices.IndexFunc(c.packages, func(other *pkg) bool { return other != p && slices.Contains(c.plainPrefixes, other.tagPrefix) }); i >= 0 {
 		return groupHint([]*pkg{c.packages[i], p})
 	}
 	return tagHint(p, "v")

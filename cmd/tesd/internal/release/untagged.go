@@ -76,7 +76,8 @@ func (c *checkout) adoptPlainTags(ctx context.Context) error {
 // package had at the latest foreign release is published, and that the commit which raised it stands in for the tag.
 //
 // A package with older tags may instead have been raised ahead of its release. So it takes more evidence: the commit is
-// itself a release, the previous version has no tag either, or a package that was released since needs the version.
+// itself a release, the previous version has no tag either, it is a patch from five releases ago, or
+// a package that was released since needs the version.
 func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) error {
 	if len(releases) < precedents {
 		return nil
@@ -109,13 +110,14 @@ func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) erro
 			}
 			_, tagged := p.tag(old)
 			follows := func(id string) bool { return c.history.byID[id].position <= c.history.byID[commit].position }
+			overdue := len(releases) > 2*precedents && follows(releases[2*precedents].Commit) && v.Part(2) > 0 && !v.IsPrerelease()
 			if old.IsZero() { // it still has its first version, which the next release published if it needed it
 				for _, t := range releases {
 					if follows(t.Commit) && !p.Private && slices.ContainsFunc(needed[p], follows) {
 						p.presumed = &pastRelease{version: v, commit: c.history.byID[t.Commit]}
 					}
 				}
-			} else if !tagged || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
+			} else if !tagged || overdue || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
 				p.presumed = &pastRelease{version: v, commit: c.history.byID[commit]}
 			}
 		}

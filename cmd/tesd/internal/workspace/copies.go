@@ -14,6 +14,21 @@ type Copy struct {
 	Old, New     string
 }
 
+// A copyIndex lists the lines with copies by their file.
+type copyIndex map[string][]int
+
+func indexCopies(copies []Copy) copyIndex {
+	index := make(copyIndex)
+	for _, c := range copies {
+		index[c.Path] = append(index[c.Path], c.Line)
+	}
+	return index
+}
+
+func (index copyIndex) has(at manifest.Span) bool {
+	return at.File != nil && index[at.File.Path] != nil && slices.Contains(index[at.File.Path], at.Line())
+}
+
 // moveCopies replaces the copies, except those that are the version of a package or a range, which have their own rules.
 func (e *editor) moveCopies(copies []Copy) {
 	if copies == nil {

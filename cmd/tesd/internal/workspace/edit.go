@@ -34,7 +34,7 @@ type EditOptions struct {
 	// release may rely on the new version. Peer dependencies and lists of alternatives stay.
 	Raise bool
 
-	// Copies are more places that repeat a version.
+	// Copies are more places that repeat a version. In an example, they can be ranges, which Raise then applies to.
 	Copies []Copy
 }
 
@@ -82,9 +82,10 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	if e.errs != nil {
 		return nil, errors.Join(e.errs...)
 	}
+	copied := indexCopies(opts.Copies)
 	for _, m := range w.members {
 		for _, d := range m.requires {
-			e.moveRange(d, opts.Raise && e.moved[m] != "")
+			e.moveRange(d, opts.Raise && (e.moved[m] != "" || copied.has(d.at) && (m.pkg == nil || m.private && auxiliary(m.dir))))
 		}
 		switch {
 		case e.moved[m] == "":

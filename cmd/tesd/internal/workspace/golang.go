@@ -47,8 +47,10 @@ func Retracts(directives []*modfile.Retract, v string) bool {
 // updateLock notes the requirements that stay because go.sum would need the checksum of an unpublished version.
 func (golang) updateLock(e *editor, _ string, members []*member) {
 	for _, m := range members {
+		// A local module that requires a new version raises the indirect requirements too.
+		hasLocal := slices.ContainsFunc(m.requires, func(d *Dependency) bool { return d.dir != "" })
 		for _, d := range m.requires {
-			if v := e.moved[d.to]; v != "" && d.remote && d.Kind != Dev && m.pkg != nil && !m.private {
+			if v := e.moved[d.to]; v != "" && d.remote && (d.Kind != Dev || hasLocal) && m.pkg != nil && !m.private {
 				note := d.at.Errorf("no replace directive makes this requirement local; after the push, run \"go get %s@v%s\"", d.name, v)
 				e.result.Notes = append(e.result.Notes, note.Error())
 			}

@@ -35,6 +35,9 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 	w := &Workspace{dir: dir, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
 	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
 	l.Notes, l.Documents = t.notes, t.documents
+	for _, dir := range opts.Include {
+		l.wanted[dir] = true
+	}
 	for _, p := range opts.Packages {
 		if p.Dir != "" {
 			l.wanted[path.Clean(p.Dir)] = true
@@ -199,11 +202,13 @@ func (l *loader) resolve() {
 func (l *loader) suggest() {
 	var notes []string
 	used := make(map[string]bool)
+	l.Undeclared = make(map[string]string)
 	for _, m := range l.members {
 		for _, at := range m.locations {
 			used[at.File.Path] = true
 		}
 		if m.outside && !m.private && m.name != "" && m.version != "" && (!auxiliary(m.dir) || len(l.Packages) == 0) {
+			l.Undeclared[m.dir] = m.name
 			notes = append(notes, fmt.Sprintf("%s: %s is not a member of a workspace; to release it, add to tesd.yaml: packages: {%q: {dir: %s}}",
 				m.at.Position(), m.name, m.name, m.dir))
 		}

@@ -56,7 +56,7 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 	if len(dirs) == 0 && isToolManifest(root) && l.tree.has(top, "pyproject.toml", "setup.py", "Cargo.toml", "go.mod") && !l.wanted[top] && !m.private {
 		m.skip = "this package.json only lists tools, so it is left out"
 	}
-	seen[top], l.covered[top] = true, len(dirs) > 0 || m.version != "" && !m.private
+	seen[top], l.covered[top] = true, len(dirs) > 0 || m.version != "" && !m.private && m.skip == ""
 	n.addSettings(l.add(top, top, m.at.File, nil), root, pnpm, l.parse(path.Join(top, ".yarnrc.yml"), false))
 	// Only Yarn follows the workspaces of members.
 	nested := pnpm == nil && !l.tree.has(top, "package-lock.json", "bun.lock")

@@ -22,6 +22,9 @@ type Options struct {
 	Exclude  []string                  // patterns of directories
 	Packages map[string]PackageOptions // by ID
 
+	// Include lists directories from [Workspace.Undeclared] that have packages after all.
+	Include []string
+
 	// KnownIDs are in use already. If "cargo/x" is, that crate stays apart from an npm package x with the same version.
 	KnownIDs map[string]bool
 }

@@ -133,6 +133,9 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	if (m.private || virtual) && root.Get("tool", "uv", "workspace") != nil && !l.wanted[dir] {
 		m.skip = "the root of the workspace is private, so it is left out"
 	}
+	if dir == "." && len(l.tree.dirs["pyproject.toml"]) > 1 && !l.wanted[dir] && project.isUmbrella() {
+		m.private, m.skip = true, "the root of the workspace has no code, so it is left out"
+	}
 	project.addRequirements()
 	return m
 }
@@ -143,6 +146,13 @@ type pythonProject struct {
 	member    *member
 	root, cfg *manifest.Value // pyproject.toml and setup.cfg
 	script    *manifest.File  // setup.py
+}
+
+// isUmbrella reports whether a project only holds the tools for the others in its repository.
+func (p *pythonProject) isUmbrella() bool {
+	name := p.member.canonical(p.member.name)
+	named := slices.Contains([]string{"monorepo", "workspace", "root"}, name[strings.LastIndex(name, "-")+1:])
+	return named && p.member.skip == "" && p.versionModules() == nil
 }
 
 func (p *pythonProject) addRequirements() {

@@ -43,12 +43,13 @@ func ecosystems() []ecosystem { return []ecosystem{npm{}, cargo{}, python{}, gol
 
 // A Workspace holds all packages of a checkout.
 type Workspace struct {
-	Packages    []*Package // sorted by ID
-	Skipped     []string   // names of members that cannot be released
-	SkippedDirs []string   // their directories
-	Notes       []string   // what was left out, and why
-	Errors      []error    // invalid members, which are left out
-	Documents   []string   // the files in Markdown, reStructuredText or plain text
+	Packages    []*Package        // sorted by ID
+	Skipped     []string          // names of members that cannot be released
+	SkippedDirs []string          // their directories
+	Notes       []string          // what was left out, and why
+	Errors      []error           // invalid members, which are left out
+	Undeclared  map[string]string // names of the public manifests outside of workspaces, by directory
+	Documents   []string          // the files in Markdown, reStructuredText or plain text
 
 	dir      *manifest.Dir
 	tree     *tree
