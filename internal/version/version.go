@@ -207,3 +207,14 @@ func Plausible(text string) bool {
 	_, err := parsePython(text)
 	return err == nil
 }
+
+// Initial returns the version of something that has had no release in a scheme.
+func Initial(s Scheme) string {
+	switch s := s.(type) {
+	case Counter:
+		return "0"
+	case calendar:
+		return s.text(s.period(0))
+	}
+	return "0.0.0"
+}

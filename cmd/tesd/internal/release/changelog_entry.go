@@ -3,6 +3,7 @@ package release
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,9 +11,9 @@ import (
 )
 
 var (
-	secondLevelVersion = regexp.MustCompile(`\n## \[?v?\d`)
-	realNote           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +([^\\\s]|\\[^\[])`)
-	placeholderNote    = regexp.MustCompile(`(?i)\A[\s*-]*(nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*\z`)
+	secondLevelVersion = regexp.MustCompile(`\n## \[?v?\d+\.\d+\.\d`)
+	listItem           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +\S.*`)
+	placeholderItem    = regexp.MustCompile(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
 	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
@@ -38,6 +39,9 @@ func (c changelog) place(e entry) (s, example section) {
 	}
 	final, end := c.label == "" && strings.Trim(e.version, "0123456789.") == "", len(c.text)
 	for next := range c.sections {
+		if series := strings.TrimSuffix(next.version, ".x") + "."; strings.HasPrefix(e.version, series) && next.end < len(c.text) && strings.TrimSpace(c.text[next.body:next.end]) == "" {
+			continue // the entry belongs under this heading
+		}
 		v := parseLoosely(next.version)
 		due := final && !v.IsZero() && v.Compare(parseLoosely(e.version)) <= 0
 		skipped := due && !e.previous.IsZero() && v.Compare(e.previous) > 0 && !titleDate.MatchString(next.heading.title)
@@ -56,13 +60,18 @@ func (c changelog) place(e entry) (s, example section) {
 	for h := range c.headings() {
 		if h.end > end || !final {
 			break
-		} else if body := c.text[h.end:end]; unreleasedTitle.MatchString(h.title) && realNote.MatchString(body) && !placeholderNote.MatchString(body) {
+		} else if unreleasedTitle.MatchString(h.title) && hasNotes(c.text[h.end:end]) {
 			s.body = h.end
 			break
 		}
 	}
 	s.heading.start = s.body
 	return s, example
+}
+
+// hasNotes reports whether the body of a section is more than a template.
+func hasNotes(body string) bool {
+	return slices.ContainsFunc(listItem.FindAllString(body, -1), func(item string) bool { return !placeholderItem.MatchString(item) })
 }
 
 // heading returns the new heading of the section that [changelog.place] has chosen for an entry.
@@ -112,6 +121,8 @@ func (c changelog) with(e entry) string {
 		style, comment, e.notes = boldNotes, ".. "+plannedMarker, toRST(e.notes, body)
 	case c.plain:
 		style = boldNotes
+	case h.level >= 3, strings.HasPrefix(strings.TrimSpace(c.text[example.body:example.end]), "#### "):
+		style = level4Notes
 	case h.level == 1 && strings.Contains(body+c.text[example.body:example.end], "\n## "):
 		style = level2Notes
 	}

@@ -161,7 +161,7 @@ var (
 	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+|"\d+"`)
 	candidateText = regexp.MustCompile(`^[\d.]+-[\w.-]+?\.\d+`) // with any preid
 	requirement   = regexp.MustCompile(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
-	versionKey    = regexp.MustCompile(`(?i)(version|release)\W*$`)
+	versionKey    = regexp.MustCompile(`(?i)(version|release|^current)\W*$`)
 	nameText      = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
 )
 
@@ -178,7 +178,7 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 		}) {
 			bundles = append(bundles, name)
 		}
-		if pattern, _ := splitPage(name); len(line) > maxCopyLine || changelogs[pattern] || usualName.MatchString(path.Base(name)) && workspace.IsDocument(name) || isGenerated(name) || c.changesets.has(name) {
+		if pattern, _ := splitPage(name); len(line) > maxCopyLine || changelogs[pattern] || usualName.MatchString(path.Base(name)) && workspace.IsDocument(name) || isGenerated(name) || name == ".gitmodules" || c.changesets.has(name) {
 			return
 		}
 		line = strings.TrimPrefix(line, byteOrderMark)

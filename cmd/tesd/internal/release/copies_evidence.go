@@ -44,7 +44,7 @@ func (m *mention) confirmed(files pastFiles) bool {
 		return true
 	case m.spelling != spellFull:
 		return false
-	case annotation.MatchString(m.after) && strings.Contains(to, m.Old):
+	case annotation.MatchString(m.after) && strings.Contains(to, m.Old), path.Base(m.Path) == "conf.py" && strings.HasPrefix(m.before, "release = "):
 		return true
 	case keyed && len(m.before) > near && followed(m.before[len(m.before)-near:]+m.Old+(m.after + "\n")[:1], from, m.from):
 		return true

@@ -34,7 +34,8 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), previous: r.old, released: r.pkg.wasReleased, date: c.Now, tag: r.tag(), notes: r.notes}
 		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new) ||
 			r.pkg.raised() && r.new.Compare(r.pkg.pending) != 0)
-		if e.marked && !withCommit && r.pkg.changelogPath == "" {
+		repeatable := r.pkg.TagsOnly && c.changesets == nil && p.command == plainCommand // publish derives the same version
+		if e.marked && !withCommit && r.pkg.changelogPath == "" && !repeatable {
 			return nil, false, fmt.Errorf("%s needs a changelog to mark %s as planned; remove its \"changelog: false\" from tesd.yaml, or run \"tesd publish\" directly", r.pkg, r.new)
 		}
 		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
@@ -58,6 +59,7 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	files, err = c.withChangelogs(files, entries)
 	if err == nil && needed {
 		p.warnOfOtherNotes()
+		p.warnOfNewChangelog(files)
 		err = p.warnOfOmissions(ctx, files)
 	}
 	return append(files, p.restoredChangesets()...), needed, err
@@ -82,7 +84,8 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 	}
 	c.warnOfConstants(unconfirmed, edits.Files)
 	if edits.Copied != nil {
-		c.Logf("also updating the version in %s, as the last release did", enumerate(edits.Copied))
+		c.Logf("also updating the version in %s, as the last release did. To keep a file as it is, add to tesd.yaml: exclude: [%q]",
+			enumerate(edits.Copied), edits.Copied[0])
 	}
 	if c.config.Prepare == "" { // they are about lock files
 		for _, note := range edits.Notes {

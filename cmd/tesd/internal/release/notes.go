@@ -80,6 +80,7 @@ type noteStyle string
 const (
 	level2Notes noteStyle = "## %s"
 	level3Notes noteStyle = "### %s"
+	level4Notes noteStyle = "#### %s"
 	boldNotes   noteStyle = "**%s**" // fits any order of title styles in reStructuredText
 )
 
@@ -107,7 +108,7 @@ func parseNotes(body string) (notes []note) {
 			notes, inItem = append(notes, note{heading, line[2:]}), true
 		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
 			notes[len(notes)-1].text += strings.TrimPrefix(line, "  ")
-		case strings.HasPrefix(line, "## "), strings.HasPrefix(line, "### "), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
+		case strings.HasPrefix(line, "##"), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
 			heading, inItem = strings.Trim(line, "#* \n"), false
 		default:
 			inItem = false
@@ -152,6 +153,8 @@ func addNotes(body string, notes []note, style noteStyle) string {
 			body = strings.Replace(body, old.item(), n.item(), 1)
 		case ok, commitSuffix.MatchString(n.text) && described[pullNumber.FindString(n.text)]: // by hand
 		case n.heading == headingDependencies && strings.Contains(body, strings.Replace(n.text[1:], "` ", "@", 1)): // as Changesets writes it
+		case strings.Contains(body, heading+"* "): // another bullet would split the list
+			body = strings.Replace(body, heading, heading+"*"+n.item()[1:], 1)
 		case strings.Contains(body, heading):
 			body = strings.Replace(body, heading, heading+n.item(), 1)
 		default:

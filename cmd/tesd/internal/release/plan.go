@@ -135,6 +135,7 @@ func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan
 		}
 	}
 	p.warnOfGuesses()
+	p.warnOfCalendar()
 	p.warnOfGaps(moves)
 	return p, nil
 }

@@ -102,6 +102,31 @@ func (c *checkout) adoptSeries(ctx context.Context, index tagIndex, candidates [
 	return err
 }
 
+// assignPlainTags gives the tags without a name to those of the candidates that they belong to. If they are taken by the
+// Go module in the root, that can share them, for example with a wrapper for npm.
+func (c *checkout) assignPlainTags(ctx context.Context, index tagIndex, candidates []*pkg, taken bool) error {
+	module := slices.IndexFunc(c.packages, func(p *pkg) bool { return p.TagPrefix == "v" && p.Dir == "." })
+	if taken && module < 0 {
+		return nil
+	}
+	owners, err := c.inferLockstep(ctx, c.plainTags, candidates)
+	if err == nil && owners == nil && !taken {
+		owners, err = c.plainTagOwners(ctx, c.plainTags, candidates)
+	}
+	if owners != nil && taken && c.packages[module].CheckVersion(owners[0].Version) == nil {
+		c.mergeGroups(map[*group]bool{owners[0].group: true, c.packages[module].group: true})
+	}
+	for _, p := range owners {
+		if p.TagPrefix == "" {
+			p.tags = append(p.tags, index.of(p, c.plainPrefixes...)...)
+		}
+	}
+	if len(c.packages) == 1 {
+		c.packages[0].tagPrefix = "v"
+	}
+	return err
+}
+
 // matchPlainTag returns the candidates without tags that had the version of a plain tag at that tag. If there are none,
 // or another one had it too, it returns those that have it now, unless tesd gave that other one its first tag.
 func (c *checkout) matchPlainTag(ctx context.Context, tag versionTag, candidates []*pkg) ([]*pkg, error) {

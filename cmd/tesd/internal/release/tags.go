@@ -151,22 +151,8 @@ func (c *checkout) assignTags(ctx context.Context) error {
 		return err
 	}
 	c.plainTags = c.branchTags(index.series(c.plainPrefixes...))
-	if !taken["v"] && !taken[""] {
-		owners, err := c.inferLockstep(ctx, c.plainTags, free)
-		if err == nil && owners == nil {
-			owners, err = c.plainTagOwners(ctx, c.plainTags, free)
-		}
-		if err != nil {
-			return err
-		}
-		for _, p := range owners {
-			if p.TagPrefix == "" {
-				p.tags = append(p.tags, index.of(p, c.plainPrefixes...)...)
-			}
-		}
-		if len(c.packages) == 1 {
-			c.packages[0].tagPrefix = "v"
-		}
+	if err := c.assignPlainTags(ctx, index, free, taken["v"] || taken[""]); err != nil {
+		return err
 	}
 	for _, p := range c.packages {
 		slices.SortStableFunc(p.tags, func(a, b versionTag) int { return cmp.Or(a.version.Compare(b.version), len(a.prefix)-len(b.prefix)) })

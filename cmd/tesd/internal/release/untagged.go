@@ -210,9 +210,9 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 			}
 		}
 		passed := p.TagsOnly && releases != nil && releases[0].Time.After(tags[0].Time)
-		// A hotfix that the default branch has left behind. No pull would bring it.
+		// Maintenance releases that the default branch has left behind. No pull would bring them.
 		bypassed := contained[p] != "" && latest.Sub(tags[len(tags)-1].Time) > 7*24*time.Hour && slices.Contains(unmerged, tags[0].Name) &&
-			!slices.ContainsFunc(tags, func(t versionTag) bool { return t.version.Part(2) == 0 })
+			!slices.ContainsFunc(tags, func(t versionTag) bool { return t.version.Part(1) == 0 && t.version.Part(2) == 0 })
 		if at := forks[tags[0].Commit].Point; bypassed || passed && points[at] || len(points) >= precedents && (points[at] || at == c.history.head()) {
 			p.sideRelease = tags[0].version
 		}

@@ -102,6 +102,28 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	return err
 }
 
+// warnOfNewChangelog reports the first changelog of a package that has had releases without one.
+func (p *Plan) warnOfNewChangelog(files []workspace.FileEdit) {
+	created := make(map[string]bool)
+	for _, f := range files {
+		created[f.Path] = f.Old == nil && path.Base(f.Path) == defaultChangelog
+	}
+	if i := slices.IndexFunc(p.Releases, func(r *Release) bool { return created[r.pkg.changelogPath] && len(r.pkg.past) > precedents }); i >= 0 {
+		pkg := p.Releases[i].pkg
+		p.checkout.Logf("creating %s. If the notes belong elsewhere, add to tesd.yaml: packages: {%q: {changelog: FILE}}", pkg.changelogPath, pkg.ID)
+	}
+}
+
+// warnOfCalendar reports a package whose versions start with the year of their tags, but that has no calendar scheme.
+func (p *Plan) warnOfCalendar() {
+	for _, r := range p.Releases {
+		if tag, ok := r.pkg.tag(r.pkg.last); ok && p.checkout.config.Packages[r.EntityID].Scheme == "" && strings.HasPrefix(r.pkg.last.String(), tag.Time.Format("2006.")) {
+			p.checkout.Logf(`the versions of %s look like dates. To follow the calendar, add to tesd.yaml: packages: {%[1]q: {scheme: "calver:YYYY.MM.MICRO"}}`, r.pkg)
+			return
+		}
+	}
+}
+
 // notesTool matches the marks of tools that generate release notes.
 var notesTool = regexp.MustCompile(`towncrier release notes|scriv-(insert|start)-here|(?m)^\.\. (changelog|release-notes)::|^[-*] :release:`)
 

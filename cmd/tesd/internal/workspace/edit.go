@@ -224,7 +224,7 @@ func (e *editor) moveRange(d *Dependency, raise bool) {
 	old, v := d.spell(d.On.Version), d.spell(v)
 	accepted := d.syntax.accepts(d.Range, v)
 	if accepted {
-		raise = raise && d.Kind != Peer && !strings.Contains(d.Range, "|")
+		raise = raise && d.Kind != Peer && (d.Kind != Dev || d.syntax != pythonSyntax) && !strings.Contains(d.Range, "|")
 		// A range must not go on accepting earlier pre-releases.
 		if e.moved[d.to] == "" || !raise && !d.syntax.namesPrereleaseOf(d.Range, v) {
 			return

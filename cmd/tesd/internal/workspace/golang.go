@@ -67,15 +67,9 @@ func GoTagPrefix(name, dir string) string {
 }
 
 func (g golang) load(l *loader) {
-	first := len(l.members)
-	var shared []goReplace
-	if f, err := l.dir.Read("go.work"); err == nil {
-		if work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil); err == nil {
-			shared = goReplaces(f, ".", work.Replace)
-		}
-	}
+	first, cache := len(l.members), make(map[string][]goReplace)
 	for _, dir := range l.tree.dirs["go.mod"] {
-		g.add(l, dir, shared)
+		g.add(l, dir, goWorkReplaces(l, dir, cache))
 	}
 	modules := make(map[string]*member)
 	for _, m := range l.members[first:] {
@@ -147,6 +141,23 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 		d.remote = d.at.Text == "" || d.dir == "" && (replace.old.Path != "" || downloaded[d.name])
 		m.requires = append(m.requires, d)
 	}
+}
+
+// goWorkReplaces returns the replace directives of the nearest go.work in dir or above it.
+func goWorkReplaces(l *loader, dir string, cache map[string][]goReplace) []goReplace {
+	replaces, ok := cache[dir]
+	if ok {
+		return replaces
+	}
+	if f, err := l.dir.Read(path.Join(dir, "go.work")); err == nil {
+		if work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil); err == nil {
+			replaces = goReplaces(f, dir, work.Replace)
+		}
+	} else if dir != "." {
+		replaces = goWorkReplaces(l, path.Dir(dir), cache)
+	}
+	cache[dir] = replaces
+	return replaces
 }
 
 // isPlaceholder reports whether a version is one of those that people and the go command write for a replaced module.

@@ -207,7 +207,7 @@ func (l *loader) suggest() {
 		for _, at := range m.locations {
 			used[at.File.Path] = true
 		}
-		if m.outside && !m.private && m.name != "" && m.version != "" && (!auxiliary(m.dir) || len(l.Packages) == 0) {
+		if m.outside && !m.private && m.name != "" && m.version != "" && l.byID[m.name] == nil && (!auxiliary(m.dir) || len(l.Packages) == 0) {
 			l.Undeclared[m.dir] = m.name
 			notes = append(notes, fmt.Sprintf("%s: %s is not a member of a workspace; to release it, add to tesd.yaml: packages: {%q: {dir: %s}}",
 				m.at.Position(), m.name, m.name, m.dir))
@@ -223,7 +223,7 @@ func (l *loader) suggest() {
 			continue
 		}
 		for key := range strings.FieldsSeq(versionKey(path.Base(name))) {
-			if at, err := root.File.Lookup(key); err == nil && !strings.Contains(at.Text, "$") {
+			if at, err := root.File.Lookup(key); err == nil && !strings.Contains(at.Text, "$") && at.Text != "0.0.0" {
 				id := cmp.Or(root.Str("name"), root.Str("project", "artifactId"), filepath.Base(filepath.Join(l.dir.Path, dir)))
 				if p := l.byID[id]; p != nil && p.Dir != dir {
 					id += "-" + path.Base(dir)

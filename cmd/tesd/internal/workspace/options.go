@@ -129,11 +129,8 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 			m.at = at
 		}
 	}
-	if m.version == "" {
-		m.version, m.tagsOnly = "0.0.0", true
-		if scheme == (version.Counter{}) {
-			m.version = "0"
-		}
+	if m.version == "" || m.tagsOnly && m.version == "0.0.0" {
+		m.version, m.tagsOnly = version.Initial(scheme), true
 	}
 	return nil
 }
