@@ -68,13 +68,13 @@ type section struct {
 var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
 	versionTitle    = regexp.MustCompile(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\[?\d{4}-\d\d-\d\d[] :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+[ @-](?i:version |release )?)??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
-	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)\w*.{1,8}\d{4}\b`)
+	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b` + month + `.{1,8}\d{4}\b`)
 	targets         = regexp.MustCompile(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // they belong to the title that follows
 	optionalDash    = regexp.MustCompile(`-([a-z])`)
 	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
 	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version )?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\W*)?$)`)
 	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_]*$|-dev$`)
-	unreleasedLine  = regexp.MustCompile(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad])[).*_]*\r?\n`)
+	unreleasedLine  = regexp.MustCompile(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad]|released yyyy-mm-dd)[).*_]*\r?\n`)
 )
 
 // sections yields the sections from the top. "Unreleased" is none.

@@ -19,7 +19,10 @@ func (c *checkout) withChangelogs(files []workspace.FileEdit, entries map[*pkg][
 	for i, f := range files {
 		d.index[f.Path] = i
 	}
-	for _, p := range c.packages {
+	// The first entry of a shared section decides its heading and link, so private packages come last.
+	public := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return p.Private })
+	private := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return !p.Private })
+	for _, p := range append(public, private...) {
 		for _, e := range entries[p] {
 			if p.changelogPath != "" {
 				d.add(p.changelogPath, p.changelogLabel(), e)

@@ -126,9 +126,12 @@ func (c changelog) with(e entry) string {
 	case h.level == 1 && strings.Contains(body+c.text[example.body:example.end], "\n## "):
 		style = level2Notes
 	}
+	if line := e.dateLine(c.text[example.body:example.end]); line != "" && (s.version == "" || c.isUnreleased(s)) {
+		body = prepend(line, body)
+	}
 	body = addNotes(body, renameHeadings(e.notes, body+c.text[example.body:example.end]), style)
 	if e.marked && !strings.Contains(body, plannedMarker) {
-		body = strings.TrimRight("\n\n"+comment+"\n\n"+strings.TrimLeft(body, "\n"), "\n") + "\n"
+		body = prepend(comment, body)
 	}
 	if s.version == e.version && body == old && !c.isUnreleased(s) {
 		return c.text
@@ -158,4 +161,9 @@ func (c changelog) with(e entry) string {
 		text = e.defineLink(text, example, newline)
 	}
 	return text
+}
+
+// prepend returns the body of a section with another first paragraph.
+func prepend(paragraph, body string) string {
+	return strings.TrimRight("\n\n"+paragraph+"\n\n"+strings.TrimLeft(body, "\n"), "\n") + "\n"
 }

@@ -47,8 +47,7 @@ func (c *checkout) assignChangelogs() {
 		users[p.changelogPath] = append(users[p.changelogPath], p)
 	}
 	for _, list := range users {
-		// A private root that was never tagged only holds the settings of tools.
-		active := slices.DeleteFunc(slices.Clone(list), func(p *pkg) bool { return p.Dir == "." && p.tags == nil && p.Private })
+		active := slices.DeleteFunc(slices.Clone(list), (*pkg).mayBeEnvironment)
 		separate := len(list) > 1 && soleGroup(active) == nil
 		for _, p := range list {
 			p.namedInChangelog = separate || len(list) > 1 && p.group != active[0].group

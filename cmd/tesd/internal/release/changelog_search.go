@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	changelogName = regexp.MustCompile(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/`)
+	changelogName = regexp.MustCompile(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/|^release\.`)
 	usualName     = regexp.MustCompile(`(?i)^(change[-_]?log|changes|history|news|releases|release[-_]?notes)(\.\w+)?$`)
 	otherDocument = regexp.MustCompile(`(?i)(^|[/_.-])(breaking|old|archived?|legacy|blog|template|api|zh|cn|ja|ko)($|[/._-])`)
 	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|old changelog|has moved|moving forward`)
@@ -50,27 +50,25 @@ func (c *checkout) findDocuments() map[string][]string {
 	return found
 }
 
-// ownChangelog returns the changelog in the directory of p, or else a document in the root that is named after p, or "".
+// ownChangelog returns the changelog in the directory of p, or else one in the root whose file or folder is named after p, or "".
 func (c *checkout) ownChangelog(p *pkg) string {
 	if name := c.chooseChangelog(p.Dir, c.documents[p.Dir], []*pkg{p}); name != "" {
 		return name
 	}
-	if p.Dir == "." {
+	if p.Dir == "." || c.documents["."] == nil {
 		return ""
 	}
 	lastWord := foldName(p.ID[strings.LastIndexAny(p.ID, "/_-")+1:])
-	for _, name := range c.documents["."] {
+	named := slices.DeleteFunc(slices.Clone(c.documents["."]), func(name string) bool {
+		if !strings.Contains(foldName(name), lastWord) {
+			return true
+		}
 		stem := strings.TrimSuffix(path.Base(name), path.Ext(name))
-		if !strings.Contains(foldName(stem), lastWord) {
-			continue
-		}
-		if subject := foldName(changelogName.ReplaceAllString(stem, "")); subject != "" && strings.HasSuffix("-"+foldName(path.Base(p.ID)), "-"+subject) {
-			if v, _ := c.latestListed(name, []*pkg{p}); !v.IsZero() {
-				return name
-			}
-		}
-	}
-	return ""
+		return !slices.ContainsFunc([]string{changelogName.ReplaceAllString(stem, ""), path.Base(path.Dir(name))}, func(subject string) bool {
+			return strings.HasSuffix("-"+foldName(path.Base(p.ID)), "-"+foldName(subject)) && !manualDir.MatchString(subject+"/")
+		})
+	})
+	return c.chooseChangelog(p.Dir, named, []*pkg{p})
 }
 
 // chooseChangelog returns the document of a directory that lists the highest release of one of the packages. One with a

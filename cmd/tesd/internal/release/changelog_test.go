@@ -123,12 +123,13 @@ func TestChangelogInRST(t *testing.T) {
 func TestTitleFollowsTheLatestRelease(t *testing.T) {
 	e := entry{version: "1.1.0", tag: "v1.1.0", date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
 	for old, want := range map[string]string{
-		"## [1.0.0] - 2020-01-02":       "## [1.1.0] - 2026-03-04",
-		"## Gin v1.0.0 (May 8th, 2020)": "## Gin v1.1.0 (March 4, 2026)",
-		"## 1.0.0 (27 Apr 2020)":        "## 1.1.0 (4 Mar 2026)",
-		"## 2020-01-02: 1.0.0":          "## 2026-03-04: 1.1.0",
-		"## [v1.0.0] Hazel [YANKED]":    "## v1.1.0",
-		"**1.0.0**\n\n**0.9.0**":        "**1.1.0**",
+		"## [1.0.0] - 2020-01-02":          "## [1.1.0] - 2026-03-04",
+		"## Gin v1.0.0 (May 8th, 2020)":    "## Gin v1.1.0 (March 4, 2026)",
+		"## 1.0.0 (27 Apr 2020)":           "## 1.1.0 (4 Mar 2026)",
+		"## 2020-01-02: 1.0.0":             "## 2026-03-04: 1.1.0",
+		"## [v1.0.0] Hazel [YANKED]":       "## v1.1.0",
+		"## 1.0.0\n\nReleased 2020-01-02.": "## 1.1.0\n\nReleased 2026-03-04.",
+		"**1.0.0**\n\n**0.9.0**":           "**1.1.0**",
 
 		"## [1.0.0](https://git.example/compare/v0.9.0...v1.0.0)": "## [1.1.0](https://git.example/compare/v1.0.0...v1.1.0)",
 		"## <small>[1.0.0](https://git.example/a@1.0.0)</small>":  "## <small>[1.1.0](https://git.example/a@1.1.0)</small>",

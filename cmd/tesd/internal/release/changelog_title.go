@@ -7,13 +7,15 @@ import (
 	"time"
 )
 
+const month = `(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)[a-z]*`
+
 var (
 	titleURL   = regexp.MustCompile(`(?:https?://|\.\./)[^\s)>]+`)
 	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
-	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d?[-/]\d\d?|[A-Z][a-z]+\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?[A-Z][a-z]+,?[ -]\d{4})\b`)
+	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d?[-/]\d\d?|` + month + `\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?` + month + `,?[ -]\d{4})\b`)
 	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
 	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
-	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|on|notes|</\w+>)*$`)
+	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|date|on|notes|</\w+>)*$`)
 )
 
 // title returns the title of e in the style of an earlier section: with the same prefix, and with a date and a link if that
@@ -41,6 +43,19 @@ func (e entry) title(example section) string {
 }
 
 func versionPrefix(text string) string { return text[len(strings.TrimSuffix(text, "v")):] }
+
+// dateLine returns a line such as "Released 2026-01-02." if the body of an earlier section starts with one, or "".
+func (e entry) dateLine(example string) string {
+	line, rest, _ := strings.Cut(strings.TrimSpace(example), "\n")
+	if strings.Contains(line, plannedMarker) {
+		return e.dateLine(rest)
+	}
+	old := titleDate.FindString(line)
+	if date := formatLike(old, e.date); date != "" && decoration.MatchString(strings.Replace(line, old, "", 1)) && !listItem.MatchString(line) {
+		return strings.TrimSpace(strings.Replace(line, old, date, 1))
+	}
+	return ""
+}
 
 // link returns the counterpart of a link to the tag or the commits of an earlier version, or "".
 func (e entry) link(example, version string) string {

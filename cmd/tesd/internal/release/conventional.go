@@ -56,9 +56,12 @@ func parseConventional(c git.Commit, patchTypes []string) *intent {
 // parseFooters returns the values of the footers BREAKING CHANGE and Release-As.
 func parseFooters(body string) (explanation string, breaking bool, releaseAs string) {
 	var text strings.Builder
-	inBreaking := false
+	inBreaking, inCode := false, false
 	for line := range strings.SplitSeq(body, "\n") {
-		if m := footerStart.FindStringSubmatch(line); m != nil {
+		if inBreaking && strings.HasPrefix(line, "```") && strings.Count(line, "```") == 1 {
+			inCode = !inCode
+		}
+		if m := footerStart.FindStringSubmatch(line); m != nil && !inCode {
 			line = strings.TrimSpace(line[len(m[0]):])
 			inBreaking = strings.HasPrefix(m[1], "BREAKING CHANGE") || m[1] == "BREAKING-CHANGE"
 			breaking = breaking || inBreaking

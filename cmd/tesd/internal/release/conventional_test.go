@@ -25,3 +25,10 @@ func TestConventionalLevels(t *testing.T) {
 		}
 	}
 }
+
+func TestCodeInABreakingChangeHasNoFooters(t *testing.T) {
+	const want = "errors look like\n```\ndb: failed\n```"
+	if got, _, _ := parseFooters("BREAKING CHANGE: " + want + "\nRefs: 7"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -44,7 +44,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		_, configured := c.config.Packages[p.ID]
 		rarelyTagged := p.Private && 2*tagged < private
 		unversioned := p.Version == "0.0.0" && !p.TagsOnly
-		tool := p.LooksAuxiliary() && (p.presumed == nil || workspace.IsInitial(p.Version))
+		tool := (p.LooksAuxiliary() || p.mayBeEnvironment()) && (p.presumed == nil || workspace.IsInitial(p.Version))
 		nestedModule := p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
 		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule || dormant[p]
 		retired := p.tags != nil && (p.IsScaffolding() || p.Private && p.LooksAuxiliary()) && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
@@ -70,6 +70,11 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 			enumerate(ignored), ignored[0].ID, ignored[0].Dir)
 	}
 	return nil
+}
+
+// mayBeEnvironment reports whether a package in the root may only describe the tools for the others.
+func (p *pkg) mayBeEnvironment() bool {
+	return p.Dir == "." && p.tags == nil && !p.TagsOnly && (p.Private || workspace.IsInitial(p.Version))
 }
 
 // findDormant returns the packages without any sign of a release that have kept their version through a year of releases.

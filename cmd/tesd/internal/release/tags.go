@@ -98,6 +98,9 @@ func (index tagIndex) of(p *pkg, prefixes ...string) (tags []versionTag) {
 			text := tagVersion(tag, prefix)
 			v, err := p.scheme.Parse(text)
 			floating := err == nil && (v.String() != text || v.HasLines() && !strings.Contains(text, ".")) // such as v1
+			if strings.Count(text, ".") == 1 {                                                             // such as v1.2 beside v1.2.0
+				floating = floating || slices.ContainsFunc(index[tag.Name+"."], func(t git.Tag) bool { return t.Name == tag.Name+".0" })
+			}
 			if err == nil && !floating && p.CheckVersion(text) == nil {
 				tags = append(tags, versionTag{tag, prefix, v})
 			}

@@ -125,7 +125,7 @@ func (p *Plan) warnOfCalendar() {
 }
 
 // notesTool matches the marks of tools that generate release notes.
-var notesTool = regexp.MustCompile(`towncrier release notes|scriv-(insert|start)-here|(?m)^\.\. (changelog|release-notes)::|^[-*] :release:`)
+var notesTool = regexp.MustCompile(`(?m)^\W*towncrier release notes start\W*$|scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
 
 // warnOfOtherNotes reports a tool that has written the release notes so far.
 func (p *Plan) warnOfOtherNotes() {

@@ -188,7 +188,7 @@ func (p *Package) IsScaffolding() bool {
 // InAuxiliaryDir reports whether a package is in a directory for tests, examples, documentation or build tools.
 func (p *Package) InAuxiliaryDir() bool {
 	top, _, _ := strings.Cut(p.Dir, "/")
-	return auxiliary(p.Dir) || slices.Contains([]string{"tools", "scripts", "ci", "website", "site", "www"}, top)
+	return auxiliary(p.Dir) || slices.Contains([]string{"tools", "scripts", "ci", "documentation", "website", "site", "www"}, top)
 }
 
 // LooksAuxiliary is like [Package.InAuxiliaryDir], but also goes by a part of the name, as in "systest" or "db-bench".
