@@ -14,7 +14,7 @@ var (
 	secondLevelVersion = regexp.MustCompile(`\n## \[?v?\d+\.\d+\.\d`)
 	listItem           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +\S.*`)
 	placeholderItem    = regexp.MustCompile(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
-	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[unreleased\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
+	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
 // An entry is what a release adds to a changelog.

@@ -47,10 +47,12 @@ func (c *checkout) assignChangelogs() {
 		users[p.changelogPath] = append(users[p.changelogPath], p)
 	}
 	for _, list := range users {
-		active := slices.DeleteFunc(slices.Clone(list), (*pkg).mayBeEnvironment)
-		separate := len(list) > 1 && soleGroup(active) == nil
+		if soleGroup(list) != nil {
+			continue
+		}
+		unnamed := soleGroup(slices.DeleteFunc(slices.Clone(list), (*pkg).mayBeEnvironment))
 		for _, p := range list {
-			p.namedInChangelog = separate || len(list) > 1 && p.group != active[0].group
+			p.namedInChangelog = len(c.tags) == 0 || !slices.Contains(unnamed, p)
 		}
 	}
 }

@@ -24,6 +24,7 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"months":           "# Changelog\n\n|## June 2026\n",
 		"series":           "# Version 1.1\n\n|## 1.1.0-rc.0\n",
 		"template":         "## Unreleased\n\n* TODO (or remove)\n\n|## 1.0.0\n",
+		"linked branch":    "## [Master (Unreleased)](https://git.example/1.0.0...master)\n\n|## 1.0.0\n",
 		"numbered name":    "# @h/base-64\n\n|## 1.0.0\n",
 		"front matter":     "---\ntitle: Changes\nsidebar_position: 3\n---\n\n|## 1.0.0\n",
 		"rule":             "---\n\n|## 1.0.0\n\n---\n",

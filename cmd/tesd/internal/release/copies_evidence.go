@@ -38,6 +38,7 @@ func (m *mention) confirmed(files pastFiles) bool {
 		return onlyIn(to, from, m.to) && slices.ContainsFunc(earlier, func(t versionTag) bool { return onlyIn(from, to, t) })
 	}
 	line, from := "\n"+m.before+m.Old+m.after+"\n", text(first)
+	previous := lineEnds.Replace(strings.ReplaceAll(line, m.Old, m.from.version.String()))
 	keyed := versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path)
 	switch {
 	case followed(line, from, m.from), followed(line, text(parent), m.from):
@@ -46,6 +47,9 @@ func (m *mention) confirmed(files pastFiles) bool {
 		return false
 	case annotation.MatchString(m.after) && strings.Contains(to, m.Old), path.Base(m.Path) == "conf.py" && strings.HasPrefix(m.before, "release = "):
 		return true
+	case (m.named && !isData(m.Path) || strings.Contains(path.Base(m.Path), "version")) && m.Old == m.to.version.String() &&
+		strings.Contains(from, previous) && strings.Contains(to, previous) && !strings.Contains(to, m.Old):
+		return true // it was right at the first tag, and caught up after the second
 	case keyed && len(m.before) > near && followed(m.before[len(m.before)-near:]+m.Old+(m.after + "\n")[:1], from, m.from):
 		return true
 	}

@@ -61,8 +61,7 @@ func (c *checkout) inferLockstep(ctx context.Context, plain []versionTag, candid
 }
 
 // groupTwins groups the packages that have tags of their own, but have long been released together with equal versions.
-// They must pin each other or be most of the active packages, because
-// among independent ones, a few move in step by chance.
+// They must pin each other or be most of the active packages, because a few independent ones can move in step by chance.
 func (c *checkout) groupTwins() {
 	for _, ids := range partition(c.workspace.Packages, func(member *workspace.Package) string {
 		p := c.byID[member.ID]
