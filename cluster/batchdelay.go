@@ -35,7 +35,7 @@ const (
 	minSkip = 8
 	maxSkip = 256
 
-	largeEntry = 16 // commands; so many do not arrive together by chance
+	largeEntry = 40 // commands; with fewer, random arrivals look like closed-loop clients too often
 	maxCredit  = 8
 )
 
