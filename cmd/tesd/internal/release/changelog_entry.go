@@ -113,7 +113,7 @@ func (c changelog) with(e entry) string {
 		newline = "\r\n"
 	}
 	s, example := c.place(e)
-	h := c.heading(e, s, example)
+	h, exampleBody := c.heading(e, s, example), c.text[example.body:example.end]
 	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
 	style, comment, body := level3Notes, "<!-- "+plannedMarker+" -->", unreleasedLine.ReplaceAllString(old, "\n")
 	switch {
@@ -121,15 +121,15 @@ func (c changelog) with(e entry) string {
 		style, comment, e.notes = boldNotes, ".. "+plannedMarker, toRST(e.notes, body)
 	case c.plain:
 		style = boldNotes
-	case h.level >= 3, strings.HasPrefix(strings.TrimSpace(c.text[example.body:example.end]), "#### "):
+	case h.level >= 3, strings.HasPrefix(strings.TrimSpace(exampleBody), "#### "):
 		style = level4Notes
-	case h.level == 1 && strings.Contains(body+c.text[example.body:example.end], "\n## "):
+	case h.level == 1 && strings.Contains(body+exampleBody, "\n## "):
 		style = level2Notes
 	}
-	if line := e.dateLine(c.text[example.body:example.end]); line != "" && (s.version == "" || c.isUnreleased(s)) {
+	if line := e.dateLine(exampleBody); line != "" && (s.version == "" || c.isUnreleased(s)) {
 		body = prepend(line, body)
 	}
-	body = addNotes(body, renameHeadings(e.notes, body+c.text[example.body:example.end]), style)
+	body = addNotes(body, renameHeadings(e.notes, body+exampleBody), style)
 	if e.marked && !strings.Contains(body, plannedMarker) {
 		body = prepend(comment, body)
 	}

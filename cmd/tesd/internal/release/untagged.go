@@ -172,8 +172,8 @@ func (c *checkout) neededSinceTags() map[*pkg][]string {
 }
 
 // findSideReleases handles projects that tag each release on a branch that they never merge. Their default branch would
-// count from an outdated version. Hotfixes fork at a release, and the tags that a stale clone
-// lacks fork at HEAD, so neither is evidence. One tag is enough if HEAD contains a later release of another package.
+// count from an outdated version. Hotfixes fork at a release, and the tags that a stale clone lacks fork at HEAD, so neither
+// is evidence by itself. One tag is enough if HEAD contains a later release of another package, or if origin has left it behind.
 func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) error {
 	var commits []string
 	side, contained := make(map[*pkg][]versionTag), make(map[*pkg]string)
