@@ -18,6 +18,7 @@ import (
 type Commit struct {
 	ID      string
 	Parents []string
+	Time    time.Time // of the committer
 	Message string
 }
 
@@ -29,11 +30,13 @@ func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit
 
 // revList visits the commits that args select, with messages in the given format.
 func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Commit), args ...string) error {
-	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=" + format + "%x00"}, args...)
+	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=%ct " + format + "%x00"}, args...)
 	return r.records(ctx, stdin, args, func(record string) {
 		header, message, _ := strings.Cut(strings.TrimPrefix(record, "\n"), "\n")
 		ids := strings.Fields(strings.Clone(header)) // "commit", the commit, its parents
-		visit(Commit{ids[1], ids[2:], message})
+		digits, message, _ := strings.Cut(message, " ")
+		seconds, _ := strconv.ParseInt(digits, 10, 64)
+		visit(Commit{ids[1], ids[2:], time.Unix(seconds, 0), message})
 	})
 }
 
@@ -100,9 +103,10 @@ func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit fu
 	})
 }
 
-// Grep visits the lines of the tracked text files that match an extended regular expression.
-func (r *Repo) Grep(ctx context.Context, pattern string, visit func(path string, number int, line string)) error {
-	args := []string{"grep", "-E", "-I", "-n", "-z", "--no-color", "--no-column", "--no-recurse-submodules", "-f", "-"}
+// Grep visits the lines that match an extended regular expression in the tracked text files, or in those that pathspecs select.
+func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, visit func(path string, number int, line string)) error {
+	args := []string{"grep", "-E", "-I", "-n", "-z", "--no-color", "--no-column", "--no-recurse-submodules", "-f", "-", "--"}
+	args = append(args, pathspecs...)
 	err := r.with("LC_ALL=C").stream(ctx, pattern+"\n", args, func(in *bufio.Reader) error {
 		for {
 			path, _ := in.ReadString(0)

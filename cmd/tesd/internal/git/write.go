@@ -47,16 +47,6 @@ func (r *Repo) At(t time.Time) *Repo {
 	return r.with("GIT_AUTHOR_DATE="+date, "GIT_COMMITTER_DATE="+date)
 }
 
-// CommitTime returns when a commit was made or last amended.
-func (r *Repo) CommitTime(ctx context.Context, commit string) (time.Time, error) {
-	out, err := r.run(ctx, "", "rev-list", "-1", "--format=%cI", commit, "--")
-	if err != nil {
-		return time.Time{}, err
-	}
-	_, date, _ := strings.Cut(out, "\n")
-	return time.Parse(time.RFC3339, date)
-}
-
 // CommitAll commits the whole work tree and returns the new commit. Hooks run as usual.
 func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 	if _, err := r.run(ctx, "", "add", "--all"); err != nil {

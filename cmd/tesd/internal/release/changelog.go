@@ -147,6 +147,46 @@ func (c changelog) find(text string) (section, bool) {
 	return section{}, false
 }
 
+// latest returns the first version that the changelog lists, or "".
+func (c changelog) latest() string {
+	for s := range c.sections {
+		if s.version != "" {
+			return s.version
+		}
+	}
+	return ""
+}
+
+// unreleased returns the text from the heading "Unreleased" to the first section, or "".
+func (c changelog) unreleased() string {
+	end := len(c.text)
+	for s := range c.sections {
+		end = s.heading.start
+		break
+	}
+	for h := range c.headings() {
+		if h.end > end {
+			break
+		} else if unreleasedTitle.MatchString(h.title) {
+			return c.text[h.end:end]
+		}
+	}
+	return ""
+}
+
+// announced returns the versions above last for which people have already collected notes.
+func (c changelog) announced(last version.Version) (versions []version.Version) {
+	for s := range c.sections {
+		v := parseLoosely(strings.TrimSuffix(s.version, "-dev"))
+		if v.Compare(last) <= 0 || titleDate.MatchString(s.heading.title) {
+			break
+		} else if noteItems(c.text[s.body:s.end]) != nil {
+			versions = append(versions, v)
+		}
+	}
+	return versions
+}
+
 // notes returns the notes of a version.
 func (c changelog) notes(version string) []note {
 	s, _ := c.find(version)

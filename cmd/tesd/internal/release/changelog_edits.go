@@ -3,7 +3,9 @@ package release
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -14,17 +16,21 @@ import (
 )
 
 // withChangelogs returns the edits, and those that add the entries to the changelogs.
-func (c *checkout) withChangelogs(files []workspace.FileEdit, entries map[*pkg][]entry) ([]workspace.FileEdit, error) {
+func (c *checkout) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*pkg][]entry) ([]workspace.FileEdit, error) {
 	d := &drafts{checkout: c, files: files, index: make(map[string]int)}
 	for i, f := range files {
 		d.index[f.Path] = i
+	}
+	shipped, err := d.shippedNotes(ctx, slices.Collect(maps.Keys(entries)))
+	if err != nil {
+		return nil, err
 	}
 	// The first entry of a shared section decides its heading and link, so private packages come last.
 	public := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return p.Private })
 	private := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return !p.Private })
 	for _, p := range append(public, private...) {
 		for _, e := range entries[p] {
-			if p.changelogPath != "" {
+			if e.shipped = shipped[p]; p.changelogPath != "" {
 				d.add(p.changelogPath, p.changelogLabel(), e)
 			}
 			if p.summaryPath != "" {
@@ -57,6 +63,26 @@ func (d *drafts) open(name string) *workspace.FileEdit {
 
 func (d *drafts) read(name string) string { return string(d.open(name).New) }
 func (d *drafts) write(name, text string) { d.open(name).New = []byte(text) }
+
+// shippedNotes returns what changelogs had under "Unreleased" at the last final release. Such notes were forgotten there,
+// and do not describe the next release.
+func (d *drafts) shippedNotes(ctx context.Context, packages []*pkg) (map[*pkg]string, error) {
+	names := make(map[*pkg]string)
+	for _, p := range packages {
+		if tag, ok := p.tag(p.lastFinal()); ok && p.changelogPath != "" && noteItems(newChangelog(p.changelogPath, d.read(p.changelogPath)).unreleased()) != nil {
+			names[p] = tag.Commit + ":" + p.changelogPath
+		}
+	}
+	if len(names) == 0 {
+		return nil, nil
+	}
+	files, err := d.checkout.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
+	shipped := make(map[*pkg]string)
+	for p, name := range names {
+		shipped[p] = newChangelog(p.changelogPath, string(files[name])).unreleased()
+	}
+	return shipped, err
+}
 
 // add adds an entry to a changelog, which it creates if necessary.
 func (d *drafts) add(pattern, label string, e entry) {

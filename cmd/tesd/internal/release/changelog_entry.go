@@ -14,6 +14,7 @@ var (
 	secondLevelVersion = regexp.MustCompile(`\n## \[?v?\d+\.\d+\.\d`)
 	listItem           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +\S.*`)
 	placeholderItem    = regexp.MustCompile(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
+	openComparison     = regexp.MustCompile(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
 	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
@@ -26,8 +27,11 @@ type entry struct {
 	date     time.Time
 	tag      string
 	notes    []note
-	marked   bool // with the plannedMarker
+	marked   bool   // with the plannedMarker
+	shipped  string // what the changelog had under "Unreleased" at the last final release
 }
+
+func (e entry) isNew(item string) bool { return !strings.Contains(e.shipped, item) }
 
 // place returns the part of the text that an entry takes over, and the latest released section, which is the example for
 // its style. A final version takes over the notes that people have collected under "Unreleased", or under a lower version
@@ -60,7 +64,7 @@ func (c changelog) place(e entry) (s, example section) {
 	for h := range c.headings() {
 		if h.end > end || !final {
 			break
-		} else if unreleasedTitle.MatchString(h.title) && hasNotes(c.text[h.end:end]) {
+		} else if unreleasedTitle.MatchString(h.title) && slices.ContainsFunc(noteItems(c.text[h.end:end]), e.isNew) {
 			s.body = h.end
 			break
 		}
@@ -69,9 +73,9 @@ func (c changelog) place(e entry) (s, example section) {
 	return s, example
 }
 
-// hasNotes reports whether the body of a section is more than a template.
-func hasNotes(body string) bool {
-	return slices.ContainsFunc(listItem.FindAllString(body, -1), func(item string) bool { return !placeholderItem.MatchString(item) })
+// noteItems returns the first line of each list item in the body of a section, except those of a template.
+func noteItems(body string) []string {
+	return slices.DeleteFunc(listItem.FindAllString(strings.ReplaceAll(body, "\r", ""), -1), placeholderItem.MatchString)
 }
 
 // heading returns the new heading of the section that [changelog.place] has chosen for an entry.
@@ -113,31 +117,54 @@ func (c changelog) with(e entry) string {
 		newline = "\r\n"
 	}
 	s, example := c.place(e)
-	h, exampleBody := c.heading(e, s, example), c.text[example.body:example.end]
+	h := c.heading(e, s, example)
 	old := strings.TrimRight("\n"+strings.ReplaceAll(c.text[s.body:s.end], "\r\n", "\n"), "\n") + "\n"
+	body := c.body(e, old, h.level, c.text[example.body:example.end], s.version == "" || c.isUnreleased(s))
+	if s.version == e.version && body == old && !c.isUnreleased(s) {
+		return c.text
+	}
+	before, after := c.surroundings(e, s, example, newline)
+	if after != "" {
+		body += "\n"
+	}
+	text := before + strings.ReplaceAll(h.format(h.title)+body, "\n", newline) + after
+	if example.version != "" && strings.ContainsAny(h.title, "]_") {
+		text = e.defineLink(text, example, newline)
+	}
+	return text
+}
+
+// body adds an entry to the body of a section, whose heading has the given level. example is the body of an earlier
+// section. undated is set unless the section was written for a release.
+func (c changelog) body(e entry, old string, level int, example string, undated bool) string {
 	style, comment, body := level3Notes, "<!-- "+plannedMarker+" -->", unreleasedLine.ReplaceAllString(old, "\n")
 	switch {
 	case c.rst:
 		style, comment, e.notes = boldNotes, ".. "+plannedMarker, toRST(e.notes, body)
 	case c.plain:
 		style = boldNotes
-	case h.level >= 3, strings.HasPrefix(strings.TrimSpace(exampleBody), "#### "):
+	case level >= 3, strings.HasPrefix(strings.TrimSpace(example), "#### "):
 		style = level4Notes
-	case h.level == 1 && strings.Contains(body+exampleBody, "\n## "):
+	case level == 1 && strings.Contains(body+example, "\n## "):
 		style = level2Notes
 	}
-	if line := e.dateLine(exampleBody); line != "" && (s.version == "" || c.isUnreleased(s)) {
+	if undated && e.tag != "" {
+		body = openComparison.ReplaceAllString(body, "${1}"+strings.ReplaceAll(e.tag, "$", "$$")+"${2}")
+	}
+	if line := e.dateLine(example); line != "" && undated {
 		body = prepend(line, body)
 	}
-	body = addNotes(body, renameHeadings(e.notes, body+exampleBody), style)
+	body = addNotes(body, renameHeadings(e.notes, body+example), style)
 	if e.marked && !strings.Contains(body, plannedMarker) {
 		body = prepend(comment, body)
 	}
-	if s.version == e.version && body == old && !c.isUnreleased(s) {
-		return c.text
-	}
-	before, after := c.text[:s.heading.start], c.text[s.end:]
-	if s.version != "" && s.version != e.version { // its link target and definition go with it
+	return body
+}
+
+// surroundings returns the text before and after the section that an entry takes over, with the links that lead to it.
+func (c changelog) surroundings(e entry, s, example section, newline string) (before, after string) {
+	before, after = c.text[:s.heading.start], c.text[s.end:]
+	if s.version != "" && s.version != e.version {
 		start := c.startOfTargets(len(before))
 		before = before[:start] + strings.ReplaceAll(before[start:], s.version, e.version)
 		after = linkDefinition(s.version).ReplaceAllStringFunc(after, strings.NewReplacer(s.version, e.version).Replace)
@@ -149,18 +176,11 @@ func (c changelog) with(e entry) string {
 		strings.Contains(t, example.version) && !strings.Contains(strings.TrimSpace(t), "\n") {
 		before += strings.ReplaceAll(t, example.version, e.version)
 	}
-	if after != "" {
-		body += "\n"
-	}
 	if e.tag != "" && c.label == "" && !parseLoosely(e.version).IsPrerelease() {
 		link := "${1}" + strings.ReplaceAll(e.tag, "$", "$$") + "${2}"
 		before, after = unreleasedLink.ReplaceAllString(before, link), unreleasedLink.ReplaceAllString(after, link)
 	}
-	text := before + strings.ReplaceAll(h.format(h.title)+body, "\n", newline) + after
-	if example.version != "" && strings.ContainsAny(h.title, "]_") {
-		text = e.defineLink(text, example, newline)
-	}
-	return text
+	return before, after
 }
 
 // prepend returns the body of a section with another first paragraph.

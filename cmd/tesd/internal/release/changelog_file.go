@@ -37,7 +37,7 @@ func (c *checkout) assignChangelogs() {
 			p.changelogPath = ""
 			continue
 		}
-		if p.changelogPath == "" && owners[p.group] {
+		if p.changelogPath == "" && (owners[p.group] || p.TagPrefix == "v" && hasRelease([]*pkg{p}, log.latest())) { // or a Go module in v2
 			p.changelogPath = root
 		}
 		p.changelogPath = cmp.Or(p.changelogPath, path.Join(p.Dir, defaultChangelog))
@@ -47,7 +47,7 @@ func (c *checkout) assignChangelogs() {
 		users[p.changelogPath] = append(users[p.changelogPath], p)
 	}
 	for _, list := range users {
-		if soleGroup(list) != nil {
+		if soleGroup(list) != nil || !slices.ContainsFunc(list, func(p *pkg) bool { return p.TagPrefix != "v" }) {
 			continue
 		}
 		unnamed := soleGroup(slices.DeleteFunc(slices.Clone(list), (*pkg).mayBeEnvironment))

@@ -15,8 +15,8 @@ var (
 	changelogName = regexp.MustCompile(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/|^release\.`)
 	usualName     = regexp.MustCompile(`(?i)^(change[-_]?log|changes|history|news|releases|release[-_]?notes)(\.\w+)?$`)
 	otherDocument = regexp.MustCompile(`(?i)(^|[/_.-])(breaking|old|archived?|legacy|blog|template|api|zh|cn|ja|ko)($|[/._-])`)
-	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|old changelog|has moved|moving forward`)
-	manualDir     = regexp.MustCompile(`(?i)^(docs?|documentation|sites?|book|guide|(\w+/)?website|change[-_]?logs?|release[-_]?notes)/`)
+	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|been deprecated|old changelog|has moved|moving forward`)
+	manualDir     = regexp.MustCompile(`(?i)^((\w+/)?(docs?|website)|documentation|sites?|book|guide|change[-_]?logs?|release[-_]?notes)/`)
 )
 
 // findDocuments returns the files that are named like release notes, by the directory of their package, or else under ".".

@@ -87,6 +87,8 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 		"## 1.0.1 (unreleased)\n\n- A\n\n## 1.0.0\n":   "## 1.1.0\n\n- A\n\n## 1.0.0\n",
 		"## [1.1.0] - Unreleased\n\n- A\n":             "## [1.1.0]\n\n- A\n",
 
+		"## Unreleased\n\n- [A](/compare/v1.0.0...HEAD)\n": "## Unreleased\n\n## 1.1.0\n\n- [A](/compare/v1.0.0...v1.1.0)\n",
+
 		"<a name=v1.0.0></a>\n## 1.0.0\n": "<a name=v1.1.0></a>\n## 1.1.0\n\n<a name=v1.0.0></a>\n## 1.0.0\n",
 
 		"## 1.0.0\n[Unreleased]: /r/compare/v1.0.0...HEAD\n": "## 1.1.0\n\n## 1.0.0\n[Unreleased]: /r/compare/v1.1.0...HEAD\n",

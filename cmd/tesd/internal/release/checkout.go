@@ -132,7 +132,7 @@ func (c *checkout) read(ctx context.Context) error {
 			return err
 		})
 		g.Go(func() (err error) {
-			c.history, err = readHistory(ctx, c.repo, func(g git.Commit) *intent { return parseConventional(g, c.config.PatchTypes) })
+			c.history, err = readHistory(ctx, c.repo, c.parseCommit)
 			if err == nil {
 				c.defaultBranch, err = c.repo.OnDefaultBranch(ctx, c.history.head())
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
 )
 
 var (
@@ -51,6 +52,22 @@ func parseConventional(c git.Commit, patchTypes []string) *intent {
 	}
 	i.note.text = strings.TrimSpace(strings.ToValidUTF8(fmt.Sprintf("%s (%.7s)\n\n%s", strings.TrimSpace(subject), c.ID, explanation), "\uFFFD"))
 	return &i
+}
+
+// routineSubject matches the commits that do not concern users, including those of bots that update dependencies.
+var routineSubject = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |\[pre-commit\.ci\]|\s*$)`)
+
+// parseCommit returns the intent of a commit, or nil. A release by arguments also lists the commits that are not
+// conventional, because a project without that convention would get an empty changelog.
+func (c *checkout) parseCommit(g git.Commit) *intent {
+	if i := parseConventional(g, c.config.PatchTypes); i != nil || len(c.Args) == 0 {
+		return i
+	}
+	subject, _, _ := strings.Cut(g.Message, "\n")
+	if len(g.Parents) != 1 || routineSubject.MatchString(subject) {
+		return nil
+	}
+	return &intent{note: note{headingCommits, strings.ToValidUTF8(fmt.Sprintf("%s (%.7s)", strings.TrimSpace(subject), g.ID), "\uFFFD")}}
 }
 
 // parseFooters returns the values of the footers BREAKING CHANGE and Release-As.
@@ -122,6 +139,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 			}
 			switch {
 			case !isNew(position[p]), shipped[p][commit.id]:
+			case commit.intent.note.heading == headingCommits && (p.past == nil || covered < len(lost[p])):
 			case covered < len(lost[p]):
 				lost[p][covered].notes = append(lost[p][covered].notes, commit.intent.note)
 			default:
@@ -129,6 +147,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 			}
 		}
 	})
+	c.followAnnouncements(in)
 	unreleased := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return in[p] == nil || p.ignored || len(c.anchors(p)) > 0 || p.candidate })
 	if len(unreleased) > 0 && len(c.tags) > 0 && len(c.Args) == 0 {
 		p := unreleased[0]
@@ -142,6 +161,21 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 		c.Logf("found no release tag of %s, so the whole history counts. %s", enumerate(unreleased), hint)
 	}
 	return in, err
+}
+
+// followAnnouncements makes a release a minor one if the changelog already has notes under the next minor version. The
+// commits that they describe need not be conventional.
+func (c *checkout) followAnnouncements(in intents) {
+	for p := range in {
+		if p.last.IsZero() || p.last.IsPrerelease() || !p.pending.IsZero() || !c.defaultBranch || c.documents[p.Dir] == nil {
+			continue
+		}
+		next, _ := p.last.Increment(version.Step{Scope: version.Minor}) // zero if there is none
+		log, _ := c.changelog(p, next.String())                         // an edit reports any error
+		if p.highestFinal().Compare(next) < 0 && slices.ContainsFunc(log.announced(p.last), func(v version.Version) bool { return v.Compare(next) == 0 }) {
+			in[p] = append(in[p], intent{level: minor})
+		}
+	}
 }
 
 // placeStrayTags handles releases whose version is in the manifest although HEAD does not contain their tag, as after a

@@ -91,7 +91,7 @@ type mention struct {
 
 // findCopies returns the copies of the versions of packages that get new ones: constants, install instructions, the
 // settings of other tools.
-func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, unconfirmed []mention, err error) {
+func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
 	owners, wanted := make(map[string]*ownerIndex), make(map[string]bool)
 	for _, p := range c.packages {
 		for text, traces := range c.traces(p) {
@@ -104,7 +104,7 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 		}
 	}
 	if len(wanted) == 0 {
-		return nil, nil, nil
+		return nil, nil
 	}
 	for _, p := range c.packages {
 		if o := owners[p.Version]; o != nil && next[p].Compare(next[o.first[0].pkg]) != 0 {
@@ -116,11 +116,11 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 		pattern = strings.Join(slices.Sorted(maps.Keys(wanted)), "|")
 	}
 	if copies, err = c.findSplitCopies(ctx, owners, next); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	mentions, err := c.findMentions(ctx, pattern, owners, next)
 	if err != nil || mentions == nil {
-		return copies, unconfirmed, err
+		return copies, err
 	}
 	var names []string
 	for _, m := range mentions {
@@ -129,6 +129,10 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	}
 	slices.Sort(names)
 	files, err := c.repo.Blobs(ctx, slices.Compact(names))
+	texts := make(map[string]string)
+	for name, content := range files {
+		texts[name] = withoutNoise("\n" + strings.TrimPrefix(string(content), byteOrderMark) + "\n")
+	}
 	// A newer install instruction follows one that starts the same.
 	key := func(m mention) string {
 		if m.named && requirement.MatchString(m.before) {
@@ -138,16 +142,14 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	}
 	confirmed := make(map[string]bool)
 	for _, m := range mentions {
-		confirmed[key(m)] = confirmed[key(m)] || m.confirmed(files) || m.wouldInstallOldCrate(next[m.pkg])
+		confirmed[key(m)] = confirmed[key(m)] || m.confirmed(texts) || m.wouldInstallOldCrate(next[m.pkg])
 	}
 	for _, m := range mentions {
 		if repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1]); !repeated && confirmed[key(m)] {
 			copies = append(copies, m.Copy)
-		} else if !repeated {
-			unconfirmed = append(unconfirmed, m)
 		}
 	}
-	return copies, unconfirmed, err
+	return copies, err
 }
 
 func (m *mention) overlaps(c workspace.Copy) bool {
@@ -172,7 +174,7 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 	for _, p := range c.packages {
 		changelogs[p.changelogPath], changelogs[p.summaryPath] = true, true
 	}
-	err = c.repo.Grep(ctx, pattern, func(name string, number int, line string) {
+	err = c.repo.Grep(ctx, pattern, nil, func(name string, number int, line string) {
 		if isBundle(name) && slices.ContainsFunc(versionText.FindAllString(line, -1), func(text string) bool {
 			return owners[text] != nil && owners[text].first[0].spelling == spellFull && !next[owners[text].first[0].pkg].IsZero()
 		}) {

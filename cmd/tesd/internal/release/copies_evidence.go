@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/version"
-
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // annotation matches the comments with which other release tools mark a copy.
@@ -19,29 +18,31 @@ func (m *mention) revisions() (from, parent, to string) {
 	return m.from.Commit + ":" + m.Path, m.to.Commit + "^:" + m.Path, m.to.Commit + ":" + m.Path
 }
 
+// noise matches what can change beside a copy: line ends, the comma that the last item of a list gains, and dates.
+var noise = regexp.MustCompile(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b`)
+
+func withoutNoise(text string) string { return noise.ReplaceAllString(text, "") }
+
 // confirmed reports whether the line went from one version of the trace to the other. If it says what it is the version
 // of, it may also have caught up from an older release, and only the text near the version must have stayed the same.
-func (m *mention) confirmed(files pastFiles) bool {
+// texts has the revisions of the file, without noise.
+func (m *mention) confirmed(texts map[string]string) bool {
 	const near = 20 // bytes
 
-	lineEnds := strings.NewReplacer(",\r\n", "\n", ",\n", "\n", "\r", "") // the last item of a list can gain a comma
-	text := func(name string) string {
-		return lineEnds.Replace("\n" + strings.TrimPrefix(string(files[name]), byteOrderMark) + "\n")
-	}
 	first, parent, last := m.revisions()
-	to := text(last)
+	to := texts[last]
 	followed := func(line, from string, earlier ...versionTag) bool {
 		onlyIn := func(a, b string, of versionTag) bool {
-			line := lineEnds.Replace(strings.ReplaceAll(line, m.Old, m.spelling.of(of.version)))
+			line := withoutNoise(strings.ReplaceAll(line, m.Old, m.spelling.of(of.version)))
 			return strings.Contains(a, line) && !strings.Contains(b, line)
 		}
 		return onlyIn(to, from, m.to) && slices.ContainsFunc(earlier, func(t versionTag) bool { return onlyIn(from, to, t) })
 	}
-	line, from := "\n"+m.before+m.Old+m.after+"\n", text(first)
-	previous := lineEnds.Replace(strings.ReplaceAll(line, m.Old, m.from.version.String()))
+	line, from := "\n"+m.before+m.Old+m.after+"\n", texts[first]
+	previous := withoutNoise(strings.ReplaceAll(line, m.Old, m.from.version.String()))
 	keyed := versionKey.MatchString(m.before) && !workspace.IsManifest(m.Path)
 	switch {
-	case followed(line, from, m.from), followed(line, text(parent), m.from):
+	case followed(line, from, m.from), followed(line, texts[parent], m.from):
 		return true
 	case m.spelling != spellFull:
 		return false

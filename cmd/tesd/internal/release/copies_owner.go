@@ -1,7 +1,6 @@
 package release
 
 import (
-	"path"
 	"slices"
 	"strings"
 
@@ -48,10 +47,8 @@ func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
 			}
 		}
 	}
-	for dir := file; dir != "."; {
-		if dir = path.Dir(dir); o.byDir[dir] != nil {
-			return o.byDir[dir], false
-		}
+	if traces, ok := innermost(o.byDir, file); ok {
+		return traces, false
 	}
 	if o.diverge {
 		return nil, false

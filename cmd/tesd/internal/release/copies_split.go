@@ -28,7 +28,7 @@ func joinVersion(text []byte) (string, []int) {
 // findSplitCopies is like [checkout.findCopies], for split versions. They count if they matched at both tags of a trace.
 func (c *checkout) findSplitCopies(ctx context.Context, owners map[string]*ownerIndex, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
 	var paths, names []string
-	err = c.repo.Grep(ctx, `(inor|INOR)[^0-9]{1,30}[0-9]`, func(name string, _ int, line string) {
+	err = c.repo.Grep(ctx, `(inor|INOR)[^0-9]{1,30}[0-9]`, nil, func(name string, _ int, line string) {
 		if strings.Contains(strings.ToLower(name+line), "version") && !isGenerated(name) {
 			paths = append(paths, name)
 		}

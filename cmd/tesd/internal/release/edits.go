@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -52,15 +53,22 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 			files = append(files, workspace.FileEdit{Path: s.path, Old: s.content})
 		}
 	}
+	for _, r := range p.Releases {
+		if !r.new.IsPrerelease() {
+			files = append(files, r.fragments...)
+		}
+	}
 	needed = needed || len(files) > 0 || len(c.Args) > 0
 	if keep := c.placeholder(files); keep != nil {
 		files = append(files, *keep)
 	}
-	files, err = c.withChangelogs(files, entries)
+	files, err = c.withChangelogs(ctx, files, entries)
 	if err == nil && needed {
 		p.warnOfOtherNotes()
 		p.warnOfNewChangelog(files)
-		err = p.warnOfOmissions(ctx, files)
+		if c.repo != nil {
+			err = cmp.Or(p.warnOfConstants(ctx, files), p.warnOfOmissions(ctx, files))
+		}
 	}
 	return append(files, p.restoredChangesets()...), needed, err
 }
@@ -74,7 +82,7 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 			next[p] = version.Adopt(p.scheme, text)
 		}
 	}
-	copies, unconfirmed, err := c.findCopies(ctx, next)
+	copies, err := c.findCopies(ctx, next)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +90,6 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 	if err != nil {
 		return nil, err
 	}
-	c.warnOfConstants(unconfirmed, edits.Files)
 	if edits.Copied != nil {
 		c.Logf("also updating the version in %s, as the last release did. To keep a file as it is, add to tesd.yaml: exclude: [%q]",
 			enumerate(edits.Copied), edits.Copied[0])

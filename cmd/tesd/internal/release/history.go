@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/big"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 )
@@ -13,6 +14,7 @@ type commit struct {
 	id          string
 	position    int // in history.commits
 	parents     []string
+	time        time.Time
 	intent      *intent // nil unless its message asks for a release
 	reservation uint64  // of a release commit
 	truncated   bool    // a shallow clone lacks its parents
@@ -30,7 +32,7 @@ type history struct {
 func readHistory(ctx context.Context, repo *git.Repo, parse func(git.Commit) *intent) (history, error) {
 	h := history{byID: make(map[string]*commit), written: make(map[string]*commit)}
 	err := repo.Log(ctx, "HEAD", -1, func(g git.Commit) {
-		c := &commit{id: g.ID, position: len(h.commits), parents: g.Parents}
+		c := &commit{id: g.ID, position: len(h.commits), parents: g.Parents, time: g.Time}
 		var versions []string
 		c.reservation, versions = parseCommitMessage(g.Message)
 		for _, v := range versions {

@@ -168,11 +168,9 @@ func (c *checkout) findRun(ctx context.Context, command string) (*run, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if !found.released && found.source != head.id {
-		// A release commit is dated at its reservation. An amended one may have other content than was published so far.
-		if date, err := c.repo.CommitTime(ctx, head.id); err != nil || date.Unix() != r.Since/1000 {
-			return nil, err
-		}
+	// A release commit is dated at its reservation. An amended one may have other content than was published so far.
+	if !found.released && found.source != head.id && head.time.Unix() != r.Since/1000 {
+		return nil, nil
 	}
 	for _, change := range r.Reserved {
 		if p := c.byID[change.EntityID]; p != nil {

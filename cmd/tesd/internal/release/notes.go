@@ -20,15 +20,9 @@ const (
 	headingAdded        = "Added"
 	headingFixed        = "Fixed"
 	headingOther        = "Other Changes"
+	headingCommits      = "Commits" // those that are not conventional
 	headingDependencies = "Updated Dependencies"
 )
-
-func headingRank(heading string) int {
-	return slices.Index([]string{
-		headingBreaking, headingMajor, headingFeatures, headingAdded, headingMinor, headingFixes, headingFixed, headingPatch, headingPerformance,
-		headingOther, headingDependencies,
-	}, heading)
-}
 
 // A note is one item of a changelog, in Markdown.
 type note struct{ heading, text string }
@@ -62,15 +56,27 @@ func (n note) item() string {
 	return "- " + strings.Join(lines, "\n") + "\n"
 }
 
-// sortNotes returns the notes in the order of their headings, without empty and repeated ones.
+// sortNotes returns the notes in the order of their headings, without empty and repeated ones. If a project has headings
+// of its own, they all keep the order in which they first appear.
 func sortNotes(notes []note) (sorted []note) {
+	order := []string{
+		headingBreaking, headingMajor, headingFeatures, headingAdded, headingMinor, headingFixes, headingFixed, headingPatch, headingPerformance,
+		headingOther, headingCommits, headingDependencies,
+	}
+	var headings []string
 	seen := map[string]bool{"": true}
 	for _, n := range notes {
 		if key := n.key(); !seen[key] {
 			seen[key], sorted = true, append(sorted, n)
+			if !slices.Contains(headings, n.heading) {
+				headings = append(headings, n.heading)
+			}
 		}
 	}
-	slices.SortStableFunc(sorted, func(a, b note) int { return headingRank(a.heading) - headingRank(b.heading) })
+	if slices.ContainsFunc(headings, func(h string) bool { return !slices.Contains(order, h) }) {
+		order = headings
+	}
+	slices.SortStableFunc(sorted, func(a, b note) int { return slices.Index(order, a.heading) - slices.Index(order, b.heading) })
 	return sorted
 }
 
@@ -141,6 +147,9 @@ func addNotes(body string, notes []note, style noteStyle) string {
 				described[number] = true
 			}
 		}
+	}
+	if slices.ContainsFunc(noteItems(body), func(item string) bool { return !commitSuffix.MatchString(item) }) { // people have described them
+		notes = slices.DeleteFunc(slices.Clone(notes), func(n note) bool { return n.heading == headingCommits })
 	}
 	var rest []note
 	for _, n := range sortNotes(notes) {

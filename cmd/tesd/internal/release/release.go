@@ -25,8 +25,9 @@ type Release struct {
 	pkg       *pkg
 	old, new  version.Version
 	notes     []note
-	inherited []note   // those of notes that come from the section of a version that was never released
-	updated   []string // the dependencies that move with it
+	inherited []note               // those of notes that come from the section of a version that was never released
+	fragments []workspace.FileEdit // they remove the news fragments that are among notes
+	updated   []string             // the dependencies that move with it
 }
 
 func (r *Release) String() string { return r.EntityID + "@" + r.NewVersion }
@@ -81,11 +82,20 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 	}
 	r.OldVersion, r.NewVersion = r.old.String(), r.new.String()
 	r.compareWithRegistry()
-	for _, i := range in {
-		r.notes = append(r.notes, i.note)
+	own, fragments, err := c.readFragments(p)
+	if err != nil {
+		return nil, err
 	}
+	for _, i := range in {
+		if fragments == nil || c.changesets != nil { // fragments describe the commits
+			own = append(own, i.note)
+		}
+	}
+	r.notes, r.fragments = append(r.notes, own...), fragments
 	for _, n := range sortNotes(r.notes) {
-		r.Notes = append(r.Notes, n.text)
+		if n.heading != headingCommits {
+			r.Notes = append(r.Notes, n.text)
+		}
 	}
 	for _, d := range p.Dependencies {
 		if moved := moves[c.byID[d.On.ID]]; moved != nil && (d.Kind != workspace.Dev && d.Tied() || m.cause == c.byID[d.On.ID]) {

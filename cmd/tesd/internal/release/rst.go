@@ -9,7 +9,7 @@ import (
 
 var (
 	rstTitle   = regexp.MustCompile(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
-	inlineCode = regexp.MustCompile("`+([^`\n]+)`+")
+	inlineCode = regexp.MustCompile(":?`+[^`]+`+_?")
 )
 
 // rstHeadings yields the titles of a reStructuredText document. Each new style of line starts a deeper level.
@@ -34,7 +34,12 @@ func toRST(notes []note, body string) []note {
 	notes = slices.Clone(notes)
 	for i, n := range notes {
 		if !strings.Contains(body, n.item()) { // otherwise it came from there
-			notes[i].text = inlineCode.ReplaceAllString(n.text, "``${1}``")
+			notes[i].text = inlineCode.ReplaceAllStringFunc(n.text, func(code string) string {
+				if code[0] == ':' || code[len(code)-1] == '_' { // a role or a link
+					return code
+				}
+				return "``" + strings.Trim(code, "`") + "``"
+			})
 		}
 	}
 	return notes

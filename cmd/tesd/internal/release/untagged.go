@@ -146,9 +146,36 @@ func (c *checkout) findLapsed(ctx context.Context, releases []versionTag) error 
 			}
 		}
 	})
+	patches := make(map[*pkg]*pastRelease)
 	for p, list := range bumps {
-		if len(list) > precedents+1 && list[0].version.Final().Compare(list[len(list)-1].version.Final()) != 0 {
+		if v := list[0].version; len(list) > precedents+1 && v.Final().Compare(list[len(list)-1].version.Final()) != 0 {
 			p.presumed = list[0]
+		} else if v.Part(2) > 0 && !v.IsPrerelease() && len(p.tags) >= precedents {
+			patches[p] = list[0]
+		}
+	}
+	if err != nil || len(patches) == 0 {
+		return err
+	}
+	return c.findForgotten(ctx, patches)
+}
+
+// findForgotten handles patch releases whose tag was never pushed. If a project raises its version only just before a
+// release, a patch that it raised weeks before HEAD is presumed to be published.
+func (c *checkout) findForgotten(ctx context.Context, patches map[*pkg]*pastRelease) error {
+	const overdue = 14 * 24 * time.Hour
+	justBefore := func(p *pkg) []versionTag {
+		tags := slices.Clone(p.tags[len(p.tags)-precedents:])
+		for i := range tags {
+			tags[i].Commit += "~3"
+		}
+		return tags
+	}
+	files, err := c.readPast(ctx, slices.Collect(maps.Keys(patches)), justBefore)
+	for p, r := range patches {
+		existed, raisedAhead := files.count(p, justBefore(p))
+		if existed == precedents && raisedAhead == 0 && c.history.commits[0].time.Sub(r.commit.time) > overdue {
+			p.presumed = r
 		}
 	}
 	return err
@@ -201,7 +228,6 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 		return err
 	}
 	unmerged := c.repo.UnmergedTags(ctx)
-	latest, err := c.repo.CommitTime(ctx, c.history.head())
 	for p, tags := range side {
 		points := make(map[string]bool)
 		for _, tag := range tags {
@@ -211,11 +237,11 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 		}
 		passed := p.TagsOnly && releases != nil && releases[0].Time.After(tags[0].Time)
 		// Maintenance releases that the default branch has left behind. No pull would bring them.
-		bypassed := contained[p] != "" && latest.Sub(tags[len(tags)-1].Time) > 7*24*time.Hour && slices.Contains(unmerged, tags[0].Name) &&
+		bypassed := contained[p] != "" && c.history.commits[0].time.Sub(tags[len(tags)-1].Time) > 7*24*time.Hour && slices.Contains(unmerged, tags[0].Name) &&
 			!slices.ContainsFunc(tags, func(t versionTag) bool { return t.version.Part(1) == 0 && t.version.Part(2) == 0 })
 		if at := forks[tags[0].Commit].Point; bypassed || passed && points[at] || len(points) >= precedents && (points[at] || at == c.history.head()) {
 			p.sideRelease = tags[0].version
 		}
 	}
-	return err
+	return nil
 }

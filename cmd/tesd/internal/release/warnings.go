@@ -68,7 +68,7 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	pkg := p.Releases[i].pkg
 	var commits []git.Commit
 	for _, r := range pkg.past[len(pkg.past)-precedents-1:] {
-		if r.commit != nil && r.commit.intent == nil {
+		if r.commit != nil && (r.commit.intent == nil || r.commit.intent.level == none) {
 			commits = append(commits, git.Commit{ID: r.commit.id, Parents: r.commit.parents})
 		}
 	}
@@ -102,15 +102,26 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	return err
 }
 
-// warnOfNewChangelog reports the first changelog of a package that has had releases without one.
+// warnOfNewChangelog reports a changelog that lacks the releases before tesd, because these may be listed elsewhere.
 func (p *Plan) warnOfNewChangelog(files []workspace.FileEdit) {
-	created := make(map[string]bool)
+	c, old := p.checkout, make(map[string][]byte)
 	for _, f := range files {
-		created[f.Path] = f.Old == nil && path.Base(f.Path) == defaultChangelog
+		old[f.Path] = f.Old
 	}
-	if i := slices.IndexFunc(p.Releases, func(r *Release) bool { return created[r.pkg.changelogPath] && len(r.pkg.past) > precedents }); i >= 0 {
-		pkg := p.Releases[i].pkg
-		p.checkout.Logf("creating %s. If the notes belong elsewhere, add to tesd.yaml: packages: {%q: {changelog: FILE}}", pkg.changelogPath, pkg.ID)
+	for _, r := range p.Releases {
+		name := r.pkg.changelogPath
+		text, edited := old[name]
+		if !edited || len(r.pkg.past) <= precedents || c.config.Packages[r.EntityID].Changelog != "" || text != nil && !c.isForeign(r.pkg, r.pkg.last) {
+			continue
+		}
+		problem := "creating " + name
+		if latest := newChangelog(name, string(text)).latest(); latest != "" && !isOutdated(r.pkg.group.members, latest) {
+			continue
+		} else if text != nil {
+			problem = name + " lacks the latest releases"
+		}
+		c.Logf("%s. If the notes belong elsewhere, add to tesd.yaml: packages: {%q: {changelog: FILE}}, or false for none", problem, r.EntityID)
+		return
 	}
 }
 
@@ -125,7 +136,7 @@ func (p *Plan) warnOfCalendar() {
 }
 
 // notesTool matches the marks of tools that generate release notes.
-var notesTool = regexp.MustCompile(`(?m)^\W*towncrier release notes start\W*$|scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
+var notesTool = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
 
 // warnOfOtherNotes reports a tool that has written the release notes so far.
 func (p *Plan) warnOfOtherNotes() {
@@ -143,26 +154,50 @@ func (p *Plan) warnOfOtherNotes() {
 	}
 }
 
-var versionAssignment = regexp.MustCompile(`(?i)\w*version\w*["']? *(: *[&\w' ]+)?[:=] *["']v?$`)
+// versionAssignment matches a line of source code that assigns a version to a name.
+var versionAssignment = regexp.MustCompile(`((\w+)["']? *(?:: *[&\w' ]+)?[:=] *["']v?)(\d+\.\d[\w.+-]*)["']`)
 
-// warnOfConstants names the first few source files that seem to declare an old version, but that no edit changes.
-func (c *checkout) warnOfConstants(mentions []mention, files []workspace.FileEdit) {
-	seen, left := make(map[string]bool), 3
+// warnOfConstants names the first few source files that seem to declare the version of a release, but that no edit changes.
+// Before the first release with tesd, that includes files such as version.go whose version is long out of date.
+func (p *Plan) warnOfConstants(ctx context.Context, files []workspace.FileEdit) error {
+	c := p.checkout
+	seen, byDir, left := make(map[string]bool), make(map[string]*Release), 3
 	for _, f := range files {
 		seen[f.Path] = true
 	}
-	for _, p := range c.packages {
-		for _, at := range p.Locations() {
+	for _, pkg := range c.packages {
+		byDir[pkg.Dir] = nil
+		for _, at := range pkg.Locations() {
 			seen[at.File.Path] = true
 		}
 	}
-	for _, m := range mentions {
-		start := versionAssignment.FindString(m.before)
-		source := slices.Contains([]string{".go", ".rs", ".py", ".js", ".mjs", ".cjs", ".ts"}, path.Ext(m.Path)) && !strings.Contains(m.Path, "test")
-		if start != "" && source && m.spelling == spellFull && !seen[m.Path] && !workspace.IsInitial(m.Old) && left > 0 {
-			seen[m.Path], left = true, left-1
-			c.Logf("%s:%d: keeping %s. If it is the version of %s, add to tesd.yaml: packages: {%[4]q: {files: [{path: %[1]s, pattern: %[5]q}]}}",
-				m.Path, m.Line, m.Old, m.pkg, regexp.QuoteMeta(start)+`([\w.+-]+)`)
-		}
+	for _, r := range p.Releases {
+		byDir[r.Dir] = r
 	}
+	return c.repo.Grep(ctx, `[:=] *["']v?[0-9]+\.[0-9]`, []string{"*.go", "*.rs", "*.py", "*.[jt]s", "*.[cm]js"}, func(name string, number int, line string) {
+		m := versionAssignment.FindStringSubmatch(line)
+		r, _ := innermost(byDir, name)
+		if m == nil || r == nil || seen[name] || left == 0 || len(line) > maxCopyLine || strings.Contains(name, "test") || isBundle(name) || workspace.IsInitial(m[3]) {
+			return
+		}
+		_, tagged := c.tags[r.pkg.tagPrefix+m[3]]
+		v := r.pkg.Parse(m[3])
+		current := v.Compare(r.old) == 0 && strings.Contains(strings.ToLower(m[2]), "version")
+		outdated := strings.Trim(strings.TrimSuffix(path.Base(name), path.Ext(name)), "_") == "version" && c.isForeign(r.pkg, r.pkg.last) &&
+			(tagged || !v.IsZero() && v.Part(0) > 0 && v.Part(0) <= r.old.Part(0) && v.Part(0)+1 >= r.old.Part(0))
+		if (current || outdated) && m[3] != r.NewVersion {
+			seen[name], left = true, left-1
+			c.Logf("%s:%d: keeping %s. If it is the version of %s, add to tesd.yaml: packages: {%[4]q: {files: [{path: %[1]s, pattern: %[5]q}]}}",
+				name, number, m[3], r.pkg, regexp.QuoteMeta(m[1])+`([\w.+-]+)`)
+		}
+	})
+}
+
+// innermost returns the value of the deepest directory around a file.
+func innermost[T any](byDir map[string]T, name string) (value T, ok bool) {
+	for !ok && name != "." {
+		name = path.Dir(name)
+		value, ok = byDir[name]
+	}
+	return value, ok
 }

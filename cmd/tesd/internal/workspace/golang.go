@@ -71,10 +71,19 @@ func (g golang) load(l *loader) {
 	for _, dir := range l.tree.dirs["go.mod"] {
 		g.add(l, dir, goWorkReplaces(l, dir, cache))
 	}
-	modules := make(map[string]*member)
+	modules, byDir := make(map[string]*member), make(map[string]*member)
 	for _, m := range l.members[first:] {
-		if !m.outside {
+		if byDir[m.dir] = m; !m.outside {
 			modules[m.name] = m
+		}
+	}
+	for _, dir := range l.tree.dirs["version.go"] {
+		top := dir
+		for top != "." && !l.tree.has(top, "go.mod") {
+			top = path.Dir(top)
+		}
+		if m := byDir[top]; m != nil && !auxiliary(relative(top, dir)) {
+			m.sourceDirs = append(m.sourceDirs, dir)
 		}
 	}
 	// Until the tags are known, the best guess for a version is the highest that is required.

@@ -23,10 +23,10 @@ func (e *editor) moveGoConstants(m *member) {
 		return
 	}
 	for _, f := range e.goSources(m) {
-		usual := slices.Contains(goVersionDirs(m), path.Dir(f.Path))
+		usual := slices.Contains(goVersionDirs(m), path.Dir(f.Path)) || strings.HasSuffix(f.Path, "/version/version.go")
 		for _, at := range goVersionLiterals(f) {
 			at = trimV(at)
-			if !usual && (strings.HasSuffix(at.Text, ".0.0") || at.Text == "0.1.0") { // too common to mean anything
+			if !usual && (IsInitial(at.Text) || at.Text == "2.0.0") { // too common to mean anything
 				continue
 			}
 			v := p.Parse(at.Text)
@@ -48,7 +48,7 @@ func goVersionDirs(m *member) (dirs []string) {
 	return dirs
 }
 
-// goSources returns the files in [goVersionDirs], and version.go and NAME.go of each package NAME or internal/NAME.
+// goSources returns the files in [goVersionDirs], each version.go, and NAME.go of each package NAME or internal/NAME.
 func (w *Workspace) goSources(m *member) (files []*manifest.File) {
 	dirs := goVersionDirs(m)
 	usual := len(dirs)
@@ -58,6 +58,11 @@ func (w *Workspace) goSources(m *member) (files []*manifest.File) {
 			if dir := path.Join(parent, child.Name()); child.IsDir() && !auxiliary(child.Name()) && !slices.Contains(dirs[:usual], dir) {
 				dirs = append(dirs, dir)
 			}
+		}
+	}
+	for _, dir := range m.sourceDirs {
+		if !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
 		}
 	}
 	for i, dir := range dirs {

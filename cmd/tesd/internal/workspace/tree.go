@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
-// A tree lists the manifests and lock files of a checkout. It omits installed packages, other repositories, and what
+// A tree lists the manifests, lock files and documents of a checkout. It omits installed packages, other repositories, and what
 // git ignores.
 type tree struct {
 	root      string
@@ -67,7 +67,7 @@ func (t *tree) walk(dir string) error {
 		case t.ignored[name], manifest.IsVCS(base), base == "node_modules", base == "bower_components", base == "site-packages":
 		case entry.IsDir():
 			subdirs = append(subdirs, name)
-		case IsManifest(base), strings.Contains(base, "lock"), base == "npm-shrinkwrap.json":
+		case IsManifest(base), strings.Contains(base, "lock"), base == "npm-shrinkwrap.json", base == "version.go":
 			t.dirs[base], t.files[name] = append(t.dirs[base], dir), true
 		case versionKey(base) != "":
 			t.foreign = append(t.foreign, name)

@@ -103,21 +103,22 @@ type Package struct {
 
 // A member is what one manifest describes.
 type member struct {
-	ecosystem ecosystem // nil if only [Options] describes it
-	name      string
-	at        manifest.Span // the name, or else the start of the manifest
-	dir       string
-	root      string // directory of its workspace
-	version   string
-	locations []location
-	tagsOnly  bool
-	tagFilter string // the settings by which its build backend selects tags, if it reads any
-	private   bool
-	outside   bool   // no part of the project's workspaces, such as an example; only its path dependencies count
-	locked    bool   // a lock file pins what it needs from other workspaces to published versions
-	skip      string // why it is not released
-	retracted []*modfile.Retract
-	requires  []*Dependency
+	ecosystem  ecosystem // nil if only [Options] describes it
+	name       string
+	at         manifest.Span // the name, or else the start of the manifest
+	dir        string
+	root       string // directory of its workspace
+	version    string
+	locations  []location
+	tagsOnly   bool
+	tagFilter  string // the settings by which its build backend selects tags, if it reads any
+	private    bool
+	outside    bool   // no part of the project's workspaces, such as an example; only its path dependencies count
+	locked     bool   // a lock file pins what it needs from other workspaces to published versions
+	skip       string // why it is not released
+	retracted  []*modfile.Retract
+	sourceDirs []string // of a Go module: its packages that have a version.go
+	requires   []*Dependency
 
 	id  string   // from [Options]
 	pkg *Package // nil if it is not released
