@@ -155,10 +155,13 @@ func (c changelog) body(e entry, old string, level int, example string, undated 
 		body = prepend(line, body)
 	}
 	body = addNotes(body, renameHeadings(e.notes, body+example), style)
-	if e.marked && !strings.Contains(body, plannedMarker) {
-		body = prepend(comment, body)
+	switch {
+	case !e.marked || strings.Contains(body, plannedMarker):
+		return body
+	case c.rst && strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
+		return body + "\n" + comment + "\n"
 	}
-	return body
+	return prepend(comment, body)
 }
 
 // surroundings returns the text before and after the section that an entry takes over, with the links that lead to it.

@@ -111,6 +111,7 @@ func TestChangelogInRST(t *testing.T) {
 		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
 		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",
 		"1.10.0\n------\n\nUnreleased\n\n1.9\n------\n": "1.10.0\n------" + body + "1.9\n------\n",
+		"1.10.0\n------\n\n * A\n":                      "1.10.0\n------\n\n * A\n\n**Features**\n\n- Add ``x``\n\n.. version planned by tesd\n",
 	} {
 		for range 2 {
 			if text = (changelog{text: text, rst: true}).with(e); text != want {

@@ -83,7 +83,8 @@ func (c *checkout) splitArgument(arg string) (p *pkg, how string, err error) {
 		if single := c.single(); single != nil {
 			return single[max(0, slices.IndexFunc(single, func(p *pkg) bool { return !p.ignored }))], arg, nil
 		}
-		return nil, "", usagef("%q is not PACKAGE=SCOPE, such as %s=minor; the checkout has %s", arg, c.packages[0], enumerate(c.packages))
+		example := slices.MaxFunc(c.packages, func(a, b *pkg) int { return len(a.tags) - len(b.tags) })
+		return nil, "", usagef("%q is not PACKAGE=SCOPE, such as %s=minor; the checkout has %s", arg, example, enumerate(c.packages))
 	}
 	if p = c.byID[name]; p == nil {
 		short := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return path.Base(p.ID) != name })

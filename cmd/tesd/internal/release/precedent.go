@@ -16,7 +16,9 @@ const precedents = 2
 func (c *checkout) followPrecedent(ctx context.Context) error {
 	var releases []versionTag
 	releases, c.ownReleases = c.splitReleases()
-	if err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases), c.findLapsed(ctx, releases), c.findSideReleases(ctx, releases)); err != nil {
+	raised := make(map[*pkg]*pastRelease)
+	err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases, raised), c.findLapsed(ctx, releases, raised), c.findForgotten(ctx, raised))
+	if err := cmp.Or(err, c.findSideReleases(ctx, releases)); err != nil {
 		return err
 	}
 	c.shareTags()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -115,6 +116,12 @@ func (c *checkout) assignPlainTags(ctx context.Context, index tagIndex, candidat
 	}
 	if owners != nil && taken && c.packages[module].CheckVersion(owners[0].Version) == nil {
 		c.mergeGroups(map[*group]bool{owners[0].group: true, c.packages[module].group: true})
+	}
+	// A Python project in the root that takes its version from tags reads these too.
+	if i := slices.IndexFunc(candidates, func(p *pkg) bool {
+		return p.Dir == "." && p.TagsOnly && p.tags == nil && p.Ecosystem == workspace.Python
+	}); i >= 0 && owners != nil && !taken {
+		owners = c.mergeGroups(map[*group]bool{owners[0].group: true, candidates[i].group: true})
 	}
 	for _, p := range owners {
 		if p.TagPrefix == "" {

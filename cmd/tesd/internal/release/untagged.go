@@ -76,9 +76,9 @@ func (c *checkout) adoptPlainTags(ctx context.Context) error {
 // package had at the latest foreign release is published, and that the commit which raised it stands in for the tag.
 //
 // A package with older tags may instead have been raised ahead of its release. So it takes more evidence: the commit is
-// itself a release, the previous version has no tag either, it is a patch from five releases ago, or
-// a package that was released since needs the version.
-func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) error {
+// itself a release, the previous version has no tag either, or a package that was released since needs the version.
+// It adds the other versions to raised.
+func (c *checkout) findUntagged(ctx context.Context, releases []versionTag, raised map[*pkg]*pastRelease) error {
 	if len(releases) < precedents {
 		return nil
 	}
@@ -110,23 +110,25 @@ func (c *checkout) findUntagged(ctx context.Context, releases []versionTag) erro
 			}
 			_, tagged := p.tag(old)
 			follows := func(id string) bool { return c.history.byID[id].position <= c.history.byID[commit].position }
-			overdue := len(releases) > 2*precedents && follows(releases[2*precedents].Commit) && v.Part(2) > 0 && !v.IsPrerelease()
 			if old.IsZero() { // it still has its first version, which the next release published if it needed it
 				for _, t := range releases {
 					if follows(t.Commit) && !p.Private && slices.ContainsFunc(needed[p], follows) {
 						p.presumed = &pastRelease{version: v, commit: c.history.byID[t.Commit]}
 					}
 				}
-			} else if !tagged || overdue || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
+			} else if !tagged || slices.ContainsFunc(releases, func(t versionTag) bool { return t.Commit == commit }) || slices.ContainsFunc(needed[p], follows) {
 				p.presumed = &pastRelease{version: v, commit: c.history.byID[commit]}
+			} else if raised[p] == nil {
+				raised[p] = &pastRelease{version: v, commit: c.history.byID[commit]}
 			}
 		}
 	})
 }
 
 // findLapsed handles projects that have stopped tagging, until tesd first releases them. If the versions before the current
-// one have no tags either, a missing tag means nothing, so the current one is presumed to be published.
-func (c *checkout) findLapsed(ctx context.Context, releases []versionTag) error {
+// one have no tags either, a missing tag means nothing, so the current one is presumed to be published. It adds the other
+// versions without tags to raised.
+func (c *checkout) findLapsed(ctx context.Context, releases []versionTag, raised map[*pkg]*pastRelease) error {
 	byFile := make(map[string][]*pkg)
 	for _, p := range c.packages {
 		v := p.Parse(p.Version)
@@ -146,24 +148,24 @@ func (c *checkout) findLapsed(ctx context.Context, releases []versionTag) error 
 			}
 		}
 	})
-	patches := make(map[*pkg]*pastRelease)
 	for p, list := range bumps {
-		if v := list[0].version; len(list) > precedents+1 && v.Final().Compare(list[len(list)-1].version.Final()) != 0 {
+		if len(list) > precedents+1 && list[0].version.Final().Compare(list[len(list)-1].version.Final()) != 0 {
 			p.presumed = list[0]
-		} else if v.Part(2) > 0 && !v.IsPrerelease() && len(p.tags) >= precedents {
-			patches[p] = list[0]
+		} else {
+			raised[p] = list[0]
 		}
 	}
-	if err != nil || len(patches) == 0 {
-		return err
-	}
-	return c.findForgotten(ctx, patches)
+	return err
 }
 
 // findForgotten handles patch releases whose tag was never pushed. If a project raises its version only just before a
 // release, a patch that it raised weeks before HEAD is presumed to be published.
-func (c *checkout) findForgotten(ctx context.Context, patches map[*pkg]*pastRelease) error {
+func (c *checkout) findForgotten(ctx context.Context, raised map[*pkg]*pastRelease) error {
 	const overdue = 14 * 24 * time.Hour
+	maps.DeleteFunc(raised, func(p *pkg, r *pastRelease) bool {
+		return r.version.Part(2) == 0 || r.version.IsPrerelease() || len(p.tags) < precedents || c.history.commits[0].time.Sub(r.commit.time) < overdue ||
+			!c.isForeign(p, p.tags[len(p.tags)-1].version)
+	})
 	justBefore := func(p *pkg) []versionTag {
 		tags := slices.Clone(p.tags[len(p.tags)-precedents:])
 		for i := range tags {
@@ -171,10 +173,9 @@ func (c *checkout) findForgotten(ctx context.Context, patches map[*pkg]*pastRele
 		}
 		return tags
 	}
-	files, err := c.readPast(ctx, slices.Collect(maps.Keys(patches)), justBefore)
-	for p, r := range patches {
-		existed, raisedAhead := files.count(p, justBefore(p))
-		if existed == precedents && raisedAhead == 0 && c.history.commits[0].time.Sub(r.commit.time) > overdue {
+	files, err := c.readPast(ctx, slices.Collect(maps.Keys(raised)), justBefore)
+	for p, r := range raised {
+		if existed, raisedAhead := files.count(p, justBefore(p)); existed == precedents && raisedAhead == 0 {
 			p.presumed = r
 		}
 	}

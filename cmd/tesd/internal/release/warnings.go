@@ -3,7 +3,6 @@ package release
 import (
 	"context"
 	"maps"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -152,52 +151,4 @@ func (p *Plan) warnOfOtherNotes() {
 			}
 		}
 	}
-}
-
-// versionAssignment matches a line of source code that assigns a version to a name.
-var versionAssignment = regexp.MustCompile(`((\w+)["']? *(?:: *[&\w' ]+)?[:=] *["']v?)(\d+\.\d[\w.+-]*)["']`)
-
-// warnOfConstants names the first few source files that seem to declare the version of a release, but that no edit changes.
-// Before the first release with tesd, that includes files such as version.go whose version is long out of date.
-func (p *Plan) warnOfConstants(ctx context.Context, files []workspace.FileEdit) error {
-	c := p.checkout
-	seen, byDir, left := make(map[string]bool), make(map[string]*Release), 3
-	for _, f := range files {
-		seen[f.Path] = true
-	}
-	for _, pkg := range c.packages {
-		byDir[pkg.Dir] = nil
-		for _, at := range pkg.Locations() {
-			seen[at.File.Path] = true
-		}
-	}
-	for _, r := range p.Releases {
-		byDir[r.Dir] = r
-	}
-	return c.repo.Grep(ctx, `[:=] *["']v?[0-9]+\.[0-9]`, []string{"*.go", "*.rs", "*.py", "*.[jt]s", "*.[cm]js"}, func(name string, number int, line string) {
-		m := versionAssignment.FindStringSubmatch(line)
-		r, _ := innermost(byDir, name)
-		if m == nil || r == nil || seen[name] || left == 0 || len(line) > maxCopyLine || strings.Contains(name, "test") || isBundle(name) || workspace.IsInitial(m[3]) {
-			return
-		}
-		_, tagged := c.tags[r.pkg.tagPrefix+m[3]]
-		v := r.pkg.Parse(m[3])
-		current := v.Compare(r.old) == 0 && strings.Contains(strings.ToLower(m[2]), "version")
-		outdated := strings.Trim(strings.TrimSuffix(path.Base(name), path.Ext(name)), "_") == "version" && c.isForeign(r.pkg, r.pkg.last) &&
-			(tagged || !v.IsZero() && v.Part(0) > 0 && v.Part(0) <= r.old.Part(0) && v.Part(0)+1 >= r.old.Part(0))
-		if (current || outdated) && m[3] != r.NewVersion {
-			seen[name], left = true, left-1
-			c.Logf("%s:%d: keeping %s. If it is the version of %s, add to tesd.yaml: packages: {%[4]q: {files: [{path: %[1]s, pattern: %[5]q}]}}",
-				name, number, m[3], r.pkg, regexp.QuoteMeta(m[1])+`([\w.+-]+)`)
-		}
-	})
-}
-
-// innermost returns the value of the deepest directory around a file.
-func innermost[T any](byDir map[string]T, name string) (value T, ok bool) {
-	for !ok && name != "." {
-		name = path.Dir(name)
-		value, ok = byDir[name]
-	}
-	return value, ok
 }
