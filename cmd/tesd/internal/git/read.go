@@ -129,8 +129,12 @@ func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, vis
 }
 
 // Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do not exist.
+// Without names it does not run git, and r may be nil.
 func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
 	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })
+	if len(names) == 0 {
+		return nil, nil
+	}
 	blobs := make(map[string][]byte)
 	return blobs, r.stream(ctx, strings.Join(names, "\n"), []string{"cat-file", "--batch=%(objectsize)"}, func(in *bufio.Reader) error {
 		for _, name := range names {

@@ -26,7 +26,8 @@ type base struct {
 	presumed    *pastRelease    // see [checkout.findUntagged]
 	sideRelease version.Version // see [checkout.findSideReleases]
 
-	candidate bool // last is a pre-release that publish made, and its intents still apply
+	candidate  bool // last is a pre-release that publish made, and its intents still apply
+	byArgument bool // a candidate, a failed release or a lost one was asked for by an argument
 
 	// A scope counts from the version from, and gives at least floor. So the intents of a candidate or of a failed
 	// release do not count twice.
@@ -120,8 +121,16 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 		if err != nil {
 			return err
 		}
-		p.candidate = command != "" || c.written(p, p.last) != nil
+		p.candidate, p.byArgument = command != "" || c.written(p, p.last) != nil, hasArguments(command)
 	}
+	if p.failed {
+		command, err := c.commandOf(ctx, p.ledger[p.manifest.Key()])
+		if err != nil {
+			return err
+		}
+		p.byArgument = p.byArgument || hasArguments(command)
+	}
+	p.byArgument = p.byArgument || slices.ContainsFunc(p.past, func(r *pastRelease) bool { return hasArguments(r.lostCommand) })
 	if p.from = higher(p.manifest, p.last); p.failed || p.candidate && p.pending.IsZero() {
 		p.from, p.floor = orElse(p.lastFinal(), p.last), p.from.Final()
 	}

@@ -157,8 +157,8 @@ func (c changelog) latest() string {
 	return ""
 }
 
-// unreleased returns the text from the heading "Unreleased" to the first section, or "".
-func (c changelog) unreleased() string {
+// unreleased returns the items between the heading "Unreleased" and the first section.
+func (c changelog) unreleased() []string {
 	end := len(c.text)
 	for s := range c.sections {
 		end = s.heading.start
@@ -168,10 +168,10 @@ func (c changelog) unreleased() string {
 		if h.end > end {
 			break
 		} else if unreleasedTitle.MatchString(h.title) {
-			return c.text[h.end:end]
+			return noteItems(c.text[h.end:end])
 		}
 	}
-	return ""
+	return nil
 }
 
 // announced returns the versions above last for which people have already collected notes.
@@ -180,7 +180,7 @@ func (c changelog) announced(last version.Version) (versions []version.Version) 
 		v := parseLoosely(strings.TrimSuffix(s.version, "-dev"))
 		if v.Compare(last) <= 0 || titleDate.MatchString(s.heading.title) {
 			break
-		} else if noteItems(c.text[s.body:s.end]) != nil {
+		} else if len(noteItems(c.text[s.body:s.end])) > 0 {
 			versions = append(versions, v)
 		}
 	}

@@ -66,20 +66,17 @@ func (d *drafts) write(name, text string) { d.open(name).New = []byte(text) }
 
 // shippedNotes returns what changelogs had under "Unreleased" at the last final release. Such notes were forgotten there,
 // and do not describe the next release.
-func (d *drafts) shippedNotes(ctx context.Context, packages []*pkg) (map[*pkg]string, error) {
+func (d *drafts) shippedNotes(ctx context.Context, packages []*pkg) (map[*pkg][]string, error) {
 	names := make(map[*pkg]string)
 	for _, p := range packages {
-		if tag, ok := p.tag(p.lastFinal()); ok && p.changelogPath != "" && noteItems(newChangelog(p.changelogPath, d.read(p.changelogPath)).unreleased()) != nil {
+		if tag, ok := p.tag(p.lastFinal()); ok && p.changelogPath != "" && len(newChangelog(p.changelogPath, d.read(p.changelogPath)).unreleased()) > 0 {
 			names[p] = tag.Commit + ":" + p.changelogPath
 		}
 	}
-	if len(names) == 0 {
-		return nil, nil
-	}
 	files, err := d.checkout.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
-	shipped := make(map[*pkg]string)
+	shipped := make(map[*pkg][]string)
 	for p, name := range names {
-		shipped[p] = newChangelog(p.changelogPath, string(files[name])).unreleased()
+		shipped[p] = newChangelog(name, string(files[name])).unreleased()
 	}
 	return shipped, err
 }

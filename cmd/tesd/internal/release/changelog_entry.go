@@ -27,11 +27,11 @@ type entry struct {
 	date     time.Time
 	tag      string
 	notes    []note
-	marked   bool   // with the plannedMarker
-	shipped  string // what the changelog had under "Unreleased" at the last final release
+	marked   bool     // with the plannedMarker
+	shipped  []string // the items that the changelog had under "Unreleased" at the last final release
 }
 
-func (e entry) isNew(item string) bool { return !strings.Contains(e.shipped, item) }
+func (e entry) isNew(item string) bool { return !slices.Contains(e.shipped, item) }
 
 // place returns the part of the text that an entry takes over, and the latest released section, which is the example for
 // its style. A final version takes over the notes that people have collected under "Unreleased", or under a lower version

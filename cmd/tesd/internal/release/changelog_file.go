@@ -12,10 +12,13 @@ import (
 const defaultChangelog = "CHANGELOG.md"
 
 // assignChangelogs finds the changelog of each package. One without its own uses that in the root, if it is about its group.
-func (c *checkout) assignChangelogs() {
+func (c *checkout) assignChangelogs() (err error) {
 	c.documents = c.findDocuments()
 	own, rest := make(map[*pkg]string), slices.Clone(c.documents["."])
 	for _, p := range c.packages {
+		if p.towncrier, err = c.findTowncrier(p); err != nil {
+			return err
+		}
 		if own[p] = c.ownChangelog(p); p.Dir != "." {
 			rest = slices.DeleteFunc(rest, func(name string) bool { return name == own[p] && name != defaultChangelog })
 		}
@@ -55,6 +58,12 @@ func (c *checkout) assignChangelogs() {
 			p.namedInChangelog = len(c.tags) == 0 || !slices.Contains(unnamed, p)
 		}
 	}
+	for _, p := range c.packages {
+		if p.towncrier != nil && p.towncrier.changelog != p.changelogPath {
+			p.towncrier = nil
+		}
+	}
+	return nil
 }
 
 // namedGroups returns the groups of the packages that the headings name, above the first heading without a name.

@@ -52,7 +52,10 @@ func (c *checkout) findDocuments() map[string][]string {
 
 // ownChangelog returns the changelog in the directory of p, or else one in the root whose file or folder is named after p, or "".
 func (c *checkout) ownChangelog(p *pkg) string {
-	if name := c.chooseChangelog(p.Dir, c.documents[p.Dir], []*pkg{p}); name != "" {
+	name := c.chooseChangelog(p.Dir, c.documents[p.Dir], []*pkg{p})
+	if t := p.towncrier; t != nil && filepath.IsLocal(t.changelog) && (name == "" || slices.Contains(c.workspace.Documents, t.changelog)) {
+		return t.changelog
+	} else if name != "" {
 		return name
 	}
 	if p.Dir == "." || c.documents["."] == nil {

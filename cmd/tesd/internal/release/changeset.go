@@ -200,12 +200,9 @@ func (c *checkout) changesetIntents(ctx context.Context, sets []*changeset) (int
 			}
 		}
 	}
-	var blobs map[string][]byte
-	if names != nil {
-		var err error
-		if blobs, err = c.repo.Blobs(ctx, names); err != nil {
-			return nil, err
-		}
+	blobs, err := c.repo.Blobs(ctx, names)
+	if err != nil {
+		return nil, err
 	}
 	in := make(intents)
 	for _, s := range sets {

@@ -67,9 +67,10 @@ type pkg struct {
 	untagged  bool         // its releases get no tags
 	tags      []versionTag // on all branches, lowest first
 
-	changelogPath    string // can have the [pageVariable]; empty for none
-	summaryPath      string // of the changelog of its whole group, if it has another one
-	namedInChangelog bool   // the file also has the versions of other packages
+	changelogPath    string     // can have the [pageVariable]; empty for none
+	summaryPath      string     // of the changelog of its whole group, if it has another one
+	towncrier        *towncrier // nil unless its changelog is made from news fragments
+	namedInChangelog bool       // the file also has the versions of other packages
 
 	entity *client.Entity               // nil if the registry lacks it
 	ledger map[string]*allocatedVersion // by the key of the version
@@ -160,7 +161,9 @@ func (c *checkout) read(ctx context.Context) error {
 		return err
 	}
 	c.groupTwins()
-	c.assignChangelogs()
+	if err := c.assignChangelogs(); err != nil {
+		return err
+	}
 	return c.followPrecedent(ctx)
 }
 

@@ -37,7 +37,7 @@ func (p *Plan) warnOfConstants(ctx context.Context, files []workspace.FileEdit) 
 		if r, _ := innermost(byDir, name); m != nil && r != nil && c.mayDeclare(r, name, strings.ToLower(m[2]), m[3]) {
 			seen[name], left = true, left-1
 			c.Logf("%s:%d: keeping %s. If it is the version of %s, add to tesd.yaml: packages: {%[4]q: {files: [{path: %[1]s, pattern: %[5]q}]}}",
-				name, number, m[3], r.pkg, regexp.QuoteMeta(m[1])+`([\w.+-]+)`)
+				name, number, m[3], r.pkg, `\b`+regexp.QuoteMeta(m[1])+`([\w.+-]+)`)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -57,10 +58,10 @@ func parseConventional(c git.Commit, patchTypes []string) *intent {
 // routineSubject matches the commits that do not concern users, including those of bots that update dependencies.
 var routineSubject = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |\[pre-commit\.ci\]|\s*$)`)
 
-// parseCommit returns the intent of a commit, or nil. A release by arguments also lists the commits that are not
-// conventional, because a project without that convention would get an empty changelog.
+// parseCommit returns the intent of a commit, or nil. One that is not conventional has only a note. Releases by
+// argument list these, because a project without that convention would get an empty changelog.
 func (c *checkout) parseCommit(g git.Commit) *intent {
-	if i := parseConventional(g, c.config.PatchTypes); i != nil || len(c.Args) == 0 {
+	if i := parseConventional(g, c.config.PatchTypes); i != nil {
 		return i
 	}
 	subject, _, _ := strings.Cut(g.Message, "\n")
@@ -116,13 +117,14 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 		n++
 	}
 	var candidates []git.Commit
+	byArgument := len(c.Args) > 0 || slices.ContainsFunc(c.packages, func(p *pkg) bool { return p.byArgument })
 	c.history.walk(n, anchors, func(commit *commit, isNew func(int) bool) {
 		if commit.truncated {
 			i := slices.IndexFunc(c.packages, func(p *pkg) bool { return isNew(position[p]) })
 			if i >= 0 && len(c.Args) == 0 { // with arguments, commits give only notes
 				err = errShallow("commits of " + c.packages[i].ID)
 			}
-		} else if commit.intent != nil {
+		} else if commit.intent != nil && (byArgument || !commit.intent.isPlain()) {
 			candidates = append(candidates, git.Commit{ID: commit.id, Parents: commit.parents})
 		}
 	})
@@ -139,7 +141,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 			}
 			switch {
 			case !isNew(position[p]), shipped[p][commit.id]:
-			case commit.intent.note.heading == headingCommits && (p.past == nil || covered < len(lost[p])):
+			case commit.intent.isPlain() && (p.past == nil || len(c.Args) == 0 && !p.byArgument):
 			case covered < len(lost[p]):
 				lost[p][covered].notes = append(lost[p][covered].notes, commit.intent.note)
 			default:
@@ -147,7 +149,7 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 			}
 		}
 	})
-	c.followAnnouncements(in)
+	err = cmp.Or(err, c.followAnnouncements(ctx, in))
 	unreleased := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return in[p] == nil || p.ignored || len(c.anchors(p)) > 0 || p.candidate })
 	if len(unreleased) > 0 && len(c.tags) > 0 && len(c.Args) == 0 {
 		p := unreleased[0]
@@ -163,19 +165,31 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 	return in, err
 }
 
-// followAnnouncements makes a release a minor one if the changelog already has notes under the next minor version. The
-// commits that they describe need not be conventional.
-func (c *checkout) followAnnouncements(in intents) {
-	for p := range in {
-		if p.last.IsZero() || p.last.IsPrerelease() || !p.pending.IsZero() || !c.defaultBranch || c.documents[p.Dir] == nil {
+// followAnnouncements makes a release a minor one if the changelog has gained notes under the next minor version since
+// the last release. The commits that they describe need not be conventional.
+func (c *checkout) followAnnouncements(ctx context.Context, in intents) error {
+	announces := func(p *pkg, log changelog) bool {
+		next, err := p.last.Increment(version.Step{Scope: version.Minor})
+		return err == nil && p.highestFinal().Compare(next) < 0 &&
+			slices.ContainsFunc(log.announced(p.last), func(v version.Version) bool { return v.Compare(next) == 0 })
+	}
+	names := make(map[*pkg]string)
+	for p, list := range in {
+		tag, ok := p.tag(p.last)
+		if !ok || p.last.IsPrerelease() || !p.pending.IsZero() || c.documents[p.Dir] == nil || !slices.ContainsFunc(list, func(i intent) bool { return i.level == patch }) {
 			continue
 		}
-		next, _ := p.last.Increment(version.Step{Scope: version.Minor}) // zero if there is none
-		log, _ := c.changelog(p, next.String())                         // an edit reports any error
-		if p.highestFinal().Compare(next) < 0 && slices.ContainsFunc(log.announced(p.last), func(v version.Version) bool { return v.Compare(next) == 0 }) {
+		if log, _ := c.changelog(p, ""); announces(p, log) { // an edit reports any error
+			names[p] = tag.Commit + ":" + p.changelogPath
+		}
+	}
+	files, err := c.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
+	for p, name := range names {
+		if !announces(p, newChangelog(name, string(files[name]))) {
 			in[p] = append(in[p], intent{level: minor})
 		}
 	}
+	return err
 }
 
 // placeStrayTags handles releases whose version is in the manifest although HEAD does not contain their tag, as after a

@@ -70,7 +70,7 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 			err = cmp.Or(p.warnOfConstants(ctx, files), p.warnOfOmissions(ctx, files))
 		}
 	}
-	return append(files, p.restoredChangesets()...), needed, err
+	return append(files, p.restoredNotes()...), needed, err
 }
 
 // versionEdits returns the edits of versions, their copies, ranges and lock files.
@@ -118,19 +118,25 @@ func (p *pkg) superseded() string {
 	return p.manifest.String()
 }
 
-// restoredChangesets returns changesets for the notes that pre-releases inherit from final versions. A failed release or a
-// pull request has removed the originals, which the final release still needs.
-func (p *Plan) restoredChangesets() (files []workspace.FileEdit) {
+// restoredNotes returns changesets or fragments for the notes that pre-releases inherit from final versions. A failed
+// release or a pull request has removed the originals, which the final release still needs.
+func (p *Plan) restoredNotes() (files []workspace.FileEdit) {
 	folder := p.checkout.changesets
 	for _, r := range p.Releases {
-		if folder == nil || !r.new.IsPrerelease() || r.pkg.manifest.IsPrerelease() {
+		if !r.new.IsPrerelease() || r.pkg.manifest.IsPrerelease() {
 			continue
 		}
 		for _, n := range sortNotes(r.inherited) {
-			l := level(max(0, slices.Index(changesetHeadings(), n.heading)))
-			text := fmt.Sprintf("---\n%q: %s\n---\n\n%s\n", r.EntityID, l, n.text)
-			name := fmt.Sprintf("%s/%.12s.md", folder.dir, digest([]byte(r.NewVersion+text)))
-			files = append(files, workspace.FileEdit{Path: name, New: []byte(text)})
+			if folder != nil {
+				l := level(max(0, slices.Index(changesetHeadings(), n.heading)))
+				text := fmt.Sprintf("---\n%q: %s\n---\n\n%s\n", r.EntityID, l, n.text)
+				name := fmt.Sprintf("%s/%.12s.md", folder.dir, digest([]byte(r.NewVersion+text)))
+				files = append(files, workspace.FileEdit{Path: name, New: []byte(text)})
+			} else if t := r.pkg.towncrier; t != nil {
+				if f, ok := t.restore(n); ok {
+					files = append(files, f)
+				}
+			}
 		}
 	}
 	return files

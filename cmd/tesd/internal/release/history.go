@@ -63,6 +63,18 @@ func (h *history) head() string {
 	return h.commits[0].id
 }
 
+// before returns where the branch was a while before HEAD, or nil.
+func (h *history) before(d time.Duration) *commit {
+	c := h.byID[h.head()]
+	for c != nil && h.commits[0].time.Sub(c.time) < d {
+		if len(c.parents) == 0 {
+			return nil
+		}
+		c = h.byID[c.parents[0]]
+	}
+	return c
+}
+
 // walk visits the commits that are new to at least one of n packages, children first. anchors lists the packages that
 // were released at a commit: to them, neither that commit nor its ancestors are new.
 //

@@ -43,6 +43,9 @@ type intent struct {
 	note  note
 }
 
+// isPlain reports whether the intent is of a commit that is not conventional.
+func (i *intent) isPlain() bool { return i.note.heading == headingCommits }
+
 // intents has the intents of each package, the newest first.
 type intents map[*pkg][]intent
 

@@ -95,6 +95,11 @@ func hasCode(err error, code client.Code) bool {
 // plainCommand is the command line of a final release from changesets or commits.
 const plainCommand = "tesd publish"
 
+// hasArguments reports whether the command line of a run names what to release.
+func hasArguments(command string) bool {
+	return command != "" && command != plainCommand && !strings.HasPrefix(command, plainCommand+" --")
+}
+
 // commandOf returns the command line of the run that reserved a version, or "" if that was not "tesd publish".
 func (c *checkout) commandOf(ctx context.Context, a *allocatedVersion) (string, error) {
 	if !a.reserved() || a.Ref == "" {

@@ -59,9 +59,6 @@ func (c *checkout) readPast(ctx context.Context, packages []*pkg, tags func(*pkg
 			names = append(names, p.versionFile(tag.Commit))
 		}
 	}
-	if names == nil {
-		return nil, nil
-	}
 	slices.Sort(names)
 	return c.repo.Blobs(ctx, slices.Compact(names))
 }

@@ -82,16 +82,19 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 	}
 	r.OldVersion, r.NewVersion = r.old.String(), r.new.String()
 	r.compareWithRegistry()
-	own, fragments, err := c.readFragments(p)
-	if err != nil {
-		return nil, err
+	if p.towncrier != nil {
+		notes, fragments, err := c.readFragments(p.towncrier)
+		if err != nil {
+			return nil, err
+		}
+		r.notes, r.fragments = append(r.notes, notes...), fragments
 	}
+	described := p.towncrier != nil && len(r.notes) > 0 && c.changesets == nil // fragments describe the commits
 	for _, i := range in {
-		if fragments == nil || c.changesets != nil { // fragments describe the commits
-			own = append(own, i.note)
+		if !described || i.note.heading == headingBreaking {
+			r.notes = append(r.notes, i.note)
 		}
 	}
-	r.notes, r.fragments = append(r.notes, own...), fragments
 	for _, n := range sortNotes(r.notes) {
 		if n.heading != headingCommits {
 			r.Notes = append(r.Notes, n.text)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -159,12 +160,11 @@ func (c *checkout) findLapsed(ctx context.Context, releases []versionTag, raised
 }
 
 // findForgotten handles patch releases whose tag was never pushed. If a project raises its version only just before a
-// release, a patch that it raised weeks before HEAD is presumed to be published.
+// release, a patch that the branch has had for two weeks is presumed to be published.
 func (c *checkout) findForgotten(ctx context.Context, raised map[*pkg]*pastRelease) error {
-	const overdue = 14 * 24 * time.Hour
+	earlier := c.history.before(14 * 24 * time.Hour)
 	maps.DeleteFunc(raised, func(p *pkg, r *pastRelease) bool {
-		return r.version.Part(2) == 0 || r.version.IsPrerelease() || len(p.tags) < precedents || c.history.commits[0].time.Sub(r.commit.time) < overdue ||
-			!c.isForeign(p, p.tags[len(p.tags)-1].version)
+		return earlier == nil || r.version.Part(2) == 0 || r.version.IsPrerelease() || len(p.tags) < precedents || !c.isForeign(p, p.tags[len(p.tags)-1].version)
 	})
 	justBefore := func(p *pkg) []versionTag {
 		tags := slices.Clone(p.tags[len(p.tags)-precedents:])
@@ -173,9 +173,12 @@ func (c *checkout) findForgotten(ctx context.Context, raised map[*pkg]*pastRelea
 		}
 		return tags
 	}
-	files, err := c.readPast(ctx, slices.Collect(maps.Keys(raised)), justBefore)
+	files, err := c.readPast(ctx, slices.Collect(maps.Keys(raised)), func(p *pkg) []versionTag {
+		return append(justBefore(p), versionTag{Tag: git.Tag{Commit: earlier.id}})
+	})
 	for p, r := range raised {
-		if existed, raisedAhead := files.count(p, justBefore(p)); existed == precedents && raisedAhead == 0 {
+		existed, raisedAhead := files.count(p, justBefore(p))
+		if existed == precedents && raisedAhead == 0 && files.version(p, earlier.id).Compare(r.version) == 0 {
 			p.presumed = r
 		}
 	}

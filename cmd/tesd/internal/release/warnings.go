@@ -67,7 +67,7 @@ func (p *Plan) warnOfOmissions(ctx context.Context, files []workspace.FileEdit) 
 	pkg := p.Releases[i].pkg
 	var commits []git.Commit
 	for _, r := range pkg.past[len(pkg.past)-precedents-1:] {
-		if r.commit != nil && (r.commit.intent == nil || r.commit.intent.level == none) {
+		if r.commit != nil && (r.commit.intent == nil || r.commit.intent.isPlain()) {
 			commits = append(commits, git.Commit{ID: r.commit.id, Parents: r.commit.parents})
 		}
 	}

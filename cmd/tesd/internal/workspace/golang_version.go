@@ -23,7 +23,7 @@ func (e *editor) moveGoConstants(m *member) {
 		return
 	}
 	for _, f := range e.goSources(m) {
-		usual := slices.Contains(goVersionDirs(m), path.Dir(f.Path)) || strings.HasSuffix(f.Path, "/version/version.go")
+		usual := slices.Contains(goVersionDirs(m), path.Dir(f.Path))
 		for _, at := range goVersionLiterals(f) {
 			at = trimV(at)
 			if !usual && (IsInitial(at.Text) || at.Text == "2.0.0") { // too common to mean anything
@@ -32,7 +32,7 @@ func (e *editor) moveGoConstants(m *member) {
 			v := p.Parse(at.Text)
 			// It can be ahead, as 1.3.0-dev or 1.2.4 is of 1.2.3.
 			upcoming := usual && v.Compare(p.Parse(p.Released)) > 0 && (v.IsPrerelease() || p.Parse(p.Released).StepTo(v) == version.Patch)
-			snapshot := usual && v.Part(0) > 0 && v.Part(0) == p.Parse(p.Released).Part(0) && strings.HasSuffix(at.Text, "-SNAPSHOT")
+			snapshot := (usual || path.Base(f.Path) == "version.go") && v.Part(0) > 0 && v.Part(0) == p.Parse(p.Released).Part(0) && strings.HasSuffix(at.Text, "-SNAPSHOT")
 			if upcoming || snapshot || strings.TrimSuffix(at.Text, "-dev") == p.Released || at.Text == p.Version && at.Text != "0.0.0" {
 				e.replace(at, e.moved[m], p)
 			}
