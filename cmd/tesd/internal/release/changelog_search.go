@@ -140,3 +140,33 @@ func hasRelease(packages []*pkg, text string) bool {
 		return tagged || p.Version == text
 	})
 }
+
+var (
+	notesTool    = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
+	notesPointer = regexp.MustCompile(`(?i)github\W+releases|/releases\b[^/]|releases? (page|notes on)`)
+)
+
+// notesElsewhere explains why a package has no changelog that tesd should continue, or returns "". Either another tool
+// writes its notes, or the changelog is out of date and refers to another place.
+func (c *checkout) notesElsewhere(p *pkg) string {
+	if p.changelogPath == "" || c.changesets != nil || c.config.Packages[p.ID].Changelog != "" || p.towncrier != nil || p.tags == nil {
+		return ""
+	}
+	for _, name := range c.documents[p.Dir] {
+		if text, _ := c.readFile(name); notesTool.Match(text) { // an edit reports any error
+			return "another tool maintains " + name
+		}
+	}
+	log, _ := c.readChangelog(p.changelogPath)
+	preface := log.text
+	for s := range log.sections {
+		if preface = log.text[:s.heading.start]; !isOutdated(p.group.members, s.version) {
+			return ""
+		}
+		break
+	}
+	if len(p.tags) > precedents && (retiredNotice.MatchString(preface) || notesPointer.MatchString(preface)) {
+		return p.changelogPath + " says that the notes are elsewhere"
+	}
+	return ""
+}

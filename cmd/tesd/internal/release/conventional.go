@@ -56,7 +56,7 @@ func parseConventional(c git.Commit, patchTypes []string) *intent {
 }
 
 // routineSubject matches the commits that do not concern users, including those of bots that update dependencies.
-var routineSubject = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |\[pre-commit\.ci\]|\s*$)`)
+var routineSubject = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |((prepare|release|version) )+v?\d|v?\d+\.\d\S*\s*$|\[pre-commit\.ci\]|\s*$)`)
 
 // parseCommit returns the intent of a commit, or nil. One that is not conventional has only a note. Releases by
 // argument list these, because a project without that convention would get an empty changelog.

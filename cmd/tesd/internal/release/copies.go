@@ -20,7 +20,6 @@ const (
 	spellFull  spelling = iota // 1.2.3
 	spellTuple                 // 1, 2, 3
 	spellMinor                 // 1.2; so common that the line must say what it is the version of
-	spellMajor                 // "1", with the quotes; the line must name the package
 )
 
 // of returns v in the spelling, or "" if it cannot be written so.
@@ -30,8 +29,6 @@ func (s spelling) of(v version.Version) string {
 		return v.String()
 	case v.IsPrerelease() || strings.Count(v.String(), ".") != 2:
 		return ""
-	case s == spellMajor:
-		return fmt.Sprintf(`"%d"`, v.Part(0))
 	case s == spellTuple:
 		return fmt.Sprintf("%d, %d, %d", v.Part(0), v.Part(1), v.Part(2))
 	}
@@ -67,9 +64,6 @@ func (c *checkout) traces(p *pkg) map[string][]trace {
 	}
 	for _, s := range []spelling{spellFull, spellTuple, spellMinor} {
 		add(s, finals)
-	}
-	if p.Ecosystem == workspace.Cargo {
-		add(spellMajor, finals)
 	}
 	if len(past) > len(finals) {
 		add(spellFull, past)
@@ -111,11 +105,15 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 			o.exclude(p)
 		}
 	}
-	pattern := `[0-9](\.|, )[0-9]|= "[0-9]+"`
+	pattern := `[0-9](\.|, )[0-9]`
 	if len(wanted) < 100 {
 		pattern = strings.Join(slices.Sorted(maps.Keys(wanted)), "|")
 	}
 	if copies, err = c.findSplitCopies(ctx, owners, next); err != nil {
+		return nil, err
+	}
+	installs, err := c.findInstallLines(ctx, next)
+	if copies = append(copies, installs...); err != nil {
 		return nil, err
 	}
 	mentions, err := c.findMentions(ctx, pattern, owners, next)
@@ -142,10 +140,10 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 	}
 	confirmed := make(map[string]bool)
 	for _, m := range mentions {
-		confirmed[key(m)] = confirmed[key(m)] || m.confirmed(texts) || m.wouldInstallOldCrate(next[m.pkg])
+		confirmed[key(m)] = confirmed[key(m)] || m.confirmed(texts)
 	}
 	for _, m := range mentions {
-		if repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1]); !repeated && confirmed[key(m)] {
+		if repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1]) || slices.ContainsFunc(installs, m.overlaps); !repeated && confirmed[key(m)] {
 			copies = append(copies, m.Copy)
 		}
 	}
@@ -153,15 +151,15 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 }
 
 func (m *mention) overlaps(c workspace.Copy) bool {
-	return m.Path == c.Path && m.Line == c.Line && m.Column < c.Column+len(c.Old)
+	return m.Path == c.Path && m.Line == c.Line && m.Column < c.Column+len(c.Old) && c.Column < m.Column+len(m.Old)
 }
 
 // maxCopyLine excludes minified code and data.
 const maxCopyLine = 400
 
 var (
-	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+|"\d+"`)
-	candidateText = regexp.MustCompile(`^[\d.]+-[\w.-]+?\.\d+`) // with any preid
+	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
+	candidateText = regexp.MustCompile(`^[\d.]+-([\w.-]+?\.)??\d+\b`) // with any preid
 	requirement   = regexp.MustCompile(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
 	versionKey    = regexp.MustCompile(`(?i)(version|release|^current)\W*$`)
 	nameText      = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
@@ -198,7 +196,7 @@ func (c *checkout) findMentions(ctx context.Context, pattern string, owners map[
 				v := next[m.pkg]
 				m.Of, m.New, m.named = m.pkg.Package, m.spelling.of(v), named
 				switch ext := path.Ext(name); {
-				case m.New == "", m.New == m.Old, m.spelling == spellMajor && !named:
+				case m.New == "", m.New == m.Old:
 				case v.IsPrerelease() && !parseLoosely(m.Old).IsPrerelease() && (ext == ".md" || ext == ".rst"): // users should install a final version
 				case !named && (requirement.MatchString(m.before) || path.Base(name) == "Cargo.toml"): // of a third party
 				case !named && !versionKey.MatchString(m.before) && (m.spelling == spellMinor || workspace.IsManifest(name)):

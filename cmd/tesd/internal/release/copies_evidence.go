@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // annotation matches the comments with which other release tools mark a copy.
@@ -60,17 +59,4 @@ func (m *mention) confirmed(texts map[string]string) bool {
 // isData reports whether a file holds settings, in which a similar name is more likely a dependency than the package.
 func isData(name string) bool {
 	return slices.Contains([]string{".json", ".toml", ".yaml", ".yml"}, path.Ext(name))
-}
-
-var (
-	crateRequirement = regexp.MustCompile(`^\W*([\w-]+) *= *(\{.*\bversion *= *)?"?$`)
-	historicalFile   = regexp.MustCompile(`(?i)migrat|upgrad|change|release|blog|post|news|\d\.\d`)
-)
-
-// wouldInstallOldCrate reports whether the line tells readers to depend on a crate in a range that excludes its next version.
-func (m *mention) wouldInstallOldCrate(next version.Version) bool {
-	match, ext, last := crateRequirement.FindStringSubmatch(m.before), path.Ext(m.Path), m.to.version
-	return m.pkg.Ecosystem == workspace.Cargo && match != nil && match[1] == m.pkg.Name && !next.IsPrerelease() &&
-		(ext == ".md" || path.Base(m.Path) == "lib.rs") && !historicalFile.MatchString(m.Path) &&
-		(next.Part(0) != last.Part(0) || next.Part(0) == 0 && next.Part(1) != last.Part(1))
 }

@@ -40,8 +40,13 @@ func (o *ownerIndex) exclude(p *pkg) {
 // find returns the traces of the package that a line names last, or else of the one around the file.
 func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
 	for _, name := range slices.Backward(nameText.FindAllString(line, -1)) {
-		family, _, _ := strings.Cut(foldName(name), "-") // of a companion such as db-binary
-		for _, part := range slices.Concat([]string{name}, strings.Split(name, "/"), []string{family}) {
+		parts := append([]string{name}, strings.Split(name, "/")...)
+		for i := len(name) - 1; i > 0; i-- { // the package of a companion such as db-cli-linux
+			if name[i] == '-' || name[i] == '_' {
+				parts = append(parts, name[:i])
+			}
+		}
+		for _, part := range parts {
 			if traces := o.byName[foldName(part)]; traces != nil {
 				return traces, true
 			}

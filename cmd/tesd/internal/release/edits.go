@@ -39,7 +39,12 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 		if e.marked && !withCommit && r.pkg.changelogPath == "" && !repeatable {
 			return nil, false, fmt.Errorf("%s needs a changelog to mark %s as planned; remove its \"changelog: false\" from tesd.yaml, or run \"tesd publish\" directly", r.pkg, r.new)
 		}
-		versions[r.EntityID], entries[r.pkg], released[r.pkg] = r.NewVersion, append(entries[r.pkg], e), r
+		if why := c.notesElsewhere(r.pkg); why != "" && (!e.marked || withCommit || repeatable) {
+			c.Logf("%s, so tesd writes no changelog. To get one, add to tesd.yaml: packages: {%q: {changelog: FILE}}", why, r.EntityID)
+		} else {
+			entries[r.pkg] = append(entries[r.pkg], e)
+		}
+		versions[r.EntityID], released[r.pkg] = r.NewVersion, r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0
 	}
 	if len(entries) == 0 && len(versions) == 0 {
@@ -64,7 +69,6 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	}
 	files, err = c.withChangelogs(ctx, files, entries)
 	if err == nil && needed {
-		p.warnOfOtherNotes()
 		p.warnOfNewChangelog(files)
 		if c.repo != nil {
 			err = cmp.Or(p.warnOfConstants(ctx, files), p.warnOfOmissions(ctx, files))

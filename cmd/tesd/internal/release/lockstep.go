@@ -109,12 +109,15 @@ func (c *checkout) dominate(groups map[*group]bool, since time.Time) bool {
 }
 
 // sharedReleases returns the latest tags of b before tesd, as far back as a got the same versions at about the same time.
+// b may have skipped one of the earlier releases of a.
 func (c *checkout) sharedReleases(a, b *pkg) []versionTag {
 	x, y := c.foreignTags(a), c.foreignTags(b)
-	n := 0
-	for ; n < min(len(x), len(y)); n++ {
-		s, t := x[len(x)-1-n], y[len(y)-1-n]
-		if canonical(s.version.String()) != canonical(t.version.String()) || s.Time.Sub(t.Time).Abs() > 48*time.Hour {
+	n, skipped := 0, 0
+	for n+skipped < len(x) && n < len(y) {
+		s, t := x[len(x)-1-n-skipped], y[len(y)-1-n]
+		if canonical(s.version.String()) == canonical(t.version.String()) && s.Time.Sub(t.Time).Abs() < 14*24*time.Hour {
+			n++
+		} else if skipped++; n <= precedents || skipped > 1 {
 			break
 		}
 	}

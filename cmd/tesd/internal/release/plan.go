@@ -136,6 +136,7 @@ func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan
 	}
 	p.warnOfGuesses()
 	p.warnOfCalendar()
+	p.warnOfSplit(moves)
 	p.warnOfGaps(moves)
 	return p, nil
 }

@@ -3,7 +3,6 @@ package release
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -26,6 +25,26 @@ func (p *Plan) warnOfGuesses() {
 		return r.pkg.raised() && r.new.Compare(r.pkg.pending) == 0 && r.pkg.entity == nil && len(r.pkg.past) >= precedents && r.tag() != ""
 	}); i >= 0 {
 		c.Logf(`%s has no tag, so it counts as unreleased. If it was published, run "git tag %s COMMIT"`, p.Releases[i], p.Releases[i].tag())
+	}
+}
+
+// warnOfSplit reports packages that the plan gives different versions, although they had the same in recent releases.
+func (p *Plan) warnOfSplit(moves map[*pkg]*move) {
+	c := p.checkout
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.Cause == "" && len(r.pkg.tags) > precedents+1 })
+	if i < 0 || c.changesets != nil || !c.isForeign(p.Releases[i].pkg, p.Releases[i].old) {
+		return
+	}
+	r := p.Releases[i]
+	twins := slices.DeleteFunc(slices.Clone(c.packages), func(other *pkg) bool {
+		missing := slices.DeleteFunc(slices.Clone(r.pkg.tags[len(r.pkg.tags)-precedents-2:]), func(t versionTag) bool {
+			_, ok := other.tag(t.version)
+			return ok
+		})
+		return len(missing) > 1 || other.from.Compare(r.old) != 0 || moves[other] != nil && moves[other].version.Compare(r.new) == 0
+	})
+	if len(twins) > 0 {
+		c.Logf("%s had the same versions as %s so far. To keep it so, %s", enumerate(twins), r.pkg, groupHint(append([]*pkg{r.pkg}, twins...)))
 	}
 }
 
@@ -130,25 +149,6 @@ func (p *Plan) warnOfCalendar() {
 		if tag, ok := r.pkg.tag(r.pkg.last); ok && p.checkout.config.Packages[r.EntityID].Scheme == "" && strings.HasPrefix(r.pkg.last.String(), tag.Time.Format("2006.")) {
 			p.checkout.Logf(`the versions of %s look like dates. To follow the calendar, add to tesd.yaml: packages: {%[1]q: {scheme: "calver:YYYY.MM.MICRO"}}`, r.pkg)
 			return
-		}
-	}
-}
-
-// notesTool matches the marks of tools that generate release notes.
-var notesTool = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
-
-// warnOfOtherNotes reports a tool that has written the release notes so far.
-func (p *Plan) warnOfOtherNotes() {
-	c := p.checkout
-	for _, r := range p.Releases {
-		if r.pkg.changelogPath == "" || c.config.Packages[r.EntityID].Changelog != "" || !c.isForeign(r.pkg, r.pkg.last) {
-			continue
-		}
-		for _, name := range c.documents[r.Dir] {
-			if text, _ := c.readFile(name); notesTool.Match(text) { // it is only a hint
-				c.Logf("another tool maintains %s. To leave the notes to it, add to tesd.yaml: packages: {%q: {changelog: false}}", name, r.EntityID)
-				return
-			}
 		}
 	}
 }

@@ -40,7 +40,9 @@ func (e *editor) moveCopies(copies []Copy) {
 	}
 	for _, m := range e.members {
 		for _, d := range m.requires {
-			managed[d.at.File] = append(managed[d.at.File], d.at)
+			if !d.remote || !d.linked { // "workspace:" outside of a workspace is in a template for publishing
+				managed[d.at.File] = append(managed[d.at.File], d.at)
+			}
 		}
 		for _, at := range m.locations {
 			if m.pkg != nil {

@@ -85,7 +85,9 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	copied := indexCopies(opts.Copies)
 	for _, m := range w.members {
 		for _, d := range m.requires {
-			e.moveRange(d, opts.Raise && (e.moved[m] != "" || copied.has(d.at) && (m.pkg == nil || m.private && auxiliary(m.dir))))
+			if !e.isIdlePlaceholder(m, d) {
+				e.moveRange(d, opts.Raise && (e.moved[m] != "" || copied.has(d.at) && (m.pkg == nil || m.private && auxiliary(m.dir))))
+			}
 		}
 		switch {
 		case e.moved[m] == "":

@@ -249,7 +249,7 @@ func abridge(notes []string) []string {
 // versionKey returns the keys, separated by spaces, that can have the version in a manifest that no ecosystem reads.
 func versionKey(base string) string {
 	switch ext := path.Ext(base); {
-	case base == "Chart.yaml", base == "pubspec.yaml", base == "deno.json", base == "deno.jsonc", base == "jsr.json", base == "composer.json":
+	case base == "Chart.yaml", base == "pubspec.yaml", base == "deno.json", base == "deno.jsonc", base == "jsr.json", base == "jsr.jsonc", base == "composer.json":
 		return "version"
 	case base == "gradle.properties":
 		return "version VERSION_NAME"

@@ -136,7 +136,7 @@ func (npm) expand(l *loader, top string, patterns []*manifest.Value, pnpm bool) 
 func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m := l.add(dir, top, root.File, root.Get("name"))
 	m.setVersion(root.Get("version"))
-	for _, base := range []string{"jsr.json", "deno.json"} { // the same package in another registry
+	for _, base := range []string{"jsr.json", "jsr.jsonc", "deno.json", "deno.jsonc"} { // the same package in another registry
 		if name := path.Join(dir, base); slices.Contains(l.tree.foreign, name) {
 			if twin := l.parse(name, false); path.Base(twin.Str("name")) == path.Base(m.name) && twin.Str("version") == m.version {
 				m.setVersion(twin.Get("version"))
