@@ -15,7 +15,7 @@ var (
 	changelogName = regexp.MustCompile(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/|^release\.`)
 	usualName     = regexp.MustCompile(`(?i)^(change[-_]?log|changes|history|news|releases|release[-_]?notes)(\.\w+)?$`)
 	otherDocument = regexp.MustCompile(`(?i)(^|[/_.-])(breaking|old|archived?|legacy|blog|template|api|zh|cn|ja|ko)($|[/._-])`)
-	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|been deprecated|old changelog|has moved|moving forward`)
+	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|been deprecated|old changelog|has moved|moving forward|github\W+releases|/releases\b[^/]|releases? page`)
 	manualDir     = regexp.MustCompile(`(?i)^((\w+/)?(docs?|website)|documentation|sites?|book|guide|change[-_]?logs?|release[-_]?notes)/`)
 )
 
@@ -116,15 +116,27 @@ func (c *checkout) chooseChangelog(dir string, documents []string, packages []*p
 // changelog lists none.
 func (c *checkout) latestListed(name string, packages []*pkg) (v version.Version, listsAny bool) {
 	log, _ := c.readChangelog(name) // a file that cannot be read lists nothing
+	if log.isRetired(packages) {
+		return v, false
+	}
 	for s := range log.sections {
-		if !listsAny && retiredNotice.MatchString(log.text[:s.heading.start]) && isOutdated(packages, s.version) {
-			break
-		}
 		if listsAny = listsAny || s.version != ""; hasRelease(packages, s.version) {
 			return parseLoosely(s.version), true
 		}
 	}
 	return v, listsAny
+}
+
+// isRetired reports whether a changelog is out of date, and says at its top that it has moved.
+func (c changelog) isRetired(packages []*pkg) bool {
+	preface := c.text
+	for h := range c.headings() {
+		if unreleasedTitle.MatchString(h.title) || versionText.MatchString(h.title) {
+			preface = c.text[:h.start]
+			break
+		}
+	}
+	return retiredNotice.MatchString(preface) && (c.latest() == "" || isOutdated(packages, c.latest()))
 }
 
 // isOutdated reports whether the packages have had several releases since a version.
@@ -141,10 +153,8 @@ func hasRelease(packages []*pkg, text string) bool {
 	})
 }
 
-var (
-	notesTool    = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
-	notesPointer = regexp.MustCompile(`(?i)github\W+releases|/releases\b[^/]|releases? (page|notes on)`)
-)
+// notesTool matches the marks of tools that generate release notes.
+var notesTool = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
 
 // notesElsewhere explains why a package has no changelog that tesd should continue, or returns "". Either another tool
 // writes its notes, or the changelog is out of date and refers to another place.
@@ -158,14 +168,7 @@ func (c *checkout) notesElsewhere(p *pkg) string {
 		}
 	}
 	log, _ := c.readChangelog(p.changelogPath)
-	preface := log.text
-	for s := range log.sections {
-		if preface = log.text[:s.heading.start]; !isOutdated(p.group.members, s.version) {
-			return ""
-		}
-		break
-	}
-	if len(p.tags) > precedents && (retiredNotice.MatchString(preface) || notesPointer.MatchString(preface)) {
+	if len(p.tags) > precedents && log.isRetired(p.group.members) {
 		return p.changelogPath + " says that the notes are elsewhere"
 	}
 	return ""
