@@ -15,7 +15,7 @@ var (
 	listItem           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +\S.*`)
 	placeholderItem    = regexp.MustCompile(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
 	openComparison     = regexp.MustCompile(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
-	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)\S+?(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
+	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)(\S+?)(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
 // An entry is what a release adds to a changelog.
@@ -180,10 +180,21 @@ func (c changelog) surroundings(e entry, s, example section, newline string) (be
 		before += strings.ReplaceAll(t, example.version, e.version)
 	}
 	if e.tag != "" && c.label == "" && !parseLoosely(e.version).IsPrerelease() {
-		link := "${1}" + strings.ReplaceAll(e.tag, "$", "$$") + "${2}"
-		before, after = unreleasedLink.ReplaceAllString(before, link), unreleasedLink.ReplaceAllString(after, link)
+		before, after = e.moveUnreleasedLink(before), e.moveUnreleasedLink(after)
 	}
 	return before, after
+}
+
+// moveUnreleasedLink makes the comparison under "Unreleased" start at the tag of e. In a changelog that Go modules share,
+// it keeps to the tags of the root.
+func (e entry) moveUnreleasedLink(text string) string {
+	return unreleasedLink.ReplaceAllStringFunc(text, func(link string) string {
+		m := unreleasedLink.FindStringSubmatch(link)
+		if strings.Contains(e.tag, "/") && !strings.Contains(m[2], "/") {
+			return link
+		}
+		return m[1] + e.tag + m[3]
+	})
 }
 
 // prepend returns the body of a section with another first paragraph.

@@ -127,7 +127,7 @@ func (c *checkout) latestListed(name string, packages []*pkg) (v version.Version
 	return v, listsAny
 }
 
-// isRetired reports whether a changelog is out of date, and says at its top that it has moved.
+// isRetired reports whether a changelog is only a link, or is out of date and says at its top that it has moved.
 func (c changelog) isRetired(packages []*pkg) bool {
 	preface := c.text
 	for h := range c.headings() {
@@ -136,7 +136,8 @@ func (c changelog) isRetired(packages []*pkg) bool {
 			break
 		}
 	}
-	return retiredNotice.MatchString(preface) && (c.latest() == "" || isOutdated(packages, c.latest()))
+	onlyLink := preface == c.text && len(c.text) < 500 && (strings.Contains(c.text, "://") || strings.Contains(c.text, "](")) && !strings.Contains(c.text, "this file")
+	return onlyLink || retiredNotice.MatchString(preface) && (c.latest() == "" || isOutdated(packages, c.latest()))
 }
 
 // isOutdated reports whether the packages have had several releases since a version.
@@ -161,6 +162,11 @@ var notesTool = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changel
 func (c *checkout) notesElsewhere(p *pkg) string {
 	if p.changelogPath == "" || c.changesets != nil || c.config.Packages[p.ID].Changelog != "" || p.towncrier != nil || p.tags == nil {
 		return ""
+	}
+	for _, name := range []string{".changie.yaml", ".changie.yml", ".semversioner"} { // they regenerate the whole file
+		if _, err := os.Stat(filepath.Join(c.root, p.Dir, name)); err == nil {
+			return "the tool of " + path.Join(p.Dir, name) + " maintains " + p.changelogPath
+		}
 	}
 	for _, name := range c.documents[p.Dir] {
 		if text, _ := c.readFile(name); notesTool.Match(text) { // an edit reports any error

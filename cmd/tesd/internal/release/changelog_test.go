@@ -149,3 +149,17 @@ func TestTitleFollowsTheLatestRelease(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestPlainChangelogCanStartWithABlankLine(t *testing.T) {
+	const old = "1.0.0\n- B\n\n0.9.0\n- A\n"
+	if got, want := newChangelog("NEWS.md", "\n"+old).with(entry{version: "1.1.0"}), "\n\n1.1.0\n\n"+old; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNestedModuleLeavesTheLinkOfTheRoot(t *testing.T) {
+	const text = "## 1.1.0\n\n[Unreleased]: /r/compare/v1.1.0...HEAD\n"
+	if got := (changelog{text: text}).with(entry{version: "1.2.0", tag: "b/v1.2.0"}); !strings.HasSuffix(got, text) {
+		t.Errorf("got %q, want it to end in %q", got, text)
+	}
+}

@@ -165,28 +165,34 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 	return in, err
 }
 
-// followAnnouncements makes a release a minor one if the changelog has gained notes under the next minor version since
-// the last release. The commits that they describe need not be conventional.
+// followAnnouncements raises a release to the next minor or major version if the changelog has gained notes under that
+// since the last release. The commits that they describe need not be conventional.
 func (c *checkout) followAnnouncements(ctx context.Context, in intents) error {
-	announces := func(p *pkg, log changelog) bool {
-		next, err := p.last.Increment(version.Step{Scope: version.Minor})
-		return err == nil && p.highestFinal().Compare(next) < 0 &&
-			slices.ContainsFunc(log.announced(p.last), func(v version.Version) bool { return v.Compare(next) == 0 })
+	announced := func(p *pkg, log changelog) level {
+		versions := log.announced(p.last)
+		for _, l := range []level{minor, major} {
+			next, err := p.last.Increment(version.Step{Scope: l.scope()})
+			if err == nil && p.highestFinal().Compare(next) < 0 && p.CheckVersion(next.String()) == nil &&
+				slices.ContainsFunc(versions, func(v version.Version) bool { return v.Compare(next) == 0 }) {
+				return l
+			}
+		}
+		return none
 	}
-	names := make(map[*pkg]string)
+	names, levels := make(map[*pkg]string), make(map[*pkg]level)
 	for p, list := range in {
 		tag, ok := p.tag(p.last)
-		if !ok || p.last.IsPrerelease() || !p.pending.IsZero() || c.documents[p.Dir] == nil || !slices.ContainsFunc(list, func(i intent) bool { return i.level == patch }) {
+		if !ok || p.last.IsPrerelease() || !p.pending.IsZero() || c.documents[p.Dir] == nil || !slices.ContainsFunc(list, func(i intent) bool { return i.level != none }) {
 			continue
 		}
-		if log, _ := c.changelog(p, ""); announces(p, log) { // an edit reports any error
-			names[p] = tag.Commit + ":" + p.changelogPath
+		if log, _ := c.changelog(p, ""); announced(p, log) != none { // an edit reports any error
+			names[p], levels[p] = tag.Commit+":"+p.changelogPath, announced(p, log)
 		}
 	}
 	files, err := c.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
 	for p, name := range names {
-		if !announces(p, newChangelog(name, string(files[name]))) {
-			in[p] = append(in[p], intent{level: minor})
+		if announced(p, newChangelog(name, string(files[name]))) != levels[p] {
+			in[p] = append(in[p], intent{level: levels[p]})
 		}
 	}
 	return err

@@ -41,8 +41,8 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 		}
 		if why := c.notesElsewhere(r.pkg); why != "" && (!e.marked || withCommit || repeatable) {
 			c.Logf("%s, so tesd writes no changelog. To get one, add to tesd.yaml: packages: {%q: {changelog: FILE}}", why, r.EntityID)
-		} else {
-			entries[r.pkg] = append(entries[r.pkg], e)
+		} else if entries[r.pkg] = append(entries[r.pkg], e); why != "" {
+			c.Logf(`%s, but a pull request needs a changelog to mark %s as planned. To avoid that, run "tesd publish" directly`, why, r.new)
 		}
 		versions[r.EntityID], released[r.pkg] = r.NewVersion, r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0

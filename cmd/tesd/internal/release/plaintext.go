@@ -6,7 +6,7 @@ import (
 )
 
 // plainTitle matches a short line that starts a paragraph with a version or with "Unreleased".
-var plainTitle = regexp.MustCompile(`(?i)(?:\A\x{FEFF}?|\n\r?\n)((?:\*\*)?(?:(?:\d{4}-\d\d-\d\d[ :-]+)?(?:version |release )?v?\d+\.\d|unreleased)[^\r\n]{0,50})(?:\r|(?m:$))`)
+var plainTitle = regexp.MustCompile(`(?i)(?:\A\x{FEFF}?(?:\r?\n)?|\n\r?\n)((?:\*\*)?(?:(?:\d{4}-\d\d-\d\d[ :-]+)?(?:version |release )?v?\d+\.\d|unreleased)[^\r\n]{0,50})(?:\r|(?m:$))`)
 
 // plainHeadings yields the lines that serve as headings in a changelog that has no markup for them.
 func plainHeadings(text string) iter.Seq[heading] {

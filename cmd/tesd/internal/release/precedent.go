@@ -17,8 +17,8 @@ func (c *checkout) followPrecedent(ctx context.Context) error {
 	var releases []versionTag
 	releases, c.ownReleases = c.splitReleases()
 	raised := make(map[*pkg]*pastRelease)
-	err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases, raised), c.findLapsed(ctx, releases, raised), c.findForgotten(ctx, raised))
-	if err := cmp.Or(err, c.findSideReleases(ctx, releases)); err != nil {
+	err := cmp.Or(c.adoptPlainTags(ctx), c.findUntagged(ctx, releases, raised), c.findLapsed(ctx, releases, raised))
+	if err := cmp.Or(err, c.findShipped(ctx, raised), c.findForgotten(ctx, raised), c.findSideReleases(ctx, releases)); err != nil {
 		return err
 	}
 	c.shareTags()

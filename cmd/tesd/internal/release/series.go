@@ -170,8 +170,10 @@ func (c *checkout) plainTagOwners(ctx context.Context, plain []versionTag, candi
 			return nil, err
 		}
 	}
+	// Tags from before the repository was split into packages say nothing about the manifest that took over its root.
+	split := len(plain) > 0 && slices.ContainsFunc(c.packages, func(p *pkg) bool { return p.tags != nil && p.tags[len(p.tags)-1].Time.After(plain[0].Time) })
 	for _, p := range candidates {
-		if p.Dir == "." {
+		if p.Dir == "." && !(split && p.mayBeEnvironment() && p.Version != highest) {
 			root = append(root, p)
 		}
 		if p.tags == nil && p.TagsOnly {

@@ -185,6 +185,35 @@ func (c *checkout) findForgotten(ctx context.Context, raised map[*pkg]*pastRelea
 	return err
 }
 
+// findShipped handles dependents whose latest release is tagged on another branch. A version that they needed there is
+// presumed to be published.
+func (c *checkout) findShipped(ctx context.Context, raised map[*pkg]*pastRelease) error {
+	users := make(map[*pkg][]versionTag)
+	for _, p := range c.packages {
+		tag, ok := p.tag(p.highestFinal())
+		if !ok || p.Private || c.history.byID[tag.Commit] != nil || !c.isForeign(p, tag.version) {
+			continue
+		}
+		for _, d := range p.Dependencies {
+			if on := c.byID[d.On.ID]; raised[on] != nil && needsUntagged(d, on) {
+				users[on] = append(users[on], tag)
+			}
+		}
+	}
+	files, err := c.readPast(ctx, c.packages, func(p *pkg) []versionTag { return users[p] })
+	for p, tags := range users {
+		if slices.ContainsFunc(tags, func(t versionTag) bool { return files.version(p, t.Commit).Compare(raised[p].version) == 0 }) {
+			p.presumed = raised[p]
+		}
+	}
+	return err
+}
+
+// needsUntagged reports whether a dependency requires more than the highest tag of a package.
+func needsUntagged(d *workspace.Dependency, on *pkg) bool {
+	return d.Kind != workspace.Dev && d.Tied() && (on.tags == nil || !d.Accepts(on.tags[len(on.tags)-1].version.String()))
+}
+
 // neededSinceTags returns, for each package, the latest release commits of the dependents that need more than its highest tag.
 func (c *checkout) neededSinceTags() map[*pkg][]string {
 	needed := make(map[*pkg][]string)
@@ -194,7 +223,7 @@ func (c *checkout) neededSinceTags() map[*pkg][]string {
 			continue
 		}
 		for _, d := range p.Dependencies {
-			if on := c.byID[d.On.ID]; d.Kind != workspace.Dev && d.Tied() && (on.tags == nil || !d.Accepts(on.tags[len(on.tags)-1].version.String())) {
+			if on := c.byID[d.On.ID]; needsUntagged(d, on) {
 				needed[on] = append(needed[on], tag.Commit)
 			}
 		}

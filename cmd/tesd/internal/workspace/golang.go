@@ -154,7 +154,7 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 		d.dir = replace.dir
 		d.linked = d.dir != "" && !isPlaceholder(d.Range)
 		// A module that is downloaded cannot require a version before that is pushed.
-		d.remote = d.at.Text == "" || d.dir == "" && (replace.old.Path != "" || downloaded[d.name])
+		d.remote = d.at.Text == "" || d.dir == "" && (replace.old.Path != "" || downloaded[r.Mod])
 		m.requires = append(m.requires, d)
 	}
 }
@@ -182,16 +182,17 @@ func isPlaceholder(v string) bool {
 	return v == "v0.0.0" || err == nil && base == ""
 }
 
-// goChecksums returns the modules in a go.sum.
-func goChecksums(l *loader, dir string) map[string]bool {
-	names := make(map[string]bool)
+// goChecksums returns the versions of modules in a go.sum.
+func goChecksums(l *loader, dir string) map[module.Version]bool {
+	versions := make(map[module.Version]bool)
 	if f, err := l.dir.Read(path.Join(dir, "go.sum")); err == nil {
 		for line := range strings.Lines(f.Text) {
-			name, _, _ := strings.Cut(line, " ")
-			names[name] = true
+			if field := strings.Fields(line); len(field) > 1 {
+				versions[module.Version{Path: field[0], Version: strings.TrimSuffix(field[1], "/go.mod")}] = true
+			}
 		}
 	}
-	return names
+	return versions
 }
 
 // A goReplace is a replace directive.

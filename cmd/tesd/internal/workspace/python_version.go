@@ -108,7 +108,7 @@ func (p *pythonProject) versionModules() (files []*manifest.File) {
 	name := strings.ReplaceAll(p.member.name, "-", "_")
 	lower := strings.ToLower(name)
 	for _, module := range slices.Compact([]string{
-		cmp.Or(p.root.Str("tool", "flit", "module", "name"), lower), name, strings.ReplaceAll(lower, "_", "."),
+		cmp.Or(p.root.Str("tool", "flit", "module", "name"), p.root.Str("tool", "flit", "metadata", "module"), lower), name, strings.ReplaceAll(lower, "_", "."),
 		strings.TrimPrefix(strings.TrimPrefix(lower, "python_"), "django_"),
 	}) {
 		if p.module(module) == nil {

@@ -194,7 +194,7 @@ func (p *Package) InAuxiliaryDir() bool {
 
 // LooksAuxiliary is like [Package.InAuxiliaryDir], but also goes by a part of the name, as in "systest" or "db-bench".
 func (p *Package) LooksAuxiliary() bool {
-	return p.InAuxiliaryDir() || p.Dir != "." && slices.ContainsFunc([]string{"test", "bench", "fuzz", "example", "sample", "playground", "demo", "xtask", "tooling"}, func(word string) bool {
+	return p.InAuxiliaryDir() || p.Dir != "." && slices.ContainsFunc([]string{"test", "bench", "fuzz", "example", "sample", "playground", "demo", "docs", "xtask", "tooling"}, func(word string) bool {
 		return strings.Contains(path.Base(p.Dir), word)
 	})
 }
