@@ -209,7 +209,9 @@ func (r *Repo) Status(ctx context.Context) (changes []Change, err error) {
 // OnDefaultBranch reports whether head, the commit of HEAD, is checked out as the default branch. That is the branch that
 // GitLab CI or origin/HEAD names, or else main, master or trunk. A detached HEAD also counts if it is an older commit of
 // that branch, as in a CI job that was overtaken, unless another branch or a tag names it.
-func (r *Repo) OnDefaultBranch(ctx context.Context, head string) (bool, error) {
+//
+// It also returns the commits of the default branch here and at origin.
+func (r *Repo) OnDefaultBranch(ctx context.Context, head string) (on bool, commits []string, err error) {
 	const origin = "refs/remotes/origin/"
 	out, err := r.run(ctx, "", "for-each-ref", "--format=%(refname):%(objectname):%(symref):%(HEAD)", "refs/heads", origin)
 	current, defaults, tips := r.getenv("CI_COMMIT_BRANCH"), []string{"main", "master", "trunk"}, make(map[string]string)
@@ -225,22 +227,25 @@ func (r *Repo) OnDefaultBranch(ctx context.Context, head string) (bool, error) {
 	if name := r.getenv("CI_DEFAULT_BRANCH"); name != "" {
 		defaults = []string{name}
 	}
+	for _, name := range defaults {
+		commits = append(commits, tips["refs/heads/"+name], tips[origin+name])
+	}
 	if err != nil || current != "" {
-		return slices.Contains(defaults, current), err
+		return slices.Contains(defaults, current), commits, err
 	}
 	for _, name := range defaults {
 		if tip := tips[origin+name]; tip == head {
-			return true, nil
+			return true, commits, nil
 		} else if tip != "" && head != "" {
 			ahead, err := r.run(ctx, "", "rev-list", "-1", head, "^"+tip, "--")
 			if err != nil || ahead != "" {
-				return false, err
+				return false, commits, err
 			}
 			names, err := r.run(ctx, "", "for-each-ref", "--points-at", head, "--format=%(refname)")
-			return names == "" || names == "refs/heads/"+name, err
+			return names == "" || names == "refs/heads/"+name, commits, err
 		}
 	}
-	return false, nil
+	return false, commits, nil
 }
 
 func (r *Repo) getenv(name string) string {

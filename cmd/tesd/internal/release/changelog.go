@@ -67,13 +67,13 @@ type section struct {
 
 var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
-	versionTitle    = regexp.MustCompile(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\[?\d{4}-\d\d-\d\d[] :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+[ @-](?i:version |release )?)??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+	versionTitle    = regexp.MustCompile(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\[?\d{4}-\d\d-\d\d[] :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+(?: - |[ @-])(?i:version |release )?)??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
 	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b` + month + `.{1,8}\d{4}\b`)
 	targets         = regexp.MustCompile(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // they belong to the title that follows
 	optionalDash    = regexp.MustCompile(`-([a-z])`)
 	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
-	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version )?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\b|$))`)
-	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_:]*$|-dev$`)
+	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version |[\w-]+ - \W*)?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\b|$))`)
+	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|\(pre-?release|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_:]*$|-dev$`)
 	unreleasedLine  = regexp.MustCompile(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad]|released yyyy-mm-dd)[).*_]*\r?\n`)
 )
 
@@ -178,9 +178,9 @@ func (c changelog) unreleased() []string {
 func (c changelog) announced(last version.Version) (versions []version.Version) {
 	for s := range c.sections {
 		v := parseLoosely(strings.TrimSuffix(s.version, "-dev"))
-		if v.Compare(last) <= 0 || titleDate.MatchString(s.heading.title) {
+		if v.Compare(last) <= 0 {
 			break
-		} else if len(noteItems(c.text[s.body:s.end])) > 0 {
+		} else if !titleDate.MatchString(s.heading.title) && len(noteItems(c.text[s.body:s.end])) > 0 {
 			versions = append(versions, v)
 		}
 	}

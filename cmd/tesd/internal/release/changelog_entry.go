@@ -20,15 +20,16 @@ var (
 
 // An entry is what a release adds to a changelog.
 type entry struct {
-	version  string
-	replaces string                    // a version that was never released, whose section is taken over
-	previous version.Version           // zero if unknown
-	released func(version string) bool // on any branch; can be nil
-	date     time.Time
-	tag      string
-	notes    []note
-	marked   bool     // with the plannedMarker
-	shipped  []string // the items that the changelog had under "Unreleased" at the last final release
+	version   string
+	replaces  string                    // a version that was never released, whose section is taken over
+	previous  version.Version           // zero if unknown
+	released  func(version string) bool // on any branch; can be nil
+	date      time.Time
+	tag       string
+	notes     []note
+	fragments bool     // the notes that people wrote are in the format of the changelog
+	marked    bool     // with the plannedMarker
+	shipped   []string // the items that the changelog had under "Unreleased" at the last final release
 }
 
 func (e entry) isNew(item string) bool { return !slices.Contains(e.shipped, item) }
@@ -140,7 +141,7 @@ func (c changelog) body(e entry, old string, level int, example string, undated 
 	style, comment, body := level3Notes, "<!-- "+plannedMarker+" -->", unreleasedLine.ReplaceAllString(old, "\n")
 	switch {
 	case c.rst:
-		style, comment, e.notes = boldNotes, ".. "+plannedMarker, toRST(e.notes, body)
+		style, comment, e.notes = boldNotes, ".. "+plannedMarker, toRST(e, body)
 	case c.plain:
 		style = boldNotes
 	case level >= 3, strings.HasPrefix(strings.TrimSpace(example), "#### "):

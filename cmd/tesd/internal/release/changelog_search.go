@@ -129,15 +129,13 @@ func (c *checkout) latestListed(name string, packages []*pkg) (v version.Version
 
 // isRetired reports whether a changelog is only a link, or is out of date and says at its top that it has moved.
 func (c changelog) isRetired(packages []*pkg) bool {
-	preface := c.text
 	for h := range c.headings() {
 		if unreleasedTitle.MatchString(h.title) || versionText.MatchString(h.title) {
-			preface = c.text[:h.start]
-			break
+			return retiredNotice.MatchString(c.text[:h.start]) && isOutdated(packages, c.latest())
 		}
 	}
-	onlyLink := preface == c.text && len(c.text) < 500 && (strings.Contains(c.text, "://") || strings.Contains(c.text, "](")) && !strings.Contains(c.text, "this file")
-	return onlyLink || retiredNotice.MatchString(preface) && (c.latest() == "" || isOutdated(packages, c.latest()))
+	template := strings.Contains(c.text, "this file") || strings.Contains(c.text, "keepachangelog")
+	return retiredNotice.MatchString(c.text) || len(c.text) < 500 && !template && (strings.Contains(c.text, "://") || strings.Contains(c.text, "]("))
 }
 
 // isOutdated reports whether the packages have had several releases since a version.

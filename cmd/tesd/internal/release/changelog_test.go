@@ -83,9 +83,11 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 		"# Version 1.0.0\n":               "# Version 1.1.0\n\n# Version 1.0.0\n",
 		"Log\n===\n\nv1.0.0 (May)\n---\n": "Log\n===\n\nv1.1.0\n------\n\nv1.0.0 (May)\n---\n",
 
-		"# Unreleased\n\n## Go 1.26\n- A\n\n# 1.0.0\n": "# Unreleased\n\n# 1.1.0\n\n## Go 1.26\n- A\n\n# 1.0.0\n",
-		"## 1.0.1 (unreleased)\n\n- A\n\n## 1.0.0\n":   "## 1.1.0\n\n- A\n\n## 1.0.0\n",
-		"## [1.1.0] - Unreleased\n\n- A\n":             "## [1.1.0]\n\n- A\n",
+		"# Unreleased\n\n## Go 1.26\n- A\n\n# 1.0.0\n":  "# Unreleased\n\n# 1.1.0\n\n## Go 1.26\n- A\n\n# 1.0.0\n",
+		"## 1.0.1 (unreleased)\n\n- A\n\n## 1.0.0\n":    "## 1.1.0\n\n- A\n\n## 1.0.0\n",
+		"## 1.1.0 (prerelease)\n\n- A\n":                "## 1.1.0\n\n- A\n",
+		"# db - [Unreleased]\n\n- A\n\n# db - v1.0.0\n": "# db - [Unreleased]\n\n# db - v1.1.0\n\n- A\n\n# db - v1.0.0\n",
+		"## [1.1.0] - Unreleased\n\n- A\n":              "## [1.1.0]\n\n- A\n",
 
 		"## Unreleased\n\n- [A](/compare/v1.0.0...HEAD)\n": "## Unreleased\n\n## 1.1.0\n\n- [A](/compare/v1.0.0...v1.1.0)\n",
 

@@ -52,6 +52,7 @@ type checkout struct {
 	plainTags     []versionTag    // those of this branch, highest first
 	ownReleases   map[string]bool // the commits with a tag that tesd created
 	defaultBranch bool
+	mainLine      bool                      // HEAD contains the default branch, as that of a pull request does
 	entities      map[string]*client.Entity // nil if the registry does not exist
 	commands      map[uint64]string         // caches commandOf
 }
@@ -135,7 +136,9 @@ func (c *checkout) read(ctx context.Context) error {
 		g.Go(func() (err error) {
 			c.history, err = readHistory(ctx, c.repo, c.parseCommit)
 			if err == nil {
-				c.defaultBranch, err = c.repo.OnDefaultBranch(ctx, c.history.head())
+				var tips []string
+				c.defaultBranch, tips, err = c.repo.OnDefaultBranch(ctx, c.history.head())
+				c.mainLine = c.defaultBranch || slices.ContainsFunc(tips, func(id string) bool { return c.history.byID[id] != nil })
 			}
 			return err
 		})

@@ -169,9 +169,9 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 // since the last release. The commits that they describe need not be conventional.
 func (c *checkout) followAnnouncements(ctx context.Context, in intents) error {
 	announced := func(p *pkg, log changelog) level {
-		versions := log.announced(p.last)
+		versions := log.announced(p.lastFinal())
 		for _, l := range []level{minor, major} {
-			next, err := p.last.Increment(version.Step{Scope: l.scope()})
+			next, err := p.lastFinal().Increment(version.Step{Scope: l.scope()})
 			if err == nil && p.highestFinal().Compare(next) < 0 && p.CheckVersion(next.String()) == nil &&
 				slices.ContainsFunc(versions, func(v version.Version) bool { return v.Compare(next) == 0 }) {
 				return l
@@ -181,8 +181,8 @@ func (c *checkout) followAnnouncements(ctx context.Context, in intents) error {
 	}
 	names, levels := make(map[*pkg]string), make(map[*pkg]level)
 	for p, list := range in {
-		tag, ok := p.tag(p.last)
-		if !ok || p.last.IsPrerelease() || !p.pending.IsZero() || c.documents[p.Dir] == nil || !slices.ContainsFunc(list, func(i intent) bool { return i.level != none }) {
+		tag, ok := p.tag(p.lastFinal())
+		if !ok || !c.mainLine || p.last.IsPrerelease() && !p.candidate || !p.pending.IsZero() || c.documents[p.Dir] == nil || !slices.ContainsFunc(list, func(i intent) bool { return i.level != none }) {
 			continue
 		}
 		if log, _ := c.changelog(p, ""); announced(p, log) != none { // an edit reports any error
@@ -192,6 +192,7 @@ func (c *checkout) followAnnouncements(ctx context.Context, in intents) error {
 	files, err := c.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
 	for p, name := range names {
 		if announced(p, newChangelog(name, string(files[name]))) != levels[p] {
+			c.Logf("%s has notes for the next %s version of %s, so this release is at least that", p.changelogPath, levels[p], p)
 			in[p] = append(in[p], intent{level: levels[p]})
 		}
 	}

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -84,8 +85,22 @@ type mention struct {
 }
 
 // findCopies returns the copies of the versions of packages that get new ones: constants, install instructions, the
-// settings of other tools.
-func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
+// settings of other tools. It also returns the constants that may be copies.
+func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, constants []constant, err error) {
+	if c.repo == nil || len(next) == 0 {
+		return nil, nil, nil
+	}
+	if constants, err = c.findConstants(ctx, next); err != nil {
+		return nil, nil, err
+	}
+	followers, err1 := c.findFollowers(ctx, next)
+	installs, err2 := c.findInstallLines(ctx, next)
+	lagging, err3 := c.laggingCopies(ctx, constants)
+	return slices.Concat(installs, followers, lagging), constants, cmp.Or(err1, err2, err3)
+}
+
+// findFollowers returns the copies that followed the last release.
+func (c *checkout) findFollowers(ctx context.Context, next map[*pkg]version.Version) (copies []workspace.Copy, err error) {
 	owners, wanted := make(map[string]*ownerIndex), make(map[string]bool)
 	for _, p := range c.packages {
 		for text, traces := range c.traces(p) {
@@ -110,10 +125,6 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 		pattern = strings.Join(slices.Sorted(maps.Keys(wanted)), "|")
 	}
 	if copies, err = c.findSplitCopies(ctx, owners, next); err != nil {
-		return nil, err
-	}
-	installs, err := c.findInstallLines(ctx, next)
-	if copies = append(copies, installs...); err != nil {
 		return nil, err
 	}
 	mentions, err := c.findMentions(ctx, pattern, owners, next)
@@ -143,15 +154,11 @@ func (c *checkout) findCopies(ctx context.Context, next map[*pkg]version.Version
 		confirmed[key(m)] = confirmed[key(m)] || m.confirmed(texts)
 	}
 	for _, m := range mentions {
-		if repeated := len(copies) > 0 && m.overlaps(copies[len(copies)-1]) || slices.ContainsFunc(installs, m.overlaps); !repeated && confirmed[key(m)] {
+		if confirmed[key(m)] {
 			copies = append(copies, m.Copy)
 		}
 	}
 	return copies, err
-}
-
-func (m *mention) overlaps(c workspace.Copy) bool {
-	return m.Path == c.Path && m.Line == c.Line && m.Column < c.Column+len(c.Old) && c.Column < m.Column+len(m.Old)
 }
 
 // maxCopyLine excludes minified code and data.

@@ -12,7 +12,7 @@ import (
 
 var (
 	crateRequirement = regexp.MustCompile(`^\W*([\w-]+) *= *(?:\{.*?\bversion *= *)?"\^?(\d+(?:\.\d+){0,2})"`)
-	historicalFile   = regexp.MustCompile(`(?i)migrat|upgrad|change|history|release|blog|post|news|\d\.\d`)
+	historicalFile   = regexp.MustCompile(`(?i)(^|[^a-z])(migrat|upgrad|change|history|release|blog|posts?/|news|v\d+/)|\d\.\d`)
 )
 
 // findInstallLines returns the requirements in the documentation of crates that accept the last version but not the next.
@@ -46,5 +46,5 @@ func (c *checkout) findInstallLines(ctx context.Context, next map[*pkg]version.V
 
 // compatible reports whether Cargo would replace one version with the other.
 func compatible(a, b version.Version) bool {
-	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1))
+	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1) && (a.Part(1) > 0 || a.Part(2) == b.Part(2)))
 }

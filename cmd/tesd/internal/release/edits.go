@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,7 +24,7 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 				versions[pkg.ID] = pkg.last.String()
 				c.Logf("catching up with %s@%s, which was released from commit %.7s but not pushed", pkg, r.version, r.commit.id)
 			}
-			if !r.version.IsPrerelease() && (behind || r.notes != nil) {
+			if !r.version.IsPrerelease() && (behind || r.notes != nil) && c.notesElsewhere(pkg) == "" {
 				entries[pkg] = append(entries[pkg], c.lostEntry(pkg, r))
 			}
 		}
@@ -33,13 +32,18 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
 		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), previous: r.old, released: r.pkg.wasReleased, date: c.Now, tag: r.tag(), notes: r.notes}
+		e.fragments = r.pkg.towncrier != nil
 		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new) ||
 			r.pkg.raised() && r.new.Compare(r.pkg.pending) != 0)
 		repeatable := r.pkg.TagsOnly && c.changesets == nil && p.command == plainCommand // publish derives the same version
 		if e.marked && !withCommit && r.pkg.changelogPath == "" && !repeatable {
 			return nil, false, fmt.Errorf("%s needs a changelog to mark %s as planned; remove its \"changelog: false\" from tesd.yaml, or run \"tesd publish\" directly", r.pkg, r.new)
 		}
-		if why := c.notesElsewhere(r.pkg); why != "" && (!e.marked || withCommit || repeatable) {
+		why := c.notesElsewhere(r.pkg)
+		if why == "" && !withCommit && r.new.Part(2) > 0 && len(r.pkg.tags) >= precedents && c.isForeign(r.pkg, r.pkg.last) {
+			e.marked = true // or it could be taken for a forgotten tag
+		}
+		if why != "" && (!e.marked || withCommit || repeatable) {
 			c.Logf("%s, so tesd writes no changelog. To get one, add to tesd.yaml: packages: {%q: {changelog: FILE}}", why, r.EntityID)
 		} else if entries[r.pkg] = append(entries[r.pkg], e); why != "" {
 			c.Logf(`%s, but a pull request needs a changelog to mark %s as planned. To avoid that, run "tesd publish" directly`, why, r.new)
@@ -59,8 +63,10 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 		}
 	}
 	for _, r := range p.Releases {
-		if !r.new.IsPrerelease() {
-			files = append(files, r.fragments...)
+		for _, f := range r.fragments { // packages can share them
+			if !r.new.IsPrerelease() && !slices.ContainsFunc(files, func(other workspace.FileEdit) bool { return other.Path == f.Path }) {
+				files = append(files, f)
+			}
 		}
 	}
 	needed = needed || len(files) > 0 || len(c.Args) > 0
@@ -70,9 +76,7 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	files, err = c.withChangelogs(ctx, files, entries)
 	if err == nil && needed {
 		p.warnOfNewChangelog(files)
-		if c.repo != nil {
-			err = cmp.Or(p.warnOfConstants(ctx, files), p.warnOfOmissions(ctx, files))
-		}
+		err = p.warnOfOmissions(ctx, files)
 	}
 	return append(files, p.restoredNotes()...), needed, err
 }
@@ -86,7 +90,7 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 			next[p] = version.Adopt(p.scheme, text)
 		}
 	}
-	copies, err := c.findCopies(ctx, next)
+	copies, constants, err := c.findCopies(ctx, next)
 	if err != nil {
 		return nil, err
 	}
@@ -94,8 +98,9 @@ func (c *checkout) versionEdits(ctx context.Context, versions map[string]string,
 	if err != nil {
 		return nil, err
 	}
+	c.warnOfConstants(constants, edits.Files)
 	if edits.Copied != nil {
-		c.Logf("also updating the version in %s, as the last release did. To keep a file as it is, add to tesd.yaml: exclude: [%q]",
+		c.Logf("also updating the version in %s, judging by earlier releases. To keep a file as it is, add to tesd.yaml: exclude: [%q]",
 			enumerate(edits.Copied), edits.Copied[0])
 	}
 	if c.config.Prepare == "" { // they are about lock files

@@ -85,7 +85,13 @@ func (c *checkout) register(ctx context.Context, packages []*pkg, releases []*Re
 			return err
 		}
 	}
-	for batch := range slices.Chunk(unrecordedTags(packages), recordBatch) {
+	versions := unrecordedTags(packages)
+	for _, r := range releases { // later runs must count from the same commit, although the evidence changes
+		if past := r.pkg.presumed; past != nil && past.commit != nil {
+			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.version.String(), Ref: past.commit.id, ReleasedAt: past.commit.time})
+		}
+	}
+	for batch := range slices.Chunk(versions, recordBatch) {
 		if _, err := c.Client.Record(ctx, client.RecordRequest{Versions: batch}); err != nil {
 			return err
 		}

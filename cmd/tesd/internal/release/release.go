@@ -89,7 +89,8 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 		}
 		r.notes, r.fragments = append(r.notes, notes...), fragments
 	}
-	described := p.towncrier != nil && len(r.notes) > 0 && c.changesets == nil // fragments describe the commits
+	// Fragments describe the commits, also those that a failed release has left in the changelog.
+	described := p.towncrier != nil && c.changesets == nil && slices.ContainsFunc(r.notes, func(n note) bool { return !commitSuffix.MatchString(n.text) })
 	for _, i := range in {
 		if !described || i.note.heading == headingBreaking {
 			r.notes = append(r.notes, i.note)

@@ -9,7 +9,7 @@ import (
 
 var (
 	rstTitle   = regexp.MustCompile(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
-	inlineCode = regexp.MustCompile(":?`+[^`]+`+_?")
+	inlineCode = regexp.MustCompile("`+([^`\n]+)`+")
 )
 
 // rstHeadings yields the titles of a reStructuredText document. Each new style of line starts a deeper level.
@@ -29,17 +29,13 @@ func rstHeadings(text string) iter.Seq[heading] {
 	}
 }
 
-// toRST converts the inline code of notes that are added to the body of a section.
-func toRST(notes []note, body string) []note {
-	notes = slices.Clone(notes)
+// toRST converts the inline code of the notes that an entry adds to the body of a section.
+func toRST(e entry, body string) []note {
+	notes := slices.Clone(e.notes)
 	for i, n := range notes {
-		if !strings.Contains(body, n.item()) { // otherwise it came from there
-			notes[i].text = inlineCode.ReplaceAllStringFunc(n.text, func(code string) string {
-				if code[0] == ':' || code[len(code)-1] == '_' { // a role or a link
-					return code
-				}
-				return "``" + strings.Trim(code, "`") + "``"
-			})
+		fragment := e.fragments && !commitSuffix.MatchString(n.text) && !n.isAboutOthers()
+		if !fragment && !strings.Contains(body, n.item()) { // otherwise it came from there
+			notes[i].text = inlineCode.ReplaceAllString(n.text, "``${1}``")
 		}
 	}
 	return notes

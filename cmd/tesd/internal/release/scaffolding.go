@@ -46,7 +46,7 @@ func (c *checkout) ignoreScaffolding(ctx context.Context, releases []versionTag)
 		unversioned := p.Version == "0.0.0" && !p.TagsOnly
 		tool := (p.LooksAuxiliary() || p.mayBeEnvironment()) && (p.presumed == nil || workspace.IsInitial(p.Version))
 		nestedModule := p.Ecosystem == workspace.Go && p.TagsOnly && path.Dir(p.TagPrefix) != "."
-		internal := p.IsScaffolding() || rarelyTagged || unversioned || tool || nestedModule || dormant[p]
+		internal := p.IsScaffolding() || p.HasRetractions() || rarelyTagged || unversioned || tool || nestedModule || dormant[p]
 		retired := p.tags != nil && (p.IsScaffolding() || p.Private && p.LooksAuxiliary()) && len(releases) > precedents && p.tags[len(p.tags)-1].Time.Before(releases[precedents].Time)
 		return !internal || configured || wanted[p.ID] || p.tags != nil && !retired || len(p.group.members) > 1
 	})

@@ -247,7 +247,9 @@ func (c *checkout) findSideReleases(ctx context.Context, releases []versionTag) 
 				continue
 			}
 			if c.history.byID[tag.Commit] != nil || p.ledger[tag.version.Key()].reserved() {
-				contained[p] = tag.Commit
+				if contained[p] = tag.Commit; side[p] != nil && tag.Time.After(side[p][0].Time) { // this branch has released since
+					delete(side, p)
+				}
 				break
 			}
 			side[p], commits = append(side[p], tag), append(commits, tag.Commit)

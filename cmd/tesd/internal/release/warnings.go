@@ -31,7 +31,9 @@ func (p *Plan) warnOfGuesses() {
 // warnOfSplit reports packages that the plan gives different versions, although they had the same in recent releases.
 func (p *Plan) warnOfSplit(moves map[*pkg]*move) {
 	c := p.checkout
-	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.Cause == "" && len(r.pkg.tags) > precedents+1 && !workspace.IsInitial(r.OldVersion) })
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool {
+		return r.Cause == "" && len(r.pkg.tags) > precedents+1 && !workspace.IsInitial(r.OldVersion)
+	})
 	if i < 0 || c.changesets != nil || !c.isForeign(p.Releases[i].pkg, p.Releases[i].old) {
 		return
 	}

@@ -61,6 +61,10 @@ func (e *editor) moveCopies(copies []Copy) {
 		if !ok || slices.ContainsFunc(managed[f], at.Overlaps) {
 			continue
 		}
+		managed[f] = append(managed[f], at) // of copies that overlap, the first counts
+		if e.texts[at] != "" {
+			continue
+		}
 		e.replace(at, c.New, c.Of)
 		e.result.Copied = append(e.result.Copied, c.Path)
 		for _, m := range unreleased[at] { // such as the private root of a workspace, which lock files list

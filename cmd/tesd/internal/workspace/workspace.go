@@ -186,6 +186,11 @@ func (p *Package) IsScaffolding() bool {
 	return false
 }
 
+// HasRetractions reports whether a Go module has withdrawn versions.
+func (p *Package) HasRetractions() bool {
+	return slices.ContainsFunc(p.members, func(m *member) bool { return m.retracted != nil })
+}
+
 // InAuxiliaryDir reports whether a package is in a directory for tests, examples, documentation or build tools.
 func (p *Package) InAuxiliaryDir() bool {
 	top, _, _ := strings.Cut(p.Dir, "/")
