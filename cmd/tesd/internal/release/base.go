@@ -140,7 +140,7 @@ func (c *checkout) locate(ctx context.Context, p *pkg, rerun *run) (err error) {
 	return nil
 }
 
-var developmentSuffix = regexp.MustCompile(`(?i)[-.+]?(dev|development|snapshot|git)[.\d]*$`)
+var developmentSuffix = regexp.MustCompile(`(?i)[-.+]?(dev|development|snapshot|git)[.\d]*$|-pre$`)
 
 // isDevelopment reports whether a version only marks the time between two releases, as 1.3.0.dev0 and 1.3.0-SNAPSHOT do.
 func isDevelopment(v version.Version) bool { return developmentSuffix.MatchString(v.String()) }

@@ -72,7 +72,7 @@ var (
 	targets         = regexp.MustCompile(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // they belong to the title that follows
 	optionalDash    = regexp.MustCompile(`-([a-z])`)
 	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
-	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version |[\w-]+ - \W*)?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)\W*(unreleased\b|$))`)
+	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version |[\w-]+ - \W*)?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)(\]\(.*|\W*(unreleased\b|$)))`)
 	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|\(pre-?release|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_:]*$|-dev$`)
 	unreleasedLine  = regexp.MustCompile(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad]|released yyyy-mm-dd)[).*_]*\r?\n`)
 )

@@ -85,6 +85,7 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 
 		"# Unreleased\n\n## Go 1.26\n- A\n\n# 1.0.0\n":  "# Unreleased\n\n# 1.1.0\n\n## Go 1.26\n- A\n\n# 1.0.0\n",
 		"## 1.0.1 (unreleased)\n\n- A\n\n## 1.0.0\n":    "## 1.1.0\n\n- A\n\n## 1.0.0\n",
+		"## [master](/tree) (N/A)\n\n- A\n\n## 1.0.0\n": "## [master](/tree) (N/A)\n\n## 1.1.0\n\n- A\n\n## 1.0.0\n",
 		"## 1.1.0 (prerelease)\n\n- A\n":                "## 1.1.0\n\n- A\n",
 		"# db - [Unreleased]\n\n- A\n\n# db - v1.0.0\n": "# db - [Unreleased]\n\n# db - v1.1.0\n\n- A\n\n# db - v1.0.0\n",
 		"## [1.1.0] - Unreleased\n\n- A\n":              "## [1.1.0]\n\n- A\n",

@@ -102,7 +102,7 @@ func (c *checkout) describe(p *pkg, in []intent, moves map[*pkg]*move) (*Release
 		}
 	}
 	for _, d := range p.Dependencies {
-		if moved := moves[c.byID[d.On.ID]]; moved != nil && (d.Kind != workspace.Dev && d.Tied() || m.cause == c.byID[d.On.ID]) {
+		if moved := moves[c.byID[d.On.ID]]; moved != nil && (d.Kind != workspace.Dev && d.Tied() || m.cause == c.byID[d.On.ID] && m.cause.group != p.group) {
 			if r.updated = append(r.updated, d.On.ID); !p.sharesSection(c.byID[d.On.ID]) {
 				r.notes = append(r.notes, dependencyNote(d.On.ID, moved.version))
 			}

@@ -14,14 +14,21 @@ import (
 // recent returns the tags of a series that serve as evidence. One may be on the wrong commit.
 func recent(series []versionTag) []versionTag { return series[:min(len(series), precedents+1)] }
 
-// branchTags returns the tags of a series that HEAD contains, and those on other branches that are not ahead of all packages.
+// branchTags returns the tags of a series that HEAD contains, except stray ones, and those on other branches that are not
+// ahead of all packages.
 func (c *checkout) branchTags(series []versionTag) []versionTag {
 	var top version.Version
 	for _, p := range c.packages {
 		top = higher(top, p.Parse(p.Version))
 	}
 	return slices.DeleteFunc(slices.Clone(series), func(t versionTag) bool {
-		return c.history.byID[t.Commit] == nil && (t.version.Compare(top) > 0 || slices.ContainsFunc(series, t.isStrayFrom))
+		if c.history.byID[t.Commit] == nil {
+			return t.version.Compare(top) > 0 || slices.ContainsFunc(series, t.isStrayFrom)
+		}
+		// The project went back to lower versions, and has one of them now.
+		return t.version.Compare(top) > 0 && slices.ContainsFunc(series, func(later versionTag) bool {
+			return later.version.Compare(top) == 0 && later.Time.After(t.Time) && later.version.Part(2) == 0
+		})
 	})
 }
 

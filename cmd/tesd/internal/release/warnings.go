@@ -20,6 +20,14 @@ func (p *Plan) warnOfGuesses() {
 		c.Logf("the versions of %s have no tags, but count as published, judging by the history. If one is not, pass it, as in %s=%s",
 			enumerate(presumed), presumed[0], presumed[0].manifest)
 	}
+	for _, r := range p.Releases {
+		if shared := r.pkg.sharedTag.Name; shared != "" && r.pkg.entity == nil {
+			if tag, ok := c.tags[strings.TrimSuffix(shared, r.OldVersion)+r.NewVersion]; ok {
+				c.Logf("%s may be released already: %s had its last version, and %s exists. If these are its tags, %s", r, shared, tag.Name, c.plainTagHint(r.pkg))
+				break
+			}
+		}
+	}
 	// Before the first release, only tags say what is published.
 	if i := slices.IndexFunc(p.Releases, func(r *Release) bool {
 		return r.pkg.raised() && r.new.Compare(r.pkg.pending) == 0 && r.pkg.entity == nil && len(r.pkg.past) >= precedents && r.tag() != ""
@@ -58,7 +66,11 @@ func (p *Plan) warnOfGaps(moves map[*pkg]*move) {
 			continue
 		}
 		for _, d := range r.pkg.Dependencies {
-			if on := c.byID[d.On.ID]; moves[on] == nil && on.last.IsZero() && !on.Private && !on.ignored && d.Kind != workspace.Dev && d.Tied() {
+			switch on := c.byID[d.On.ID]; {
+			case moves[on] != nil, on.Private, on.ignored, d.Kind == workspace.Dev, !d.Tied():
+			case on.manifest.IsPrerelease() && !r.new.IsPrerelease() && r.old.IsPrerelease():
+				c.Logf("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too", r, on, on.manifest, on.manifest.Final())
+			case on.last.IsZero():
 				c.Logf("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.manifest)
 			}
 		}
