@@ -157,6 +157,8 @@ func (r *Refusal) forbidden() string {
 		return fmt.Sprintf("%q may not administer the cluster", r.Actual)
 	case r.Expected == string(VerbBackup):
 		return fmt.Sprintf("%q may not back up the cluster", r.Actual)
+	case r.Registry == "":
+		return fmt.Sprintf("%q may not %s any registry", r.Actual, r.Expected)
 	case r.EntityID == "":
 		return fmt.Sprintf("%q may not %s registry %q", r.Actual, r.Expected, r.Registry)
 	}
