@@ -50,7 +50,9 @@ func notReady(format string, args ...any) error {
 }
 
 // errUnreadyLeader reports that the leader has yet to commit in its term or import the initial registry.
-func errUnreadyLeader() error { return notReady("the leader is not ready yet; if this lasts, its log says why") }
+func errUnreadyLeader() error {
+	return notReady("the leader is not ready yet; if this lasts, its log says why")
+}
 
 func unknown(err error) error { return fmt.Errorf("%w: %w", ErrUnknownOutcome, err) }
 
