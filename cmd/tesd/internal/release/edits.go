@@ -12,8 +12,6 @@ import (
 
 // edits returns the files that the plan changes, including what lost releases would have changed. needed is false if the
 // checkout can be published without them, as after the merge of a pull request that raised the versions.
-//
-// Without a release commit, only a marker shows that the version of a package without tags awaits its release.
 func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.FileEdit, needed bool, err error) {
 	c := p.checkout
 	versions, entries := make(map[string]string), make(map[*pkg][]entry)
@@ -31,22 +29,10 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 	}
 	released := make(map[*pkg]*Release)
 	for _, r := range p.Releases {
-		e := entry{version: r.NewVersion, replaces: r.pkg.superseded(), previous: r.old, released: r.pkg.wasReleased, date: c.Now, tag: r.tag(), notes: r.notes}
-		e.fragments = r.pkg.towncrier != nil
-		e.marked = r.pkg.TagsOnly || !withCommit && (r.pkg.untagged || r.pkg.tags == nil || r.pkg.presumed != nil || r.pkg.last.IsZero() || isDevelopment(r.new) ||
-			r.pkg.raised() && r.new.Compare(r.pkg.pending) != 0)
-		repeatable := r.pkg.TagsOnly && c.changesets == nil && p.command == plainCommand // publish derives the same version
-		if e.marked && !withCommit && r.pkg.changelogPath == "" && !repeatable {
-			return nil, false, fmt.Errorf("%s needs a changelog to mark %s as planned; remove its \"changelog: false\" from tesd.yaml, or run \"tesd publish\" directly", r.pkg, r.new)
-		}
-		why := c.notesElsewhere(r.pkg)
-		if why == "" && !withCommit && r.new.Part(2) > 0 && len(r.pkg.tags) >= precedents && c.isForeign(r.pkg, r.pkg.last) {
-			e.marked = true // or it could be taken for a forgotten tag
-		}
-		if why != "" && (!e.marked || withCommit || repeatable) {
-			c.Logf("%s, so tesd writes no changelog. To get one, add to tesd.yaml: packages: {%q: {changelog: FILE}}", why, r.EntityID)
-		} else if entries[r.pkg] = append(entries[r.pkg], e); why != "" {
-			c.Logf(`%s, but a pull request needs a changelog to mark %s as planned. To avoid that, run "tesd publish" directly`, why, r.new)
+		if e, err := p.entry(r, withCommit); err != nil {
+			return nil, false, err
+		} else if e != nil {
+			entries[r.pkg] = append(entries[r.pkg], *e)
 		}
 		versions[r.EntityID], released[r.pkg] = r.NewVersion, r
 		needed = needed || r.new.Compare(r.pkg.pending) != 0
@@ -79,6 +65,33 @@ func (p *Plan) edits(ctx context.Context, withCommit bool) (files []workspace.Fi
 		err = p.warnOfOmissions(ctx, files)
 	}
 	return append(files, p.restoredNotes()...), needed, err
+}
+
+// entry returns the changelog entry of a release, or nil if its notes are kept elsewhere.
+//
+// Without a release commit, only a marker shows that the version of a package without tags awaits its release.
+func (p *Plan) entry(r *Release, withCommit bool) (*entry, error) {
+	c, pkg := p.checkout, r.pkg
+	e := &entry{
+		version: r.NewVersion, replaces: pkg.superseded(), previous: r.old, released: pkg.wasReleased, date: c.Now, tag: r.tag(),
+		notes: r.notes, fragments: pkg.towncrier != nil,
+	}
+	e.marked = pkg.TagsOnly || !withCommit && (pkg.untagged || pkg.tags == nil || pkg.presumed != nil || pkg.last.IsZero() || isDevelopment(r.new) ||
+		pkg.raised() && r.new.Compare(pkg.pending) != 0)
+	repeatable := pkg.TagsOnly && c.changesets == nil && p.command == plainCommand // publish derives the same version
+	required := e.marked && !withCommit && !repeatable
+	switch elsewhere := c.notesElsewhere(pkg); {
+	case required && pkg.changelogPath == "":
+		return nil, fmt.Errorf(`%s needs a changelog to mark %s as planned; remove its "changelog: false" from tesd.yaml, or run "tesd publish" directly`, pkg, r.new)
+	case required && elsewhere != "":
+		c.Logf(`%s, but a pull request needs a changelog to mark %s as planned. To avoid that, run "tesd publish" directly`, elsewhere, r.new)
+	case elsewhere != "":
+		c.Logf("%s, so tesd writes no changelog. To get one, add to tesd.yaml: packages: {%q: {changelog: FILE}}", elsewhere, pkg.ID)
+		return nil, nil
+	case !withCommit && r.new.Part(2) > 0 && len(pkg.tags) >= precedents && c.isForeign(pkg, pkg.last):
+		e.marked = true // or it could be taken for a forgotten tag
+	}
+	return e, nil
 }
 
 // versionEdits returns the edits of versions, their copies, ranges and lock files.
