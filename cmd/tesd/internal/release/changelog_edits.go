@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -21,7 +20,10 @@ func (c *checkout) withChangelogs(ctx context.Context, files []workspace.FileEdi
 	for i, f := range files {
 		d.index[f.Path] = i
 	}
-	shipped, err := d.shippedNotes(ctx, slices.Collect(maps.Keys(entries)))
+	// Notes that were under "Unreleased" at the last release were forgotten there, and do not describe the next one.
+	past, err := c.pastChangelogs(ctx, func(p *pkg) bool {
+		return entries[p] != nil && len(newChangelog(p.changelogPath, d.read(p.changelogPath)).unreleased()) > 0
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -30,7 +32,7 @@ func (c *checkout) withChangelogs(ctx context.Context, files []workspace.FileEdi
 	private := slices.DeleteFunc(slices.Clone(c.packages), func(p *pkg) bool { return !p.Private })
 	for _, p := range append(public, private...) {
 		for _, e := range entries[p] {
-			if e.shipped = shipped[p]; p.changelogPath != "" {
+			if e.shipped = past[p].unreleased(); p.changelogPath != "" {
 				d.add(p.changelogPath, p.changelogLabel(), e)
 			}
 			if p.summaryPath != "" {
@@ -63,23 +65,6 @@ func (d *drafts) open(name string) *workspace.FileEdit {
 
 func (d *drafts) read(name string) string { return string(d.open(name).New) }
 func (d *drafts) write(name, text string) { d.open(name).New = []byte(text) }
-
-// shippedNotes returns what changelogs had under "Unreleased" at the last final release. Such notes were forgotten there,
-// and do not describe the next release.
-func (d *drafts) shippedNotes(ctx context.Context, packages []*pkg) (map[*pkg][]string, error) {
-	names := make(map[*pkg]string)
-	for _, p := range packages {
-		if tag, ok := p.tag(p.lastFinal()); ok && p.changelogPath != "" && len(newChangelog(p.changelogPath, d.read(p.changelogPath)).unreleased()) > 0 {
-			names[p] = tag.Commit + ":" + p.changelogPath
-		}
-	}
-	files, err := d.checkout.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
-	shipped := make(map[*pkg][]string)
-	for p, name := range names {
-		shipped[p] = newChangelog(name, string(files[name])).unreleased()
-	}
-	return shipped, err
-}
 
 // add adds an entry to a changelog, which it creates if necessary.
 func (d *drafts) add(pattern, label string, e entry) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
-	"github.com/tesd/tesd/internal/version"
 )
 
 var (
@@ -163,40 +161,6 @@ func (c *checkout) commitIntents(ctx context.Context) (intents, error) {
 		c.Logf("found no release tag of %s, so the whole history counts. %s", enumerate(unreleased), hint)
 	}
 	return in, err
-}
-
-// followAnnouncements raises a release to the next minor or major version if the changelog has gained notes under that
-// since the last release. The commits that they describe need not be conventional.
-func (c *checkout) followAnnouncements(ctx context.Context, in intents) error {
-	announced := func(p *pkg, log changelog) level {
-		versions := log.announced(p.lastFinal())
-		for _, l := range []level{minor, major} {
-			next, err := p.lastFinal().Increment(version.Step{Scope: l.scope()})
-			if err == nil && p.highestFinal().Compare(next) < 0 && p.CheckVersion(next.String()) == nil &&
-				slices.ContainsFunc(versions, func(v version.Version) bool { return v.Compare(next) == 0 }) {
-				return l
-			}
-		}
-		return none
-	}
-	names, levels := make(map[*pkg]string), make(map[*pkg]level)
-	for p, list := range in {
-		tag, ok := p.tag(p.lastFinal())
-		if !ok || !c.mainLine || p.last.IsPrerelease() && !p.candidate || !p.pending.IsZero() || c.documents[p.Dir] == nil || !slices.ContainsFunc(list, func(i intent) bool { return i.level != none }) {
-			continue
-		}
-		if log, _ := c.changelog(p, ""); announced(p, log) != none { // an edit reports any error
-			names[p], levels[p] = tag.Commit+":"+p.changelogPath, announced(p, log)
-		}
-	}
-	files, err := c.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
-	for p, name := range names {
-		if announced(p, newChangelog(name, string(files[name]))) != levels[p] {
-			c.Logf("%s has notes for the next %s version of %s, so this release is at least that", p.changelogPath, levels[p], p)
-			in[p] = append(in[p], intent{level: levels[p]})
-		}
-	}
-	return err
 }
 
 // placeStrayTags handles releases whose version is in the manifest although HEAD does not contain their tag, as after a

@@ -15,7 +15,7 @@ type commit struct {
 	position    int // in history.commits
 	parents     []string
 	time        time.Time
-	intent      *intent // nil unless its message asks for a release
+	intent      *intent // see [checkout.parseCommit]
 	reservation uint64  // of a release commit
 	truncated   bool    // a shallow clone lacks its parents
 }

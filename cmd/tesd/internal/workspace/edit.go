@@ -85,7 +85,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	copied := indexCopies(opts.Copies)
 	for _, m := range w.members {
 		for _, d := range m.requires {
-			if !e.isIdlePlaceholder(m, d) {
+			if !m.isIdlePlaceholder(d) {
 				e.moveRange(d, opts.Raise && (e.moved[m] != "" || copied.has(d.at) && (m.pkg == nil || m.private && auxiliary(m.dir))))
 			}
 		}

@@ -60,7 +60,7 @@ func (golang) updateLock(e *editor, _ string, members []*member) {
 
 // isIdlePlaceholder reports whether a Go module that is not released requires an arbitrary version of a local one, which
 // can stay. It could not if the module's other local requirements needed the new version.
-func (e *editor) isIdlePlaceholder(m *member, d *Dependency) bool {
+func (m *member) isIdlePlaceholder(d *Dependency) bool {
 	return d.syntax == goSyntax && d.dir != "" && m.pkg == nil && d.On.Released != "" && d.Range != "v"+d.On.Released && d.Range != "v"+d.On.Version &&
 		!slices.ContainsFunc(m.requires, func(other *Dependency) bool { return len(other.to.requires) > 0 })
 }

@@ -116,7 +116,8 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	}
 	poetry := root.Get("tool", "poetry")
 	name := cmp.Or(root.Get("project", "name"), poetry.Get("name"), project.cfg.Get("metadata", "name"), project.setupArgument("name"))
-	if flit := root.Get("tool", "flit", "metadata"); name == nil {
+	if name == nil {
+		flit := root.Get("tool", "flit", "metadata")
 		name = cmp.Or(flit.Get("dist-name"), flit.Get("module"), project.guessName())
 	}
 	if cmp.Or(name, root) == nil {
