@@ -31,7 +31,8 @@ func Write(dir string, files []FileEdit) error {
 // EditOptions modify [Workspace.Edit].
 type EditOptions struct {
 	// Raise also moves a range that accepts the new version, if the version of its own package changes too: that
-	// release may rely on the new version. Peer dependencies and lists of alternatives stay.
+	// release may rely on the new version. Peer dependencies and lists of alternatives stay, and so do the
+	// placeholders in Go modules that are not released.
 	Raise bool
 
 	// Copies are more places that repeat a version. In an example, they can be ranges, which Raise then applies to.
@@ -85,7 +86,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	copied := indexCopies(opts.Copies)
 	for _, m := range w.members {
 		for _, d := range m.requires {
-			if !m.isIdlePlaceholder(d) {
+			if !opts.Raise || !m.isIdlePlaceholder(d) {
 				e.moveRange(d, opts.Raise && (e.moved[m] != "" || copied.has(d.at) && (m.pkg == nil || m.private && auxiliary(m.dir))))
 			}
 		}
