@@ -34,7 +34,7 @@ func listLedgers(t *testing.T, m *fsm.Machine) (all []fsm.VersionInfo) {
 
 // TestBackfill upgrades states of release 8bf4fea at once, and in small steps with bumps and restarts in between.
 func TestBackfill(t *testing.T) {
-	forEachLevel5History(t, func(t *testing.T, read func(string) []byte) {
+	forEachHistory(t, "level-5", func(t *testing.T, read func(string) []byte) {
 		atOnce, inSteps := restore(t, read("snapshot")), restore(t, read("snapshot"))
 		upgrade(atOnce, fsm.LedgerLevel)
 		steps := 0

@@ -14,17 +14,24 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// level5Histories was written by release 8bf4fea and never changes. Each directory is one random
-// history that passes through the feature levels up to 5, with or without history-keep:
+// A historyTest gets a function that reads the files of one history.
+type historyTest func(t *testing.T, read func(name string) []byte)
+
+// forEachReleasedHistory runs test on the histories of release 8bf4fea (level 5) and of release 7c0d1d6 (level 6).
+func forEachReleasedHistory(t *testing.T, test historyTest) {
+	for _, level := range []string{"level-5", "level-6"} {
+		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
+	}
+}
+
+// forEachHistory runs test on the histories that a release wrote, which never change. Each directory of the archive is
+// one random history that passes through the feature levels up to that of the release, with or without history-keep:
 //
 //	log       the encoded entries, each prefixed with its length
 //	results   a line for each entry with commands, see resultLine
 //	snapshot  the final state, with open reservations, tokens, dependencies and rotated keys
-const level5Histories = "testdata/level-5/histories.zip"
-
-// forEachLevel5History runs test with a function that reads the files of one history.
-func forEachLevel5History(t *testing.T, test func(t *testing.T, read func(name string) []byte)) {
-	archive, err := zip.OpenReader(level5Histories)
+func forEachHistory(t *testing.T, level string, test historyTest) {
+	archive, err := zip.OpenReader(path.Join("testdata", level, "histories.zip"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,9 +59,9 @@ func resultLine(m *fsm.Machine, results string) string {
 	return fmt.Sprintf("%d results %x state %x", m.View().Index(), sum[:3], state[:3])
 }
 
-// TestLevel5Logs replays the logs, with and without restarts, and encodes each entry again.
-func TestLevel5Logs(t *testing.T) {
-	forEachLevel5History(t, func(t *testing.T, read func(string) []byte) {
+// TestReleasedLogs replays the logs, with and without restarts, and encodes each entry again.
+func TestReleasedLogs(t *testing.T) {
+	forEachReleasedHistory(t, func(t *testing.T, read func(string) []byte) {
 		for _, restartEvery := range []uint64{1 << 30, 397} {
 			m, want := fsm.New(), strings.Split(string(read("results")), "\n")
 			for log := read("log"); len(log) > 0; {
@@ -87,10 +94,10 @@ func TestLevel5Logs(t *testing.T) {
 	})
 }
 
-// TestLevel5Snapshots checks that a node that has not reached a higher level writes snapshots in
+// TestReleasedSnapshots checks that a node that has not reached a higher level writes snapshots in
 // the released format.
-func TestLevel5Snapshots(t *testing.T) {
-	forEachLevel5History(t, func(t *testing.T, read func(string) []byte) {
+func TestReleasedSnapshots(t *testing.T) {
+	forEachReleasedHistory(t, func(t *testing.T, read func(string) []byte) {
 		stored := read("snapshot")
 		if !bytes.Equal(snapshot(t, restore(t, stored).View()), stored) {
 			t.Error("the snapshot is written differently")

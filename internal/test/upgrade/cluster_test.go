@@ -35,12 +35,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	load := startBumps(t, c)
 	restart := func(n *e2e.Node, binary string) {
 		t.Helper()
-		if err := c.Stop(n); err != nil {
-			t.Errorf("%s stopped with %v", n.ID, err)
-		}
-		n.Binary = binary
-		c.Start(n)
-		c.Ready()
+		upgradeNode(t, c, n, binary)
 		load.goesOn(c)
 	}
 	restart(c.Nodes[0], b.current)
@@ -51,7 +46,10 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	for _, n := range c.Nodes {
 		restart(n, b.current)
 	}
-	refusesData(t, c, c.Nodes[0], b)
+	awaitMaxLevel(t, c)
+	if b.level < fsm.MaxLevel {
+		refusesData(t, c, c.Nodes[0], b)
+	}
 	load.stop()
 	load.check(t, c)
 	for node := range c.Nodes {
@@ -66,6 +64,26 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	checkData()
 	checkOldClientReadsLevel6(t, c, b)
 	c.Status()
+}
+
+// upgradeNode restarts a node with another binary.
+func upgradeNode(t *testing.T, c *e2e.Cluster, n *e2e.Node, binary string) {
+	t.Helper()
+	if err := c.Stop(n); err != nil {
+		t.Errorf("%s stopped with %v", n.ID, err)
+	}
+	n.Binary = binary
+	c.Start(n)
+	c.Ready()
+}
+
+// awaitMaxLevel waits until the first node has reached the feature level of this build.
+func awaitMaxLevel(t *testing.T, c *e2e.Cluster) {
+	t.Helper()
+	c.Wait("the level does not rise after the upgrade", 30*time.Second, func() bool {
+		status, err := c.Client(c.Nodes[0]).Cluster(t.Context())
+		return err == nil && status.Level == fsm.MaxLevel
+	})
 }
 
 // certificates gives nodes certificates for their next start.
@@ -128,10 +146,6 @@ func sharesTags(t *testing.T, c *e2e.Cluster) {
 // format. The process must say what to do, and leave the data as they are.
 func refusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *builds) {
 	t.Helper()
-	c.Wait("the level does not rise after the upgrade", 30*time.Second, func() bool {
-		status, err := c.Client(n).Cluster(t.Context())
-		return err == nil && status.Level == fsm.MaxLevel
-	})
 	if err := c.Stop(n); err != nil {
 		t.Error(err)
 	}
