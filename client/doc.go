@@ -26,6 +26,9 @@
 // the loss of nodes. It does not discover other nodes. A call starts with the endpoint that last responded and moves on
 // to the next one if that fails.
 //
+// In a pipeline, [NewFromEnv] takes the endpoints, the registry, the credentials and the CA from the variables that the
+// command line reads.
+//
 // A response is from tesd only if it has the header Tes-Request-Id. The client ignores others, such as the pages of
 // proxies, and tries the next endpoint.
 //

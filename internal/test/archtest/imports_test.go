@@ -27,14 +27,15 @@ var mayImport = map[string][]string{
 	"internal/version":  {},
 	"internal/glob":     {},
 	"internal/signing":  {},
-	"client":            {"internal/signing"}, // whoever imports it must not get the server, too
+	"internal/jobtoken": {},
+	"client":            {"internal/jobtoken", "internal/signing"}, // whoever imports it must not get the server, too
 	"client/clienttest": {"client", "cluster", "fsm", "httpapi", "internal"},
 	"cluster":           {"fsm", "internal", "internal/signing"},
 	"httpapi":           {"client", "cluster", "fsm", "internal", "internal/glob", "internal/signing", "internal/version"},
 	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/signing", "internal/version"},
 	"internal/test":     {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing", "internal/version"}, // no other row has it: the product does without
 	"internal/bench":    {"client", "internal", "internal/test"},                                                     // a module of its own
-	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/version"},
+	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/version"},
 }
 
 // onlyFor names the directories that may import some packages from elsewhere.

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/client"
@@ -117,15 +118,25 @@ func TestRunbookDisaster(t *testing.T) {
 		t.Errorf("a bump of a frozen registry exited with %d, want 4", code)
 	}
 
-	const checkout = `mkdir $TESD_REGISTRY; cd $TESD_REGISTRY
+	if out, _ := c.Run("status"); !strings.Contains(out, "registries are frozen") {
+		t.Errorf("the status does not say that the registries are frozen:\n%s", out)
+	}
+
+	const checkout = `mkdir -p checkouts/$REGISTRY; cd checkouts/$REGISTRY
 		printf %s "$FILE" > registry.yaml; printf %s "$INDEX" > published.txt
 		echo '{"name": "app", "version": "1.0.0"}' > package.json
 		git init -q --template=; git add .; git -c user.name=t -c user.email=t@example.com commit -qm start
 		printf %s "$TAGS" | git update-ref --stdin
 	`
-	script := checkout + r.block("Disaster recovery", 1) + r.block("Disaster recovery", 2) + r.block("Disaster recovery", 3) + r.block("Disaster recovery", 4)
 	for _, m := range teams {
-		r.shell(script, "TESD_REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
+		r.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
+	}
+	r.shell("{\n" + r.block("Disaster recovery", 1) + "} > log; ! grep FAILED log")
+	for _, m := range teams {
+		r.shell(r.block("Disaster recovery", 2), "TESD_REGISTRY="+m.registry)
+	}
+	r.run("Disaster recovery", 3, n1)
+	for _, m := range teams {
 		for _, req := range append(m.requests, nextBuild()) {
 			m.release(req)
 		}

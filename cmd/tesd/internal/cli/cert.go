@@ -110,8 +110,8 @@ To renew it, rerun the command with --force and copy both files to the node, whi
 			return err
 		}
 		return f.write(a, id, node, func(p *Page) {
-			p.line("Copy both files and ca.crt to the node, and add these settings:")
-			p.line("  --tls-cert %[1]s.crt --tls-key %[1]s.key --raft-tls-cert %[1]s.crt --raft-tls-key %[1]s.key --raft-tls-ca ca.crt --raft-tls-required", id)
+			p.line("Copy both files and ca.crt to a directory on the node, and start it with:")
+			p.line("  --node-id %s --tls-dir DIR", id)
 			p.line("Clients need ca.crt, in --ca-file or TESD_CA_FILE.")
 		})
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/logins"
 	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/jobtoken"
 )
 
 // DefaultEndpoints are the nodes that the Procfile and "tesd dev" start.
@@ -33,6 +34,9 @@ type connection struct {
 
 // settings collects the settings, without deciding yet which credentials may be sent.
 func (r *remote) settings() (c connection, err error) {
+	if r.allRegistries && r.registry != "" {
+		return c, Usagef("--all-registries and --registry are mutually exclusive")
+	}
 	c.registry = cmp.Or(r.registry, r.Getenv("TESD_REGISTRY"))
 	if list := cmp.Or(r.endpoints, r.Getenv("TESD_ENDPOINTS")); list != "" {
 		for endpoint := range strings.SplitSeq(list, ",") {
@@ -131,9 +135,9 @@ func (r *remote) security() (options []client.Option, err error) {
 		options = append(options, client.WithInsecure())
 	}
 	if c.identity != "" {
-		source, err := r.identityTokens(c.identity)
+		source, err := jobtoken.Source("--identity", c.identity, r.Getenv)
 		if err != nil {
-			return nil, err
+			return nil, Usagef("%v", err)
 		}
 		options = append(options, client.WithTokenSource(source))
 	} else if token := cmp.Or(c.token, c.login.Token); token != "" {

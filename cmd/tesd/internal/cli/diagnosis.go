@@ -16,7 +16,8 @@ import (
 type diagnosis struct {
 	*client.ClusterStatus          // from the node that knows most
 	AcceptsWrites         bool     `json:"acceptsWrites"`
-	Problems              []string `json:"problems"` // what is wrong and what to do, the most important first
+	Problems              []string `json:"problems"`                  // what is wrong and what to do, the most important first
+	FrozenRegistries      []string `json:"frozenRegistries,omitzero"` // those that the caller may read
 
 	cutOff []string // members that answer here, but not to the node that knows most
 }
@@ -72,6 +73,27 @@ func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
 		reports = append(reports, only)
 	}
 	return newDiagnosis(reports), nil
+}
+
+// frozenRegistries returns the ids of the frozen registries. It returns none if the cluster does not tell in time, because
+// the diagnosis of the nodes matters more.
+func (r *remote) frozenRegistries(ctx context.Context) (ids []string) {
+	c, err := r.client()
+	if err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askAll/2)
+	defer cancel()
+	resp, err := c.Registries(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, registry := range resp.Registries {
+		if registry.Frozen {
+			ids = append(ids, registry.RegistryID)
+		}
+	}
+	return ids
 }
 
 // newDiagnosis merges reports. Those from the first release have neither a node id nor problems.

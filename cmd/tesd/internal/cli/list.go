@@ -64,7 +64,7 @@ func (p *Page) entities(resp *client.RegistryResponse) {
 	if total := count(len(rows), "entity", "entities"); p.isTerminal() {
 		p.line("%s at revision %d of %s", total, resp.Revision, resp.RegistryID)
 	} else {
-		p.line("%s of registry %s, %s, at revision %d", total, resp.RegistryID, resp.Lifecycle, resp.Revision)
+		p.line("%s of registry %s, %s, at revision %d", total, resp.RegistryID, lifecycleText(resp.Lifecycle), resp.Revision)
 	}
 	if resp.Frozen {
 		p.line("frozen: %s", cmp.Or(resp.FrozenReason, "no reason given"))

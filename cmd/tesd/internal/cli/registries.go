@@ -30,11 +30,20 @@ func (p *Page) registries(resp *client.RegistriesResponse) {
 	header := []string{"REGISTRY", "REVISION", "ENTITIES", "LIFECYCLE"}
 	var rows [][]string
 	for _, r := range resp.Registries {
-		row := []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities), r.Lifecycle}
+		row := []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities), lifecycleText(r.Lifecycle)}
 		if r.Frozen {
 			header, row = append(header[:len(row)], "FROZEN"), append(row, cmp.Or(r.FrozenReason, "yes"))
 		}
 		rows = append(rows, row)
 	}
 	p.Table(header, rows, "LIFECYCLE")
+}
+
+// lifecycleText returns a lifecycle for people. The API calls a registry without recent transactions TERMINATED, although
+// nothing has ended.
+func lifecycleText(lifecycle string) string {
+	if lifecycle == "TERMINATED" {
+		return "idle"
+	}
+	return lifecycle
 }

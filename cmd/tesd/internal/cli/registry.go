@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -31,10 +33,15 @@ releases can still commit or abandon, and "tesd record" still works.`,
 	}
 	r := a.remoteWrite(c)
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to show to callers that are refused")
+	r.addAllRegistries(c, "freeze every registry that is not frozen yet")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+		freeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
 			return c.Freeze(ctx, req, key)
-		}, registryWritten("froze"))
+		}
+		if r.allRegistries {
+			return r.setAllFrozen(ctx, true, freeze)
+		}
+		return showWrite(r, freeze, registryWritten("froze"))
 	})
 }
 
@@ -43,14 +50,69 @@ func registryUnfreeze(a *App) *cobra.Command {
 		Use:     "unfreeze [flags]",
 		Short:   "Allow bumps and reservations again",
 		Long:    "Ends a freeze. Jobs that were refused can run again with the same idempotency key.",
-		Example: "  tesd registry unfreeze --registry ui",
+		Example: "  tesd registry unfreeze --registry ui\n  tesd registry unfreeze -A",
 	}
 	r := a.remoteWrite(c)
+	r.addAllRegistries(c, "unfreeze every frozen registry")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+		unfreeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
 			return c.Unfreeze(ctx, key)
-		}, registryWritten("unfroze"))
+		}
+		if r.allRegistries {
+			return r.setAllFrozen(ctx, false, unfreeze)
+		}
+		return showWrite(r, unfreeze, registryWritten("unfroze"))
 	})
+}
+
+// registriesWritten is the result of freezing or unfreezing all registries.
+type registriesWritten struct {
+	Registries []*client.RegistryWriteResponse `json:"registries"`
+}
+
+// setAllFrozen sends a freeze or an unfreeze to each registry that is not in that state yet. It stops at the first error,
+// and reports the registries that it has changed by then.
+func (r *remote) setAllFrozen(ctx context.Context, frozen bool, send func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)) error {
+	if r.key != "" {
+		return Usagef("--all-registries takes no --idempotency-key; it is safe to repeat")
+	}
+	c, err := r.client()
+	if err != nil {
+		return err
+	}
+	all, err := c.Registries(ctx)
+	if err != nil {
+		return err
+	}
+	done := registriesWritten{[]*client.RegistryWriteResponse{}}
+	var failed error
+	for _, registry := range all.Registries {
+		if registry.Frozen == frozen {
+			continue
+		}
+		c, err := r.clientOf(registry.RegistryID)
+		if err != nil {
+			return err
+		}
+		resp, err := send(c, client.IdempotencyKey(""))
+		if err != nil {
+			failed = fmt.Errorf("registry %s: %w", registry.RegistryID, err)
+			break
+		}
+		done.Registries = append(done.Registries, resp)
+	}
+	verb, nothingToDo := "unfroze", "No registry is frozen."
+	if frozen {
+		verb, nothingToDo = "froze", "All registries are already frozen."
+	}
+	return cmp.Or(failed, r.Print(r.format, done, func(p *Page) {
+		for _, resp := range done.Registries {
+			registryWritten(verb)(p, resp)
+		}
+		if len(done.Registries) == 0 && failed == nil {
+			p.line("%s", nothingToDo)
+		}
+	}))
 }
 
 func registryDelete(a *App) *cobra.Command {

@@ -24,6 +24,7 @@ type remote struct {
 	insecure            bool // a token may be sent over plain HTTP
 	format              string
 	stale               bool   // reads may see old data
+	allRegistries       bool   // see addAllRegistries
 	key                 string // the idempotency key of a write
 	keyEnv, keyFile     string // where the signing key is, for commands that check signatures
 	publicKeys          []string
@@ -73,6 +74,11 @@ func (r *remote) addStale(c *cobra.Command) {
 	c.Flags().BoolVar(&r.stale, "stale", false, "allow a stale read, which works without a quorum")
 }
 
+// addAllRegistries adds the flag that makes a command cover every registry that the token may read.
+func (r *remote) addAllRegistries(c *cobra.Command, usage string) {
+	c.Flags().BoolVarP(&r.allRegistries, "all-registries", "A", false, usage)
+}
+
 // freshness returns the read options for --stale.
 func (r *remote) freshness() []client.ReadOption {
 	if r.stale {
@@ -82,17 +88,20 @@ func (r *remote) freshness() []client.ReadOption {
 }
 
 // client creates a client for the connection.
-func (r *remote) client() (*client.Client, error) {
+func (r *remote) client() (*client.Client, error) { return r.clientOf(r.registryID()) }
+
+// clientOf creates a client for another registry of the same cluster.
+func (r *remote) clientOf(registry string) (*client.Client, error) {
 	options, err := r.security()
 	if err != nil {
 		return nil, err
 	}
-	options = append(options, client.WithRegistry(r.registryID()), client.WithTimeout(r.timeout), client.WithSlowCall(slowCall, r.tellWaiting))
+	options = append(options, client.WithRegistry(registry), client.WithTimeout(r.timeout), client.WithSlowCall(slowCall, r.tellWaiting))
 	c, err := client.New(r.endpointList(), options...)
 	if err != nil {
 		return nil, Usagef("%s", strings.ReplaceAll(strings.TrimPrefix(err.Error(), "making a tesd client: "), "\n", "; "))
 	}
-	r.suggest = func(ctx context.Context, e *client.Error) string { return suggestID(ctx, c, r.registryID(), e) }
+	r.suggest = func(ctx context.Context, e *client.Error) string { return suggestID(ctx, c, registry, e) }
 	return c, nil
 }
 

@@ -97,7 +97,7 @@ nodes had a signing key, the new ones need the same key.`,
 			p.backup(state)
 			p.gap()
 			if frozen {
-				p.line("All registries are frozen. After recording the lost versions, run for each: tesd registry unfreeze")
+				p.line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
 			}
 			if len(members) == 1 {
 				p.line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, shellQuote(dataDir))

@@ -38,6 +38,9 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 		if err != nil {
 			return err
 		}
+		if d.AcceptsWrites {
+			d.FrozenRegistries = r.frozenRegistries(ctx)
+		}
 		if err := a.Print(r.format, d, func(p *Page) { p.diagnosis(d) }); err != nil {
 			return err
 		}
@@ -72,14 +75,33 @@ func (p *Page) diagnosis(d *diagnosis) {
 	for _, problem := range d.Problems {
 		p.line("%s", problem)
 	}
-	if len(d.Problems) == 0 {
+	switch {
+	case len(d.Problems) > 0:
+	case len(d.FrozenRegistries) > 0:
+		p.line("All nodes are ready.")
+	default:
 		p.line("The cluster accepts writes, and all its nodes are ready.")
 	}
+	p.frozen(d.FrozenRegistries)
 	for _, warning := range warnings(d.Nodes) {
 		p.line("%s", warning)
 	}
 	p.gap()
 	p.status(d.ClusterStatus)
+}
+
+// frozen says which registries are frozen, if any are.
+func (p *Page) frozen(ids []string) {
+	const maxNamed = 5
+	switch n := len(ids); {
+	case n == 1:
+		p.line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
+	case n > maxNamed:
+		ids = append(ids[:maxNamed:maxNamed], count(n-maxNamed, "other", "others"))
+		fallthrough
+	case n > 1:
+		p.line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, enumerate(ids, "and"))
+	}
 }
 
 // warnings groups the nodes' warnings by text.

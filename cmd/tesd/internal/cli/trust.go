@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/jobtoken"
 )
 
 // Trust returns the command that manages OIDC access for CI jobs.
@@ -42,7 +43,7 @@ match, the first by name applies. See "tesd token create --help" for --allow.`,
 	registry := c.Flags().Lookup("registry")
 	registry.Hidden, registry.Annotations, registry.Usage = false, nil, "limit the trust to registries that match this `glob` (default all)"
 	c.Flags().StringVar(&req.Issuer, "issuer", "", "issuer `URL`, as in the iss claim")
-	c.Flags().StringVar(&req.Audience, "audience", defaultAudience, "required `value` of the aud claim")
+	c.Flags().StringVar(&req.Audience, "audience", jobtoken.DefaultAudience, "required `value` of the aud claim")
 	c.Flags().StringArrayVar(&req.Claims, "claim", nil, "`name=glob` of a claim that must match; repeatable")
 	c.Flags().StringArrayVar(&req.Allow, "allow", nil, "`verb` to allow, optionally as VERB:GLOB; repeatable")
 	completeFlag(c, "allow", completeVerb())

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -22,6 +23,24 @@ type security struct {
 	keepers    map[string]*certs.Keeper // of the ports with TLS
 	exposed    map[string]bool          // the ports that other machines reach without TLS, as --insecure allows
 	public     bool                     // other machines reach the HTTP port
+}
+
+// expandTLSDir derives the TLS settings from tls-dir and node-id. They replace defaults and remembered values, but not
+// what was given for this start.
+func (all settings) expandTLSDir(given settings) {
+	dir, node := all.named("tls-dir").text, all.named("node-id").text
+	if dir == "" || node == "" {
+		return
+	}
+	cert, key := filepath.Join(dir, node+".crt"), filepath.Join(dir, node+".key")
+	for name, text := range map[string]string{
+		"tls-cert": cert, "tls-key": key,
+		"raft-tls-cert": cert, "raft-tls-key": key, "raft-tls-ca": filepath.Join(dir, "ca.crt"), "raft-tls-required": "true",
+	} {
+		if s := all.named(name); given.named(name).origin == "default" {
+			s.text, s.origin = text, "tls-dir"
+		}
+	}
 }
 
 // load loads the configured certificates and returns all errors.

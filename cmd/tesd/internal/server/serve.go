@@ -49,8 +49,8 @@ environment, which overrides the file. Empty values are ignored.
 The signing key is read from the variable named by --signing-key-env and must be the same on every
 node. Without one, the cluster generates a key and stores it in the data directories.
 
-Non-loopback addresses require TLS or --insecure; "tesd cert" creates certificates. A cluster that
-is bootstrapped with --tls-cert requires tokens: one node writes the admin token to admin-token in
+Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files for --tls-dir. A cluster
+that is bootstrapped with TLS requires tokens: one node writes the admin token to admin-token in
 its data directory and logs that. Other clusters are open until "tesd token revoke anonymous".
 
 SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,

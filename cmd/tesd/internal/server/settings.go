@@ -51,7 +51,7 @@ type setting struct {
 	set      func(text string) error // parses a value and stores it in the options
 
 	text   string // the value, found by resolve
-	origin string // where the value comes from: "flag", "env TESD_NAME", "file PATH" or "default"
+	origin string // where the value comes from: "flag", "env TESD_NAME", "file PATH", "tls-dir" or "default"
 }
 
 type settings []setting
@@ -85,6 +85,8 @@ func (o *options) settings() settings {
 			help: "if the data directory is empty, create a single-node cluster; node-id defaults to n1"},
 		{name: "join", kind: "bool", fallback: "false", set: store(&o.cluster.Join, trueOrFalse),
 			help: "if the data directory is empty, wait to be added to an existing cluster and never bootstrap one"},
+		{name: "tls-dir", kind: "dir", set: cli.CheckValue,
+			help: "directory with NODE-ID.crt, NODE-ID.key and ca.crt from tesd cert; supplies the next six settings, so that both ports require TLS"},
 		{name: "tls-cert", kind: "file", remember: true, set: store(&o.security.http.Cert, text),
 			help: "PEM certificate of the HTTP API; reloaded when it changes"},
 		{name: "tls-key", kind: "file", remember: true, set: store(&o.security.http.Key, text),
@@ -108,7 +110,7 @@ func (o *options) settings() settings {
 		{name: "cache-ttl", kind: "duration", fallback: "60s", set: store(&o.api.CacheTTL, duration),
 			help: "how long unused responses stay in the cache"},
 		{name: "alarm-timeout", kind: "duration", fallback: "5m", set: store(&o.api.AlarmTimeout, duration),
-			help: "a registry without transactions for this long counts as TERMINATED"},
+			help: "a registry without transactions for this long is idle, which the API calls TERMINATED"},
 		{name: "election-timeout", kind: "duration", fallback: "500ms", set: store(&o.cluster.Timing.Heartbeat, electionTimeout),
 			help: "time without a leader before a node starts an election; the same on every node; increase it for slow disks"},
 		{name: "max-websocket-connections", kind: "N", fallback: "100", set: store(&o.api.MaxConnections, wholeNumber[int](math.MaxInt32)),
@@ -184,7 +186,10 @@ func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
 			}
 		}
 	}
-	return errors.Join(err, all.recall(a))
+	given := slices.Clone(all)
+	err = errors.Join(err, all.recall(a))
+	all.expandTLSDir(given)
+	return err
 }
 
 // readConfigFile reads a JSON or YAML object of scalars. On error, it still returns the valid values, or

@@ -1,4 +1,5 @@
-package cli
+// Package jobtoken fetches the OIDC token with which a CI job proves its identity.
+package jobtoken
 
 import (
 	"context"
@@ -6,34 +7,33 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
-
-	"github.com/tesd/tesd/internal/oidc"
 )
 
-// defaultAudience is the audience of OIDC tokens, unless the trust specifies another one.
-const defaultAudience = "tesd"
+// DefaultAudience is the audience of OIDC tokens, unless the trust specifies another one.
+const DefaultAudience = "tesd"
 
-// identityTokens returns a source of this CI job's OIDC tokens, which expire within minutes. The source retries
-// temporary failures for as long as the call that needs the token.
-func (a *App) identityTokens(identity string) (func(context.Context) (string, error), error) {
+// Source returns a source of this job's OIDC tokens, which expire within minutes. The source retries temporary failures
+// for as long as the call that needs the token. identity is github or github:AUDIENCE, and errors call it setting.
+func Source(setting, identity string, getenv func(string) string) (func(context.Context) (string, error), error) {
 	system, audience, named := strings.Cut(identity, ":")
 	if !named {
-		audience = defaultAudience
+		audience = DefaultAudience
 	}
 	if system != "github" || audience == "" {
-		return nil, Usagef("--identity %q is not github, or github:AUDIENCE; other systems give the token in a variable, which can be TESD_TOKEN", identity)
+		return nil, fmt.Errorf("%s %q is not github, or github:AUDIENCE; other systems give the token in a variable, which can be TESD_TOKEN", setting, identity)
 	}
-	from, secret := a.Getenv("ACTIONS_ID_TOKEN_REQUEST_URL"), a.Getenv("ACTIONS_ID_TOKEN_REQUEST_TOKEN")
+	from, secret := getenv("ACTIONS_ID_TOKEN_REQUEST_URL"), getenv("ACTIONS_ID_TOKEN_REQUEST_TOKEN")
 	if from == "" || secret == "" {
-		return nil, Usagef("--identity github works only in a job of GitHub Actions whose permissions have \"id-token: write\"")
+		return nil, fmt.Errorf("%s github works only in a job of GitHub Actions whose permissions have \"id-token: write\"", setting)
 	}
 	u, err := url.Parse(from)
-	if err = errors.Join(err, oidc.CheckURL(from)); err != nil {
-		return nil, Usagef("ACTIONS_ID_TOKEN_REQUEST_URL %v", err)
+	if err != nil || !isConfidential(u) {
+		return nil, errors.New("ACTIONS_ID_TOKEN_REQUEST_URL must begin with https://, except on loopback")
 	}
 	query := u.Query()
 	query.Set("audience", audience)
@@ -51,6 +51,12 @@ func (a *App) identityTokens(identity string) (func(context.Context) (string, er
 			}
 		}
 	}, nil
+}
+
+// isConfidential reports whether a request to u cannot be read on the network.
+func isConfidential(u *url.URL) bool {
+	loopback := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+	return u.Scheme == "https" || u.Scheme == "http" && loopback
 }
 
 // fetchToken asks GitHub for a token. again reports whether another attempt may help.

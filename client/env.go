@@ -1,0 +1,74 @@
+package client
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/tesd/tesd/internal/jobtoken"
+)
+
+// NewFromEnv returns a client that the environment configures, as it does the command line. A program that
+// "tesd release" or "tesd publish" runs thus reaches the same registry with the same credentials.
+//
+//	TESD_ENDPOINTS       comma-separated URLs of the nodes; required
+//	TESD_REGISTRY        the registry, if it is not the default one
+//	TESD_TOKEN           an API token
+//	TESD_IDENTITY        without TESD_TOKEN: github or github:AUDIENCE, to send the job's OIDC token
+//	TESD_CA_FILE         a file with the CA certificates to trust instead of the system's
+//	TESD_INSECURE_TOKEN  true allows sending the token over plain HTTP
+//
+// The options override the environment. NewFromEnv reads neither tesd.yaml nor the logins that "tesd login" saves.
+func NewFromEnv(options ...Option) (*Client, error) {
+	list := os.Getenv("TESD_ENDPOINTS")
+	if list == "" {
+		return nil, errors.New("making a tesd client: TESD_ENDPOINTS is not set")
+	}
+	var endpoints []string
+	for endpoint := range strings.SplitSeq(list, ",") {
+		endpoints = append(endpoints, strings.TrimSpace(endpoint))
+	}
+	var explicit Client
+	for _, option := range options {
+		option(&explicit)
+	}
+	defaults := []Option{WithRegistry(os.Getenv("TESD_REGISTRY"))}
+	if insecure, _ := strconv.ParseBool(os.Getenv("TESD_INSECURE_TOKEN")); insecure {
+		defaults = append(defaults, WithInsecure())
+	}
+	switch token, identity := strings.TrimSpace(os.Getenv("TESD_TOKEN")), os.Getenv("TESD_IDENTITY"); {
+	case explicit.token != nil:
+	case token != "":
+		defaults = append(defaults, WithToken(token))
+	case identity != "":
+		source, err := jobtoken.Source("TESD_IDENTITY", identity, os.Getenv)
+		if err != nil {
+			return nil, fmt.Errorf("making a tesd client: %w", err)
+		}
+		defaults = append(defaults, WithTokenSource(source))
+	}
+	if file := os.Getenv("TESD_CA_FILE"); file != "" && explicit.http == nil && explicit.tls == nil {
+		pool, err := readAuthorities(file)
+		if err != nil {
+			return nil, fmt.Errorf("making a tesd client: TESD_CA_FILE: %w", err)
+		}
+		defaults = append(defaults, WithTLS(&tls.Config{RootCAs: pool}))
+	}
+	return New(endpoints, append(defaults, options...)...)
+}
+
+func readAuthorities(file string) (*x509.CertPool, error) {
+	pem, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("%s contains no PEM certificate", file)
+	}
+	return pool, nil
+}
