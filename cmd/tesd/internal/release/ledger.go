@@ -134,6 +134,7 @@ type run struct {
 	source      string
 	versions    map[*pkg]version.Version
 	released    bool
+	from        map[string]string // the versions that its request counted from, by package
 }
 
 // findRun returns the run that a command line repeats on HEAD, which is its source or its release commit, or nil.
@@ -156,7 +157,7 @@ func (c *checkout) findRun(ctx context.Context, command string) (*run, error) {
 				continue
 			}
 			if found == nil || a.Reservation > found.reservation {
-				found = &run{a.Reservation, a.Ref, make(map[*pkg]version.Version), true}
+				found = &run{a.Reservation, a.Ref, make(map[*pkg]version.Version), true, make(map[string]string)}
 			}
 			if a.Reservation == found.reservation {
 				found.versions[p], found.released = a.version, found.released && a.is(stateReleased)
@@ -180,6 +181,9 @@ func (c *checkout) findRun(ctx context.Context, command string) (*run, error) {
 	for _, change := range r.Reserved {
 		if p := c.byID[change.EntityID]; p != nil {
 			found.versions[p] = version.Adopt(p.scheme, *change.NewVersion)
+		}
+		if change.OldVersion != nil {
+			found.from[change.EntityID] = *change.OldVersion
 		}
 	}
 	return found, nil

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,12 +11,23 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// lostRace reports whether a reservation was refused because of one that the plan did not know.
+// errFreed means that another run freed the versions after this run had planned to share them.
+var errFreed = errors.New("another run of this commit has freed the versions")
+
+// lostRace reports whether a reservation was refused because of a change that the plan did not know.
 func lostRace(err error) bool {
-	return hasCode(err, client.CodeVersionTaken) || hasCode(err, client.CodeIdempotencyKeyReused) || hasCode(err, client.CodeReverted)
+	for _, code := range []client.Code{client.CodeVersionTaken, client.CodeIdempotencyKeyReused, client.CodeReverted} {
+		if hasCode(err, code) {
+			return true
+		}
+	}
+	return errors.Is(err, errFreed)
 }
 
 // request returns the request that reserves the plan, and the idempotency key that all its runs derive.
+//
+// A rerun repeats the request of the first run exactly, even if another release has changed the old versions since.
+// The cluster notes that a reservation is shared only when it replays the request.
 func (p *Plan) request(ctx context.Context) (req client.BumpRequest, key string, err error) {
 	registry, err := p.checkout.Client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
 	if err != nil {
@@ -24,7 +36,11 @@ func (p *Plan) request(ctx context.Context) (req client.BumpRequest, key string,
 	releases := slices.SortedFunc(slices.Values(p.Releases), func(a, b *Release) int { return strings.Compare(a.EntityID, b.EntityID) })
 	var targets []client.Target
 	for _, r := range releases {
-		targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: r.from().String()})
+		from := r.from().String()
+		if p.rerun != nil {
+			from = cmp.Or(p.rerun.from[r.EntityID], from)
+		}
+		targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: from})
 	}
 	req = client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: p.source, Reason: p.command}
 	return req, "publish-" + digest(fmt.Appendln(nil, registry.RegistryID, p.source, p.command, releases)), nil
@@ -87,6 +103,9 @@ func (p *publisher) join(ctx context.Context, number uint64) error {
 		r = &client.Reservation{Since: c.Now.UnixMilli()}
 	} else if err != nil {
 		return err
+	}
+	if r.State == stateReverted {
+		return errFreed
 	}
 	p.reserved = &client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: p.changes(), Replayed: true}
 	if p.released = p.released || r.State == "committed"; p.released {
