@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -107,7 +108,7 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		} else if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 			var names []string
 			command.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
-			message += didYouMean("--"+unknown.GetSpecifiedName(), names)
+			message += phrase.DidYouMean("--"+unknown.GetSpecifiedName(), names)
 		}
 		err = Usagef("%s", strings.Join(strings.Fields(message), " "))
 	}

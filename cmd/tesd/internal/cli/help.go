@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 )
 
 // connectionFlag is the annotation of the flags that all client commands share.
@@ -50,7 +51,7 @@ func unknownCommand(c *cobra.Command, args []string) error {
 	for _, sub := range c.Commands() {
 		names = append(names, sub.Name())
 	}
-	hint := didYouMean(args[0], names)
+	hint := phrase.DidYouMean(args[0], names)
 	for _, synonyms := range [][]string{
 		{"revert", "undo", "rollback"}, {"history", "log", "logs"}, {"list", "ls"}, {"versions", "releases", "tags"},
 		{"delete", "remove", "revoke", "rm"}, {"put", "create", "add", "new"}, {"migrate", "import"}, {"abandon", "cancel"},

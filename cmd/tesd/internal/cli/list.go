@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -77,6 +78,6 @@ func addType(c *cobra.Command, value *string, selected string) {
 	for _, t := range fsm.EntityTypes() {
 		types = append(types, string(t))
 	}
-	c.Flags().Var(&choice{value, "type", types}, "type", selected+" of this `type`: "+anyOf(types))
+	c.Flags().Var(&choice{value, "type", types}, "type", selected+" of this `type`: "+phrase.AnyOf(types))
 	completeFlag(c, "type", cobra.FixedCompletions(types, cobra.ShellCompDirectiveNoFileComp))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"golang.org/x/term"
 )
 
@@ -59,19 +60,10 @@ func (c *choice) Type() string   { return c.kind }
 
 func (c *choice) Set(s string) error {
 	if !slices.Contains(c.choices, s) {
-		return errors.New("not " + anyOf(c.choices))
+		return errors.New("not " + phrase.AnyOf(c.choices))
 	}
 	*c.value = s
 	return nil
-}
-
-// anyOf returns texts as a list such as "a, b or c".
-func anyOf(texts []string) string {
-	last := len(texts) - 1
-	if last == 0 {
-		return texts[0]
-	}
-	return strings.Join(texts[:last], ", ") + " or " + texts[last]
 }
 
 // Print writes the result of a command to standard output: value as JSON, or the text that table writes.

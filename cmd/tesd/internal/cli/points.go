@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 )
 
 // checkPoints rejects arguments that cannot be points, such as file names.
@@ -56,7 +57,7 @@ func (r *remote) entityAt(ctx context.Context, c *client.Client, id, point strin
 		}
 		ids = append(ids, v.EntityID)
 	}
-	return nil, &codeError{ExitNotFound, fmt.Sprintf("entity %q did not exist at revision %d%s", id, at.Revision, didYouMean(id, ids))}
+	return nil, &codeError{ExitNotFound, fmt.Sprintf("entity %q did not exist at revision %d%s", id, at.Revision, phrase.DidYouMean(id, ids))}
 }
 
 // pastEntity is the part of a [client.EntityResponse] that is known for the past.

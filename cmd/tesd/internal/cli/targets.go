@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
@@ -94,10 +95,10 @@ func parseTarget(id, how string) (client.Target, error) {
 		return t, fmt.Errorf("the arguments are swapped; write \"%s %s\" or \"%[2]s=%[1]s\"", id, how)
 	case looksLikeVersion(how):
 		t.Version = how
-	case id == "" && didYouMean(how, scopes()) == "":
+	case id == "" && phrase.DidYouMean(how, scopes()) == "":
 		return t, fmt.Errorf("the scope is missing; write \"patch %s\", or another scope or a version", how)
 	default:
-		return t, fmt.Errorf("%q is neither a version nor a scope (%s)%s", how, anyOf(scopes()), didYouMean(how, scopes()))
+		return t, fmt.Errorf("%q is neither a version nor a scope (%s)%s", how, phrase.AnyOf(scopes()), phrase.DidYouMean(how, scopes()))
 	}
 	if id == "" {
 		return t, nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 )
 
 // watchOptions are the flags of watch.
@@ -53,7 +54,7 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that changed an entity matching this `glob` (* and ?)")
 	addType(c, &o.Type, "only transactions that changed an entity")
 	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "abandon", "put", "delete", "apply", "migrate"}
-	c.Flags().StringSliceVar(&o.kinds, "kind", nil, "only transactions of these comma-separated `kinds`: "+anyOf(kinds))
+	c.Flags().StringSliceVar(&o.kinds, "kind", nil, "only transactions of these comma-separated `kinds`: "+phrase.AnyOf(kinds))
 	completeFlag(c, "kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
 	c.Flags().IntVar(&o.limit, "limit", 0, "exit after `N` transactions")
 	c.Flags().StringVar(&o.exec, "exec", "", "run this shell `command` for each transaction")
@@ -63,7 +64,7 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 		o.Now = !r.given("since")
 		for _, kind := range o.kinds {
 			if !slices.Contains(kinds, kind) {
-				return Usagef("--kind %q is not %s", kind, anyOf(kinds))
+				return Usagef("--kind %q is not %s", kind, phrase.AnyOf(kinds))
 			}
 		}
 		switch {

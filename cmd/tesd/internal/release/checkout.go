@@ -15,6 +15,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/extglob"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -190,7 +191,7 @@ func (c *checkout) readPackages(include []string) (err error) {
 			return fmt.Errorf("%s: %w", p, err)
 		}
 		if f := c.changesets; f != nil {
-			p.ignored = selects(f.Ignore, p.ID) || p.Private && !f.Private.Version
+			p.ignored = extglob.Selects(f.Ignore, p.ID) || p.Private && !f.Private.Version
 			p.untagged = p.Private && !f.Private.Tag && !p.TagsOnly
 		}
 		c.packages, c.byID[p.ID] = append(c.packages, p), p

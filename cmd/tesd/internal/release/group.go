@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/extglob"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
@@ -87,7 +88,7 @@ func partition(packages []*workspace.Package, key func(*workspace.Package) strin
 
 func selected(w *workspace.Workspace, patterns ...string) (ids []string) {
 	for _, p := range w.Packages {
-		if selects(patterns, p.ID) {
+		if extglob.Selects(patterns, p.ID) {
 			ids = append(ids, p.ID)
 		}
 	}

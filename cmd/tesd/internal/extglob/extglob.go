@@ -1,13 +1,14 @@
-package release
+// Package extglob matches names against the extended glob patterns of JavaScript tools.
+package extglob
 
 import (
 	"path"
 	"strings"
 )
 
-// selects reports whether a list of patterns selects a package name. A pattern that starts with ! removes names that an
+// Selects reports whether a list of patterns selects a package name. A pattern that starts with ! removes names that an
 // earlier one selected.
-func selects(patterns []string, name string) (selected bool) {
+func Selects(patterns []string, name string) (selected bool) {
 	for _, pattern := range patterns {
 		if rest, negated := strings.CutPrefix(pattern, "!"); negated && !strings.HasPrefix(rest, "(") {
 			selected = selected && !match(rest, name)

@@ -1,4 +1,4 @@
-package release
+package extglob
 
 import (
 	"slices"
@@ -23,7 +23,7 @@ func TestSelects(t *testing.T) {
 		"a?(b)":       "a ab",
 		"a( a[ a{":    "",
 	} {
-		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !selects(strings.Fields(patterns), name) })
+		got := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !Selects(strings.Fields(patterns), name) })
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s selects %v, want %s", patterns, got, want)
 		}

@@ -1,0 +1,74 @@
+// Package phrase builds the parts of messages that list or suggest names.
+package phrase
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// List returns the first few items, separated by commas, and the number of the remaining ones.
+func List[T any](items []T) string {
+	const limit = 8
+	var texts []string
+	for _, item := range items[:min(limit, len(items))] {
+		texts = append(texts, fmt.Sprint(item))
+	}
+	if len(items) > limit {
+		texts = append(texts, fmt.Sprintf("and %d more", len(items)-limit))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// AnyOf returns texts as a list such as "a, b or c".
+func AnyOf(texts []string) string {
+	last := len(texts) - 1
+	if last == 0 {
+		return texts[0]
+	}
+	return strings.Join(texts[:last], ", ") + " or " + texts[last]
+}
+
+// DidYouMean returns a suggestion to append to a message, or "" if no name is close to the typed one.
+func DidYouMean(typed string, names []string) string {
+	lower := strings.ToLower(typed)
+	best, closest := min(2, (len(typed)+1)/3), []string(nil)
+	for _, name := range names {
+		other := strings.ToLower(name)
+		d := min(distance(lower, other), distance(lower, other[strings.LastIndexAny(other, ":/")+1:]))
+		if len(lower) > 2 && strings.Contains(other, lower) {
+			d = min(d, 1)
+		}
+		if d < best {
+			best, closest = d, nil
+		}
+		if d == best && len(closest) < 3 {
+			closest = append(closest, name)
+		}
+	}
+	if closest == nil || slices.Contains(names, typed) {
+		return ""
+	}
+	return "; did you mean " + AnyOf(closest) + "?"
+}
+
+// distance returns how many insertions, deletions, substitutions and transpositions turn a into b.
+func distance(a, b string) int {
+	older, previous, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	for i := range len(a) + 1 {
+		older, previous, row = previous, row, older
+		for j := range row {
+			switch {
+			case i == 0 || j == 0:
+				row[j] = i + j
+			case a[i-1] == b[j-1]:
+				row[j] = previous[j-1]
+			case i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]:
+				row[j] = 1 + min(older[j-2], previous[j], row[j-1])
+			default:
+				row[j] = 1 + min(previous[j-1], previous[j], row[j-1])
+			}
+		}
+	}
+	return row[len(b)]
+}
