@@ -25,8 +25,9 @@ func indexCopies(copies []Copy) copyIndex {
 	return index
 }
 
-func (index copyIndex) has(at manifest.Span) bool {
-	return at.File != nil && index[at.File.Path] != nil && slices.Contains(index[at.File.Path], at.Line())
+func (index copyIndex) raises(m *member, d *Dependency) bool {
+	at := d.at
+	return (m.pkg == nil || m.private && auxiliary(m.dir)) && at.File != nil && index[at.File.Path] != nil && slices.Contains(index[at.File.Path], at.Line())
 }
 
 // moveCopies replaces the copies, except those that are the version of a package or a range, which have their own rules.

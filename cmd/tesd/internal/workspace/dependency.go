@@ -2,6 +2,7 @@ package workspace
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
@@ -37,35 +38,67 @@ type Dependency struct {
 	to       *member
 }
 
+// A Standing is where the package of a dependency stands: its [Package.Version] and [Package.Released].
+type Standing struct{ Version, Released string }
+
+func (p *Package) standing() Standing { return Standing{p.Version, p.Released} }
+
+// current returns the higher of the two versions of a standing.
+func (p *Package) current(s Standing) string {
+	if s.Released != "" && p.Parse(s.Released).Compare(p.Parse(s.Version)) > 0 {
+		return s.Released
+	}
+	return s.Version
+}
+
 // Tied reports whether the dependent follows the package. A pin of an older version does not, nor does a dependency
 // that comes from a package registry or has no range.
-func (d *Dependency) Tied() bool { return !d.remote && cmp.Or(d.last, d).acceptsCurrent() }
+func (d *Dependency) Tied() bool { return d.TiedAt(d.On.standing()) }
+
+// TiedAt is like [Dependency.Tied], for a package with the given standing.
+func (d *Dependency) TiedAt(s Standing) bool { return !d.remote && cmp.Or(d.last, d).acceptsCurrent(s) }
 
 // Accepts reports whether the range accepts a version. If the manifests lag behind [Package.Released], it judges the
 // range as that release left it.
-func (d *Dependency) Accepts(v string) bool {
+func (d *Dependency) Accepts(v string) bool { return d.AcceptsAt(d.On.standing(), v) }
+
+// AcceptsAt is like [Dependency.Accepts], for a package with the given standing.
+func (d *Dependency) AcceptsAt(s Standing, v string) bool {
 	text := d.Range
 	if d.implicit {
-		text += cmp.Or(d.On.Released, d.On.Version)
-	} else if current := d.On.current(); current != d.On.Version && !d.includes(text, current) {
-		text, _ = d.syntax.move(text, d.spell(d.On.Version), d.spell(current))
+		text += cmp.Or(s.Released, s.Version)
+	} else if current := d.On.current(s); current != s.Version && !d.includes(text, current) {
+		text, _ = d.syntax.move(text, d.spell(s.Version), d.spell(current))
 	}
 	return d.includes(text, v)
 }
 
-func (d *Dependency) acceptsCurrent() bool {
-	p := d.On
+func (d *Dependency) acceptsCurrent(s Standing) bool {
 	switch {
 	case d.remote:
 		return false
 	case d.implicit, d.linked && d.syntax == goSyntax:
 		return true
-	case p.Released != "" && d.includes(d.Range, p.Released):
+	case s.Released != "" && d.includes(d.Range, s.Released):
 		return true
-	case p.TagsOnly:
-		return d.includes(d.Range, p.current())
+	case d.On.TagsOnly:
+		return d.includes(d.Range, d.On.current(s))
 	}
-	return d.includes(d.Range, p.Version)
+	return d.includes(d.Range, s.Version)
+}
+
+// movable reports whether the range is one that follows the versions of its package.
+func (d *Dependency) movable() bool {
+	if d.remote || d.implicit || d.Range == "" || d.to.placeholder {
+		return false
+	}
+	return d.linked || d.acceptsCurrent(d.On.standing())
+}
+
+// raisable reports whether the lower bound of the range may be raised although the range accepts a new version.
+func (d *Dependency) raisable() bool {
+	pythonDev := d.Kind == Dev && d.syntax == pythonSyntax
+	return d.Kind != Peer && !pythonDev && !strings.Contains(d.Range, "|")
 }
 
 func (d *Dependency) includes(text, v string) bool { return d.syntax.accepts(text, d.spell(v)) }

@@ -35,6 +35,9 @@ type EditOptions struct {
 	// placeholders in Go modules that are not released.
 	Raise bool
 
+	// KeepBounds restricts Raise to the ranges that are among Copies.
+	KeepBounds bool
+
 	// Copies are more places that repeat a version. In an example, they can be ranges, which Raise then applies to.
 	Copies []Copy
 }
@@ -87,7 +90,8 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	for _, m := range w.members {
 		for _, d := range m.requires {
 			if !opts.Raise || !m.isIdlePlaceholder(d) {
-				e.moveRange(d, opts.Raise && (e.moved[m] != "" || copied.has(d.at) && (m.pkg == nil || m.private && auxiliary(m.dir))))
+				released := e.moved[m] != "" && !opts.KeepBounds
+				e.moveRange(d, opts.Raise && (released || copied.raises(m, d)))
 			}
 		}
 		switch {
@@ -220,14 +224,14 @@ func (m *member) sameVersion(a, b string) bool {
 // moveRange rewrites a range if it resolves to a package and does not fit its new version.
 func (e *editor) moveRange(d *Dependency, raise bool) {
 	v := e.versions[d.On.ID]
-	if v == "" || d.remote || d.implicit || d.Range == "" || !d.linked && !d.acceptsCurrent() {
+	if v == "" || !d.movable() {
 		return
 	}
 	e.checked[d.at] = true
 	old, v := d.spell(d.On.Version), d.spell(v)
 	accepted := d.syntax.accepts(d.Range, v)
 	if accepted {
-		raise = raise && d.Kind != Peer && (d.Kind != Dev || d.syntax != pythonSyntax) && !strings.Contains(d.Range, "|")
+		raise = raise && d.raisable()
 		// A range must not go on accepting earlier pre-releases.
 		if e.moved[d.to] == "" || !raise && !d.syntax.namesPrereleaseOf(d.Range, v) {
 			return

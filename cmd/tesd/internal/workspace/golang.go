@@ -139,7 +139,10 @@ func (g golang) add(l *loader, dir string, shared []goReplace) {
 	for _, r := range append(goReplaces(f, dir, mod.Replace), shared...) {
 		replaces[r.old] = r
 	}
-	downloaded := goChecksums(l, dir)
+	var downloaded map[module.Version]bool
+	if !l.options.MoveGoRequirements {
+		downloaded = goChecksums(l, dir)
+	}
 	for _, r := range mod.Require {
 		d := &Dependency{syntax: goSyntax, name: r.Mod.Path, Range: r.Mod.Version, at: goVersion(f, r.Syntax, r.Mod)}
 		if r.Indirect {

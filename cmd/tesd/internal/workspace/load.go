@@ -33,7 +33,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 		return nil, err
 	}
 	w := &Workspace{dir: dir, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
-	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
+	l := &loader{Workspace: w, options: opts, wanted: make(map[string]bool), failed: make(map[string]bool)}
 	l.Notes, l.Documents = t.notes, t.documents
 	for _, dir := range opts.Include {
 		l.wanted[dir] = true
@@ -43,8 +43,10 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 			l.wanted[path.Clean(p.Dir)] = true
 		}
 	}
-	for _, p := range l.parse("release-please-config.json", false).All("packages") {
-		l.wanted[path.Clean(p.Key.Text)] = true
+	if !opts.IgnoreReleasePlease {
+		for _, p := range l.parse("release-please-config.json", false).All("packages") {
+			l.wanted[path.Clean(p.Key.Text)] = true
+		}
 	}
 	for _, l.ecosystem = range ecosystems() {
 		l.covered = make(map[string]bool)
@@ -62,6 +64,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 // A loader collects the members of a checkout.
 type loader struct {
 	*Workspace
+	options   Options
 	ecosystem ecosystem                             // the one that is loading
 	covered   map[string]bool                       // its packages and workspaces, below which only declared members count
 	wanted    map[string]bool                       // directories that the configuration names as packages
@@ -228,6 +231,7 @@ func (l *loader) suggest() {
 				if p := l.byID[id]; p != nil && p.Dir != dir {
 					id += "-" + path.Base(dir)
 				}
+				l.Unread = append(l.Unread, Unread{id, dir, File{Path: name, Key: key}})
 				notes = append(notes, fmt.Sprintf("%s: to release this version, add to tesd.yaml: packages: {%q: {dir: %s, files: [{path: %s, key: %s}]}}",
 					at.Position(), id, dir, name, key))
 				break

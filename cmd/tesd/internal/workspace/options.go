@@ -13,6 +13,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -24,6 +25,10 @@ type Options struct {
 
 	// Include lists directories from [Workspace.Undeclared] that have packages after all.
 	Include []string
+
+	VersionFrom         string // the default for [PackageOptions.VersionFrom]
+	MoveGoRequirements  bool   // also those whose version has a checksum in go.sum
+	IgnoreReleasePlease bool   // the folders in release-please-config.json are not packages by that alone
 
 	// KnownIDs are in use already. If "cargo/x" is, that crate stays apart from an npm package x with the same version.
 	KnownIDs map[string]bool
@@ -37,13 +42,20 @@ type PackageOptions struct {
 	Private *bool  `json:"private"`
 	Files   []File `json:"files"`
 	OwnTags bool   `json:"ownTags"` // it has a form of tags, so it does not share those without a name
+
+	VersionFrom string `json:"versionFrom"` // [FromTags] if the manifest has only a placeholder
+	Position    string `json:"-"`           // of the entry in tesd.yaml, for errors
 }
+
+// FromTags means that the version of a package is only in tags, and that its manifest keeps a placeholder.
+const FromTags = "tags"
 
 // A File locates a version by a key such as "project.version", or by the first group of a pattern.
 type File struct {
 	Path    string `json:"path"`
 	Key     string `json:"key"`
 	Pattern string `json:"pattern"`
+	Format  Format `json:"format"`
 }
 
 // Check validates f without reading the file.
@@ -56,9 +68,11 @@ func (f File) Check() error {
 	}
 	re, err := regexp.Compile(f.Pattern)
 	if err == nil && f.Pattern != "" && re.NumSubexp() == 0 {
-		return errors.New("the pattern has no group for the version")
+		return errors.New("the pattern has no group for the version; put the version in parentheses")
+	} else if err != nil {
+		return fmt.Errorf("%w; write \\ before a character that stands for itself", err)
 	}
-	return err
+	return f.Format.Check()
 }
 
 func (o Options) check() error {
@@ -83,6 +97,9 @@ func (l *loader) configure(opts Options) error {
 	for _, id := range slices.Sorted(maps.Keys(opts.Packages)) {
 		o := opts.Packages[id]
 		candidates := slices.DeleteFunc(byName[id], func(m *member) bool { return o.Dir != "" && m.dir != path.Clean(o.Dir) })
+		if o.Dir == "" && len(o.Files) == 0 { // the entry is about the member that would be the package without it
+			slices.SortStableFunc(candidates, func(a, b *member) int { return a.claim() - b.claim() })
+		}
 		if len(candidates) == 0 && o.Dir != "" {
 			// Files describe a second package in the directory, unless they have the version of the first.
 			candidates = slices.DeleteFunc(slices.Clone(byDir[path.Clean(o.Dir)]), func(m *member) bool {
@@ -91,11 +108,29 @@ func (l *loader) configure(opts Options) error {
 					!slices.ContainsFunc(o.Files, func(f File) bool { at, _ := l.locate(f); return at == m.locations[0].Span })
 			})
 		}
-		if err := l.configurePackage(id, o, candidates); err != nil {
-			errs = append(errs, fmt.Errorf("tesd.yaml: package %s: %w", id, err))
+		err := l.configurePackage(id, o, candidates)
+		if errors.Is(err, errNoSuchPackage) {
+			err = fmt.Errorf("%w%s", err, cmp.Or(phrase.DidYouMean(id, slices.Sorted(maps.Keys(byName))), "; give its dir or files"))
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: package %s: %w", cmp.Or(o.Position, "tesd.yaml"), id, err))
+		}
+	}
+	for _, m := range l.members {
+		if o := opts.Packages[m.id]; cmp.Or(o.VersionFrom, opts.VersionFrom) == FromTags && len(m.locations) > 0 && !m.outside {
+			m.keepPlaceholder(o.Scheme)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+var errNoSuchPackage = errors.New("no package has this name")
+
+// keepPlaceholder makes the version of m exist only in tags. Members that share a placeholder stay in one group.
+func (m *member) keepPlaceholder(schemeName string) {
+	scheme, _ := version.ParseScheme(schemeName) // configurePackage has checked it
+	m.tagFilter = m.locations[0].Position()
+	m.version, m.locations, m.tagsOnly, m.placeholder = version.Initial(scheme), nil, true, true
 }
 
 func (l *loader) configurePackage(id string, o PackageOptions, candidates []*member) error {
@@ -106,7 +141,7 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 	m := cmp.Or(candidates...)
 	if m == nil {
 		if o.Dir == "" && len(o.Files) == 0 {
-			return errors.New("no package has this name; give its dir or files")
+			return errNoSuchPackage
 		} else if o.Dir == "" {
 			o.Dir = path.Dir(o.Files[0].Path)
 		}
@@ -125,7 +160,12 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 		if err != nil {
 			return err
 		}
-		if m.addLocation(location{Span: at, custom: true}); i == 0 && m.ecosystem == nil {
+		if f.Format == "" {
+			m.addLocation(location{Span: at, custom: true})
+		} else if err := m.addFields(at, f.Format); err != nil {
+			return err
+		}
+		if i == 0 && m.ecosystem == nil {
 			m.at = at
 		}
 	}
@@ -149,6 +189,9 @@ func (l *loader) locate(f File) (manifest.Span, error) {
 	groups, err := file.Match(f.Pattern)
 	if err != nil {
 		return manifest.Span{}, fmt.Errorf("%s: pattern %#q %w", f.Path, f.Pattern, err)
+	}
+	if f.Format != "" {
+		return groups[1], nil
 	}
 	if strings.ContainsAny(groups[1].Text, " \t\n\"'") {
 		return manifest.Span{}, groups[1].Errorf("pattern %#q matches %s, which is more than a version", f.Pattern, version.Quote(groups[1].Text))

@@ -85,12 +85,25 @@ func (m *member) isExample() bool {
 		slices.ContainsFunc(strings.Split(m.dir, "/"), func(name string) bool { return name == "examples" || name == "example" })
 }
 
+// claim ranks the members that have the same name. The lowest is the one that is released under that name.
+func (m *member) claim() int {
+	switch {
+	case m.id != "":
+		return 0
+	case m.skip != "" || m.version == "":
+		return 4
+	case m.private:
+		return 3
+	case auxiliary(m.dir):
+		return 2
+	}
+	return 1
+}
+
 // withoutDuplicates returns at most one member for each ecosystem, out of members that have the same ID. Configured
 // members come first, then public ones, and among these tests and examples last.
 func (l *loader) withoutDuplicates(namesakes []*member) (unique []*member) {
-	rank := func(m *member) int {
-		return slices.Index([]bool{m.id != "", !m.private && !auxiliary(m.dir), !m.private, true}, true)
-	}
+	rank := (*member).claim
 	slices.SortStableFunc(namesakes, func(a, b *member) int { return rank(a) - rank(b) })
 	for _, m := range namesakes {
 		i := slices.IndexFunc(namesakes, func(other *member) bool { return other != m && other.ecosystem == m.ecosystem })

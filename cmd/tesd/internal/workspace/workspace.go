@@ -49,6 +49,7 @@ type Workspace struct {
 	Notes       []string          // what was left out, and why
 	Errors      []error           // invalid members, which are left out
 	Undeclared  map[string]string // names of the public manifests outside of workspaces, by directory
+	Unread      []Unread          // versions in manifests that no ecosystem reads
 	Documents   []string          // the files in Markdown, reStructuredText or plain text
 
 	dir      *manifest.Dir
@@ -58,6 +59,12 @@ type Workspace struct {
 	byID     map[string]*Package
 	broken   []*manifest.File // manifests of members that do not parse
 	patterns map[*manifest.File][]pattern
+}
+
+// An Unread is a version in a manifest that no ecosystem reads, with the settings that would make it a package.
+type Unread struct {
+	ID, Dir string
+	File    File
 }
 
 // Package returns the package with the given ID, or nil.
@@ -103,22 +110,23 @@ type Package struct {
 
 // A member is what one manifest describes.
 type member struct {
-	ecosystem  ecosystem // nil if only [Options] describes it
-	name       string
-	at         manifest.Span // the name, or else the start of the manifest
-	dir        string
-	root       string // directory of its workspace
-	version    string
-	locations  []location
-	tagsOnly   bool
-	tagFilter  string // the settings by which its build backend selects tags, if it reads any
-	private    bool
-	outside    bool   // no part of the project's workspaces, such as an example; only its path dependencies count
-	locked     bool   // a lock file pins what it needs from other workspaces to published versions
-	skip       string // why it is not released
-	retracted  []*modfile.Retract
-	sourceDirs []string // of a Go module: its packages that have a version.go
-	requires   []*Dependency
+	ecosystem   ecosystem // nil if only [Options] describes it
+	name        string
+	at          manifest.Span // the name, or else the start of the manifest
+	dir         string
+	root        string // directory of its workspace
+	version     string
+	locations   []location
+	tagsOnly    bool
+	placeholder bool   // its manifest keeps a version that means nothing, so ranges for it stay too
+	tagFilter   string // the settings by which its build backend selects tags, if it reads any
+	private     bool
+	outside     bool   // no part of the project's workspaces, such as an example; only its path dependencies count
+	locked      bool   // a lock file pins what it needs from other workspaces to published versions
+	skip        string // why it is not released
+	retracted   []*modfile.Retract
+	sourceDirs  []string // of a Go module: its packages that have a version.go
+	requires    []*Dependency
 
 	id  string   // from [Options]
 	pkg *Package // nil if it is not released
@@ -221,14 +229,6 @@ func (p *Package) Parse(text string) version.Version {
 	scheme, _ := version.ParseScheme(p.Scheme) // Load has checked it
 	v, _ := scheme.Parse(text)
 	return v
-}
-
-// current returns the higher of Version and Released.
-func (p *Package) current() string {
-	if p.Released != "" && p.Parse(p.Released).Compare(p.Parse(p.Version)) > 0 {
-		return p.Released
-	}
-	return p.Version
 }
 
 // IsInitial reports whether new packages usually start with this version, so that sharing it means nothing.
