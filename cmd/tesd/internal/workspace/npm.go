@@ -202,10 +202,10 @@ func (l *loader) resolveNPM() {
 			switch {
 			case d.linked && (d.Range == "^" || d.Range == "~"):
 				d.implicit = true
-			case d.linked && (d.Range == "*" || d.Range == "" || npmSyntax.constraint(d.Range) == nil): // or a path from the root
+			case d.linked && (d.Range == "*" || d.Range == "" || !npmSyntax.valid(d.Range)): // or a path from the root
 				d.implicit, d.Range = true, ""
 			case !d.linked:
-				d.remote = d.remote || npmSyntax.constraint(d.Range) == nil || l.pnpmDownloads(m, d)
+				d.remote = d.remote || !npmSyntax.valid(d.Range) || l.pnpmDownloads(m, d)
 			}
 		}
 	}

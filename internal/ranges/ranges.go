@@ -1,4 +1,5 @@
-package workspace
+// Package ranges evaluates and moves the version ranges of package manifests.
+package ranges
 
 import (
 	"cmp"
@@ -10,24 +11,39 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A syntax is a language of version ranges.
-type syntax int
+// A Syntax is a language of version ranges.
+type Syntax int
 
+// The syntaxes of the ecosystems.
 const (
-	npmSyntax syntax = iota
-	cargoSyntax
-	pythonSyntax // PEP 440, with the operators of Poetry
-	goSyntax     // one version: a module gets no newer one than it requires
+	NPM Syntax = iota
+	Cargo
+	Python // PEP 440, with the operators of Poetry
+	Go     // one version: a module gets no newer one than it requires
 )
 
-// accepts reports whether a range accepts a version. An invalid range accepts none, and an empty one all.
-func (s syntax) accepts(text, v string) bool {
+// Of returns the syntax of an ecosystem: npm, cargo, python or go.
+func Of(ecosystem string) (s Syntax, known bool) {
+	i := slices.Index([]string{NPM: "npm", Cargo: "cargo", Python: "python", Go: "go"}, ecosystem)
+	return Syntax(i), i >= 0
+}
+
+// Valid reports whether text is a range, rather than a URL, a path or a tag.
+func (s Syntax) Valid(text string) bool {
+	if s == NPM || s == Cargo {
+		return s.constraint(text) != nil
+	}
+	return !strings.ContainsAny(text, ":/")
+}
+
+// Accepts reports whether a range accepts a version. An invalid range accepts none, and an empty one all.
+func (s Syntax) Accepts(text, v string) bool {
 	switch {
 	case text == "":
 		return true
-	case s == goSyntax:
+	case s == Go:
 		return text == "v"+v
-	case s == pythonSyntax:
+	case s == Python:
 		return pythonAccepts(text, v)
 	}
 	c := s.constraint(text)
@@ -35,9 +51,9 @@ func (s syntax) accepts(text, v string) bool {
 }
 
 // constraint parses a range of npm or Cargo, and returns nil if it is invalid.
-func (s syntax) constraint(text string) *semver.Constraint {
+func (s Syntax) constraint(text string) *semver.Constraint {
 	system := semver.Cargo
-	if s == npmSyntax {
+	if s == NPM {
 		system = semver.NPM
 		alternatives := strings.Split(text, "||")
 		for i, a := range alternatives {
@@ -54,8 +70,9 @@ func (s syntax) constraint(text string) *semver.Constraint {
 	return c
 }
 
-func (s syntax) parse(text string) (v version.Version) {
-	if s == pythonSyntax {
+// Parse returns a version of the ecosystem, or the zero Version if the text is invalid.
+func (s Syntax) Parse(text string) (v version.Version) {
+	if s == Python {
 		v, _ = version.PEP440{}.Parse(text)
 	} else {
 		v, _ = version.SemVer{}.Parse(text)
@@ -115,23 +132,23 @@ func numbers(v version.Version, n, next int) string {
 	return epoch + strings.Join(parts, ".")
 }
 
-// move returns a range of the same shape and width that starts at v instead of old, and whether it accepts v. A list
+// Move returns a range of the same shape and width that starts at v instead of old, and whether it accepts v. A list
 // of alternatives gets one more.
-func (s syntax) move(text, old, v string) (string, bool) {
+func (s Syntax) Move(text, old, v string) (string, bool) {
 	switch {
-	case s == goSyntax:
+	case s == Go:
 		return "v" + v, true
-	case s.parse(v).IsZero():
+	case s.Parse(v).IsZero():
 		return text, false
 	}
 	alternatives := strings.Split(text, "||")
-	i := slices.IndexFunc(alternatives, func(a string) bool { return s.accepts(a, old) })
+	i := slices.IndexFunc(alternatives, func(a string) bool { return s.Accepts(a, old) })
 	if i < 0 {
 		i = len(alternatives) - 1
 	}
 	moved := s.moveComparators(alternatives[i], v)
 	switch {
-	case len(alternatives) == 1 || s.namesPrereleaseOf(alternatives[i], v):
+	case len(alternatives) == 1 || s.NamesPrereleaseOf(alternatives[i], v):
 		alternatives[i] = moved
 		text = strings.Join(alternatives, "||")
 	case strings.Contains(text, " ||"):
@@ -139,17 +156,17 @@ func (s syntax) move(text, old, v string) (string, bool) {
 	default:
 		text += "||" + strings.TrimSpace(moved)
 	}
-	return text, s.accepts(text, v)
+	return text, s.Accepts(text, v)
 }
 
-func (s syntax) moveComparators(text, v string) string {
+func (s Syntax) moveComparators(text, v string) string {
 	all, rest := comparators(text)
 	var moved string
 	for _, c := range all {
 		switch {
 		case c.op == "!=":
 		case c.op == "<" || c.op == "<=" || c.op == "-":
-			c.version = s.upperBound(c, s.parse(v).Final())
+			c.version = s.upperBound(c, s.Parse(v).Final())
 		case len(all) == 2 && all[1].op == "-":
 			c.version = v
 		default:
@@ -157,8 +174,8 @@ func (s syntax) moveComparators(text, v string) string {
 		}
 		moved += c.String()
 	}
-	if len(all) == 1 && !s.accepts(moved, v) { // an upper bound alone admits no pre-release
-		if s != npmSyntax {
+	if len(all) == 1 && !s.Accepts(moved, v) { // an upper bound alone admits no pre-release
+		if s != NPM {
 			v += ","
 		}
 		moved = ">=" + v + " " + moved
@@ -167,14 +184,14 @@ func (s syntax) moveComparators(text, v string) string {
 }
 
 // upperBound returns the next bound of the same kind that admits v: <2 becomes <3, and <0.3 becomes <0.4.
-func (s syntax) upperBound(c comparator, v version.Version) string {
-	if s.accepts(strings.Replace(c.op, "-", "<=", 1)+c.version, v.String()) {
+func (s Syntax) upperBound(c comparator, v version.Version) string {
+	if s.Accepts(strings.Replace(c.op, "-", "<=", 1)+c.version, v.String()) {
 		return c.version
 	}
 	n, wildcards := precision(c.version)
-	bound := s.parse(strings.TrimSuffix(c.version, wildcards))
+	bound := s.Parse(strings.TrimSuffix(c.version, wildcards))
 	if c.op != "<" || bound.IsZero() {
-		if short := numbers(v, n, -1) + wildcards; s.accepts("<="+short, v.String()) {
+		if short := numbers(v, n, -1) + wildcards; s.Accepts("<="+short, v.String()) {
 			return short
 		}
 		return v.String()
@@ -196,39 +213,39 @@ func suffix(v string) string {
 }
 
 // lowerBound moves a comparator to v. It keeps the precision where it can, because that often determines the width.
-func (s syntax) lowerBound(c comparator, v string) comparator {
+func (s Syntax) lowerBound(c comparator, v string) comparator {
 	if c.op == ">" {
 		c.op = ">="
 	}
 	v, _, _ = strings.Cut(v, "+")
 	n, wildcards := precision(c.version)
-	short := numbers(s.parse(v), n, -1)
+	short := numbers(s.Parse(v), n, -1)
 	if n < 3 || wildcards != "" || c.op == "~=" {
 		candidates := []string{short + wildcards}
-		if s == pythonSyntax {
+		if s == Python {
 			candidates = append(candidates, short+suffix(v))
 		}
 		for _, c.version = range candidates {
-			if s.accepts(c.op+c.version, v) {
+			if s.Accepts(c.op+c.version, v) {
 				return c
 			}
 		}
 	}
 	// The full version would narrow a partial one, so the operator takes over the width.
-	partial := c.op == "=" || c.op == "~" || c.op == "" && (s == npmSyntax || wildcards != "")
-	if partial && n < 3 && s != pythonSyntax {
+	partial := c.op == "=" || c.op == "~" || c.op == "" && (s == NPM || wildcards != "")
+	if partial && n < 3 && s != Python {
 		c.op = []string{">=", "^", "~"}[n]
 	}
 	c.version = v
 	return c
 }
 
-// namesPrereleaseOf reports whether a range starts at a pre-release of the same final version as v.
-func (s syntax) namesPrereleaseOf(text, v string) bool {
+// NamesPrereleaseOf reports whether a range starts at a pre-release of the same final version as v.
+func (s Syntax) NamesPrereleaseOf(text, v string) bool {
 	all, _ := comparators(strings.ReplaceAll(text, "|", " "))
 	return slices.ContainsFunc(all, func(c comparator) bool {
-		bound := s.parse(c.version)
-		return bound.IsPrerelease() && !strings.ContainsAny(c.op, "<!") && bound.Final().Compare(s.parse(v).Final()) == 0
+		bound := s.Parse(c.version)
+		return bound.IsPrerelease() && !strings.ContainsAny(c.op, "<!") && bound.Final().Compare(s.Parse(v).Final()) == 0
 	})
 }
 
@@ -248,7 +265,7 @@ func (c comparator) acceptsPython(candidate string) bool {
 		candidate, _, _ = strings.Cut(candidate, "+")
 	}
 	n, wildcards := precision(c.version)
-	v, bound := pythonSyntax.parse(candidate), pythonSyntax.parse(strings.TrimSuffix(c.version, wildcards))
+	v, bound := Python.Parse(candidate), Python.Parse(strings.TrimSuffix(c.version, wildcards))
 	if v.IsZero() || bound.IsZero() {
 		return false
 	}
@@ -268,7 +285,7 @@ func (c comparator) acceptsPython(candidate string) bool {
 		return order < 0 && (bound.IsPrerelease() || v.Final().Compare(bound) != 0)
 	case ">": // excludes the post-releases of the bound
 		base, _, _ := strings.Cut(candidate, ".post")
-		return order > 0 && pythonSyntax.parse(base).Compare(bound) != 0
+		return order > 0 && Python.Parse(base).Compare(bound) != 0
 	case "~=":
 		return order >= 0 && n > 1 && samePrefix(n-1)
 	case "~":
