@@ -83,6 +83,12 @@ const (
 	CodeReservationShared Code = "RESERVATION_SHARED" // 409: another run may hold the reserved versions
 	CodeRegistryFrozen    Code = "REGISTRY_FROZEN"    // 409: the registry is frozen; the same idempotency key works afterwards
 
+	CodeOtherRepository Code = "OTHER_REPOSITORY" // 409: the entity belongs to another repository
+	CodeBranchBusy      Code = "BRANCH_BUSY"      // 409: an open release has the entity on the same branch
+	CodePlanOutdated    Code = "PLAN_OUTDATED"    // 409: a release has changed the entity since the basis of the claim
+	CodeLeaseLost       Code = "LEASE_LOST"       // 409: the run has no lease
+	CodeTreeMismatch    Code = "TREE_MISMATCH"    // 409: the release has another tree
+
 	CodeRevisionCompacted Code = "REVISION_COMPACTED" // 410: the history no longer has that revision
 	CodeRevisionAhead     Code = "REVISION_AHEAD"     // 410: a watch starts after a revision that does not exist yet
 	CodeClusterChanged    Code = "CLUSTER_CHANGED"    // 410: a watch starts at a revision of another cluster

@@ -12,6 +12,7 @@ import (
 type RecordRequest struct {
 	Versions []RecordedVersion `json:"versions"`
 	DryRun   bool              `json:"dryRun,omitzero" doc:"Return the result without applying it."`
+	Source   *Source           `json:"source,omitzero" doc:"The repository that has the versions. It must own the entities, or becomes their owner."`
 }
 
 // A RecordedVersion is a version of an existing entity that was released elsewhere.
@@ -41,6 +42,7 @@ type ReleaseInfo struct {
 	Actor            string `json:"actor,omitzero" doc:"Like reason and cause, it expires with the history."`
 	Reason           string `json:"reason,omitzero"`
 	Cause            string `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one."`
+	Uploaded         bool   `json:"uploaded,omitzero" doc:"Whether its release has reported the upload."`
 }
 
 // A ReleasesResponse is one page of the ledger.

@@ -102,7 +102,7 @@ type ReservationOptions struct {
 	After    uint64 // with a number above this one
 	Limit    int    // at most this many, unless 0
 	EntityID string // that have a version of this entity, unless empty
-	State    string // in this state, or "all"; empty for the open ones
+	State    string // in this state, or "unfinished" or "all"; empty for the open ones
 }
 
 // Reservations iterates over the reservations that o selects, oldest first, and reads them page by page. The sequence
@@ -183,26 +183,42 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 //
 // Canceling ctx does not undo what was published, so FinishRelease then continues for up to the client's timeout.
 func (c *Client) FinishRelease(ctx context.Context, r *ReserveResponse, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
+	return c.finishRelease(ctx, r, "", req, o, failed)
+}
+
+// outlast returns a context that ends one timeout after ctx does.
+func (c *Client) outlast(ctx context.Context) (context.Context, context.CancelFunc) {
 	end, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(c.timeout, cancel) })
+	return end, func() { stop(); cancel() }
+}
+
+// patient returns a client whose calls are retried for as long as [ReleaseOptions.Patience] says.
+func (c *Client) patient(patience time.Duration) *Client {
+	p := &Client{endpoints: c.endpoints, registry: c.registry, http: c.http, token: c.token, timeout: cmp.Or(max(patience, 0), DefaultPatience)}
+	p.good.Store(c.good.Load())
+	p.reached.Store(true)
+	return p
+}
+
+// finishRelease also ends the lease of a run, unless run is empty.
+func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, run string, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
+	end, cancel := c.outlast(ctx)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(c.timeout, cancel) })()
 	id := ReservationID(r.TransactionID)
 	if failed != nil {
 		e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
 		interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
 		if o.Reuse && !r.Replayed && !interrupted && !errors.Is(failed, ErrMaybePublished) {
-			_, err := c.Abandon(end, r.Reservation, AbandonRequest{Reuse: true, Exclusive: o.Key != ""}, id)
+			_, err := c.Abandon(end, r.Reservation, AbandonRequest{Reuse: true, Exclusive: o.Key != "" || run != "", Run: run}, id)
 			e.Reusable = err == nil
 		}
 		if !e.Reusable { // also if the key is shared, or the cluster is too old to tell
-			_, e.AbandonErr = c.Abandon(end, r.Reservation, AbandonRequest{}, id)
+			_, e.AbandonErr = c.Abandon(end, r.Reservation, AbandonRequest{Run: run}, id)
 		}
 		return nil, e
 	}
-	patient := &Client{endpoints: c.endpoints, registry: c.registry, http: c.http, token: c.token, timeout: cmp.Or(max(o.Patience, 0), DefaultPatience)}
-	patient.good.Store(c.good.Load())
-	patient.reached.Store(true)
-	done, err := patient.Commit(end, r.Reservation, req, id)
+	done, err := c.patient(o.Patience).Commit(end, r.Reservation, req, id)
 	if err != nil {
 		return nil, &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Published: true, Err: err}
 	}

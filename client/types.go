@@ -194,10 +194,11 @@ type CommitRequest struct {
 type AbandonRequest struct {
 	Reuse     bool   `json:"reuse,omitzero" doc:"Asserts that nothing was published: frees the versions and rules out a commit."`
 	Reason    string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
-	Exclusive bool   `json:"exclusive,omitzero" doc:"With reuse: fail with RESERVATION_SHARED if the reservation's idempotency key was ever replayed."`
+	Exclusive bool   `json:"exclusive,omitzero" doc:"With reuse: fail with RESERVATION_SHARED if the reservation's idempotency key was ever replayed, another run has joined, or there is progress."`
+	Run       string `json:"run,omitzero" doc:"End only the lease of this run. The release is abandoned if no other run has one."`
 }
 
-// A RevertRequest reverts a bump, a batch, a commit or another revert.
+// A RevertRequest reverts a bump, a batch, a commit, a record or another revert.
 type RevertRequest struct {
 	Revision uint64 `json:"revision" doc:"The transaction to revert."`
 	Rest     bool   `json:"rest,omitzero" doc:"Skip entities that have changed since, instead of failing with VERSION_CONFLICT."`
@@ -217,6 +218,8 @@ type Reservation struct {
 	EndedAt       int64    `json:"endedAt,omitzero" doc:"The last commit or abandon, in Unix milliseconds."`
 	Reserved      []Change `json:"reserved" doc:"The reserved versions, those of the named entity first."`
 	TransactionID string   `json:"transactionId,omitzero" doc:"Identifies it even after a restore, which can reuse its number."`
+
+	Release *ReleaseState `json:"release,omitzero" doc:"Present if the reservation was made with a claim."`
 }
 
 // A ReservationsResponse is one page of a registry's reservations, oldest first.

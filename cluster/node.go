@@ -195,6 +195,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 			n.fail(err)
 		}
 	})
+	group.Go(func() { n.expireLeases(n.life, c) })
 	group.Go(func() { n.compareStates(n.life, c) })
 	group.Go(func() { n.watchLag(n.life, c) })
 

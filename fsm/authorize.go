@@ -134,5 +134,8 @@ func (r Registry) namedByTransaction(revision uint64) []string {
 	if t.Kind == KindCommit || t.Kind == KindAbandon {
 		return r.namedByReservation(requestOf(&t).Reservation)
 	}
+	if t.Kind == KindRecord && r.s.level >= ReleaseLevel {
+		return request{Targets: requestOf(&t).Versions}.named()
+	}
 	return requestOf(&t).named()
 }

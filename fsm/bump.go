@@ -130,12 +130,16 @@ func decodeBatch(d *decoder) Op {
 	return batch
 }
 
-func (b Bump) appendRequest(dst []byte) []byte { return b.appendJSON(dst, true) }
+func (b Bump) appendRequest(dst []byte) []byte { return b.appendJSON(dst, true, nil) }
 
-// appendJSON appends the bump as canonical JSON. In a batch it has no dryRun field.
-func (b Bump) appendJSON(dst []byte, alone bool) []byte {
+// appendJSON appends the bump as canonical JSON. In a batch it has no dryRun field. Only a reservation has a claim.
+func (b Bump) appendJSON(dst []byte, alone bool, claim *ReleaseClaim) []byte {
 	o := openObject(dst)
 	o.bool("cascade", b.Cascade)
+	if claim != nil {
+		o.name("claim")
+		o.dst = claim.appendJSON(o.dst)
+	}
 	if alone {
 		o.bool("dryRun", false)
 	}
@@ -160,7 +164,7 @@ func (b Batch) appendRequest(dst []byte) []byte {
 	o := openObject(dst)
 	o.bool("dryRun", false)
 	o.name("requests")
-	o.dst = appendArray(o.dst, len(b.Requests), func(dst []byte, i int) []byte { return b.Requests[i].appendJSON(dst, false) })
+	o.dst = appendArray(o.dst, len(b.Requests), func(dst []byte, i int) []byte { return b.Requests[i].appendJSON(dst, false, nil) })
 	return o.close()
 }
 

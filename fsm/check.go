@@ -63,6 +63,12 @@ func (c *checker) text(path, s string, limit int) {
 	}
 }
 
+// name checks a required identifier, such as a commit.
+func (c *checker) name(path, s string) {
+	c.require(s != "", path, "is required")
+	c.text(path, s, MaxRef)
+}
+
 func (c *checker) require(ok bool, path, message string) {
 	if !ok {
 		c.problems = append(c.problems, Problem{path, message})

@@ -20,6 +20,7 @@
 //	execution    entry.go, machine.go; check.go, authorize.go (with access.go) and keys.go admit a command
 //	planning     plan.go, then target.go, cascade.go and allocate.go
 //	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
+//	releases     release.go has their state, source.go their owners; lease.go and progress.go have their commands
 //	ledger       ledger.go and refs.go store it in packed.go; posting.go and backfill.go write it
 //	reading      view.go, past.go, reservation_view.go
 //	persistence  snapshot.go, restore.go, codec.go
@@ -32,6 +33,7 @@
 // The stamp of an entry is the leader's time. The machine never lets it decrease, and uses it for timestamps and
 // calendar versions. Idempotency keys expire by the age clock instead, which each entry advances by the difference
 // between the stamps, but by at most ten minutes. A clock that jumps ahead by a year therefore expires no key.
+// Leases use neither clock: the leader ends them with a command.
 //
 // # Validation
 //

@@ -19,7 +19,7 @@ func (d dice) releaseCommand(view fsm.View) fsm.Command {
 	case view.Level() < 5:
 		return fsm.Command{Op: fsm.Upgrade{Level: pick[uint64](d, fsm.MaxLevel, 5)}}
 	case view.Level() < fsm.MaxLevel && d.rarely(25):
-		return fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}
+		return fsm.Command{Op: fsm.Upgrade{Level: pick[uint64](d, fsm.MaxLevel, fsm.MaxLevel, fsm.LedgerLevel)}}
 	case len(view.Grants()) == 0:
 		rules := []fsm.Rule{{Verb: fsm.VerbBump, Entities: "?"}, {Verb: fsm.VerbWrite, Entities: "?"}}
 		return fsm.Command{Actor: "ci", Op: fsm.AllowAccess{Grant: fsm.Grant{Name: "team", Rules: rules, Secret: fsm.Hash{2}}}}
@@ -27,7 +27,7 @@ func (d dice) releaseCommand(view fsm.View) fsm.Command {
 	who := pick(d, fsm.System, d.caller(view))
 	c := fsm.Command{Registry: r.ID(), Actor: who.Actor, Grant: who.Grant}
 	c.Op = releaseDice{d, view, r, view.Level() >= fsm.LedgerLevel || d.rarely(20)}.op()
-	if d.rarely(25) || c.Kind() == fsm.KindReserve && d.rarely(2) { // other keys keep the history from being dropped
+	if d.rarely(25) || (c.Kind() >= fsm.KindJoin || c.Kind() == fsm.KindApply) && d.rarely(8) || c.Kind() == fsm.KindReserve && d.rarely(2) { // other keys keep the history from being dropped
 		c.Key = fmt.Sprint("job ", view.Index())
 	}
 	return c
@@ -43,9 +43,11 @@ type releaseDice struct {
 
 func (g releaseDice) op() fsm.Op {
 	d := g.dice
-	switch n := d(20); {
+	switch n := d(26); {
 	case n < 2 || g.r.Len() < 3:
 		return fsm.Put{Entity: g.definition()}
+	case n >= 20 && g.releases():
+		return g.runStep()
 	case n < 3:
 		return pick[fsm.Op](d, fsm.Delete{EntityID: g.existing().ID}, g.apply())
 	case n < 4:
@@ -56,6 +58,9 @@ func (g releaseDice) op() fsm.Op {
 		return d.release(g.view, g.r.ID())
 	case n < 13 && g.ledger:
 		var op fsm.Record
+		if d.rarely(2) && g.releases() {
+			op.Source = d.source(g.r)
+		}
 		for range 1 + d(3) {
 			e := g.existing()
 			op.Versions = append(op.Versions, fsm.Recorded{EntityID: e.ID, Version: g.version(e), Ref: d.ref(), ReleasedAt: pick[int64](d, 0, 1e12)})
@@ -68,6 +73,9 @@ func (g releaseDice) op() fsm.Op {
 	b.Once = g.ledger && b.Ref != "" && d.rarely(4)
 	return b
 }
+
+// releases reports whether to use the features of ReleaseLevel.
+func (g releaseDice) releases() bool { return g.view.Level() >= fsm.ReleaseLevel || g.rarely(20) }
 
 // ref returns refs with common prefixes, or none.
 func (d dice) ref() string {

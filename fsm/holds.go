@@ -181,6 +181,7 @@ func (m *Machine) expireReservations(r *registry, index *btree.Map[uint64, uint6
 			return
 		}
 		index.Delete(end)
+		r.ledger.forgetRelease(v)
 		r.holds.reservations.Delete(number)
 		delete(m.reservationKeys, v.key)
 		m.sum.sub(v.hash(r.id))

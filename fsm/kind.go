@@ -27,6 +27,9 @@ const (
 	kindFreeze         Kind = 23
 	kindDeleteRegistry Kind = 24
 	kindAudit          Kind = 25
+	KindJoin           Kind = 26
+	kindRenew          Kind = 27
+	KindProgress       Kind = 28
 
 	maxKind Kind = 63 // the history uses the higher bits as flags
 )
@@ -73,6 +76,12 @@ func (k Kind) spec() spec {
 		return spec{"apply", 5, VerbWrite, onAnyRegistry, decodeApply}
 	case KindRecord:
 		return spec{"record", 6, VerbBump, onRegistry, decodeRecord}
+	case KindJoin:
+		return spec{"join", 7, VerbBump, onRegistry, decodeJoin}
+	case kindRenew:
+		return spec{"renew", 7, VerbBump, onRegistry, decodeRenew}
+	case KindProgress:
+		return spec{"progress", 7, VerbBump, onRegistry, decodeProgress}
 	case kindFreeze:
 		return spec{"freeze", 6, VerbAdmin, onRegistry, decodeFreeze}
 	case kindDeleteRegistry:
@@ -98,7 +107,7 @@ func (k Kind) spec() spec {
 // Kinds returns the kinds that a transaction can have. Administrative commands go to the audit log instead.
 func Kinds() (kinds []Kind) {
 	for k := range maxKind + 1 {
-		if s := k.spec(); s.target != onCluster && s.verb != VerbAdmin {
+		if s := k.spec(); s.target != onCluster && s.verb != VerbAdmin && k != kindRenew {
 			kinds = append(kinds, k)
 		}
 	}

@@ -30,6 +30,13 @@ const (
 	tableEntities = "e" // ordinal → entity
 	tableFreed    = "f" // entity, bump signature, ref → revision of a bump that was reverted with Reuse
 	tableHorizons = "h" // entity → version below which the ledger may be incomplete
+
+	// From ReleaseLevel on:
+	tableOwners   = "s" // entity → Owner
+	tableChanged  = "c" // entity → revision at which a version of a release was last reserved, uploaded or released
+	tableBranches = "b" // entity, branch → reservation of the unfinished release
+	tableReleases = "p" // reservation → release
+	tableLeases   = "l" // reservation, run → duration and serial number
 )
 
 func newLedger() *ledger { return &ledger{records: newPackedMap()} }
@@ -57,6 +64,23 @@ func (l *ledger) set(key string, value []byte) {
 	}
 }
 
+// number returns the value of a record that setNumber wrote, or 0.
+func (l *ledger) number(key string) uint64 {
+	n, _ := binary.Uvarint(l.records.get(key))
+	return n
+}
+
+func (l *ledger) setNumber(key string, n uint64) { l.set(key, binary.AppendUvarint(nil, n)) }
+
+// level returns the lowest feature level that has the tables in use. Every release and every record with a source
+// leaves an owner behind.
+func (l *ledger) level() uint64 {
+	for range l.records.scan(tableOwners, "") {
+		return ReleaseLevel
+	}
+	return LedgerLevel
+}
+
 func (l *ledger) hash() Hash {
 	return newDigest("tesd ledger sum").hashSum(l.sum).uint(l.ordinals).sum()
 }
@@ -66,10 +90,7 @@ func hashRecord(key string, value []byte) Hash {
 }
 
 // ordinal returns the number that stands in for an entity's longer id, or 0 if it has none yet.
-func (l *ledger) ordinal(id string) uint64 {
-	n, _ := binary.Uvarint(l.records.get(tableOrdinals + id))
-	return n
-}
+func (l *ledger) ordinal(id string) uint64 { return l.number(tableOrdinals + id) }
 
 // intern returns the ordinal of an entity, assigning one if necessary.
 func (l *ledger) intern(id string) uint64 {
@@ -133,6 +154,7 @@ type ledgerEntry struct {
 	implied     bool   // cause is the entity that the request named, because the transaction stores no causes
 	ref         string
 	signature   string // of the bump that named the entity, if it had a ref; see Bump.signature
+	upload      string // see Upload.Command; empty unless its release has reported an upload
 }
 
 // pending reports whether the version has never been released.
@@ -155,12 +177,15 @@ func (e *ledgerEntry) value() []byte {
 	w := encoder{buf: make([]byte, 0, 32+len(e.ref))}
 	w.uint(uint64(len(e.text)))
 	w.byte(byte(e.state))
-	w.flags(e.recorded, e.initial, e.implied)
+	w.flags(e.recorded, e.initial, e.implied, e.upload != "")
 	w.uint(e.revision)
 	w.uint(uint64(e.timestamp))
 	w.uint(e.reservation)
 	w.uint(e.cause)
 	w.string(e.signature)
+	if e.upload != "" {
+		w.string(e.upload)
+	}
 	// Most refs end in a hash, which takes half the space as bytes.
 	split := len(strings.TrimRight(e.ref, hexDigits))
 	split += (len(e.ref) - split) % 2
@@ -177,11 +202,12 @@ func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 			id, rest, _ := strings.Cut(prefix+key, separator)
 			d := decoder{buf: value}
 			split := len(rest) - int(min(d.uint(), uint64(len(rest))))
-			state, flags := VersionState(d.byte()), d.flags(3)
+			state, flags := VersionState(d.byte()), d.flags(4)
 			e := ledgerEntry{
 				id: id, key: invert(rest[:split]), text: rest[split:],
 				state: state, recorded: flags&1 != 0, initial: flags&2 != 0, implied: flags&4 != 0,
-				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(), ref: d.string(),
+				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(),
+				upload: d.optional(flags&8 != 0), ref: d.string(),
 			}
 			if e.ref += hex.EncodeToString(d.buf); !yield(e) {
 				return

@@ -15,9 +15,10 @@ package fsm
 //	5  0.1.0    tokens and trusts; the signing key can change; dependencies; apply; more than 64 files, and their steps
 //	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire;
 //	            freezing and deleting registries; the audit log; the backup right; key quotas
+//	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted
 //
 // A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
-const MaxLevel = 6
+const MaxLevel = 7
 
 // The feature levels at which a rule changed. The earlier rules remain for old log entries and mixed clusters.
 const (
@@ -25,6 +26,9 @@ const (
 
 	// LedgerLevel is the feature level from which every registry has a complete ledger.
 	LedgerLevel = 6
+
+	// ReleaseLevel is the feature level from which the cluster keeps the state of a release; see [ReleaseClaim].
+	ReleaseLevel = 7
 )
 
 // Upgrade raises the feature level. It never lowers it. The leader proposes it when all members

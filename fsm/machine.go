@@ -148,7 +148,7 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 		return Result{}, refusal
 	}
 	request := c.Op.appendRequest(make([]byte, 0, 256))
-	if c.Key == "" {
+	if c.Key == "" || c.Kind() == kindRenew {
 		return m.execute(c, request)
 	}
 	name, hash := nameOfKey(c.Key), c.requestHash(request)

@@ -180,7 +180,7 @@ func TestTargetOrder(t *testing.T) {
 // TestGeneratorReachesEverything checks that the random commands lead to every kind of result.
 func TestGeneratorReachesEverything(t *testing.T) {
 	seen := make(map[string]int)
-	for seed := range uint64(90) {
+	for seed := range uint64(110) {
 		machine := fsm.New()
 		seededDice(seed).runLog(machine, 300, func(s step, _ fsm.View, result fsm.Result) {
 			o := outcomeOf(result)
@@ -220,6 +220,7 @@ func TestGeneratorReachesEverything(t *testing.T) {
 		fsm.CodeHasChildren, fsm.CodeRevisionMismatch, fsm.CodeKeyReused, fsm.CodeRegistryInvalid, fsm.CodeVersionOverflow, fsm.CodeNotReady,
 		fsm.CodeVersionTaken, fsm.CodeNotPrerelease, fsm.CodeReverted, fsm.CodeNoReservation, fsm.CodeReservationEnded, fsm.CodeUnauthenticated, fsm.CodeForbidden, fsm.CodeNameTaken, fsm.CodeNoGrant, fsm.CodeLastAdmin, fsm.CodeNoRevision,
 		fsm.CodeLineNotFound, fsm.CodeReservationShared, "once", "hotfix bump", "hotfix batch", "hotfix commit", "hotfix revert",
+		fsm.CodeOtherRepository, fsm.CodeBranchBusy, fsm.CodePlanOutdated, fsm.CodeLeaseLost, fsm.CodeTreeMismatch,
 		fsm.CodeRegistryFrozen, "registry.delete", "member.add", "group", "counter", "numeric", "pep440", monthly, weekly,
 		fsm.CodeCompacted, "replayed " + fsm.CodeReverted, "replayed " + fsm.CodeEntityNotFound, "replayed " + fsm.CodeVersionConflict, "replayed " + fsm.CodeRegistryInvalid,
 	} {
@@ -297,6 +298,7 @@ func checkRegistries(t rapid.TB, m *model, view fsm.View) {
 		if oldest := r.OldestRevision(); oldest > want.oldest || oldest < want.loose {
 			t.Fatalf("registry %q keeps revisions from %d on, the model those from %d on", r.ID(), oldest, want.oldest)
 		}
+		checkReleases(t, want, view, r)
 		got := make(map[string]fsm.Entity)
 		last := ""
 		for e := range r.Entities("") {

@@ -107,9 +107,12 @@ func (m *model) post(r *modelRegistry, c fsm.Command, o outcome) {
 			if e.pending() {
 				r.release(e, op.Ref)
 				e.Reason = cmp.Or(op.Reason, e.Reason)
+			} else if e.State == fsm.VersionReverted { // it was recorded, and that was reverted
+				r.release(e, "")
+				e.Reason = cmp.Or(op.Reason, e.Reason)
 			}
 		case fsm.Abandon:
-			if op.Reuse && !e.recorded && m.mayFree(c, e.EntityID) {
+			if op.Reuse && !e.recorded && e.Upload == "" && m.mayFree(c, e.EntityID) {
 				r.remove(e.EntityID, e.Version)
 			} else if e.pending() {
 				e.State = fsm.VersionAbandoned
@@ -178,6 +181,9 @@ func (r *modelRegistry) record(op fsm.Record) (o outcome) {
 		if _, exists := r.entities[id]; !exists {
 			return outcome{Code: fsm.CodeEntityNotFound, EntityID: id}
 		}
+		if r.ownedByOther(id, op.Source) {
+			return outcome{Code: fsm.CodeOtherRepository, EntityID: id}
+		}
 		text, ok := r.read(id, v.Version)
 		if !ok {
 			return outcome{Code: fsm.CodeInvalidRequest, EntityID: id}
@@ -205,8 +211,10 @@ func (r *modelRegistry) record(op fsm.Record) (o outcome) {
 		for _, text := range added[id] {
 			o.Kind, o.Allocated = "record", append(o.Allocated, modelChange(r.entities[id], text))
 		}
-		if highest := o.Allocated[len(o.Allocated)-1]; r.compare(id, highest.NewVersion, highest.OldVersion) > 0 {
-			r.move(&o, highest)
+		for _, text := range slices.Backward(added[id]) {
+			if r.compare(id, text, r.entities[id].CurrentVersion) > 0 && !r.hidden(op.Source, id, text) {
+				r.move(&o, modelChange(r.entities[id], text))
+			}
 		}
 	}
 	return o

@@ -101,12 +101,20 @@ func requestObject(op fsm.Op) jsonObject {
 		}
 		return jsonObject{"requests": requests, "dryRun": false}
 	case fsm.Reserve:
-		return requestObject(op.Bump)
+		o := requestObject(op.Bump)
+		if op.Claim != nil {
+			o["claim"] = claimObject(op.Claim)
+		}
+		return o
+	case fsm.Join:
+		return jsonObject{"reservation": op.Reservation, "run": op.Lease.Run, "leaseMillis": op.Lease.Millis}
+	case fsm.Progress:
+		return progressObject(op)
 	case fsm.Commit:
 		return without(jsonObject{"reservation": op.Reservation, "ref": op.Ref, "reason": op.Reason}, "", "ref", "reason")
 	case fsm.Abandon:
-		o := jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason, "exclusive": op.Exclusive}
-		return without(without(o, "", "reason"), false, "exclusive")
+		o := jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason, "exclusive": op.Exclusive, "run": op.Run}
+		return without(without(o, "", "reason", "run"), false, "exclusive")
 	case fsm.Freeze, fsm.DeleteRegistry: // they have no receipt
 		return jsonObject{"op": op}
 	case fsm.Record:
@@ -114,6 +122,9 @@ func requestObject(op fsm.Op) jsonObject {
 		for _, v := range op.Versions {
 			o := jsonObject{"entityId": v.EntityID, "version": v.Version, "ref": v.Ref, "releasedAt": v.ReleasedAt}
 			versions = append(versions, without(without(o, "", "ref"), int64(0), "releasedAt"))
+		}
+		if op.Source != nil {
+			return jsonObject{"versions": versions, "source": sourceObject(*op.Source)}
 		}
 		return jsonObject{"versions": versions}
 	case fsm.Revert:
@@ -160,7 +171,7 @@ func (m *model) seal(c fsm.Command, r *modelRegistry, o outcome) modelTransactio
 		"transactionId": modelTransactionID(m.cluster.ClusterID, c.Registry, o.Revision), "timestamp": o.Timestamp,
 		"actor": o.Actor, "request": requestObject(c.Op), "changes": changeObjects(o.Changes), "previousHash": previous,
 	}
-	if strings.Contains("reserve commit abandon", o.Kind) {
+	if strings.Contains("reserve commit abandon join progress", o.Kind) {
 		payload["reserved"] = changeObjects(o.Reserved)
 	}
 	if o.Allocated != nil {
@@ -254,7 +265,9 @@ func modelInShape(c fsm.Command, level uint64) bool {
 	case fsm.Batch:
 		return len(op.Requests) > 0
 	case fsm.Reserve:
-		return op.Bump.EntityID != "" || op.Bump.Targets != nil
+		return (op.Bump.EntityID != "" || op.Bump.Targets != nil) && (op.Claim == nil || op.Claim.Lease.Millis > 0)
+	case fsm.Join:
+		return op.Lease.Millis > 0
 	case fsm.Delete:
 		return modelIDInShape(op.EntityID)
 	}
@@ -293,15 +306,24 @@ func modelLevel(op fsm.Op) (level uint64) {
 		}
 	}
 	switch op := op.(type) {
-	case fsm.Reserve, fsm.Commit, fsm.Revert:
+	case fsm.Commit, fsm.Revert:
 		level = 4
+	case fsm.Reserve:
+		level = 4
+		since(7, op.Claim != nil)
 	case fsm.Abandon:
 		level = 4
 		since(6, op.Exclusive)
+		since(7, op.Run != "")
 	case fsm.Apply, fsm.AllowAccess, fsm.RevokeAccess, fsm.RotateKey:
 		level = 5
-	case fsm.Record, fsm.Freeze, fsm.DeleteRegistry, fsm.Audit:
+	case fsm.Freeze, fsm.DeleteRegistry, fsm.Audit:
 		level = 6
+	case fsm.Record:
+		level = 6
+		since(7, op.Source != nil)
+	case fsm.Join, fsm.Renew, fsm.Progress:
+		level = 7
 	}
 	for _, b := range bumpsOf(op) {
 		since(4, b.Scope > fsm.Patch || b.Preid+b.Version+b.Ref != "")

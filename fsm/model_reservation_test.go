@@ -15,6 +15,8 @@ type modelReservation struct {
 	reserved  []fsm.Change
 	hotfix    bool // the request had From
 	exclusive bool // its key is known not to have been replayed
+
+	modelRelease
 }
 
 // modelRevert says what a transaction has to do with reverts. It has the fields for an original and those for a revert.
@@ -30,6 +32,11 @@ func (r *modelRegistry) reserve(op fsm.Reserve) outcome {
 	o := r.bump(op.Bump)
 	if r.entities = before; o.Code != "" {
 		return o
+	}
+	if op.Claim != nil {
+		if refused := r.admit(op.Claim, o.Allocated); refused.Code != "" {
+			return refused
+		}
 	}
 	return outcome{Kind: "reserve", Reserved: o.Allocated}
 }
@@ -84,7 +91,7 @@ func (m *model) commit(r *modelRegistry, id string, op fsm.Commit) outcome {
 		return refused
 	}
 	ended := outcome{Code: fsm.CodeReservationEnded, Actual: decimal(op.Reservation)}
-	if v.state == fsm.Released {
+	if v.state == fsm.Released || v.SupersededBy != 0 {
 		return ended
 	}
 	if v.state == fsm.Committed {
@@ -96,7 +103,7 @@ func (m *model) commit(r *modelRegistry, id string, op fsm.Commit) outcome {
 	o := outcome{Kind: "commit", Reserved: v.reserved}
 	for _, c := range v.reserved {
 		e, exists := r.entities[c.EntityID]
-		if _, ok := r.read(c.EntityID, c.NewVersion); exists && ok && r.compare(e.ID, c.NewVersion, e.CurrentVersion) > 0 {
+		if _, ok := r.read(c.EntityID, c.NewVersion); exists && ok && r.compare(e.ID, c.NewVersion, e.CurrentVersion) > 0 && !r.hidden(&v.Source, e.ID, c.NewVersion) {
 			c.OldVersion, c.DisplayName, c.Type = e.CurrentVersion, e.DisplayName, e.Type
 			r.move(&o, c)
 		}
@@ -113,6 +120,9 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 		return refused
 	}
 	ended := outcome{Code: fsm.CodeReservationEnded, Actual: decimal(op.Reservation)}
+	if op.Run != "" && !v.claimed {
+		return outcome{Code: fsm.CodeInvalidRequest}
+	}
 	if v.state == fsm.Committed {
 		return ended
 	}
@@ -125,6 +135,9 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 	}
 	if op.Exclusive && !v.exclusive {
 		return outcome{Code: fsm.CodeReservationShared, Actual: decimal(op.Reservation)}
+	}
+	if op.Run != "" && r.leave(op) {
+		return outcome{}
 	}
 	return outcome{Kind: "abandon", Reserved: v.reserved}
 }
@@ -140,6 +153,7 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 		return outcome{Code: fsm.CodeCompacted, Actual: decimal(op.Revision)}
 	case r.undone(op.Revision):
 		return outcome{Code: fsm.CodeReverted, Actual: decimal(op.Revision)}
+	case t.Kind == "record" && m.level >= fsm.ReleaseLevel && !op.Reuse:
 	case !strings.Contains("bump batch commit revert", t.Kind), t.Kind == "revert" && (mark.reuse || op.Reuse):
 		return outcome{Code: fsm.CodeInvalidRequest}
 	}
@@ -178,7 +192,7 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 }
 
 // noteNumbers notes what a transaction did to numbers, reservations and earlier transactions.
-func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome) {
+func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started modelRelease) {
 	give := func(changes []fsm.Change, given bool) {
 		for _, c := range changes {
 			v, _ := refParse(c.NewVersion)
@@ -188,7 +202,7 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome) {
 	}
 	end := func(number uint64, state fsm.ReservationState) {
 		v := r.reservations[number]
-		v.state, v.end, v.born = state, o.Revision, m.age
+		v.state, v.end, v.born, v.leases = state, o.Revision, m.age, nil
 		r.reservations[number] = v
 	}
 	switch op := op.(type) {
@@ -196,7 +210,7 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome) {
 		give(o.Changes, true)
 	case fsm.Reserve:
 		give(o.Reserved, true)
-		r.reservations[o.Revision] = modelReservation{state: fsm.Open, reserved: o.Reserved, hotfix: hasFrom(op.Bump), exclusive: m.level >= fsm.LedgerLevel}
+		r.reservations[o.Revision] = modelReservation{state: fsm.Open, reserved: o.Reserved, hotfix: hasFrom(op.Bump), exclusive: m.level >= fsm.LedgerLevel, modelRelease: started}
 	case fsm.Commit:
 		end(op.Reservation, fsm.Committed)
 	case fsm.Abandon:

@@ -44,6 +44,9 @@ type modelRegistry struct {
 	held     map[string]bool   // reserved and reverted versions, which are known without the history; by holdName
 	horizons map[string]string // nil unless history was dropped before the upgrade
 
+	owners  map[string]fsm.Owner
+	changed map[string]uint64 // the revision at which a release last changed each entity
+
 	level uint64 // during the current command
 	now   int64  // likewise
 }
@@ -107,6 +110,7 @@ func newModelRegistry() *modelRegistry {
 	return &modelRegistry{
 		entities: make(map[string]fsm.Entity), graves: make(map[string]fsm.Entity), oldest: 1, given: make(map[string]bool),
 		reservations: make(map[uint64]modelReservation), reverts: make(map[uint64]modelRevert), held: make(map[string]bool),
+		owners: make(map[string]fsm.Owner), changed: make(map[string]uint64),
 	}
 }
 
@@ -116,6 +120,7 @@ func (r *modelRegistry) clone() *modelRegistry {
 	c := *r
 	c.entities, c.graves, c.given, c.held = maps.Clone(r.entities), maps.Clone(r.graves), maps.Clone(r.given), maps.Clone(r.held)
 	c.reservations, c.reverts, c.ledger = maps.Clone(r.reservations), maps.Clone(r.reverts), slices.Clone(r.ledger)
+	c.owners, c.changed = maps.Clone(r.owners), maps.Clone(r.changed)
 	return &c // the other lists grow only when a command succeeds
 }
 
@@ -184,7 +189,7 @@ func (m *model) apply(c fsm.Command) outcome {
 	if refused := m.authorize(c); refused.Code != "" {
 		return refused
 	}
-	if c.Key == "" {
+	if _, renews := c.Op.(fsm.Renew); c.Key == "" || renews {
 		return m.execute(c)
 	}
 	return m.executeOnce(c)
@@ -215,7 +220,9 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 	}
 	answer := m.execute(c)
 	_, put := c.Op.(fsm.Put)
-	forgotten := slices.Contains([]fsm.Code{fsm.CodeCompacted, fsm.CodeReservationShared, fsm.CodeRegistryFrozen}, answer.Code) ||
+	forgotten := slices.Contains([]fsm.Code{
+		fsm.CodeCompacted, fsm.CodeReservationShared, fsm.CodeRegistryFrozen, fsm.CodeOtherRepository, fsm.CodeBranchBusy, fsm.CodePlanOutdated, fsm.CodeTreeMismatch,
+	}, answer.Code) ||
 		answer.Code == fsm.CodeInvalidRequest && !put
 	if !answer.Replayed && !forgotten {
 		m.keys[c.Key] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve"}
@@ -259,6 +266,9 @@ func (m *model) execute(c fsm.Command) outcome {
 		return o
 	}
 	if o.Kind == "" {
+		if known := m.registries[c.Registry]; known != nil {
+			known.reservations = r.reservations // leases change without a transaction
+		}
 		o.Revision = r.revision()
 		return o
 	}
@@ -270,9 +280,10 @@ func (m *model) execute(c fsm.Command) outcome {
 		m.audit(c, "registry.create", c.Registry)
 	}
 	m.post(r, c, o)
+	started := r.postRelease(c.Op, o)
 	r.log = append(r.log, m.seal(c, r, o))
 	m.registries[c.Registry] = r
-	m.noteNumbers(r, c.Op, o)
+	m.noteNumbers(r, c.Op, o, started)
 	m.trim(c.Registry, r)
 	return o
 }
@@ -307,6 +318,12 @@ func (m *model) carryOut(r *modelRegistry, id string, op fsm.Op) outcome {
 		return m.commit(r, id, op)
 	case fsm.Abandon:
 		return m.abandon(r, id, op)
+	case fsm.Join:
+		return r.join(op)
+	case fsm.Renew:
+		return r.renew(op)
+	case fsm.Progress:
+		return r.progress(op)
 	case fsm.Revert:
 		return m.revert(r, id, op)
 	case fsm.Put:

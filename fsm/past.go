@@ -19,6 +19,7 @@ type VersionInfo struct {
 	Timestamp   int64  // Unix milliseconds; 0 if unknown
 	Reservation uint64 // 0 if the version was not reserved
 	Ref         string
+	Upload      string // see [Upload.Command]; empty unless its release has reported an upload
 
 	// These come from the history and expire with it.
 	Actor, Reason, Cause string
@@ -50,7 +51,7 @@ func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 			}
 			info := VersionInfo{
 				EntityID: e.id, Version: e.text, State: e.state,
-				Revision: e.revision, Timestamp: e.timestamp, Reservation: e.reservation, Ref: e.ref,
+				Revision: e.revision, Timestamp: e.timestamp, Reservation: e.reservation, Ref: e.ref, Upload: e.upload,
 			}
 			if err := details.annotate(&info, e); !yield(info, err) || err != nil {
 				return

@@ -26,6 +26,8 @@ func (p posting) post() {
 		p.allocate()
 	case KindCommit, KindAbandon:
 		p.endReservation()
+	case KindJoin:
+		p.reopen()
 	case KindRevert:
 		p.revert()
 	case KindPut, KindMigrate, KindApply:
@@ -96,15 +98,27 @@ func (p posting) endReservation() {
 	for _, c := range p.t.Reserved {
 		e := p.entry(c)
 		e.reservation = request.Reservation
+		recordReverted := e.recorded && e.state == VersionReverted && p.r.s.level >= ReleaseLevel
 		switch {
+		case recordReverted && p.t.Kind == KindCommit:
+			p.enter(e, VersionReleased)
 		case !e.pending(): // it was recorded in the meantime
 		case p.t.Kind == KindCommit:
 			p.setRef(&e, request.Ref)
 			p.enter(e, VersionReleased)
-		case request.Reuse && p.mayFree(e.id):
+		case request.Reuse && e.upload == "" && p.mayFree(e.id):
 			p.remove(e)
 		default:
 			e.state, e.revision = VersionAbandoned, e.reservation
+			p.put(e)
+		}
+	}
+}
+
+func (p posting) reopen() {
+	for _, c := range p.t.Reserved {
+		if e := p.entry(c); e.state == VersionAbandoned {
+			e.state = VersionReserved
 			p.put(e)
 		}
 	}
@@ -116,6 +130,7 @@ func (p posting) revert() {
 	for _, c := range p.revertedVersions(mark.original) {
 		switch e := p.entry(c); {
 		case e.revision != mark.original && e.revision != 0: // another transaction released it
+		case e.revision == 0 && e.recorded && p.r.s.level >= ReleaseLevel: // a record has only vouched for it
 		case mark.final && !e.recorded && p.mayFree(e.id):
 			if p.remove(e); e.signature != "" {
 				p.set(freedKey(e.id, e.signature, e.ref), binary.AppendUvarint(nil, e.revision))

@@ -11,7 +11,10 @@ import (
 // above the current version, and nothing cascades. Versions that are already released or reverted are skipped,
 // unless the ledger lacks their origin: the version that an entity was created with takes a ref and a date once, and
 // one from dropped history vouches for its line.
-type Record struct{ Versions []Recorded }
+type Record struct {
+	Versions []Recorded
+	Source   *Source // becomes the owner of the entities that get a version; may be nil
+}
 
 // Recorded is one version of a [Record].
 type Recorded struct {
@@ -43,6 +46,9 @@ func (op Record) check(c *checker) {
 			c.add("releasedAt", "is not between the years 1970 and 9999")
 		}
 	})
+	if op.Source != nil {
+		op.Source.check(c, "source")
+	}
 }
 
 func (op Record) encode(e *encoder) {
@@ -53,14 +59,25 @@ func (op Record) encode(e *encoder) {
 		e.string(v.Ref)
 		e.uint(uint64(v.ReleasedAt))
 	}
+	if op.Source != nil {
+		op.Source.encode(e)
+	}
 }
 
 func decodeRecord(d *decoder) Op {
-	return Record{decodeList(d, func() Recorded { return Recorded{d.string(), d.string(), d.string(), int64(d.uint())} })}
+	op := Record{Versions: decodeList(d, func() Recorded { return Recorded{d.string(), d.string(), d.string(), int64(d.uint())} })}
+	if len(d.buf) > 0 {
+		op.Source = new(decodeSource(d))
+	}
+	return op
 }
 
 func (op Record) appendRequest(dst []byte) []byte {
 	o := openObject(dst)
+	if op.Source != nil {
+		o.name("source")
+		o.dst = op.Source.appendJSON(o.dst)
+	}
 	o.name("versions")
 	o.dst = appendArray(o.dst, len(op.Versions), func(dst []byte, i int) []byte {
 		v, o := op.Versions[i], openObject(dst)
@@ -88,6 +105,11 @@ func (op Record) resolve(r *registry) (all []recording, _ *Refusal) {
 		if s == nil {
 			return nil, refuse(CodeEntityNotFound, v.EntityID, "", "")
 		}
+		if op.Source != nil {
+			if refusal := r.ledger.checkOwner(v.EntityID, op.Source); refusal != nil {
+				return nil, refusal
+			}
+		}
 		parsed, err := s.scheme.Parse(v.Version)
 		if err != nil {
 			return nil, refuseField(s, fmt.Sprintf("versions[%d].version", i), err)
@@ -107,21 +129,25 @@ func (op Record) resolve(r *registry) (all []recording, _ *Refusal) {
 	return slices.CompactFunc(all, func(a, b recording) bool { return compare(a, b) == 0 }), nil
 }
 
-func (r *registry) planRecord(all []recording) *Plan {
+func (op Record) planOf(r *registry, all []recording) *Plan {
 	plan := &Plan{}
-	for i, v := range all {
+	for _, v := range all {
 		s := r.live(v.EntityID)
 		plan.Allocated = append(plan.Allocated, s.change(v.Version))
-		if highest := i+1 == len(all) || all[i+1].EntityID != v.EntityID; highest && s.advances(v.Version) {
-			plan.Changes = append(plan.Changes, s.change(v.Version))
+		if !op.Source.promotes(s, v.Version) {
+			continue
 		}
+		if last := len(plan.Changes) - 1; last >= 0 && plan.Changes[last].EntityID == v.EntityID {
+			plan.Changes = plan.Changes[:last] // only the highest version becomes current
+		}
+		plan.Changes = append(plan.Changes, s.change(v.Version))
 	}
 	return plan.finish(r)
 }
 
 func (op Record) plan(r Registry) (*Plan, *Refusal) {
 	all, refusal := op.resolve(r.r)
-	return r.r.planRecord(all), refusal
+	return op.planOf(r.r, all), refusal
 }
 
 func (op Record) execute(d *draft) (Result, *Refusal) {
@@ -140,6 +166,12 @@ func (op Record) execute(d *draft) (Result, *Refusal) {
 		e.state, e.recorded, e.timestamp = VersionReleased, true, cmp.Or(v.ReleasedAt, e.timestamp)
 		d.r.ledger.setRef(&e, v.Ref)
 		d.r.ledger.put(e)
+		if e.reservation != 0 && d.r.ledger.release(e.reservation) != nil {
+			d.r.ledger.setNumber(tableChanged+e.id, d.t.Revision)
+		}
+		if op.Source != nil {
+			d.own(v.EntityID, op.Source)
+		}
 	}
-	return d.commitPlan(d.r.planRecord(all)), nil
+	return d.commitPlan(op.planOf(d.r, all)), nil
 }

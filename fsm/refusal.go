@@ -30,6 +30,11 @@ const (
 	CodeNoReservation     Code = "RESERVATION_NOT_FOUND"  // no reservation of that number
 	CodeReservationEnded  Code = "RESERVATION_ENDED"      // the reservation was committed or released
 	CodeReservationShared Code = "RESERVATION_SHARED"     // another run may hold the reservation's versions
+	CodeOtherRepository   Code = "OTHER_REPOSITORY"       // the entity belongs to another repository
+	CodeBranchBusy        Code = "BRANCH_BUSY"            // an open release has the entity on the same branch
+	CodePlanOutdated      Code = "PLAN_OUTDATED"          // a release has changed the entity since the basis of a claim
+	CodeLeaseLost         Code = "LEASE_LOST"             // the run has no lease
+	CodeTreeMismatch      Code = "TREE_MISMATCH"          // the release has another tree
 	CodeLineNotFound      Code = "LINE_NOT_FOUND"         // a line such as 1.4.x has no release
 	CodeNoRevision        Code = "REVISION_NOT_FOUND"     // no transaction of that revision
 	CodeCompacted         Code = "REVISION_COMPACTED"     // the transaction is older than the history that is kept

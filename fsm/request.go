@@ -13,7 +13,7 @@ type request struct {
 	EntityID, ID                string // ID is that of a put
 	Scope, Version, Preid, From string
 	Ref, Reason                 string
-	Requests, Targets           []request
+	Requests, Targets, Versions []request
 	Reservation                 uint64
 	Reuse                       bool
 }

@@ -7,7 +7,10 @@ import (
 
 // Reserve allocates the versions that a bump would, but does not make them current. The number of the reservation is the
 // revision of its transaction.
-type Reserve struct{ Bump Bump }
+type Reserve struct {
+	Bump  Bump
+	Claim *ReleaseClaim // makes it a release; may be nil
+}
 
 // Commit makes the versions of a reservation current.
 type Commit struct {
@@ -25,6 +28,10 @@ type Abandon struct {
 
 	// Exclusive refuses Reuse if another run may have received the versions through the idempotency key.
 	Exclusive bool
+
+	// Run ends only the lease of this run of a release. The release is abandoned if no other run has a lease.
+	Run    string
+	Serial uint64 // unless 0, the command does nothing if the lease has another one; see [HeldLease.Expiry]
 }
 
 // MaxOpen is how many reservations of a registry can be open.
@@ -35,7 +42,9 @@ func (Commit) kind() Kind  { return KindCommit }
 func (Abandon) kind() Kind { return KindAbandon }
 
 // reserves reports whether transactions of the kind have reserved versions.
-func (k Kind) reserves() bool { return k == KindReserve || k == KindCommit || k == KindAbandon }
+func (k Kind) reserves() bool {
+	return k == KindReserve || k == KindCommit || k == KindAbandon || k == KindJoin || k == KindProgress
+}
 
 func (op Reserve) entityID() string { return op.Bump.EntityID }
 
@@ -49,11 +58,17 @@ func (op Abandon) named(r Registry) []string { return r.namedByReservation(op.Re
 
 func (op Reserve) plan(r Registry) (*Plan, *Refusal) {
 	plan, refusal := op.Bump.plan(r)
-	if refusal == nil && plan.Allocated != nil {
+	if refusal != nil {
+		return nil, refusal
+	}
+	if plan.Allocated != nil {
 		plan.Changes = plan.Allocated
 		plan.finish(r.r)
 	}
-	return plan, refusal
+	if op.Claim != nil {
+		return plan, op.Claim.admit(r.r, plan.Changes)
+	}
+	return plan, nil
 }
 
 func (op Reserve) check(c *checker) {
@@ -63,6 +78,9 @@ func (op Reserve) check(c *checker) {
 		return
 	}
 	op.Bump.check(c)
+	if op.Claim != nil {
+		op.Claim.check(c)
+	}
 }
 
 func (op Commit) check(c *checker) {
@@ -73,13 +91,25 @@ func (op Commit) check(c *checker) {
 func (op Abandon) check(c *checker) {
 	c.text("reason", op.Reason, MaxReason)
 	c.require(op.Reuse || !op.Exclusive, "exclusive", "needs reuse")
+	c.text("run", op.Run, MaxRef)
+	c.require(op.Run == "" || op.Reuse == op.Exclusive, "reuse", "needs exclusive if it comes from a run")
+	c.require(op.Run != "" || op.Serial == 0, "run", "is required")
 }
 
 func (op Reserve) encode(e *encoder) {
 	op.Bump.encode(e)
+	if op.Claim != nil {
+		op.Claim.encode(e)
+	}
 }
 
-func decodeReserve(d *decoder) Op { return Reserve{decodeBump(d).(Bump)} }
+func decodeReserve(d *decoder) Op {
+	op := Reserve{Bump: decodeBump(d).(Bump)}
+	if len(d.buf) > 0 {
+		op.Claim = decodeClaim(d)
+	}
+	return op
+}
 
 func (op Commit) encode(e *encoder) {
 	e.uint(op.Reservation)
@@ -91,16 +121,27 @@ func decodeCommit(d *decoder) Op { return Commit{d.uint(), d.string(), d.string(
 
 func (op Abandon) encode(e *encoder) {
 	e.uint(op.Reservation)
-	e.flags(op.Reuse, e.since(6, op.Exclusive))
+	hasRun := e.since(ReleaseLevel, op.Run != "" || op.Serial != 0)
+	e.flags(op.Reuse, e.since(6, op.Exclusive), hasRun)
 	e.string(op.Reason)
+	if hasRun {
+		e.string(op.Run)
+		e.uint(op.Serial)
+	}
 }
 
 func decodeAbandon(d *decoder) Op {
-	number, flags := d.uint(), d.flags(2)
-	return Abandon{Reservation: number, Reuse: flags&1 != 0, Exclusive: flags&2 != 0, Reason: d.string()}
+	number, flags := d.uint(), d.flags(3)
+	op := Abandon{Reservation: number, Reuse: flags&1 != 0, Exclusive: flags&2 != 0, Reason: d.string()}
+	if flags&4 != 0 {
+		if op.Run, op.Serial = d.string(), d.uint(); op.Run == "" && op.Serial == 0 {
+			d.fail()
+		}
+	}
+	return op
 }
 
-func (op Reserve) appendRequest(dst []byte) []byte { return op.Bump.appendRequest(dst) }
+func (op Reserve) appendRequest(dst []byte) []byte { return op.Bump.appendJSON(dst, true, op.Claim) }
 
 func (op Commit) appendRequest(dst []byte) []byte {
 	j := openObject(dst)
@@ -116,6 +157,7 @@ func (op Abandon) appendRequest(dst []byte) []byte {
 	j.optional("reason", op.Reason)
 	j.uint("reservation", op.Reservation)
 	j.bool("reuse", op.Reuse)
+	j.optional("run", op.Run)
 	return j.close()
 }
 
@@ -132,6 +174,9 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	d.t.Reserved = plan.Changes
 	for _, change := range plan.Changes {
 		d.take(change)
+	}
+	if op.Claim != nil {
+		d.claim(op.Claim)
 	}
 	result := d.commitPlan(&Plan{})
 	e := encoder{}
@@ -151,12 +196,16 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	case Released:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
 	}
+	release := d.r.ledger.release(v.number)
+	if refusal := release.checkNotSuperseded(); refusal != nil {
+		return Result{}, refusal
+	}
 	d.begin()
 	reserve, plan := intact(v.transaction()), &Plan{}
 	d.t.Reserved = reserve.Reserved
 	hotfix := reserve.has("from")
 	for _, change := range reserve.Reserved {
-		if s := d.r.slot(change.EntityID); s.advances(change.NewVersion) {
+		if s := d.r.slot(change.EntityID); release.source().promotes(s, change.NewVersion) {
 			change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
 			plan.Changes = append(plan.Changes, change)
 		}
@@ -164,6 +213,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 			plan.Allocated = append(plan.Allocated, change)
 		}
 	}
+	d.endRelease(v, Committed)
 	result := d.commitPlan(plan.finish(d.r))
 	d.end(v, Committed)
 	return result, nil
@@ -175,12 +225,17 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refusal
 	}
 	switch {
+	case op.Run != "" && d.r.ledger.release(v.number) == nil:
+		return Result{}, refuseUnclaimed(v.number)
 	case v.state == Committed:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
 	case v.state == Released, v.state == Abandoned && !op.Reuse && v.end >= d.r.oldest:
 		return d.m.endOf(d.r, v)
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuse(CodeReservationShared, "", "", v.name())
+	}
+	if op.Run != "" && d.leave(op) {
+		return Result{Revision: d.r.revision}, nil
 	}
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
@@ -191,6 +246,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 			d.free(change)
 		}
 	}
+	d.endRelease(v, state)
 	result := d.commitPlan(&Plan{})
 	d.end(v, state)
 	return result, nil

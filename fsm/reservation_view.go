@@ -38,6 +38,36 @@ type Reservation struct {
 	State ReservationState
 	Made  Transaction
 	End   *Transaction // the last commit or abandon; nil if there is none, or if it has left the history
+
+	Release *ReleaseState // nil unless it was made with a [ReleaseClaim]
+	Uploads []Upload      // of a release, in the order of its versions
+}
+
+// addRelease completes a reservation whose transaction has been read.
+func (r Registry) addRelease(found *Reservation) {
+	release := r.r.ledger.release(found.Made.Revision)
+	if release == nil {
+		return
+	}
+	found.Release = &release.ReleaseState
+	for _, c := range found.Made.Reserved {
+		if e := r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
+			found.Uploads = append(found.Uploads, Upload{c.EntityID, c.NewVersion, e.upload})
+		}
+	}
+}
+
+// awaitsRun reports whether a reservation is open, or is a failed release that a run could still finish.
+func (r Registry) awaitsRun(v *reservation) bool {
+	if v.state != Abandoned {
+		return v.state == Open
+	}
+	if release := r.r.ledger.release(v.number); release == nil || release.SupersededBy != 0 {
+		return false
+	}
+	return slices.ContainsFunc(intact(v.transaction()).Reserved, func(c Change) bool {
+		return r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion).state == VersionAbandoned
+	})
 }
 
 // OpenReservations returns how many reservations are open, and the number of the oldest.
@@ -53,7 +83,17 @@ func (r Registry) OpenReservations() (count int, oldest uint64) {
 type ReservationFilter struct {
 	After    uint64
 	EntityID string
-	State    string // see [ReservationState.String]
+	State    string // see [ReservationState.String]; or [Unfinished]
+}
+
+// Unfinished selects the open reservations, and the abandoned releases that were neither superseded nor recorded.
+const Unfinished = "unfinished"
+
+func (f ReservationFilter) selects(r Registry, v *reservation) bool {
+	if f.State == Unfinished {
+		return r.awaitsRun(v)
+	}
+	return f.State == "" || f.State == r.r.holds.stateOf(v).String()
 }
 
 // FindReservations iterates over reservations, oldest first. Their transactions have ids but no hashes, which makes it
@@ -63,7 +103,7 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 		reader := r.reader()
 		for v := range r.candidates(f) {
 			found := Reservation{State: r.r.holds.stateOf(v)}
-			if f.State != "" && f.State != found.State.String() {
+			if !f.selects(r, v) {
 				continue
 			}
 			var err error
@@ -76,7 +116,7 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 				*found.End, err = reader.transaction(v.end)
 				r.identify(found.End)
 			}
-			if !yield(found, err) {
+			if r.addRelease(&found); !yield(found, err) {
 				return
 			}
 		}
@@ -132,6 +172,7 @@ func (r Registry) Reservation(number uint64) (Reservation, error) {
 	}
 	made, err := r.sealed(v)
 	found := Reservation{State: r.r.holds.stateOf(v), Made: made}
+	r.addRelease(&found)
 	if v.end >= r.r.oldest && err == nil {
 		found.End = new(Transaction)
 		*found.End, err = r.Transaction(v.end)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Revert undoes a bump, a batch or a commit: the entities that it moved get their previous versions. The numbers stay
+// Revert undoes a bump, a batch, a commit or a record: the entities that it moved get their previous versions. The numbers stay
 // allocated, unless Reuse says that nothing was published. A revert without Reuse can itself be reverted.
 type Revert struct {
 	Revision uint64 // of the transaction
@@ -145,13 +145,15 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	switch t = intact(r.Transaction(op.Revision)); {
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
-	case t.Kind != KindRevert:
-		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit and a revert can be reverted"}})
+	case t.Kind == KindRecord && r.s.level < ReleaseLevel:
+		return t, refuseShape([]Problem{{"revision", "is a record, which can be reverted only once all nodes run a newer tesd"}})
+	case t.Kind != KindRevert && t.Kind != KindRecord:
+		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit, a record and a revert can be reverted"}})
 	case r.r.holds.mark(op.Revision).final:
 		return t, refuseShape([]Problem{{"revision", "is a revert that freed its versions, which is final"}})
 	}
 	if op.Reuse {
-		return t, refuseShape([]Problem{{"reuse", "applies only to a bump, a batch or a commit, not to a revert"}})
+		return t, refuseShape([]Problem{{"reuse", "applies only to a bump, a batch or a commit, not to a " + t.Kind.String()}})
 	}
 	return t, nil
 }

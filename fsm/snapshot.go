@@ -55,15 +55,15 @@ func (v View) WriteTo(w io.Writer) (int64, error) {
 // contentLevel returns the lowest level that can have the content of the state. Levels 2 and 3 added none.
 func (s *state) contentLevel() (level uint64) {
 	if len(s.auditLog) > 0 { // which frozen and deleted registries imply
-		return LedgerLevel
+		level = LedgerLevel
 	}
 	if s.access != nil || s.replaced != nil {
-		level = 5
+		level = max(level, 5)
 	}
 	s.registries.Scan(func(_ string, r *registry) bool {
 		switch {
 		case s.level >= LedgerLevel && r.needsLedger():
-			level = LedgerLevel
+			level = max(level, r.ledger.level())
 		case r.dependents.Len() > 0 || r.causes:
 			level = max(level, 5)
 		case r.holds != nil:

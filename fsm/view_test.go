@@ -91,7 +91,7 @@ func readAll(v fsm.View) error {
 	if _, err := v.WriteTo(&first); err != nil {
 		return err
 	}
-	if _, refusal := v.Plan(fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Minor, Cascade: true}}); refusal != nil {
+	if _, refusal := v.Plan(fsm.Command{Registry: defaultRegistry, Op: fsm.Bump{Scope: fsm.Minor, Cascade: true}}); refusal != nil && refusal.Code != fsm.CodeRegistryFrozen {
 		return refusal
 	}
 	for r := range v.Registries() {

@@ -32,6 +32,10 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"reservation":    {"GET", "/version/reservations/3", ""},
 	"commit":         {"POST", "/version/reservations/3/commit", "{}"},
 	"abandon":        {"POST", "/version/reservations/3/abandon", "{}"},
+	"join":           {"POST", "/version/reservations/3/join", `{"run":"b","leaseMillis":1000}`},
+	"renew":          {"POST", "/version/reservations/3/renew", `{"run":"a"}`},
+	"progress":       {"POST", "/version/reservations/3/progress", `{"commit":"c","tree":"t"}`},
+	"owners":         {"GET", "/version/owners", ""},
 	"migrate":        {"POST", "/version/migrate", `{"source":"x","entities":[{"id":"a","currentVersion":"1.0.0","updateStrategy":"independent","type":"component","displayName":"A"}]}`},
 	"apply":          {"PUT", "/version/registry", `{"entities":[{"id":"component:shop","displayName":"New name"}]}`},
 	"registry":       {"GET", "/version/registry", ""},
@@ -75,9 +79,9 @@ var routeRequests = map[string]struct{ method, path, body string }{
 
 // verbs has the verb that each route needs, as docs/api.md says.
 var verbs = map[string][]string{
-	"bump":   {"bump", "batch", "revert", "reserve", "commit", "abandon", "record"},
+	"bump":   {"bump", "batch", "revert", "reserve", "commit", "abandon", "record", "join", "renew", "progress"},
 	"write":  {"migrate", "apply", "put", "delete"},
-	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "access", "keys", "watch", "events", "registries", "cluster", "metrics"},
+	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "owners", "access", "keys", "watch", "events", "registries", "cluster", "metrics"},
 	"admin":  {"addNode", "removeNode", "transfer", "rotateKey", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "freeze", "unfreeze", "deleteRegistry", "audit"},
 	"backup": {"backup"},
 	"":       {"health", "livez", "readyz", "openapi", "page", "pageFile"},
@@ -123,7 +127,7 @@ func TestAccess(t *testing.T) {
 			}
 			h := start(t)
 			h.post("/version/bump", `{"scope":"patch","entityId":"component:shop"}`)
-			h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop"}`)
+			h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop","claim":{"source":{"commit":"c"},"basis":0,"run":"a","leaseMillis":86400000}}`)
 			h.allow("root", "", 0, "admin")
 			if operation == "revokeToken" {
 				h.allow("new", "", 0, "read")

@@ -17,10 +17,15 @@ import (
 
 func parseBump(in *input) (fsm.Op, bool) {
 	r := listBody[client.BumpRequest](in)
+	in.limitPlainBump(r)
+	return wire.Bump(r), r.DryRun
+}
+
+// limitPlainBump refuses a large body unless it has a list of targets.
+func (in *input) limitPlainBump(r *client.BumpRequest) {
 	if in.c.size > maxBody && r.Targets == nil {
 		in.err = tooLarge(maxBody)
 	}
-	return wire.Bump(r), r.DryRun
 }
 
 func parseBatch(in *input) (fsm.Op, bool) {

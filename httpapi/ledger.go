@@ -13,6 +13,9 @@ import (
 func parseRecord(in *input) (fsm.Op, bool) {
 	r := listBody[client.RecordRequest](in)
 	op := fsm.Record{Versions: make([]fsm.Recorded, len(r.Versions))}
+	if r.Source != nil {
+		op.Source = new(fsm.Source(*r.Source))
+	}
 	for i, v := range r.Versions {
 		op.Versions[i] = fsm.Recorded{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref}
 		if !v.ReleasedAt.IsZero() {
@@ -75,7 +78,7 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 		}
 		info := client.ReleaseInfo{
 			EntityID: v.EntityID, Version: v.Version, State: v.State.String(), Revision: v.Revision, Reservation: v.Reservation,
-			Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause,
+			Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause, Uploaded: v.Upload != "",
 		}
 		if v.Timestamp != 0 {
 			info.ReleaseTimestamp = time.UnixMilli(v.Timestamp).UTC().Format("2006-01-02T15:04:05.000Z")

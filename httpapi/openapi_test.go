@@ -194,6 +194,7 @@ func TestClientKnowsEveryRoute(t *testing.T) {
 	document, _ := described(t)
 	known := map[string]string{
 		"put": "Put", "delete": "Delete", "livez": "", "readyz": "Ready", "metrics": "", "openapi": "", "page": "", "pageFile": "", "events": "", "watchAtRoot": "", "watchOfRegistryAtRoot": "", "transfer": "TransferLeadership",
+		"join": "JoinRun", "renew": "", "progress": "", // a client.Run sends the latter two
 	}
 	for _, item := range document.Paths.Map() {
 		for _, o := range item.Operations() {

@@ -14,8 +14,13 @@ import (
 )
 
 func parseReserve(in *input) (fsm.Op, bool) {
-	op, dryRun := parseBump(in)
-	return fsm.Reserve{Bump: op.(fsm.Bump)}, dryRun
+	r := listBody[client.ReserveRequest](in)
+	in.limitPlainBump(&r.BumpRequest)
+	op := fsm.Reserve{Bump: wire.Bump(&r.BumpRequest)}
+	if c := r.Claim; c != nil {
+		op.Claim = &fsm.ReleaseClaim{Source: fsm.Source(c.Source), Arguments: c.Arguments, Basis: c.Basis, Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}}
+	}
+	return op, r.DryRun
 }
 
 func parseReservation(in *input) uint64 {
@@ -26,7 +31,7 @@ func parseReservation(in *input) uint64 {
 	return number
 }
 
-// parseEnd returns the reservation to commit or abandon.
+// parseEnd returns the reservation that a write changes.
 func parseEnd(in *input) uint64 {
 	number := parseReservation(in)
 	id, given := in.header("Tes-Reservation-Id", "string", "The transactionId that the reservation must have. A restored cluster can reuse its number.")
@@ -43,16 +48,21 @@ func parseCommit(in *input) (fsm.Op, bool) {
 
 func parseAbandon(in *input) (fsm.Op, bool) {
 	number, r := parseEnd(in), body[client.AbandonRequest](in)
-	return fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason}, false
+	return fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}, false
 }
 
 // endReservation serves a commit or an abandon.
 func (c *call) endReservation(cmd command) (*response, error) {
 	resp, err := c.bump(cmd)
+	return resp, c.explainMissing(err)
+}
+
+// explainMissing replaces the refusal of an unknown reservation with an error that has a hint.
+func (c *call) explainMissing(err error) error {
 	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok && refusal.Code == fsm.CodeNoReservation {
-		return nil, c.unknownReservation()
+		return c.unknownReservation()
 	}
-	return resp, err
+	return err
 }
 
 // checkReservationID compares id with the transaction that made the reservation.
@@ -122,7 +132,8 @@ func parseReservations(in *input) (p reservationFilter) {
 	p.after, _ = in.uint("after", "revision", "Only reservations with a higher number.")
 	p.limit = cmp.Or(in.limit(), maxPage)
 	p.entityID = in.entityID("entityId", "Only reservations that include this entity.")
-	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|all", "Only reservations in this state. Default: open."), "open")
+	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
+		"Only reservations in this state. Default: open. The unfinished ones are open, or are failed releases that a run can still finish."), "open")
 	if p.state == "all" {
 		p.state = ""
 	}
@@ -151,7 +162,7 @@ func reservationOf(v *fsm.Reservation) client.Reservation {
 	made := &v.Made
 	r := client.Reservation{
 		Reservation: made.Revision, State: v.State.String(), Actor: made.Actor, Since: made.Timestamp, Reserved: wire.Changes(made.Reserved),
-		Ref: client.RefOf(made.Request), Reason: client.ReasonOf(made.Request), TransactionID: made.ID,
+		Ref: client.RefOf(made.Request), Reason: client.ReasonOf(made.Request), TransactionID: made.ID, Release: releaseOf(v),
 	}
 	if end := v.End; end != nil {
 		r.EndedAt = end.Timestamp

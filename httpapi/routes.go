@@ -27,6 +27,7 @@ func routes() []route {
 	const (
 		bumpErrors = "ENTITY_NOT_FOUND LINE_NOT_FOUND VERSION_CONFLICT VERSION_TAKEN VERSION_OVERFLOW NOT_A_PRERELEASE REVERTED REGISTRY_FROZEN"
 		endErrors  = "RESERVATION_NOT_FOUND RESERVATION_ENDED RESERVATION_SHARED REVERTED"
+		runErrors  = "RESERVATION_NOT_FOUND RESERVATION_ENDED REVERTED"
 		pastErrors = "REVISION_NOT_FOUND REVISION_COMPACTED"
 	)
 	return []route{
@@ -39,11 +40,11 @@ func routes() []route {
 			pastErrors + " VERSION_CONFLICT REVERTED"},
 		{"POST", "/version/record", "record", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRecord, (*call).bump),
 			"Record versions that were released elsewhere. The highest becomes current, and nothing cascades. " +
-				"Released and reverted versions are skipped.", "ENTITY_NOT_FOUND"},
+				"Released and reverted versions are skipped.", "ENTITY_NOT_FOUND OTHER_REPOSITORY"},
 
 		{"POST", "/version/reservations", "reserve", fsm.VerbBump, writeRegistry[client.ReserveResponse](parseReserve, (*call).bump),
 			"Reserve the versions that a bump would allocate. The request must name its entities. No current version changes.",
-			bumpErrors + " RESERVATION_ENDED"},
+			bumpErrors + " RESERVATION_ENDED OTHER_REPOSITORY BRANCH_BUSY PLAN_OUTDATED"},
 		{"GET", "/version/reservations", "reservations", fsm.VerbRead, readRegistry[client.ReservationsResponse](parseReservations, (*call).reservations),
 			"List reservations. Oldest first, paginated.", "ENTITY_NOT_FOUND"},
 		{"GET", "/version/reservations/{n}", "reservation", fsm.VerbRead, readRegistry[client.Reservation](parseReservation, (*call).reservation),
@@ -53,6 +54,15 @@ func routes() []route {
 				"A retry returns the first response.", endErrors},
 		{"POST", "/version/reservations/{n}/abandon", "abandon", fsm.VerbBump, writeRegistry[client.BumpResponse](parseAbandon, (*call).endReservation),
 			"Abandon a reservation. Without reuse, its versions stay allocated and it can still be committed.", endErrors},
+		{"POST", "/version/reservations/{n}/join", "join", fsm.VerbBump, writeRegistry[client.BumpResponse](parseJoin, (*call).continueRelease),
+			"Join a release. The run gets a lease, and an abandoned release is open again.", runErrors},
+		{"POST", "/version/reservations/{n}/renew", "renew", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRenew, (*call).continueRelease),
+			"Renew the lease of a run. It creates no transaction, and ignores the idempotency key.", runErrors + " LEASE_LOST"},
+		{"POST", "/version/reservations/{n}/progress", "progress", fsm.VerbBump, writeRegistry[client.BumpResponse](parseProgress, (*call).continueRelease),
+			"Report the progress of a release. The first report fixes its tree. A report with nothing new creates no transaction.",
+			runErrors + " TREE_MISMATCH"},
+		{"GET", "/version/owners", "owners", fsm.VerbRead, readCluster[client.OwnersResponse]((*call).owners),
+			"List the repositories that own entities. The registry need not exist.", ""},
 
 		{"POST", "/version/migrate", "migrate", fsm.VerbWrite, writeRegistry[client.MigrateResponse](parseMigrate, (*call).migrate),
 			"Import a registry. It is created if necessary. If it already has transactions, nothing is imported.", "REGISTRY_INVALID"},

@@ -5,6 +5,7 @@
 package solo
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/feed"
+	"github.com/tesd/tesd/internal/lease"
 	"github.com/tesd/tesd/internal/signing"
 )
 
@@ -40,6 +42,9 @@ type Node struct {
 	index   uint64
 	applied chan struct{} // closed after the next entry
 	feed    *feed.Feed
+
+	leases lease.Timers
+	timed  time.Time // when the timers were last advanced; zero while there is no lease
 }
 
 // New creates a node and bootstraps its cluster.
@@ -64,7 +69,23 @@ func (n *Node) Propose(_ context.Context, c fsm.Command) (fsm.Result, error) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.expireLeases()
+	defer n.expireLeases() // starts the timer of a new lease
 	return n.apply(fsm.Entry{Stamp: n.cfg.Now().UnixMilli(), Commands: []fsm.Command{decoded}})[0], nil
+}
+
+// expireLeases ends the leases that are due. Without a goroutine, that must happen before each read and write.
+func (n *Node) expireLeases() {
+	view := n.machine.View()
+	if !lease.Any(view) {
+		n.leases, n.timed = lease.Timers{}, time.Time{}
+		return
+	}
+	now := n.cfg.Now()
+	due := n.leases.Advance(view, now.Sub(cmp.Or(n.timed, now)))
+	if n.timed = now; len(due) > 0 {
+		n.apply(fsm.Entry{Stamp: now.UnixMilli(), Commands: due})
+	}
 }
 
 // Apply applies a log entry, for tests that create one themselves.
@@ -110,6 +131,7 @@ func (n *Node) View() fsm.View {
 func (n *Node) state() (fsm.View, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.expireLeases()
 	return n.machine.View(), n.applied
 }
 

@@ -38,7 +38,7 @@ func MaxElements(element reflect.Type) int {
 		return fsm.MaxDependencies
 	case reflect.TypeFor[BatchItem]():
 		return fsm.MaxBatch
-	case reflect.TypeFor[client.Target](), reflect.TypeFor[client.RecordedVersion]():
+	case reflect.TypeFor[client.Target](), reflect.TypeFor[client.RecordedVersion](), reflect.TypeFor[client.Upload]():
 		return fsm.MaxTargets
 	case reflect.TypeFor[string]():
 		return fsm.MaxRules

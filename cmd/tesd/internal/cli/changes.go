@@ -123,8 +123,10 @@ func eventText(e client.Event, wanted string) string {
 		return text
 	}
 	switch shown, _ := pick(versions, wanted); {
-	case e.Kind == "reserve" || e.Kind == "abandon":
+	case e.Kind == "reserve" || e.Kind == "join" || e.Kind == "abandon":
 		return "reserved " + text
+	case e.Kind == "progress":
+		return "uploaded " + text
 	case !slices.ContainsFunc(e.Changes, func(c client.Change) bool { return c.EntityID == shown.EntityID }):
 		return "not current: " + text
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,7 +141,8 @@ the job may have published them, and "tesd commit" can still make them current.
 
 --reuse asserts that nothing was published and that no job with these versions
 is still running. They can then be allocated again, and the reservation can no
-longer be committed.`,
+longer be committed. Versions whose upload "tesd publish" has reported stay
+allocated.`,
 		Example: `  tesd abandon 12
   tesd abandon 12 --reuse --reason "the tests failed"`,
 	}
@@ -171,10 +173,13 @@ func Reservations(a *App) *cobra.Command {
 	)
 	c := &cobra.Command{
 		Use:   "reservations [flags]",
-		Short: "List the open reservations",
-		Long: `Lists the reservations that are neither committed nor abandoned, oldest first.
-If the job of one has died, commit it if the version was published, and abandon
-it otherwise.`,
+		Short: "List the open reservations and the failed releases",
+		Long: `Lists the reservations that are neither committed nor abandoned, oldest first,
+and the failed runs of "tesd publish" that no later release has superseded.
+
+"tesd publish" finishes those when it runs again. If the job of any other open
+reservation has died, commit it if the version was published, and abandon it
+otherwise.`,
 		Example: `  tesd reservations
   tesd reservations --all --entity component:booking-service -o json`,
 	}
@@ -184,27 +189,45 @@ it otherwise.`,
 	c.Flags().StringVar(&entity, "entity", "", "list only those with a version of this `entity`")
 	completeFlag(c, "entity", r.completeEntity())
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (list *client.ReservationsResponse, err error) {
-			o := client.ReservationOptions{EntityID: entity}
+		return show(r, func(c *client.Client) (*client.ReservationsResponse, error) {
 			if all {
-				o.State = "all"
+				return r.listReservations(ctx, c, entity, "all")
 			}
-			list = &client.ReservationsResponse{Reservations: []client.Reservation{}}
-			for found, err := range c.Reservations(ctx, o, r.freshness()...) {
-				if err != nil {
-					return nil, err
-				}
-				list.Reservations = append(list.Reservations, found)
+			list, err := r.listReservations(ctx, c, entity, "unfinished")
+			if errors.Is(err, client.ErrInvalid) { // older nodes lack that filter
+				return r.listReservations(ctx, c, entity, "open")
 			}
-			return list, nil
+			return list, err
 		}, func(p *Page, list *client.ReservationsResponse) {
 			var rows [][]string
 			for _, v := range list.Reservations {
-				rows = append(rows, []string{number(v.Reservation), v.State, timeText(v.Since), v.Actor, changesText(v.Reserved, entity)})
+				rows = append(rows, []string{number(v.Reservation), reservationState(v), timeText(v.Since), v.Actor, changesText(v.Reserved, entity)})
 			}
 			p.Table([]string{"RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS"}, rows)
 		})
 	})
+}
+
+func (r *remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {
+	list := &client.ReservationsResponse{Reservations: []client.Reservation{}}
+	for found, err := range c.Reservations(ctx, client.ReservationOptions{EntityID: entity, State: state}, r.freshness()...) {
+		if err != nil {
+			return nil, err
+		}
+		list.Reservations = append(list.Reservations, found)
+	}
+	return list, nil
+}
+
+// reservationState returns the state of a reservation and, for an unfinished release, how far it has got.
+func reservationState(v client.Reservation) string {
+	switch {
+	case v.Release == nil || v.State != "open" && v.State != "abandoned":
+		return v.State
+	case v.Release.SupersededBy != 0:
+		return "superseded by " + number(v.Release.SupersededBy)
+	}
+	return fmt.Sprintf("%s, %d of %d uploaded", v.State, len(v.Release.Uploads), len(v.Reserved))
 }
 
 // Revert returns the command that reverts a transaction.
@@ -213,9 +236,9 @@ func Revert(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revert <REVISION> [flags]",
 		Short: "Revert a bump",
-		Long: `Restores the versions from before a bump, batch, commit or revert. "tesd
-history" shows the revisions. The reverted versions stay allocated, because
-someone may have seen them.
+		Long: `Restores the versions from before a bump, batch, commit, record or revert.
+"tesd history" shows the revisions. The reverted versions stay allocated,
+because someone may have seen them.
 
 If some of the entities have moved since, the command names them and changes
 nothing (exit code 4).`,

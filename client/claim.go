@@ -1,0 +1,92 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+)
+
+// A Source says where a release or a record comes from. An entity belongs to the repository of its first source.
+type Source struct {
+	Repository string `json:"repository,omitzero" doc:"Its URL, without credentials."`
+	Branch     string `json:"branch,omitzero" doc:"Releases of one branch exclude each other."`
+	Commit     string `json:"commit"`
+	Side       bool   `json:"side,omitzero" doc:"The branch is not the default one, so its pre-releases do not become current."`
+	Checked    uint64 `json:"checked,omitzero" doc:"The revision up to which the caller has found the owners to be its own repository, whatever their URL."`
+	TakeOver   bool   `json:"takeOver,omitzero" doc:"Replace owners that have another URL."`
+}
+
+// A Claim makes a reservation a release: the cluster then keeps its source, its leases and its progress.
+type Claim struct {
+	Source      Source `json:"source"`
+	Arguments   string `json:"arguments,omitzero" doc:"Tells apart the releases of one commit."`
+	Basis       uint64 `json:"basis" doc:"The revision from before the caller read what its plan is based on."`
+	Run         string `json:"run" doc:"A random name for the process that holds the lease."`
+	LeaseMillis uint64 `json:"leaseMillis" doc:"How long the lease lasts without a renewal: between a second and a day."`
+}
+
+// A ReserveRequest is the body of a reservation. [Client.StartRun] sends it with a claim.
+type ReserveRequest struct {
+	BumpRequest
+	Claim *Claim `json:"claim,omitzero" doc:"Makes the reservation a release."`
+}
+
+// A JoinRequest gives another run a lease on a release; see [Client.JoinRun].
+type JoinRequest struct {
+	Run         string `json:"run" doc:"A random name for the process that holds the lease."`
+	LeaseMillis uint64 `json:"leaseMillis" doc:"How long the lease lasts without a renewal: between a second and a day."`
+}
+
+// A RenewRequest renews the lease of a run; see [Run.Confirm].
+type RenewRequest struct {
+	Run string `json:"run"`
+}
+
+// A ProgressRequest reports how far a release has got; see [Run.Report].
+type ProgressRequest struct {
+	Commit  string   `json:"commit" doc:"The release commit."`
+	Tree    string   `json:"tree" doc:"Its tree. All reports of a release must have the same."`
+	Uploads []Upload `json:"uploads,omitzero"`
+}
+
+// An Upload says that a reserved version is in its package index.
+type Upload struct {
+	EntityID string `json:"entityId"`
+	Version  string `json:"version"`
+	Command  string `json:"command" doc:"A salted digest of the command that has uploaded it, up to 256 bytes."`
+}
+
+// A ReleaseState is what the cluster knows about a reservation that was made with a [Claim].
+type ReleaseState struct {
+	Source       Source   `json:"source"`
+	Arguments    string   `json:"arguments,omitzero"`
+	Commit       string   `json:"commit,omitzero" doc:"The first release commit that was reported."`
+	Tree         string   `json:"tree,omitzero" doc:"The tree that all uploads come from. Absent before the first report."`
+	Uploads      []Upload `json:"uploads,omitzero"`
+	SupersededBy uint64   `json:"supersededBy,omitzero" doc:"The reservation that has taken its place on the branch."`
+}
+
+// An Owner is a repository, and the entities that it got in one transaction.
+type Owner struct {
+	Repository string   `json:"repository,omitzero"`
+	Commit     string   `json:"commit"`
+	Revision   uint64   `json:"revision" doc:"The transaction that made it the owner."`
+	Entities   []string `json:"entities"`
+}
+
+// An OwnersResponse lists the owners of a registry's entities.
+type OwnersResponse struct {
+	Available bool    `json:"available" doc:"Whether the cluster accepts claims and sources, which needs feature level 7."`
+	Revision  uint64  `json:"revision" doc:"That of the registry; 0 if it does not exist."`
+	Owners    []Owner `json:"owners"`
+}
+
+// Owners lists the repositories that own entities. For a node that is too old to know any, the response is empty.
+func (c *Client) Owners(ctx context.Context, options ...ReadOption) (*OwnersResponse, error) {
+	resp, err := read[OwnersResponse](ctx, c, c.path("/owners"), url.Values{}, options)
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound && e.Code == CodeNotFound {
+		return &OwnersResponse{}, nil
+	}
+	return resp, err
+}

@@ -1,0 +1,136 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"time"
+)
+
+// DefaultLease is how long the lease of a [Run] lasts without a renewal, unless the caller chooses another duration.
+const DefaultLease = 2 * time.Minute
+
+// renewalsPerLease leaves time to repeat a renewal that fails.
+const renewalsPerLease = 4
+
+// maxRenewalPause limits how long a run waits after a failed renewal.
+const maxRenewalPause = time.Second
+
+// A Run is one process that works on a release. It renews its lease in the background until [Run.Finish] is called. If
+// the process dies, the cluster abandons the release once no run has a lease. A Run is safe for concurrent use.
+type Run struct {
+	// Reserved describes the reservation. Replayed is set if the run has joined it.
+	Reserved ReserveResponse
+
+	client *Client
+	lease  JoinRequest
+	stop   func() // returns when the renewals have ended
+}
+
+// StartRun reserves the versions of a bump as a release. The claim's Run defaults to a random name, and its LeaseMillis
+// to [DefaultLease].
+//
+// It fails with [CodeBranchBusy] while another release has one of the entities on the same branch, with
+// [CodePlanOutdated] if one has changed them since the claim's Basis, and with [CodeOtherRepository].
+func (c *Client) StartRun(ctx context.Context, req BumpRequest, claim Claim) (*Run, error) {
+	if req.DryRun {
+		return nil, invalid("a run cannot be a dry run; use Reserve")
+	}
+	lease := JoinRequest{claim.Run, claim.LeaseMillis}.withDefaults()
+	claim.Run, claim.LeaseMillis = lease.Run, lease.LeaseMillis
+	replayed := func(r *ReserveResponse) *bool { return &r.Replayed }
+	reserved, err := write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{req, &claim}, false, nil, replayed)
+	if err != nil {
+		return nil, err
+	}
+	reserved.Replayed = false // only an attempt of this call can have had the key
+	r := &Run{Reserved: *reserved, client: c, lease: lease}
+	r.startRenewing(ctx)
+	return r, nil
+}
+
+// JoinRun continues a release that another run has started. The fields of lease have the defaults of [Client.StartRun].
+// It fails with [CodeReservationEnded] if the release was committed, freed or superseded.
+func (c *Client) JoinRun(ctx context.Context, reservation *Reservation, lease JoinRequest) (*Run, error) {
+	r := &Run{client: c, lease: lease.withDefaults(), Reserved: ReserveResponse{
+		Success: true, Reservation: reservation.Reservation, Revision: reservation.Reservation, Reserved: reservation.Reserved,
+		TransactionID: reservation.TransactionID, Timestamp: reservation.Since, Replayed: true,
+	}}
+	joined, err := r.post(ctx, c, "/join", r.lease)
+	if err != nil {
+		return nil, err
+	}
+	r.Reserved.RegistryID = joined.RegistryID
+	r.startRenewing(ctx)
+	return r, nil
+}
+
+func (lease JoinRequest) withDefaults() JoinRequest {
+	return JoinRequest{cmp.Or(lease.Run, rand.Text()), cmp.Or(lease.LeaseMillis, uint64(DefaultLease.Milliseconds()))}
+}
+
+func (r *Run) post(ctx context.Context, c *Client, route string, req any) (*BumpResponse, error) {
+	options := []WriteOption{ReservationID(r.Reserved.TransactionID)}
+	replayed := func(r *BumpResponse) *bool { return &r.Replayed }
+	return write(ctx, c, http.MethodPost, reservationPath(r.Reserved.Reservation)+route, req, false, options, replayed)
+}
+
+// startRenewing outlives ctx, because a job that is canceled still needs its lease while it stops.
+func (r *Run) startRenewing(ctx context.Context) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	r.stop = func() { cancel(); <-done }
+	interval := time.Duration(r.lease.LeaseMillis) * time.Millisecond / renewalsPerLease
+	go func() {
+		defer close(done)
+		for pause := interval; ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pause):
+			}
+			pause = interval
+			// Only Confirm takes a lost lease again, so a conflict here is no reason to hurry.
+			if _, err := r.post(ctx, r.client, "/renew", RenewRequest{r.lease.Run}); errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
+				pause = min(interval, maxRenewalPause)
+			}
+		}
+	}()
+}
+
+// Confirm renews the lease now. Call it before each step that another release of the branch must not overtake. If the
+// lease has expired, the run joins again. The error has [CodeReservationEnded] if that is no longer possible.
+//
+// While the cluster is unavailable, it tries for [DefaultPatience].
+func (r *Run) Confirm(ctx context.Context) error {
+	patient := r.client.patient(DefaultPatience)
+	for {
+		_, err := r.post(ctx, patient, "/renew", RenewRequest{r.lease.Run})
+		if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeLeaseLost {
+			return err
+		}
+		if _, err := r.post(ctx, patient, "/join", r.lease); err != nil {
+			return err
+		}
+	}
+}
+
+// Report records progress: the tree before the first upload, and each upload after it has succeeded. It fails with
+// [CodeTreeMismatch] if another run has reported another tree.
+//
+// It is as patient as [Client.FinishRelease], also if ctx is canceled, because an upload that is not reported is repeated.
+func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
+	end, cancel := r.client.outlast(ctx)
+	defer cancel()
+	_, err := r.post(end, r.client.patient(DefaultPatience), "/progress", req)
+	return err
+}
+
+// Finish ends the run as [Client.FinishRelease] does. If the run has failed, the release stays open for the other runs
+// that have a lease. [ReleaseOptions.Reuse] frees the versions only if no other run has joined and nothing was reported.
+func (r *Run) Finish(ctx context.Context, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
+	defer r.stop()
+	return r.client.finishRelease(ctx, &r.Reserved, r.lease.Run, req, o, failed)
+}

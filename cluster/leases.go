@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/lease"
+)
+
+// The leader expires the leases of releases. It counts only time in which a run could have renewed, and it uses the
+// monotonic clock. So neither an outage nor a clock that jumps expires a lease.
+
+const (
+	leaseTick = 200 * time.Millisecond
+
+	// maxLeaseTick is the longest time between two ticks that does not count as an outage.
+	maxLeaseTick = time.Second
+
+	// leaseGrace is how long runs have to find the leader after an outage, before their leases start anew.
+	leaseGrace = 3 * time.Second
+
+	expiriesPerEntry = 64
+)
+
+// expireLeases ends the leases that are due whenever this node leads, until ctx is done.
+func (n *Node) expireLeases(ctx context.Context, c *consensus) {
+	var (
+		timers            lease.Timers
+		term              uint64
+		previous, resumed time.Time // of the last tick, and of the last outage
+	)
+	for ; ctx.Err() == nil; pause(ctx, leaseTick) {
+		view, available := n.leasesToTime(ctx, c)
+		now, current := time.Now(), c.raft.CurrentTerm()
+		elapsed := now.Sub(previous)
+		if !available || current != term || elapsed > maxLeaseTick {
+			timers, resumed = lease.Timers{}, now
+		}
+		if term, previous = current, now; now.Sub(resumed) < leaseGrace {
+			continue
+		}
+		if due := timers.Advance(view, elapsed); len(due) > 0 {
+			n.proposeExpiries(ctx, c, due[:min(len(due), expiriesPerEntry)])
+		}
+	}
+}
+
+// leasesToTime returns the state, and whether this node leads a cluster that accepts renewals. If there are leases, a
+// majority must confirm that.
+func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, available bool) {
+	view := n.state.view()
+	if _, err := c.reads.leading(); err != nil || n.full.Load() {
+		return view, false
+	}
+	if !lease.Any(view) {
+		return view, true
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxLeaseTick)
+	defer cancel()
+	view, err := n.Read(ctx, ReadOptions{Mode: Linearizable})
+	return view, err == nil
+}
+
+// proposeExpiries commits the commands itself. Forwarding them could expire a lease that a new leader has started anew.
+func (n *Node) proposeExpiries(ctx context.Context, c *consensus, due []fsm.Command) {
+	var commands [][]byte
+	for _, command := range due {
+		commands = append(commands, fsm.EncodeCommand(nil, command))
+	}
+	results, err := n.commitEntry(ctx, c.raft, commands)
+	if err != nil {
+		n.log.Warn("cannot expire leases", "error", err)
+	}
+	for _, result := range results {
+		if t := result.Transaction; t != nil && !result.Replayed {
+			n.log.Info("release_abandoned", "registryId", t.RegistryID, "revision", t.Revision)
+		}
+	}
+}

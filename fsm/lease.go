@@ -1,0 +1,203 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+)
+
+// A Lease keeps a release open for one run. The machine never compares it with a clock: the leader does, and then
+// proposes [HeldLease.Expiry].
+type Lease struct {
+	Run    string // the caller chooses it at random
+	Millis uint64 // how long it lasts without a renewal
+}
+
+// Limits of leases.
+const (
+	MinLease = 1000                // milliseconds
+	MaxLease = 24 * 60 * 60 * 1000 // milliseconds
+	MaxRuns  = 100                 // of one release at a time
+)
+
+func (l Lease) check(c *checker, prefix string) {
+	c.name(prefix+"run", l.Run)
+	if l.Millis < MinLease || l.Millis > MaxLease {
+		c.add(prefix+"leaseMillis", "is not between %d (one second) and %d (one day)", MinLease, MaxLease)
+	}
+}
+
+func (l Lease) encode(e *encoder) {
+	e.string(l.Run)
+	e.uint(l.Millis)
+}
+
+func decodeLease(d *decoder) Lease { return Lease{d.string(), d.uint()} }
+
+// A HeldLease is a lease that has not ended.
+type HeldLease struct {
+	Lease
+	Registry    string
+	Reservation uint64
+	Serial      uint64 // changes with each renewal
+}
+
+// Expiry returns the command that ends the lease, unless it has been renewed by then.
+func (h HeldLease) Expiry() Command {
+	op := Abandon{Reservation: h.Reservation, Run: h.Run, Serial: h.Serial, Reason: "the lease has expired"}
+	return Command{Registry: h.Registry, Actor: System.Actor, Grant: System.Grant, Op: op}
+}
+
+// Leases iterates over the leases of all registries.
+func (v View) Leases() iter.Seq[HeldLease] {
+	return func(yield func(HeldLease) bool) {
+		for r := range v.Registries() {
+			if open, _ := r.OpenReservations(); open == 0 || v.s.level < ReleaseLevel {
+				continue
+			}
+			for key, value := range r.r.ledger.records.scan(tableLeases, "") {
+				held := decodeHeldLease(key, value)
+				if held.Registry = r.ID(); !yield(held) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func leaseKey(number uint64, run string) string {
+	return string(binary.AppendUvarint([]byte(tableLeases), number)) + run
+}
+
+// decodeHeldLease reads a record whose key is without the table.
+func decodeHeldLease(key string, value []byte) (h HeldLease) {
+	k, v := decoder{buf: []byte(key)}, decoder{buf: value}
+	h.Reservation = k.uint()
+	h.Run, h.Millis, h.Serial = string(k.buf), v.uint(), v.uint()
+	return h
+}
+
+func (l *ledger) lease(number uint64, run string) (HeldLease, bool) {
+	key := leaseKey(number, run)
+	value := l.records.get(key)
+	return decodeHeldLease(key[len(tableLeases):], value), value != nil
+}
+
+// runs returns the runs that hold a lease on a release.
+func (l *ledger) runs(number uint64) (runs []string) {
+	for run := range l.records.scan(leaseKey(number, ""), "") {
+		runs = append(runs, run)
+	}
+	return runs
+}
+
+// grant starts or renews a lease, and stores the release.
+func (l *ledger) grant(r *release, lease Lease) {
+	r.serial++
+	l.putRelease(r)
+	e := encoder{}
+	e.uint(lease.Millis)
+	e.uint(r.serial)
+	l.set(leaseKey(r.number, lease.Run), e.buf)
+}
+
+// Join gives one more run a lease on a release. An abandoned release is open again.
+type Join struct {
+	Reservation uint64
+	Lease       Lease
+}
+
+func (Join) kind() Kind                   { return KindJoin }
+func (Join) reach(r *registry) int        { return min(r.entities, typicalReach) }
+func (op Join) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
+func (op Join) check(c *checker)          { op.Lease.check(c, "") }
+
+func (op Join) encode(e *encoder) {
+	e.uint(op.Reservation)
+	op.Lease.encode(e)
+}
+
+func decodeJoin(d *decoder) Op { return Join{d.uint(), decodeLease(d)} }
+
+func (op Join) appendRequest(dst []byte) []byte {
+	o := openObject(dst)
+	o.uint("leaseMillis", op.Lease.Millis)
+	o.uint("reservation", op.Reservation)
+	o.string("run", op.Lease.Run)
+	return o.close()
+}
+
+func (op Join) execute(d *draft) (Result, *Refusal) {
+	v, r, refusal := d.resumable(op.Reservation)
+	switch {
+	case refusal != nil:
+		return Result{}, refusal
+	case len(d.r.ledger.runs(v.number)) >= MaxRuns:
+		return Result{}, refuse(CodeTooMany, "", "", "").because("reservation %d already has %d runs", v.number, MaxRuns)
+	case v.state != Open && d.r.holds.open.Len() >= MaxOpen:
+		return Result{}, refuse(CodeTooMany, "", fmt.Sprintf("%d open reservations", MaxOpen), "")
+	}
+	d.begin()
+	d.t.Reserved = intact(v.transaction()).Reserved
+	d.r.ledger.grant(r, op.Lease)
+	reopened := *v
+	reopened.state, reopened.end, reopened.born = Open, 0, 0
+	d.share(&reopened)
+	return d.commitPlan(&Plan{}), nil
+}
+
+// Renew extends the lease of a run, and so confirms that the run still has it. It creates no transaction, and has no use
+// for an idempotency key.
+type Renew struct {
+	Reservation uint64
+	Run         string
+}
+
+func (Renew) kind() Kind                      { return kindRenew }
+func (op Renew) named(r Registry) []string    { return r.namedByReservation(op.Reservation) }
+func (op Renew) check(c *checker)             { c.name("run", op.Run) }
+func (Renew) appendRequest(dst []byte) []byte { return dst }
+
+func (op Renew) encode(e *encoder) {
+	e.uint(op.Reservation)
+	e.string(op.Run)
+}
+
+func decodeRenew(d *decoder) Op { return Renew{d.uint(), d.string()} }
+
+func (op Renew) execute(d *draft) (Result, *Refusal) {
+	v, r, refusal := d.resumable(op.Reservation)
+	if refusal != nil {
+		return Result{}, refusal
+	}
+	held, ok := d.r.ledger.lease(v.number, op.Run)
+	if !ok {
+		return Result{}, refuse(CodeLeaseLost, "", "", "").because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
+	}
+	d.changeLedger(func(l *ledger) { l.grant(r, held.Lease) })
+	return Result{Revision: d.r.revision}, nil
+}
+
+// leave ends the lease that an [Abandon] names, if other runs keep the release open. It reports whether that settles the
+// command, as it also does if an expiry comes too late.
+func (d *draft) leave(op Abandon) (settled bool) {
+	held, ok := d.r.ledger.lease(op.Reservation, op.Run)
+	if op.Serial != 0 && op.Serial != held.Serial {
+		return true
+	}
+	others := len(d.r.ledger.runs(op.Reservation))
+	if ok {
+		others--
+	}
+	if others > 0 {
+		d.changeLedger(func(l *ledger) { l.set(leaseKey(op.Reservation, op.Run), nil) })
+	}
+	return others > 0
+}
+
+// changeLedger changes the ledger without a transaction.
+func (d *draft) changeLedger(change func(*ledger)) {
+	d.r = d.m.writable(d.r)
+	change(d.r.ledger)
+	d.m.rehash(d.r)
+}

@@ -1,0 +1,123 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Progress reports how far a release has got. It needs no lease, because what it reports has happened either way. If it
+// reports nothing new, it creates no transaction.
+type Progress struct {
+	Reservation uint64
+	Commit      string // the release commit
+	Tree        string // of that commit; the first report fixes it
+	Uploads     []Upload
+}
+
+// An Upload says that a reserved version is in its package index.
+type Upload struct {
+	EntityID, Version string
+	Command           string // a digest of the command that has uploaded it
+}
+
+func (Progress) kind() Kind                   { return KindProgress }
+func (op Progress) reach(*registry) int       { return len(op.Uploads) }
+func (op Progress) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
+
+func (op Progress) check(c *checker) {
+	c.name("commit", op.Commit)
+	c.name("tree", op.Tree)
+	if len(op.Uploads) == 0 {
+		return
+	}
+	checkList(c, "uploads", op.Uploads, MaxTargets, func(u Upload, c *checker) {
+		c.err("entityId", CheckEntityID(u.EntityID))
+		c.version("version", u.Version)
+		c.name("command", u.Command)
+	})
+}
+
+func (op Progress) encode(e *encoder) {
+	e.uint(op.Reservation)
+	e.string(op.Commit)
+	e.string(op.Tree)
+	e.uint(uint64(len(op.Uploads)))
+	for _, u := range op.Uploads {
+		e.string(u.EntityID)
+		e.string(u.Version)
+		e.string(u.Command)
+	}
+}
+
+func decodeProgress(d *decoder) Op {
+	return Progress{d.uint(), d.string(), d.string(), decodeList(d, func() Upload { return Upload{d.string(), d.string(), d.string()} })}
+}
+
+func (op Progress) appendRequest(dst []byte) []byte {
+	o := openObject(dst)
+	o.string("commit", op.Commit)
+	o.uint("reservation", op.Reservation)
+	o.string("tree", op.Tree)
+	o.name("uploads")
+	o.dst = appendArray(o.dst, len(op.Uploads), func(dst []byte, i int) []byte {
+		u, o := op.Uploads[i], openObject(dst)
+		o.string("command", u.Command)
+		o.string("entityId", u.EntityID)
+		o.string("version", u.Version)
+		return o.close()
+	})
+	return o.close()
+}
+
+// resolve returns the entries of the ledger that the uploads change, ordered by entity. The first upload of an entity wins.
+func (op Progress) resolve(r *registry) (entries []ledgerEntry, _ *Refusal) {
+	seen := make(map[string]bool)
+	for i, u := range op.Uploads {
+		var e ledgerEntry
+		if s := r.slot(u.EntityID); s != nil {
+			e = r.ledger.find(s, u.Version)
+		}
+		if e.reservation != op.Reservation || e.text != u.Version {
+			message := fmt.Sprintf("reservation %d does not have version %s of %q", op.Reservation, quoteShort(u.Version), u.EntityID)
+			return nil, refuseShape([]Problem{{fmt.Sprintf("uploads[%d]", i), message}})
+		}
+		if !seen[e.id] && e.upload != u.Command {
+			e.upload = u.Command
+			entries = append(entries, e)
+		}
+		seen[e.id] = true
+	}
+	slices.SortFunc(entries, func(a, b ledgerEntry) int { return strings.Compare(a.id, b.id) })
+	return entries, nil
+}
+
+func (op Progress) execute(d *draft) (Result, *Refusal) {
+	v, r, refusal := d.resumable(op.Reservation)
+	if refusal != nil {
+		return Result{}, refusal
+	}
+	if r.Tree != "" && r.Tree != op.Tree {
+		return Result{}, refuse(CodeTreeMismatch, "", "", "").
+			because("reservation %d is released from tree %s of commit %s, not from tree %s", v.number, r.Tree, r.Commit, op.Tree)
+	}
+	entries, refusal := op.resolve(d.r)
+	if refusal != nil {
+		return Result{}, refusal
+	}
+	if r.Tree != "" && len(entries) == 0 {
+		return Result{Revision: d.r.revision}, nil
+	}
+	d.begin()
+	if r.Tree == "" {
+		r.Commit, r.Tree = op.Commit, op.Tree
+		d.r.ledger.putRelease(r)
+		d.share(v)
+	}
+	for _, e := range entries {
+		d.r.ledger.put(e)
+		d.t.Reserved = append(d.t.Reserved, d.r.slot(e.id).change(e.text))
+	}
+	d.outdatePlans()
+	return d.commitPlan(&Plan{}), nil
+}

@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"strconv"
+)
+
+// A ReleaseClaim makes a reservation a release, whose state the cluster keeps. See
+// docs/decisions/0028-a-release-in-the-cluster.md.
+type ReleaseClaim struct {
+	Source    Source
+	Arguments string // tells apart the releases of one commit
+	Basis     uint64 // the revision that the caller's plan is based on
+	Lease     Lease  // of the first run
+}
+
+func (c *ReleaseClaim) check(ch *checker) {
+	c.Source.check(ch, "claim.source")
+	ch.text("claim.arguments", c.Arguments, MaxReason)
+	c.Lease.check(ch, "claim.")
+}
+
+func (c *ReleaseClaim) encode(e *encoder) {
+	c.Source.encode(e)
+	e.string(c.Arguments)
+	e.uint(c.Basis)
+	c.Lease.encode(e)
+}
+
+func decodeClaim(d *decoder) *ReleaseClaim {
+	return &ReleaseClaim{decodeSource(d), d.string(), d.uint(), decodeLease(d)}
+}
+
+func (c *ReleaseClaim) appendJSON(dst []byte) []byte {
+	o := openObject(dst)
+	o.optional("arguments", c.Arguments)
+	o.uint("basis", c.Basis)
+	o.uint("leaseMillis", c.Lease.Millis)
+	o.string("run", c.Lease.Run)
+	o.name("source")
+	o.dst = c.Source.appendJSON(o.dst)
+	return o.close()
+}
+
+// ReleaseState is what the cluster knows about a release, besides its reservation and its uploads.
+type ReleaseState struct {
+	Source       Source // without Checked and TakeOver
+	Arguments    string
+	Commit, Tree string // the first release commit that was reported, and its tree; empty until then
+	SupersededBy uint64 // the reservation that has taken its place on the branch, or 0
+}
+
+// A release is the record of a reservation that was made with a [ReleaseClaim].
+type release struct {
+	ReleaseState
+	number uint64
+	serial uint64 // the last one that a lease has got
+}
+
+func releaseKey(number uint64) string {
+	return string(binary.BigEndian.AppendUint64([]byte(tableReleases), number))
+}
+
+// release returns nil for a reservation without a claim. The ledger may be nil.
+func (l *ledger) release(number uint64) *release {
+	if l == nil {
+		return nil
+	}
+	d := decoder{buf: l.records.get(releaseKey(number))}
+	if d.buf == nil {
+		return nil
+	}
+	return &release{ReleaseState{decodeSource(&d), d.string(), d.string(), d.string(), d.uint()}, number, d.uint()}
+}
+
+func (l *ledger) putRelease(r *release) {
+	e := encoder{}
+	r.Source.encode(&e)
+	e.string(r.Arguments)
+	e.string(r.Commit)
+	e.string(r.Tree)
+	e.uint(r.SupersededBy)
+	e.uint(r.serial)
+	l.set(releaseKey(r.number), e.buf)
+}
+
+// source returns nil if r is nil.
+func (r *release) source() *Source {
+	if r == nil {
+		return nil
+	}
+	return &r.Source
+}
+
+// checkNotSuperseded refuses to continue a release that another one has replaced. r may be nil.
+func (r *release) checkNotSuperseded() *Refusal {
+	if r == nil || r.SupersededBy == 0 {
+		return nil
+	}
+	return refuse(CodeReservationEnded, "", "", strconv.FormatUint(r.number, 10)).
+		because("reservation %d was superseded by reservation %d: record those of its versions that were published", r.number, r.SupersededBy)
+}
+
+func branchKey(id, branch string) string { return tableBranches + id + separator + branch }
+
+// unfinished returns the reservation of the open or abandoned release that has an entity on a branch, or nil.
+func (r *registry) unfinished(id, branch string) *reservation {
+	return r.holds.reservation(r.ledger.number(branchKey(id, branch)))
+}
+
+// admit refuses a claim for the versions of a plan.
+func (c *ReleaseClaim) admit(r *registry, versions []Change) *Refusal {
+	for _, change := range versions {
+		id := change.EntityID
+		if refusal := r.ledger.checkOwner(id, &c.Source); refusal != nil {
+			return refusal
+		}
+		if other := r.unfinished(id, c.Source.Branch); other != nil && other.state == Open {
+			return refuse(CodeBranchBusy, id, "", other.name()).
+				because("reservation %d is releasing %q on branch %s: wait until it has ended", other.number, id, c.Source.Branch)
+		}
+		if changed := r.ledger.number(tableChanged + id); changed > c.Basis {
+			return refuse(CodePlanOutdated, id, "", "").
+				because("a release has changed %q at revision %d, after revision %d, which the plan is based on: plan again", id, changed, c.Basis)
+		}
+	}
+	return nil
+}
+
+// claim starts the release that the current transaction reserves.
+func (d *draft) claim(c *ReleaseClaim) {
+	l, branch := d.r.ledger, c.Source.Branch
+	for _, change := range d.t.Reserved {
+		d.own(change.EntityID, &c.Source)
+		if branch == "" {
+			continue
+		}
+		if earlier := d.r.unfinished(change.EntityID, branch); earlier != nil {
+			d.supersede(earlier)
+		}
+		l.setNumber(branchKey(change.EntityID, branch), d.t.Revision)
+	}
+	d.outdatePlans()
+	r := &release{ReleaseState: ReleaseState{Source: c.Source, Arguments: c.Arguments}, number: d.t.Revision}
+	r.Source.Checked, r.Source.TakeOver = 0, false
+	l.grant(r, c.Lease)
+}
+
+func (d *draft) supersede(v *reservation) {
+	l := d.r.ledger
+	if r := l.release(v.number); r != nil {
+		r.SupersededBy = d.t.Revision
+		l.putRelease(r)
+		l.leaveBranch(r, v)
+	}
+}
+
+// outdatePlans refuses all claims that have not seen the current transaction, and that share an entity with it.
+func (d *draft) outdatePlans() {
+	for _, change := range d.t.Reserved {
+		d.r.ledger.setNumber(tableChanged+change.EntityID, d.t.Revision)
+	}
+}
+
+// leaveBranch notes that a release is no longer the unfinished one of its entities.
+func (l *ledger) leaveBranch(r *release, v *reservation) {
+	for _, change := range intact(v.transaction()).Reserved {
+		if key := branchKey(change.EntityID, r.Source.Branch); l.number(key) == r.number {
+			l.set(key, nil)
+		}
+	}
+}
+
+// endRelease ends the leases of a reservation that is about to get another state than Open.
+func (d *draft) endRelease(v *reservation, state ReservationState) {
+	l := d.r.ledger
+	r := l.release(v.number)
+	if r == nil {
+		return
+	}
+	for _, run := range l.runs(v.number) {
+		l.set(leaseKey(v.number, run), nil)
+	}
+	if state != Abandoned {
+		l.leaveBranch(r, v)
+	}
+	if state == Committed {
+		d.outdatePlans()
+	}
+}
+
+// forgetRelease removes the record of a reservation that expires.
+func (l *ledger) forgetRelease(v *reservation) {
+	r := l.release(v.number)
+	if r == nil {
+		return
+	}
+	if !v.final() {
+		l.leaveBranch(r, v)
+	}
+	l.set(releaseKey(v.number), nil)
+}
+
+// resumable returns a release that is open, or that is abandoned and can be continued.
+func (d *draft) resumable(number uint64) (*reservation, *release, *Refusal) {
+	v, refusal := d.m.reservation(d.r, number)
+	if refusal != nil {
+		return nil, nil, refusal
+	}
+	r := d.r.ledger.release(number)
+	switch {
+	case r == nil:
+		return nil, nil, refuseUnclaimed(number)
+	case v.final():
+		return nil, nil, refuse(CodeReservationEnded, "", "", v.name())
+	}
+	return v, r, r.checkNotSuperseded()
+}
+
+func refuseUnclaimed(number uint64) *Refusal {
+	return refuseShape([]Problem{{"", "reservation " + strconv.FormatUint(number, 10) + " was made without a claim, so it has no runs and no progress"}})
+}
+
+// share notes that the run that made a reservation can no longer be sure that nothing was published.
+func (d *draft) share(v *reservation) {
+	shared := *v
+	shared.exclusive = false
+	d.setReservation(&shared)
+}

@@ -1,0 +1,118 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+)
+
+// A Source says where a release or a record comes from.
+type Source struct {
+	Repository string // its URL; empty if it has none
+	Branch     string // empty if it is unknown
+	Commit     string
+	Side       bool // the branch is not the default one, so its pre-releases do not become current
+
+	// Checked is the revision up to which the caller has found the owners to be its own repository. Only a clone can
+	// tell that when the URLs differ.
+	Checked  uint64
+	TakeOver bool // the source replaces other owners
+}
+
+func (s *Source) check(c *checker, path string) {
+	c.text(path+".repository", s.Repository, MaxText)
+	c.text(path+".branch", s.Branch, MaxRef)
+	c.name(path+".commit", s.Commit)
+}
+
+func (s *Source) encode(e *encoder) {
+	e.since(ReleaseLevel, true)
+	e.string(s.Repository)
+	e.string(s.Branch)
+	e.string(s.Commit)
+	e.flags(s.Side, s.TakeOver)
+	e.uint(s.Checked)
+}
+
+func decodeSource(d *decoder) Source {
+	s := Source{Repository: d.string(), Branch: d.string(), Commit: d.string()}
+	flags := d.flags(2)
+	s.Side, s.TakeOver, s.Checked = flags&1 != 0, flags&2 != 0, d.uint()
+	return s
+}
+
+func (s *Source) appendJSON(dst []byte) []byte {
+	o := openObject(dst)
+	o.optional("branch", s.Branch)
+	o.uint("checked", s.Checked)
+	o.string("commit", s.Commit)
+	o.optional("repository", s.Repository)
+	o.flag("side", s.Side)
+	o.flag("takeOver", s.TakeOver)
+	return o.close()
+}
+
+// promotes reports whether a version that is released from the source becomes current. The source may be nil.
+func (s *Source) promotes(entity *slot, version string) bool {
+	if s != nil && s.Side && entity.parse(version).IsPrerelease() {
+		return false
+	}
+	return entity.advances(version)
+}
+
+// An Owner is the source that an entity belongs to.
+type Owner struct {
+	Repository, Commit string
+	Revision           uint64 // of the transaction that made it the owner
+}
+
+// is reports whether the source is the repository of an owner.
+func (s *Source) is(o Owner) bool {
+	sameURL := s.Repository != "" && s.Repository == o.Repository
+	return sameURL || s.Commit == o.Commit || o.Revision <= s.Checked && !s.TakeOver
+}
+
+func decodeOwner(value []byte) Owner {
+	d := decoder{buf: value}
+	return Owner{d.string(), d.string(), d.uint()}
+}
+
+func (l *ledger) owner(id string) (Owner, bool) {
+	value := l.records.get(tableOwners + id)
+	return decodeOwner(value), value != nil
+}
+
+// checkOwner refuses an entity that belongs to another repository.
+func (l *ledger) checkOwner(id string, s *Source) *Refusal {
+	owner, owned := l.owner(id)
+	if !owned || s.TakeOver || s.is(owner) {
+		return nil
+	}
+	return refuse(CodeOtherRepository, id, "", "").because("%q belongs to another repository (%s): use a registry of your own, or take the entity over",
+		id, cmp.Or(owner.Repository, "the one with commit "+owner.Commit))
+}
+
+// own gives an entity to a source that has passed checkOwner.
+func (d *draft) own(id string, s *Source) {
+	if owner, owned := d.r.ledger.owner(id); owned && s.is(owner) {
+		return
+	}
+	e := encoder{}
+	e.string(s.Repository)
+	e.string(s.Commit)
+	e.uint(d.t.Revision)
+	d.r.ledger.set(tableOwners+id, e.buf)
+}
+
+// Owners iterates over the entities that have an owner, ordered by id. Deleted entities keep theirs.
+func (r Registry) Owners() iter.Seq2[string, Owner] {
+	return func(yield func(string, Owner) bool) {
+		if r.s.level < ReleaseLevel {
+			return
+		}
+		for id, value := range r.r.ledger.records.scan(tableOwners, "") {
+			if !yield(id, decodeOwner(value)) {
+				return
+			}
+		}
+	}
+}

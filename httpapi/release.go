@@ -1,0 +1,69 @@
+package httpapi
+
+import (
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+// A release is a reservation with a claim. This file has the routes of its runs.
+
+func parseJoin(in *input) (fsm.Op, bool) {
+	number, r := parseEnd(in), body[client.JoinRequest](in)
+	return fsm.Join{Reservation: number, Lease: fsm.Lease{Run: r.Run, Millis: r.LeaseMillis}}, false
+}
+
+func parseRenew(in *input) (fsm.Op, bool) {
+	number, r := parseEnd(in), body[client.RenewRequest](in)
+	return fsm.Renew{Reservation: number, Run: r.Run}, false
+}
+
+func parseProgress(in *input) (fsm.Op, bool) {
+	number, r := parseEnd(in), listBody[client.ProgressRequest](in)
+	op := fsm.Progress{Reservation: number, Commit: r.Commit, Tree: r.Tree}
+	for _, u := range r.Uploads {
+		op.Uploads = append(op.Uploads, fsm.Upload(u))
+	}
+	return op, false
+}
+
+// continueRelease serves a join, a renewal or a report of progress. These change no version, so they do not count as bumps.
+func (c *call) continueRelease(cmd command) (*response, error) {
+	done, err := c.execute(cmd.Command, fsm.VerbBump)
+	if err != nil {
+		return nil, c.explainMissing(err)
+	}
+	c.setRevision(done.Revision)
+	return &response{body: done.JSON(nil)}, nil
+}
+
+// releaseOf returns the state of a release as clients see it, or nil for another reservation.
+func releaseOf(v *fsm.Reservation) *client.ReleaseState {
+	r := v.Release
+	if r == nil {
+		return nil
+	}
+	state := &client.ReleaseState{Source: client.Source(r.Source), Arguments: r.Arguments, Commit: r.Commit, Tree: r.Tree, SupersededBy: r.SupersededBy}
+	for _, u := range v.Uploads {
+		state.Uploads = append(state.Uploads, client.Upload(u))
+	}
+	return state
+}
+
+func (c *call) owners(view fsm.View) (*response, error) {
+	resp := client.OwnersResponse{Available: view.Level() >= fsm.ReleaseLevel}
+	r, ok := view.Registry(c.registry)
+	if !ok {
+		return jsonResponse(resp)
+	}
+	resp.Revision = r.Revision()
+	positions := make(map[fsm.Owner]int)
+	for id, owner := range r.Owners() {
+		i, listed := positions[owner]
+		if !listed {
+			i, positions[owner] = len(resp.Owners), len(resp.Owners)
+			resp.Owners = append(resp.Owners, client.Owner{Repository: owner.Repository, Commit: owner.Commit, Revision: owner.Revision})
+		}
+		resp.Owners[i].Entities = append(resp.Owners[i].Entities, id)
+	}
+	return jsonResponse(resp)
+}
