@@ -35,6 +35,8 @@ type node struct {
 	named   bool
 	from    string // of its target
 
+	follower bool // it moves because of a dependency, directly or not
+
 	offers  [2]offer // from the running wave and from the last one
 	next    version.Version
 	refusal *Refusal // reported when the entity's turn comes in the output
@@ -153,10 +155,12 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 	}
 	withParent := o.cause != nil && !o.cause.next.IsZero() && o.cause.slot.def.ID == n.slot.def.ParentVersionID
 	next, refusal := c.allocate(n.unit, c.waves[o.wave].step, withParent)
+	follower := n.follows(o.cause)
 	switch {
 	case refusal == nil:
 		c.decide(n, o.cause, next)
 		for _, s := range n.unit.members {
+			c.nodes[s].follower = follower
 			c.spread(c.nodes[s], offer{o.wave, o.distance + 1, c.nodes[s]})
 		}
 	case refusal.Code == CodeNotPrerelease && o.distance > 0:
@@ -166,6 +170,8 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 			o.cause = n
 		}
 		c.spread(n, offer{o.wave, o.distance + 1, o.cause})
+	case follower && c.level >= ReleaseLevel:
+		// Anybody may depend on an entity, so a dependent without a next version must not block it.
 	case c.causes:
 		return refusal
 	default:
@@ -173,6 +179,14 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 		n.refusal = refusal
 	}
 	return nil
+}
+
+// follows reports whether a cause reaches the node through a dependency. The cause is nil for a target.
+func (n *node) follows(cause *node) bool {
+	if cause == nil || n.unit.named {
+		return false
+	}
+	return cause.follower || slices.ContainsFunc(n.slot.def.DependsOn, func(d Dependency) bool { return d.ID == cause.slot.def.ID })
 }
 
 func (c *cascade) decide(n, cause *node, next version.Version) {

@@ -27,6 +27,7 @@ type modelUnit struct {
 	named       bool
 	exact, from string
 	fromLine    bool
+	follower    bool // it moves because of a dependency
 }
 
 // A modelOffer is a reason for an entity to move.
@@ -186,8 +187,13 @@ func (b *modelBump) byRank() outcome {
 		if b.offers = slices.DeleteFunc(b.offers, same); b.next[best.id] != "" {
 			continue
 		}
+		u := b.unit(best.id)
+		depends := slices.ContainsFunc(b.entities[best.id].DependsOn, func(d fsm.Dependency) bool { return d.ID == best.cause })
+		u.follower = !u.named && (depends || b.unit(best.cause).follower)
 		if refused := b.decide(best.id, best.step); refused.Code == fsm.CodeNotPrerelease && best.distance > 0 {
 			b.offerToChildren(best.id, best.cause, best)
+			continue
+		} else if refused.Code != "" && u.follower && b.level >= fsm.ReleaseLevel {
 			continue
 		} else if refused.Code != "" {
 			return refused
