@@ -113,7 +113,7 @@ func (r *run) configure(cfg *cluster.Config) {
 		cfg.HistoryKeep = 50
 	}
 	if r.o.Upgrade && !r.rollout.Load() {
-		cfg.MaxLevel = fsm.MaxLevel - 1
+		cfg.MaxLevel = fsm.LedgerLevel - r.o.Seed%2 // with and without the backfill
 	}
 	if !r.o.DefaultTiming {
 		cfg.Timing = cluster.Timing{

@@ -27,6 +27,18 @@ func freeShared(o *chaos.Options)    { rewrite(o, func(op *fsm.Abandon) { op.Exc
 func freeReverted(o *chaos.Options)  { rewrite(o, func(op *fsm.Revert) { op.Reuse = true }) }
 func ignoreOnce(o *chaos.Options)    { rewrite(o, func(op *fsm.Bump) { op.Once = false }) }
 
+// splitBranch lets releases of one branch overlap.
+func splitBranch(o *chaos.Options) {
+	rewrite(o, func(op *fsm.Reserve) {
+		if op.Claim != nil {
+			claim := *op.Claim
+			claim.Source.Branch, op.Claim = claim.Lease.Run, &claim
+		}
+	})
+}
+
+func ignoreTree(o *chaos.Options) { rewrite(o, func(op *fsm.Progress) { op.Tree = "any" }) }
+
 // shortenRefs makes once confuse commits with a common prefix.
 func shortenRefs(o *chaos.Options) {
 	rewrite(o, func(op *fsm.Bump) { op.Ref = op.Ref[:min(len(op.Ref), 7)] })

@@ -50,6 +50,8 @@ func TestPlantedBugs(t *testing.T) {
 		{"version of a shared reservation freed", "exclusive: ", crashes, freeShared},
 		{"once ignored", "once: runs of", crashes, ignoreOnce},
 		{"once matches a prefix of the ref", "exclusive: ", crashes, shortenRefs},
+		{"releases of a branch overlap", "serial: ", crashes, splitBranch},
+		{"tree of a release ignored", "serial: ", crashes, ignoreTree},
 		{"hotfix not replicated", "did not allocate", crashes, skipHotfixes},
 
 		{"watch resumed one too late", "resumable: ", watched, func(o *chaos.Options) { shiftSince(o, +1) }},

@@ -38,14 +38,14 @@ type releaser struct {
 
 func (r *run) release() *releasers {
 	all := &releasers{run: r, ended: make(chan struct{}), seen: make(map[string][]string)}
-	all.allocations.Waived = make(map[uint64]bool)
+	all.allocations.Waived, all.allocations.Runs = make(map[uint64]bool), make(map[uint64]historycheck.RunOf)
 	for i := range r.o.Releasers {
 		u := &releaser{releasers: all, rng: rand.New(rand.NewPCG(r.o.Seed, uint64(5000+i)))}
 		all.group.Go(func() {
 			for job := 0; !closed(all.ended); job++ {
 				u.name = fmt.Sprintf("job-%d/%d", i, job)
 				u.upgraded = u.upgraded || oneOf(u.rng, r.Nodes...).View().Level() >= fsm.LedgerLevel
-				oneOf(u.rng, u.reserve, u.reserve, u.reserve, u.bump, u.bump, u.build, u.maintain)()
+				oneOf(u.rng, u.reserve, u.reserve, u.reserve, u.publish, u.bump, u.bump, u.build, u.maintain)()
 				time.Sleep(upTo(u.rng, r.o.Think))
 			}
 		})
@@ -149,7 +149,7 @@ func (u *releaser) maybeRevert(revision, origin uint64) {
 // allocate requests versions for a job. If an entity is missing, it creates it for later jobs.
 func (u *releaser) allocate(job, key string, op fsm.Op) (fsm.Result, bool) {
 	result, ok := u.send(key, op, fsm.CodeRegistryNotFound, fsm.CodeEntityNotFound, fsm.CodeVersionTaken,
-		fsm.CodeLineNotFound, fsm.CodeNotPrerelease, fsm.CodeInvalidRequest)
+		fsm.CodeLineNotFound, fsm.CodeNotPrerelease, fsm.CodeInvalidRequest, fsm.CodeBranchBusy, fsm.CodePlanOutdated)
 	switch r := result.Refusal; {
 	case ok && result.Transaction == nil:
 		u.claim(job, result.Revision, result.Allocated)

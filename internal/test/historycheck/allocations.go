@@ -19,13 +19,14 @@ type Claim struct {
 // Allocations is what release jobs received and what they gave back.
 type Allocations struct {
 	Claims []Claim
-	Waived map[uint64]bool // revisions whose job published nothing and asked for reuse
+	Waived map[uint64]bool  // revisions whose job published nothing and asked for reuse
+	Runs   map[uint64]RunOf // what the jobs with a claim asked for and were told, by reservation
 }
 
 // Check verifies that no version has two owners. It takes all transactions of the registry and keeps its own books:
 // it uses neither the ledger nor the product's version parser.
 func (a *Allocations) Check(history []*fsm.Transaction) []error {
-	found := slices.Concat(a.checkOwners(history), a.checkClaims(history))
+	found := slices.Concat(a.checkOwners(history), a.checkClaims(history), a.checkReleases(history))
 	return found[:min(len(found), mostFindings)]
 }
 

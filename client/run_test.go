@@ -1,0 +1,138 @@
+package client_test
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/client/clienttest"
+)
+
+// A branch starts releases of the entity a on a server whose clock only the test moves.
+type branch struct {
+	*client.Client
+	t       *testing.T
+	elapsed atomic.Int64
+}
+
+func newBranch(t *testing.T) *branch {
+	b := &branch{t: t}
+	srv := clienttest.New(t, clienttest.WithClock(func() time.Time { return time.Unix(1_700_000_000, b.elapsed.Load()) }))
+	srv.Seed(client.Entity{ID: "a", Type: "component", UpdateStrategy: "independent", DisplayName: "A", CurrentVersion: "1.0.0"})
+	b.Client = srv.Client()
+	return b
+}
+
+func (b *branch) start(source client.Source, basis uint64) (*client.Run, error) {
+	source.Branch = "main"
+	r, err := b.StartRun(b.t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, client.Claim{Source: source, Basis: basis})
+	if err == nil {
+		b.t.Cleanup(func() {
+			r.Finish(b.t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, errors.New("the test has ended"))
+		})
+	}
+	return r, err
+}
+
+func (b *branch) mustStart(commit string) *client.Run {
+	b.t.Helper()
+	owners, err := b.Owners(b.t.Context())
+	b.want(err, "")
+	r, err := b.start(client.Source{Repository: "origin", Commit: commit}, owners.Revision)
+	b.want(err, "")
+	return r
+}
+
+func (b *branch) reservation(r *client.Run) *client.Reservation {
+	b.t.Helper()
+	v, err := b.Reservation(b.t.Context(), r.Reserved.Reservation)
+	b.want(err, "")
+	return v
+}
+
+func (b *branch) want(err error, code client.Code) {
+	b.t.Helper()
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Code != code || !ok && (err != nil || code != "") {
+		b.t.Fatalf("got %v, want the code %q", err, code)
+	}
+}
+
+func (b *branch) wantState(r *client.Run, state string) {
+	b.t.Helper()
+	if got := b.reservation(r).State; got != state {
+		b.t.Fatalf("the release is %s, want %s", got, state)
+	}
+}
+
+func TestRunThatLostItsLeaseContinuesUntilItIsSuperseded(t *testing.T) {
+	b := newBranch(t)
+	paused := b.mustStart("c1")
+	_, err := b.start(client.Source{Repository: "origin", Commit: "c2"}, 99)
+	b.want(err, client.CodeBranchBusy)
+
+	b.elapsed.Add(int64(client.DefaultLease))
+	b.wantState(paused, "abandoned")
+	b.want(paused.Confirm(t.Context()), "")
+	b.wantState(paused, "open")
+
+	b.elapsed.Add(int64(client.DefaultLease))
+	if next := b.mustStart("c2"); next.Reserved.Version() != "1.0.2" || b.reservation(paused).Release.SupersededBy != next.Reserved.Reservation {
+		t.Fatalf("the next release has %s, and the first is %+v", next.Reserved.Version(), b.reservation(paused).Release)
+	}
+	b.want(paused.Confirm(t.Context()), client.CodeReservationEnded)
+	b.want(paused.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: "t"}), client.CodeReservationEnded)
+	_, err = paused.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
+	b.want(err, client.CodeReservationEnded)
+}
+
+func TestFailedRunLeavesTheReleaseToTheOther(t *testing.T) {
+	b := newBranch(t)
+	first := b.mustStart("c1")
+	second, err := b.JoinRun(t.Context(), b.reservation(first), client.JoinRequest{})
+	b.want(err, "")
+	_, err = first.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{Reuse: true}, errors.New("prepare has failed"))
+	if e, ok := errors.AsType[*client.ReleaseError](err); !ok || e.Reusable || e.AbandonErr != nil {
+		t.Fatalf("got %+v, want versions that stay allocated", err)
+	}
+	b.wantState(second, "open")
+	_, err = second.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
+	b.want(err, "")
+	b.wantState(second, "committed")
+}
+
+func TestUploadedVersionIsNeverFreed(t *testing.T) {
+	b := newBranch(t)
+	r := b.mustStart("c1")
+	report := func(tree, entity, version string) error {
+		return r.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: tree, Uploads: []client.Upload{{EntityID: entity, Version: version, Command: "x"}}})
+	}
+	b.want(report("t", "other", "1.0.1"), client.CodeInvalidRequest)
+	b.want(report("t", "a", "1.0.0"), client.CodeInvalidRequest)
+	b.want(report("t", "a", "1.0.1"), "")
+	b.want(report("other", "a", "1.0.1"), client.CodeTreeMismatch)
+	_, err := b.Abandon(t.Context(), r.Reserved.Reservation, client.AbandonRequest{Reuse: true})
+	b.want(err, "")
+	if next := b.mustStart("c2").Reserved.Version(); next != "1.0.2" {
+		t.Errorf("the next release has %s", next)
+	}
+}
+
+func TestClaimsThatAreRefused(t *testing.T) {
+	b := newBranch(t)
+	r := b.mustStart("c1")
+	_, err := r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
+	b.want(err, "")
+	_, err = b.start(client.Source{Repository: "origin", Commit: "c2"}, r.Reserved.Revision)
+	b.want(err, client.CodePlanOutdated)
+	_, err = b.start(client.Source{Repository: "other", Commit: "c2"}, 99)
+	b.want(err, client.CodeOtherRepository)
+	_, err = b.StartRun(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, client.Claim{Source: client.Source{Commit: "c1"}, LeaseMillis: 999})
+	if b.want(err, client.CodeInvalidRequest); !strings.Contains(err.Error(), "claim.leaseMillis") {
+		t.Errorf("the error does not name the field: %v", err)
+	}
+	_, err = b.start(client.Source{Repository: "other", Commit: "c2", TakeOver: true}, 99)
+	b.want(err, "")
+}
