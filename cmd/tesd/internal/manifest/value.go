@@ -76,6 +76,22 @@ func (v *Value) All(names ...string) []*Value {
 	return v.children
 }
 
+// Equal reports whether two values have the same content, whatever their layout and the order of their names.
+func (v *Value) Equal(other *Value) bool {
+	if v == nil || other == nil {
+		return v == other
+	}
+	switch {
+	case v.Kind != other.Kind || len(v.children) != len(other.children):
+		return false
+	case v.Kind == Scalar:
+		return v.Text == other.Text
+	case v.Kind == Array:
+		return slices.EqualFunc(v.children, other.children, (*Value).Equal)
+	}
+	return !slices.ContainsFunc(v.children, func(child *Value) bool { return !child.Equal(other.Get(child.Key.Text)) })
+}
+
 // Parse sets f.Root. The name of the file decides the format. An error names the file and the line.
 func (f *File) Parse() (err error) {
 	if f.Root != nil {

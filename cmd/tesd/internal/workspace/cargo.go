@@ -99,6 +99,11 @@ func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *m
 	m.setVersion(field("version"))
 	publish := field("publish")
 	m.private = m.version == "" || publish != nil && publish.Text != "true" && len(publish.All()) == 0
+	for _, v := range content.All("package") {
+		if v.Str("workspace") == "true" && v.Key.Text != "version" {
+			m.inherits = append(m.inherits, declaration{root.File.Path, []string{"workspace", "package", v.Key.Text}})
+		}
+	}
 	for _, target := range append([]*manifest.Value{content}, content.All("target")...) {
 		for _, table := range target.All() {
 			kind := Runtime
@@ -121,6 +126,7 @@ func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *m
 func (cargo) require(m *member, v, root *manifest.Value, kind Kind) {
 	from := m.dir
 	if v.Str("workspace") == "true" {
+		m.inherits = append(m.inherits, declaration{root.File.Path, []string{"workspace", "dependencies", v.Key.Text}})
 		if v, from = root.Get("workspace", "dependencies", v.Key.Text), m.root; v == nil {
 			return
 		}
@@ -153,6 +159,44 @@ func (c cargo) updateLock(e *editor, root string, _ []*member) {
 			}
 		}
 	}
+}
+
+// cyclicDevRanges returns the ranges by which a public crate has a development dependency on a crate that needs it,
+// with the first crate, if both get new versions. Cargo resolves such a range in the registry before the second crate
+// can be there.
+func (e *editor) cyclicDevRanges() map[manifest.Span]*member {
+	cyclic := make(map[manifest.Span]*member)
+	for _, m := range e.members {
+		if m.ecosystem != (cargo{}) || m.private || e.moved[m] == "" {
+			continue
+		}
+		for _, d := range m.requires {
+			if d.Kind == Dev && d.Range != "" && e.moved[d.to] != "" && d.to.needs(m, make(map[*member]bool)) {
+				cyclic[d.at] = m
+			}
+		}
+	}
+	return cyclic
+}
+
+// needs reports whether m depends on target, directly or through others, and not only for development.
+func (m *member) needs(target *member, seen map[*member]bool) bool {
+	seen[m] = true
+	return m == target || slices.ContainsFunc(m.requires, func(d *Dependency) bool {
+		return d.Kind != Dev && !seen[d.to] && d.to.needs(target, seen)
+	})
+}
+
+// warnOfCycles reports the results of [editor.cyclicDevRanges] that had to move.
+func (e *editor) warnOfCycles(cyclic map[manifest.Span]*member) {
+	for at, m := range cyclic {
+		if e.texts[at] != "" {
+			warning := at.Errorf("Cargo cannot publish %s, because this development dependency needs a version that comes after it; "+
+				"give the dependency only a path", m.name)
+			e.result.Warnings = append(e.result.Warnings, warning.Error())
+		}
+	}
+	slices.Sort(e.result.Warnings)
 }
 
 // moveDocURL updates the version in the documentation link and the html_root_url of a crate.

@@ -2,9 +2,11 @@ package workspace
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"golang.org/x/mod/module"
 )
 
 // Kind says when a dependency is needed.
@@ -36,6 +38,10 @@ type Dependency struct {
 	implicit bool            // Range is only an operator; publishing appends the current version
 	last     *Dependency     // npm: the last mention of the same package, which decides whether the two are tied
 	to       *member
+
+	override   *override   // npm: set if it is an override
+	catalog    *Dependency // npm: the entry of a catalog that has its range
+	downloaded bool        // pnpm: it is remote only because the lock file says so
 }
 
 // A Standing is where the package of a dependency stands: its [Package.Version] and [Package.Released].
@@ -71,6 +77,40 @@ func (d *Dependency) AcceptsAt(s Standing, v string) bool {
 		text, _ = d.syntax.move(text, d.spell(s.Version), d.spell(current))
 	}
 	return d.includes(text, v)
+}
+
+// Position returns where the range is, as "file:line".
+func (d *Dependency) Position() string { return d.at.Position() }
+
+// StaysBehind reports whether a range is for the current version of its package and does not accept v, but stays because
+// pnpm takes the package from the registry.
+func (d *Dependency) StaysBehind(v string) bool {
+	return d.downloaded && d.includes(d.Range, d.On.current(d.On.standing())) && !d.includes(d.Range, v)
+}
+
+// NeedsUnreleased reports whether users could not install the dependent, if it were published as it is and the package had
+// only the given versions.
+func (d *Dependency) NeedsUnreleased(released []string) bool {
+	if d.Kind == Dev {
+		return false
+	}
+	d = cmp.Or(d.catalog, d)
+	text := d.Range
+	switch {
+	case d.remote:
+		return false
+	case d.isGoPlaceholder(), d.implicit && d.On.TagsOnly:
+		text = ""
+	case d.implicit:
+		text += d.On.current(d.On.standing())
+	case d.syntax == goSyntax:
+		if module.IsPseudoVersion(text) { // a commit needs no release
+			return false
+		}
+	case !d.linked && !d.acceptsCurrent(d.On.standing()): // a pin of a version that the checkout knows nothing about
+		return false
+	}
+	return !slices.ContainsFunc(released, func(v string) bool { return d.includes(text, v) })
 }
 
 func (d *Dependency) acceptsCurrent(s Standing) bool {

@@ -44,11 +44,12 @@ type EditOptions struct {
 
 // Edits is the result of [Workspace.Edit].
 type Edits struct {
-	Files   []FileEdit
-	Changes []Change
-	Notes   []string
-	Copied  []string // the files in which one of the [EditOptions.Copies] was needed
-	Checked int      // number of versions and ranges examined, whether or not they changed
+	Files    []FileEdit
+	Changes  []Change
+	Notes    []string // files that only a command can update
+	Warnings []string // why a package may not be uploaded or installed as planned
+	Copied   []string // the files in which one of the [EditOptions.Copies] was needed
+	Checked  int      // number of versions and ranges examined, whether or not they changed
 }
 
 // A Change is a version or a range that an edit replaces.
@@ -87,10 +88,14 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		return nil, errors.Join(e.errs...)
 	}
 	copied := indexCopies(opts.Copies)
+	cyclic := e.cyclicDevRanges()
+	if opts.Raise {
+		e.fillGoPlaceholders()
+	}
 	for _, m := range w.members {
 		for _, d := range m.requires {
 			if !opts.Raise || !m.isIdlePlaceholder(d) {
-				released := e.moved[m] != "" && !opts.KeepBounds
+				released := e.moved[m] != "" && !opts.KeepBounds && cyclic[d.at] == nil
 				e.moveRange(d, opts.Raise && (released || copied.raises(m, d)))
 			}
 		}
@@ -102,6 +107,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 			e.moveDocURL(m)
 		}
 	}
+	e.warnOfCycles(cyclic)
 	e.moveCopies(opts.Copies)
 	e.updateLocks()
 	e.result.Checked = len(e.checked)
@@ -112,6 +118,38 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		return nil, errors.Join(e.errs...)
 	}
 	return &e.result, nil
+}
+
+// Verify reads the checkout again, and returns an error unless its manifests have the given versions, by ID.
+func (w *Workspace) Verify(versions map[string]string) error {
+	now, err := Load(w.Root(), w.options)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, id := range slices.Sorted(maps.Keys(versions)) {
+		for _, old := range w.byID[id].members {
+			if old.tagsOnly {
+				continue
+			}
+			want, _ := old.spell(versions[id]) // Edit has checked it
+			m := now.index[memberKey{ecosystem: old.ecosystem, dir: old.dir}]
+			if p := now.byID[id]; old.ecosystem == nil && p != nil { // several of these can share a directory
+				m = p.members[0]
+			}
+			if m == nil || len(m.locations) == 0 {
+				errs = append(errs, fmt.Errorf("%s no longer has the version of %s", old.at.File.Path, id))
+			} else if !m.sameVersion(withoutBuild(m.version), withoutBuild(want)) {
+				errs = append(errs, m.locations[0].Errorf("%s has version %s instead of %s", id, m.version, want))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func withoutBuild(v string) string {
+	v, _, _ = strings.Cut(v, "+")
+	return v
 }
 
 // An editor collects the replacements of one [Workspace.Edit].
@@ -247,6 +285,10 @@ func (e *editor) moveRange(d *Dependency, raise bool) {
 		}
 		return
 	}
+	e.setRange(d, text)
+}
+
+func (e *editor) setRange(d *Dependency, text string) {
 	for _, at := range append([]manifest.Span{d.at}, d.copies...) {
 		e.replace(at, strings.TrimSuffix(at.Text, d.Range)+text, d.On)
 	}
@@ -289,17 +331,47 @@ func (e *editor) lockFile(root, base string) *manifest.Value {
 		err = f.Parse()
 	}
 	if err != nil {
-		e.result.Notes = append(e.result.Notes, fmt.Sprintf("%s is not updated: %v", path.Join(root, base), err))
+		e.needsCommand(root, base, fmt.Sprintf("is not updated (%v)", err))
 		return nil
 	}
 	return f.Root
 }
 
 // staleLock notes that only a command can update a lock file, if that exists and a range of the members has changed.
-func (e *editor) staleLock(root, base, command string, members []*member) {
+func (e *editor) staleLock(root, base string, members []*member) {
 	if e.tree.has(root, base) && slices.ContainsFunc(members, func(m *member) bool { return len(e.movedRanges(m)) > 0 }) {
-		e.result.Notes = append(e.result.Notes, fmt.Sprintf("%s is out of date; run %q, for example as \"prepare\" in tesd.yaml", path.Join(root, base), command))
+		e.needsCommand(root, base, "is out of date")
 	}
+}
+
+// needsCommand notes a problem with the lock file in dir, and the command that solves it.
+func (e *editor) needsCommand(dir, base, problem string) {
+	command := lockCommand(base)
+	if dir != "." {
+		command = "cd " + dir + " && " + command
+	}
+	note := fmt.Sprintf("%s %s; run %q, for example as \"prepare\" in tesd.yaml", path.Join(dir, base), problem, command)
+	if !slices.Contains(e.result.Notes, note) {
+		e.result.Notes = append(e.result.Notes, note)
+	}
+}
+
+// lockCommand returns the command that updates a lock file or a vendor folder.
+func lockCommand(base string) string {
+	return map[string]string{
+		"package-lock.json":   "npm install --package-lock-only",
+		"npm-shrinkwrap.json": "npm install --package-lock-only",
+		pnpmLock:              "pnpm install --lockfile-only",
+		"yarn.lock":           "yarn install --mode update-lockfile",
+		"bun.lock":            "bun install",
+		"bun.lockb":           "bun install",
+		"Cargo.lock":          "cargo update --workspace",
+		"uv.lock":             "uv lock",
+		"poetry.lock":         "poetry lock",
+		"pdm.lock":            "pdm lock --update-reuse",
+		goVendorList:          "go mod vendor",
+		goWorkVendor:          "go work vendor",
+	}[base]
 }
 
 // copyVersion updates the version in the entry of a lock file, if m has moved. Both can be nil.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,9 +45,11 @@ func Retracts(directives []*modfile.Retract, v string) bool {
 	})
 }
 
-// updateLock notes the requirements that stay because go.sum would need the checksum of an unpublished version.
+// updateLock updates vendor folders. It notes the requirements that stay because go.sum would need the checksum of an
+// unpublished version.
 func (golang) updateLock(e *editor, _ string, members []*member) {
 	for _, m := range members {
+		e.updateGoVendor(m)
 		// A local module that requires a new version raises the indirect requirements too.
 		hasLocal := slices.ContainsFunc(m.requires, func(d *Dependency) bool { return d.dir != "" })
 		for _, d := range m.requires {
@@ -56,6 +59,67 @@ func (golang) updateLock(e *editor, _ string, members []*member) {
 			}
 		}
 	}
+}
+
+// The list of a module's vendored modules, and the vendor folder of a Go workspace.
+const (
+	goVendorList = "vendor/modules.txt"
+	goWorkVendor = "vendor"
+)
+
+// updateGoVendor repeats the moved requirements of m in its vendor folder. That is enough for a module that is replaced
+// by a directory, because its code does not depend on the version.
+func (e *editor) updateGoVendor(m *member) {
+	moved := e.movedRanges(m)
+	if len(moved) == 0 {
+		return
+	}
+	for dir := m.dir; ; dir = path.Dir(dir) {
+		switch f, err := e.dir.Read(path.Join(dir, goVendorList)); {
+		case err != nil:
+		case strings.HasPrefix(f.Text, "## workspace"):
+			e.needsCommand(dir, goWorkVendor, "is out of date")
+		case dir == m.dir:
+			for _, d := range moved {
+				if v := search(f, `(?m)^# `+regexp.QuoteMeta(d.name)+` (\S+) => `); v != nil && d.dir != "" {
+					e.replace(v.Span, e.texts[d.at], d.On)
+				} else {
+					e.needsCommand(dir, goVendorList, "is out of date")
+				}
+			}
+		}
+		if dir == "." {
+			return
+		}
+	}
+}
+
+// fillGoPlaceholders gives real versions to the placeholders in the public modules that are released, because their
+// users ignore replace directives. The go command then wants these versions in the local users of those modules too.
+func (e *editor) fillGoPlaceholders() {
+	type requirement struct{ from, to *member }
+	filled := make(map[requirement]bool)
+	for again := true; again; {
+		again = false
+		for _, m := range e.members {
+			released := m.pkg != nil && !m.pkg.Private && e.versions[m.pkg.ID] != ""
+			for _, d := range m.requires {
+				v := cmp.Or(e.versions[d.On.ID], d.On.Released)
+				if !d.isGoPlaceholder() || v == "" || filled[requirement{m, d.to}] {
+					continue
+				}
+				raised := slices.ContainsFunc(m.requires, func(other *Dependency) bool { return other.dir != "" && filled[requirement{other.to, d.to}] })
+				if released || raised {
+					e.setRange(d, "v"+v)
+					filled[requirement{m, d.to}], again = true, true
+				}
+			}
+		}
+	}
+}
+
+func (d *Dependency) isGoPlaceholder() bool {
+	return d.syntax == goSyntax && d.dir != "" && !d.remote && isPlaceholder(d.Range)
 }
 
 // isIdlePlaceholder reports whether a Go module that is not released requires an arbitrary version of a local one, which

@@ -32,9 +32,9 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Workspace{dir: dir, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
-	l := &loader{Workspace: w, options: opts, wanted: make(map[string]bool), failed: make(map[string]bool)}
-	l.Notes, l.Documents = t.notes, t.documents
+	w := &Workspace{dir: dir, options: opts, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
+	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
+	l.Notes, l.Warnings, l.Documents = t.notes, slices.Clone(t.notes), t.documents
 	for _, dir := range opts.Include {
 		l.wanted[dir] = true
 	}
@@ -64,7 +64,6 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 // A loader collects the members of a checkout.
 type loader struct {
 	*Workspace
-	options   Options
 	ecosystem ecosystem                             // the one that is loading
 	covered   map[string]bool                       // its packages and workspaces, below which only declared members count
 	wanted    map[string]bool                       // directories that the configuration names as packages
@@ -73,8 +72,24 @@ type loader struct {
 	failed    map[string]bool                       // files that have been reported
 }
 
+// note records something that needs no action.
 func (l *loader) note(at manifest.Span, format string, args ...any) {
 	l.Notes = append(l.Notes, at.Errorf(format, args...).Error())
+}
+
+// warn records something that the user should act on.
+func (l *loader) warn(at manifest.Span, format string, args ...any) {
+	l.note(at, format, args...)
+	l.Warnings = append(l.Warnings, l.Notes[len(l.Notes)-1])
+}
+
+// warnOfOmission warns that a member is not released, unless it is private, a test or an example.
+func (l *loader) warnOfOmission(m *member, format string, args ...any) {
+	if m.private || auxiliary(m.dir) {
+		l.leaveOut(m, format, args...)
+	} else {
+		l.warn(m.at, format, args...)
+	}
 }
 
 // leaveOut notes why a member is not released.
@@ -130,8 +145,8 @@ func (l *loader) isOutside(dir string) bool {
 	return auxiliary(dir)
 }
 
-// expand returns the directories that have a manifest and match a member pattern of the workspace at top.
-func (l *loader) expand(top string, pattern *manifest.Value, base string) []string {
+// expand returns the directories that have one of the manifests and match a member pattern of the workspace at top.
+func (l *loader) expand(top string, pattern *manifest.Value, bases ...string) []string {
 	full := path.Join(top, pattern.Text)
 	switch {
 	case pattern.Kind != manifest.Scalar || !doublestar.ValidatePattern(pattern.Text):
@@ -141,19 +156,19 @@ func (l *loader) expand(top string, pattern *manifest.Value, base string) []stri
 		l.fail(pattern.Span, "%q leaves the root", pattern.Text)
 		return nil
 	}
-	dirs := l.tree.match(top, pattern.Text, base)
+	dirs := l.tree.match(top, pattern.Text, bases...)
 	for _, link := range l.tree.links {
 		if !matches(top, pattern.Text, link) || l.tree.excludes(link) {
 			continue
 		}
-		if dir, _, err := l.dir.Resolve(link); err == nil && l.tree.has(dir, base) {
+		if dir, _, err := l.dir.Resolve(link); err == nil && l.tree.has(dir, bases...) {
 			dirs = append(dirs, dir)
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			l.fail(pattern.Span, "the link %s %v", link, err)
 		}
 	}
 	if len(dirs) == 0 && !isGlob(pattern.Text) && !l.tree.excludes(full) {
-		l.note(pattern.Span, "%s has no %s in this repository", full, base)
+		l.note(pattern.Span, "%s has no %s in this repository", full, bases[0])
 	}
 	return dirs
 }
@@ -238,7 +253,8 @@ func (l *loader) suggest() {
 			}
 		}
 	}
-	l.Notes = slices.Concat(l.Notes, abridge(l.minor), abridge(notes))
+	notes = abridge(notes)
+	l.Notes, l.Warnings = slices.Concat(l.Notes, abridge(l.minor), notes), append(l.Warnings, notes...)
 }
 
 // abridge shortens a long list of notes. Some workspaces have hundreds of test fixtures.

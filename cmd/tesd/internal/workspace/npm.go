@@ -2,6 +2,7 @@ package workspace
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -11,6 +12,12 @@ import (
 
 // npm reads package.json, and the workspaces of npm, pnpm, Yarn, Bun and Lerna.
 type npm struct{}
+
+// pnpm also accepts these manifests in place of package.json.
+const (
+	pnpmYAML  = "package.yaml"
+	pnpmJSON5 = "package.json5"
+)
 
 func (npm) String() string { return NPM }
 
@@ -57,13 +64,14 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 		m.skip = "this package.json only lists tools, so it is left out"
 	}
 	seen[top], l.covered[top] = true, len(dirs) > 0 || m.version != "" && !m.private && m.skip == ""
-	n.addSettings(l.add(top, top, m.at.File, nil), root, pnpm, l.parse(path.Join(top, ".yarnrc.yml"), false))
+	yarn := l.parse(path.Join(top, ".yarnrc.yml"), false)
+	n.addSettings(l.add(top, top, m.at.File, nil), root, pnpm, yarn)
 	// Only Yarn follows the workspaces of members.
 	nested := pnpm == nil && !l.tree.has(top, "package-lock.json", "bun.lock")
 	for i := 0; i < len(dirs); i++ {
 		if dir := dirs[i]; !seen[dir] {
 			seen[dir], l.covered[dir] = true, true
-			if content := l.parse(path.Join(dir, "package.json"), true); content != nil {
+			if content := n.readMember(l, dir); content != nil {
 				if n.add(l, dir, top, content); nested {
 					dirs = append(dirs, n.expand(l, dir, npmPatterns(content).All(), false)...)
 				}
@@ -73,8 +81,46 @@ func (n npm) loadWorkspace(l *loader, top string, seen map[string]bool) {
 	locked := l.tree.has(top, "package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb")
 	for _, m := range l.members[first:] {
 		m.locked = locked
+		m.locateCatalogs(root, pnpm, yarn)
 	}
-	shareLernaVersion(lerna.Get("version"), l.members[first:])
+	shareLernaVersion(lerna.Get("version"), lernaMembers(lerna, top, l.members[first:]))
+}
+
+// readMember returns the manifest of a member of a workspace, or nil.
+func (npm) readMember(l *loader, dir string) *manifest.Value {
+	switch {
+	case l.tree.has(dir, "package.json"):
+		return l.parse(path.Join(dir, "package.json"), true)
+	case l.tree.has(dir, pnpmJSON5):
+		l.Errors = append(l.Errors, fmt.Errorf("%s: tesd cannot read JSON5; convert it to package.json, or add to tesd.yaml: exclude: [%q]",
+			path.Join(dir, pnpmJSON5), dir))
+		return nil
+	}
+	return l.parse(path.Join(dir, pnpmYAML), true)
+}
+
+// lernaMembers returns the members that Lerna manages: those that lerna.json lists, or else all.
+func lernaMembers(lerna *manifest.Value, top string, members []*member) []*member {
+	if lerna.Get("packages") == nil || lerna.Str("useWorkspaces") == "true" {
+		return members
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
+		listed := m.dir == top
+		for _, p := range lerna.All("packages") {
+			if pattern, negated := cutNegation(p.Text); matches(top, pattern, m.dir) {
+				listed = !negated
+			}
+		}
+		return !listed
+	})
+}
+
+// cutNegation removes the ! that negates a pattern. The ! of an extended glob such as !(a) stays.
+func cutNegation(pattern string) (rest string, negated bool) {
+	if strings.HasPrefix(pattern, "!(") {
+		return pattern, false
+	}
+	return strings.CutPrefix(pattern, "!")
 }
 
 // shareLernaVersion handles Lerna's fixed mode, in which lerna.json has the highest version of the members.
@@ -119,13 +165,17 @@ func npmPatterns(root *manifest.Value) *manifest.Value {
 // expand returns the directories that a list of patterns selects. A negated pattern applies wherever it is in the
 // list, except that npm drops it if it matches a later pattern.
 func (npm) expand(l *loader, top string, patterns []*manifest.Value, pnpm bool) (dirs []string) {
+	manifests := []string{"package.json"}
+	if pnpm {
+		manifests = append(manifests, pnpmYAML, pnpmJSON5)
+	}
 	var negated []string
 	for _, p := range patterns {
-		if pattern, ok := strings.CutPrefix(p.Text, "!"); ok {
+		if pattern, ok := cutNegation(p.Text); ok {
 			negated = append(negated, pattern)
 			continue
 		}
-		dirs = append(dirs, l.expand(top, p, "package.json")...)
+		dirs = append(dirs, l.expand(top, p, manifests...)...)
 		negated = slices.DeleteFunc(negated, func(pattern string) bool { return !pnpm && matches(top, pattern, path.Join(top, p.Text)) })
 	}
 	return slices.DeleteFunc(dirs, func(dir string) bool {
@@ -157,16 +207,17 @@ func (n npm) add(l *loader, dir, top string, root *manifest.Value) *member {
 const (
 	overridesField = "overrides"
 	catalogField   = "catalog:"
+	defaultCatalog = "default"
 )
 
 // addSettings adds the overrides and catalogs of a workspace to a member without a name, so that they release nothing.
 func (n npm) addSettings(m *member, root, pnpm, yarn *manifest.Value) {
 	for _, settings := range []*manifest.Value{root, root.Get("pnpm"), root.Get("workspaces"), pnpm, yarn} {
 		for _, v := range slices.Concat(settings.All("overrides"), settings.All("resolutions")) {
-			n.require(m, v, overridesField, Dev)
+			n.addOverride(m, v)
 		}
 		for _, v := range settings.All("catalog") {
-			n.require(m, v, catalogField+"default", Dev)
+			n.require(m, v, catalogField+defaultCatalog, Dev)
 		}
 		for _, catalog := range settings.All("catalogs") {
 			for _, v := range catalog.All() {
@@ -176,36 +227,80 @@ func (n npm) addSettings(m *member, root, pnpm, yarn *manifest.Value) {
 	}
 }
 
-func (npm) require(m *member, v *manifest.Value, field string, kind Kind) {
+// locateCatalogs records the entries of catalogs that m uses. The settings can be nil.
+func (m *member) locateCatalogs(settings ...*manifest.Value) {
+	for _, d := range m.requires {
+		catalog, ok := d.catalogName()
+		if !ok {
+			continue
+		}
+		places := [][]string{{"catalogs", catalog, d.key}, {"workspaces", "catalogs", catalog, d.key}}
+		if catalog == defaultCatalog {
+			places = append(places, []string{"catalog", d.key}, []string{"workspaces", "catalog", d.key})
+		}
+		for _, root := range settings {
+			for _, keys := range places {
+				if root.Get(keys...) != nil {
+					m.inherits = append(m.inherits, declaration{root.File.Path, keys})
+				}
+			}
+		}
+	}
+}
+
+// catalogName returns the catalog from which a dependency takes its range, if it does.
+func (d *Dependency) catalogName() (string, bool) {
+	name, ok := strings.CutPrefix(d.at.Text, catalogField)
+	return cmp.Or(name, defaultCatalog), ok
+}
+
+func (npm) require(m *member, v *manifest.Value, field string, kind Kind) *Dependency {
 	d := &Dependency{Kind: kind, at: v.Span, field: field, key: v.Key.Text, name: v.Key.Text}
 	m.requires = append(m.requires, d)
 	if d.Range, d.linked = strings.CutPrefix(v.Text, "workspace:"); !d.linked {
-		return
+		return d
 	}
 	if strings.HasPrefix(d.Range, ".") {
 		d.dir, d.Range = path.Join(m.dir, d.Range), "*"
 	} else if i := strings.LastIndexByte(d.Range, '@'); i > 0 && !strings.Contains(d.Range[i:], "/") { // an alias
 		d.name, d.Range = d.Range[:i], d.Range[i+1:]
 	}
+	return d
 }
 
 // resolveNPM completes the requirements that refer to packages. The work would be wasted on all others.
 func (l *loader) resolveNPM() {
+	type catalogKey struct{ root, field, key string }
+	catalogs := make(map[catalogKey]*Dependency)
 	for _, m := range l.members {
 		if m.ecosystem != (npm{}) {
 			continue
 		}
 		last := make(map[string]*Dependency)
 		for _, d := range slices.Backward(m.requires) {
-			last[d.key] = cmp.Or(last[d.key], d)
-			d.last = last[d.key]
+			if d.override == nil {
+				last[d.key] = cmp.Or(last[d.key], d)
+				d.last = last[d.key]
+			}
 			switch {
 			case d.linked && (d.Range == "^" || d.Range == "~"):
 				d.implicit = true
 			case d.linked && (d.Range == "*" || d.Range == "" || !npmSyntax.valid(d.Range)): // or a path from the root
 				d.implicit, d.Range = true, ""
 			case !d.linked:
-				d.remote = d.remote || !npmSyntax.valid(d.Range) || l.pnpmDownloads(m, d)
+				d.remote = d.remote || !npmSyntax.valid(d.Range)
+				d.downloaded = !d.remote && l.pnpmDownloads(m, d)
+				d.remote = d.remote || d.downloaded
+			}
+			if strings.HasPrefix(d.field, catalogField) {
+				catalogs[catalogKey{m.root, d.field, d.key}] = d
+			}
+		}
+	}
+	for _, m := range l.members {
+		for _, d := range m.requires {
+			if name, ok := d.catalogName(); ok {
+				d.catalog = catalogs[catalogKey{m.root, catalogField + name, d.key}]
 			}
 		}
 	}

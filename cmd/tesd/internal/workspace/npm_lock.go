@@ -13,6 +13,9 @@ func (npm) updateLock(e *editor, root string, members []*member) {
 	for _, base := range []string{"package-lock.json", "npm-shrinkwrap.json"} {
 		lock := e.lockFile(root, base)
 		e.updateCopies(lock.Get("packages"), root)
+		if e.leavesInstalledRange(lock, root) {
+			e.needsCommand(root, base, "is out of date")
+		}
 		for _, m := range members {
 			if m.dir == root {
 				e.copyVersion(lock, m)
@@ -24,24 +27,17 @@ func (npm) updateLock(e *editor, root string, members []*member) {
 	}
 	bun := e.lockFile(root, "bun.lock")
 	e.updateCopies(bun.Get("workspaces"), root)
-	e.staleLock(root, "bun.lockb", "bun install", members)
+	e.staleLock(root, "bun.lockb", members)
 	if !slices.ContainsFunc(members, func(m *member) bool { return len(e.movedRanges(m)) > 0 }) {
 		return // the other lock files do not have the versions of members
 	}
-	pnpm := e.lockFile(root, "pnpm-lock.yaml")
+	e.updatePNPMLocks(root, members)
 	for _, m := range members {
 		for _, d := range e.movedRanges(m) {
-			e.copyRange(pnpmEntry(pnpm, m, d).Get("specifier"), d)
 			if catalog, ok := strings.CutPrefix(d.field, catalogField); ok {
 				e.copyRange(cmp.Or(bun.Get("catalogs", catalog), bun.Get("catalog")).Get(d.key), d)
 			} else if d.field == overridesField {
 				e.copyRange(bun.Get("overrides", d.key), d)
-				e.copyRange(pnpm.Get("overrides", d.key), d)
-				for _, importer := range pnpm.All("importers") {
-					for _, field := range importer.All() {
-						e.copyRange(field.Get(d.key, "specifier"), d)
-					}
-				}
 			}
 		}
 	}
@@ -63,33 +59,34 @@ func (e *editor) updateCopies(copies *manifest.Value, root string) {
 	}
 }
 
+// leavesInstalledRange reports whether package-lock.json links a third-party package to a member whose new version that
+// package does not accept.
+func (e *editor) leavesInstalledRange(lock *manifest.Value, root string) bool {
+	packages := lock.Get("packages")
+	for _, entry := range packages.All() {
+		if !strings.Contains(entry.Key.Text, "node_modules/") {
+			continue
+		}
+		for _, v := range slices.Concat(entry.All("dependencies"), entry.All("peerDependencies")) {
+			m := e.find(npm{}, root, v.Key.Text)
+			if e.moved[m] == "" {
+				continue
+			}
+			linked := packages.Str("node_modules/"+m.name, "link") == "true" && packages.Get(entry.Key.Text+"/node_modules/"+m.name) == nil
+			if linked && npmSyntax.accepts(v.Text, m.version) && !npmSyntax.accepts(v.Text, e.moved[m]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // copyRange replaces a value if it is a copy of a range that has changed.
 func (e *editor) copyRange(v *manifest.Value, d *Dependency) {
 	if text := e.texts[d.at]; text != "" && v != nil && strings.TrimPrefix(v.Text, "npm:") == d.at.Text {
 		e.replace(v.Span, strings.TrimSuffix(v.Text, d.at.Text)+text, d.On)
 		e.before[d.at.File] = append(e.before[d.at.File], v.File)
 	}
-}
-
-// pnpmEntry returns how pnpm-lock.yaml resolves a requirement of m.
-func pnpmEntry(lock *manifest.Value, m *member, d *Dependency) *manifest.Value {
-	if catalog, ok := strings.CutPrefix(d.field, catalogField); ok {
-		return lock.Get("catalogs", catalog, d.key)
-	}
-	field := d.field
-	if d.Kind == Peer { // installed automatically
-		field = "dependencies"
-	}
-	return lock.Get("importers", relative(m.root, m.dir), field, d.key)
-}
-
-// pnpmDownloads reports whether pnpm takes a package from the registry although the workspace has it.
-func (l *loader) pnpmDownloads(m *member, d *Dependency) bool {
-	if !l.tree.has(m.root, "pnpm-lock.yaml") {
-		return false
-	}
-	resolved := pnpmEntry(l.parse(path.Join(m.root, "pnpm-lock.yaml"), false), m, d).Str("version")
-	return resolved != "" && !strings.Contains(resolved, "link:") && !strings.Contains(resolved, "file:")
 }
 
 // updateYarnLock updates the entries of members. The key of each lists all descriptors that resolve to it.

@@ -60,6 +60,8 @@ func (l *loader) releasable(m *member, schemeName string) bool {
 	_, invalid := scheme.Parse(m.version)
 	switch invalid = cmp.Or(fsm.CheckEntityID(cmp.Or(m.id, m.name)), invalid); {
 	case m.name == "" && m.dir == m.root && m.version == "": // only a workspace, or settings of tools
+	case m.unreadable && m.skip != "":
+		l.warnOfOmission(m, "%s", m.skip)
 	case m.skip != "":
 		l.leaveOut(m, "%s", m.skip)
 	case m.name == "":
@@ -67,11 +69,11 @@ func (l *loader) releasable(m *member, schemeName string) bool {
 	case m.version == "" && m.private:
 		l.leaveOut(m, "%s has no version, so it is left out", m.name)
 	case m.version == "":
-		l.leaveOut(m, "%s has no version, so it is left out; to release it by tags, add to tesd.yaml: packages: {%[1]q: {dir: %s}}", m.name, m.dir)
+		l.warnOfOmission(m, "%s has no version, so it is left out; to release it by tags, add to tesd.yaml: packages: {%[1]q: {dir: %s}}", m.name, m.dir)
 	case m.isExample() && m.id == "" && !l.wanted[m.dir]:
 		l.leaveOut(m, "%s is an example, so it is left out", m.name)
 	case invalid != nil:
-		l.leaveOut(m, "%s is left out: %v", m.name, invalid)
+		l.warnOfOmission(m, "%s is left out: %v", m.name, invalid)
 	default:
 		return true
 	}

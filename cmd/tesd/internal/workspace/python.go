@@ -10,6 +10,7 @@ import (
 
 	"deps.dev/util/pypi"
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // python reads pyproject.toml, setup.cfg and the literals in setup.py, and the workspaces of uv, Rye and Hatch.
@@ -132,7 +133,7 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	}
 	virtual := m.version == "0.0.0" && root.Get("build-system") == nil || strings.HasSuffix(m.name, "workspace") || strings.HasSuffix(m.name, "monorepo")
 	if (m.private || virtual) && root.Get("tool", "uv", "workspace") != nil && !l.wanted[dir] {
-		m.skip = "the root of the workspace is private, so it is left out"
+		m.unreadable, m.skip = false, "the root of the workspace is private, so it is left out"
 	}
 	if dir == "." && len(l.tree.dirs["pyproject.toml"]) > 1 && !l.wanted[dir] && project.isUmbrella() {
 		m.private, m.skip = true, "the root of the workspace has no code, so it is left out"
@@ -180,6 +181,7 @@ func (p *pythonProject) addRequirements() {
 	if p.cfg != nil {
 		p.requireMatches(p.cfg.File, `(?m)^(?:install_requires *= *|[ \t]+)`+requirement)
 	}
+	p.requireListedFiles()
 	p.requirePoetry(tool.Get("poetry", "dependencies"), Runtime)
 	p.requirePoetry(tool.Get("poetry", "dev-dependencies"), Dev)
 	for _, group := range tool.All("poetry", "group") {
@@ -187,6 +189,41 @@ func (p *pythonProject) addRequirements() {
 	}
 	for _, d := range p.member.requires {
 		p.applySource(d)
+	}
+}
+
+// requireListedFiles adds the requirements that setuptools or Hatch read from files such as requirements.txt.
+func (p *pythonProject) requireListedFiles() {
+	setuptools := p.root.Get("tool", "setuptools", "dynamic")
+	hatch := p.root.Get("tool", "hatch", "metadata", "hooks", "requirements_txt")
+	requireAll := func(names *manifest.Value, kind Kind) {
+		if names != nil {
+			for _, name := range oneOrMany(names) {
+				p.requireFile(name.Text, kind)
+			}
+		}
+	}
+	requireAll(cmp.Or(setuptools.Get("dependencies", "file"), hatch.Get("files")), Runtime)
+	for _, extra := range slices.Concat(setuptools.All("optional-dependencies"), hatch.All("optional-dependencies")) {
+		requireAll(cmp.Or(extra.Get("file"), extra), Optional)
+	}
+	if names, ok := strings.CutPrefix(p.cfg.Str("options", "install_requires"), "file:"); ok {
+		for name := range strings.SplitSeq(names, ",") {
+			p.requireFile(strings.TrimSpace(name), Runtime)
+		}
+	}
+}
+
+// requirementLine matches a line of a requirements file up to its comment or continuation.
+var requirementLine = regexp.MustCompile(`(?m)^[ \t]*(\w[^#\\\n]*)`)
+
+func (p *pythonProject) requireFile(name string, kind Kind) {
+	f, err := p.loader.dir.Read(path.Join(p.member.dir, name))
+	if err != nil { // the build may generate it
+		return
+	}
+	for _, m := range requirementLine.FindAllStringSubmatchIndex(f.Text, -1) {
+		p.require(f.Span(m[2], m[3]).TrimSpace(), kind)
 	}
 }
 
@@ -263,7 +300,8 @@ func oneOrMany(v *manifest.Value) []*manifest.Value {
 }
 
 func (p python) updateLock(e *editor, root string, members []*member) {
-	for _, entry := range slices.Concat(e.lockFile(root, "uv.lock").All("package"), e.lockFile(root, "poetry.lock").All("package")) {
+	uv := e.lockFile(root, "uv.lock")
+	for _, entry := range slices.Concat(uv.All("package"), e.lockFile(root, "poetry.lock").All("package")) {
 		source := entry.Get("source")
 		dir := cmp.Or(source.Str("editable"), source.Str("virtual"), source.Str("directory"), source.Str("url"))
 		m := e.index[memberKey{ecosystem: p, dir: path.Join(root, dir)}]
@@ -271,17 +309,35 @@ func (p python) updateLock(e *editor, root string, members []*member) {
 			continue
 		}
 		e.copyVersion(entry, m)
-		for _, list := range append([]*manifest.Value{entry.Get("metadata", "requires-dist")}, entry.All("metadata", "requires-dev")...) {
+		e.copySpecifiers(append([]*manifest.Value{entry.Get("metadata", "requires-dist")}, entry.All("metadata", "requires-dev")...), m)
+	}
+	if m := e.index[memberKey{ecosystem: p, dir: root}]; m != nil {
+		settings := uv.Get("manifest")
+		e.copySpecifiers(append([]*manifest.Value{settings.Get("constraints"), settings.Get("overrides")}, settings.All("dependency-groups")...), m)
+	}
+	// These have a hash of the ranges.
+	e.staleLock(root, "poetry.lock", members)
+	e.staleLock(root, "pdm.lock", members)
+}
+
+// copySpecifiers updates the ranges of m in lists of uv.lock. uv keeps a range only where the requirement has no source.
+func (e *editor) copySpecifiers(lists []*manifest.Value, m *member) {
+	for _, d := range e.movedRanges(m) {
+		old := uvSpecifier(d.Range)
+		for _, list := range lists {
 			for _, v := range list.All() {
-				for _, d := range m.requires { // uv keeps the range only if the requirement has no source
-					if at := v.Get("specifier"); at != nil && e.texts[d.at] != "" && v.Str("name") == d.name && at.Text == strings.ReplaceAll(d.Range, " ", "") {
-						e.replace(at.Span, strings.ReplaceAll(e.texts[d.at], " ", ""), d.On)
-					}
+				if at := v.Get("specifier"); at != nil && v.Str("name") == m.canonical(d.name) && uvSpecifier(at.Text) == old {
+					e.replace(at.Span, uvSpecifier(e.texts[d.at]), d.On)
 				}
 			}
 		}
 	}
-	// These have a hash of the ranges.
-	e.staleLock(root, "poetry.lock", "poetry lock", members)
-	e.staleLock(root, "pdm.lock", "pdm lock --update-reuse", members)
+}
+
+// uvSpecifier returns a range as uv writes it: without spaces, and sorted by version.
+func uvSpecifier(text string) string {
+	parts := strings.Split(strings.ReplaceAll(text, " ", ""), ",")
+	bound := func(part string) version.Version { return pythonSyntax.parse(strings.Trim(part, "<>=!~.*")) }
+	slices.SortStableFunc(parts, func(a, b string) int { return bound(a).Compare(bound(b)) })
+	return strings.Join(parts, ",")
 }

@@ -38,6 +38,7 @@ func (p *pythonProject) findVersion() {
 		}
 	}
 	if m.version == "" && !m.private {
+		m.unreadable = true
 		m.skip = fmt.Sprintf(`%s has no version that tesd can find, so it is left out; add to tesd.yaml: `+
 			`packages: {%[1]q: {files: [{path: FILE, pattern: '__version__ = .([\w.+-]+)'}]}}`, m.name)
 	}

@@ -7,10 +7,12 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/cmd/tesd/internal/extglob"
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
 
@@ -67,7 +69,7 @@ func (t *tree) walk(dir string) error {
 		case t.ignored[name], manifest.IsVCS(base), base == "node_modules", base == "bower_components", base == "site-packages":
 		case entry.IsDir():
 			subdirs = append(subdirs, name)
-		case IsManifest(base), strings.Contains(base, "lock"), base == "npm-shrinkwrap.json", base == "version.go":
+		case IsManifest(base), strings.Contains(base, "lock"), base == "npm-shrinkwrap.json", base == "version.go", base == pnpmYAML, base == pnpmJSON5:
 			t.dirs[base], t.files[name] = append(t.dirs[base], dir), true
 		case versionKey(base) != "":
 			t.foreign = append(t.foreign, name)
@@ -104,28 +106,38 @@ func (t *tree) has(dir string, bases ...string) bool {
 	return slices.ContainsFunc(bases, func(base string) bool { return t.files[path.Join(dir, base)] })
 }
 
-// match returns the directories below top that match a pattern and have a file. Wildcards skip hidden directories.
-func (t *tree) match(top, pattern, base string) (dirs []string) {
+// match returns the directories below top that match a pattern and have one of the files. Wildcards skip hidden directories.
+func (t *tree) match(top, pattern string, bases ...string) (dirs []string) {
 	if !isGlob(pattern) {
-		if dir := path.Join(top, pattern); t.has(dir, base) {
+		if dir := path.Join(top, pattern); t.has(dir, bases...) {
 			return []string{dir}
 		}
 		return nil
 	}
-	for _, dir := range t.dirs[base] {
-		if matches(top, pattern, dir) && strings.Count("/"+relative(top, dir), "/.") <= strings.Count("/"+path.Clean(pattern), "/.") {
-			dirs = append(dirs, dir)
+	for _, base := range bases {
+		for _, dir := range t.dirs[base] {
+			if matches(top, pattern, dir) && strings.Count("/"+relative(top, dir), "/.") <= strings.Count("/"+path.Clean(pattern), "/.") {
+				dirs = append(dirs, dir)
+			}
 		}
 	}
 	return dirs
 }
 
-func isGlob(pattern string) bool { return strings.ContainsAny(pattern, "*?[{") }
+func isGlob(pattern string) bool {
+	return strings.ContainsAny(pattern, "*?[{") || extendedGlob.MatchString(pattern)
+}
+
+// extendedGlob matches the start of a group such as !(a|b), which JavaScript tools allow in patterns.
+var extendedGlob = regexp.MustCompile(`[@?*+!]\(`)
 
 // matches reports whether dir matches a pattern that is relative to top.
 func matches(top, pattern, dir string) bool {
 	if !within(dir, top) && !strings.HasPrefix(pattern, "..") {
 		return false
+	}
+	if extendedGlob.MatchString(pattern) {
+		return extglob.Selects([]string{path.Clean(pattern)}, relative(top, dir))
 	}
 	return doublestar.MatchUnvalidated(path.Clean(pattern), relative(top, dir))
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"deps.dev/util/pypi"
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/mod/modfile"
@@ -47,12 +48,14 @@ type Workspace struct {
 	Skipped     []string          // names of members that cannot be released
 	SkippedDirs []string          // their directories
 	Notes       []string          // what was left out, and why
+	Warnings    []string          // those of the Notes that call for action
 	Errors      []error           // invalid members, which are left out
 	Undeclared  map[string]string // names of the public manifests outside of workspaces, by directory
 	Unread      []Unread          // versions in manifests that no ecosystem reads
 	Documents   []string          // the files in Markdown, reStructuredText or plain text
 
 	dir      *manifest.Dir
+	options  Options
 	tree     *tree
 	members  []*member
 	index    map[memberKey]*member
@@ -69,6 +72,18 @@ type Unread struct {
 
 // Package returns the package with the given ID, or nil.
 func (w *Workspace) Package(id string) *Package { return w.byID[id] }
+
+// Named returns the package that a name means in its ecosystem, or nil. Python spells a name in many ways.
+func (w *Workspace) Named(name string) *Package {
+	if p := w.byID[name]; p != nil {
+		return p
+	}
+	name = pypi.CanonPackageName(strings.TrimPrefix(name, Python+"/"))
+	if m := w.index[memberKey{ecosystem: python{}, name: name}]; m != nil {
+		return m.pkg
+	}
+	return nil
+}
 
 // Root returns the absolute path of the checkout.
 func (w *Workspace) Root() string { return w.dir.Path }
@@ -124,9 +139,11 @@ type member struct {
 	outside     bool   // no part of the project's workspaces, such as an example; only its path dependencies count
 	locked      bool   // a lock file pins what it needs from other workspaces to published versions
 	skip        string // why it is not released
+	unreadable  bool   // it is skipped only because its version cannot be found
 	retracted   []*modfile.Retract
 	sourceDirs  []string // of a Go module: its packages that have a version.go
 	requires    []*Dependency
+	inherits    []declaration
 
 	id  string   // from [Options]
 	pkg *Package // nil if it is not released

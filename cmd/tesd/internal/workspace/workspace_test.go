@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -97,7 +98,7 @@ func (c testCase) run(dir string) (description string, files []workspace.FileEdi
 	if edits, err := w.Edit(c.Versions, c.EditOptions); err != nil {
 		lines = append(lines, "edit: "+err.Error())
 	} else {
-		lines, files = append(lines, edits.Notes...), edits.Files
+		lines, files = slices.Concat(lines, edits.Notes, edits.Warnings), edits.Files
 	}
 	return strings.Join(lines, "\n") + "\n", files
 }
