@@ -22,7 +22,8 @@
 //	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
 //	releases     release.go has their state, source.go their owners; lease.go and progress.go have their commands
 //	ledger       ledger.go and refs.go store it in packed.go; posting.go and backfill.go write it
-//	reading      view.go, past.go, reservation_view.go
+//	details      describe.go is the command; details.go stores and reads them
+//	reading      view.go, past.go, reservation_view.go, timeline.go
 //	persistence  snapshot.go, restore.go, codec.go
 //
 // One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They

@@ -43,9 +43,11 @@ type releaseDice struct {
 
 func (g releaseDice) op() fsm.Op {
 	d := g.dice
-	switch n := d(26); {
+	switch n := d(28); {
 	case n < 2 || g.r.Len() < 3:
 		return fsm.Put{Entity: g.definition()}
+	case n >= 26 && g.releases():
+		return g.describe()
 	case n >= 20 && g.releases():
 		return g.runStep()
 	case n < 3:

@@ -55,9 +55,13 @@ func (h *history) append(t *Transaction) {
 	h.open.count++
 }
 
-// compress uses S2, which takes a fifth of the time of DEFLATE.
+// compress uses S2, which takes a fifth of the time of DEFLATE. Release notes are worth its slower mode.
 func (b *block) compress() {
-	b.data = bytes.Clone(s2.Encode(nil, b.data)) // Encode returns more memory than it needs
+	encode := s2.Encode
+	if b.notes.prose {
+		encode = s2.EncodeBetter
+	}
+	b.data = bytes.Clone(encode(nil, b.data)) // it returns more memory than it needs
 	b.compressed = true
 }
 

@@ -30,6 +30,7 @@ const (
 	KindJoin           Kind = 26
 	kindRenew          Kind = 27
 	KindProgress       Kind = 28
+	KindDescribe       Kind = 29
 
 	maxKind Kind = 63 // the history uses the higher bits as flags
 )
@@ -82,6 +83,8 @@ func (k Kind) spec() spec {
 		return spec{"renew", 7, VerbBump, onRegistry, decodeRenew}
 	case KindProgress:
 		return spec{"progress", 7, VerbBump, onRegistry, decodeProgress}
+	case KindDescribe:
+		return spec{"describe", 7, VerbBump, onRegistry, decodeDescribe}
 	case kindFreeze:
 		return spec{"freeze", 6, VerbAdmin, onRegistry, decodeFreeze}
 	case kindDeleteRegistry:

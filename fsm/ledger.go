@@ -26,8 +26,8 @@ type ledger struct {
 const (
 	tableVersions = "v" // entity, version key, spelling → ledgerEntry
 	tableRefs     = "r" // abbreviated ref, ordinal, bump signature, version key → nothing
-	tableOrdinals = "o" // entity → ordinal
-	tableEntities = "e" // ordinal → entity
+	tableOrdinals = "o" // entity or package → ordinal
+	tableEntities = "e" // ordinal → entity or package
 	tableFreed    = "f" // entity, bump signature, ref → revision of a bump that was reverted with Reuse
 	tableHorizons = "h" // entity → version below which the ledger may be incomplete
 
@@ -37,6 +37,10 @@ const (
 	tableBranches = "b" // entity, branch → reservation of the unfinished release
 	tableReleases = "p" // reservation → release
 	tableLeases   = "l" // reservation, run → duration and serial number
+
+	tableDescribed  = "D" // nothing → revision of the last describe
+	tableDependents = "d" // package name, entity that has required it, ecosystem → ordinal of the package
+	tableProviders  = "u" // package → entity
 )
 
 func newLedger() *ledger { return &ledger{records: newPackedMap()} }
@@ -76,6 +80,9 @@ func (l *ledger) setNumber(key string, n uint64) { l.set(key, binary.AppendUvari
 // leaves an owner behind.
 func (l *ledger) level() uint64 {
 	for range l.records.scan(tableOwners, "") {
+		return ReleaseLevel
+	}
+	if l.number(tableDescribed) != 0 {
 		return ReleaseLevel
 	}
 	return LedgerLevel
@@ -155,10 +162,14 @@ type ledgerEntry struct {
 	ref         string
 	signature   string // of the bump that named the entity, if it had a ref; see Bump.signature
 	upload      string // see Upload.Command; empty unless its release has reported an upload
+	details     storedDetails
 }
 
 // pending reports whether the version has never been released.
 func (e *ledgerEntry) pending() bool { return e.state != VersionReleased && e.state != VersionReverted }
+
+// onlyInitial reports whether nothing is known of the version but that its entity was created with it.
+func (e *ledgerEntry) onlyInitial() bool { return e.initial && !e.recorded && e.details.commit == "" }
 
 func (e *ledgerEntry) recordKey() string {
 	return tableVersions + e.id + separator + invert(e.key) + e.text
@@ -177,7 +188,7 @@ func (e *ledgerEntry) value() []byte {
 	w := encoder{buf: make([]byte, 0, 32+len(e.ref))}
 	w.uint(uint64(len(e.text)))
 	w.byte(byte(e.state))
-	w.flags(e.recorded, e.initial, e.implied, e.upload != "")
+	w.flags(e.recorded, e.initial, e.implied, e.upload != "", e.details.commit != "")
 	w.uint(e.revision)
 	w.uint(uint64(e.timestamp))
 	w.uint(e.reservation)
@@ -185,6 +196,9 @@ func (e *ledgerEntry) value() []byte {
 	w.string(e.signature)
 	if e.upload != "" {
 		w.string(e.upload)
+	}
+	if e.details.commit != "" {
+		e.details.encode(&w)
 	}
 	// Most refs end in a hash, which takes half the space as bytes.
 	split := len(strings.TrimRight(e.ref, hexDigits))
@@ -202,12 +216,12 @@ func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 			id, rest, _ := strings.Cut(prefix+key, separator)
 			d := decoder{buf: value}
 			split := len(rest) - int(min(d.uint(), uint64(len(rest))))
-			state, flags := VersionState(d.byte()), d.flags(4)
+			state, flags := VersionState(d.byte()), d.flags(5)
 			e := ledgerEntry{
 				id: id, key: invert(rest[:split]), text: rest[split:],
 				state: state, recorded: flags&1 != 0, initial: flags&2 != 0, implied: flags&4 != 0,
 				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(),
-				upload: d.optional(flags&8 != 0), ref: d.string(),
+				upload: d.optional(flags&8 != 0), details: decodeStoredDetails(&d, flags&16 != 0), ref: d.string(),
 			}
 			if e.ref += hex.EncodeToString(d.buf); !yield(e) {
 				return

@@ -15,7 +15,7 @@ package fsm
 //	5  0.1.0    tokens and trusts; the signing key can change; dependencies; apply; more than 64 files, and their steps
 //	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire;
 //	            freezing and deleting registries; the audit log; the backup right; key quotas
-//	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted;
+//	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted; details of versions;
 //	            a cascade skips a dependent that has no next version
 //
 // A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.

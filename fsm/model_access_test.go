@@ -119,7 +119,7 @@ func (m *model) authorize(c fsm.Command) outcome {
 func (m *model) named(c fsm.Command) []string {
 	earlier := func(revision uint64) []string {
 		if r := m.registries[c.Registry]; r != nil && revision > 0 && revision <= r.revision() {
-			if kind := r.log[revision-1].Kind; slices.Contains([]string{"apply", "join", "progress"}, kind) || kind == "record" && m.level < fsm.ReleaseLevel { // they cannot be reverted
+			if kind := r.log[revision-1].Kind; slices.Contains([]string{"apply", "join", "progress", "describe"}, kind) || kind == "record" && m.level < fsm.ReleaseLevel { // they cannot be reverted
 				return []string{""}
 			}
 			return r.log[revision-1].named
@@ -166,6 +166,12 @@ func (m *model) named(c fsm.Command) []string {
 		return ids
 	case fsm.Commit:
 		return reserved(op.Reservation)
+	case fsm.Describe:
+		var ids []string
+		for _, v := range op.Versions {
+			ids = append(ids, v.EntityID)
+		}
+		return ids
 	case fsm.Join:
 		return reserved(op.Reservation)
 	case fsm.Renew:

@@ -59,6 +59,7 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 	machine, m := fsm.New(), newModel()
 	refusals := make(map[string]*fsm.Refusal) // by idempotency key
 	reads := make(map[string][]fsm.Registry)  // of each registry at each revision
+	timelines := make(map[string]fsm.Timeline)
 	var last fsm.Command
 	defer func() {
 		if t.Failed() {
@@ -87,6 +88,9 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 		}
 		checkPlan(t, before.WithTime(s.stamp), s.command, result)
 		checkRegistries(t, m, m.after)
+		if m.after.Index()%5 == 0 {
+			updateTimelines(t, timelines, m.after)
+		}
 		for r := range m.after.Registries() {
 			changed := r.Revision() > uint64(len(reads[r.ID()]))
 			if changed {
@@ -98,6 +102,9 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 		}
 	})
 	checkHistories(t, m, machine.View())
+	if m.level >= fsm.LedgerLevel {
+		checkNewest(t, throws, updateTimelines(t, timelines, machine.View()))
+	}
 	for _, view := range []fsm.View{machine.View(), throughBackup(t, machine.View())} {
 		checkRegistries(t, m, view)
 		for r := range view.Registries() {

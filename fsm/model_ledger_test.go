@@ -19,6 +19,9 @@ type modelEntry struct {
 	initial  bool       // the entity was created with it
 	recorded bool
 
+	details   *fsm.Details
+	described uint64 // the revision that stored them
+
 	vague bool // its allocation was dropped from the history before the upgrade
 	lost  bool // it is vague, and the machine does not list it
 }

@@ -3,7 +3,6 @@ package fsm_test
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/tesd/tesd/fsm"
 	"pgregory.net/rapid"
@@ -22,11 +21,12 @@ func queryLedger(t rapid.TB, r fsm.Registry, f fsm.VersionFilter) (all []fsm.Ver
 // checkLedger compares the ledgers. Of the versions from before a truncated history the machine may list any subset,
 // which the model adopts.
 func checkLedger(t rapid.TB, model *modelRegistry, r fsm.Registry) {
-	got := queryLedger(t, r, fsm.VersionFilter{})
+	got := queryLedger(t, r, fsm.VersionFilter{Details: true})
 	var want []fsm.VersionInfo
 	for i := range model.ledger {
 		e := &model.ledger[i]
 		v, listed := e.VersionInfo, fsm.VersionInfo{}
+		v.Initial = e.initial && !e.recorded && e.details == nil
 		for _, g := range got {
 			if g.EntityID == e.EntityID && (g.Version == e.Version || e.vague && listed.State == 0 && model.find(g.EntityID, g.Version) == e) {
 				listed = g
@@ -45,6 +45,7 @@ func checkLedger(t rapid.TB, model *modelRegistry, r fsm.Registry) {
 		default: // a cause that the transaction does not store depends on today's parent
 			v.Actor, v.Cause = model.log[e.Revision-1].Actor, cmp.Or(v.Cause, listed.Cause)
 		}
+		v.Details = e.visibleDetails(r.OldestRevision())
 		want = append(want, v)
 	}
 	slices.SortFunc(want, func(a, b fsm.VersionInfo) int {
@@ -55,6 +56,9 @@ func checkLedger(t rapid.TB, model *modelRegistry, r fsm.Registry) {
 	})
 	if d := diff(want, got); d != "" {
 		t.Fatalf("ledger of %q: model (-), machine (+):\n%s", r.ID(), d)
+	}
+	if model.level >= fsm.ReleaseLevel {
+		checkDependents(t, model, r)
 	}
 	for id, e := range model.entities {
 		if found := queryLedger(t, r, fsm.VersionFilter{EntityID: id, Version: e.CurrentVersion, State: fsm.VersionReleased}); found == nil {
@@ -71,12 +75,15 @@ func checkFilters(t rapid.TB, d dice, model *modelRegistry, r fsm.Registry) {
 		f := fsm.VersionFilter{
 			EntityID: pick(d, "", v.EntityID), Version: pick(d, "", "", v.Version), Ref: v.Ref[:d(len(v.Ref)+1)], State: pick(d, 0, v.State),
 		}
+		if v.Details != nil && d.rarely(2) {
+			f.Ref = pick(d, v.Details.Tag, v.Details.Commit[:d(len(v.Details.Commit)+1)])
+		}
 		if skip > 0 {
 			f.After = all[skip-1].EntityID + "@" + all[skip-1].Version
 		}
 		want := slices.DeleteFunc(slices.Clone(all[skip:]), func(v fsm.VersionInfo) bool {
 			return f.EntityID != "" && v.EntityID != f.EntityID || f.State != 0 && v.State != f.State ||
-				!strings.HasPrefix(v.Ref, f.Ref) || f.Version != "" && model.compare(v.EntityID, v.Version, f.Version) != 0
+				!hasRef(v, f.Ref) || f.Version != "" && model.compare(v.EntityID, v.Version, f.Version) != 0
 		})
 		if d := diff(want, queryLedger(t, r, f)); d != "" {
 			t.Fatalf("Versions(%+v): want (-), got (+):\n%s", f, d)

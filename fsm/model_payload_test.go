@@ -108,6 +108,8 @@ func requestObject(op fsm.Op) jsonObject {
 		return o
 	case fsm.Join:
 		return jsonObject{"reservation": op.Reservation, "run": op.Lease.Run, "leaseMillis": op.Lease.Millis}
+	case fsm.Describe:
+		return describeObject(op)
 	case fsm.Progress:
 		return progressObject(op)
 	case fsm.Commit:
@@ -322,7 +324,7 @@ func modelLevel(op fsm.Op) (level uint64) {
 	case fsm.Record:
 		level = 6
 		since(7, op.Source != nil)
-	case fsm.Join, fsm.Renew, fsm.Progress:
+	case fsm.Join, fsm.Renew, fsm.Progress, fsm.Describe:
 		level = 7
 	}
 	for _, b := range bumpsOf(op) {

@@ -47,6 +47,8 @@ type modelRegistry struct {
 	owners  map[string]fsm.Owner
 	changed map[string]uint64 // the revision at which a release last changed each entity
 
+	providers map[fsm.Package]string
+
 	level uint64 // during the current command
 	now   int64  // likewise
 }
@@ -110,7 +112,7 @@ func newModelRegistry() *modelRegistry {
 	return &modelRegistry{
 		entities: make(map[string]fsm.Entity), graves: make(map[string]fsm.Entity), oldest: 1, given: make(map[string]bool),
 		reservations: make(map[uint64]modelReservation), reverts: make(map[uint64]modelRevert), held: make(map[string]bool),
-		owners: make(map[string]fsm.Owner), changed: make(map[string]uint64),
+		owners: make(map[string]fsm.Owner), changed: make(map[string]uint64), providers: make(map[fsm.Package]string),
 	}
 }
 
@@ -120,7 +122,7 @@ func (r *modelRegistry) clone() *modelRegistry {
 	c := *r
 	c.entities, c.graves, c.given, c.held = maps.Clone(r.entities), maps.Clone(r.graves), maps.Clone(r.given), maps.Clone(r.held)
 	c.reservations, c.reverts, c.ledger = maps.Clone(r.reservations), maps.Clone(r.reverts), slices.Clone(r.ledger)
-	c.owners, c.changed = maps.Clone(r.owners), maps.Clone(r.changed)
+	c.owners, c.changed, c.providers = maps.Clone(r.owners), maps.Clone(r.changed), maps.Clone(r.providers)
 	return &c // the other lists grow only when a command succeeds
 }
 
@@ -318,6 +320,8 @@ func (m *model) carryOut(r *modelRegistry, id string, op fsm.Op) outcome {
 		return m.commit(r, id, op)
 	case fsm.Abandon:
 		return m.abandon(r, id, op)
+	case fsm.Describe:
+		return r.describe(op)
 	case fsm.Join:
 		return r.join(op)
 	case fsm.Renew:

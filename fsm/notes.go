@@ -10,6 +10,7 @@ import (
 type notes struct {
 	distinct []note
 	index    []uint16 // into distinct, for each transaction
+	prose    bool     // the block has the details of versions
 }
 
 type note struct {
@@ -30,6 +31,7 @@ func (n *notes) append(t *Transaction) {
 		i, n.distinct = len(n.distinct), append(n.distinct, note{strings.Clone(t.Actor), string(reason)})
 	}
 	n.index = append(n.index, uint16(i))
+	n.prose = n.prose || t.Kind == KindDescribe
 }
 
 // note returns the note of a transaction that the history keeps.

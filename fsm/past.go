@@ -19,7 +19,9 @@ type VersionInfo struct {
 	Timestamp   int64  // Unix milliseconds; 0 if unknown
 	Reservation uint64 // 0 if the version was not reserved
 	Ref         string
-	Upload      string // see [Upload.Command]; empty unless its release has reported an upload
+	Upload      string   // see [Upload.Command]; empty unless its release has reported an upload
+	Initial     bool     // the entity was created with it, and neither a record nor details have confirmed it
+	Details     *Details // nil if it has none; only the commit and the tag, unless [VersionFilter.Details] is set
 
 	// These come from the history and expire with it.
 	Actor, Reason, Cause string
@@ -29,9 +31,18 @@ type VersionInfo struct {
 type VersionFilter struct {
 	EntityID string
 	Version  string // compared by the entity's scheme
-	Ref      string // a prefix
+	Ref      string // a prefix of the ref or the commit, or the whole tag
 	State    VersionState
 	After    string // ENTITY@VERSION of the last result of the previous page
+	Details  bool   // return all details
+}
+
+// matches applies the parts of the filter that [registry.search] does not, or only approximately.
+func (f *VersionFilter) matches(r *registry, e *ledgerEntry) bool {
+	if f.State != 0 && e.state != f.State || !e.hasRef(f.Ref) {
+		return false
+	}
+	return f.Version == "" || r.slot(e.id).parse(f.Version).Key() == e.key
 }
 
 // Knows reports whether an entity exists or has been deleted.
@@ -43,17 +54,12 @@ func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 		if r.s.level < LedgerLevel {
 			return
 		}
-		details := annotator{Registry: r}
+		a := annotator{Registry: r}
 		for e := range r.r.search(f) {
-			if f.State != 0 && e.state != f.State || !strings.HasPrefix(e.ref, f.Ref) ||
-				f.Version != "" && r.r.slot(e.id).parse(f.Version).Key() != e.key {
+			if !f.matches(r.r, &e) {
 				continue
 			}
-			info := VersionInfo{
-				EntityID: e.id, Version: e.text, State: e.state,
-				Revision: e.revision, Timestamp: e.timestamp, Reservation: e.reservation, Ref: e.ref, Upload: e.upload,
-			}
-			if err := details.annotate(&info, e); !yield(info, err) || err != nil {
+			if info, err := a.info(e, f.Details); !yield(info, err) || err != nil {
 				return
 			}
 		}
@@ -98,6 +104,25 @@ type annotator struct {
 	Registry
 	batch   uint64                   // revision of the last batch that was read
 	reasons map[EntityVersion]string // of its versions
+
+	described Transaction // the last one whose notes were read
+}
+
+// info returns an entry as readers see it.
+func (a *annotator) info(e ledgerEntry, allDetails bool) (VersionInfo, error) {
+	info := VersionInfo{
+		EntityID: e.id, Version: e.text, State: e.state, Revision: e.revision, Timestamp: e.timestamp, Reservation: e.reservation,
+		Ref: e.ref, Upload: e.upload, Initial: e.onlyInitial(),
+	}
+	err := a.annotate(&info, e)
+	if err != nil || e.details.commit == "" {
+		return info, err
+	}
+	info.Details = &Details{Commit: e.details.commit, Tag: e.details.tag}
+	if allDetails {
+		err = a.addDetails(info.Details, &e.details)
+	}
+	return info, err
 }
 
 func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// The ref index leads from a ref to candidates in the ledger, whose entries hold the complete ref.
+// The ref index leads from a ref to candidates in the ledger, whose entries hold the complete ref. It also has the commits
+// and the tags of their details.
 
 // abbreviate cuts a ref after the start of the first hash in it, so that the index need not store hashes in full.
 // The abbreviation of a prefix is a prefix of the abbreviation.
@@ -36,9 +37,16 @@ func refPrefix(ref string, ordinal uint64, signature string) string {
 
 // indexRef adds an entry to the index, or removes it if value is nil.
 func (l *ledger) indexRef(e ledgerEntry, value []byte) {
-	if e.ref != "" {
-		l.set(refPrefix(e.ref, l.intern(e.id), e.signature)+e.key, value)
+	for _, ref := range [...]string{e.ref, e.details.commit, e.details.tag} {
+		if ref != "" {
+			l.set(refPrefix(ref, l.intern(e.id), e.signature)+e.key, value)
+		}
 	}
+}
+
+// hasRef reports whether the ref or the commit of the entry starts with text, or its tag is text.
+func (e *ledgerEntry) hasRef(text string) bool {
+	return strings.HasPrefix(e.ref, text) || strings.HasPrefix(e.details.commit, text) || e.details.tag == text
 }
 
 // candidates returns, in order, prefixes for [ledger.entries] that cover all versions whose refs start with prefix.

@@ -1,0 +1,218 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Limits of a [Describe]. They bound the time for which one transaction delays other writes.
+const (
+	MaxDescribed    = 256       // versions
+	MaxDescribeSize = 256 << 10 // the sum of their [Described.Size]
+	MaxNotes        = 16 << 10  // bytes of the notes of one version
+	MaxRequirements = 2_000     // requirements of one version
+	MaxPackages     = 16        // packages of one version
+
+	// recordWeight is what a version, a requirement or a package adds to the size besides its text.
+	recordWeight = 32
+)
+
+// Describe adds details to released versions. Details are written once: a version that has them is skipped, and if all
+// have them, there is no transaction. See docs/decisions/0029-details-of-a-version.md.
+type Describe struct{ Versions []Described }
+
+// Described is one version of a [Describe].
+type Described struct {
+	EntityID string
+	Version  string
+	Details
+}
+
+// Details say what a version consists of, and where it comes from.
+type Details struct {
+	Commit     string // the tagged commit; required
+	Tag        string
+	Repository string
+	URL        string // of the CI run that published the version
+	Notes      string // in Markdown; they expire with the history
+	Packages   []Package
+	Requires   []Requirement
+}
+
+// A Package is a name under which an ecosystem knows an entity.
+type Package struct{ Ecosystem, Name string }
+
+// A Requirement is a dependency of a version. The state machine does not interpret its range.
+type Requirement struct {
+	Package
+	Range string
+}
+
+// Size returns how much the version counts toward [MaxDescribeSize].
+func (v *Described) Size() int {
+	size := recordWeight + len(v.EntityID) + len(v.Version) + len(v.Commit) + len(v.Tag) + len(v.Repository) + len(v.URL) + len(v.Notes)
+	for _, p := range v.Packages {
+		size += recordWeight + len(p.Ecosystem) + len(p.Name)
+	}
+	for _, r := range v.Requires {
+		size += recordWeight + len(r.Ecosystem) + len(r.Name) + len(r.Range)
+	}
+	return size
+}
+
+// CheckPackageName returns an error unless the name has 1 to 256 printable ASCII characters, without spaces and commas.
+func CheckPackageName(name string) error {
+	forbidden := func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }
+	if name == "" || len(name) > MaxEntityID || strings.ContainsFunc(name, forbidden) {
+		return fmt.Errorf("%s is not 1 to %d printable ASCII characters without spaces and commas", quoteShort(name), MaxEntityID)
+	}
+	return nil
+}
+
+func (Describe) kind() Kind             { return KindDescribe }
+func (op Describe) reach(*registry) int { return max(len(op.Versions), op.size()/recordWeight) }
+
+func (op Describe) size() (sum int) {
+	for i := range op.Versions {
+		sum += op.Versions[i].Size()
+	}
+	return sum
+}
+
+func (op Describe) named(Registry) (ids []string) {
+	for _, v := range op.Versions {
+		ids = append(ids, v.EntityID)
+	}
+	return ids
+}
+
+func (op Describe) check(c *checker) {
+	checkList(c, "versions", op.Versions, MaxDescribed, Described.check)
+	if size := op.size(); size > MaxDescribeSize {
+		c.add("versions", "have a size of %d bytes, the limit is %d; send them in several requests", size, MaxDescribeSize)
+	}
+}
+
+func (v Described) check(c *checker) {
+	c.err("entityId", CheckEntityID(v.EntityID))
+	c.version("version", v.Version)
+	c.name("commit", v.Commit)
+	c.text("tag", v.Tag, MaxText)
+	c.text("repository", v.Repository, MaxText)
+	c.text("url", v.URL, MaxText)
+	c.text("notes", v.Notes, MaxNotes)
+	if len(v.Packages) > 0 {
+		checkList(c, "packages", v.Packages, MaxPackages, Package.check)
+	}
+	if len(v.Requires) > 0 {
+		checkList(c, "requires", v.Requires, MaxRequirements, func(r Requirement, c *checker) {
+			r.Package.check(c)
+			c.text("range", r.Range, MaxText)
+		})
+	}
+}
+
+func (p Package) check(c *checker) {
+	c.err("ecosystem", CheckPackageName(p.Ecosystem))
+	c.err("name", CheckPackageName(p.Name))
+}
+
+func (op Describe) encode(e *encoder) {
+	e.uint(uint64(len(op.Versions)))
+	for _, v := range op.Versions {
+		for _, text := range []string{v.EntityID, v.Version, v.Commit, v.Tag, v.Repository, v.URL, v.Notes} {
+			e.string(text)
+		}
+		e.uint(uint64(len(v.Packages)))
+		for _, p := range v.Packages {
+			e.string(p.Ecosystem)
+			e.string(p.Name)
+		}
+		e.uint(uint64(len(v.Requires)))
+		for _, r := range v.Requires {
+			e.string(r.Ecosystem)
+			e.string(r.Name)
+			e.string(r.Range)
+		}
+	}
+}
+
+func decodeDescribe(d *decoder) Op {
+	decodePackage := func() Package { return Package{d.string(), d.string()} }
+	return Describe{decodeList(d, func() Described {
+		return Described{d.string(), d.string(), Details{
+			Commit: d.string(), Tag: d.string(), Repository: d.string(), URL: d.string(), Notes: d.string(),
+			Packages: decodeList(d, decodePackage),
+			Requires: decodeList(d, func() Requirement { return Requirement{decodePackage(), d.string()} }),
+		}}
+	})}
+}
+
+func (op Describe) appendRequest(dst []byte) []byte {
+	o := openObject(dst)
+	o.name("versions")
+	o.dst = appendArray(o.dst, len(op.Versions), func(dst []byte, i int) []byte { return op.Versions[i].appendJSON(dst) })
+	return o.close()
+}
+
+func (v *Described) appendJSON(dst []byte) []byte {
+	openPackage := func(dst []byte, p Package) *object {
+		o := openObject(dst)
+		o.string("ecosystem", p.Ecosystem)
+		o.string("name", p.Name)
+		return &o
+	}
+	o := openObject(dst)
+	o.string("commit", v.Commit)
+	o.string("entityId", v.EntityID)
+	o.optional("notes", v.Notes)
+	if len(v.Packages) > 0 {
+		o.name("packages")
+		o.dst = appendArray(o.dst, len(v.Packages), func(dst []byte, i int) []byte { return openPackage(dst, v.Packages[i]).close() })
+	}
+	o.optional("repository", v.Repository)
+	if len(v.Requires) > 0 {
+		o.name("requires")
+		o.dst = appendArray(o.dst, len(v.Requires), func(dst []byte, i int) []byte {
+			requirement := openPackage(dst, v.Requires[i].Package)
+			requirement.string("range", v.Requires[i].Range)
+			return requirement.close()
+		})
+	}
+	o.optional("tag", v.Tag)
+	o.optional("url", v.URL)
+	o.string("version", v.Version)
+	return o.close()
+}
+
+func (op Describe) execute(d *draft) (Result, *Refusal) {
+	anyNew := false
+	for i, v := range op.Versions {
+		s := d.r.slot(v.EntityID)
+		if s == nil {
+			return Result{}, refuse(CodeEntityNotFound, v.EntityID, "", "")
+		}
+		e := d.r.ledger.find(s, v.Version)
+		if _, err := s.scheme.Parse(v.Version); e.pending() || err != nil && e.text != v.Version {
+			return Result{}, refuseField(s, fmt.Sprintf("versions[%d].version", i), fmt.Errorf("%s has not been released", quoteShort(v.Version)))
+		}
+		anyNew = anyNew || e.details.commit == ""
+	}
+	if !anyNew {
+		return Result{Revision: d.r.revision}, nil
+	}
+	d.begin()
+	l, notes := d.r.ledger, notesLocation{revision: d.t.Revision}
+	for _, v := range op.Versions {
+		at := notesLocation{}
+		if v.Notes != "" {
+			at = notes
+			notes.index++
+		}
+		if e := l.find(d.r.slot(v.EntityID), v.Version); e.details.commit == "" {
+			l.describe(e, &v.Details, at)
+		}
+	}
+	l.setNumber(tableDescribed, d.t.Revision)
+	return d.commit(), nil
+}

@@ -1,0 +1,175 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"iter"
+	"strconv"
+	"strings"
+)
+
+// storedDetails are the details as a ledger entry holds them. The zero value means that a version has none.
+type storedDetails struct {
+	commit, tag string
+	rest        []byte // the encoding of a detailsBody, which most readers of the ledger do not need
+}
+
+func (s *storedDetails) encode(e *encoder) {
+	e.string(s.commit)
+	e.string(s.tag)
+	e.bytes(s.rest)
+}
+
+func decodeStoredDetails(d *decoder, present bool) storedDetails {
+	if !present {
+		return storedDetails{}
+	}
+	return storedDetails{d.string(), d.string(), d.bytes()}
+}
+
+// A detailsBody holds the details that only some queries need. Packages are stored as ordinals, because all versions of
+// an entity repeat them.
+type detailsBody struct {
+	requires        []byte // pairs of an ordinal and a range
+	packages        []uint64
+	notes           notesLocation
+	repository, url string
+}
+
+// A notesLocation says where the history has the notes of a version. The zero value means that there are none.
+type notesLocation struct {
+	revision uint64 // of the describe
+	index    uint64 // among the notes in its request
+}
+
+func (s *storedDetails) body() detailsBody {
+	d := decoder{buf: s.rest}
+	return detailsBody{d.bytes(), decodeList(&d, d.uint), notesLocation{d.uint(), d.uint()}, d.string(), d.string()}
+}
+
+// requirements iterates over the ordinals of the required packages, and their ranges.
+func (s *storedDetails) requirements() iter.Seq2[uint64, []byte] {
+	return func(yield func(uint64, []byte) bool) {
+		body := decoder{buf: s.rest}
+		for d := (decoder{buf: body.bytes()}); len(d.buf) > 0 && yield(d.uint(), d.bytes()); {
+		}
+	}
+}
+
+// key identifies the package in the ledger. It differs from every entity id, so the two can share the ordinals.
+func (p Package) key() string { return p.Name + separator + p.Ecosystem }
+
+func (l *ledger) packageOf(ordinal uint64) Package {
+	name, ecosystem, _ := strings.Cut(l.entityID(ordinal), separator)
+	return Package{ecosystem, name}
+}
+
+// describe stores the details of an entry that has none, and indexes them.
+func (l *ledger) describe(e ledgerEntry, details *Details, notes notesLocation) {
+	var requires, body encoder
+	for _, r := range details.Requires {
+		ordinal := l.intern(r.key())
+		requires.uint(ordinal)
+		requires.string(r.Range)
+		if key := tableDependents + r.Name + separator + e.id + separator + r.Ecosystem; l.number(key) == 0 {
+			l.setNumber(key, ordinal)
+		}
+	}
+	body.bytes(requires.buf)
+	body.uint(uint64(len(details.Packages)))
+	for _, p := range details.Packages {
+		body.uint(l.intern(p.key()))
+		l.set(tableProviders+p.key(), []byte(e.id))
+	}
+	body.uint(notes.revision)
+	body.uint(notes.index)
+	body.string(details.Repository)
+	body.string(details.URL)
+	e.details = storedDetails{details.Commit, details.Tag, body.buf}
+	l.put(e)
+}
+
+// addDetails completes the details of a version.
+func (a *annotator) addDetails(details *Details, stored *storedDetails) (err error) {
+	l, body := a.r.ledger, stored.body()
+	details.Repository, details.URL = body.repository, body.url
+	for _, ordinal := range body.packages {
+		details.Packages = append(details.Packages, l.packageOf(ordinal))
+	}
+	for ordinal, text := range stored.requirements() {
+		details.Requires = append(details.Requires, Requirement{l.packageOf(ordinal), string(text)})
+	}
+	if body.notes.revision >= a.r.oldest {
+		details.Notes, err = a.readNotes(body.notes)
+	}
+	return err
+}
+
+// readNotes returns notes from a transaction that the history keeps. The versions of one release share a transaction, so
+// it remembers the last one.
+func (a *annotator) readNotes(at notesLocation) (string, error) {
+	if a.described.Revision != at.revision {
+		t, err := a.reader().transaction(at.revision)
+		if err != nil {
+			return "", err
+		}
+		a.described = t
+	}
+	rest := Transaction{Request: a.described.Request}
+	for range at.index {
+		_, rest.Request, _ = bytes.Cut(rest.Request, []byte(`"notes":"`))
+	}
+	quoted := rest.rawString("notes")
+	if quoted == nil {
+		return "", errors.New("the history lacks the notes of a version")
+	}
+	return strconv.Unquote(string(quoted)) // canonical JSON uses only escapes that Go has, too
+}
+
+// A Dependent is the current version of an entity, with one of its requirements.
+type Dependent struct {
+	EntityID, Version string
+	Requirement
+}
+
+// Dependents iterates over the current versions that require a package of this name, ordered by entity id. It starts at
+// the entity from. A version appears once for each such requirement.
+func (r Registry) Dependents(name, from string) iter.Seq[Dependent] {
+	return func(yield func(Dependent) bool) {
+		if r.s.level < ReleaseLevel {
+			return
+		}
+		// The index lists every entity that has ever required the package, so that a bump need not update it.
+		for key, value := range r.r.ledger.records.scan(tableDependents+name+separator, from) {
+			id, ecosystem, _ := strings.Cut(key, separator)
+			s := r.r.live(id)
+			if s == nil {
+				continue
+			}
+			wanted, _ := binary.Uvarint(value)
+			current := r.r.ledger.find(s, s.version)
+			for ordinal, text := range current.details.requirements() {
+				if ordinal == wanted && !yield(Dependent{id, s.version, Requirement{Package{ecosystem, name}, string(text)}}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Provider returns the entity that was last described as a package, and its current version. An entity whose current
+// version has no details counts as the package that has its id as the name.
+func (r Registry) Provider(p Package) (EntityVersion, bool) {
+	if r.s.level < ReleaseLevel {
+		return EntityVersion{}, false
+	}
+	l := r.r.ledger
+	s := r.r.live(string(l.records.get(tableProviders + p.key())))
+	if s == nil {
+		if s = r.r.live(p.Name); s == nil || l.find(s, s.version).details.commit != "" {
+			return EntityVersion{}, false
+		}
+	}
+	return EntityVersion{s.def.ID, s.version}, true
+}
