@@ -32,6 +32,7 @@ func (c *Client) Record(ctx context.Context, req RecordRequest, options ...Write
 
 // A ReleaseInfo is one version in the ledger.
 type ReleaseInfo struct {
+	RegistryID       string `json:"registryId,omitzero" doc:"Only in a list of all registries."`
 	EntityID         string `json:"entityId"`
 	Version          string `json:"version"`
 	State            string `json:"state" format:"released|reserved|abandoned|reverted"`
@@ -43,6 +44,9 @@ type ReleaseInfo struct {
 	Reason           string `json:"reason,omitzero"`
 	Cause            string `json:"cause,omitzero" doc:"The entity whose bump cascaded to this one."`
 	Uploaded         bool   `json:"uploaded,omitzero" doc:"Whether its release has reported the upload."`
+	Initial          bool   `json:"initial,omitzero" doc:"Only in a list of all registries: the entity was created with this version."`
+
+	Details // only the commit and the tag, unless all were asked for
 }
 
 // A ReleasesResponse is one page of the ledger.
@@ -55,23 +59,29 @@ type ReleasesResponse struct {
 type ReleasesOptions struct {
 	EntityID string // of this entity, unless empty
 	Version  string // only this version of EntityID, unless empty
-	Ref      string // whose ref has this prefix, unless empty
+	Ref      string // whose ref or commit has this prefix, or that have this tag, unless empty
 	State    string // reserved, abandoned, reverted or all; empty means released
 	Limit    int    // at most this many, unless 0
+	Details  bool   // with all details; older nodes refuse this as invalid
+}
+
+func (o *ReleasesOptions) query(after string, limit int) url.Values {
+	q := url.Values{}
+	set(q, "entityId", o.EntityID)
+	set(q, "version", o.Version)
+	set(q, "ref", o.Ref)
+	set(q, "state", o.State)
+	set(q, "after", after)
+	set(q, "limit", limit)
+	set(q, "details", o.Details)
+	return q
 }
 
 // Releases iterates over the versions that o selects, by entity and highest first, fetching pages as needed.
 // The sequence ends after the first error.
 func (c *Client) Releases(ctx context.Context, o ReleasesOptions, options ...ReadOption) iter.Seq2[ReleaseInfo, error] {
 	fetch := func(after string, limit int) (*ReleasesResponse, error) {
-		q := url.Values{}
-		set(q, "entityId", o.EntityID)
-		set(q, "version", o.Version)
-		set(q, "ref", o.Ref)
-		set(q, "state", o.State)
-		set(q, "after", after)
-		set(q, "limit", limit)
-		return read[ReleasesResponse](ctx, c, c.path("/releases"), q, options)
+		return read[ReleasesResponse](ctx, c, c.path("/releases"), o.query(after, limit), options)
 	}
 	contents := func(r *ReleasesResponse) ([]ReleaseInfo, string) { return r.Releases, r.Next }
 	return items(pages("", o.Limit, fetch, contents), contents)

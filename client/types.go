@@ -209,6 +209,7 @@ type RevertRequest struct {
 
 // A Reservation is a set of reserved versions and their state.
 type Reservation struct {
+	RegistryID    string   `json:"registryId,omitzero" doc:"Only in a list of all registries."`
 	Reservation   uint64   `json:"reservation" doc:"Its number: the revision that created it."`
 	State         string   `json:"state" format:"open|committed|abandoned|reverted"`
 	Actor         string   `json:"actor" doc:"Who made the request."`

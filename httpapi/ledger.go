@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 func parseRecord(in *input) (fsm.Op, bool) {
@@ -31,22 +32,29 @@ type releaseFilter struct {
 }
 
 func parseReleases(in *input) (p releaseFilter) {
+	p.VersionFilter = parseVersionFilter(in)
+	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
+		if _, _, ok := splitRelease(after); !ok {
+			return errNotCursor
+		}
+		return nil
+	})
+	p.limit = cmp.Or(in.limit(), maxPage)
+	return p
+}
+
+// parseVersionFilter reads the parameters that the lists of one registry and of all registries share.
+func parseVersionFilter(in *input) (p fsm.VersionFilter) {
 	in.c.level = fsm.LedgerLevel
 	p.EntityID = in.entityID("entityId", "Only versions of this entity, which may have been deleted.")
 	p.Version = in.checked("version", "string", "Only this version of entityId.", notEmpty)
 	if p.Version != "" && p.EntityID == "" {
 		in.Add("?version", "requires entityId")
 	}
-	p.Ref = in.checked("ref", "string", "Only versions whose ref has this prefix.", notEmpty)
+	p.Ref = in.checked("ref", "string", "Only versions whose ref or commit has this prefix, or that have this tag.", notEmpty)
 	state := in.choice("state", "released|reserved|abandoned|reverted|all", "Only versions in this state. Default: released.")
 	p.State, _ = fsm.ParseVersionState(cmp.Or(state, "released")) // zero for all
-	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
-		if _, _, ok := splitRelease(after); !ok {
-			return errors.New("must be the value of next in the previous page")
-		}
-		return nil
-	})
-	p.limit = cmp.Or(in.limit(), maxPage)
+	p.Details, _ = in.bool("details", "Include all details, not only the commit and the tag.")
 	return p
 }
 
@@ -66,26 +74,45 @@ func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 		return notModified(), nil
 	}
 	defer c.s.readHistory()()
-	var resp client.ReleasesResponse
+	page := releasePage{limit: p.limit}
 	for v, err := range r.Versions(p.VersionFilter) {
 		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
 			return nil, fmt.Errorf("reading the ledger: %w", err)
 		}
-		if len(resp.Releases) == p.limit {
-			last := resp.Releases[p.limit-1]
-			resp.Next = last.EntityID + "@" + last.Version
+		if page.full() {
+			last := page.Releases[len(page.Releases)-1]
+			page.Next = last.EntityID + "@" + last.Version
 			break
 		}
-		info := client.ReleaseInfo{
-			EntityID: v.EntityID, Version: v.Version, State: v.State.String(), Revision: v.Revision, Reservation: v.Reservation,
-			Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause, Uploaded: v.Upload != "",
-		}
-		if v.Timestamp != 0 {
-			info.ReleaseTimestamp = time.UnixMilli(v.Timestamp).UTC().Format("2006-01-02T15:04:05.000Z")
-		}
-		resp.Releases = append(resp.Releases, info)
+		page.add(&v)
 	}
-	return jsonResponse(resp)
+	return jsonResponse(page.ReleasesResponse)
+}
+
+// A releasePage collects a page of versions.
+type releasePage struct {
+	client.ReleasesResponse
+	limit int
+	size  int // of the details, roughly in bytes
+}
+
+func (p *releasePage) full() bool { return len(p.Releases) == p.limit || p.size >= maxPageBytes }
+
+// add appends a version as clients see it, and returns that.
+func (p *releasePage) add(v *fsm.VersionInfo) *client.ReleaseInfo {
+	info := client.ReleaseInfo{
+		EntityID: v.EntityID, Version: v.Version, State: v.State.String(), Revision: v.Revision, Reservation: v.Reservation,
+		Ref: v.Ref, Actor: v.Actor, Reason: v.Reason, Cause: v.Cause, Uploaded: v.Upload != "",
+	}
+	if v.Timestamp != 0 {
+		info.ReleaseTimestamp = time.UnixMilli(v.Timestamp).UTC().Format("2006-01-02T15:04:05.000Z")
+	}
+	if v.Details != nil {
+		info.Details = wire.Details(v.Details)
+		p.size += (&fsm.Described{Details: *v.Details}).Size()
+	}
+	p.Releases = append(p.Releases, info)
+	return &p.Releases[len(p.Releases)-1]
 }
 
 func parseAt(in *input) *point {

@@ -77,7 +77,10 @@ func serveOnLoopback(b *testing.B, node httpapi.Node) (send func(method, route, 
 	b.Cleanup(web.Close)
 	b.Cleanup(s.Close)
 	return func(method, route, body string) {
-		req, _ := http.NewRequest(method, web.URL+"/version/"+route, strings.NewReader(body))
+		if !strings.HasPrefix(route, "/") {
+			route = "/version/" + route
+		}
+		req, _ := http.NewRequest(method, web.URL+route, strings.NewReader(body))
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := web.Client().Do(req)
 		if err != nil {

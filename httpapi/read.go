@@ -58,10 +58,7 @@ func unknownEntity(id, registry string) error {
 // registries returns all registries of the cluster.
 func (c *call) registries(view fsm.View) (*response, error) {
 	resp := client.RegistriesResponse{Registries: []client.RegistrySummary{}}
-	for r := range view.Registries() {
-		if c.may(fsm.VerbRead, r.ID()) != nil {
-			continue
-		}
+	for _, r := range c.readable(view) {
 		reason, frozen := r.Frozen()
 		resp.Registries = append(resp.Registries, client.RegistrySummary{
 			RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: c.s.lifecycle(r), Frozen: frozen, FrozenReason: reason,

@@ -41,6 +41,9 @@ func routes() []route {
 		{"POST", "/version/record", "record", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRecord, (*call).bump),
 			"Record versions that were released elsewhere. The highest becomes current, and nothing cascades. " +
 				"Released and reverted versions are skipped.", "ENTITY_NOT_FOUND OTHER_REPOSITORY"},
+		{"POST", "/version/describe", "describe", fsm.VerbBump, writeRegistry[client.BumpResponse](parseDescribe, (*call).describeVersions),
+			"Store the details of released versions. Those that have details are skipped. " +
+				"Credentials in URLs are removed, and notes are cut at 16 KiB.", "ENTITY_NOT_FOUND"},
 
 		{"POST", "/version/reservations", "reserve", fsm.VerbBump, writeRegistry[client.ReserveResponse](parseReserve, (*call).bump),
 			"Reserve the versions that a bump would allocate. The request must name its entities. No current version changes.",
@@ -98,6 +101,12 @@ func routes() []route {
 
 		{"GET", "/registries", "registries", fsm.VerbRead, readCluster[client.RegistriesResponse]((*call).registries),
 			"List registries. Only those that the caller may read, sorted by id.", ""},
+		{"GET", "/releases", "allReleases", fsm.VerbRead, readAcross[client.ReleasesResponse](parseAllReleases, (*call).allReleases),
+			"List the versions of all registries. Only those that the caller may read; newest first, paginated.", ""},
+		{"GET", "/reservations", "allReservations", fsm.VerbRead, readAcross[client.AllReservationsResponse](parseAllReservations, (*call).allReservations),
+			"List the reservations of all registries. Only those that the caller may read; by default, the running and failed ones.", ""},
+		{"GET", "/dependents", "dependents", fsm.VerbRead, readAcross[client.DependentsResponse](parseDependents, (*call).dependents),
+			"List the current versions that require a package. Only those in registries that the caller may read; paginated.", ""},
 		{"POST", "/version/freeze", "freeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseFreeze, (*call).changeRegistry),
 			"Freeze a registry. It refuses new bumps and reservations; commits, abandons and records still work.", ""},
 		{"POST", "/version/unfreeze", "unfreeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseUnfreeze, (*call).changeRegistry),

@@ -110,6 +110,7 @@ type Server struct {
 	mux       *http.ServeMux
 	reader    wire.Reader
 	encodings *encodings
+	timelines timelines
 	quotas    *quotas
 	issuers   *oidc.Issuers // may be nil
 	lookups   chan struct{} // limits how many unknown tokens are looked up at once

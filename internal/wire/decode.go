@@ -40,6 +40,12 @@ func MaxElements(element reflect.Type) int {
 		return fsm.MaxBatch
 	case reflect.TypeFor[client.Target](), reflect.TypeFor[client.RecordedVersion](), reflect.TypeFor[client.Upload]():
 		return fsm.MaxTargets
+	case reflect.TypeFor[client.DescribedVersion]():
+		return fsm.MaxDescribed
+	case reflect.TypeFor[client.Package]():
+		return fsm.MaxPackages
+	case reflect.TypeFor[client.Requirement]():
+		return fsm.MaxRequirements
 	case reflect.TypeFor[string]():
 		return fsm.MaxRules
 	}

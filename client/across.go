@@ -1,0 +1,106 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The methods in this file cover all registries that the caller may read, whichever one the client has selected. They do
+// not accept [MinRevision]. Each sequence fetches pages as needed, and ends after the first error.
+
+// AllReleasesOptions select the versions that [Client.AllReleases] returns.
+type AllReleasesOptions struct {
+	ReleasesOptions
+	Since       time.Time // from this time on, unless zero
+	SkipInitial bool      // without the versions of which nothing is known but that an entity was created with them
+}
+
+// AllReleases iterates over the versions that o selects, newest first. It omits those whose time is unknown.
+func (c *Client) AllReleases(ctx context.Context, o AllReleasesOptions, options ...ReadOption) iter.Seq2[ReleaseInfo, error] {
+	fetch := func(after string, limit int) (*ReleasesResponse, error) {
+		q := o.query(after, limit)
+		if !o.Since.IsZero() {
+			q.Set("since", o.Since.UTC().Format(time.RFC3339Nano))
+		}
+		if o.SkipInitial {
+			q.Set("initial", "false")
+		}
+		return read[ReleasesResponse](ctx, c, "/releases", q, options)
+	}
+	contents := func(r *ReleasesResponse) ([]ReleaseInfo, string) { return r.Releases, r.Next }
+	return items(pages("", o.Limit, fetch, contents), contents)
+}
+
+// An AllReservationsResponse is one page of the reservations of all registries.
+type AllReservationsResponse struct {
+	Reservations []Reservation `json:"reservations" doc:"By registry, oldest first."`
+	Next         string        `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
+}
+
+// AllReservationsOptions select the reservations that [Client.AllReservations] returns.
+type AllReservationsOptions struct {
+	EntityID string // that have a version of this entity, unless empty
+	State    string // in this state, or "all"; empty for the unfinished ones, which are running or have failed
+	Limit    int    // at most this many, unless 0
+}
+
+// AllReservations iterates over the reservations that o selects, by registry and oldest first.
+func (c *Client) AllReservations(ctx context.Context, o AllReservationsOptions, options ...ReadOption) iter.Seq2[Reservation, error] {
+	fetch := func(after string, limit int) (*AllReservationsResponse, error) {
+		q := url.Values{}
+		set(q, "entityId", o.EntityID)
+		set(q, "state", o.State)
+		set(q, "after", after)
+		set(q, "limit", limit)
+		return read[AllReservationsResponse](ctx, c, "/reservations", q, options)
+	}
+	contents := func(r *AllReservationsResponse) ([]Reservation, string) { return r.Reservations, r.Next }
+	return items(pages("", o.Limit, fetch, contents), contents)
+}
+
+// A Dependent is the current version of an entity that requires a package.
+type Dependent struct {
+	RegistryID string `json:"registryId"`
+	EntityID   string `json:"entityId"`
+	Version    string `json:"version"`
+	Requirement
+	Accepts  *bool     `json:"accepts,omitzero" doc:"Whether the range accepts the provider's version. Absent if there is no provider, or the range is a URL or the like."`
+	Provider *Provider `json:"provider,omitzero" doc:"The entity that is the required package. Absent if no readable registry has one."`
+}
+
+// A Provider is the current version of the entity that releases a package.
+type Provider struct {
+	RegistryID string `json:"registryId"`
+	EntityID   string `json:"entityId"`
+	Version    string `json:"version"`
+}
+
+// A DependentsResponse is one page of dependents.
+type DependentsResponse struct {
+	Dependents []Dependent `json:"dependents" doc:"Sorted by the required name, the registry and the entity."`
+	Next       string      `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
+}
+
+// Dependents iterates over the current versions that require one of the named packages. It needs feature level 7.
+func (c *Client) Dependents(ctx context.Context, names []string, options ...ReadOption) iter.Seq2[Dependent, error] {
+	const namesPerRequest = 25 // keeps the URL within the 8 KiB that proxies allow
+	contents := func(r *DependentsResponse) ([]Dependent, string) { return r.Dependents, r.Next }
+	return func(yield func(Dependent, error) bool) {
+		for some := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(names))), namesPerRequest) {
+			fetch := func(after string, _ int) (*DependentsResponse, error) {
+				q := url.Values{"name": {strings.Join(some, ",")}}
+				set(q, "after", after)
+				return read[DependentsResponse](ctx, c, "/dependents", q, options)
+			}
+			for d, err := range items(pages("", 0, fetch, contents), contents) {
+				if !yield(d, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package httpapi
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/httpapi/internal/openapi"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// readAcross handles a read of all registries. render gets only those that the caller may read, sorted by id, so nothing
+// of the others can reach a response. A cursor consists of fields of the last result, separated by commas.
+func readAcross[Resp, P any](parse func(*input) P, render func(*call, []fsm.Registry, P) (*response, error)) handler {
+	type read struct {
+		options cluster.ReadOptions
+		params  P
+	}
+	return handle[Resp](openapi.Operation{Tag: "cluster", Errors: readErrors}, func(in *input) read {
+		return read{in.consistency(), parse(in)}
+	}, func(c *call, p read) (*response, error) {
+		view, err := c.read(p.options)
+		if err != nil {
+			return nil, err
+		}
+		return render(c, c.readable(view), p.params)
+	})
+}
+
+// readable returns the registries that the caller may read, sorted by id.
+func (c *call) readable(view fsm.View) (registries []fsm.Registry) {
+	newest, now := c.s.node.View(), c.s.now().UnixMilli()
+	for r := range view.Registries() {
+		if newest.Authorize(c.caller, now, fsm.VerbRead, r.ID()) == nil {
+			registries = append(registries, r)
+		}
+	}
+	return registries
+}
+
+var errNotCursor = errors.New("must be the value of next in the previous page")
+
+// cursor returns the n fields of the parameter after, or nil if it is absent or invalid.
+func (in *input) cursor(n int) []string {
+	text, given := in.param("after", "string", "The value of next in the previous page.")
+	fields := strings.Split(text, ",")
+	if len(fields) == n {
+		return fields
+	}
+	if given {
+		in.check("?after", errNotCursor)
+	}
+	return nil
+}
+
+// cursorNumber reads a field of a cursor.
+func (in *input) cursorNumber(field string) int64 {
+	n, err := strconv.ParseInt(field, 10, 64)
+	if err != nil || n < 1 {
+		in.check("?after", errNotCursor)
+	}
+	return n
+}
+
+// timelines keeps a timeline for each registry that has been asked for its newest versions.
+type timelines struct {
+	mu         sync.Mutex
+	byRegistry map[string]fsm.Timeline
+}
+
+// update returns the registries with complete timelines. It forgets those of deleted registries.
+func (t *timelines) update(newest fsm.View, registries []fsm.Registry) ([]fsm.TimedRegistry, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byRegistry == nil {
+		t.byRegistry = make(map[string]fsm.Timeline)
+	}
+	timed := make([]fsm.TimedRegistry, len(registries))
+	for i, r := range registries {
+		timeline, err := t.byRegistry[r.ID()].Update(r)
+		if err != nil {
+			return nil, fmt.Errorf("ordering the versions of registry %q: %w", r.ID(), err)
+		}
+		t.byRegistry[r.ID()], timed[i] = timeline, fsm.TimedRegistry{Registry: r, Timeline: timeline}
+	}
+	if len(t.byRegistry) > len(registries) {
+		for id := range t.byRegistry {
+			if _, exists := newest.Registry(id); !exists {
+				delete(t.byRegistry, id)
+			}
+		}
+	}
+	return timed, nil
+}
+
+type newestFilter struct {
+	fsm.NewestFilter
+	limit int
+}
+
+// newestPage is the default size of a page of the newest versions, of which most callers want only a few.
+const newestPage = 100
+
+func parseAllReleases(in *input) (p newestFilter) {
+	p.VersionFilter = parseVersionFilter(in)
+	if text, given := in.param("since", "string", "Only versions from this time on: a date, which means its start in UTC, or RFC 3339."); given {
+		since, ok := wire.ParseTime(text)
+		if !ok {
+			in.Add("?since", "%q is not a date (2026-12-01) or an RFC 3339 time (2026-12-01T09:00:00Z); in a URL, write + as %%2B", wire.Shorten(text))
+		}
+		p.Since = since.UnixMilli()
+	}
+	if include, given := in.bool("initial", "Include the versions that entities were created with. Default: true."); given {
+		p.SkipInitial = !include
+	}
+	if after := in.cursor(4); after != nil {
+		p.After = &fsm.Position{Timestamp: in.cursorNumber(after[0]), RegistryID: after[1], EntityID: after[2], Version: after[3]}
+	}
+	p.limit = cmp.Or(in.pageSize("limit", "The page size. Default: 100. A page also ends when it exceeds 8 MiB."), newestPage)
+	return p
+}
+
+func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response, error) {
+	timed, err := c.s.timelines.update(c.s.node.View(), registries)
+	if err != nil {
+		return nil, err
+	}
+	defer c.s.readHistory()()
+	page := releasePage{limit: p.limit}
+	var last fsm.Position
+	for v, err := range fsm.Newest(timed, p.NewestFilter) {
+		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
+			return nil, fmt.Errorf("reading the ledgers: %w", err)
+		}
+		if page.full() {
+			page.Next = fmt.Sprintf("%d,%s,%s,%s", last.Timestamp, last.RegistryID, last.EntityID, last.Version)
+			break
+		}
+		info := page.add(&v.VersionInfo)
+		info.RegistryID, info.Initial, last = v.RegistryID, v.Initial, v.Position()
+	}
+	return jsonResponse(page.ReleasesResponse)
+}
+
+type allReservationsFilter struct {
+	fsm.ReservationFilter
+	afterRegistry string // to which After applies
+	limit         int
+}
+
+func parseAllReservations(in *input) (p allReservationsFilter) {
+	p.EntityID = in.entityID("entityId", "Only reservations that include this entity.")
+	state := in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
+		"Only reservations in this state. Default: unfinished, which are open, or are failed releases that a run can still finish.")
+	if state != "all" {
+		p.State = cmp.Or(state, fsm.Unfinished)
+	}
+	if after := in.cursor(2); after != nil {
+		p.afterRegistry, p.After = after[0], uint64(in.cursorNumber(after[1]))
+	}
+	p.limit = cmp.Or(in.limit(), maxPage)
+	return p
+}
+
+func (c *call) allReservations(registries []fsm.Registry, p allReservationsFilter) (*response, error) {
+	const maxVersions = 50_000 // about maxPageBytes
+	defer c.s.readHistory()()
+	var resp client.AllReservationsResponse
+	versions := 0
+	for _, r := range registries {
+		filter := p.ReservationFilter
+		if r.ID() < p.afterRegistry {
+			continue
+		} else if r.ID() > p.afterRegistry {
+			filter.After = 0
+		}
+		for found, err := range r.FindReservations(filter) {
+			if err = cmp.Or(err, c.r.Context().Err()); err != nil {
+				return nil, fmt.Errorf("reading the reservations: %w", err)
+			}
+			if n := len(resp.Reservations); n == p.limit || versions >= maxVersions {
+				last := resp.Reservations[n-1]
+				resp.Next = fmt.Sprintf("%s,%d", last.RegistryID, last.Reservation)
+				return jsonResponse(resp)
+			}
+			reservation := reservationOf(&found)
+			reservation.RegistryID = r.ID()
+			resp.Reservations, versions = append(resp.Reservations, reservation), versions+len(reservation.Reserved)
+		}
+	}
+	return jsonResponse(resp)
+}

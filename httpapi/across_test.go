@@ -1,0 +1,233 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+func (h *harness) clientOf(registry string) *client.Client {
+	h.t.Helper()
+	c, err := client.New([]string{h.url}, client.WithRegistry(registry), client.WithHTTPClient(h.http))
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return c
+}
+
+// publish records ID@VERSION on a day of December 2020, as a package that requires ECOSYSTEM/NAME@RANGE.
+func (h *harness) publish(registry string, day int, ecosystem, release string, requires ...string) {
+	h.t.Helper()
+	id, version, _ := strings.Cut(release, "@")
+	c, ctx := h.clientOf(registry), h.t.Context()
+	details := client.Details{
+		Commit: fmt.Sprintf("c0ffee%02d", day), Tag: release, Notes: "- notes of " + release,
+		Packages: &[]client.Package{{Ecosystem: ecosystem, Name: id}},
+	}
+	var list []client.Requirement
+	for _, text := range requires {
+		name, within, _ := strings.Cut(text, "@")
+		list, details.Requires = append(list, client.Requirement{Package: client.Package{Ecosystem: ecosystem, Name: name}, Range: within}), &list
+	}
+	entity := client.Entity{ID: id, DisplayName: id, CurrentVersion: version, Type: "component", UpdateStrategy: "independent"}
+	_, err := c.Apply(ctx, client.ApplyRequest{Entities: []client.Entity{entity}})
+	if err == nil {
+		at := time.Date(2020, 12, day, 12, 0, 0, 0, time.UTC)
+		_, err = c.Record(ctx, client.RecordRequest{Versions: []client.RecordedVersion{{EntityID: id, Version: version, Ref: "abc", ReleasedAt: at}}})
+	}
+	if err == nil {
+		_, err = c.Describe(ctx, client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: id, Version: version, Details: details}}})
+	}
+	if err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+// startWithRepositories starts a server with three registries. The one named hidden sorts between the others.
+func startWithRepositories(t *testing.T) *harness {
+	h := startEmpty(t, newFakeNode(0))
+	h.publish("apps", 1, "npm", "shop@1.0.0", "ui@^1.0.0", "gone@1")
+	h.publish("hidden", 2, "npm", "vault@7.0.0", "ui@^2.0.0")
+	h.publish("libs", 3, "npm", "ui@1.0.0")
+	h.publish("apps", 4, "npm", "shop@1.1.0", "ui@^1.0.0", "vault@^6.0.0", "react@^19")
+	h.publish("libs", 4, "npm", "ui@2.0.0")
+	h.publish("libs", 4, "npm", "charts@1.0.0", "ui@^2.0.0", "ui@github:acme/ui")
+	h.publish("hidden", 5, "npm", "vault@7.1.0", "ui@^2.0.0")
+	for _, name := range []string{"apps/shop", "hidden/vault", "libs/ui", "libs/ui"} {
+		registry, id, _ := strings.Cut(name, "/")
+		h.post("/registries/"+registry+"/version/reservations", `{"scope":"patch","entityId":"`+id+`"}`)
+	}
+	return h
+}
+
+// readPages follows the cursors of a route with pages of one item, and returns a line for each item and all that was sent.
+func readPages(h *harness, path string, headers ...string) (lines []string, bodies string) {
+	h.t.Helper()
+	type page struct {
+		Releases     []client.ReleaseInfo `json:"releases"`
+		Reservations []client.Reservation `json:"reservations"`
+		Dependents   []client.Dependent   `json:"dependents"`
+		Next         string               `json:"next"`
+	}
+	for after := ""; ; {
+		r := h.get(path+"&limit=1"+after, headers...)
+		if r.status != 200 {
+			h.t.Fatalf("%s: status %d: %s", path, r.status, r.body)
+		}
+		p := decodeAs[page](r)
+		for _, v := range p.Releases {
+			lines = append(lines, v.RegistryID+" "+v.EntityID+"@"+v.Version)
+		}
+		for _, v := range p.Reservations {
+			lines = append(lines, v.RegistryID+" "+*v.Reserved[0].NewVersion)
+		}
+		for _, d := range p.Dependents {
+			verdict := "unknown"
+			if d.Accepts != nil {
+				verdict = fmt.Sprint(*d.Accepts)
+			}
+			lines = append(lines, fmt.Sprint(d.RegistryID, " ", d.EntityID, "@", d.Version, " ", d.Range, " ", verdict))
+		}
+		if bodies += fmt.Sprint(r.header, r.body); p.Next == "" {
+			return lines, bodies
+		}
+		after = "&after=" + url.QueryEscape(p.Next)
+	}
+}
+
+func wantPages(h *harness, want map[string]string, headers ...string) (bodies string) {
+	h.t.Helper()
+	for path, text := range want {
+		lines, sent := readPages(h, path, headers...)
+		if diff := cmp.Diff(text, strings.Join(lines, ", ")); diff != "" {
+			h.t.Errorf("%s (-want +got):\n%s", path, diff)
+		}
+		bodies += sent
+	}
+	return bodies
+}
+
+func TestQueriesAcrossRegistries(t *testing.T) {
+	h := startWithRepositories(t)
+	wantPages(h, map[string]string{
+		"/releases?since=2020-12-04":              "hidden vault@7.1.0, apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0",
+		"/releases?entityId=ui":                   "libs ui@2.0.0, libs ui@1.0.0",
+		"/releases?ref=c0ffee02":                  "hidden vault@7.0.0",
+		"/releases?ref=shop@1.0.0":                "apps shop@1.0.0",
+		"/releases?state=reserved&entityId=shop":  "apps shop@1.1.1",
+		"/reservations?":                          "apps 1.1.1, hidden 7.1.1, libs 2.0.1, libs 2.0.2",
+		"/reservations?entityId=shop&state=all":   "apps 1.1.1",
+		"/dependents?name=ui":                     "apps shop@1.1.0 ^1.0.0 false, hidden vault@7.1.0 ^2.0.0 true, libs charts@1.0.0 ^2.0.0 true, libs charts@1.0.0 github:acme/ui unknown",
+		"/dependents?name=vault,react,gone":       "apps shop@1.1.0 ^19 unknown, apps shop@1.1.0 ^6.0.0 false",
+		"/dependents?name=ui,vault&entityId=shop": "apps shop@1.1.0 ^1.0.0 false, apps shop@1.1.0 ^6.0.0 false",
+		"/dependents?name=ui&registryId=hidden":   "hidden vault@7.1.0 ^2.0.0 true",
+		"/dependents?name=UI":                     "",
+	})
+
+	// A later bump is listed, and a revert makes the requirements of the earlier version current again.
+	h.post("/registries/hidden/version/bump", `{"scope":"major","entityId":"vault"}`)
+	h.post("/registries/apps/version/revert", `{"revision":4}`)
+	h.publish("libs", 6, "python", "fps-kernels@2.0.0")
+	h.publish("apps", 6, "python", "notebook@1.0.0", "fps-kernels@>=1.4,<3")
+	wantPages(h, map[string]string{
+		"/releases?since=2020-12-06T12:00:01Z": "hidden vault@8.0.0",
+		"/dependents?name=gone,vault":          "apps shop@1.0.0 1 unknown",
+		"/dependents?name=FPS_Kernels":         "apps notebook@1.0.0 >=1.4,<3 true",
+	})
+
+	for _, path := range []string{
+		"/releases?since=yesterday", "/releases?after=x", "/releases?after=0,a,b,c", "/releases?version=1.0.0",
+		"/reservations?after=apps", "/dependents", "/dependents?name=", "/dependents?name=a%20b", "/dependents?name=a" + strings.Repeat(",a", 100),
+	} {
+		h.get(path).wantFailure(400, client.CodeInvalidRequest)
+	}
+}
+
+// TestQueriesHideOtherRegistries checks that nothing of an unreadable registry is sent, not even in a cursor or a verdict.
+func TestQueriesHideOtherRegistries(t *testing.T) {
+	h := startWithRepositories(t)
+	h.get("/releases") // an administrator has made the node order all registries
+	h.allow("team", "???s", 0, "read")
+	sent := wantPages(h, map[string]string{
+		"/releases?details=true":                "apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0, libs ui@1.0.0, apps shop@1.0.0",
+		"/releases?entityId=vault":              "",
+		"/releases?ref=c0ffee02":                "",
+		"/reservations?":                        "apps 1.1.1, libs 2.0.1, libs 2.0.2",
+		"/dependents?name=ui":                   "apps shop@1.1.0 ^1.0.0 false, libs charts@1.0.0 ^2.0.0 true, libs charts@1.0.0 github:acme/ui unknown",
+		"/dependents?name=vault":                "apps shop@1.1.0 ^6.0.0 unknown",
+		"/dependents?name=ui&registryId=hidden": "",
+	}, bearer("team"))
+	for _, secret := range []string{"hidden", `"7.`} {
+		if strings.Contains(sent, secret) {
+			t.Errorf("the responses contain %q:\n%s", secret, sent)
+		}
+	}
+	// A made-up cursor does not tell whether its registry exists.
+	for _, path := range []string{"/releases?after=1607083200000,%s,a,1", "/reservations?after=%s,1", "/dependents?name=ui&after=ui,%s,a"} {
+		if a, b := h.get(fmt.Sprintf(path, "hidden"), bearer("team")), h.get(fmt.Sprintf(path, "hollow"), bearer("team")); a.status != 200 || a.body != b.body {
+			t.Errorf("%s: status %d, and the responses are\n%s\n%s", path, a.status, a.body, b.body)
+		}
+	}
+}
+
+func TestDescribe(t *testing.T) {
+	h := start(t)
+	c := h.clientOf("")
+	read := func(all bool) client.Details {
+		t.Helper()
+		for v, err := range c.Releases(t.Context(), client.ReleasesOptions{EntityID: "component:shop", Details: all}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			return v.Details
+		}
+		panic("the entity has no version")
+	}
+	const line = "- a note of forty bytes, with this: é.\n"
+	describe := func(version, commit string) *reply {
+		return h.post("/version/describe", fmt.Sprintf(`{"versions":[{"entityId":"component:shop","version":%q,"commit":%q,"tag":"v1",
+			"repository":"https://ci:s3cret@git.example/shop","url":"https://s3cret@ci.example/1?by=a@b&job_token=s3cret","notes":%q,
+			"requires":[{"ecosystem":"npm","name":"ui","range":"git+https://x:s3@cret@git.example/ui"},{"ecosystem":"npm","name":"any","range":""}]}]}`,
+			version, commit, "See https://me:s3cret@docs.example.\n"+strings.Repeat(line, 500)))
+	}
+	describe("1.2.4", "abc").wantFailure(400, client.CodeInvalidRequest)
+	describe("1.2.3", "").wantFailure(400, client.CodeInvalidRequest)
+	if r := decodeAs[client.BumpResponse](describe("1.2.3", "abc")); r.Revision != 2 || r.Signature == "" {
+		t.Errorf("the response is %+v", r)
+	}
+	if r := decodeAs[client.BumpResponse](describe("1.2.3", "other")); r.Revision != 2 || r.TransactionID != "" {
+		t.Errorf("a second describe made a transaction: %+v", r)
+	}
+	want := client.Details{Commit: "abc", Tag: "v1"}
+	if diff := cmp.Diff(want, read(false)); diff != "" {
+		t.Errorf("without details=true (-want +got):\n%s", diff)
+	}
+	want.Repository, want.URL = "https://git.example/shop", "https://ci.example/1?by=a@b&job_token="
+	want.Notes = "See https://docs.example.\n" + strings.Repeat(line, 408) + "\n… (cut at 16 KiB)\n"
+	want.Requires = &[]client.Requirement{
+		{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "git+https://git.example/ui"}, {Package: client.Package{Ecosystem: "npm", Name: "any"}},
+	}
+	if diff := cmp.Diff(want, read(true)); diff != "" {
+		t.Errorf("details (-want +got):\n%s", diff)
+	}
+	if receipt := h.get("/version/receipts/2").body; !strings.Contains(receipt, "forty bytes") || strings.Contains(receipt, "cret") {
+		t.Errorf("the receipt is %.500s", receipt)
+	}
+	if client.MaxNotes != fsm.MaxNotes {
+		t.Error("the client and the state machine have different limits for notes")
+	}
+
+	tooLarge := client.DescribeRequest{}
+	for range 17 {
+		tooLarge.Versions = append(tooLarge.Versions, client.DescribedVersion{EntityID: "component:shop", Version: "1.2.3", Details: want})
+	}
+	if _, err := c.Describe(t.Context(), tooLarge); err == nil || !strings.Contains(err.Error(), "send them in several requests") {
+		t.Errorf("a describe above the size limit: %v", err)
+	}
+}

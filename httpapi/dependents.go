@@ -1,0 +1,152 @@
+package httpapi
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/ranges"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+const maxDependentNames = 100
+
+// A dependentKey orders dependents. All requirements with the same key are on one page.
+type dependentKey struct{ name, registryID, entityID string }
+
+type dependentsFilter struct {
+	names                []string // as they were given
+	registryID, entityID string   // "" for any
+	after                dependentKey
+	limit                int
+}
+
+func parseDependents(in *input) (p dependentsFilter) {
+	in.c.level = fsm.ReleaseLevel
+	list, given := in.param("name", "string", "The required package, or up to 100 of them separated by commas. Python names are normalized.")
+	if in.require(given, "name"); given {
+		p.names = strings.Split(list, ",")
+	}
+	if len(p.names) > maxDependentNames {
+		in.Add("?name", "has %d names, the limit is %d", len(p.names), maxDependentNames)
+		p.names = nil
+	}
+	for _, name := range p.names {
+		in.check("?name", fsm.CheckPackageName(name))
+	}
+	p.registryID = in.checked("registryId", "name", "Only dependents in this registry.", fsm.CheckRegistryID)
+	p.entityID = in.entityID("entityId", "Only dependents with this id.")
+	if after := in.cursor(3); after != nil {
+		p.after = dependentKey{after[0], after[1], after[2]}
+	}
+	p.limit = cmp.Or(in.pageSize("limit", "The page size. The requirements of one entity for one name stay on one page."), maxPage)
+	return p
+}
+
+// storedNames returns the names to look up, in order: those that were given, and their forms in Python.
+func (p *dependentsFilter) storedNames() []string {
+	names := slices.Clone(p.names)
+	for _, name := range p.names {
+		names = append(names, pypi.CanonPackageName(name))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// search iterates over the selected dependents, with the registry of each.
+func (p *dependentsFilter) search(registries []fsm.Registry) iter.Seq2[fsm.Registry, fsm.Dependent] {
+	return func(yield func(fsm.Registry, fsm.Dependent) bool) {
+		for _, name := range p.storedNames() {
+			onlyPython := !slices.Contains(p.names, name)
+			for _, r := range registries {
+				order := cmp.Or(strings.Compare(name, p.after.name), strings.Compare(r.ID(), p.after.registryID))
+				if order < 0 || p.registryID != "" && r.ID() != p.registryID {
+					continue
+				}
+				after := ""
+				if order == 0 {
+					after = p.after.entityID
+				}
+				for d := range r.Dependents(name, max(after, p.entityID)) {
+					if p.entityID != "" && d.EntityID != p.entityID {
+						break
+					}
+					if d.EntityID == after || onlyPython && d.Ecosystem != "python" {
+						continue
+					}
+					if !yield(r, d) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+func (c *call) dependents(registries []fsm.Registry, p dependentsFilter) (*response, error) {
+	var resp client.DependentsResponse
+	var last dependentKey
+	j := judge{registries, make(map[fsm.Package]*client.Provider), make(map[judgement]*bool)}
+	for r, d := range p.search(registries) {
+		key := dependentKey{d.Name, r.ID(), d.EntityID}
+		if len(resp.Dependents) >= p.limit && key != last {
+			resp.Next = last.name + "," + last.registryID + "," + last.entityID
+			break
+		}
+		found := client.Dependent{RegistryID: r.ID(), EntityID: d.EntityID, Version: d.Version, Requirement: wire.Requirement(d.Requirement)}
+		if found.Provider = j.provider(r, d.Package); found.Provider != nil {
+			found.Accepts = j.accepts(judgement{d.Ecosystem, d.Range, found.Provider.Version})
+		}
+		resp.Dependents, last = append(resp.Dependents, found), key
+	}
+	return jsonResponse(resp)
+}
+
+// A judge finds out whether dependents are behind. It remembers its answers, because many ask the same question.
+type judge struct {
+	registries []fsm.Registry
+	providers  map[fsm.Package]*client.Provider
+	verdicts   map[judgement]*bool
+}
+
+type judgement struct{ ecosystem, rangeText, version string }
+
+// provider returns the entity that a dependent in own means by a package, or nil. An entity of the same registry comes
+// first, even if it is private. Among the other registries, the one with the lowest id does.
+func (j *judge) provider(own fsm.Registry, p fsm.Package) *client.Provider {
+	if v, found := own.Provider(p); found {
+		return &client.Provider{RegistryID: own.ID(), EntityID: v.EntityID, Version: v.Version}
+	}
+	if e, found := own.Entity(p.Name); found {
+		return &client.Provider{RegistryID: own.ID(), EntityID: e.ID, Version: e.CurrentVersion}
+	}
+	provider, known := j.providers[p]
+	if known {
+		return provider
+	}
+	for _, r := range j.registries {
+		if v, found := r.Provider(p); found {
+			provider = &client.Provider{RegistryID: r.ID(), EntityID: v.EntityID, Version: v.Version}
+			break
+		}
+	}
+	j.providers[p] = provider
+	return provider
+}
+
+// accepts returns nil for a range that it does not understand.
+func (j *judge) accepts(q judgement) *bool {
+	verdict, known := j.verdicts[q]
+	if known {
+		return verdict
+	}
+	if syntax, ok := ranges.Of(q.ecosystem); ok && (q.rangeText == "" || syntax.Valid(q.rangeText)) {
+		verdict = new(syntax.Accepts(q.rangeText, q.version))
+	}
+	j.verdicts[q] = verdict
+	return verdict
+}

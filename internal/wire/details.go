@@ -1,0 +1,46 @@
+package wire
+
+import (
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+// Described returns a version of a request as the state machine gets it, with sanitized details.
+func Described(v client.DescribedVersion) fsm.Described {
+	d := v.Sanitized()
+	details := fsm.Details{Commit: d.Commit, Tag: d.Tag, Repository: d.Repository, URL: d.URL, Notes: d.Notes}
+	if d.Packages != nil {
+		for _, p := range *d.Packages {
+			details.Packages = append(details.Packages, fsm.Package(p))
+		}
+	}
+	for _, r := range d.Requirements() {
+		details.Requires = append(details.Requires, fsm.Requirement{Package: fsm.Package(r.Package), Range: r.Range})
+	}
+	return fsm.Described{EntityID: v.EntityID, Version: v.Version, Details: details}
+}
+
+// Details returns the details of a version as clients see them.
+func Details(d *fsm.Details) client.Details {
+	details := client.Details{Commit: d.Commit, Tag: d.Tag, Repository: d.Repository, URL: d.URL, Notes: d.Notes}
+	if len(d.Packages) > 0 {
+		packages := make([]client.Package, len(d.Packages))
+		for i, p := range d.Packages {
+			packages[i] = client.Package(p)
+		}
+		details.Packages = &packages
+	}
+	if len(d.Requires) > 0 {
+		requires := make([]client.Requirement, len(d.Requires))
+		for i, r := range d.Requires {
+			requires[i] = Requirement(r)
+		}
+		details.Requires = &requires
+	}
+	return details
+}
+
+// Requirement returns a requirement as clients see it.
+func Requirement(r fsm.Requirement) client.Requirement {
+	return client.Requirement{Package: client.Package(r.Package), Range: r.Range}
+}
