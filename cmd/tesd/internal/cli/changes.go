@@ -117,6 +117,9 @@ func changesText(changes []client.Change, wanted string) string {
 
 // eventText summarizes a transaction in one line.
 func eventText(e client.Event, wanted string) string {
+	if e.Kind == "describe" {
+		return "details of released versions"
+	}
 	versions := allVersions(e.Allocated, e.Changes, e.Reserved)
 	text := changesText(versions, wanted)
 	if len(versions) == 0 {

@@ -24,7 +24,7 @@ func Diff(a *App) *cobra.Command {
 		Use:   "diff <FILE | POINT> [POINT] [flags]",
 		Short: "Compare two points in time, or a file with the registry",
 		Long: `With two points, lists the versions that differ and exits with 0. -o markdown
-adds the reason for each release.
+adds the notes of each version in between, or else its reason.
 
 With a registry FILE ("-" is standard input), lists the entities and fields that
 differ from the cluster. As with diff(1), the exit code is 1 for a difference

@@ -26,17 +26,32 @@ func checkPoints(points ...string) error {
 	return nil
 }
 
+// splitRelease splits a point of the form ENTITY@VERSION.
+func splitRelease(point string) (id, version string, ok bool) {
+	i := strings.LastIndexByte(point, '@')
+	if i < 1 {
+		return "", "", false
+	}
+	return point[:i], point[i+1:], true
+}
+
 // at returns the versions that were current at a point.
 func (r *remote) at(ctx context.Context, c *client.Client, point string) (*client.AtResponse, error) {
 	if err := checkPoints(point); err != nil {
 		return nil, err
 	}
 	at, err := c.At(ctx, point, r.freshness()...)
-	if i := strings.LastIndexByte(point, '@'); err == nil && i > 0 {
-		for _, v := range at.Versions {
-			if v.EntityID == point[:i] && v.Version != point[i+1:] { // a hotfix, or a version that was recorded later
-				r.tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, v.EntityID, v.Version)
-			}
+	id, version, isRelease := splitRelease(point)
+	if err != nil || !isRelease {
+		return at, err
+	}
+	for i, v := range at.Versions {
+		switch {
+		case v.EntityID != id || v.Version == version:
+		case r.format == formatMarkdown: // release notes are about the named version, even if it was a hotfix or recorded later
+			at.Versions[i].Version = version
+		default:
+			r.tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, v.Version)
 		}
 	}
 	return at, err
@@ -121,7 +136,7 @@ func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 			continue
 		}
 		if r.format != FormatTable && change.NewVersion != nil {
-			if err := r.addReleases(ctx, c, d, &change); err != nil {
+			if err := r.addReleases(ctx, c, d, &change, r.format == formatMarkdown && namesBoth(points, id)); err != nil {
 				return nil, err
 			}
 		}
@@ -130,13 +145,27 @@ func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 	return d, nil
 }
 
-// addReleases looks up the releases that led to a change.
-func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange) error {
-	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}, r.freshness()...) {
+// namesBoth reports whether both points are releases of an entity.
+func namesBoth(points []string, id string) bool {
+	from, _, _ := splitRelease(points[0])
+	to, _, _ := splitRelease(points[1])
+	return from == id && to == id
+}
+
+// addReleases looks up the releases that led to a change. With byVersion, those are all between the two versions,
+// whenever they were entered: one transaction can record many. Otherwise they must lie between the revisions.
+func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, byVersion bool) error {
+	reached := false // whether the list has come down to the new version
+	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}) {
 		if err != nil || v.Version == optional(change.OldVersion) {
 			return err
 		}
-		if d.From < v.Revision && v.Revision <= d.To && (v.State == "released" || v.Version == *change.NewVersion) {
+		reached = reached || v.Version == *change.NewVersion
+		between := d.From < v.Revision && v.Revision <= d.To
+		if byVersion {
+			between = reached && v.Revision <= max(d.From, d.To)
+		}
+		if between && (v.State == "released" || v.Version == *change.NewVersion) {
 			change.Releases = append(change.Releases, v)
 		}
 	}
@@ -155,7 +184,8 @@ func (p *Page) pointDiff(d *pointDiff) {
 	p.line("%s between revisions %d and %d", count(len(rows), "entity differs", "entities differ"), d.From, d.To)
 }
 
-// releaseNotes writes a difference as Markdown. Reasons may use inline Markdown, but no HTML, and stay in their list item.
+// releaseNotes writes a difference as Markdown: the notes of each version, or else its reason. Reasons may use inline
+// Markdown, but no HTML. Both stay in their list item.
 func (p *Page) releaseNotes(d *pointDiff, points []string) {
 	p.line("## Changes from `%s` to `%s`", points[0], points[1])
 	p.gap()
@@ -165,6 +195,13 @@ func (p *Page) releaseNotes(d *pointDiff, points []string) {
 	for _, c := range d.Changes {
 		p.line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
 		for _, v := range c.Releases {
+			if v.Notes != "" {
+				p.line("  - %s", v.Version)
+				p.gap()
+				p.notes(v.Notes, "    ")
+				p.gap()
+				continue
+			}
 			text := why("", v.Reason)
 			if v.Cause != "" { // the reason is listed there
 				text = "because of `" + v.Cause + "`"

@@ -181,11 +181,13 @@ and the failed runs of "tesd publish" that no later release has superseded.
 reservation has died, commit it if the version was published, and abandon it
 otherwise.`,
 		Example: `  tesd reservations
+  tesd reservations -A    # what is running anywhere, and what has failed?
   tesd reservations --all --entity component:booking-service -o json`,
 	}
 	r := a.remote(c)
 	r.addStale(c)
 	c.Flags().BoolVar(&all, "all", false, "include reservations that have ended")
+	r.addAllRegistries(c, "list those of all registries that the token may read")
 	c.Flags().StringVar(&entity, "entity", "", "list only those with a version of this `entity`")
 	completeFlag(c, "entity", r.completeEntity())
 	return a.Command(c, func(ctx context.Context, _ []string) error {
@@ -199,18 +201,27 @@ otherwise.`,
 			}
 			return list, err
 		}, func(p *Page, list *client.ReservationsResponse) {
+			first := 1 // column
+			if r.allRegistries {
+				first = 0
+			}
 			var rows [][]string
 			for _, v := range list.Reservations {
-				rows = append(rows, []string{number(v.Reservation), reservationState(v), timeText(v.Since), v.Actor, changesText(v.Reserved, entity)})
+				row := []string{v.RegistryID, number(v.Reservation), reservationState(v), timeText(v.Since), v.Actor, changesText(v.Reserved, entity)}
+				rows = append(rows, row[first:])
 			}
-			p.Table([]string{"RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS"}, rows)
+			p.Table([]string{"REGISTRY", "RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS"}[first:], rows)
 		})
 	})
 }
 
 func (r *remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {
 	list := &client.ReservationsResponse{Reservations: []client.Reservation{}}
-	for found, err := range c.Reservations(ctx, client.ReservationOptions{EntityID: entity, State: state}, r.freshness()...) {
+	reservations := c.Reservations(ctx, client.ReservationOptions{EntityID: entity, State: state}, r.freshness()...)
+	if r.allRegistries {
+		reservations = c.AllReservations(ctx, client.AllReservationsOptions{EntityID: entity, State: state}, r.freshness()...)
+	}
+	for found, err := range reservations {
 		if err != nil {
 			return nil, err
 		}

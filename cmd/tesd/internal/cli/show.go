@@ -3,8 +3,10 @@ package cli
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -18,9 +20,10 @@ or RFC 3339), or a release (@harbor/ui@5.1.0).`
 func Show(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show POINT [flags]",
-		Short: "Show who made a release, when and why",
+		Short: "Show what is in a release, and who made it",
 		Long: `Shows one transaction: its actor, time, ref and reason, and each version below
 the one that caused it. For a time, it shows the last transaction until then.
+For a release, it also shows the tagged commit, the notes and the requirements.
 
 ` + pointHelp,
 		Example: `  tesd show @harbor/ui@5.1.0
@@ -41,9 +44,50 @@ type explained struct {
 	client.Event
 	Reservation uint64 `json:"reservation,omitzero"`
 	Reverted    bool   `json:"reverted,omitzero"`
+
+	client.Details          // of the version that the point names
+	Described      []string `json:"described,omitzero"` // the versions of a describe, as ENTITY@VERSION
 }
 
 func (r *remote) explainPoint(ctx context.Context, c *client.Client, point string) (*explained, error) {
+	e, err := r.explainTransaction(ctx, c, point)
+	expired := hasCode(err, client.CodeRevisionCompacted)
+	id, version, isRelease := splitRelease(point)
+	if !isRelease || err != nil && !expired {
+		return e, err
+	}
+	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: id, Version: version, State: "all", Limit: 1}) {
+		if err != nil {
+			return nil, err
+		}
+		if !expired {
+			e.Details = v.Details
+		} else if v.Commit != "" { // the details outlive the transaction
+			r.tell("The history no longer has the transaction of %s.\n", printable(point))
+			event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
+			return &explained{Event: event, Reservation: v.Reservation, Reverted: v.State == "reverted", Details: v.Details}, nil
+		}
+	}
+	return e, err
+}
+
+// described returns the versions that a describe names, which only its receipt has.
+func (r *remote) described(ctx context.Context, c *client.Client, revision uint64) (versions []string, _ error) {
+	receipt, err := c.Receipt(ctx, revision, r.freshness()...)
+	if err != nil {
+		return nil, err
+	}
+	var payload struct{ Request client.DescribeRequest }
+	if err := json.Unmarshal([]byte(receipt.Payload), &payload); err != nil {
+		return nil, fmt.Errorf("reading the receipt of revision %d: %w", revision, err)
+	}
+	for _, v := range payload.Request.Versions {
+		versions = append(versions, v.EntityID+"@"+v.Version)
+	}
+	return versions, nil
+}
+
+func (r *remote) explainTransaction(ctx context.Context, c *client.Client, point string) (*explained, error) {
 	page, err := c.History(ctx, client.HistoryOptions{Until: point, Last: 1}, r.freshness()...)
 	if err != nil {
 		return nil, err
@@ -51,6 +95,10 @@ func (r *remote) explainPoint(ctx context.Context, c *client.Client, point strin
 		return nil, &codeError{ExitNotFound, fmt.Sprintf("the history has no transaction at or before %s", point)}
 	}
 	e := &explained{Event: page.Events[0]}
+	if e.Kind == "describe" {
+		e.Described, err = r.described(ctx, c, e.Revision)
+		return e, err
+	}
 	versions := eventVersions(e.Event)
 	if !slices.Contains([]string{"bump", "batch", "reserve", "commit", "abandon"}, e.Kind) {
 		return e, nil
@@ -82,11 +130,22 @@ func (p *Page) explained(e *explained) {
 		kind += " of reservation " + number(e.Reservation)
 	}
 	if e.Reverted {
-		kind += ", later reverted"
+		kind = cmp.Or(kind, "release") + ", later reverted"
 	}
 	p.facts("revision", number(e.Revision), "kind", kind, "time", timeText(e.Timestamp), "actor", e.Actor,
-		"ref", e.Ref, "reason", e.Reason, "transaction", e.TransactionID)
-	p.gap()
-	p.tree(nil, eventVersions(e.Event))
+		"ref", e.Ref, "reason", e.Reason, "transaction", e.TransactionID,
+		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "))
+	if e.Notes != "" {
+		p.gap()
+		p.notes(e.Notes, "")
+	}
+	if e.Requires != nil {
+		p.gap()
+		p.requirements(*e.Requires)
+	}
+	if versions := eventVersions(e.Event); len(versions) > 0 {
+		p.gap()
+		p.tree(nil, versions)
+	}
 	p.notCurrent(e.Allocated, e.Changes)
 }

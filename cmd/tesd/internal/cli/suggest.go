@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -20,7 +22,7 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 				ids = append(ids, entity.ID)
 			}
 		}
-		return phrase.DidYouMean(e.Context.EntityID, ids)
+		return cmp.Or(otherRegistry(ctx, c, e.Context.EntityID), phrase.DidYouMean(e.Context.EntityID, ids))
 	case e.Code == client.CodeRegistryNotFound:
 		if resp, err := c.Registries(ctx, client.Stale()); err == nil {
 			for _, r := range resp.Registries {
@@ -29,4 +31,15 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 		}
 	}
 	return phrase.DidYouMean(registry, ids)
+}
+
+// otherRegistry names the registry in which a repository has last released an entity, if there is one.
+func otherRegistry(ctx context.Context, c *client.Client, id string) string {
+	o := client.AllReleasesOptions{ReleasesOptions: client.ReleasesOptions{EntityID: id, Limit: 1}}
+	for v, err := range c.AllReleases(ctx, o, client.Stale()) {
+		if err == nil && v.Commit != "" {
+			return fmt.Sprintf("; did you mean --registry %s?", v.RegistryID)
+		}
+	}
+	return ""
 }

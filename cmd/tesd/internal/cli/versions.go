@@ -3,91 +3,150 @@ package cli
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // Versions returns the command that lists the ledger.
 func Versions(a *App) *cobra.Command {
 	var (
-		o      client.ReleasesOptions
-		within string
-		all    bool
+		q     versionQuery
+		since string
+		all   bool
 	)
 	c := &cobra.Command{
 		Use:   "versions [ENTITY] [flags]",
 		Short: "List released versions with their dates and refs",
-		Long: `Lists the released versions of ENTITY, or of all entities, highest first.
+		Long: `Lists the released versions of ENTITY, or of all entities, highest first. With -A,
+it covers all registries that the token may read, and lists the newest first. The
+versions that entities were merely created with then appear only with --all.
+
 --range takes the constraints that "tesd get --help" describes.`,
 		Example: `  tesd versions @harbor/ui
   tesd versions @harbor/ui --range 5.1.0          # which commit is 5.1.0?
   tesd versions --ref "$(git rev-parse HEAD)"     # what is this commit?
-  tesd versions @harbor/ui --range 5.x --limit 1 -o version`,
+  tesd versions @harbor/ui --range 5.x --limit 1 -o version
+  tesd versions -A --since 2026-12-21             # what did anybody release this week?`,
 	}
 	r := a.remote(c)
 	r.addVersionFormat(c)
 	r.addStale(c)
 	c.ValidArgsFunction = completeOne(r.completeEntity())
-	c.Flags().StringVar(&within, "range", "", "only versions that satisfy this `constraint`, such as 1.4.x or '>=2'")
-	c.Flags().StringVar(&o.Ref, "ref", "", "only versions whose ref starts with this `prefix`")
+	r.addAllRegistries(c, "list the versions of all registries, newest first")
+	c.Flags().StringVar(&q.within, "range", "", "only versions that satisfy this `constraint`, such as 1.4.x or '>=2'")
+	c.Flags().StringVar(&q.Ref, "ref", "", "only versions whose ref or tagged commit starts with this `prefix`, or that have this tag")
+	c.Flags().StringVar(&since, "since", "", "only versions from this `time` on: a date, which means its start in UTC, or RFC 3339")
 	c.Flags().BoolVar(&all, "all", false, "include reserved, abandoned and reverted versions")
-	c.Flags().IntVar(&o.Limit, "limit", 0, "only the first `N`")
+	c.Flags().BoolVar(&q.Details, "details", false, "with -o json, include the notes and the requirements")
+	c.Flags().IntVar(&q.Limit, "limit", 0, "only the first `N`")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if len(args) == 1 {
-			o.EntityID = args[0]
-			if err := fsm.CheckEntityID(o.EntityID); err != nil {
+			q.EntityID = args[0]
+			if err := fsm.CheckEntityID(q.EntityID); err != nil {
 				return Usagef("%v", err)
 			}
 		}
 		if all {
-			o.State = "all"
+			q.State = "all"
 		}
-		if r.given("limit") && o.Limit < 1 {
-			return Usagef("--limit must be positive, not %d", o.Limit)
+		if r.given("limit") && q.Limit < 1 {
+			return Usagef("--limit must be positive, not %d", q.Limit)
 		}
-		if err := checkConstraint("--range", within); err != nil && within != "" {
+		if err := checkConstraint("--range", q.within); err != nil && q.within != "" {
 			return err
 		}
+		var isTime bool
+		if q.since, isTime = wire.ParseTime(since); r.given("since") && !isTime {
+			return Usagef("--since %q is not a date (2026-12-01) or a time (2026-12-01T09:00:00Z)", since)
+		}
+		if q.Details && r.format != formatJSON {
+			return Usagef(`--details needs -o json; "tesd show" prints the details of one version`)
+		}
+		table := (*Page).releases
+		if r.allRegistries {
+			table, q.Details = (*Page).allReleases, q.Details || r.format == FormatTable
+		}
 		return show(r, func(c *client.Client) (*client.ReleasesResponse, error) {
-			list, err := r.releases(ctx, c, o, within)
+			list, err := r.releases(ctx, c, q)
 			if err == nil && len(list) == 0 && r.format == formatVersion { // a script would go on with an empty version
 				err = &codeError{ExitNotFound, "no version matches"}
 			}
 			return &client.ReleasesResponse{Releases: list}, err
-		}, func(p *Page, resp *client.ReleasesResponse) { p.releases(resp.Releases, o) })
+		}, func(p *Page, resp *client.ReleasesResponse) {
+			if len(resp.Releases) == 0 {
+				p.line("no version matches")
+				return
+			}
+			table(p, resp.Releases, q.ReleasesOptions)
+		})
 	})
 }
 
-// releases returns the versions that o selects and that satisfy the constraint within, unless it is empty.
-func (r *remote) releases(ctx context.Context, c *client.Client, o client.ReleasesOptions, within string) ([]client.ReleaseInfo, error) {
-	list, limit := []client.ReleaseInfo{}, o.Limit
-	if within != "" {
+// A versionQuery selects versions. Zero fields match everything.
+type versionQuery struct {
+	client.ReleasesOptions
+	within string // a constraint
+	since  time.Time
+}
+
+// releases returns the versions that q selects.
+func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery) ([]client.ReleaseInfo, error) {
+	o := q.ReleasesOptions
+	if q.within != "" || !q.since.IsZero() && !r.allRegistries { // the server does not apply these
 		o.Limit = 0
 	}
-	entity, matches := "", func(string) bool { return true }
-	for v, err := range c.Releases(ctx, o, r.freshness()...) {
-		if err == nil && within != "" && v.EntityID != entity {
-			entity = v.EntityID
-			matches, err = r.rangeFor(ctx, c, v, within)
-		}
+	versions := c.Releases(ctx, o, r.freshness()...)
+	if r.allRegistries {
+		versions = c.AllReleases(ctx, client.AllReleasesOptions{ReleasesOptions: o, Since: q.since, SkipInitial: o.State == ""}, r.freshness()...)
+	} else if o.Details {
+		versions = r.detailedReleases(ctx, c, o)
+	}
+	type entity struct{ registry, id string }
+	constraints := make(map[entity]func(string) bool)
+	list := []client.ReleaseInfo{}
+	for v, err := range versions {
 		if err != nil {
 			return nil, err
 		}
-		if !matches(v.Version) {
+		if q.within != "" {
+			e := entity{v.RegistryID, v.EntityID}
+			if constraints[e] == nil {
+				if constraints[e], err = r.rangeFor(ctx, c, v, q.within); err != nil {
+					return nil, err
+				}
+			}
+			if !constraints[e](v.Version) {
+				continue
+			}
+		}
+		if releaseTime(v).Before(q.since) {
 			continue
 		}
-		if list = append(list, v); len(list) == limit {
+		if list = append(list, v); len(list) == q.Limit {
 			break
 		}
 	}
 	return list, nil
 }
 
+// releaseTime returns the zero time for a version from before the retained history.
+func releaseTime(v client.ReleaseInfo) time.Time {
+	t, _ := time.Parse(time.RFC3339, v.ReleaseTimestamp)
+	return t
+}
+
 // rangeFor parses a constraint in the scheme of v's entity. That of a deleted entity is inferred from v.
-func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.ReleaseInfo, within string) (func(string) bool, error) {
+func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.ReleaseInfo, within string) (_ func(string) bool, err error) {
+	if v.RegistryID != "" {
+		if c, err = r.clientOf(v.RegistryID); err != nil {
+			return nil, err
+		}
+	}
 	scheme := ""
 	if resp, err := c.Entity(ctx, v.EntityID, r.freshness()...); err == nil {
 		scheme = resp.Entity.Scheme
@@ -100,16 +159,15 @@ func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.Releas
 }
 
 func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
-	if len(list) == 0 {
-		p.line("no version matches")
-		return
-	}
 	header := []string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", "REF", "ACTOR", "REASON"}
 	var rows [][]string
 	for _, v := range list {
 		when := "-" // unknown for a version from before the retained history
-		if t, err := time.Parse(time.RFC3339, v.ReleaseTimestamp); err == nil {
+		if t := releaseTime(v); !t.IsZero() {
 			when = p.time(t.UnixMilli())
+		}
+		if p.isTerminal() && v.Commit != "" { // people look for the tagged commit, and scripts rely on the ref
+			header[slices.Index(header, "TIME")+1], v.Ref = "COMMIT", v.Commit
 		}
 		if p.isTerminal() && o.EntityID != "" {
 			v.EntityID = ""
@@ -120,4 +178,17 @@ func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 		rows = append(rows, []string{v.EntityID, v.Version, v.State, number(v.Revision), when, p.ref(v.Ref), cmp.Or(v.Actor, "-"), why(v.Cause, v.Reason)})
 	}
 	p.Table(header, rows, "ACTOR", "REASON", "REVISION")
+}
+
+func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions) {
+	var rows [][]string
+	summary := summarizer()
+	for _, v := range list {
+		if p.isTerminal() && o.State == "" {
+			v.State = ""
+		}
+		when := p.time(releaseTime(v).UnixMilli())
+		rows = append(rows, []string{when, v.RegistryID, v.EntityID, v.Version, v.State, p.ref(cmp.Or(v.Commit, v.Ref)), summary(v)})
+	}
+	p.Table([]string{"TIME", "REGISTRY", "ENTITY", "VERSION", "STATE", "COMMIT", "SUMMARY"}, rows, "SUMMARY", "COMMIT")
 }

@@ -53,7 +53,7 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 	c.Flags().Uint64Var(&o.Since, "since", 0, "start after this `revision`; 0 for the whole history (default now)")
 	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that changed an entity matching this `glob` (* and ?)")
 	addType(c, &o.Type, "only transactions that changed an entity")
-	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "join", "progress", "abandon", "put", "delete", "apply", "migrate"}
+	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "join", "progress", "abandon", "describe", "put", "delete", "apply", "migrate"}
 	c.Flags().StringSliceVar(&o.kinds, "kind", nil, "only transactions of these comma-separated `kinds`: "+phrase.AnyOf(kinds))
 	completeFlag(c, "kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
 	c.Flags().IntVar(&o.limit, "limit", 0, "exit after `N` transactions")

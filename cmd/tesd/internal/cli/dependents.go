@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+// Dependents returns the command that lists the users of a package.
+func Dependents(a *App) *cobra.Command {
+	var behind bool
+	c := &cobra.Command{
+		Use:   "dependents NAME [flags]",
+		Short: "List who uses a package, and who is behind",
+		Long: `Lists the current versions that require the package NAME, in all registries that
+the token may read. "tesd publish" and "tesd record --tags" store what each
+version requires.
+
+ACCEPTS says whether the range accepts the package's current version. It is "-"
+if no registry has the package, or the range is a URL or the like.`,
+		Example: `  tesd dependents @harbor/ui
+  tesd dependents @harbor/ui --behind -o json`,
+	}
+	r := a.remoteCluster(c)
+	r.addStale(c)
+	c.ValidArgsFunction = completeOne(r.completeEntity())
+	c.Flags().BoolVar(&behind, "behind", false, "only those whose range does not accept the current version")
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		name := args[0]
+		if err := fsm.CheckPackageName(name); err != nil {
+			return Usagef("the name %v", err)
+		}
+		return show(r, func(c *client.Client) (*client.DependentsResponse, error) {
+			list := &client.DependentsResponse{Dependents: []client.Dependent{}}
+			for d, err := range c.Dependents(ctx, []string{name}, r.freshness()...) {
+				if err != nil {
+					return nil, err
+				}
+				if !behind || isBehind(d) {
+					list.Dependents = append(list.Dependents, d)
+				}
+			}
+			return list, nil
+		}, func(p *Page, list *client.DependentsResponse) {
+			switch {
+			case len(list.Dependents) > 0:
+				p.dependents(list.Dependents)
+			case behind:
+				p.line("no dependent of %s is behind", name)
+			default:
+				p.line("no current version requires %s", name)
+			}
+		})
+	})
+}
+
+func isBehind(d client.Dependent) bool { return d.Accepts != nil && !*d.Accepts }
+
+func (p *Page) dependents(list []client.Dependent) {
+	header := []string{"REGISTRY", "ENTITY", "VERSION", "RANGE", "CURRENT", "ACCEPTS"}
+	if slices.ContainsFunc(list, func(d client.Dependent) bool { return d.Ecosystem != list[0].Ecosystem }) {
+		header = append(header, "ECOSYSTEM")
+	}
+	var rows [][]string
+	for _, d := range list {
+		current, accepts := "-", "-"
+		if d.Provider != nil {
+			current = d.Provider.Version
+		}
+		if d.Accepts != nil {
+			accepts = yesNo(*d.Accepts)
+		}
+		row := []string{d.RegistryID, d.EntityID, d.Version, cmp.Or(d.Range, "*"), current, accepts, d.Ecosystem}
+		rows = append(rows, row[:len(header)])
+	}
+	p.Table(header, rows)
+}
