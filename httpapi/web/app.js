@@ -7,17 +7,21 @@ import { Bump } from './bump.js'
 import { EntityView } from './entity.js'
 import { History } from './history.js'
 import { Nodes } from './nodes.js'
+import { Overview } from './overview.js'
 import { Compare, Snapshot } from './points.js'
 import { Registry } from './registry.js'
 import { Reservations } from './reservations.js'
 import { TransactionView } from './transaction.js'
+import { VersionView } from './version.js'
 
 /** @typedef {import('./view.js').View<any>} View */
 
 /** The views by route, and the tab that each belongs to. @type {Record<string, {view: new () => View, tab: string}>} */
 const routes = {
+  releases: { view: Overview, tab: 'Releases' },
   registry: { view: Registry, tab: 'Registry' },
   entity: { view: EntityView, tab: 'Registry' },
+  version: { view: VersionView, tab: 'Registry' },
   at: { view: Snapshot, tab: 'Registry' },
   history: { view: History, tab: 'History' },
   transaction: { view: TransactionView, tab: 'History' },
@@ -35,6 +39,7 @@ const routes = {
 const visits = new Map()
 const maxVisits = 20
 let current = ''
+let route = ''
 
 /** @template {HTMLElement} T @param {string} selector */
 const find = (selector) => /** @type {T} */ (document.querySelector(selector))
@@ -46,7 +51,7 @@ function navigate() {
 
   const [path, ...search] = location.hash.slice(2).split('?')
   const query = Object.fromEntries(new URLSearchParams(search.join('?')))
-  let route = Object.hasOwn(routes, path) ? path : 'registry'
+  route = Object.hasOwn(routes, path) ? path : query.registry || query.entity ? 'registry' : 'releases'
   if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
   store.open(query.registry ?? '')
 
@@ -57,7 +62,7 @@ function navigate() {
   if (visits.size > maxVisits) visits.delete([...visits.keys()][0])
 
   const { tab } = routes[route]
-  document.title = [query.entity ?? query.point ?? query.revision, tab, 'tesd'].filter(Boolean).join(' · ')
+  document.title = [query.entity ?? query.point ?? query.revision, route === 'version' && query.version, tab, 'tesd'].filter(Boolean).join(' · ')
   patch(find('nav'), [...new Set(Object.values(routes).map((r) => r.tab))].map((name) =>
     el('a', { href: href(name.toLowerCase()), 'aria-current': name === tab && 'page' }, name)))
   showRegistries()
@@ -71,16 +76,18 @@ function navigate() {
 /** Offers the other registries, if there are any, and shows a banner while this one is frozen. */
 function showRegistries() {
   const menu = /** @type {HTMLSelectElement} */ (find('#registries'))
-  patch(menu, store.registries.map(({ registryId }) => el('option', { value: registryId }, registryId)))
-  const selected = api.registry || store.registryId
-  menu.hidden = store.registries.every((r) => r.registryId === selected)
+  patch(menu, el('option', { value: '' }, 'All registries'), store.registries.map(({ registryId }) => el('option', { value: registryId }, registryId)))
+  const open = api.registry || store.registryId
+  const selected = route === 'releases' ? '' : open
+  menu.hidden = store.registries.every((r) => r.registryId === open)
   if (menu.value !== selected) menu.value = selected
   const { frozen, frozenReason = '' } = store.registries.find((r) => r.registryId === selected) ?? {}
   find('#frozen').hidden = !frozen
   patch(find('#frozen'), frozen ? [el('strong', {}, 'This registry is frozen and refuses new releases. '), el('bdi', {}, frozenReason)] : [])
 }
 find('#registries').addEventListener('change', (event) => {
-  location.hash = href('registry', { registry: /** @type {HTMLSelectElement} */ (event.target).value })
+  const registry = /** @type {HTMLSelectElement} */ (event.target).value
+  location.hash = registry ? href('registry', { registry }) : href('releases')
 })
 
 api.askToken = (problem) => new Promise((resolve) => {

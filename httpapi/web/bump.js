@@ -4,12 +4,15 @@ import { api } from './api.js'
 import { el, field, patch } from './dom.js'
 import { Preview } from './preview.js'
 import { hasLines, lineOf, scopesOf } from './schemes.js'
+import { ownerOf, ownerText } from './source.js'
 import { store } from './store.js'
 import { View } from './view.js'
 
 /** @typedef {import('./store.js').Entity} Entity */
 
-/** @extends {View<string[]>} the entity's release lines */
+/** @typedef {{id: string, lines: string[], owner?: import('./source.js').Owner}} Data about the chosen entity */
+
+/** @extends {View<Data>} */
 export class Bump extends View {
   #entities = el('datalist', { id: 'entities' })
   #lines = el('datalist', { id: 'lines' })
@@ -41,10 +44,11 @@ export class Bump extends View {
 
   async load() {
     const [entity] = this.#matches()
-    if (!entity || !hasLines(entity)) return []
-    /** @type {{releases: {version: string}[]}} */
-    const { releases } = await api.get('releases', { entityId: entity.id, limit: 200 })
-    return [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1)
+    if (!entity) return undefined
+    /** @type {[{releases: {version: string}[]}, Data['owner']]} */
+    const [{ releases }, owner] = await Promise.all([
+      hasLines(entity) ? api.get('releases', { entityId: entity.id, limit: 200 }) : { releases: [] }, ownerOf(entity.id)])
+    return { id: entity.id, lines: [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1), owner }
   }
 
   /** Returns the entity with the typed id, or else those with that name. */
@@ -70,13 +74,14 @@ export class Bump extends View {
       entity.group && [' · group ', el('bdi', {}, entity.group)]])
     patch(this.#scopes, scopes.map((name) =>
       el('button', { type: 'button', value: name, 'aria-pressed': String(name === scope), onclick: () => this.set({ scope: name }) }, name)))
-    patch(this.#lines, options(this.data ?? []))
+    patch(this.#lines, options(this.data?.lines ?? []))
     patch(this.#preids, options(entity?.scheme === 'pep440' ? ['a', 'b', 'rc', 'dev'] : ['alpha', 'beta', 'rc']))
     this.#version.hidden = scope !== 'exact'
     this.#preid.hidden = !scope.startsWith('pre')
     this.#from.hidden = !hasLines(entity) && scope !== 'exact'
 
-    const missing = this.#missing(matches, scope)
+    const owner = this.data?.id === entity?.id && this.data?.owner
+    const missing = owner ? ownerText(owner) : this.#missing(matches, scope)
     patch(this.#hint, missing)
     this.#preview.show(entity && !missing ? this.#write(entity, scope) : undefined)
   }

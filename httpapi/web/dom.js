@@ -90,8 +90,18 @@ export function entityLink(id, name = id) {
 }
 
 /** Returns a link to the versions built from a ref, with hashes abbreviated. @param {string | undefined} ref */
-export const refLink = (ref) =>
-  ref && el('a', { class: 'ref', href: href('history', { ref }), title: ref }, ref.replace(/([0-9a-f]{8})[0-9a-f]{32,}$/, '$1'))
+export const refLink = (ref, registry = api.registry) =>
+  ref && el('a', { class: 'ref', href: href('history', { registry, ref }), title: ref }, ref.replace(/([0-9a-f]{8})[0-9a-f]{32,}$/, '$1'))
+
+/**
+ * Returns a link to an untrusted address, or plain text unless that is an absolute http or https URL.
+ * @param {string | null | undefined} address @param {...any} children
+ */
+export function externalLink(address, ...children) {
+  const url = URL.parse(address ?? '')
+  if (url?.protocol !== 'http:' && url?.protocol !== 'https:') return el('span', {}, children)
+  return el('a', { class: 'link', href: url.href, rel: 'noopener noreferrer nofollow', title: url.href }, children)
+}
 
 /** Returns a small label such as "reverted". @param {string | false | undefined} text */
 export const tag = (text) => text && el('span', { class: 'tag' }, text)

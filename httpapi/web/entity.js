@@ -1,9 +1,11 @@
 // One entity: its versions by release line, and its neighbours in the dependency graph.
 
 import { api, APIError } from './api.js'
+import { dependentBox, dependentsOf, isBehind, requirementBox, requirementsOf } from './dependencies.js'
 import { columns, el, entityLink, href, patch, tag } from './dom.js'
 import { releaseCells, releaseColumns } from './releases.js'
 import { hasLines, lineOf } from './schemes.js'
+import { ownerOf, ownerText } from './source.js'
 import { store } from './store.js'
 import { View } from './view.js'
 
@@ -12,7 +14,11 @@ import { View } from './view.js'
 
 const pageSize = 200
 
-/** @typedef {{releases: Release[], next?: string, below: Release[]}} Data below starts the next page */
+/**
+ * @typedef {{releases: Release[], next?: string, below: Release[]}} Versions below starts the next page
+ * @typedef {{requirements: import('./dependencies.js').Dependent[], dependents: import('./dependencies.js').Dependent[]}} Packages
+ * @typedef {Versions & Packages & {owner?: import('./source.js').Owner}} Data
+ */
 
 /** @extends {View<Data>} */
 export class EntityView extends View {
@@ -27,12 +33,36 @@ export class EntityView extends View {
     this.append(this.#head, el('section', { 'aria-label': 'Versions' }, search, this.status, this.#versions), this.#graph)
   }
 
+  get across() {
+    return true // dependents can be in any registry
+  }
+
   async load() {
+    const entityId = this.query.entity ?? ''
+    const [versions, packages, owner] = await Promise.all([this.#loadVersions(), this.#loadPackages(entityId), ownerOf(entityId)])
+    return { ...versions, ...packages, owner }
+  }
+
+  /** Loads what the manifests say, as the details of versions have it. @param {string} entityId @returns {Promise<Packages>} */
+  async #loadPackages(entityId) {
+    /** @type {[{registryId: string}, {releases: Release[]}]} */
+    const [{ registryId }, { releases }] = await Promise.all([
+      api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: 20, details: true })])
+    const described = releases.filter((r) => r.commit)
+    if (described.length === 0) return { requirements: [], dependents: [] }
+    // The cluster returns only those of the requirements that the current version has.
+    const all = { ...described[0], requires: described.flatMap((r) => r.requires ?? []) }
+    const [requirements, dependents] = await Promise.all([requirementsOf(registryId, all), dependentsOf(registryId, all)])
+    return { requirements, dependents }
+  }
+
+  /** @returns {Promise<Versions>} */
+  async #loadVersions() {
     const { entity: entityId, page, version } = this.query
-    const { releases, next } = await api.get('releases', { entityId, state: 'all', limit: pageSize, after: page })
+    const { releases, next } = await api.get('releases', { entityId, state: 'all', details: true, limit: pageSize, after: page })
     if (!next) return { releases, below: [] }
     if (version && !releases.some((/** @type {Release} */ r) => r.version === version)) { // it may be on a later page
-      const exact = await api.get('releases', { entityId, version, state: 'all' }).catch((error) => {
+      const exact = await api.get('releases', { entityId, version, state: 'all', details: true }).catch((error) => {
         if (!(error instanceof APIError && error.rejected)) throw error // else the text is only the start of a version
       })
       if (exact?.releases.length > 0) return { releases: exact.releases, below: [] }
@@ -43,17 +73,24 @@ export class EntityView extends View {
   render() {
     const id = this.query.entity ?? ''
     const entity = store.entities.get(id)
+    const owner = this.data?.owner
     patch(this.#head,
       el('div', { class: 'title' }, el('h2', {}, store.name(id)), el('span', { class: 'current' }, entity?.currentVersion),
         el('div', { class: 'actions' },
-          entity && store.mayBump([id]) && el('a', { class: 'button main', href: href('bump', { entity: id }) }, 'Bump'),
+          entity && this.#mayBump(entity) && el('a', { class: 'button main', href: href('bump', { entity: id }) }, 'Bump'),
           el('a', { class: 'button', href: href('history', { entity: id }) }, 'History'))),
       el('p', { class: 'summary quiet' }, id !== store.name(id) && el('span', {}, id),
         entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && 'not in the registry'),
-        entity?.description && el('bdi', {}, entity.description)))
+        entity?.description && el('bdi', {}, entity.description)),
+      owner && el('p', { class: 'owner' }, ownerText(owner)))
     patch(this.#versions, this.#table(entity))
     this.#graph.hidden = !entity
     patch(this.#graph, entity && this.#neighbours(entity))
+  }
+
+  /** An entity that belongs to a repository gets its versions from there. @param {Entity} entity */
+  #mayBump(entity) {
+    return this.data !== undefined && !this.data.owner && store.mayBump([entity.id])
   }
 
   /** @param {Entity} [entity] */
@@ -65,7 +102,7 @@ export class EntityView extends View {
     const previous = (/** @type {Release} */ r) => released.slice(released.indexOf(r) + 1).find((lower) => lower.revision < r.revision)
     const lines = Map.groupBy(releases.filter((r) => r.version.startsWith(this.query.version ?? '')), (r) => lineOf(r.version, entity))
     const hotfix = (/** @type {string} */ line, /** @type {Release[]} */ versions) =>
-      entity && hasLines(entity) && line !== lineOf(entity.currentVersion, entity) && store.mayBump([entity.id]) &&
+      entity && hasLines(entity) && line !== lineOf(entity.currentVersion, entity) && this.#mayBump(entity) &&
       versions.some((r) => r.state === 'released' && /^v?[\d.]+$/.test(r.version)) &&
       el('a', { href: href('bump', { entity: entity.id, from: line }), 'aria-label': `Hotfix for ${line}` }, 'Hotfix')
     return [
@@ -90,19 +127,25 @@ export class EntityView extends View {
       this.#maxNeighbours *= 20
       this.render()
     }
-    /** @param {string} kind @param {string} title @param {Entity[]} all @param {(e: Entity) => string} note */
-    const list = (kind, title, all, note) => all.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
-      all.slice(0, this.#maxNeighbours).map((e) => el('li', { class: 'box' }, box(e, note(e)))),
-      all.length > this.#maxNeighbours && el('li', { class: 'box' }, el('button', { onclick: expand }, `${all.length - this.#maxNeighbours} more`))))
-    const upstream = known([entity.parentVersionId, ...(entity.dependsOn ?? []).map((d) => d.id)])
-    const downstream = known(store.index.dependents.get(entity.id) ?? [])
+    /** @param {string} kind @param {string} title @param {(() => unknown)[]} boxes */
+    const list = (kind, title, boxes) => boxes.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
+      boxes.slice(0, this.#maxNeighbours).map((content) => el('li', { class: 'box' }, content())),
+      boxes.length > this.#maxNeighbours && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbours} more`))))
+    const { requirements = [], dependents = [] } = this.data ?? {}
+    const upstream = [
+      ...known([entity.parentVersionId, ...(entity.dependsOn ?? []).map((d) => d.id)]).map((e) => () => box(e, edge(entity, e, 'parent'))),
+      ...requirements.map((r) => () => requirementBox(r))]
+    const downstream = [
+      ...dependents.map((d) => () => dependentBox(d)),
+      ...known(store.index.dependents.get(entity.id) ?? []).map((e) => () => box(e, edge(e, entity, 'child')))]
+    const behind = dependents.filter(isBehind).length
     const group = entity.group ? store.index.list.filter((e) => e.group === entity.group && e !== entity) : []
     return [
-      list('upstream', 'Depends on', upstream, (e) => edge(entity, e, 'parent')),
+      list('upstream', 'Depends on', upstream),
       upstream.length + downstream.length > 0 ? el('div', { class: 'box self' }, box(entity))
-        : el('p', { class: 'quiet' }, 'No dependencies or dependents.'),
-      list('downstream', 'Dependents', downstream, (e) => edge(e, entity, 'child')),
-      list('peers', 'Shares its version with', group, () => ''),
+        : el('p', { class: 'quiet' }, this.data ? 'No dependencies or dependents.' : 'Loading…'),
+      list('downstream', behind > 0 ? `Dependents, ${behind} behind` : 'Dependents', downstream),
+      list('peers', 'Shares its version with', group.map((e) => () => box(e))),
     ]
   }
 }

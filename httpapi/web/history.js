@@ -12,11 +12,13 @@ import { View } from './view.js'
 /** @typedef {import('./releases.js').Release} Release */
 
 const maxLines = 3 // versions in a row
+const steps = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
 
 /** Returns one row for each release: a reservation appears only in its latest state. @param {Transaction[]} transactions @param {string} [entity] */
 export function historyRows(transactions, entity) {
   const seen = new Set()
   return transactions.filter((t) => {
+    if (steps.includes(t.kind)) return false
     const key = reservationOf(t) ?? t.revision
     const superseded = seen.has(key) || t.state === 'committed' || (t.kind === 'reserve' && t.state !== 'open')
     seen.add(key)
@@ -34,7 +36,7 @@ function row(t, entity) {
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
       el('p', { class: 'summary' }, el('a', { class: 'kind', href: link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
-        valuesOf(t, 'reason').slice(0, maxLines).map((reason) => el('bdi', {}, reason)), valuesOf(t, 'ref').slice(0, maxLines).map(refLink)),
+        valuesOf(t, 'reason').slice(0, maxLines).map((reason) => el('bdi', {}, reason)), valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('p', { class: 'change' },
         el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', {}, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),

@@ -78,9 +78,12 @@ export class Nodes extends View {
     const { nodes } = store
     const newest = Math.max(...nodes.map((node) => node.commitIndex ?? 0))
     const problems = diagnose()
+    const frozen = store.registries.filter((r) => r.frozen).map((r) => r.registryId)
+    const healthy = frozen.length > 0 ? `All nodes are ready. These registries are frozen and refuse new releases: ${frozen.join(', ')}.`
+      : 'The cluster accepts writes, and all nodes are ready.'
     patch(this, el('div', { class: 'title' }, el('h2', {}, 'Nodes')),
       problems.map((text) => el('p', { class: 'bad' }, text)),
-      problems.length === 0 && el('p', {}, nodes.length > 0 ? 'The cluster accepts writes, and all nodes are ready.' : 'Loading…'),
+      problems.length === 0 && el('p', {}, nodes.length > 0 ? healthy : 'Loading…'),
       nodes.length > 0 && el('table', {}, columns('Name', 'Role', 'Lag', 'Address', 'State'),
         el('tbody', {}, nodes.map((node) => el('tr', {},
           el('th', { scope: 'row' }, node.id),

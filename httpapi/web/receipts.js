@@ -26,6 +26,7 @@ import { verify } from './verify.js'
 const titles = {
   bump: 'Bump', batch: 'Batch', revert: 'Revert', reserve: 'Reservation', commit: 'Release', abandon: 'Abandoned release',
   record: 'Recorded', migrate: 'Import', apply: 'Apply', put: 'Edit', delete: 'Deletion',
+  join: 'Continued release', progress: 'Progress', describe: 'Details',
 }
 
 /** @param {Transaction} t */

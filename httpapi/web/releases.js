@@ -1,12 +1,28 @@
 // Tables of versions from the ledger.
 
+import { api } from './api.js'
 import { columns, el, entityLink, href, refLink, tag, utc } from './dom.js'
+import { firstNote } from './markdown.js'
+import { commitLink } from './source.js'
 import { store } from './store.js'
 
 /**
  * @typedef {{entityId: string, version: string, state: string, revision: number, releaseTimestamp?: string, ref?: string,
- *   actor?: string, reason?: string, cause?: string}} Release
+ *   actor?: string, reason?: string, cause?: string, registryId?: string, commit?: string, tag?: string, repository?: string,
+ *   url?: string, notes?: string, packages?: {ecosystem: string, name: string}[], requires?: import('./dependencies.js').Requirement[]}} Release
  */
+
+/** Returns the view that says most about a version: its details, or else its transaction. @param {Release} r */
+export function versionHref({ registryId: registry = api.registry, entityId, version, commit, revision }) {
+  if (commit) return href('version', { registry, entity: entityId, version })
+  return revision > 0 && href('transaction', { registry, revision })
+}
+
+/** Sums a version up by its first note, or else by its reason and cause. @param {Release} r */
+export function summaryOf({ notes, reason, cause, registryId }) {
+  if (notes) return firstNote(notes)
+  return [reason && el('bdi', {}, reason), cause && el('small', {}, 'because of ', el('bdi', {}, registryId ? cause : store.name(cause)))]
+}
 
 export const releaseColumns = ['Version', 'Date', 'Ref', 'Reason', 'Links']
 
@@ -16,11 +32,11 @@ export function releaseCells(r, previous) {
   const point = `${r.entityId}@${r.version}`
   const time = r.releaseTimestamp && utc(r.releaseTimestamp)
   return [
-    el('td', { class: 'version' }, el('a', { href: r.revision > 0 && href('transaction', { revision: r.revision }) }, r.version),
+    el('td', { class: 'version' }, el('a', { href: versionHref(r) }, r.version),
       tag(!released && r.state)),
     el('td', { class: 'date', title: time }, time?.slice(0, 10)),
-    el('td', { class: 'ref' }, refLink(r.ref)),
-    el('td', { class: 'reason' }, r.reason && el('bdi', {}, r.reason), r.cause && el('small', {}, 'because of ', el('bdi', {}, store.name(r.cause)))),
+    el('td', { class: 'ref' }, commitLink(r) || refLink(r.ref)),
+    el('td', { class: 'reason' }, summaryOf(r)),
     el('td', { class: 'links' }, released && [
       previous && el('a', { href: href('compare', { from: `${r.entityId}@${previous.version}`, to: point }),
         title: `What changed since ${previous.version}` }, 'Compare'), ' ',

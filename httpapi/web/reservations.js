@@ -1,14 +1,16 @@
-// The open reservations: versions that are allocated but not yet released.
+// The open reservations and the failed releases: versions that are allocated but not yet released.
 
 import { api, newKey } from './api.js'
 import { copyButtons } from './command.js'
 import { columns, el, entities, href, patch, refLink, when } from './dom.js'
+import { progress } from './source.js'
 import { store } from './store.js'
 import { View } from './view.js'
 
 /**
  * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number,
- *   reserved: import('./store.js').Change[]}} Reservation
+ *   reserved: import('./store.js').Change[], state: string,
+ *   release?: {source: {repository?: string, branch?: string, commit: string}, uploads?: {entityId: string}[]}}} Reservation
  */
 
 const limit = 100
@@ -22,7 +24,7 @@ export class Reservations extends View {
 
   constructor() {
     super()
-    this.append(el('div', { class: 'title' }, el('h2', {}, 'Open reservations')), this.status, this.#list, this.#dialog)
+    this.append(el('div', { class: 'title' }, el('h2', {}, 'Open reservations and failed releases')), this.status, this.#list, this.#dialog)
   }
 
   disconnectedCallback() {
@@ -31,7 +33,7 @@ export class Reservations extends View {
   }
 
   load() {
-    return api.get('reservations', { limit, after: this.query.page })
+    return api.get('reservations', { state: 'unfinished', limit, after: this.query.page })
   }
 
   render() {
@@ -52,7 +54,7 @@ export class Reservations extends View {
         el('small', {}, `reservation ${r.reservation}`, rest.length > 0 && `, with ${rest.length} more`)),
       el('td', { class: 'version' }, first.newVersion),
       el('td', { class: 'since' }, when(r.since), el('small', {}, r.actor)),
-      el('td', { class: 'reason' }, r.reason, el('small', {}, refLink(r.ref))),
+      el('td', { class: 'reason' }, r.release ? progress(r) : r.reason, el('small', {}, refLink(r.ref))),
       el('td', { class: 'end' }, store.mayBump([first.entityId]) && el('div', { class: 'actions' },
         el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
         el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'))))

@@ -45,8 +45,17 @@ class Store extends EventTarget {
   #node = ''
   #clusterId = ''
 
-  /** Switches to a registry. @param {string} registry */
-  open(registry) {
+  /** The registry to show if the URL names none; "" is the default one. */
+  #home = ''
+  /** The token for which #home was picked. @type {string | null | undefined} */
+  #homeToken
+  /** The registry that the URL names, or "". */
+  #named = ''
+
+  /** Switches to the registry that the URL names. @param {string} named */
+  open(named) {
+    this.#named = named
+    const registry = named || this.#home
     if (registry === api.registry) return
     api.registry = registry
     this.entities = new Map()
@@ -81,6 +90,7 @@ class Store extends EventTarget {
     setInterval(() => document.hidden || this.check(), checkEvery)
     document.addEventListener('visibilitychange', () => document.hidden || this.check())
     for (let failures = 0; ;) {
+      await this.#findHome().catch(() => {}) // the requests below report the problem
       this.check() // a stream ends when its node goes down
       this.#session = new AbortController()
       this.#node = ''
@@ -96,6 +106,18 @@ class Store extends EventTarget {
       if (signal.aborted || Date.now() - started > 30_000) failures = 0
       if (!signal.aborted) await Promise.race([backoff(failures++), new Promise((resolve) => signal.addEventListener('abort', resolve))])
     }
+  }
+
+  /** Picks a registry that the caller may read, in case that is not the default one. */
+  async #findHome() {
+    if (this.#homeToken === sessionStorage.getItem('token')) return
+    const [health, { registries }] = await Promise.all([api.json('/version/health'), api.json('/registries?consistency=stale')])
+    this.#homeToken = sessionStorage.getItem('token')
+    this.registries = registries
+    const readable = this.registries.map((r) => r.registryId)
+    this.#home = readable.includes(health.registryId) ? '' : readable[0] ?? ''
+    this.open(this.#named)
+    this.#announce()
   }
 
   /** Prompts for another token and reconnects with it. */
@@ -231,6 +253,16 @@ class Store extends EventTarget {
     for (const done of [this.#checkNodes(), this.#checkAccess(), this.#checkRevision()]) {
       done.catch((error) => this.#fail(error)).then(() => this.#announce())
     }
+  }
+
+  #polling = false
+  /** Refreshes the revisions of all registries, unless the last request is still under way. */
+  async pollRegistries() {
+    if (this.#polling || this.problem) return
+    this.#polling = true
+    await this.#checkRevision().catch((error) => this.#fail(error))
+    this.#polling = false
+    this.#announce()
   }
 
   async #checkNodes() {

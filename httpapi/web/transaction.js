@@ -18,6 +18,10 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || part.ve
   part.once && 'once per ref', part.scope && part.cascade === false && 'without cascade',
 ].filter(Boolean).join(' '))
 
+/** Links to the versions that a describe names. @param {Transaction} t */
+const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
+  el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
+
 /** @typedef {{t: Transaction, reverted: boolean}} Data */
 
 /** @extends {View<Data>} */
@@ -44,7 +48,7 @@ export class TransactionView extends View {
     const known = this.data?.t.state ? undefined : this.data?.t // only the state of a reservation can change
     const t = known ?? (await transactionsOf([await api.get(`receipts/${encodeURIComponent(this.query.revision ?? 'last')}`)]))[0]
     const [first] = t.allocated ?? t.changes
-    if (!first || !['bump', 'batch', 'commit'].includes(t.kind)) return { t, reverted: false }
+    if (!first || !['bump', 'batch', 'commit', 'record'].includes(t.kind)) return { t, reverted: false }
     const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
     const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
     return { t, reverted: ledger?.releases.length > 0 }
@@ -58,7 +62,7 @@ export class TransactionView extends View {
     if (!t) return
     const { revision, kind, request } = t
     const entities = named(request)
-    const revertible = ['bump', 'batch', 'commit', 'revert'].includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
+    const revertible = ['bump', 'batch', 'commit', 'record', 'revert'].includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
     const toggle = () => {
       this.#revert.hidden = reverting
       this.render()
@@ -86,6 +90,7 @@ export class TransactionView extends View {
       fact('Reason', valuesOf(t, 'reason')),
       fact('Request', requested(t)),
       fact('Ref', valuesOf(t, 'ref').map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
+      fact('Details of', t.kind === 'describe' ? described(t) : []),
       fact('Actor', [t.actor]),
       fact('Time', [[utc(t.timestamp), ', ', when(t.timestamp)]]),
       fact('Reserved in', link(t.request.reservation)),

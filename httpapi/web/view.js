@@ -1,8 +1,10 @@
 // The base class of all views.
 
-import { APIError, backoff } from './api.js'
+import { api, APIError, backoff } from './api.js'
 import { el, href, patch } from './dom.js'
 import { store } from './store.js'
+
+const pollEvery = 2000 // milliseconds
 
 /**
  * A View shows one route. Its state lives in the URL, so every view can be shared as a link. Subclasses implement
@@ -23,6 +25,7 @@ export class View extends HTMLElement {
   #rendered = []
   #loading = false
   #failures = 0
+  #poll = 0
   /** Cuts the wait between two loads short. @type {(value?: unknown) => void} */
   #wake = () => {}
 
@@ -38,13 +41,20 @@ export class View extends HTMLElement {
     return true
   }
 
+  /** Whether transactions of other registries can, too. There is no stream of those, so the view polls their revisions. */
+  get across() {
+    return false
+  }
+
   connectedCallback() {
+    if (this.across) this.#poll = setInterval(() => document.hidden || store.pollRegistries(), pollEvery)
     store.addEventListener('change', this.#update)
     for (const input of this.querySelectorAll('input')) if (input.name) input.value = this.query[input.name] ?? ''
     this.#update()
   }
 
   disconnectedCallback() {
+    clearInterval(this.#poll)
     store.removeEventListener('change', this.#update)
   }
 
@@ -88,7 +98,8 @@ export class View extends HTMLElement {
   }
 
   #inputs() {
-    return JSON.stringify([this.query, sessionStorage.getItem('token'), this.live && store.revision])
+    const others = this.across && store.registries.map((r) => r.revision)
+    return JSON.stringify([this.query, api.registry, sessionStorage.getItem('token'), this.live && store.revision, others])
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */

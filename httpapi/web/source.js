@@ -1,0 +1,38 @@
+// Where a version comes from: its repository and commit, and how far its release has got.
+
+import { api } from './api.js'
+import { el, externalLink } from './dom.js'
+
+/** @typedef {{repository?: string, commit: string, entities: string[]}} Owner */
+
+/** Returns the repository that an entity of the selected registry belongs to. @param {string} id @returns {Promise<Owner | undefined>} */
+export async function ownerOf(id) {
+  /** @type {{owners: Owner[]}} */
+  const { owners } = await api.get('owners').catch((error) => {
+    if (error.code !== 'NOT_FOUND') throw error
+    return { owners: [] } // an older node knows none
+  })
+  return owners.find((owner) => owner.entities.includes(id))
+}
+
+/** @param {string} repository */
+export const repositoryLink = (repository) => externalLink(repository, repository.replace(/^https?:\/\//, ''))
+
+/** Says how an entity with an owner gets its versions. @param {Owner} owner */
+export const ownerText = ({ repository }) =>
+  ['Belongs to ', repository ? repositoryLink(repository) : 'a repository', '. To release it, run ', el('code', {}, 'tesd publish'), ' there.']
+
+/** Returns a commit, linked to its page at the forge if the repository has a web address. @param {{commit?: string, repository?: string}} source */
+export const commitLink = ({ commit, repository }, length = 8) => commit && el('span', { class: 'commit', title: commit },
+  externalLink(repository && `${repository.replace(/(\.git)?\/?$/, '')}/commit/${encodeURIComponent(commit)}`, commit.slice(0, length)))
+
+/** Says whether a reservation is running or has failed, and how much is uploaded. @param {import('./reservations.js').Reservation} r */
+export function progress({ state, release, reserved }) {
+  if (!release) return el('span', { class: 'tag' }, 'reserved')
+  const uploaded = release.uploads?.length ?? 0
+  const failed = state !== 'open'
+  return el('div', { class: failed ? 'progress failed' : 'progress' },
+    el('span', { class: 'tag' }, failed ? 'failed' : 'running'),
+    el('progress', { max: reserved.length, value: uploaded, 'aria-label': 'Uploaded packages' }),
+    el('small', {}, `${uploaded} of ${reserved.length} uploaded`))
+}

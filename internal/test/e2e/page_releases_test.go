@@ -1,0 +1,134 @@
+package e2e_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/e2e"
+)
+
+// A publisher writes what "tesd publish" does for a repository with a registry of the same name.
+type publisher struct {
+	t        *testing.T
+	api      *client.Client
+	registry string
+}
+
+func newPublisher(t *testing.T, c *e2e.Cluster, registry string) publisher {
+	api, err := client.New([]string{c.Nodes[0].URL}, client.WithRegistry(registry))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return publisher{t, api, registry}
+}
+
+func (p publisher) must(_ any, err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p publisher) source() client.Source {
+	return client.Source{Repository: "https://git.example/" + p.registry, Branch: "main", Commit: "0123456789abcdef"}
+}
+
+func (p publisher) publish(id, version string, details client.Details) {
+	p.t.Helper()
+	ctx := p.t.Context()
+	entity := client.Entity{ID: id, DisplayName: id, CurrentVersion: "0.0.0", Type: "component", UpdateStrategy: "independent", DisplayInUI: true}
+	p.must(p.api.Apply(ctx, client.ApplyRequest{Entities: []client.Entity{entity}}))
+	p.must(p.api.Record(ctx, client.RecordRequest{Versions: []client.RecordedVersion{{EntityID: id, Version: version, Ref: "aaaa"}}, Source: new(p.source())}))
+	details.Commit, details.Packages = "fedcba9876543210", &[]client.Package{{Ecosystem: "npm", Name: id}}
+	if details.Repository == "" {
+		details.Repository = p.source().Repository
+	}
+	p.must(p.api.Describe(ctx, client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: id, Version: version, Details: details}}}))
+}
+
+// TestPageOfAllRepositories follows releases of two repositories from the start page.
+func TestPageOfAllRepositories(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	libs, apps := newPublisher(t, c, "libs"), newPublisher(t, c, "apps")
+	libs.publish("ui", "1.0.0", client.Details{Notes: "- Start"})
+	apps.publish("shop", "1.0.0", client.Details{Requires: &[]client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "^1.0.0"}}})
+	p := newTab(t, browser, c.Nodes[0].URL)
+	p.want(".released .name", "shop 1.0.0", "ui 1.0.0")
+
+	t.Log("new, running and failed releases appear")
+	libs.publish("ui", "2.0.0", client.Details{Notes: "### Features\n\n- Add a **dark** theme\n- Drop `blue`", URL: "https://ci.example/7"})
+	owners, err := apps.api.Owners(t.Context())
+	apps.must(owners, err)
+	claim := client.Claim{Source: apps.source(), Basis: owners.Revision}
+	run, err := apps.api.StartRun(t.Context(), client.BumpRequest{EntityID: "shop", Scope: client.Minor}, claim)
+	apps.must(run, err)
+	p.want(".progress", "running 0 of 1 uploaded")
+	p.want(".note", "Add a dark theme and 1 more", "Start")
+	c.Run("abandon", fmt.Sprint(owners.Revision+1), "--registry", "apps")
+	p.want(".progress", "failed 0 of 1 uploaded")
+	p.checkAccessibility()
+
+	t.Log("one click leads to the notes, and one more to the dependents")
+	p.click(".released", "2.0.0")
+	p.want(".notes :is(h3, strong, code)", "Features", "dark", "blue")
+	p.until(`$$("dd a[rel]").join(" ") === "https://git.example/libs https://git.example/libs/commit/fedcba9876543210 https://ci.example/7"`)
+	p.checkAccessibility()
+	p.click("main", "Versions and dependents")
+	p.want(".downstream", "Dependents, 1 behind shop 1.0.0 in apps ^1.0.0 behind")
+	p.want(".title .actions", "History")
+	p.wantPart(".owner", "Belongs to git.example/libs.")
+	p.checkAccessibility()
+	p.click(".downstream", "shop")
+	p.want(".upstream li", "ui 2.0.0 in libs ^1.0.0 behind")
+	p.eval(`location.hash = "#/bump?registry=apps&entity=shop"`)
+	p.wantPart(".hint", "Belongs to git.example/apps.")
+	p.want("tes-preview button")
+
+	checkUntrustedNotes(p, libs)
+
+	t.Log("a token for one registry sees that one, without an error")
+	token, _ := c.Run("token", "create", "team", "--allow", "read", "--registry", "apps")
+	c.Run("token", "create", "root", "--allow", "admin")
+	c.Run("token", "revoke", "anonymous")
+	p = newTab(t, browser, c.Nodes[0].URL)
+	p.fill("#token input", strings.TrimSpace(token))
+	p.want(".where .kind", "apps", "apps")
+	p.click("nav", "Registry")
+	p.want("tbody th", "shop")
+	p.want(".bad, tes-status p")
+}
+
+// checkUntrustedNotes shows a version whose details try to add elements, to load something and to link to other schemes.
+func checkUntrustedNotes(p tab, repository publisher) {
+	var requests atomic.Int32
+	remote := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+	defer remote.Close()
+	notes := strings.ReplaceAll(`- <img src="REMOTE/a" onerror="document.title = 'ran'"> ![pixel](REMOTE/b) <script>document.title = 'ran'</script>
+- [a](javascript:document.title='ran') [b](JaVa&#83;cript:1) [c](data:text/html,x) [d](mailto:a@b.example) [e](//host.example) [f](#/bump) <ftp://host.example>
+- [fine](https://docs.example/x "title") `+"\u202e"+`&amp;
+
+<iframe src="REMOTE/c"></iframe><style>main { display: none }</style>
+
+`+strings.Repeat(">", 2000)+strings.Repeat("[*a", 2000), "REMOTE", remote.URL)
+	repository.publish("ui", "3.0.0", client.Details{Notes: notes, URL: "javascript:document.title='ran'", Repository: "data:text/html,x"})
+	for _, view := range []string{"releases", "entity?registry=libs&entity=ui", "version?registry=libs&entity=ui&version=3.0.0"} {
+		p.eval(`location.hash = %q`, "#/"+view)
+		p.until(`$("tes-overview, tes-entity, tes-version")?.route === %q`, strings.Split(view, "?")[0])
+		p.wantPart(".note, .notes", `<img src=`)
+		p.until(`!$("main :is(img, script, iframe, style, [onerror], [src])") && document.title !== "ran"`)
+		p.until(`$$(":is(.note, .notes, .commit) a, dd a[rel]").every((a) => /^https?:\/\//.test(a.getAttribute("href")))`)
+	}
+	p.wantPart(".notes", "fine <U+202E>&")
+	p.until(`$$(".notes a").some((a) => a.href === "https://docs.example/x" && a.rel.includes("noreferrer"))`)
+	p.until(`!$$("dd a").some((a) => a.protocol !== "http:")`)
+	if n := requests.Load(); n != 0 {
+		p.t.Errorf("the notes made the browser send %d requests", n)
+	}
+}
