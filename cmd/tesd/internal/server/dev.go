@@ -39,8 +39,9 @@ func Dev(a *cli.App, example []byte) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dev [flags]",
 		Short: "Run three nodes in one process, to try tesd",
-		Long: `Runs a cluster of three nodes with an example registry until you press Ctrl-C. Only this
-machine can reach it. Its data is temporary, unless you give --data-dir.
+		Long: `Runs a cluster of three nodes until you press Ctrl-C. Its default registry has example
+entities, and three more have the releases of example repositories. Only this machine can reach
+it. Its data is temporary, unless you give --data-dir.
 
 The nodes share one process. To see what happens when one of them dies, use "tesd serve".
 If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
@@ -130,6 +131,7 @@ func (f devFlags) run(ctx context.Context, stdout io.Writer, nodes []options, lo
 	} else if err := f.checkPorts(); err != nil {
 		return err
 	}
+	fresh := !cluster.IsDataDir(filepath.Join(dir, nodes[0].cluster.NodeID))
 	example := func() (fsm.Migrate, error) { return cli.DecodeRegistry(f.example, "file:example-registry.json") }
 	group, ctx := errgroup.WithContext(ctx)
 	// Nodes that stop at the same time log errors about each other. Real errors are returned.
@@ -156,6 +158,13 @@ func (f devFlags) run(ctx context.Context, stdout io.Writer, nodes []options, lo
 	group.Go(func() error {
 		if len(members) < len(nodes) || !allReady(ctx, members) {
 			return nil // the nodes are stopping
+		}
+		if fresh {
+			if err := addExamples(ctx, members[0].node); ctx.Err() != nil {
+				return nil
+			} else if err != nil {
+				return fmt.Errorf("adding the example repositories: %w", err)
+			}
 		}
 		if _, err := fmt.Fprint(stdout, devText(members, f.dataDir)); err != nil {
 			return fmt.Errorf("writing the output: %w", err)
@@ -220,6 +229,8 @@ Try, in another terminal:
 %[2]s  tesd bump minor component:booking-service --dry-run
   tesd bump minor component:booking-service
   tesd history
+  tesd versions -A --limit 10
+  tesd dependents @seaway/components
   curl -s %[3]s/version/bump -H 'Content-Type: application/json' \
     -d '{"scope":"patch","entityId":"component:booking-service","dryRun":true}'
   curl -s %[3]s/version/bump -H 'Content-Type: application/json' \
