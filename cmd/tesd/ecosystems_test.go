@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var (
@@ -150,7 +151,7 @@ func newRandomWorkspace(t *testing.T, tool string, seed uint64) *randomWorkspace
 	w := &randomWorkspace{
 		Rand: rand.New(rand.NewPCG(seed, 0)), packageManager: packageManagers()[tool], t: t, dir: t.TempDir(),
 		versions: map[string]string{}, seen: map[string]bool{},
-		env: slices.Concat(os.Environ(), gitEnviron(), []string{
+		env: slices.Concat(testenv.Confine(t, t.TempDir()), gitEnviron(), []string{
 			"TESD_ENDPOINTS=" + clienttest.New(t).URL, "TESD_REGISTRY=default", "GOPROXY=off", "GOFLAGS=-buildvcs=false", "GOWORK=off",
 			"npm_config_registry=" + emptyIndex.URL, "BUN_CONFIG_REGISTRY=" + emptyIndex.URL, "npm_config_update_notifier=false",
 		}),

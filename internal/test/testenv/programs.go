@@ -1,0 +1,49 @@
+package testenv
+
+import (
+	"bytes"
+	"net"
+	"os/exec"
+	"testing"
+	"time"
+)
+
+// Need ends a test, as [Missing] does, unless the programs are installed.
+func Need(t testing.TB, programs ...string) {
+	t.Helper()
+	for _, name := range programs {
+		if _, err := exec.LookPath(name); err != nil {
+			Missing(t, name)
+		}
+	}
+}
+
+// Serve runs a server until the test ends. It returns once the server listens at the address.
+func Serve(t testing.TB, cmd *exec.Cmd, address string) {
+	t.Helper()
+	var log bytes.Buffer
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &log, &log, time.Second
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	exited := make(chan struct{})
+	go func() {
+		cmd.Wait()
+		close(exited)
+	}()
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		<-exited
+	})
+	for poll := time.Tick(50 * time.Millisecond); ; {
+		select {
+		case <-exited:
+			t.Fatalf("%s has exited:\n%s", cmd.Path, &log)
+		case <-poll:
+		}
+		if conn, err := net.Dial("tcp", address); err == nil {
+			conn.Close()
+			return
+		}
+	}
+}
