@@ -1,0 +1,138 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// The dist-tags that keep a version away from "latest".
+const (
+	backportTag   = "backport"
+	prereleaseTag = "next" // for a pre-release whose identifier cannot be a dist-tag
+)
+
+// What the package managers and the npm registries say.
+const (
+	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
+	nodeDuplicate = `(?i)EPUBLISHCONFLICT|previously published|cannot publish over|already present|version already exists`
+	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication|failed to authenticate`
+)
+
+// A nodePackage has what npm, pnpm, Yarn and Bun have in common.
+type nodePackage struct{ target }
+
+// nodeUploader chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
+// its settings with npm and cannot publish without editing the manifest, so npm stands in for it.
+func (t target) nodeUploader() Uploader {
+	p := nodePackage{t}
+	name, version, _ := strings.Cut(t.settings(t.Root, "package.json").Str("packageManager"), "@")
+	switch {
+	case name == "pnpm":
+		return pnpm{p}
+	case name == "bun":
+		return bun{p}
+	case name == "yarn" && !strings.HasPrefix(version, "1."):
+		return yarn{p}
+	case name != "":
+		return npm{p}
+	case t.has(t.Root, "pnpm-workspace.yaml"), t.has(t.Root, "pnpm-lock.yaml"):
+		return pnpm{p}
+	case t.has(t.Root, "bun.lock"), t.has(t.Root, "bun.lockb"):
+		return bun{p}
+	case t.has(t.Root, ".yarnrc.yml"), t.hasModernYarnLock():
+		return yarn{p}
+	}
+	return npm{p}
+}
+
+// spec returns NAME@VERSION as the registry lists it, without build metadata.
+func (p nodePackage) spec() string { return p.Name + "@" + p.listedVersion() }
+
+func (p nodePackage) listedVersion() string {
+	version, _, _ := strings.Cut(p.Version, "+")
+	return version
+}
+
+// scope returns the "@scope" of the name, or "".
+func (p nodePackage) scope() string {
+	if scope, _, ok := strings.Cut(p.Name, "/"); ok {
+		return scope
+	}
+	return ""
+}
+
+// ownRegistry returns the registry that the manifest names for uploads, or "". Look-ups do not read it by themselves.
+func (p nodePackage) ownRegistry() string { return p.Manifest.Str("publishConfig", "registry") }
+
+// flag returns a flag with its value, or nothing if the value is empty.
+func flag(name, value string) []string {
+	if value == "" {
+		return nil
+	}
+	return []string{"--" + name + "=" + value}
+}
+
+// lookUp runs a command that prints the version as a JSON string if the registry has it.
+func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
+	// By default, npm and pnpm retry for more than a minute before they report that a registry is down.
+	for _, prefix := range []string{"npm_config_", "pnpm_config_"} {
+		c.env = append(c.env, prefix+"fetch_retry_mintimeout=1000", prefix+"fetch_retry_maxtimeout=3000")
+	}
+	output, err := p.query(ctx, c)
+	if failedWith(err, nodeAbsent) {
+		return false, nil
+	}
+	return err == nil && strings.Contains(output, `"`+p.listedVersion()+`"`), err
+}
+
+// checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.
+func (p nodePackage) checkLogin(ctx context.Context, whoami command) error {
+	if p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != "" {
+		return nil // with trusted publishing, the upload itself obtains the token
+	}
+	if _, err := p.sharedQuery(ctx, whoami); failedWith(err, nodeLoggedOut) {
+		return fmt.Errorf("%s has no valid token for the registry of %s: %w", whoami.args[0], p.Name, err)
+	}
+	return ctx.Err()
+}
+
+// publish runs a command that takes the flags of "npm publish".
+func (p nodePackage) publish(ctx context.Context, o Options, args ...string) error {
+	args = append(args, flag("tag", cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)))...)
+	// Repositories that come from Changesets often declare the access of all packages there.
+	if p.Manifest.Get("publishConfig", "access") == nil && p.settings(".changeset", "config.json").Str("access") == "public" {
+		args = append(args, "--access=public")
+	}
+	err := p.run(ctx, o, command{dir: p.Dir, args: args})
+	if failedWith(err, nodeDuplicate) {
+		return fmt.Errorf("%w: %w", ErrExists, err)
+	}
+	return err
+}
+
+// DistTag returns the npm dist-tag of a version, or "" if the version may become "latest".
+func DistTag(version string, backport bool) string {
+	version, _, _ = strings.Cut(version, "+")
+	_, prerelease, isPrerelease := strings.Cut(version, "-")
+	preid, _, _ := strings.Cut(prerelease, ".")
+	switch {
+	case isPrerelease && ValidDistTag(preid):
+		return preid
+	case isPrerelease:
+		return prereleaseTag
+	case backport:
+		return backportTag
+	}
+	return ""
+}
+
+// ValidDistTag reports whether a name can be both a pre-release identifier and a dist-tag other than "latest". npm refuses a
+// dist-tag that it can read as a range, such as "v1" or "x".
+func ValidDistTag(name string) bool {
+	isIdentifier := regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`).MatchString(name)
+	isRange := regexp.MustCompile(`^v?([0-9]+|[xX])$`).MatchString(name)
+	return isIdentifier && !isRange && name != "latest"
+}

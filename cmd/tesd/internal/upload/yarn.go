@@ -1,0 +1,54 @@
+package upload
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"strings"
+)
+
+// yarn is Yarn 2 or later.
+type yarn struct{ nodePackage }
+
+func (yarn) Tool() string { return "yarn" }
+
+func (y yarn) Check(ctx context.Context) error {
+	if version, err := y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "--version"}}); err != nil {
+		return err
+	} else if strings.HasPrefix(version, "1.") {
+		return fmt.Errorf(`the workspace of %s needs Yarn 2 or later, but yarn is version %s; run "corepack enable"`, y.Name, version)
+	}
+	if y.ownRegistry() != "" {
+		return nil // "yarn npm whoami" cannot ask that registry
+	}
+	args := append([]string{"yarn", "npm", "whoami", "--publish"}, flag("scope", strings.TrimPrefix(y.scope(), "@"))...)
+	return y.checkLogin(ctx, command{dir: y.Root, args: args})
+}
+
+// Exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads.
+func (y yarn) Exists(ctx context.Context) (bool, error) {
+	registry := y.ownRegistry()
+	if registry == "" {
+		var err error
+		if registry, err = y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "config", "get", "npmPublishRegistry"}}); err != nil {
+			return false, err
+		}
+	}
+	c := command{dir: y.Root, args: []string{"yarn", "npm", "info", y.spec(), "--json", "--fields", "versions"}}
+	if strings.Contains(registry, "://") {
+		c.env = []string{"YARN_NPM_REGISTRY_SERVER=" + registry}
+	}
+	return y.lookUp(ctx, c)
+}
+
+func (y yarn) Upload(ctx context.Context, o Options) error {
+	return y.publish(ctx, o, "yarn", "npm", "publish")
+}
+
+// hasModernYarnLock reports whether the workspace has a lock file of Yarn 2 or later.
+func (t target) hasModernYarnLock() bool {
+	lock, _ := os.ReadFile(t.path(path.Join(t.Root, "yarn.lock")))
+	return bytes.Contains(lock, []byte("\n__metadata:"))
+}

@@ -1,0 +1,79 @@
+package workspace
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+)
+
+// An Artifact is what one package manager uploads for one version of a package.
+type Artifact struct {
+	Ecosystem string
+	Name      string
+	Version   string // as the ecosystem spells it
+	Dir       string
+	Root      string // the directory of its workspace
+	Manifest  *manifest.Value
+}
+
+// Artifacts returns the public artifacts of a version, one for each ecosystem of the package. A Go module has none,
+// because its tag publishes it.
+func (p *Package) Artifacts(version string) (artifacts []Artifact) {
+	if p.Private {
+		return nil
+	}
+	for _, m := range p.members {
+		if m.ecosystem == nil || m.ecosystem == (golang{}) || m.private {
+			continue
+		}
+		spelled, err := m.spell(version)
+		if err != nil {
+			continue // [Workspace.Edit] refuses the version
+		}
+		artifacts = append(artifacts, Artifact{m.ecosystem.String(), m.name, spelled, m.dir, m.root, m.at.File.Root})
+	}
+	return artifacts
+}
+
+// Pin computes the npm manifests in which the packages have the given versions, by ID, and every member that uses one
+// of them requires exactly that version. Unlike [Workspace.Edit], it is meant for files that are not committed.
+func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
+	replacements := make(map[*manifest.File][]manifest.Replacement)
+	replace := func(at manifest.Span, text string) {
+		replacements[at.File] = append(replacements[at.File], manifest.Replacement{Span: at, New: text})
+	}
+	for _, m := range w.members {
+		if m.ecosystem != (npm{}) || m.outside {
+			continue
+		}
+		if m.pkg != nil && versions[m.pkg.ID] != "" {
+			at := m.at.File.Root.Get("version")
+			if at == nil {
+				return nil, m.at.Errorf("%s has no version to replace", m.name)
+			}
+			replace(at.Span, versions[m.pkg.ID])
+		}
+		for _, d := range m.requires {
+			at := m.at.File.Root.Get(d.field, d.key)
+			if at == nil || d.field == overridesField || d.On == nil || versions[d.On.ID] == "" || !d.Tied() {
+				continue
+			}
+			if d.key == d.name {
+				replace(at.Span, versions[d.On.ID])
+			} else {
+				replace(at.Span, "npm:"+d.name+"@"+versions[d.On.ID])
+			}
+		}
+	}
+	var edits []FileEdit
+	for _, f := range slices.SortedFunc(maps.Keys(replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) }) {
+		edited, err := f.Apply(replacements[f])
+		if err != nil {
+			return nil, err
+		}
+		edits = append(edits, FileEdit{Path: f.Path, Old: f.Raw, New: edited.Raw})
+	}
+	return edits, nil
+}

@@ -1,0 +1,80 @@
+package indextest
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/loopback"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// verdaccioConfig has no uplinks, so that no request leaves the machine.
+const verdaccioConfig = `storage: ./storage
+auth: {htpasswd: {file: ./htpasswd}}
+packages: {"**": {access: $all, publish: $authenticated}}
+web: {enable: false}
+log: {type: stdout, format: pretty, level: warn}
+`
+
+// NPM starts verdaccio, an npm registry, for npm, pnpm, Yarn and Bun.
+func NPM(t testing.TB) *Index {
+	testenv.Need(t, "verdaccio")
+	backend := &url.URL{Scheme: "http", Host: startVerdaccio(t)}
+	x := serve(t, httputil.NewSingleHostReverseProxy(backend))
+	npmrc := fmt.Sprintf("registry=%s/\nupdate-notifier=false\naudit=false\nfund=false\n", x.URL)
+	yarnrc := fmt.Sprintf("npmRegistryServer: %s\nunsafeHttpWhitelist: [127.0.0.1]\nenableTelemetry: false\nnodeLinker: node-modules\n", x.URL) +
+		"networkSettings: {127.0.0.1: {httpProxy: ''}}\n"
+	environ := func(npmrc, yarnrc string) []string {
+		return append(newHome(t, map[string]string{".npmrc": npmrc, ".yarnrc.yml": yarnrc}),
+			"npm_config_registry="+x.URL+"/", "pnpm_config_registry="+x.URL+"/", "pnpm_config_update_notifier=false", "YARN_NPM_REGISTRY_SERVER="+x.URL)
+	}
+	token := addUser(t, x.URL)
+	x.LoggedOut = environ(npmrc, yarnrc)
+	x.Environ = environ(npmrc+strings.TrimPrefix(x.URL, "http:")+"/:_authToken="+token+"\n", yarnrc+"npmAuthToken: '"+token+"'\n")
+	return x
+}
+
+// startVerdaccio returns the address of a new server once it listens.
+func startVerdaccio(t testing.TB) string {
+	config := filepath.Join(t.TempDir(), "config.yaml")
+	if err := os.WriteFile(config, []byte(verdaccioConfig), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ports, err := loopback.Claim(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(ports.Release)
+	address := ports.Addresses[0]
+	cmd := exec.Command("verdaccio", "--config", config, "--listen", address)
+	cmd.Env = testenv.Confine(t, filepath.Dir(config))
+	testenv.Serve(t, cmd, address)
+	return address
+}
+
+// addUser returns the token of a new user.
+func addUser(t testing.TB, registry string) string {
+	req, err := http.NewRequest(http.MethodPut, registry+"/-/user/org.couchdb.user:ada", strings.NewReader(`{"name": "ada", "password": "for the test"}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var user struct{ Token string }
+	if err := json.NewDecoder(resp.Body).Decode(&user); err != nil || user.Token == "" {
+		t.Fatalf("verdaccio gave no token: %s, %v", resp.Status, err)
+	}
+	return user.Token
+}
