@@ -1,0 +1,185 @@
+package forge
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	requestTimeout = 30 * time.Second
+	maxAttempts    = 4
+	firstBackoff   = 500 * time.Millisecond // doubles with each attempt
+	maxWait        = 2 * time.Minute        // for the end of a rate limit
+	maxResponse    = 32 << 20
+	maxMessage     = 300 // bytes of a forge's error message
+	maxPages       = 20  // of pull requests, latest first
+)
+
+// An api sends the requests of one forge.
+type api struct {
+	root   *url.URL
+	token  string
+	header http.Header
+	logf   func(format string, args ...any)
+}
+
+// object is the body of a request.
+type object = map[string]any
+
+// A statusError is an unsuccessful response.
+type statusError struct {
+	status  int
+	message string
+}
+
+func (e *statusError) Error() string { return e.message }
+
+func hasStatus(err error, status int) bool {
+	e, ok := errors.AsType[*statusError](err)
+	return ok && e.status == status
+}
+
+// call sends a request to a path, which must be escaped, and decodes the response into result.
+func (a *api) call(ctx context.Context, method, path string, body object, result any) error {
+	_, err := a.exchange(ctx, method, path, body, result)
+	return err
+}
+
+// exchange is like call, and also returns the header of the response. It waits for rate limits, and repeats a request after
+// a failure of the server. That is safe because forges refuse a second release of a tag and a second pull request of a branch.
+func (a *api) exchange(ctx context.Context, method, path string, body object, result any) (header http.Header, err error) {
+	defer func() {
+		if route, _, _ := strings.Cut(path, "?"); err != nil {
+			err = fmt.Errorf("%s %s%s: %w", method, a.root, route, err)
+		}
+	}()
+	for attempt, backoff := 1, firstBackoff; ; attempt, backoff = attempt+1, 2*backoff {
+		resp, text, err := a.send(ctx, method, path, body)
+		if err != nil {
+			return nil, err
+		}
+		if resp.StatusCode/100 == 2 {
+			if json.Unmarshal(text, result) != nil {
+				return nil, fmt.Errorf("the response (%s) is not what the forge's API sends", resp.Header.Get("Content-Type"))
+			}
+			return resp.Header, nil
+		}
+		wait, retry := retryDelay(resp, backoff)
+		if !retry || attempt == maxAttempts || wait > maxWait {
+			return nil, a.refusal(resp, text)
+		}
+		if wait > backoff {
+			a.logf("%s limits the rate of requests; waiting for %v", a.root.Host, wait.Round(time.Second))
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// send makes one request and reads the whole response.
+func (a *api) send(ctx context.Context, method, path string, body object) (*http.Response, []byte, error) {
+	var content bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&content).Encode(body); err != nil {
+			return nil, nil, err
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, method, a.root.String()+path, &content)
+	if err != nil {
+		return nil, nil, err
+	}
+	req.Header = a.header.Clone()
+	req.Header.Set("User-Agent", "tesd")
+	if body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	client := http.Client{Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
+	if e, ok := errors.AsType[*url.Error](err); ok && e.Timeout() {
+		return nil, nil, fmt.Errorf("no answer within %v", requestTimeout)
+	} else if ok {
+		return nil, nil, e.Err
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
+	return resp, text, err
+}
+
+// retryDelay reports whether and when a request that has failed should be repeated.
+func retryDelay(resp *http.Response, backoff time.Duration) (time.Duration, bool) {
+	limited := resp.StatusCode == http.StatusTooManyRequests
+	if !limited && resp.StatusCode != http.StatusForbidden { // GitHub uses either for its limits
+		return backoff, resp.StatusCode >= http.StatusInternalServerError
+	}
+	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
+		return time.Duration(seconds) * time.Second, true
+	}
+	if reset, err := strconv.ParseInt(resp.Header.Get("X-RateLimit-Reset"), 10, 64); err == nil && resp.Header.Get("X-RateLimit-Remaining") == "0" {
+		return time.Until(time.Unix(reset, 0)), true
+	}
+	return backoff, limited
+}
+
+// refusal describes an unsuccessful response. It quotes only JSON, because an error page is of no use in a log.
+func (a *api) refusal(resp *http.Response, text []byte) error {
+	message := resp.Status
+	var detail bytes.Buffer
+	if json.Compact(&detail, text) == nil {
+		quoted := strings.ReplaceAll(detail.String(), a.token, "***")
+		if len(quoted) > maxMessage {
+			quoted = cutBytes(quoted, maxMessage) + "…"
+		}
+		message += ": " + quoted
+	}
+	switch {
+	case resp.StatusCode == http.StatusUnauthorized:
+		message += "; the token is not valid"
+	case resp.StatusCode/100 == 3:
+		message += `; the token is never sent across a redirect, so update the remote "origin" if the repository has moved`
+	}
+	return &statusError{resp.StatusCode, message}
+}
+
+// exists reports whether a path can be read.
+func (a *api) exists(ctx context.Context, path string) (bool, error) {
+	err := a.call(ctx, http.MethodGet, path, nil, &struct{}{})
+	if hasStatus(err, http.StatusNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// find returns the first element of a paged list that matches, or nil. It counts the pages itself, and never sends the token
+// to the address in a Link header.
+func find[T any](ctx context.Context, a *api, path string, query url.Values, matches func(*T) bool) (*T, error) {
+	for page := 1; page <= maxPages; page++ {
+		query.Set("page", strconv.Itoa(page))
+		var items []*T
+		header, err := a.exchange(ctx, http.MethodGet, path+"?"+query.Encode(), nil, &items)
+		if err != nil {
+			return nil, err
+		}
+		for _, item := range items {
+			if item != nil && matches(item) {
+				return item, nil
+			}
+		}
+		hasNext := strings.Contains(strings.Join(header.Values("Link"), ","), `rel="next"`) || header.Get("X-Next-Page") != ""
+		if !hasNext {
+			break
+		}
+	}
+	return nil, nil
+}

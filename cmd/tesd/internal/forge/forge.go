@@ -1,0 +1,108 @@
+// Package forge creates releases and pull requests on GitHub, GitLab and Gitea.
+//
+// [Open] finds the forge that hosts a remote, and the token for it. The token is sent only to that forge's API, over
+// HTTPS except on loopback, and never across a redirect.
+package forge
+
+import (
+	"context"
+	"strings"
+	"unicode/utf8"
+)
+
+// The kinds of forges.
+const (
+	GitHub = "github"
+	GitLab = "gitlab"
+	Gitea  = "gitea"
+)
+
+// A Forge is one repository on a forge. Every method can be repeated after an error.
+type Forge interface {
+	// Check returns an error if the forge cannot be reached or refuses the token.
+	Check(ctx context.Context) error
+
+	// HasRelease reports whether a tag has a release.
+	HasRelease(ctx context.Context, tag string) (bool, error)
+
+	// CreateRelease creates the release of a tag that has been pushed. It leaves an existing release as it is.
+	CreateRelease(ctx context.Context, r Release) error
+
+	// FindPullRequest returns the latest pull request between two branches that has a state, or nil. It ignores those
+	// from forks.
+	FindPullRequest(ctx context.Context, b Branches, s State) (*PullRequest, error)
+
+	// CreatePullRequest opens a pull request.
+	CreatePullRequest(ctx context.Context, b Branches, title, body string) (*PullRequest, error)
+
+	// UpdatePullRequest replaces the title and the description of a pull request.
+	UpdatePullRequest(ctx context.Context, number int, title, body string) error
+
+	// ClosePullRequest closes a pull request without merging it.
+	ClosePullRequest(ctx context.Context, number int) error
+}
+
+// A Release is the page of a tag. Notes above the forge's limit are cut.
+type Release struct {
+	Tag        string
+	Title      string
+	Notes      string
+	Prerelease bool
+	Backport   bool // a higher version exists, which stays the latest release where the forge can tell them apart
+}
+
+// Branches are the two ends of a pull request.
+type Branches struct{ Head, Base string }
+
+// State is the state of a pull request.
+type State int
+
+// The states that can be looked up.
+const (
+	Opened State = iota
+	Merged
+)
+
+// A PullRequest is a pull request or a merge request.
+type PullRequest struct {
+	Number int
+	URL    string
+	Commit string // of a merged one: the commit of the base branch that completed the merge
+}
+
+// maxTitle is the length of a title that all forges accept.
+const maxTitle = 250
+
+// cutMark ends a text that was too long.
+const cutMark = "\n\n… The rest is in the changelog."
+
+// cutText shortens Markdown to at most limit bytes, at the end of a line if possible.
+func cutText(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	const fence = "\n```"
+	text = cutBytes(text, limit-len(cutMark)-len(fence))
+	if end := strings.LastIndexByte(text, '\n'); end > 0 {
+		text = text[:end]
+	}
+	if strings.Count("\n"+text, fence)%2 == 1 {
+		text += fence // or the mark would be part of the code
+	}
+	return text + cutMark
+}
+
+func cutTitle(title string) string {
+	if len(title) <= maxTitle {
+		return title
+	}
+	return cutBytes(title, maxTitle-len("…")) + "…"
+}
+
+// cutBytes returns the characters within the first n bytes of a longer text.
+func cutBytes(text string, n int) string {
+	for n > 0 && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	return text[:n]
+}

@@ -1,0 +1,161 @@
+package forge
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// TokenVariable is the environment variable with the token for the forge.
+const TokenVariable = "TESD_FORGE_TOKEN"
+
+// ErrUnavailable means that the remote is not on a known forge, or that there is no token for it.
+var ErrUnavailable = errors.New("no forge can be used")
+
+// An unavailableError is [ErrUnavailable] with the reason as its text.
+type unavailableError string
+
+func (e unavailableError) Error() string      { return string(e) }
+func (unavailableError) Is(target error) bool { return target == ErrUnavailable }
+
+// Options describe a repository.
+type Options struct {
+	Remote     string // the URL of the remote "origin", in any form that git accepts
+	Repository string // its web address, if known; it supplies the scheme and the port for a remote that uses SSH
+	Kind       string // empty if the CI environment or the address tells
+	Getenv     func(string) string
+	Logf       func(format string, args ...any) // is told of long waits
+}
+
+// Open returns the repository on the forge that hosts a remote. It sends no request. The error can be [ErrUnavailable].
+func Open(o Options) (Forge, error) {
+	remote, ok := parseRemote(o.Remote)
+	if !ok {
+		return nil, unavailableError(`the remote "origin" is not on a forge`)
+	}
+	ci := currentCI(o.Getenv)
+	if !remote.isOn(ci.server) {
+		ci = ciSystem{} // its addresses and its token belong to another server
+	}
+	kind := cmp.Or(o.Kind, ci.kind, kindOfHost(remote.Hostname()))
+	if kind == "" {
+		return nil, unavailableError(fmt.Sprintf(`the kind of forge at %s is unknown; set "forge" in tesd.yaml to github, gitlab or gitea`, remote.Host))
+	}
+	if kind != ci.kind {
+		ci = ciSystem{}
+	}
+	token := cmp.Or(strings.TrimSpace(o.Getenv(TokenVariable)), ci.token)
+	if token == "" {
+		return nil, unavailableError(fmt.Sprintf("there is no token for %s; set %s", remote.Host, TokenVariable))
+	}
+	server, project := remote.locate(kind, ci.server, o.Repository)
+	root, err := url.Parse(strings.TrimSuffix(cmp.Or(ci.api, apiOf(kind, server)), "/"))
+	if err != nil || !isSecure(root) {
+		return nil, fmt.Errorf("the token for %s is only sent over HTTPS, but the forge's address has no HTTPS", remote.Host)
+	}
+	a := &api{root: root, token: token, header: http.Header{"Authorization": {"Bearer " + token}}, logf: o.Logf}
+	switch kind {
+	case GitHub:
+		return newGitHub(a, project), nil
+	case GitLab:
+		return newGitLab(a, project, token == o.Getenv("CI_JOB_TOKEN")), nil
+	}
+	return newGitea(a, project), nil
+}
+
+// A ciSystem is what the environment of a job says about the server that runs it.
+type ciSystem struct{ kind, server, api, token string }
+
+func currentCI(getenv func(string) string) ciSystem {
+	switch {
+	case getenv("GITEA_ACTIONS") == "true": // it also sets GitHub's variables
+		return ciSystem{Gitea, getenv("GITHUB_SERVER_URL"), "", cmp.Or(getenv("GITEA_TOKEN"), getenv("GITHUB_TOKEN"))}
+	case getenv("GITHUB_ACTIONS") == "true":
+		return ciSystem{GitHub, getenv("GITHUB_SERVER_URL"), getenv("GITHUB_API_URL"), cmp.Or(getenv("GITHUB_TOKEN"), getenv("GH_TOKEN"))}
+	case getenv("GITLAB_CI") == "true":
+		return ciSystem{GitLab, getenv("CI_SERVER_URL"), getenv("CI_API_V4_URL"), cmp.Or(getenv("GITLAB_TOKEN"), getenv("CI_JOB_TOKEN"))}
+	}
+	return ciSystem{}
+}
+
+// kindOfHost recognizes hosts that are named after their forge, such as github.com and gitlab.example.com.
+func kindOfHost(host string) string {
+	switch label, _, _ := strings.Cut(host, "."); {
+	case label == GitHub, label == GitLab, label == Gitea:
+		return label
+	case host == "codeberg.org":
+		return Gitea
+	}
+	return ""
+}
+
+func apiOf(kind, server string) string {
+	switch {
+	case kind == GitLab:
+		return server + "/api/v4"
+	case kind == Gitea:
+		return server + "/api/v1"
+	case server == "https://github.com":
+		return "https://api.github.com"
+	}
+	return server + "/api/v3"
+}
+
+func isSecure(u *url.URL) bool {
+	address, _ := netip.ParseAddr(u.Hostname())
+	return u.Scheme == "https" || u.Scheme == "http" && (address.IsLoopback() || u.Hostname() == "localhost")
+}
+
+// A remote is the address of a repository, without credentials and without ".git".
+type remote struct{ *url.URL }
+
+func parseRemote(text string) (remote, bool) {
+	if scp := regexp.MustCompile(`^(?:[^/@]+@)?([^/:]{2,}):([^/].*|/[^/].*)$`).FindStringSubmatch(text); scp != nil && !strings.Contains(text, "://") {
+		text = "ssh://" + scp[1] + "/" + strings.TrimPrefix(scp[2], "/")
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Scheme == "file" {
+		return remote{}, false
+	}
+	project := strings.TrimSuffix(strings.Trim(u.Path, "/"), ".git")
+	return remote{&url.URL{Scheme: u.Scheme, Host: strings.ToLower(u.Host), Path: "/" + project}}, strings.Contains(project, "/")
+}
+
+func (r remote) isHTTP() bool { return r.Scheme == "https" || r.Scheme == "http" }
+
+// isOn reports whether a web address is on the server of the remote. The port of SSH says nothing about that of the web server.
+func (r remote) isOn(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	if r.isHTTP() {
+		return strings.EqualFold(u.Host, r.Host)
+	}
+	return strings.EqualFold(u.Hostname(), r.Hostname())
+}
+
+// locate returns the web address of the forge, and the path of the project on it. The forge may be installed below a path.
+func (r remote) locate(kind, ciServer, repository string) (server, project string) {
+	web := r
+	if configured, ok := parseRemote(repository); !r.isHTTP() && ok && configured.isHTTP() && r.isOn(repository) && strings.HasSuffix(configured.Path, r.Path) {
+		web = configured
+	} else if !r.isHTTP() {
+		web = remote{&url.URL{Scheme: "https", Host: r.Hostname(), Path: r.Path}}
+	}
+	server = web.Scheme + "://" + web.Host
+	prefix := strings.TrimSuffix(web.Path, r.Path)
+	if kind != GitLab { // only GitLab has nested groups
+		prefix = strings.TrimSuffix(path.Dir(path.Dir(web.Path)), "/")
+	}
+	if u, err := url.Parse(strings.TrimSuffix(ciServer, "/")); err == nil && ciServer != "" {
+		server, prefix = u.Scheme+"://"+u.Host, u.Path
+	}
+	return server + prefix, strings.TrimPrefix(strings.TrimPrefix(web.Path, prefix+"/"), "/")
+}

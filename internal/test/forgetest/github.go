@@ -1,0 +1,61 @@
+package forgetest
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"unicode/utf8"
+)
+
+// GitHub starts a stand-in for GitHub Enterprise Server.
+func GitHub(t testing.TB) *StandIn {
+	const repo = "/api/v3/repos/acme/ui"
+	mux := http.NewServeMux()
+	s := newStandIn(t, "Authorization", "Bearer "+Token, mux)
+	invalid := func(w http.ResponseWriter, code string) {
+		reply(w, http.StatusUnprocessableEntity, object{"message": "Validation Failed", "errors": []object{{"code": code}}})
+	}
+	describe := func(number int) object {
+		p := s.pulls[number-1]
+		o := object{
+			"number": number, "html_url": fmt.Sprint(s.URL, "/acme/ui/pull/", number), "merged_at": nil, "merge_commit_sha": "a test merge",
+			"head": object{"ref": p.Head, "repo": object{"id": p.sourceID()}}, "base": object{"ref": p.Base, "repo": object{"id": 1}},
+		}
+		if p.MergeCommit != "" {
+			o["merged_at"], o["merge_commit_sha"] = "2026-01-02T12:00:00Z", p.MergeCommit
+		}
+		return o
+	}
+	mux.HandleFunc("GET "+repo, func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, object{"id": 1}) })
+	mux.HandleFunc("GET "+repo+"/releases/tags/{tag}", s.getRelease)
+	mux.HandleFunc("POST "+repo+"/releases", func(w http.ResponseWriter, r *http.Request) {
+		switch f := fields(r); {
+		case s.hasRelease(f["tag_name"]):
+			invalid(w, "already_exists")
+		case utf8.RuneCountInString(f["body"]) > 125_000:
+			invalid(w, "custom")
+		default:
+			s.releases = append(s.releases, Release{f["tag_name"], f["name"], f["body"], f["prerelease"] == "true", f["make_latest"] != "false"})
+			reply(w, http.StatusCreated, object{"id": len(s.releases)})
+		}
+	})
+	mux.HandleFunc("GET "+repo+"/pulls", func(w http.ResponseWriter, r *http.Request) {
+		s.listPulls(w, r, func(p Pull) bool {
+			return "acme:"+p.Head == r.FormValue("head") && p.Base == r.FormValue("base") && p.Closed == (r.FormValue("state") == "closed")
+		}, describe)
+	})
+	mux.HandleFunc("POST "+repo+"/pulls", func(w http.ResponseWriter, r *http.Request) {
+		if f := fields(r); utf8.RuneCountInString(f["body"]) > 65_536 {
+			invalid(w, "custom")
+		} else if number := s.open(Pull{Head: f["head"], Base: f["base"], Title: f["title"], Body: f["body"]}); number == 0 {
+			invalid(w, "custom")
+		} else {
+			reply(w, http.StatusCreated, describe(number))
+		}
+	})
+	mux.HandleFunc("PATCH "+repo+"/pulls/{number}", func(w http.ResponseWriter, r *http.Request) {
+		f := fields(r)
+		reply(w, http.StatusOK, describe(s.edit(r, f["title"], f["body"], f["state"] == "closed")))
+	})
+	return s
+}
