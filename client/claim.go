@@ -65,6 +65,7 @@ type ReleaseState struct {
 	Tree         string   `json:"tree,omitzero" doc:"The tree that all uploads come from. Absent before the first report."`
 	Uploads      []Upload `json:"uploads,omitzero"`
 	SupersededBy uint64   `json:"supersededBy,omitzero" doc:"The reservation that has taken its place on the branch."`
+	Runs         []string `json:"runs,omitzero" doc:"The runs that hold a lease, oldest lease first."`
 }
 
 // An Owner is a repository, and the entities that it got in one transaction.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -115,6 +116,16 @@ func (r *Run) Confirm(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// IsFirst reports whether this run has the oldest lease on its release. Runs that must not work at the same time can leave
+// the work to the first one.
+func (r *Run) IsFirst(ctx context.Context) (bool, error) {
+	v, err := r.client.patient(DefaultPatience).Reservation(ctx, r.Reserved.Reservation)
+	if err != nil || v.Release == nil {
+		return false, err
+	}
+	return slices.Index(v.Release.Runs, r.lease.Run) == 0, nil
 }
 
 // Report records progress: the tree before the first upload, and each upload after it has succeeded. It fails with

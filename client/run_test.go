@@ -103,6 +103,25 @@ func TestFailedRunLeavesTheReleaseToTheOther(t *testing.T) {
 	b.wantState(second, "committed")
 }
 
+func TestOldestLeaseIsFirst(t *testing.T) {
+	b := newBranch(t)
+	runs := []*client.Run{b.mustStart("c1")}
+	for _, name := range []string{"z", "a"} {
+		r, err := b.JoinRun(t.Context(), b.reservation(runs[0]), client.JoinRequest{Run: name})
+		b.want(err, "")
+		runs = append(runs, r)
+	}
+	for ; len(runs) > 0; runs = runs[1:] {
+		b.want(runs[0].Confirm(t.Context()), "") // a renewal keeps the order
+		for i, r := range runs {
+			if first, err := r.IsFirst(t.Context()); err != nil || first != (i == 0) {
+				t.Errorf("run %d of %d: IsFirst() = %v, %v", i, len(runs), first, err)
+			}
+		}
+		runs[0].Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, errors.New("the upload has failed"))
+	}
+}
+
 func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	b := newBranch(t)
 	r := b.mustStart("c1")

@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 )
 
 // A Lease keeps a release open for one run. The machine never compares it with a clock: the leader does, and then
@@ -40,6 +42,8 @@ type HeldLease struct {
 	Registry    string
 	Reservation uint64
 	Serial      uint64 // changes with each renewal
+
+	first uint64 // the serial number with which it began
 }
 
 // Expiry returns the command that ends the lease, unless it has been renewed by then.
@@ -73,7 +77,7 @@ func leaseKey(number uint64, run string) string {
 func decodeHeldLease(key string, value []byte) (h HeldLease) {
 	k, v := decoder{buf: []byte(key)}, decoder{buf: value}
 	h.Reservation = k.uint()
-	h.Run, h.Millis, h.Serial = string(k.buf), v.uint(), v.uint()
+	h.Run, h.Millis, h.Serial, h.first = string(k.buf), v.uint(), v.uint(), v.uint()
 	return h
 }
 
@@ -83,11 +87,14 @@ func (l *ledger) lease(number uint64, run string) (HeldLease, bool) {
 	return decodeHeldLease(key[len(tableLeases):], value), value != nil
 }
 
-// runs returns the runs that hold a lease on a release.
+// runs returns the runs that hold a lease on a release, oldest lease first.
 func (l *ledger) runs(number uint64) (runs []string) {
+	first := make(map[string]uint64)
 	for run := range l.records.scan(leaseKey(number, ""), "") {
-		runs = append(runs, run)
+		held, _ := l.lease(number, run)
+		runs, first[run] = append(runs, run), held.first
 	}
+	slices.SortFunc(runs, func(a, b string) int { return cmp.Compare(first[a], first[b]) })
 	return runs
 }
 
@@ -95,9 +102,14 @@ func (l *ledger) runs(number uint64) (runs []string) {
 func (l *ledger) grant(r *release, lease Lease) {
 	r.serial++
 	l.putRelease(r)
+	first := r.serial
+	if held, ok := l.lease(r.number, lease.Run); ok {
+		first = held.first
+	}
 	e := encoder{}
 	e.uint(lease.Millis)
 	e.uint(r.serial)
+	e.uint(first)
 	l.set(leaseKey(r.number, lease.Run), e.buf)
 }
 

@@ -36,7 +36,7 @@ const (
 	tableChanged  = "c" // entity → revision at which a version of a release was last reserved, uploaded or released
 	tableBranches = "b" // entity, branch → reservation of the unfinished release
 	tableReleases = "p" // reservation → release
-	tableLeases   = "l" // reservation, run → duration and serial number
+	tableLeases   = "l" // reservation, run → duration, and latest and first serial number
 
 	tableDescribed  = "D" // nothing → revision of the last describe
 	tableDependents = "d" // package name, entity that has required it, ecosystem → ordinal of the package

@@ -41,6 +41,7 @@ type Reservation struct {
 
 	Release *ReleaseState // nil unless it was made with a [ReleaseClaim]
 	Uploads []Upload      // of a release, in the order of its versions
+	Runs    []string      // that hold a lease on a release, oldest lease first
 }
 
 // addRelease completes a reservation whose transaction has been read.
@@ -49,7 +50,7 @@ func (r Registry) addRelease(found *Reservation) {
 	if release == nil {
 		return
 	}
-	found.Release = &release.ReleaseState
+	found.Release, found.Runs = &release.ReleaseState, r.r.ledger.runs(release.number)
 	for _, c := range found.Made.Reserved {
 		if e := r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
 			found.Uploads = append(found.Uploads, Upload{c.EntityID, c.NewVersion, e.upload})

@@ -42,7 +42,7 @@ func releaseOf(v *fsm.Reservation) *client.ReleaseState {
 	if r == nil {
 		return nil
 	}
-	state := &client.ReleaseState{Source: client.Source(r.Source), Arguments: r.Arguments, Commit: r.Commit, Tree: r.Tree, SupersededBy: r.SupersededBy}
+	state := &client.ReleaseState{Source: client.Source(r.Source), Arguments: r.Arguments, Commit: r.Commit, Tree: r.Tree, SupersededBy: r.SupersededBy, Runs: v.Runs}
 	for _, u := range v.Uploads {
 		state.Uploads = append(state.Uploads, client.Upload(u))
 	}
