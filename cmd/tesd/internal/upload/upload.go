@@ -39,6 +39,7 @@ type Uploader interface {
 
 // Options configure one upload.
 type Options struct {
+	Rerun    bool   // an earlier run may have uploaded the version, so "already published" is success
 	Backport bool   // a higher final version is released
 	DistTag  string // overrides the npm dist-tag that follows from the version and from Backport
 
