@@ -52,7 +52,11 @@ echo "job ${PWD##*/} $TESD_VERSION rerun=$TESD_RERUN backport=$TESD_BACKPORT"
 //	commit MESSAGE [FILE [TEXT]]  writes FILE and commits everything; \n is a line break
 //	changeset ID SCOPE WORD       commits .changeset/WORD.md with the summary WORD
 //	guide HEADING                 runs the first block of commands below a heading of docs/monorepo.md
-func TestPublish(t *testing.T) {
+//	infers TEXT…                  checks that tesd init would add a setting with each text
+//	suggests TEXT…                checks that tesd init would add a comment with each text
+func TestPublish(t *testing.T) { runCheckoutScripts(t, "testdata/publish") }
+
+func runCheckoutScripts(t *testing.T, dir string) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}
@@ -60,7 +64,7 @@ func TestPublish(t *testing.T) {
 	for name, command := range map[string]func(checkoutScript, ...string){
 		"tesd": checkoutScript.tesd, "exits": checkoutScript.exits, "plans": checkoutScript.plans, "git": checkoutScript.git,
 		"init": checkoutScript.init, "clone": checkoutScript.clone, "commit": checkoutScript.commit, "changeset": checkoutScript.changeset,
-		"guide": checkoutScript.guide,
+		"guide": checkoutScript.guide, "infers": checkoutScript.infers, "suggests": checkoutScript.suggests,
 	} {
 		commands[name] = func(ts *testscript.TestScript, negated bool, args []string) {
 			if negated {
@@ -70,7 +74,7 @@ func TestPublish(t *testing.T) {
 		}
 	}
 	testscript.Run(t, testscript.Params{
-		Dir:           "testdata/publish",
+		Dir:           dir,
 		Cmds:          commands,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
 		Condition: func(name string) (bool, error) {
@@ -95,8 +99,14 @@ func TestPublish(t *testing.T) {
 
 type checkoutScript struct{ *testscript.TestScript }
 
-func (s checkoutScript) tesd(args ...string) { s.Check(s.Exec(commandName, args...)) }
-func (s checkoutScript) git(args ...string)  { s.Check(s.Exec("git", args...)) }
+func (s checkoutScript) git(args ...string) { s.Check(s.Exec("git", args...)) }
+
+func (s checkoutScript) tesd(args ...string) {
+	if os.Getenv("TESD_TEST_INIT") != "" {
+		s.compareWithInit(args)
+	}
+	s.Check(s.Exec(commandName, args...))
+}
 
 func (s checkoutScript) exits(args ...string) {
 	err := s.Exec(commandName, args[1:]...)

@@ -10,12 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
 // CheckoutCommands returns the commands that work on a checkout, in the order of the help text.
 func CheckoutCommands(a *App) []*cobra.Command {
-	return []*cobra.Command{Plan(a), Publish(a), Record(a), Scan(a), Stamp(a)}
+	return []*cobra.Command{Init(a), Plan(a), Publish(a), Record(a), Scan(a), Stamp(a)}
 }
 
 // addPlanFlags adds the flags that plan and publish share.
@@ -42,10 +43,10 @@ func checkoutError(err error) error {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		e.IdempotencyKey = "" // a rerun needs none, so the message must not ask for it
 	}
-	if _, ok := errors.AsType[*release.ConflictError](err); ok {
+	if _, ok := errors.AsType[*plan.ConflictError](err); ok {
 		return &codeError{ExitConflict, err.Error()}
 	}
-	if e, ok := errors.AsType[*release.UsageError](err); ok && e.NotFound {
+	if e, ok := errors.AsType[*plan.UsageError](err); ok && e.NotFound {
 		return &codeError{ExitNotFound, err.Error()}
 	} else if ok {
 		return Usagef("%v", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
@@ -55,17 +56,17 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		if p.cluster, err = p.client(); err != nil {
 			return err
 		}
-		plan, err := release.Publish(ctx, a.checkoutOptions(o, p.cluster, args), p)
+		published, err := release.Publish(ctx, a.checkoutOptions(o, p.cluster, args), p)
 		if err != nil {
 			return p.explain(err)
 		}
-		if len(plan.Releases) > 0 {
-			p.tell("tesd: released %s. Now run: git push --follow-tags\n", count(len(plan.Releases), "package", "packages"))
+		if len(published.Releases) > 0 {
+			p.tell("tesd: released %s. Now run: git push --follow-tags\n", count(len(published.Releases), "package", "packages"))
 		}
-		if len(plan.Releases) > 0 && len(p.command) > 0 && !p.given("output") {
+		if len(published.Releases) > 0 && len(p.command) > 0 && !p.given("output") {
 			return nil // standard output belongs to the command
 		}
-		return p.printPlan(plan)
+		return p.printPlan(published)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
 		before, _ := splitAtDash(c, args)
@@ -106,10 +107,10 @@ func (p *publishJob) commandIn(root, dir string) *exec.Cmd {
 // A publishStep is one run of COMMAND.
 type publishStep struct {
 	cmd      *exec.Cmd
-	releases []*release.Release
+	releases []*plan.Release
 }
 
-func (p *publishJob) steps(root string, releases []*release.Release) (steps []publishStep) {
+func (p *publishJob) steps(root string, releases []*plan.Release) (steps []publishStep) {
 	if !p.each && len(p.command) > 0 {
 		return []publishStep{{p.commandIn(root, "."), releases}}
 	}
@@ -122,7 +123,7 @@ func (p *publishJob) steps(root string, releases []*release.Release) (steps []pu
 }
 
 // Check implements [release.Runner].
-func (p *publishJob) Check(ctx context.Context, root string, releases []*release.Release) error {
+func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Release) error {
 	for _, step := range p.steps(root, releases) {
 		if step.cmd.Err != nil {
 			return Usagef("%v; nothing was reserved", step.cmd.Err)
@@ -145,10 +146,10 @@ func (p *publishJob) Prepare(ctx context.Context, root, script string, env []str
 }
 
 // Publish implements [release.Runner].
-func (p *publishJob) Publish(ctx context.Context, root string, releases []*release.Release, reserved *client.ReserveResponse) error {
+func (p *publishJob) Publish(ctx context.Context, root string, releases []*plan.Release, reserved *client.ReserveResponse) error {
 	for _, step := range p.steps(root, releases) {
 		spec, name := jobSpec{reserved: reserved, grace: p.grace}, p.command[0]
-		if slices.ContainsFunc(step.releases, func(r *release.Release) bool { return r.Backport }) {
+		if slices.ContainsFunc(step.releases, func(r *plan.Release) bool { return r.Backport }) {
 			spec.env = []string{"TESD_BACKPORT=1"}
 		}
 		if r := step.releases[0]; len(step.releases) == 1 {

@@ -1,204 +1,179 @@
-// Package config reads tesd.yaml, the optional settings in the root of a checkout.
+// Package config reads, checks and extends tesd.yaml, the settings in the root of a checkout.
+//
+// The type [Config] is the only description of the file. The reader, the JSON Schema and the reference in the manual are
+// all derived from these tags of its fields:
+//
+//	key    the name in the file
+//	doc    one or two sentences for users
+//	enum   the allowed values, separated by spaces
+//	check  the name of a test for each string in the value; see checkString
+//	or     "false" if a string can be switched off
 package config
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path"
-	"path/filepath"
-	"slices"
 	"strings"
 
-	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
-	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
-	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/version"
-	"go.yaml.in/yaml/v4"
 )
 
 // FileName is the name of the settings file.
 const FileName = "tesd.yaml"
 
-// Dependents says when a release of a package also releases those that depend on it.
-type Dependents string
+// Off is the value of a tag or a changelog that is set to false.
+const Off = "false"
 
-// The values of [Dependents].
+// The values of the settings that are a choice.
 const (
-	OutOfRange Dependents = "out-of-range"
-	Never      Dependents = "never"
-	Always     Dependents = "always"
+	FromCommits    = "commits"    // intents
+	FromChangesets = "changesets" // intents
+	Never          = "never"      // dependents
+	Always         = "always"     // dependents
+	Keep           = "keep"       // ranges
+	Move           = "move"       // go-requirements
+	AllTags        = "all"        // count-tags
 )
 
-// Config is the content of tesd.yaml. The zero value stands for a checkout without one.
+// Config is the content of tesd.yaml. The zero value stands for a checkout without that file.
 type Config struct {
-	Path       string // of the file
-	Endpoints  []string
-	Registry   string
-	Exclude    []string // patterns of folders
-	Groups     [][]Pattern
-	Dependents Dependents
-	PatchTypes []string
-	Prepare    string // a shell command
-	Packages   map[string]Package
+	Path string // of the file
+
+	Infer      *bool    `key:"infer" doc:"With false, this file is complete, and tesd learns nothing from the history."`
+	Endpoints  []string `key:"endpoints" doc:"The URLs of the cluster's nodes."`
+	Registry   string   `key:"registry" check:"registry" doc:"The registry of this repository."`
+	Repository string   `key:"repository" check:"url" doc:"The web address of the repository."`
+
+	DefaultBranch string   `key:"default-branch" doc:"The branch that releases the highest versions. The default is the one that the CI system or origin/HEAD names, or else main, master or trunk."`
+	Branches      []string `key:"branches" check:"glob" doc:"Patterns of the branches that may publish final versions. The default is any branch."`
+
+	Exclude []string   `key:"exclude" check:"glob" doc:"Patterns of folders and files that tesd neither reads nor edits."`
+	Groups  [][]string `key:"groups" doc:"Lists of packages that share one version. A name can be a pattern, and a leading ! removes packages from the list."`
+
+	Intents    string   `key:"intents" enum:"commits changesets" doc:"What decides the versions if no argument does. The default is changesets if there is a .changeset folder."`
+	Commits    Commits  `key:"commits" doc:"What conventional commits mean."`
+	PatchTypes []string `key:"patch-types" doc:"More commit types that give a patch."`
+	Paths      []string `key:"paths" check:"glob" doc:"Patterns of files that count as a change of every package or, with a leading !, of none. The last pattern that matches decides."`
+
+	Dependents     string `key:"dependents" enum:"out-of-range never always" doc:"When a release also releases its dependents. With always, they move whatever their range, and so do development dependents; peers still move only when their range is left."`
+	Ranges         string `key:"ranges" enum:"raise keep" doc:"Whether a released package raises a lower bound that still accepts the new version of a dependency."`
+	GoRequirements string `key:"go-requirements" enum:"keep move" doc:"Whether a requirement on a local Go module moves although go.sum has its checksum and nothing replaces it."`
+	VersionFrom    string `key:"version-from" enum:"files tags" doc:"With tags, versions exist only in tags, and the manifests keep a placeholder such as 0.0.0."`
+
+	Tag        TagFormat   `key:"tag" or:"false" doc:"The format of release tags, or false for none. It does not apply to Go modules."`
+	OldTags    []TagFormat `key:"old-tags" doc:"Earlier formats, whose tags still count as releases."`
+	IgnoreTags []string    `key:"ignore-tags" check:"glob" doc:"Patterns of tags that are not releases."`
+	CountTags  string      `key:"count-tags" enum:"branch all" doc:"With all, the default branch also counts from release tags on other branches."`
+
+	Changelog     Changelog `key:"changelog" doc:"Where the notes go: a path, false for nowhere, or the keys below."`
+	CommitMessage string    `key:"commit-message" check:"subject" doc:"The subject of the release commit. {versions} stands for the packages with their versions, and {version} for the version alone if all have the same."`
+	Prepare       string    `key:"prepare" doc:"A shell command that runs after the versions are written. What it changes is committed."`
+
+	Packages map[string]Package `key:"packages" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
+
+	text  []byte
+	lines map[string]int // of each key and list item, by its joined path
+	order map[string]int // the number of each key in the order of the file, by its joined path
 }
 
-// A Pattern selects packages by name.
-type Pattern struct {
-	Text string
-	Line int
+// Commits says what conventional commits mean.
+type Commits struct {
+	Types    map[string]string `key:"types" enum:"none patch minor major" doc:"The scope of each commit type. The type * stands for every other commit, conventional or not."`
+	BelowOne map[string]string `key:"below-1.0" enum:"none patch minor major" doc:"The scope of each type while a package is below 1.0. The type breaking stands for breaking changes, which are minor by default."`
+	Prefix   string            `key:"prefix" check:"regexp" doc:"A regular expression for text before the commit type, which is skipped."`
+	Sections map[string]string `key:"sections" doc:"The heading in the changelog for each type, including breaking and *. A type with a heading is listed even if it starts no release."`
 }
 
 // A Package adds to what tesd finds about a package, or describes one that it cannot find.
 type Package struct {
-	workspace.PackageOptions
-	Changelog   string // from the root; empty to find it
-	NoChangelog bool
-	TagPrefix   *string // what precedes the version in a tag
+	Dir         string      `key:"dir" check:"path" doc:"Its folder."`
+	Release     *bool       `key:"release" doc:"With false, it is never released, but its ranges move."`
+	Private     *bool       `key:"private" doc:"With true, it gets versions but is not uploaded."`
+	Scheme      string      `key:"scheme" check:"scheme" doc:"A version scheme other than that of its ecosystem."`
+	VersionFrom string      `key:"version-from" enum:"files tags" doc:"As at the top level, for this package."`
+	Files       []File      `key:"files" doc:"More places that define its version. A new package without files has its version only in tags."`
+	Tag         TagFormat   `key:"tag" or:"false" doc:"As at the top level, for this package."`
+	OldTags     []TagFormat `key:"old-tags" doc:"More earlier formats of its tags."`
+	Baseline    Baseline    `key:"baseline" doc:"A release that has no tag. It has no effect once a later release is known."`
+	Paths       []string    `key:"paths" check:"glob" doc:"Patterns of files that count or, with a leading !, do not count as a change of this package. They follow the patterns at the top level."`
+	Changelog   Changelog   `key:"changelog" doc:"As at the top level. It also applies to members of its group that have no CHANGELOG.md."`
+	Copies      []Copy      `key:"copies" doc:"Places that repeat its version. tesd writes them, but never reads the version from them."`
 }
+
+// A File is a place that defines the version of a package.
+type File struct {
+	Path    string           `key:"path" check:"path" doc:"The file."`
+	Key     string           `key:"key" doc:"A key such as project.version, in JSON, YAML, TOML, XML or properties."`
+	Pattern string           `key:"pattern" doc:"Instead of a key, a regular expression that matches once. Its first group is the version."`
+	Format  workspace.Format `key:"format" doc:"How the numbers are written if they are separate, such as \"{major}, {minor}, {patch}\"."`
+}
+
+// A Copy is a place that repeats the version of a package.
+type Copy struct {
+	Path      string           `key:"path" check:"path" doc:"The file."`
+	Key       string           `key:"key" doc:"A key, as in files."`
+	Pattern   string           `key:"pattern" doc:"Instead of a key, a regular expression in which {version}, or else the first group, stands for the version."`
+	Format    workspace.Format `key:"format" doc:"How the version is written, such as \"{major}.{minor}\". Such a copy stays as it is during a pre-release."`
+	All       bool             `key:"all" doc:"With true, the pattern may match more than once."`
+	FinalOnly bool             `key:"final-only" doc:"With true, a final version is never replaced by a pre-release."`
+}
+
+// A Baseline is a release that has no tag.
+type Baseline struct {
+	Version string `key:"version" check:"version" doc:"The version that was published. Without it, the baseline only says where commits start to count."`
+	Commit  string `key:"commit" check:"commit" doc:"The last commit that the release contains."`
+}
+
+// A Changelog says where the notes of a package go. In the file, a string stands for the path alone.
+type Changelog struct {
+	Path        string `key:"path" check:"changelog" or:"false" doc:"The file. {dir} stands for the folder of the package, and {version} for the version if each release has a page. The default is {dir}/CHANGELOG.md."`
+	Label       *bool  `key:"label" doc:"Whether headings name the package. By default they do if packages with different versions share the file."`
+	Summary     string `key:"summary" check:"changelog" or:"false" doc:"A second file that also gets the notes, such as the changelog of a whole group."`
+	Heading     string `key:"heading" check:"heading" doc:"The title of a release, with {version}, {tag} and {date}. By default it follows the latest title."`
+	MarkersOnly bool   `key:"markers-only" doc:"With true, tesd writes to the file only when a pull request must mark a planned version."`
+}
+
+// Infers reports whether the settings are to be completed from the history.
+func (c *Config) Infers() bool { return c.Infer == nil || *c.Infer }
 
 // Workspace returns the settings that decide which packages the checkout has.
 func (c *Config) Workspace() workspace.Options {
-	o := workspace.Options{Exclude: c.Exclude, Packages: make(map[string]workspace.PackageOptions)}
+	o := workspace.Options{
+		Exclude: c.Exclude, VersionFrom: c.VersionFrom, MoveGoRequirements: c.GoRequirements == Move,
+		Packages: make(map[string]workspace.PackageOptions),
+	}
 	for id, p := range c.Packages {
-		o.Packages[id] = p.PackageOptions
+		options := workspace.PackageOptions{
+			Dir: p.Dir, Scheme: p.Scheme, Private: p.Private, VersionFrom: p.VersionFrom,
+			OwnTags: p.Tag != "" && !p.Tag.IsPlain(), Position: c.Position("packages", id),
+		}
+		for _, f := range p.Files {
+			options.Files = append(options.Files, workspace.File(f))
+		}
+		o.Packages[id] = options
 	}
 	return o
 }
 
-// Find loads the nearest tesd.yaml in dir or above it. It does not look beyond the root of a git work tree.
-func Find(dir string) (*Config, error) {
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return nil, err
-	}
-	for ; ; dir = filepath.Dir(dir) {
-		c, err := Load(dir)
-		if _, noRoot := os.Lstat(filepath.Join(dir, ".git")); err != nil || c.Path != "" || noRoot == nil || dir == filepath.Dir(dir) {
-			return c, err
+// Line returns the line of a setting, or 0 if the file lacks it. The key of a list item is its index.
+func (c *Config) Line(key ...any) int { return c.lines[joinKey(key)] }
+
+// Order returns a number by which keys sort as the file lists them, or 0 if the file lacks the key.
+func (c *Config) Order(key ...any) int { return c.order[joinKey(key)] }
+
+// Position returns "tesd.yaml:LINE" for a setting, or for the nearest key above it that the file has.
+func (c *Config) Position(key ...any) string {
+	for ; len(key) > 0; key = key[:len(key)-1] {
+		if line := c.Line(key...); line > 0 {
+			return fmt.Sprintf("%s:%d", FileName, line)
 		}
 	}
+	return FileName
 }
 
-// Load reads the tesd.yaml of dir, if there is one. The error lists every problem with its line.
-func Load(dir string) (*Config, error) {
-	name := filepath.Join(dir, FileName)
-	text, err := os.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &Config{}, nil
-	} else if err != nil {
-		return nil, err
+func joinKey[T any](key []T) string {
+	var joined strings.Builder
+	for _, part := range key {
+		fmt.Fprint(&joined, "\n", part)
 	}
-	documents, err := yamlfile.Parse(text)
-	if e, ok := errors.AsType[*yamlfile.Error](err); ok {
-		return nil, fmt.Errorf("%s:%d: the file %s", name, e.Line, e.Message)
-	}
-	c, d := &Config{Path: name}, &decoder{file: name}
-	for i, document := range documents {
-		if root := document.Content[0]; configuresNode(root) {
-			return &Config{}, nil
-		} else if i == 0 {
-			d.config(root, c)
-		} else if !isNull(root) {
-			d.errorf(root, "the file has more than one document")
-		}
-	}
-	if d.errs != nil {
-		return nil, errors.Join(d.errs...)
-	}
-	return c, nil
-}
-
-// configuresNode reports whether a file is the configuration of "tesd serve", which may have the same name.
-func configuresNode(root *yaml.Node) bool {
-	if root.Kind == yaml.MappingNode {
-		for key := range yamlfile.Members(root) {
-			if slices.Contains([]string{"node-id", "data-dir", "peers", "http", "raft"}, key.Value) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (d *decoder) config(n *yaml.Node, c *Config) {
-	d.object(n, fields{
-		"endpoints": func(n *yaml.Node) { c.Endpoints = list(d, n, d.string) },
-		"registry":  func(n *yaml.Node) { c.Registry = d.checked(n, fsm.CheckRegistryID) },
-		"exclude":   func(n *yaml.Node) { c.Exclude = list(d, n, d.folderPattern) },
-		"groups":    func(n *yaml.Node) { c.Groups = list(d, n, d.group) },
-		"dependents": func(n *yaml.Node) {
-			if c.Dependents = Dependents(d.string(n)); !slices.Contains([]Dependents{OutOfRange, Never, Always, ""}, c.Dependents) {
-				d.errorf(n, "dependents is %q; want out-of-range, never or always", c.Dependents)
-			}
-		},
-		"patch-types": func(n *yaml.Node) { c.PatchTypes = list(d, n, d.string) },
-		"prepare":     func(n *yaml.Node) { c.Prepare = d.string(n) },
-		"packages": func(n *yaml.Node) {
-			c.Packages = make(map[string]Package)
-			d.mapping(n, func(key, value *yaml.Node) { c.Packages[d.checked(key, fsm.CheckEntityID)] = d.pkg(value) })
-		},
-	})
-}
-
-func (d *decoder) group(n *yaml.Node) []Pattern {
-	return list(d, n, func(n *yaml.Node) Pattern { return Pattern{d.string(n), n.Line} })
-}
-
-func (d *decoder) folderPattern(n *yaml.Node) string {
-	pattern := d.string(n)
-	if !doublestar.ValidatePattern(pattern) {
-		d.errorf(n, "%q is not a valid pattern", pattern)
-	}
-	return pattern
-}
-
-func (d *decoder) pkg(n *yaml.Node) (p Package) {
-	d.object(n, fields{
-		"dir":     func(n *yaml.Node) { p.Dir = d.path(n) },
-		"scheme":  func(n *yaml.Node) { p.Scheme = d.checked(n, checkScheme) },
-		"private": func(n *yaml.Node) { p.Private = new(d.bool(n)) },
-		"changelog": func(n *yaml.Node) {
-			if n.ShortTag() == "!!bool" {
-				p.NoChangelog = !d.bool(n)
-			} else if p.Changelog = d.path(n); !workspace.IsDocument(p.Changelog) {
-				d.errorf(n, "the changelog must be false, or a file in Markdown, reStructuredText or plain text")
-			}
-		},
-		"files": func(n *yaml.Node) { p.Files = list(d, n, d.versionFile) },
-		"tag": func(n *yaml.Node) {
-			prefix, ok := strings.CutSuffix(d.string(n), "{version}")
-			if p.TagPrefix, p.OwnTags = &prefix, prefix != "v" && prefix != ""; !ok || strings.Contains(prefix, "{") {
-				d.errorf(n, `tag must be a fixed text followed by {version}, such as "v{version}"`)
-			}
-		},
-	})
-	return p
-}
-
-func checkScheme(name string) error {
-	_, err := version.ParseScheme(name)
-	return err
-}
-
-func (d *decoder) versionFile(n *yaml.Node) (f workspace.File) {
-	d.object(n, fields{
-		"path":    func(n *yaml.Node) { f.Path = d.path(n) },
-		"key":     func(n *yaml.Node) { f.Key = d.string(n) },
-		"pattern": func(n *yaml.Node) { f.Pattern = d.string(n) },
-	})
-	if err := f.Check(); err != nil {
-		d.errorf(n, "%v", err)
-	}
-	return f
-}
-
-func (d *decoder) path(n *yaml.Node) string {
-	name := path.Clean(d.string(n))
-	if !filepath.IsLocal(name) {
-		d.errorf(n, "%q is outside the checkout; paths are relative to %s", n.Value, FileName)
-	}
-	return name
+	return joined.String()
 }

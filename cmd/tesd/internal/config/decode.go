@@ -1,89 +1,178 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/fsm"
 	"go.yaml.in/yaml/v4"
 )
 
-// A decoder converts YAML nodes and collects the errors.
+// A decoder converts YAML nodes to the values of a [Config], and collects the errors.
 type decoder struct {
-	file string
-	errs []error
+	file  string
+	lines map[string]int
+	order map[string]int
+	errs  []error
 }
-
-// fields maps the keys of an object to the functions that decode their values.
-type fields map[string]func(*yaml.Node)
 
 func (d *decoder) errorf(n *yaml.Node, format string, args ...any) {
 	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s", d.file, n.Line, fmt.Sprintf(format, args...)))
 }
 
 func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }
+func isBool(n *yaml.Node) bool { return n.ShortTag() == "!!bool" }
 
-func (d *decoder) mapping(n *yaml.Node, member func(key, value *yaml.Node)) {
+// keyedFields returns the fields of a struct that are settings.
+func keyedFields(t reflect.Type) []reflect.StructField {
+	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return keyOf(f) == "" })
+}
+
+func keyOf(f reflect.StructField) string { return f.Tag.Get("key") }
+
+// fieldByKey returns the field of a struct that has a key.
+func fieldByKey(t reflect.Type, key string) (reflect.StructField, bool) {
+	for i := range t.NumField() {
+		if f := t.Field(i); key != "" && keyOf(f) == key {
+			return f, true
+		}
+	}
+	return reflect.StructField{}, false
+}
+
+// hasShorthand reports whether the file can give a struct as the value of its first field alone.
+func hasShorthand(t reflect.Type) bool { return t == reflect.TypeFor[Changelog]() }
+
+// decode stores a node in v. tag is that of the enclosing field, and key is the path of the node.
+func (d *decoder) decode(n *yaml.Node, v reflect.Value, tag reflect.StructTag, key []string) {
+	before := len(d.errs)
+	switch v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		d.decode(n, v.Elem(), tag, key)
+	case reflect.Bool:
+		if !isBool(n) {
+			d.errorf(n, "expected true or false")
+		}
+		v.SetBool(strings.EqualFold(n.Value, "true"))
+	case reflect.String:
+		if v.SetString(d.string(n, tag, key)); v.Interface() == TagFormat(Off) && tag.Get("or") != Off {
+			d.errorf(n, "%v", errNoVersion)
+		}
+	case reflect.Slice:
+		d.list(n, v, tag, key)
+	case reflect.Map:
+		d.table(n, v, tag, key)
+	case reflect.Struct:
+		d.object(n, v, key)
+	}
+	if c, ok := v.Interface().(checker); ok && len(d.errs) == before {
+		if err := c.check(); err != nil {
+			d.errorf(n, "%v", err)
+		}
+	}
+}
+
+func (d *decoder) string(n *yaml.Node, tag reflect.StructTag, key []string) string {
+	startsWithTag := strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.ShortTag(), "!!") // YAML would drop the first word
+	if n.Kind != yaml.ScalarNode || n.Value == "" || startsWithTag {
+		d.errorf(n, "expected a non-empty string; quote text that begins with !, { or [")
+		return ""
+	}
+	if isBool(n) && tag.Get("or") == Off {
+		if strings.EqualFold(n.Value, Off) {
+			return Off
+		}
+		return "" // true stands for the default
+	}
+	if choices := strings.Fields(tag.Get("enum")); len(choices) > 0 && !slices.Contains(choices, n.Value) {
+		d.errorf(n, "%s is %q; want %s", key[len(key)-1], n.Value, phrase.AnyOf(choices))
+	}
+	text, err := checkString(tag.Get("check"), n.Value)
+	if err != nil {
+		d.errorf(n, "%v", err)
+	}
+	return text
+}
+
+func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, key []string) {
+	if n.Kind != yaml.SequenceNode {
+		d.errorf(n, "expected a list, such as [a, b]")
+		return
+	}
+	for i, item := range n.Content {
+		itemKey := append(slices.Clip(key), strconv.Itoa(i))
+		d.lines[joinKey(itemKey)] = item.Line
+		v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
+		d.decode(yamlfile.Resolve(item), v.Index(i), tag, itemKey)
+	}
+}
+
+// table decodes a mapping whose keys are names that the user chooses.
+func (d *decoder) table(n *yaml.Node, v reflect.Value, tag reflect.StructTag, key []string) {
+	v.Set(reflect.MakeMap(v.Type()))
+	d.mapping(n, key, func(name, value *yaml.Node, key []string) {
+		entry := reflect.New(v.Type().Elem()).Elem()
+		if entry.Type() == reflect.TypeFor[Package]() {
+			if err := fsm.CheckEntityID(name.Value); err != nil {
+				d.errorf(name, "%v", err)
+			}
+		}
+		d.decode(value, entry, tag, key)
+		v.SetMapIndex(reflect.ValueOf(name.Value), entry)
+	})
+}
+
+// object decodes a mapping whose keys are those of a struct.
+func (d *decoder) object(n *yaml.Node, v reflect.Value, key []string) {
+	if hasShorthand(v.Type()) && n.Kind == yaml.ScalarNode {
+		d.decode(n, v.Field(0), v.Type().Field(0).Tag, key)
+		return
+	}
+	d.mapping(n, key, func(name, value *yaml.Node, key []string) {
+		switch f, ok := fieldByKey(v.Type(), name.Value); {
+		case !ok:
+			d.errorf(name, "unknown key %q%s", name.Value, suggestKey(v.Type(), name.Value))
+		case !isNull(value):
+			d.decode(value, v.FieldByIndex(f.Index), f.Tag, key)
+		}
+	})
+}
+
+func suggestKey(t reflect.Type, typed string) string {
+	if typed == "token" {
+		return `: this file holds no secrets; use "tesd login" or TESD_TOKEN`
+	}
+	if _, ok := fieldByKey(reflect.TypeFor[Package](), typed); ok && t == reflect.TypeFor[Config]() {
+		return "; it belongs below packages and the name of a package"
+	}
+	var keys []string
+	for _, f := range keyedFields(t) {
+		keys = append(keys, keyOf(f))
+	}
+	return cmp.Or(phrase.DidYouMean(typed, keys), "; the keys are "+strings.Join(keys, ", "))
+}
+
+func (d *decoder) mapping(n *yaml.Node, key []string, member func(name, value *yaml.Node, key []string)) {
 	if n.Kind != yaml.MappingNode {
 		if !isNull(n) {
 			d.errorf(n, `expected a mapping, such as "key: value"`)
 		}
 		return
 	}
-	seen := make(map[string]bool)
-	for key, value := range yamlfile.Members(n) {
-		if seen[key.Value] {
-			d.errorf(key, "key %q is duplicated", key.Value)
+	for name, value := range yamlfile.Members(n) {
+		memberKey := append(slices.Clip(key), name.Value)
+		if first := d.lines[joinKey(memberKey)]; first > 0 {
+			d.errorf(name, "key %q is duplicated; merge it with the one in line %d", name.Value, first)
+			continue
 		}
-		seen[key.Value] = true
-		member(key, yamlfile.Resolve(value))
+		d.lines[joinKey(memberKey)], d.order[joinKey(memberKey)] = name.Line, len(d.order)+1
+		member(name, yamlfile.Resolve(value), memberKey)
 	}
-}
-
-func (d *decoder) object(n *yaml.Node, known fields) {
-	d.mapping(n, func(key, value *yaml.Node) {
-		switch decode := known[key.Value]; {
-		case key.Value == "token":
-			d.errorf(key, `unknown key "token": this file holds no secrets; use "tesd login" or TESD_TOKEN`)
-		case decode == nil:
-			d.errorf(key, "unknown key %q; the keys are %s", key.Value, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
-		case !isNull(value):
-			decode(value)
-		}
-	})
-}
-
-func list[T any](d *decoder, n *yaml.Node, decode func(*yaml.Node) T) (items []T) {
-	if n.Kind != yaml.SequenceNode {
-		d.errorf(n, "expected a list, such as [a, b]")
-		return nil
-	}
-	for _, item := range n.Content {
-		items = append(items, decode(yamlfile.Resolve(item)))
-	}
-	return items
-}
-
-func (d *decoder) string(n *yaml.Node) string {
-	if n.Kind != yaml.ScalarNode || n.Value == "" {
-		d.errorf(n, "expected a non-empty string; quote text that begins with !, { or [")
-	}
-	return n.Value
-}
-
-// checked returns a string that check accepts.
-func (d *decoder) checked(n *yaml.Node, check func(string) error) string {
-	if err := check(d.string(n)); err != nil && n.Value != "" {
-		d.errorf(n, "%v", err)
-	}
-	return n.Value
-}
-
-func (d *decoder) bool(n *yaml.Node) bool {
-	if n.ShortTag() != "!!bool" {
-		d.errorf(n, "expected true or false")
-	}
-	return strings.EqualFold(n.Value, "true")
 }

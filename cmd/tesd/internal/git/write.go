@@ -81,18 +81,6 @@ func (r *Repo) Discard(ctx context.Context, changes []Change) error {
 	return err
 }
 
-// ValidTag reports whether git accepts a name for a tag. See git-check-ref-format(1).
-func ValidTag(name string) bool {
-	for part := range strings.SplitSeq(name, "/") {
-		if part == "" || part[0] == '.' || strings.HasSuffix(part, ".lock") {
-			return false
-		}
-	}
-	forbidden := func(r rune) bool { return r <= ' ' || strings.ContainsRune("~^:?*[\\\x7f", r) }
-	return name[0] != '-' && !strings.HasSuffix(name, ".") && !strings.Contains(name, "..") && !strings.Contains(name, "@{") &&
-		!strings.ContainsFunc(name, forbidden)
-}
-
 // CreateTags creates annotated tags of a commit from their messages by name. It never moves a tag: one that names another
 // commit is an error. Signed tags (tag.gpgSign) take one process each.
 func (r *Repo) CreateTags(ctx context.Context, commit string, messages map[string]string) error {
@@ -114,7 +102,7 @@ func (r *Repo) CreateTags(ctx context.Context, commit string, messages map[strin
 	)
 	for _, name := range slices.Sorted(maps.Keys(messages)) {
 		switch tag, exists := existing[name]; {
-		case !ValidTag(name):
+		case strings.ContainsAny(name, " \n"), strings.HasPrefix(name, "-"): // git refuses other invalid names itself
 			errs = append(errs, fmt.Errorf("%q is not a valid name for a tag", name))
 		case exists && tag.Commit != commit:
 			errs = append(errs, fmt.Errorf("tag %s already names commit %.12s", name, tag.Commit))

@@ -10,13 +10,13 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/rogpeppe/go-internal/lockedfile"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
@@ -128,11 +128,9 @@ func (j journal) recover(ctx context.Context) error {
 			return false
 		}
 		late := info.ModTime().Sub(alive.ModTime())
-		return late < 0 || late < orphanLifetime && lockFile.MatchString(name)
+		return late < 0 || late < orphanLifetime && workspace.IsLockFile(name)
 	})
 }
-
-var lockFile = regexp.MustCompile(`\b(lock(b|file|\.json|\.ya?ml|\.txt)?|shrinkwrap\.json|go(\.work)?\.sum)$`)
 
 // undo discards the recorded edits, and the changes for which prepared returns true.
 func (j journal) undo(ctx context.Context, record journalRecord, prepared func(path string) bool) error {
@@ -163,10 +161,10 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 		return err
 	}
 	if saved != nil {
-		j.logf("undid the changes of the unfinished release to %s; copies are in %s", enumerate(saved), j.path(journalDiscarded))
+		j.logf("undid the changes of the unfinished release to %s; copies are in %s", phrase.List(saved), j.path(journalDiscarded))
 	}
 	if kept != nil {
-		j.logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", enumerate(kept))
+		j.logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
 	}
 	return j.clear()
 }

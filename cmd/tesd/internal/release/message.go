@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -8,6 +9,9 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
 const (
@@ -15,17 +19,45 @@ const (
 	reservationTrailer = "Tesd-Reservation: "
 )
 
-// commitMessage returns the message of the release commit. Later runs read its list and its trailer.
-func commitMessage(releases []*Release, reservation uint64) string {
+// maxSubject is the length in bytes above which the subject of a release commit counts the packages instead of naming them.
+const maxSubject = 72
+
+// commitMessage returns the message of the release commit. Later runs read its list and its trailer. template is the
+// setting "commit-message".
+func commitMessage(template string, releases []*plan.Release, reservation uint64) string {
 	var names []string
 	for _, r := range releases {
 		names = append(names, r.String())
 	}
-	subject := releaseSubject + strings.Join(names, ", ")
-	if len(subject) > 72 && len(names) > 1 {
-		subject = fmt.Sprintf("%spublish %d packages", releaseSubject, len(names))
+	subject := func(versions string) string {
+		values := strings.NewReplacer("{versions}", versions, "{version}", cmp.Or(commonVersion(releases), versions))
+		return values.Replace(cmp.Or(template, releaseSubject+"{versions}"))
 	}
-	return fmt.Sprintf("%s\n\n- %s\n\n%s%d\n", subject, strings.Join(names, "\n- "), reservationTrailer, reservation)
+	title := subject(strings.Join(names, ", "))
+	if len(title) > maxSubject && len(names) > 1 {
+		count := fmt.Sprintf("%d packages", len(names))
+		if template == "" {
+			count = "publish " + count
+		}
+		title = subject(count)
+	}
+	return fmt.Sprintf("%s\n\n- %s\n\n%s%d\n", title, strings.Join(names, "\n- "), reservationTrailer, reservation)
+}
+
+// commonVersion returns the new version if all releases have the same, and otherwise "".
+func commonVersion(releases []*plan.Release) string {
+	if len(releases) == 0 || slices.ContainsFunc(releases, func(r *plan.Release) bool { return r.NewVersion != releases[0].NewVersion }) {
+		return ""
+	}
+	return releases[0].NewVersion
+}
+
+var releaseMessage = regexp.MustCompile(`\A.*\n\n(- \S+@\S+\n)+\n` + reservationTrailer)
+
+// isOnlyRelease reports whether a message with the trailer is that of a release commit. Otherwise it is a squash merge
+// that contains one.
+func isOnlyRelease(message string) bool {
+	return strings.HasPrefix(message, releaseSubject) || releaseMessage.MatchString(message)
 }
 
 // A squash merge may indent the lines, and join several messages.
@@ -66,19 +98,19 @@ func (p *Plan) summary() string {
 		list := &first
 		if r.Cause != "" {
 			add(list, r.Why, r.EntityID)
-		} else if len(r.Notes) == 0 && len(r.updated) > 0 && !r.pkg.pending.IsZero() {
+		} else if len(r.Notes) == 0 && len(r.Updated) > 0 && r.WasPending() {
 			// On a release commit or a merged pull request, the range that caused the move is already rewritten.
-			add(list, "depends on "+enumerate(r.updated), r.EntityID)
+			add(list, "depends on "+phrase.List(r.Updated), r.EntityID)
 		}
 		for _, note := range r.Notes {
 			add(list, headline(note), r.EntityID)
 			list = &further
 		}
 	}
-	text, separator := p.command, summarySeparator
+	text, separator := string(p.command), summarySeparator
 	for _, why := range append(first, further...) {
 		if len(p.Releases) > 1 {
-			why = enumerate(slices.Compact(moved[why])) + ": " + why
+			why = phrase.List(slices.Compact(moved[why])) + ": " + why
 		}
 		if len(text)+len(separator)+len(why) <= maxSummary {
 			text, separator = text+separator+why, "; "
@@ -92,54 +124,4 @@ func headline(note string) string {
 	line, _, _ := strings.Cut(note, "\n")
 	words := strings.FieldsFunc(line, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
 	return fmt.Sprintf("%.100s", strings.Join(words, " "))
-}
-
-// Markdown describes the plan for a pull request.
-func (p *Plan) Markdown() string {
-	if len(p.Releases) == 0 {
-		return "Nothing to release.\n"
-	}
-	var b strings.Builder
-	b.WriteString("| Package | Old | New | Why |\n| --- | --- | --- | --- |\n")
-	for _, r := range p.Releases {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.EntityID, r.OldVersion, r.NewVersion, r.Why)
-	}
-	for _, r := range p.Releases {
-		if len(r.notes) > 0 {
-			fmt.Fprintf(&b, "\n## `%s` %s\n%s", r.EntityID, r.NewVersion, formatNotes(r.notes, level3Notes))
-		}
-	}
-	return b.String()
-}
-
-// A ConflictError reports that the checkout wants a version that it cannot have.
-type ConflictError struct{ message string }
-
-func (e *ConflictError) Error() string { return e.message }
-
-func conflictf(format string, args ...any) error { return &ConflictError{fmt.Sprintf(format, args...)} }
-
-// A UsageError reports a mistake in the [Options].
-type UsageError struct {
-	message  string
-	NotFound bool // an argument names no package
-}
-
-func (e *UsageError) Error() string { return e.message }
-
-func usagef(format string, args ...any) error {
-	return &UsageError{message: fmt.Sprintf(format, args...)}
-}
-
-// enumerate lists the first few items.
-func enumerate[T any](items []T) string {
-	const limit = 8
-	var texts []string
-	for _, item := range items[:min(limit, len(items))] {
-		texts = append(texts, fmt.Sprint(item))
-	}
-	if len(items) > limit {
-		texts = append(texts, fmt.Sprintf("and %d more", len(items)-limit))
-	}
-	return strings.Join(texts, ", ")
 }

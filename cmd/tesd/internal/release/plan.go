@@ -3,22 +3,25 @@ package release
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/adopt"
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
-// A Plan says what a checkout releases.
+// A Plan is a [plan.Plan] together with the checkout and the run that it belongs to.
 type Plan struct {
-	Releases []*Release `json:"releases"` // dependencies first
+	*plan.Plan
 
-	checkout   *checkout
-	command    string // with source, the identity of the run
-	source     string
-	rerun      *run // nil for a first run
-	changesets []*changeset
+	checkout *checkout
+	project  *plan.Project
+	command  plan.Command // with source, the identity of the run
+	source   string
+	rerun    *run // nil for a first run
 }
 
 // Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.
@@ -27,9 +30,9 @@ func Preview(ctx context.Context, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := c.plan(ctx, func() (bool, error) {
+	p, err := c.plan(ctx, func(pr *plan.Project) (bool, error) {
 		changes, err := c.repo.Status(ctx)
-		return !slices.ContainsFunc(changes, func(change git.Change) bool { return !change.Untracked || c.changesets.has(change.Path) }), err
+		return !slices.ContainsFunc(changes, func(change git.Change) bool { return !change.Untracked || pr.Changesets.Contains(change.Path) }), err
 	})
 	if err != nil {
 		return nil, err
@@ -47,11 +50,11 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
-	p, err := c.plan(ctx, func() (bool, error) { return false, nil })
+	p, err := c.plan(ctx, func(*plan.Project) (bool, error) { return false, nil })
 	if err != nil {
 		return nil, err
 	}
-	files, _, err := p.edits(ctx, false)
+	files, _, err := p.edits(ctx, plan.ForPullRequest)
 	if err = cmp.Or(p.checkFresh(), err); err != nil || len(files) == 0 {
 		return p, err
 	}
@@ -62,159 +65,99 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	for _, f := range files {
 		paths = append(paths, f.Path)
 	}
-	if c.Logf("changed %s", enumerate(paths)); c.config.Prepare == "" {
+	if c.Logf("changed %s", phrase.List(paths)); c.config.Prepare == "" {
 		return p, nil
 	}
 	return p, prepare(c.root, c.config.Prepare, p.prepareEnv())
 }
 
 // prepareEnv returns the variables for "prepare": the new version, if all releases have the same.
-func (p *Plan) prepareEnv() []string {
-	if len(p.Releases) == 0 || slices.ContainsFunc(p.Releases, func(r *Release) bool { return r.NewVersion != p.Releases[0].NewVersion }) {
-		return []string{"TESD_VERSION="}
-	}
-	return []string{"TESD_VERSION=" + p.Releases[0].NewVersion}
-}
+func (p *Plan) prepareEnv() []string { return []string{"TESD_VERSION=" + commonVersion(p.Releases)} }
 
 // plan reads the checkout and plans its release. If there is an earlier run, repeat decides whether to keep its versions.
-func (c *checkout) plan(ctx context.Context, repeat func() (bool, error)) (*Plan, error) {
-	if err := c.read(ctx); err != nil {
-		return nil, err
-	}
-	named, command, err := c.argumentIntents()
+func (c *checkout) plan(ctx context.Context, repeat func(*plan.Project) (bool, error)) (*Plan, error) {
+	pr, err := c.readProject(ctx)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Releases: []*Release{}, checkout: c, command: command, source: c.history.head()}
-	earlier, err := c.findRun(ctx, command)
+	arguments, err := pr.ParseArguments(c.Args, c.Preid)
+	if err != nil {
+		return nil, err
+	}
+	if c.config.Infers() {
+		c.Logf(`the settings are inferred anew on each run; run "tesd init" to write them to %s`, config.FileName)
+	}
+	p := &Plan{Plan: &plan.Plan{Releases: []*plan.Release{}}, checkout: c, project: pr, command: arguments.Command, source: pr.History.Head()}
+	request := plan.Request{Arguments: arguments, NextFree: c.NextFree, Now: c.Now}
+	earlier, err := c.findRun(ctx, pr, p.command)
 	if err != nil {
 		return nil, err
 	}
 	if earlier != nil {
-		switch ok, err := repeat(); {
+		switch ok, err := repeat(pr); {
 		case err != nil:
 			return nil, err
-		case ok && c.finished(earlier):
+		case ok && earlier.isFinished(pr):
 			c.Logf("this commit is already released (reservation %d)", earlier.reservation)
 			p.rerun = earlier
 			return p, nil
 		case ok:
-			p.rerun, p.source = earlier, earlier.source
+			p.rerun, p.source, request.Pinned = earlier, earlier.source, earlier.versions
 		}
 	}
-	for _, pkg := range c.packages {
-		if r := pkg.presumed; r != nil && slices.ContainsFunc(named[pkg], func(i intent) bool { return i.exact == r.version.String() }) {
-			pkg.presumed = nil
-		}
-		if err := c.locate(ctx, pkg, p.rerun); err != nil {
-			return nil, err
-		}
-	}
-	in, err := p.intents(ctx, named)
-	if err != nil {
+	if p.Plan, err = c.makePlan(ctx, pr, request); err != nil {
 		return nil, err
 	}
-	moves, err := p.solve(in)
-	for _, pkg := range c.packages { // a missing history explains other errors, so it comes first
-		if p.rerun == nil && (len(named) == 0 || named[pkg] != nil || moves[pkg] != nil) {
-			if err := c.checkDepth(pkg); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, pkg := range dependenciesFirst(c.packages) {
-		if moves[pkg] != nil {
-			r, err := c.describe(pkg, in[pkg], moves)
-			if err != nil {
-				return nil, err
-			}
-			p.Releases = append(p.Releases, r)
-		}
-	}
-	p.warnOfGuesses()
-	p.warnOfCalendar()
-	p.warnOfSplit(moves)
-	p.warnOfGaps(moves)
+	c.warn(p.Warnings)
 	return p, nil
 }
 
-// intents returns the intents of the first source that applies. With arguments, changesets stay for a later release, but
-// commits give their notes, because the new tag consumes them.
-func (p *Plan) intents(ctx context.Context, named intents) (in intents, err error) {
-	c := p.checkout
-	if c.changesets == nil {
-		if c.repo == nil && len(named) == 0 {
-			return nil, usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s=minor", c.root, c.packages[0])
-		}
-		in, err = c.commitIntents(ctx)
-	} else if len(named) == 0 || slices.ContainsFunc(c.packages, func(p *pkg) bool { return p.lost() != nil }) {
-		if p.changesets, err = c.readChangesets(); err == nil {
-			in, err = c.changesetIntents(ctx, p.changesets)
-		}
+// makePlan takes the steps of package plan, and reads what each of them asks for.
+func (c *checkout) makePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
+	bases, err := c.locate(pr, r)
+	if err != nil {
+		return nil, err
 	}
-	if err != nil || len(named) == 0 {
-		return in, err
+	changes, err := c.readChanges(ctx, bases)
+	if err != nil {
+		return nil, err
 	}
-	if c.changesets == nil {
-		for pkg, list := range in {
-			for _, i := range list {
-				named[pkg] = append(named[pkg], intent{note: i.note})
-			}
-		}
+	p, err := plan.Make(bases, changes)
+	if err != nil || !c.config.Infers() || r.Pinned != nil {
+		return p, err
 	}
-	return named, nil
+	if err := adopt.CheckDepth(p); err != nil {
+		return nil, err
+	}
+	if changes.Announced, err = adopt.Announcements(ctx, c.repo, p); err != nil || len(changes.Announced) == 0 {
+		return p, err
+	}
+	return plan.Make(bases, changes)
 }
 
-// solve decides the moves. Unlike an argument or a changeset, a commit cannot be corrected. So a package that cannot get
-// the version that its commits ask for is held back with its group, as long as anything else moves.
-func (p *Plan) solve(in intents) (map[*pkg]*move, error) {
-	c := p.checkout
-	var held []error
-	for {
-		moves, err := solve(c.packages, in, p.rules())
-		if e, ok := errors.AsType[*unfitError](err); ok && c.changesets == nil && len(c.Args) == 0 {
-			for _, member := range e.pkg.group.members {
-				member.ignored = true
-			}
-			held = append(held, err)
-			continue
-		}
-		if len(moves) == 0 {
-			return nil, cmp.Or(err, errors.Join(held...))
-		}
-		for _, err := range held {
-			c.Logf("held back: %v", err)
-		}
-		return moves, nil
+func (c *checkout) locate(pr *plan.Project, r plan.Request) (*plan.Bases, error) {
+	marked, err := c.readMarkers(pr)
+	if err != nil {
+		return nil, err
 	}
+	return plan.Locate(pr, r, marked)
 }
 
-func (p *Plan) rules() rules {
-	c := p.checkout
-	r := rules{dependents: c.config.Dependents, preid: c.Preid, nextFree: c.NextFree, defaultBranch: c.defaultBranch, now: c.Now}
-	r.inRange = r.dependents == "" && c.changesets != nil && c.changesets.Experimental.UpdateInternalDependents == "always"
-	mergedCandidate := slices.ContainsFunc(c.packages, func(p *pkg) bool { return p.raised() && p.pending.IsPrerelease() })
-	r.finalize = p.command == plainCommand && !mergedCandidate
-	if p.rerun != nil {
-		r.pinned = p.rerun.versions
-	}
-	return r
-}
+// onlyRestores reports whether the plan repeats a release that is already committed.
+func (p *Plan) onlyRestores() bool { return p.rerun != nil && p.rerun.released }
 
-// checkFresh returns an error if the default branch would release a version below the highest.
+// checkFresh returns an error if the default branch would release a version below the highest one.
 func (p *Plan) checkFresh() error {
-	for _, r := range p.Releases {
-		last, _ := r.pkg.tag(r.pkg.last)
-		if top, ok := r.pkg.tag(r.pkg.highestFinal()); ok && top.Time.Before(last.Time) && p.checkout.isForeign(r.pkg, top.version) {
-			continue // the branch has made releases since, so it is not behind
-		}
-		if r.Backport && p.checkout.defaultBranch && (p.rerun == nil || !p.rerun.released) {
-			return conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
-				"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, r.pkg.highestFinal())
-		}
+	if p.onlyRestores() {
+		return nil
 	}
-	return nil
+	return p.CheckFresh()
+}
+
+// checkBranch returns an error if the settings do not allow this branch to publish the plan.
+func (p *Plan) checkBranch() error {
+	if p.onlyRestores() {
+		return nil
+	}
+	return p.CheckBranch()
 }

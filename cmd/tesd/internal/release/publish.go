@@ -9,20 +9,23 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
 // A Runner runs the user's commands. root is that of the checkout. In reserved, Replayed is set for a rerun.
 type Runner interface {
 	// Check is the last chance to refuse the releases before they cost a number.
-	Check(ctx context.Context, root string, releases []*Release) error
+	Check(ctx context.Context, root string, releases []*plan.Release) error
 
 	// Prepare runs the script of tesd.yaml after the files are written.
 	Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error
 
 	// Publish publishes the release commit.
-	Publish(ctx context.Context, root string, releases []*Release, reserved *client.ReserveResponse) error
+	Publish(ctx context.Context, root string, releases []*plan.Release, reserved *client.ReserveResponse) error
 }
 
 // maxAttempts limits how often a run plans again because another one reserved first.
@@ -91,30 +94,30 @@ func (c *checkout) preflight(ctx context.Context, runner Runner) (*publisher, er
 	if err != nil {
 		return nil, err
 	}
-	plan, err := c.plan(ctx, func() (bool, error) { return true, nil })
+	planned, err := c.plan(ctx, func(*plan.Project) (bool, error) { return true, nil })
 	if err != nil {
 		return nil, err
 	}
-	p := &publisher{Plan: plan, runner: runner}
-	if len(p.Releases) > 0 && p.source == c.history.head() {
-		if p.files, p.needsCommit, err = p.edits(ctx, true); err != nil {
+	p := &publisher{Plan: planned, runner: runner}
+	if len(p.Releases) > 0 && p.source == p.project.History.Head() {
+		if p.files, p.needsCommit, err = p.edits(ctx, plan.ForCommit); err != nil {
 			return nil, err
 		}
 	}
 	var dirty []string
 	for _, change := range changes {
 		// The command of an earlier run may have left its artifacts behind. They are harmless if nothing is committed.
-		if !change.Untracked || p.rerun == nil || p.needsCommit || c.changesets.has(change.Path) {
+		if !change.Untracked || p.rerun == nil || p.needsCommit || p.project.Changesets.Contains(change.Path) {
 			dirty = append(dirty, change.Path)
 		}
 	}
 	if dirty != nil {
-		return nil, fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", enumerate(dirty))
+		return nil, fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(dirty))
 	}
 	if len(p.Releases) == 0 {
 		return p, nil
 	}
-	if err := cmp.Or(p.checkFresh(), p.checkTags(), c.repo.CheckWritable(ctx)); err != nil {
+	if err := cmp.Or(p.checkBranch(), p.checkFresh(), p.checkTags(), c.repo.CheckWritable(ctx)); err != nil {
 		return nil, err
 	}
 	return p, runner.Check(ctx, c.root, p.Releases)
@@ -122,23 +125,23 @@ func (c *checkout) preflight(ctx context.Context, runner Runner) (*publisher, er
 
 // checkTags returns an error if git would refuse a tag.
 func (p *Plan) checkTags() error {
-	tags, folders := p.checkout.tags, make(map[string]string)
+	tags, folders := p.project.Tags.ByName, make(map[string]string)
 	for name := range tags {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			folders[dir] = name
 		}
 	}
 	for _, r := range p.Releases {
-		name := r.tag()
+		name := r.Tag()
 		if name == "" || p.rerun != nil {
 			continue
 		}
-		if !git.ValidTag(name) {
+		if !plan.ValidTag(name) {
 			return fmt.Errorf("git does not allow the tag %q of %s", name, r.EntityID)
 		}
 		for dir := name; dir != "."; dir = path.Dir(dir) {
 			if other := cmp.Or(tags[dir].Name, folders[name]); other != "" {
-				return conflictf("cannot create tag %s, because tag %s exists", name, other)
+				return plan.Conflictf("cannot create tag %s, because tag %s exists", name, other)
 			}
 		}
 	}
@@ -153,12 +156,12 @@ func (p *publisher) commit(ctx context.Context, j journal) (commit string, err e
 	} else if commit != "" {
 		return commit, c.repo.FastForward(ctx, commit)
 	} else if !p.needsCommit {
-		return c.history.head(), nil
+		return p.project.History.Head(), nil
 	}
 	// Changelogs have the date of the reservation, so that a rerun on another day creates the same commit.
 	if reserved := time.UnixMilli(p.reserved.Timestamp); reserved.UTC().Format(time.DateOnly) != c.Now.UTC().Format(time.DateOnly) {
 		c.Now = reserved
-		if p.files, _, err = p.edits(ctx, true); err != nil {
+		if p.files, _, err = p.edits(ctx, plan.ForCommit); err != nil {
 			return "", err
 		}
 	}
@@ -168,7 +171,7 @@ func (p *publisher) commit(ctx context.Context, j journal) (commit string, err e
 				return err
 			}
 		}
-		commit, err = p.git().CommitAll(ctx, commitMessage(p.Releases, p.reserved.Reservation))
+		commit, err = p.git().CommitAll(ctx, commitMessage(c.config.CommitMessage, p.Releases, p.reserved.Reservation))
 		return err
 	})
 	return commit, err
@@ -177,12 +180,12 @@ func (p *publisher) commit(ctx context.Context, j journal) (commit string, err e
 // taggedCommit returns the release commit of an earlier run whose tags were pushed without the branch, or "".
 func (p *publisher) taggedCommit(ctx context.Context) (commit string, err error) {
 	c := p.checkout
-	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return c.tags[r.tag()].Commit != "" })
+	i := slices.IndexFunc(p.Releases, func(r *plan.Release) bool { return p.project.Tags.ByName[r.Tag()].Commit != "" })
 	if i < 0 {
 		return "", nil
 	}
-	err = c.repo.Log(ctx, c.tags[p.Releases[i].tag()].Commit, 1, func(g git.Commit) {
-		if n, _ := parseCommitMessage(g.Message); n == p.reserved.Reservation && slices.Equal(g.Parents, []string{c.history.head()}) {
+	err = c.repo.Log(ctx, p.project.Tags.ByName[p.Releases[i].Tag()].Commit, 1, func(g git.Commit) {
+		if n, _ := parseCommitMessage(g.Message); n == p.reserved.Reservation && slices.Equal(g.Parents, []string{p.project.History.Head()}) {
 			commit = g.ID
 		}
 	})
@@ -213,10 +216,16 @@ func (p *publisher) publish(ctx context.Context, failed error) error {
 
 // refresh takes note of the releases that finished while prepare ran. If the cluster is unavailable, the plan's view stays.
 func (p *publisher) refresh(ctx context.Context) {
-	if p.checkout.readEntities(ctx) == nil && p.checkout.readLedger(ctx) == nil {
-		for _, r := range p.Releases {
-			r.compareWithRegistry()
-		}
+	now := &plan.Snapshot{Workspace: p.project.Workspace}
+	var err error
+	if now.Entities, err = p.checkout.readEntities(ctx); err != nil {
+		return
+	}
+	if now.Ledgers, err = p.checkout.readLedgers(ctx, now); err != nil {
+		return
+	}
+	for _, r := range p.Releases {
+		r.CompareWithRegistry(now)
 	}
 }
 
@@ -226,23 +235,23 @@ func (p *publisher) tag(ctx context.Context, j journal, commit string) error {
 		return err
 	}
 	defer unlock()
-	notes := make(map[string][]note) // the members of a group may share a tag
+	notes := make(map[string][]changelog.Note) // the members of a group may share a tag
 	for _, r := range p.Releases {
 		// The changelog is the same for all runs, whereas the intents are gone on the release commit.
-		log, err := p.checkout.changelog(r.pkg, r.NewVersion)
+		log, err := p.checkout.readChangelog(r.Base.Package, r.NewVersion)
 		if err != nil {
 			return err
 		}
-		written := log.notes(r.NewVersion)
+		written := log.Notes(r.NewVersion)
 		if written == nil {
-			written = r.notes
+			written = r.Entry
 		}
-		notes[r.tag()] = append(notes[r.tag()], written...)
+		notes[r.Tag()] = append(notes[r.Tag()], written...)
 	}
 	delete(notes, "")
 	messages := make(map[string]string)
 	for name, list := range notes {
-		messages[name] = name + "\n" + formatNotes(list, level3Notes)
+		messages[name] = name + "\n" + changelog.Markdown(list)
 	}
 	return p.git().CreateTags(ctx, commit, messages)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
@@ -21,9 +22,9 @@ type command struct {
 	err error
 }
 
-func (command) Check(context.Context, string, []*release.Release) error { return nil }
+func (command) Check(context.Context, string, []*plan.Release) error { return nil }
 
-func (c command) Publish(context.Context, string, []*release.Release, *client.ReserveResponse) error {
+func (c command) Publish(context.Context, string, []*plan.Release, *client.ReserveResponse) error {
 	return c.err
 }
 

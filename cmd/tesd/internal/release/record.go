@@ -5,8 +5,11 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -20,35 +23,36 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err != nil {
 		return nil, err
 	}
-	if err := c.read(ctx); err != nil {
+	pr, err := c.readProject(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if c.history.shallow {
-		return nil, errShallow("release tags")
+	if pr.History.Shallow {
+		return nil, plan.ShallowError("release tags")
 	}
-	others := maps.Clone(c.tags)
-	for _, p := range c.packages {
-		for _, tag := range p.tags {
+	others := maps.Clone(pr.Tags.ByName)
+	for _, p := range pr.Packages {
+		for _, tag := range p.Tags {
 			delete(others, tag.Name)
 		}
 	}
 	if len(others) > 0 {
-		c.Logf("skipping tags that are not releases of a package: %s", enumerate(slices.Sorted(maps.Keys(others))))
+		c.Logf("skipping tags that are not releases of a package: %s", phrase.List(slices.Sorted(maps.Keys(others))))
 	}
-	versions := unrecordedTags(c.packages)
+	versions := unrecordedTags(pr.Packages)
 	if dryRun {
 		return versions, nil
 	}
-	return versions, c.register(ctx, c.packages, nil)
+	return versions, c.register(ctx, pr.Packages, nil)
 }
 
-func unrecordedTags(packages []*pkg) []client.RecordedVersion {
+func unrecordedTags(packages []*plan.Package) []client.RecordedVersion {
 	versions := []client.RecordedVersion{}
 	for _, p := range packages {
-		for i, tag := range p.tags {
-			a := p.ledger[tag.version.Key()]
-			if !a.is(stateReleased) && !a.is(stateReverted) && (i == 0 || tag.version.Compare(p.tags[i-1].version) != 0) {
-				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: tag.version.String(), Ref: tag.Commit, ReleasedAt: tag.Time})
+		for i, tag := range p.Tags {
+			a := p.Ledger.Get(tag.Version)
+			if !a.Is(plan.Released) && !a.Is(plan.Reverted) && (i == 0 || tag.Version.Compare(p.Tags[i-1].Version) != 0) {
+				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time})
 			}
 		}
 	}
@@ -57,27 +61,30 @@ func unrecordedTags(packages []*pkg) []client.RecordedVersion {
 
 // register records the tags of packages, and creates the entities that they and the releases need. A package without
 // either gets no entity, because its initial version would count as released.
-func (c *checkout) register(ctx context.Context, packages []*pkg, releases []*Release) error {
-	initial := make(map[*pkg]version.Version)
+func (c *checkout) register(ctx context.Context, packages []*plan.Package, releases []*plan.Release) error {
+	initial := make(map[*plan.Package]version.Version)
 	for _, r := range releases {
-		initial[r.pkg] = r.from()
+		initial[r.Base.Package] = startOf(r)
 	}
 	var entities []client.Entity
 	for _, p := range packages {
-		if len(p.tags) > 0 {
-			initial[p] = p.tags[0].version
+		if len(p.Tags) > 0 {
+			initial[p] = p.Tags[0].Version
 		}
 		switch {
 		case initial[p].IsZero():
-		case p.entity == nil:
+		case !p.Registered:
 			entities = append(entities, client.Entity{
 				ID: p.ID, Type: "component", UpdateStrategy: "independent", DisplayName: p.ID, DisplayInUI: true,
 				Scheme: p.Scheme, CurrentVersion: initial[p].String(),
 			})
-		case p.entity.Scheme == "" && p.scheme != version.SemVer{}: // it is from before schemes
-			e := *p.entity
-			e.Scheme = p.Scheme
-			entities = append(entities, e)
+		case p.LacksScheme: // the entity is from before schemes
+			e, err := c.Client.Entity(ctx, p.ID)
+			if err != nil {
+				return err
+			}
+			e.Entity.Scheme = p.Scheme
+			entities = append(entities, e.Entity)
 		}
 	}
 	if entities != nil {
@@ -87,8 +94,8 @@ func (c *checkout) register(ctx context.Context, packages []*pkg, releases []*Re
 	}
 	versions := unrecordedTags(packages)
 	for _, r := range releases { // later runs must count from the same commit, although the evidence changes
-		if past := r.pkg.presumed; past != nil && past.commit != nil {
-			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.version.String(), Ref: past.commit.id, ReleasedAt: past.commit.time})
+		if past := r.Base.Baseline; past != nil && past.Commit != nil {
+			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
 		}
 	}
 	for batch := range slices.Chunk(versions, recordBatch) {
@@ -101,26 +108,26 @@ func (c *checkout) register(ctx context.Context, packages []*pkg, releases []*Re
 
 // register prepares the registry for the plan. A token may be limited to the packages that it releases.
 func (p *Plan) register(ctx context.Context) error {
-	err := p.checkout.register(ctx, p.checkout.packages, p.Releases)
+	err := p.checkout.register(ctx, p.project.Packages, p.Releases)
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
 	}
-	var released []*pkg
+	var released []*plan.Package
 	for _, r := range p.Releases {
-		released = append(released, r.pkg)
+		released = append(released, r.Base.Package)
 	}
 	return p.checkout.register(ctx, released, p.Releases)
 }
 
-// from returns a version below the new one: the old one, or a placeholder if a first release takes the manifest's version.
-func (r *Release) from() version.Version {
-	if r.old.Compare(r.new) < 0 {
-		return r.old
+// startOf returns a version below the new one: the old one, or a placeholder if a first release takes the manifest's version.
+func startOf(r *plan.Release) version.Version {
+	if r.Old.Compare(r.New) < 0 {
+		return r.Old
 	}
 	for _, text := range []string{"0.0.0", "0", "0.dev0", "0.0.0-0"} {
-		if v, err := r.pkg.scheme.Parse(text); err == nil && v.Compare(r.new) < 0 {
+		if v, err := r.Base.Versioning.Parse(text); err == nil && v.Compare(r.New) < 0 {
 			return v
 		}
 	}
-	return r.old
+	return r.Old
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
 // errFreed means that another run freed the versions after this run had planned to share them.
@@ -33,16 +35,16 @@ func (p *Plan) request(ctx context.Context) (req client.BumpRequest, key string,
 	if err != nil {
 		return req, "", err
 	}
-	releases := slices.SortedFunc(slices.Values(p.Releases), func(a, b *Release) int { return strings.Compare(a.EntityID, b.EntityID) })
+	releases := slices.SortedFunc(slices.Values(p.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
 	var targets []client.Target
 	for _, r := range releases {
-		from := r.from().String()
+		from := startOf(r).String()
 		if p.rerun != nil {
 			from = cmp.Or(p.rerun.from[r.EntityID], from)
 		}
 		targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: from})
 	}
-	req = client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: p.source, Reason: p.command}
+	req = client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: p.source, Reason: string(p.command)}
 	return req, "publish-" + digest(fmt.Appendln(nil, registry.RegistryID, p.source, p.command, releases)), nil
 }
 
@@ -81,14 +83,14 @@ func (p *publisher) reserve(ctx context.Context, first bool) error {
 	}
 	reserved.Replayed, reserved.Reserved = freed, p.changes()
 	p.reserved, p.key = reserved, key
-	c.Logf("reservation %d has %s", reserved.Reservation, enumerate(p.Releases))
+	c.Logf("reservation %d has %s", reserved.Reservation, phrase.List(p.Releases))
 	return nil
 }
 
 // wasFreed reports whether an earlier run failed and freed its versions, which leaves no trace in the ledger.
 func (p *publisher) wasFreed(ctx context.Context) (bool, error) {
-	for r, err := range p.checkout.Client.Reservations(ctx, client.ReservationOptions{EntityID: p.Releases[0].EntityID, State: stateAbandoned}) {
-		if err != nil || r.Ref == p.source && r.Reason == p.command {
+	for r, err := range p.checkout.Client.Reservations(ctx, client.ReservationOptions{EntityID: p.Releases[0].EntityID, State: plan.Abandoned}) {
+		if err != nil || r.Ref == p.source && r.Reason == string(p.command) {
 			return true, err
 		}
 	}
@@ -104,14 +106,14 @@ func (p *publisher) join(ctx context.Context, number uint64) error {
 	} else if err != nil {
 		return err
 	}
-	if r.State == stateReverted {
+	if r.State == plan.Reverted {
 		return errFreed
 	}
 	p.reserved = &client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: p.changes(), Replayed: true}
 	if p.released = p.released || r.State == "committed"; p.released {
 		c.Logf("reservation %d is already released; restoring its commit and tags without running the command", number)
 	} else {
-		c.Logf("continuing reservation %d, which has %s", number, enumerate(p.Releases))
+		c.Logf("continuing reservation %d, which has %s", number, phrase.List(p.Releases))
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
@@ -63,7 +63,10 @@ func Scan(ctx context.Context, c Checkout, known []fsm.Entity) (entities []fsm.E
 		return nil, nil, err
 	}
 	s := &scanner{Workspace: w, entities: make(map[*workspace.Package]*fsm.Entity), files: make(map[manifest.Span]fsm.File)}
-	if err := errors.Join(append(w.Errors, s.addEntities(ctx, c, earlier), s.addGroups(c.Config))...); err != nil {
+	if err = s.addEntities(ctx, c, earlier); err == nil {
+		err = s.addGroups(c.Config)
+	}
+	if err := errors.Join(append(w.Errors, err)...); err != nil {
 		return nil, w.Notes, err
 	}
 	for _, p := range w.Packages {
@@ -144,16 +147,22 @@ func (s *scanner) versionFor(e *entity, p *workspace.Package) string {
 
 // addGroups names each group after its member with the shortest ID.
 func (s *scanner) addGroups(cfg *config.Config) error {
-	groups, err := release.FixedGroups(s.Root(), cfg, s.Workspace)
-	for _, ids := range groups {
-		name := slices.MinFunc(ids, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
-		for _, id := range ids {
-			if e := s.entities[s.Package(id)]; e != nil && len(ids) > 1 {
-				e.Group = &name
-			}
-		}
+	pr, err := configure(cfg, s.Workspace, plan.TagIndex{})
+	if err != nil {
+		return err
 	}
-	return err
+	names := make(map[*plan.Group]string)
+	for _, p := range pr.Packages {
+		g, e := p.Peers, s.entities[p.Package]
+		if e == nil || g.Linked || len(g.Members) == 1 {
+			continue
+		}
+		if names[g] == "" {
+			names[g] = slices.MinFunc(g.Members, func(a, b *plan.Package) int { return cmp.Or(len(a.ID)-len(b.ID), strings.Compare(a.ID, b.ID)) }).ID
+		}
+		e.Group = new(names[g])
+	}
+	return nil
 }
 
 // dependencies returns what a package follows, each with the smallest step that leaves a range.

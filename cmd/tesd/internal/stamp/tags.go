@@ -9,11 +9,22 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/mod/modfile"
 )
+
+// configure applies the settings to the packages and the tags, as a release does.
+func configure(c *config.Config, w *workspace.Workspace, tags plan.TagIndex) (*plan.Project, error) {
+	folder, err := w.ChangesetFolder()
+	if err != nil {
+		return nil, err
+	}
+	return plan.Configure(c, &plan.Snapshot{Workspace: w, ChangesetFolder: folder, Tags: tags})
+}
 
 // readTags returns the tagged versions, in ascending order, of the packages that have none in their files. Tags of all
 // branches count, because a registry describes the newest line.
@@ -28,37 +39,26 @@ func readTags(ctx context.Context, c Checkout, w *workspace.Workspace) (tags map
 	} else if err != nil {
 		return nil, false, err
 	}
-	all, err := repo.Tags(ctx)
+	below, _ := filepath.Rel(repo.Root, w.Root()) // both are absolute
+	dirOf := func(p *workspace.Package) string { return path.Join(filepath.ToSlash(below), p.Dir) }
+	for _, p := range packages {
+		if p.Ecosystem == workspace.Go { // the checkout can be a subfolder of the repository
+			p.TagPrefix = workspace.GoTagPrefix(p.Name, dirOf(p))
+		}
+	}
+	pr, err := taggedProject(ctx, c.Config, w, repo)
 	if err != nil {
 		return nil, false, err
 	}
-	byPrefix := make(map[string][]string)
-	for name := range all {
-		for i, c := range name {
-			if c >= '0' && c <= '9' && (i == 0 || name[i-1] == 'v' || name[i-1] == '@') {
-				byPrefix[name[:i]] = append(byPrefix[name[:i]], name[i:])
-			}
-		}
-	}
-	below, _ := filepath.Rel(repo.Root, w.Root()) // both are absolute
 	tags = make(map[*workspace.Package][]version.Version)
 	latest := make(map[string]*workspace.Package) // Go modules, by the go.mod of their highest tag
 	for _, p := range packages {
-		dir := path.Join(filepath.ToSlash(below), p.Dir)
-		prefixes := []string{p.ID + "@", p.ID + "-v", "v", ""}
-		if p.Ecosystem == workspace.Go {
-			prefixes = []string{workspace.GoTagPrefix(p.Name, dir)}
+		found := pr.Package(p.ID).Tags
+		for _, tag := range found {
+			tags[p] = append(tags[p], tag.Version)
 		}
-		for i := 0; i < len(prefixes) && tags[p] == nil; i++ {
-			for _, text := range byPrefix[prefixes[i]] {
-				if v := p.Parse(text); !v.IsZero() && p.CheckVersion(text) == nil {
-					tags[p] = append(tags[p], v)
-				}
-			}
-		}
-		slices.SortFunc(tags[p], version.Version.Compare)
-		if n := len(tags[p]); n > 0 && p.Ecosystem == workspace.Go {
-			latest[all[prefixes[0]+tags[p][n-1].String()].Commit+":"+path.Join(dir, "go.mod")] = p
+		if found != nil && p.Ecosystem == workspace.Go {
+			latest[found.Highest().Commit+":"+path.Join(dirOf(p), "go.mod")] = p
 		}
 	}
 	blobs, err := repo.Blobs(ctx, slices.Collect(maps.Keys(latest)))
@@ -70,6 +70,46 @@ func readTags(ctx context.Context, c Checkout, w *workspace.Workspace) (tags map
 	}
 	cut, err := repo.Shallow()
 	return tags, len(cut) > 0, err
+}
+
+// taggedProject returns the packages with their release tags.
+func taggedProject(ctx context.Context, c *config.Config, w *workspace.Workspace, repo *git.Repo) (*plan.Project, error) {
+	all, err := repo.Tags(ctx)
+	if err != nil {
+		return nil, err
+	}
+	byName := make(map[string]plan.Tag, len(all))
+	for name, tag := range all {
+		byName[name] = plan.Tag(tag)
+	}
+	pr, err := configure(c, w, plan.NewTagIndex(byName))
+	if err != nil {
+		return nil, err
+	}
+	if formats := usualFormats(pr); formats != nil {
+		return configure(c.With(formats...), w, pr.Tags)
+	}
+	return pr, nil
+}
+
+// usualFormats returns the first of the usual formats that has tags, for each package whose version is only in tags and
+// whose format the settings leave open.
+func usualFormats(pr *plan.Project) (settings []config.Setting) {
+	if c := pr.Config; !c.Infers() || c.Tag != "" {
+		return nil
+	}
+	for _, p := range pr.Packages {
+		if !p.TagsOnly || p.TagPrefix != "" {
+			continue
+		}
+		for _, prefix := range []string{p.ID + "@", p.ID + "-v", "v", ""} {
+			if pr.Tags.Of(p, prefix) != nil {
+				settings = append(settings, config.Setting{Key: []string{"packages", p.ID, "tag"}, Value: prefix + config.WholeVersion})
+				break
+			}
+		}
+	}
+	return settings
 }
 
 func withoutRetracted(versions []version.Version, goMod []byte) []version.Version {

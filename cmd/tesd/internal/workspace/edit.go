@@ -38,7 +38,7 @@ type EditOptions struct {
 	// KeepBounds restricts Raise to the ranges that are among Copies.
 	KeepBounds bool
 
-	// Copies are more places that repeat a version. In an example, they can be ranges, which Raise then applies to.
+	// Copies are more places that repeat a version. Raise also applies to a range that contains one.
 	Copies []Copy
 }
 
@@ -48,7 +48,6 @@ type Edits struct {
 	Changes  []Change
 	Notes    []string // files that only a command can update
 	Warnings []string // why a package may not be uploaded or installed as planned
-	Copied   []string // the files in which one of the [EditOptions.Copies] was needed
 	Checked  int      // number of versions and ranges examined, whether or not they changed
 }
 
@@ -96,7 +95,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		for _, d := range m.requires {
 			if !opts.Raise || !m.isIdlePlaceholder(d) {
 				released := e.moved[m] != "" && !opts.KeepBounds && cyclic[d.at] == nil
-				e.moveRange(d, opts.Raise && (released || copied.raises(m, d)))
+				e.moveRange(d, opts.Raise && (released || copied.Overlaps(d.at)))
 			}
 		}
 		switch {

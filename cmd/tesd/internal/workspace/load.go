@@ -35,9 +35,6 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 	w := &Workspace{dir: dir, options: opts, tree: t, byID: make(map[string]*Package), patterns: make(map[*manifest.File][]pattern)}
 	l := &loader{Workspace: w, wanted: make(map[string]bool), failed: make(map[string]bool)}
 	l.Notes, l.Warnings, l.Documents = t.notes, slices.Clone(t.notes), t.documents
-	for _, dir := range opts.Include {
-		l.wanted[dir] = true
-	}
 	for _, p := range opts.Packages {
 		if p.Dir != "" {
 			l.wanted[path.Clean(p.Dir)] = true
@@ -253,8 +250,7 @@ func (l *loader) suggest() {
 			}
 		}
 	}
-	notes = abridge(notes)
-	l.Notes, l.Warnings = slices.Concat(l.Notes, abridge(l.minor), notes), append(l.Warnings, notes...)
+	l.Notes = slices.Concat(l.Notes, abridge(l.minor), abridge(notes))
 }
 
 // abridge shortens a long list of notes. Some workspaces have hundreds of test fixtures.

@@ -23,9 +23,6 @@ type Options struct {
 	Exclude  []string                  // patterns of directories
 	Packages map[string]PackageOptions // by ID
 
-	// Include lists directories from [Workspace.Undeclared] that have packages after all.
-	Include []string
-
 	VersionFrom         string // the default for [PackageOptions.VersionFrom]
 	MoveGoRequirements  bool   // also those whose version has a checksum in go.sum
 	IgnoreReleasePlease bool   // the folders in release-please-config.json are not packages by that alone

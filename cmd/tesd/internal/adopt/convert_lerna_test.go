@@ -1,0 +1,50 @@
+package adopt_test
+
+import "testing"
+
+func TestConvertLerna(t *testing.T) {
+	runConversions(t, "lerna.json", npmToConvert(), []conversionTest{{
+		name: "defaults",
+		file: `{"$schema": "x", "version": "independent", "npmClient": "pnpm", "command": {"run": {"stream": true}, "version": {"conventionalCommits": true}}}`,
+	}, {
+		name: "shared version",
+		file: `{"version": "1.2.0", "message": "chore: publish %s (%v)"}`,
+		want: []string{`tag: "v{version}"`, `commit-message: "chore: publish v{version} ({version})"`},
+	}, {
+		name: "empty tag prefix",
+		file: `{"version": "1.2.0", "tagVersionPrefix": "", "message": "publish %s"}`,
+		want: []string{`tag: "{version}"`, `commit-message: "publish {version}"`},
+	}, {
+		name: "tag separator",
+		file: `{"version": "independent", "tagVersionSeparator": "__"}`,
+		want: []string{`tag: "{name}__{version}"`},
+	}, {
+		name: "neither tags nor changelogs nor private packages",
+		file: `{"version": "independent", "command": {"version": {"gitTagVersion": false, "changelog": false, "private": false}}}`,
+		want: []string{"packages.site.release: false", "tag: false", "changelog: false"},
+	}, {
+		name: "the command version wins",
+		file: `{"version": "independent", "allowBranch": "a", "command": {"publish": {"allowBranch": "b"}, "version": {"allowBranch": ["main", "release/*"]}}}`,
+		want: []string{`branches: [main, "release/*"]`},
+	}, {
+		name:        "ignored changes",
+		file:        `{"version": "independent", "ignoreChanges": ["*.md", "**/__tests__/**", "*.@(a|b)"]}`,
+		want:        []string{`paths: ["!**/*.md"]`, `paths: ["!**/__tests__/**"]`},
+		unconverted: []string{"ignoreChanges[2] is not converted: tesd has no patterns like *.@(a|b)"},
+	}, {
+		name: "no equivalent",
+		file: `{"version": "independent", "changelog": {"repo": "a/b"}, "command": {"publish": {"registry": "x", "message": "a\n\nb"}, "version": {"exact": true}}}`,
+		unconverted: []string{
+			"changelog has no equivalent", "command.publish.message is not converted: expected a single line",
+			"command.version.exact has no equivalent", "command.publish.registry has no equivalent",
+		},
+	}, {
+		name: "tesd.yaml wins",
+		file: `{"version": "independent", "tagVersionSeparator": "__", "allowBranch": "a"}`,
+		more: map[string]string{"tesd.yaml": "tag: '{name}/{version}'\nbranches: [b]\n"},
+	}, {
+		name: "beside Changesets",
+		file: `{"version": "1.2.0", "allowBranch": "a"}`,
+		more: map[string]string{".changeset/config.json": "{}"},
+	}})
+}

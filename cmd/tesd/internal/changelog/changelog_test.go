@@ -1,0 +1,179 @@
+package changelog
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestChangelogKeepsWhatIsThere(t *testing.T) {
+	e := Entry{Version: "1.1.0", Notes: []Note{{HeadingFeatures, "New\n\n## 9.9.9\n- nested"}}}
+	const section = "## 1.1.0\n\n### Features\n\n- New\n\n  ## 9.9.9\n  - nested\n\n"
+	for name, text := range map[string]string{ // | is where the section goes
+		"Changesets":       "# @h/ui\n\n|## 1.0.0\n\n- Old\n",
+		"release-please":   "# Changelog\n\n|## [1.0.0](https://git.example/v1.1.0) (2026-01-01)\n",
+		"no title":         "|# [1.0.0](https://git.example)\n",
+		"byte-order mark":  "\ufeff|## 1.0.0\n",
+		"Keep a Changelog": "# Changelog\n\n## [Unreleased]\n\n### Added\n\n|## [1.0.0] - 2026-01-01\n",
+		"code":             "# Changelog\n\n```\n## 1.1.0\n```\n\n|## 1.0.0",
+		"another product":  "# Changelog\n\n|## 1.0.0\n\n## Rust 1.1.0\n",
+		"introduction":     "# Changelog\n\n## Conventions\n\n<!--\n## 0.0.0\n-->\n\n|## 1.0.0\n",
+		"future version":   "## 2.0.0 - TBD\n\n- Later\n\n|## 1.0.0\n",
+		"dates":            "# Changelog\n\n|## Release of 2026-01-01\n",
+		"months":           "# Changelog\n\n|## June 2026\n",
+		"series":           "# Version 1.1\n\n|## 1.1.0-rc.0\n",
+		"template":         "## Unreleased\n\n* TODO (or remove)\n\n|## 1.0.0\n",
+		"linked branch":    "## [Master (Unreleased)](https://git.example/1.0.0...master)\n\n|## 1.0.0\n",
+		"numbered name":    "# @h/base-64\n\n|## 1.0.0\n",
+		"front matter":     "---\ntitle: Changes\nsidebar_position: 3\n---\n\n|## 1.0.0\n",
+		"rule":             "---\n\n|## 1.0.0\n\n---\n",
+		"nested code":      "````\n```\n## 0.0.0\n```\n````\n\n|## 1.0.0\n",
+		"candidate":        "# Changelog\n\n|## 1.1.0-rc.0\n",
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			fill := func(s string) string { return strings.ReplaceAll(strings.Replace(text, "|", s, 1), "\n", newline) }
+			got := Log{text: Log{text: fill("")}.With(e)}
+			if got.text != fill(section) {
+				t.Errorf("%s: got %q, want %q", name, got.text, fill(section))
+			}
+			if got.With(e) != got.text || !slices.Equal(got.Notes("1.1.0"), e.Notes) {
+				t.Errorf("%s: the entry does not read back from %q", name, got.text)
+			}
+		}
+	}
+}
+
+func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
+	const text = "## 2.0.0\n\nRead the guide.\n\n### Features\n\n* Reworded (abc1234)\n"
+	got := Log{text: text}.With(Entry{Version: "2.0.1", Replaces: "2.0.0", Notes: []Note{{HeadingFeatures, "terse (abc1234)"}}})
+	if want := strings.Replace(text, "2.0.0", "2.0.1", 1); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
+	const head, notes, old = "# Changelog\n\n## [Unreleased]\n\n", "### Added\n\n* By hand\n\n", "## 1.0.0\n"
+	for v, want := range map[string]string{
+		"1.1.0":      head + "## 1.1.0\n\n" + notes + old,
+		"1.1.0-rc.0": head + notes + "## 1.1.0-rc.0\n\n" + old,
+	} {
+		if got := (Log{text: head + notes + old}).With(Entry{Version: v}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestPlannedVersionBelowAFutureOne(t *testing.T) {
+	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Marked: true})
+	if got := (Log{text: text}).Planned(); got != "1.1.0" {
+		t.Errorf("got %q from %q, want 1.1.0", got, text)
+	}
+}
+
+func TestSharedChangelog(t *testing.T) {
+	got := Log{text: "## a 1.0.0\n", label: "b "}.With(Entry{Version: "1.0.0"})
+	if want := "## b 1.0.0\n\n## a 1.0.0\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
+	for text, want := range map[string]string{
+		"# Version 1.0.0\n":               "# Version 1.1.0\n\n# Version 1.0.0\n",
+		"Log\n===\n\nv1.0.0 (May)\n---\n": "Log\n===\n\nv1.1.0\n------\n\nv1.0.0 (May)\n---\n",
+
+		"# Unreleased\n\n## Go 1.26\n- A\n\n# 1.0.0\n":  "# Unreleased\n\n# 1.1.0\n\n## Go 1.26\n- A\n\n# 1.0.0\n",
+		"## 1.0.1 (unreleased)\n\n- A\n\n## 1.0.0\n":    "## 1.1.0\n\n- A\n\n## 1.0.0\n",
+		"## [master](/tree) (N/A)\n\n- A\n\n## 1.0.0\n": "## [master](/tree) (N/A)\n\n## 1.1.0\n\n- A\n\n## 1.0.0\n",
+		"## 1.1.0 (prerelease)\n\n- A\n":                "## 1.1.0\n\n- A\n",
+		"# db - [Unreleased]\n\n- A\n\n# db - v1.0.0\n": "# db - [Unreleased]\n\n# db - v1.1.0\n\n- A\n\n# db - v1.0.0\n",
+		"## [1.1.0] - Unreleased\n\n- A\n":              "## [1.1.0]\n\n- A\n",
+
+		"## Unreleased\n\n- [A](/compare/v1.0.0...HEAD)\n": "## Unreleased\n\n## 1.1.0\n\n- [A](/compare/v1.0.0...v1.1.0)\n",
+
+		"<a name=v1.0.0></a>\n## 1.0.0\n": "<a name=v1.1.0></a>\n## 1.1.0\n\n<a name=v1.0.0></a>\n## 1.0.0\n",
+
+		"## 1.0.0\n[Unreleased]: /r/compare/v1.0.0...HEAD\n": "## 1.1.0\n\n## 1.0.0\n[Unreleased]: /r/compare/v1.1.0...HEAD\n",
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			text, want := strings.ReplaceAll(text, "\n", newline), strings.ReplaceAll(want, "\n", newline)
+			for range 2 {
+				if text = (Log{text: text}).With(Entry{Version: "1.1.0", Tag: "v1.1.0"}); text != want {
+					t.Errorf("got %q, want %q", text, want)
+				}
+			}
+		}
+	}
+}
+
+func TestChangelogInRST(t *testing.T) {
+	const body = "\n\n.. version planned by tesd\n\n**Features**\n\n- Add ``x``\n\n"
+	e := Entry{Version: "1.10.0", Marked: true, Notes: []Note{{HeadingFeatures, "Add `x`"}}}
+	for text, want := range map[string]string{
+		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
+		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",
+		"1.10.0\n------\n\nUnreleased\n\n1.9\n------\n": "1.10.0\n------" + body + "1.9\n------\n",
+		"1.10.0\n------\n\n * A\n":                      "1.10.0\n------\n\n * A\n\n**Features**\n\n- Add ``x``\n\n.. version planned by tesd\n",
+	} {
+		for range 2 {
+			if text = (Log{text: text, rst: true}).With(e); text != want {
+				t.Errorf("got %q, want %q", text, want)
+			}
+		}
+		if got := (Log{text: text, rst: true}).Planned(); got != e.Version {
+			t.Errorf("%q plans %q", text, got)
+		}
+	}
+}
+
+func TestTitleFollowsTheLatestRelease(t *testing.T) {
+	e := Entry{Version: "1.1.0", Tag: "v1.1.0", Date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
+	for old, want := range map[string]string{
+		"## [1.0.0] - 2020-01-02":          "## [1.1.0] - 2026-03-04",
+		"## Gin v1.0.0 (May 8th, 2020)":    "## Gin v1.1.0 (March 4, 2026)",
+		"## 1.0.0 (27 Apr 2020)":           "## 1.1.0 (4 Mar 2026)",
+		"## 2020-01-02: 1.0.0":             "## 2026-03-04: 1.1.0",
+		"## [v1.0.0] Hazel [YANKED]":       "## v1.1.0",
+		"## 1.0.0\n\nReleased 2020-01-02.": "## 1.1.0\n\nReleased 2026-03-04.",
+		"**1.0.0**\n\n**0.9.0**":           "**1.1.0**",
+
+		"## [1.0.0](https://git.example/compare/v0.9.0...v1.0.0)": "## [1.1.0](https://git.example/compare/v1.0.0...v1.1.0)",
+		"## <small>[1.0.0](https://git.example/a@1.0.0)</small>":  "## <small>[1.1.0](https://git.example/a@1.1.0)</small>",
+		"## [1.0.0](https://git.example/milestone/7)":             "## 1.1.0",
+	} {
+		if got := Parse("NEWS.md", old).With(e); got != want+"\n\n"+old {
+			t.Errorf("got %q, want it to start with %q", got, want)
+		}
+	}
+	const link = "[1.0.0]: https://git.example/tag/v1.0.0\n"
+	want := "## [1.1.0]\n\n## [1.0.0]\n\n[1.1.0]: https://git.example/tag/v1.1.0\n" + link
+	if got := Parse("NEWS.md", "## [1.0.0]\n\n"+link).With(e); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPlainChangelogCanStartWithABlankLine(t *testing.T) {
+	const old = "1.0.0\n- B\n\n0.9.0\n- A\n"
+	if got, want := Parse("NEWS.md", "\n"+old).With(Entry{Version: "1.1.0"}), "\n\n1.1.0\n\n"+old; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestNestedModuleLeavesTheLinkOfTheRoot(t *testing.T) {
+	const text = "## 1.1.0\n\n[Unreleased]: /r/compare/v1.1.0...HEAD\n"
+	if got := (Log{text: text}).With(Entry{Version: "1.2.0", Tag: "b/v1.2.0"}); !strings.HasSuffix(got, text) {
+		t.Errorf("got %q, want it to end in %q", got, text)
+	}
+}
+
+func TestHeadingSettingDecidesTheTitle(t *testing.T) {
+	e := Entry{Version: "1.1.0", Tag: "v1.1.0", Heading: "{tag} ({date})", Date: time.Date(2026, time.March, 4, 0, 0, 0, 0, time.UTC)}
+	const want = "### v1.1.0 (2026-03-04)\n\n### 1.0.0\n"
+	text := "### 1.0.0\n"
+	for range 2 {
+		if text = Parse("NEWS.md", text).With(e); text != want {
+			t.Errorf("got %q, want %q", text, want)
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package changelog
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// The headings of notes. The notes of changesets keep the headings that Changesets gives them.
+const (
+	HeadingBreaking     = "Breaking Changes"
+	HeadingMajor        = "Major Changes"
+	HeadingFeatures     = "Features"
+	HeadingMinor        = "Minor Changes"
+	HeadingFixes        = "Bug Fixes"
+	HeadingPatch        = "Patch Changes"
+	HeadingPerformance  = "Performance"
+	HeadingAdded        = "Added"
+	HeadingFixed        = "Fixed"
+	HeadingOther        = "Other Changes"
+	HeadingCommits      = "Commits" // those that are not conventional
+	HeadingDependencies = "Updated Dependencies"
+)
+
+// A Note is one item of a changelog, in Markdown.
+type Note struct{ Heading, Text string }
+
+var (
+	pullNumber   = regexp.MustCompile(`#\d+`)
+	commitSuffix = regexp.MustCompile(`(?m) \([0-9a-f]{7}\)$`)
+)
+
+// DependencyNote returns the note that a dependency has a new version.
+func DependencyNote(name string, v version.Version) Note {
+	return Note{HeadingDependencies, "`" + name + "` " + v.String()}
+}
+
+// ReleasedWithNote returns the note of a package that moves only because another one does.
+func ReleasedWithNote(name string) Note { return Note{HeadingOther, releasedWith + "`" + name + "`."} }
+
+// IsFromCommit reports whether a note ends in the id of its commit.
+func (n Note) IsFromCommit() bool { return commitSuffix.MatchString(n.Text) }
+
+// key identifies a note, even after a formatter has rewrapped it or a person has reworded the note of a commit.
+func (n Note) key() string {
+	if n.Heading == HeadingDependencies {
+		name, _, _ := strings.Cut(n.Text, " ")
+		return name
+	}
+	return cmp.Or(commitSuffix.FindString(n.Text), strings.Join(strings.Fields(n.Text), " "))
+}
+
+const releasedWith = "Released together with "
+
+// IsAboutOthers reports whether a note only refers to another package of the checkout.
+func (n Note) IsAboutOthers() bool {
+	return n.Heading == HeadingDependencies || strings.HasPrefix(n.Text, releasedWith)
+}
+
+func (n Note) item() string {
+	lines := strings.Split(n.Text, "\n")
+	for i := 1; i < len(lines); i++ {
+		if lines[i] != "" {
+			lines[i] = "  " + lines[i]
+		}
+	}
+	return "- " + strings.Join(lines, "\n") + "\n"
+}
+
+// SortNotes returns the notes in the order of their headings, without empty and repeated ones. If a project has headings
+// of its own, they all keep the order in which they first appear.
+func SortNotes(notes []Note) (sorted []Note) {
+	order := []string{
+		HeadingBreaking, HeadingMajor, HeadingFeatures, HeadingAdded, HeadingMinor, HeadingFixes, HeadingFixed, HeadingPatch, HeadingPerformance,
+		HeadingOther, HeadingCommits, HeadingDependencies,
+	}
+	var headings []string
+	seen := map[string]bool{"": true}
+	for _, n := range notes {
+		if key := n.key(); !seen[key] {
+			seen[key], sorted = true, append(sorted, n)
+			if !slices.Contains(headings, n.Heading) {
+				headings = append(headings, n.Heading)
+			}
+		}
+	}
+	if slices.ContainsFunc(headings, func(h string) bool { return !slices.Contains(order, h) }) {
+		order = headings
+	}
+	slices.SortStableFunc(sorted, func(a, b Note) int { return slices.Index(order, a.Heading) - slices.Index(order, b.Heading) })
+	return sorted
+}
+
+// A noteStyle is the format of the headings of notes.
+type noteStyle string
+
+const (
+	level2Notes noteStyle = "## %s"
+	level3Notes noteStyle = "### %s"
+	level4Notes noteStyle = "#### %s"
+	boldNotes   noteStyle = "**%s**" // fits any order of title styles in reStructuredText
+)
+
+func (s noteStyle) heading(title string) string { return "\n" + fmt.Sprintf(string(s), title) + "\n\n" }
+
+// Markdown returns notes under headings of level 3. Unless the result is empty, it starts with a blank line.
+func Markdown(notes []Note) string { return formatNotes(notes, level3Notes) }
+
+// formatNotes returns the body of a section. Unless it is empty, it starts with a blank line.
+func formatNotes(notes []Note, style noteStyle) string {
+	var b strings.Builder
+	notes = SortNotes(notes)
+	for i, n := range notes {
+		if i == 0 || n.Heading != notes[i-1].Heading {
+			b.WriteString(style.heading(cmp.Or(n.Heading, "Changes")))
+		}
+		b.WriteString(n.item())
+	}
+	return b.String()
+}
+
+// parseNotes is the inverse of formatNotes. It skips text outside of lists.
+func parseNotes(body string) (notes []Note) {
+	heading, inItem := "", false
+	for line := range strings.Lines(strings.ReplaceAll(body, "\r\n", "\n")) {
+		switch {
+		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
+			notes, inItem = append(notes, Note{heading, line[2:]}), true
+		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
+			notes[len(notes)-1].Text += strings.TrimPrefix(line, "  ")
+		case strings.HasPrefix(line, "##"), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
+			heading, inItem = strings.Trim(line, "#* \n"), false
+		default:
+			inItem = false
+		}
+	}
+	for i := range notes {
+		notes[i].Text = strings.TrimSpace(notes[i].Text)
+	}
+	return notes
+}
+
+// renameHeadings returns the notes under the headings of Keep a Changelog, if an example uses those.
+func renameHeadings(notes []Note, example string) []Note {
+	if !strings.Contains(example, "# "+HeadingAdded) && !strings.Contains(example, "# "+HeadingFixed) {
+		return notes
+	}
+	notes = slices.Clone(notes)
+	for i, n := range notes {
+		notes[i].Heading = cmp.Or(map[string]string{HeadingFeatures: HeadingAdded, HeadingFixes: HeadingFixed}[n.Heading], n.Heading)
+	}
+	return notes
+}
+
+// addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
+func addNotes(body string, notes []Note, style noteStyle) string {
+	present, described := make(map[string]Note), make(map[string]bool)
+	for _, n := range parseNotes(body) {
+		if present[n.key()] = n; !n.IsFromCommit() {
+			for _, number := range pullNumber.FindAllString(n.Text, -1) {
+				described[number] = true
+			}
+		}
+	}
+	// Notes that people have written replace the list of unconventional commits.
+	if slices.ContainsFunc(noteItems(body), func(item string) bool { return !commitSuffix.MatchString(item) }) {
+		notes = slices.DeleteFunc(slices.Clone(notes), func(n Note) bool { return n.Heading == HeadingCommits })
+	}
+	var rest []Note
+	for _, n := range SortNotes(notes) {
+		heading := style.heading(n.Heading)
+		if !strings.Contains(body, heading) {
+			heading = strings.TrimSuffix(heading, "\n") // its list may follow directly
+		}
+		switch old, ok := present[n.key()]; {
+		case ok && n.Heading == HeadingDependencies:
+			body = strings.Replace(body, old.item(), n.item(), 1)
+		case ok:
+		case n.IsFromCommit() && described[pullNumber.FindString(n.Text)]: // a person has described its pull request
+		case n.Heading == HeadingDependencies && strings.Contains(body, strings.Replace(n.Text[1:], "` ", "@", 1)): // as Changesets writes it
+		case strings.Contains(body, heading+"* "): // another bullet would split the list
+			body = strings.Replace(body, heading, heading+"*"+n.item()[1:], 1)
+		case strings.Contains(body, heading):
+			body = strings.Replace(body, heading, heading+n.item(), 1)
+		default:
+			rest = append(rest, n)
+		}
+	}
+	return body + formatNotes(rest, style)
+}

@@ -1,0 +1,20 @@
+package changelog
+
+import (
+	"iter"
+	"regexp"
+)
+
+// plainTitle matches a short line that starts a paragraph with a version or with "Unreleased".
+var plainTitle = regexp.MustCompile(`(?i)(?:\A\x{FEFF}?(?:\r?\n)?|\n\r?\n)((?:\*\*)?(?:(?:\d{4}-\d\d-\d\d[ :-]+)?(?:version |release )?v?\d+\.\d|unreleased)[^\r\n]{0,50})(?:\r|(?m:$))`)
+
+// plainHeadings yields the lines that serve as headings in a changelog that has no markup for them.
+func plainHeadings(text string) iter.Seq[heading] {
+	return func(yield func(heading) bool) {
+		for _, at := range plainTitle.FindAllStringSubmatchIndex(text, -1) {
+			if !yield(heading{level: 2, title: text[at[2]:at[3]], plain: true, start: at[2], end: min(at[1]+1, len(text))}) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,301 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
+	"go.yaml.in/yaml/v4"
+)
+
+const (
+	byteOrderMark = "\ufeff"
+	indentStep    = 2
+)
+
+// Extend returns the text of the file with more settings, each below a comment with its evidence. The settings must be
+// among those that [Config.Lacks] returns. The existing lines stay as they are, except that a value on one line is spread
+// over several if it must take a setting. New items go to the start of a list, so that later patterns still win.
+func (c *Config) Extend(settings []Setting) ([]byte, error) {
+	if len(settings) == 0 {
+		return c.text, nil
+	}
+	text, hasMark := strings.CutPrefix(string(c.text), byteOrderMark)
+	crlf := strings.Contains(text, "\r\n")
+	if text = strings.ReplaceAll(text, "\r\n", "\n"); text != "" {
+		text = strings.TrimSuffix(text, "\n") + "\n"
+	}
+	additions := group(settings)
+	text, err := spread(text, additions)
+	if err != nil {
+		return nil, err
+	}
+	if text = insert(text, additions); crlf {
+		text = strings.ReplaceAll(text, "\n", "\r\n")
+	}
+	if hasMark {
+		text = byteOrderMark + text
+	}
+	return []byte(text), c.verify([]byte(text), settings)
+}
+
+// verify returns an error unless a text has exactly the values of c and the settings.
+func (c *Config) verify(text []byte, settings []Setting) error {
+	const advice = "the layout of the file does not allow tesd to add settings; write it without anchors and document markers"
+	extended, err := Parse(FileName, text)
+	if err != nil {
+		return fmt.Errorf("%s: %s. The result would be invalid: %w", FileName, advice, err)
+	}
+	if got, want := flatten(reflect.ValueOf(*extended), ""), flatten(reflect.ValueOf(*c.With(settings...)), ""); !slices.Equal(got, want) {
+		return fmt.Errorf("%s: %s", FileName, advice)
+	}
+	return nil
+}
+
+// flatten returns each value and each list item below v with its key, in sorted order.
+func flatten(v reflect.Value, key string) (lines []string) {
+	switch v.Kind() {
+	case reflect.Struct:
+		for _, f := range keyedFields(v.Type()) {
+			lines = append(lines, flatten(v.FieldByIndex(f.Index), key+"\n"+keyOf(f))...)
+		}
+	case reflect.Map:
+		for name, entry := range v.Seq2() {
+			lines = append(lines, flatten(entry, key+"\n"+name.String())...)
+		}
+	case reflect.Slice:
+		for _, item := range v.Seq2() {
+			lines = append(lines, key+"\n"+flow(item))
+		}
+	default:
+		if !v.IsZero() {
+			lines = append(lines, key+"\n"+flow(v))
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// An addition is a tree of the lines to add: either one setting, or a key with the additions below it.
+type addition struct {
+	name     string
+	setting  *Setting
+	children []*addition
+	byName   map[string]*addition
+}
+
+// group arranges settings by their keys, in the order of the fields of [Config] and [Package].
+func group(settings []Setting) *addition {
+	settings = slices.Clone(settings)
+	slices.SortStableFunc(settings, func(a, b Setting) int {
+		order := fieldIndex[Config](a.Key[0]) - fieldIndex[Config](b.Key[0])
+		if order == 0 && a.Key[0] == "packages" {
+			return cmp.Or(strings.Compare(a.Key[1], b.Key[1]), fieldIndex[Package](a.Key[2])-fieldIndex[Package](b.Key[2]))
+		}
+		return order
+	})
+	root := &addition{byName: make(map[string]*addition)}
+	for i, s := range settings {
+		parent := root
+		for _, name := range s.parent() {
+			if parent.byName[name] == nil {
+				parent.byName[name] = &addition{name: name, byName: make(map[string]*addition)}
+				parent.children = append(parent.children, parent.byName[name])
+			}
+			parent = parent.byName[name]
+		}
+		parent.children = append(parent.children, &addition{setting: &settings[i]})
+	}
+	return root
+}
+
+func fieldIndex[T any](key string) int {
+	f, _ := fieldByKey(reflect.TypeFor[T](), key)
+	return f.Index[0]
+}
+
+func (a *addition) isWeak() bool {
+	if a.setting != nil {
+		return a.setting.Weak
+	}
+	return !slices.ContainsFunc(a.children, func(child *addition) bool { return !child.isWeak() })
+}
+
+// write writes the lines of an addition. margin precedes each of them, and includes "# " below a key that is commented out.
+// Evidence that repeats the previous one is left out.
+func (a *addition) write(b *strings.Builder, margin, previousEvidence string) (evidence string) {
+	if a.setting != nil {
+		evidence = strings.Join(strings.FieldsFunc(a.setting.Evidence, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
+	}
+	if evidence != "" && evidence != previousEvidence {
+		b.WriteString(margin + "# " + evidence + "\n")
+	}
+	if a.isWeak() && !strings.Contains(margin, "#") {
+		margin += "# "
+	}
+	if a.setting != nil {
+		b.WriteString(margin + a.setting.line() + "\n")
+		return evidence
+	}
+	b.WriteString(margin + scalar(a.name) + ":\n")
+	for _, child := range a.children {
+		evidence = child.write(b, margin+strings.Repeat(" ", indentStep), evidence)
+	}
+	return ""
+}
+
+// rootOf returns the mapping of a valid file, or an empty node if the file has no settings.
+func rootOf(text string) *yaml.Node {
+	documents, _ := yamlfile.Parse([]byte(text)) // Parse has accepted it
+	if len(documents) == 0 {
+		return &yaml.Node{}
+	}
+	return documents[0].Content[0]
+}
+
+// member returns a key of a mapping and its value, or nil.
+func member(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+	if mapping.Kind == yaml.MappingNode && name != "" {
+		for pair := range slices.Chunk(mapping.Content, 2) {
+			if pair[0].Value == name {
+				return pair[0], pair[1]
+			}
+		}
+	}
+	return nil, nil
+}
+
+// insert adds new top-level keys at the end of a text, and everything else directly below its parent's key.
+func insert(text string, additions *addition) string {
+	lines := slices.Collect(strings.Lines(text))
+	var visit func(key, value *yaml.Node, a *addition)
+	visit = func(key, value *yaml.Node, a *addition) {
+		indent := key.Column - 1 + indentStep
+		if len(value.Content) > 0 {
+			first := lines[value.Content[0].Line-1]
+			indent = len(first) - len(strings.TrimLeft(first, " "))
+		}
+		var added strings.Builder
+		evidence := ""
+		for _, child := range a.children {
+			if childKey, childValue := member(value, child.name); childKey != nil {
+				visit(childKey, childValue, child)
+			} else {
+				evidence = child.write(&added, strings.Repeat(" ", indent), evidence)
+			}
+		}
+		lines[key.Line-1] += added.String()
+	}
+	root, end := rootOf(text), new(strings.Builder)
+	for _, child := range additions.children {
+		if key, value := member(root, child.name); key != nil {
+			visit(key, value, child)
+			continue
+		}
+		if text != "" || end.Len() > 0 {
+			end.WriteString("\n")
+		}
+		child.write(end, strings.Repeat(" ", max(0, root.Column-1)*min(1, len(root.Content))), "")
+	}
+	return strings.Join(lines, "") + end.String()
+}
+
+// spread rewrites the entries whose value takes additions, but is not in block style.
+func spread(text string, additions *addition) (string, error) {
+	root := rootOf(text)
+	if root.Style&yaml.FlowStyle != 0 { // the file is written like JSON
+		toBlock(root, additions)
+		return dump(root)
+	}
+	lines := slices.Collect(strings.Lines(text))
+	err := spreadEntries(lines, root, additions)
+	return strings.Join(lines, ""), err
+}
+
+// spreadEntries is [spread] for a mapping in block style that ends with the last of the lines. The other lines keep their
+// numbers, because the first line of an entry takes all of its new text.
+func spreadEntries(lines []string, mapping *yaml.Node, additions *addition) error {
+	for i := len(mapping.Content) - 2; i >= 0; i -= 2 {
+		key, value := mapping.Content[i], mapping.Content[i+1]
+		switch a := additions.byName[key.Value]; {
+		case a == nil:
+		case value.Kind == yaml.MappingNode && value.Style&yaml.FlowStyle == 0:
+			if err := spreadEntries(lines, value, a); err != nil {
+				return err
+			}
+		case toBlock(value, a):
+			if err := rewriteEntry(lines[key.Line-1:], key, value); err != nil {
+				return err
+			}
+		}
+		lines = lines[:key.Line-1]
+	}
+	return nil
+}
+
+// rewriteEntry replaces the lines of an entry, except for the comments after it.
+func rewriteEntry(lines []string, key, value *yaml.Node) error {
+	key.HeadComment = ""
+	dropLastComments(key, value)
+	entry, err := dump(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, value}})
+	for isBlankOrComment(lines[len(lines)-1]) {
+		lines = lines[:len(lines)-1]
+	}
+	clear(lines)
+	for line := range strings.Lines(entry) {
+		if line != "\n" {
+			lines[0] += strings.Repeat(" ", key.Column-1)
+		}
+		lines[0] += line
+	}
+	return err
+}
+
+func isBlankOrComment(line string) bool {
+	line = strings.TrimSpace(line)
+	return line == "" || line[0] == '#'
+}
+
+// dropLastComments removes the comments that follow an entry from its nodes. These comments stay in the text.
+func dropLastComments(nodes ...*yaml.Node) {
+	for _, n := range nodes {
+		n.FootComment = ""
+		dropLastComments(n.Content[max(0, len(n.Content)-2):]...)
+	}
+}
+
+// toBlock puts a value and those below it into block style if they take additions. It reports whether it changed any.
+func toBlock(value *yaml.Node, a *addition) (changed bool) {
+	switch {
+	case value.Kind == yaml.ScalarNode && !isNull(value): // the shorthand for a changelog
+		path := *value
+		*value = yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: "path"}, &path}}
+		return true
+	case value.Kind != yaml.AliasNode && len(value.Content) == 0:
+		changed = value.Kind != yaml.ScalarNode || value.Value != ""
+		*value = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", LineComment: value.LineComment}
+		return changed
+	case value.Style&yaml.FlowStyle != 0:
+		value.Style, changed = 0, true
+		value.Content[0].HeadComment = strings.TrimSpace(value.LineComment + "\n" + value.Content[0].HeadComment)
+		value.LineComment = ""
+	}
+	for _, child := range a.children {
+		if _, below := member(value, child.name); below != nil && toBlock(below, child) {
+			changed = true
+		}
+	}
+	return changed
+}
+
+func dump(n *yaml.Node) (string, error) {
+	if len(n.Content) == 0 {
+		return "", nil
+	}
+	text, err := yaml.Dump(n, yaml.WithIndent(indentStep), yaml.WithLineWidth(-1), yaml.WithCompactSeqIndent(false))
+	return string(text), err
+}

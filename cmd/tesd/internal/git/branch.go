@@ -1,0 +1,112 @@
+package git
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+)
+
+const originRefs = "refs/remotes/origin/"
+
+// A Branch describes what HEAD is on.
+type Branch struct {
+	Name      string // empty if HEAD is detached, and nothing says from which branch
+	IsDefault bool
+
+	Default     string   // the name of the default branch; empty if the clone has no branch that could be it
+	DefaultTips []string // the commits of the default branch, here and at origin
+}
+
+// Branch returns the branch of head, which is the commit of HEAD. If defaultName is empty, the default branch is the one
+// that GitLab CI or origin/HEAD names, or else main, master or trunk.
+func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, error) {
+	out, err := r.run(ctx, "", "for-each-ref", "--format=%(refname):%(objectname):%(symref):%(HEAD)", "refs/heads", originRefs)
+	if err != nil {
+		return Branch{}, err
+	}
+	b := Branch{Name: r.getenv("CI_COMMIT_BRANCH"), Default: cmp.Or(defaultName, r.getenv("CI_DEFAULT_BRANCH"))}
+	tips := make(map[string]string)
+	for line := range strings.Lines(out) {
+		field := strings.Split(strings.TrimSpace(line), ":")
+		tips[field[0]] = field[1]
+		if field[3] == "*" {
+			b.Name = strings.TrimPrefix(field[0], "refs/heads/")
+		} else if field[0] == originRefs+"HEAD" {
+			b.Default = cmp.Or(b.Default, strings.TrimPrefix(field[2], originRefs))
+		}
+	}
+	defaults := []string{"main", "master", "trunk"}
+	if b.Default != "" {
+		defaults = []string{b.Default}
+	}
+	for _, name := range defaults {
+		for _, ref := range []string{"refs/heads/" + name, originRefs + name} {
+			if tip := tips[ref]; tip != "" {
+				b.Default, b.DefaultTips = cmp.Or(b.Default, name), append(b.DefaultTips, tip)
+			}
+		}
+	}
+	if i := slices.IndexFunc(defaults, func(name string) bool { return tips[originRefs+name] != "" }); b.Name == "" && head != "" && i >= 0 {
+		if on, err := r.isDetachedFrom(ctx, head, defaults[i], tips[originRefs+defaults[i]]); err != nil {
+			return b, err
+		} else if on {
+			b.Name = defaults[i]
+		}
+	}
+	if b.IsDefault = slices.Contains(defaults, b.Name); b.IsDefault {
+		b.Default = b.Name
+	}
+	return b, nil
+}
+
+// isDetachedFrom reports whether head is the tip of a branch of origin. An older commit counts too, as in a CI job that
+// was overtaken, unless another branch or a tag names that commit.
+func (r *Repo) isDetachedFrom(ctx context.Context, head, branch, tip string) (bool, error) {
+	if tip == head {
+		return true, nil
+	}
+	ahead, err := r.run(ctx, "", "rev-list", "-1", head, "^"+tip, "--")
+	if err != nil || ahead != "" {
+		return false, err
+	}
+	names, err := r.run(ctx, "", "for-each-ref", "--points-at", head, "--format=%(refname)")
+	return names == "" || names == "refs/heads/"+branch, err
+}
+
+// An Origin is how a clone is connected to the remote "origin".
+type Origin struct {
+	URL          string // as configured, so it can contain credentials; empty without that remote
+	SingleBranch bool   // git fetches only some branches
+	NoTags       bool   // git fetches no tags
+}
+
+// Origin returns the settings of the remote "origin".
+func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
+	someBranches, allBranches := false, false
+	err = r.records(ctx, "", []string{"config", "-z", "--get-regexp", `^remote\.origin\.`}, func(record string) {
+		switch key, value, _ := strings.Cut(record, "\n"); key {
+		case "remote.origin.url":
+			o.URL = cmp.Or(o.URL, value)
+		case "remote.origin.fetch":
+			someBranches, allBranches = true, allBranches || strings.Contains(value, "*:")
+		case "remote.origin.tagopt":
+			o.NoTags = value == "--no-tags"
+		}
+	})
+	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 { // there is no such remote
+		return o, nil
+	}
+	o.SingleBranch = someBranches && !allBranches
+	return o, err
+}
+
+func (r *Repo) getenv(name string) string {
+	for _, pair := range slices.Backward(r.env) {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}

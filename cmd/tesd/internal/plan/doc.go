@@ -1,0 +1,15 @@
+// Package plan decides which packages a checkout releases, and with which versions and notes.
+//
+// A plan is a function of the settings, a [Snapshot] of the checkout and the cluster, a [Request], and the [Changes]
+// since the last releases. The package does no I/O, changes none of its arguments, and guesses nothing. It never looks at
+// the date of a commit or a tag.
+//
+// Reading every change of a long history would be slow, so the function comes in three steps. The result of each step
+// tells the caller what to read for the next:
+//
+//	Configure  applies the settings: groups, tags and changelogs   (project.go, group.go, tags.go, changelogs.go)
+//	Locate     finds the last release of each package              (base.go, locate.go)
+//	Make       turns the changes into versions and notes           (commits.go, changesets.go, solve.go, release.go)
+//
+// [Plan.Actions] then says what to write into the checkout.
+package plan

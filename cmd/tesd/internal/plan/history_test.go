@@ -1,0 +1,48 @@
+package plan
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+// TestWalk compares the single pass with a search for each package, on random histories with merges.
+func TestWalk(t *testing.T) {
+	const commits, packages = 40, 70
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		h := History{byID: make(map[string]*Commit)}
+		for i := range commits {
+			c := &Commit{ID: strconv.Itoa(i)}
+			for range min(i, 1+random.IntN(2)) {
+				c.Parents = append(c.Parents, strconv.Itoa(random.IntN(i)))
+			}
+			h.Commits, h.byID[c.ID] = slices.Insert(h.Commits, 0, c), c
+		}
+		anchors, got := make(map[*Commit][]int), make(map[*Commit][packages]bool)
+		var released [packages]*Commit
+		for p := range packages {
+			released[p] = h.Commits[random.IntN(commits)]
+			anchors[released[p]] = append(anchors[released[p]], p)
+		}
+		h.walk(packages, anchors, func(c *Commit, isNew func(int) bool) {
+			var row [packages]bool
+			for p := range row {
+				row[p] = isNew(p)
+			}
+			got[c] = row
+		})
+		var contains func(tip, c *Commit) bool
+		contains = func(tip, c *Commit) bool {
+			return tip == c || slices.ContainsFunc(tip.Parents, func(id string) bool { return contains(h.byID[id], c) })
+		}
+		for p, tip := range released {
+			for _, c := range h.Commits {
+				if got[c][p] == contains(tip, c) {
+					t.Fatalf("seed %d: commit %s is new to a release at %s: %t", seed, c.ID, tip.ID, got[c][p])
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,202 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/intent"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// A Plan says what a checkout releases.
+type Plan struct {
+	Releases []*Release `json:"releases"` // dependencies first
+	Warnings Warnings   `json:"-"`
+	Bases    *Bases     `json:"-"` // nil in a plan that [Make] did not return
+
+	changes       Changes
+	changesets    []*changeset
+	unpushedNotes map[*PastRelease][]changelog.Note
+}
+
+// A planner builds a [Plan].
+type planner struct {
+	*Bases
+	*Plan
+	intents map[*Base][]intent.Intent // newest first
+	moves   map[*Base]*move
+	held    map[*Base]bool // the packages that cannot get the version that their commits ask for
+}
+
+// Make returns the plan for the changes since the bases.
+func Make(bases *Bases, changes Changes) (*Plan, error) {
+	p := &planner{
+		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool),
+		Plan: &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
+	}
+	if err := p.readIntents(); err != nil {
+		return nil, err
+	}
+	unsolved := p.solve()
+	if err := cmp.Or(p.checkBases(), unsolved); err != nil { // a missing history explains other errors, so it comes first
+		return nil, err
+	}
+	rules := intent.NewCommitRules(p.Config)
+	for _, b := range dependenciesFirst(bases) {
+		if p.moves[b] != nil {
+			rules.Sort(p.intents[b])
+			p.Releases = append(p.Releases, p.describe(b))
+		}
+	}
+	p.warnOfDependencies()
+	p.warnOfMissingTags()
+	return p.Plan, nil
+}
+
+// readIntents collects the intents of the first source that applies. With arguments, changesets stay for a later release,
+// but commits give their notes, because the new tag consumes them.
+func (p *planner) readIntents() error {
+	if p.Changesets == nil {
+		p.readCommits()
+	} else if err := p.readChangesets(); err != nil {
+		return err
+	}
+	if !p.NamePackages() {
+		p.addAnnounced()
+		return nil
+	}
+	others := p.intents
+	p.intents = make(map[*Base][]intent.Intent)
+	for pkg, list := range p.Arguments.intents {
+		p.intents[p.Of(pkg)] = slices.Clone(list)
+	}
+	if p.Changesets == nil {
+		for b, list := range others {
+			for _, i := range list {
+				p.intents[b] = append(p.intents[b], intent.Intent{Note: i.Note, Breaking: i.Breaking})
+			}
+		}
+	}
+	return nil
+}
+
+// addAnnounced raises the packages that have a reason to move to their announced scopes.
+func (p *planner) addAnnounced() {
+	for _, b := range p.List {
+		level := p.changes.Announced[b.Package]
+		if level != intent.None && slices.ContainsFunc(p.intents[b], func(i intent.Intent) bool { return i.Level != intent.None }) {
+			p.Warnings.add("%s has notes for the next %s version of %s, so this release is at least that", b.Changelog.Path, level, b)
+			p.intents[b] = append(p.intents[b], intent.Intent{Level: level})
+		}
+	}
+}
+
+// solve decides the moves. Unlike an argument or a changeset, a commit cannot be corrected. So a package that cannot get
+// the version that its commits ask for is held back with its group, as long as anything else moves.
+func (p *planner) solve() (err error) {
+	var reasons []error
+	for {
+		p.moves, err = solve(p.Bases, p.intents, p.held)
+		unfit, ok := errors.AsType[*unfitError](err)
+		if !ok || p.Changesets != nil || p.NamePackages() {
+			break
+		}
+		for _, member := range unfit.base.Peers.Members {
+			p.held[p.Of(member)] = true
+		}
+		reasons = append(reasons, err)
+	}
+	if len(p.moves) == 0 {
+		return cmp.Or(err, errors.Join(reasons...))
+	}
+	for _, reason := range reasons {
+		p.Warnings.add("held back: %v", reason)
+	}
+	return nil
+}
+
+// checkBases returns an error if the clone may hide the last release of a package that the plan depends on.
+func (p *planner) checkBases() error {
+	if p.Pinned != nil {
+		return nil
+	}
+	for _, b := range p.List {
+		matters := !p.NamePackages() || p.Arguments.intents[b.Package] != nil || p.moves[b] != nil
+		if !matters || p.held[b] {
+			continue
+		}
+		if err := p.checkBase(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// warnOfDependencies reports the dependencies that users of the releases could not install, or would not expect.
+func (p *planner) warnOfDependencies() {
+	for _, r := range p.Releases {
+		if r.Private || r.Base.Tags == nil { // without tags, nothing shows what was released before tesd
+			continue
+		}
+		for _, d := range r.Base.Dependencies {
+			switch on := p.named(d.On.ID); {
+			case p.moves[on] != nil, on.Private, on.Excluded, p.held[on], d.Kind == workspace.Dev, !d.TiedAt(on.Standing):
+			case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
+				p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too", r, on, on.Declared, on.Declared.Final())
+			case on.Last.IsZero():
+				p.Warnings.add("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.Declared)
+			}
+		}
+	}
+}
+
+// warnOfMissingTags reports the releases of tesd whose tags never reached this clone.
+func (p *planner) warnOfMissingTags() {
+	for _, b := range p.List {
+		if b.Past == nil || b.Untagged || p.History.Shallow || b.Tags.Has(b.Last) {
+			continue
+		}
+		last, written := b.Past[len(b.Past)-1], p.History.ReleaseCommit(b.Package, b.Last)
+		if last.Commit == nil || written == nil && last.unpushed == "" {
+			continue
+		}
+		at := last.Commit
+		if written != nil && slices.Equal(written.Parents, []string{at.ID}) { // the release commit was not rebased
+			at = written
+		}
+		p.Warnings.add(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.ID)
+	}
+}
+
+// CheckFresh returns an error if the default branch would release a version below the highest one.
+func (p *Plan) CheckFresh() error {
+	for _, r := range p.Releases {
+		if r.Backport && p.Bases.Branch.IsDefault {
+			return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
+				"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, r.Base.HighestFinal())
+		}
+	}
+	return nil
+}
+
+// CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.
+func (p *Plan) CheckBranch() error {
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return !r.New.IsPrerelease() })
+	if i < 0 {
+		return nil
+	}
+	settings, name := p.Bases.Config, p.Bases.Branch.Name
+	if settings.Branches == nil || name != "" && matchesAny(settings.Branches, name) {
+		return nil
+	}
+	here := fmt.Sprintf("this is the branch %s", name)
+	if name == "" {
+		here = "HEAD is detached from any branch"
+	}
+	return Conflictf("%s: only %s may publish a final version such as %s, but %s.\nSwitch to such a branch, or pass --preid for a pre-release.",
+		settings.Position("branches"), phrase.AnyOf(settings.Branches), p.Releases[i], here)
+}

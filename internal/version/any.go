@@ -1,0 +1,19 @@
+package version
+
+// ParseAny parses a version whose scheme is unknown, as SemVer or else as PEP 440. It returns the zero Version if the
+// text is neither.
+func ParseAny(text string) Version {
+	v, err := SemVer{}.Parse(text)
+	if err != nil {
+		v, _ = PEP440{}.Parse(text)
+	}
+	return v
+}
+
+// Max returns the higher of two versions, or a if they are equal. The zero Version is below all others.
+func Max(a, b Version) Version {
+	if b.Compare(a) > 0 {
+		return b
+	}
+	return a
+}
