@@ -61,7 +61,7 @@ func (c cargo) loadWorkspace(l *loader, top string, root *manifest.Value, seen m
 	settings := l.add(top, top, root.File, nil)
 	for _, table := range append([]*manifest.Value{workspace.Get("dependencies")}, root.All("patch")...) {
 		for _, v := range table.All() {
-			c.require(settings, v, root, Dev)
+			c.require(settings, v, root, &Dependency{Kind: Dev})
 		}
 	}
 	for i := 0; i < len(dirs); i++ {
@@ -106,24 +106,26 @@ func (c cargo) add(l *loader, dir, top string, content, root *manifest.Value) *m
 	}
 	for _, target := range append([]*manifest.Value{content}, content.All("target")...) {
 		for _, table := range target.All() {
-			kind := Runtime
+			kind, build := Runtime, false
 			switch strings.ReplaceAll(table.Key.Text, "_", "-") {
 			case "dev-dependencies":
 				kind = Dev
-			case "dependencies", "build-dependencies":
+			case "build-dependencies":
+				build = true
+			case "dependencies":
 			default:
 				continue
 			}
 			for _, v := range table.All() {
-				c.require(m, v, root, kind)
+				c.require(m, v, root, &Dependency{Kind: kind, build: build})
 			}
 		}
 	}
 	return m
 }
 
-// require adds a dependency if a path or a patch makes it local. All others come from a registry or from git.
-func (cargo) require(m *member, v, root *manifest.Value, kind Kind) {
+// require completes a dependency, and adds it. Unless a path or a patch makes it local, it comes from a registry or from git.
+func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 	from := m.dir
 	if v.Str("workspace") == "true" {
 		m.inherits = append(m.inherits, declaration{root.File.Path, []string{"workspace", "dependencies", v.Key.Text}})
@@ -131,7 +133,7 @@ func (cargo) require(m *member, v, root *manifest.Value, kind Kind) {
 			return
 		}
 	}
-	d := &Dependency{Kind: kind, syntax: cargoSyntax, name: cmp.Or(v.Str("package"), v.Key.Text)}
+	d.syntax, d.name = cargoSyntax, cmp.Or(v.Str("package"), v.Key.Text)
 	d.at = cmp.Or(v.Get("version"), v).Span
 	d.Range = d.at.Text
 	source := cmp.Or(v.Str("git"), v.Str("registry"), "crates-io")
@@ -140,6 +142,8 @@ func (cargo) require(m *member, v, root *manifest.Value, kind Kind) {
 	} else if dir := root.Get("patch", source, d.name, "path"); dir != nil {
 		d.dir = path.Join(m.root, dir.Text)
 	} else {
+		d.Range = cmp.Or(d.Range, v.Str("git"))
+		m.declared = append(m.declared, d)
 		return
 	}
 	m.requires = append(m.requires, d)

@@ -36,6 +36,7 @@ type Dependency struct {
 	linked   bool            // resolves to the member whatever its version, so the range must accept that
 	remote   bool            // does not resolve to the member, or not by a range
 	implicit bool            // Range is only an operator; publishing appends the current version
+	build    bool            // only building the package needs it
 	last     *Dependency     // npm: the last mention of the same package, which decides whether the two are tied
 	to       *member
 

@@ -196,6 +196,7 @@ func (l *loader) resolve() {
 		}
 	}
 	for _, m := range l.members {
+		m.declared = append(m.declared, m.requires...)
 		m.requires = slices.DeleteFunc(m.requires, func(d *Dependency) bool {
 			if d.dir != "" {
 				d.to = l.index[memberKey{ecosystem: m.ecosystem, dir: d.dir}]

@@ -159,8 +159,14 @@ func (p *pythonProject) isUmbrella() bool {
 
 func (p *pythonProject) addRequirements() {
 	tool := p.root.Get("tool")
+	for _, v := range p.root.All("build-system", "requires") {
+		p.require(v.Span, Runtime)
+	}
+	for _, d := range p.member.requires {
+		d.build = true
+	}
 	lists := [][]*manifest.Value{
-		Runtime:  {p.root.Get("project", "dependencies"), p.root.Get("build-system", "requires")},
+		Runtime:  {p.root.Get("project", "dependencies")},
 		Optional: p.root.All("project", "optional-dependencies"),
 		Dev: slices.Concat(p.root.All("dependency-groups"), tool.All("pdm", "dev-dependencies"), []*manifest.Value{
 			tool.Get("uv", "dev-dependencies"), tool.Get("uv", "constraint-dependencies"), tool.Get("uv", "override-dependencies"),

@@ -143,6 +143,7 @@ type member struct {
 	retracted   []*modfile.Retract
 	sourceDirs  []string // of a Go module: its packages that have a version.go
 	requires    []*Dependency
+	declared    []*Dependency // also those on anything but packages
 	inherits    []declaration
 
 	id  string   // from [Options]
