@@ -85,7 +85,7 @@ type DependentsResponse struct {
 	Next       string      `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 
-// Dependents iterates over the current versions that require one of the named packages. It needs feature level 7.
+// Dependents iterates over the current versions that require one of the named packages.
 func (c *Client) Dependents(ctx context.Context, names []string, options ...ReadOption) iter.Seq2[Dependent, error] {
 	const namesPerRequest = 25 // keeps the URL within the 8 KiB that proxies allow
 	contents := func(r *DependentsResponse) ([]Dependent, string) { return r.Dependents, r.Next }

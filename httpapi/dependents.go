@@ -26,7 +26,6 @@ type dependentsFilter struct {
 }
 
 func parseDependents(in *input) (p dependentsFilter) {
-	in.c.level = fsm.ReleaseLevel
 	list, given := in.param("name", "string", "The required package, or up to 100 of them separated by commas. Python names are normalized.")
 	if in.require(given, "name"); given {
 		p.names = strings.Split(list, ",")
