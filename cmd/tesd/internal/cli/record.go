@@ -23,7 +23,8 @@ func Record(a *App) *cobra.Command {
 and nothing cascades. Versions that are already released or reverted are skipped.
 
 With --tags, it records the release tags of all branches of this checkout, and creates missing
-entities. Use it when you start with tesd, and after a restore.`,
+entities. It also stores the commit, the notes and the requirements of each tagged version that
+has none. Use it when you start with tesd, and after a restore.`,
 		Example: `  tesd record api 1.4.2 1.4.3
   tesd record --tags --dry-run`,
 	}

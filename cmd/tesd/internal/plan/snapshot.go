@@ -72,6 +72,7 @@ type Allocation struct {
 	Reservation uint64    // zero if the version was bumped or recorded
 	Command     Command   // of the "tesd publish" that reserved it; otherwise empty
 	Time        time.Time // of the release; zero if unknown
+	Described   bool      // the cluster has its details
 }
 
 // Is reports whether the version is allocated and has a state.

@@ -72,7 +72,7 @@ func (c *checkout) readLedgers(ctx context.Context, s *plan.Snapshot) (map[strin
 func newAllocation(info client.ReleaseInfo, scheme version.Scheme) *plan.Allocation {
 	a := &plan.Allocation{
 		Version: version.Adopt(scheme, info.Version), State: info.State, Ref: info.Ref, Actor: info.Actor,
-		Revision: info.Revision, Reservation: info.Reservation,
+		Revision: info.Revision, Reservation: info.Reservation, Described: info.Commit != "",
 	}
 	a.Time, _ = time.Parse(time.RFC3339, info.ReleaseTimestamp) // zero if unknown
 	if command, _, _ := strings.Cut(info.Reason, summarySeparator); a.HasReservation() && a.Ref != "" && isPublish(command) {

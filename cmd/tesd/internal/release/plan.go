@@ -40,6 +40,7 @@ func Preview(ctx context.Context, o Options) (*Plan, error) {
 	if err := p.checkFresh(); err != nil {
 		c.Logf("%v", err)
 	}
+	p.warnOfDependents(ctx)
 	return p, nil
 }
 
@@ -54,6 +55,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
+	p.warnOfDependents(ctx)
 	files, _, err := p.edits(ctx, plan.ForPullRequest)
 	if err = cmp.Or(p.checkFresh(), err); err != nil || len(files) == 0 {
 		return p, err

@@ -17,7 +17,7 @@ import (
 const recordBatch = 2000
 
 // RecordTags records the release tags of all branches that the ledger lacks, and returns their versions. It creates the
-// entities that are missing.
+// entities that are missing, and stores the details of the versions that have none.
 func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedVersion, error) {
 	c, err := findRepository(ctx, o)
 	if err != nil {
@@ -43,7 +43,10 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if dryRun {
 		return versions, nil
 	}
-	return versions, c.register(ctx, pr.Packages, nil)
+	if err := c.register(ctx, pr.Packages, nil); err != nil {
+		return versions, err
+	}
+	return versions, c.describeTags(ctx, pr)
 }
 
 func unrecordedTags(packages []*plan.Package) []client.RecordedVersion {
