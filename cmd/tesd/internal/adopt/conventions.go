@@ -56,7 +56,16 @@ func Conventions(ctx context.Context, repo *git.Repo, given *config.Config, s *p
 			return nil, err
 		}
 	}
-	return in.settings, nil
+	return filter(in.settings, in.matters), nil
+}
+
+// matters reports whether a setting has an effect. The changelog of a package that is never released does not.
+func (in *inference) matters(s config.Setting) bool {
+	if s.Key[0] != "packages" || s.Key[2] != "changelog" {
+		return true
+	}
+	p := in.Package(s.Key[1])
+	return !p.Excluded || len(p.Peers.Members) > 1
 }
 
 // propose adds the settings that the user has neither made nor declined, and applies them to the project.

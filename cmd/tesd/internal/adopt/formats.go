@@ -93,7 +93,14 @@ func commonTemplates(packages []*plan.Package, prefixes func(*plan.Package) []st
 		}
 	}
 	slices.SortStableFunc(templates, func(a, b template) int { return len(b.users) - len(a.users) })
-	return templates
+	// If packages are named like their folders, several templates describe the same tags. The first is the most specific.
+	return slices.CompactFunc(templates, func(a, b template) bool {
+		return slices.Equal(a.users, b.users) && a.prefixOf(a.users[0]) == b.prefixOf(a.users[0])
+	})
+}
+
+func (t template) prefixOf(p *plan.Package) string {
+	return config.TagFormat(t.prefix + config.WholeVersion).For(p.ID, p.Dir).Prefix()
 }
 
 // stateOldTags proposes the earlier formats that give each package its wanted tags.
@@ -121,8 +128,7 @@ func (in *inference) stateOldTags(want map[string]plan.ReleaseTags) error {
 	})
 	for _, t := range first(templates, maxTemplates) {
 		p := in.Package(t.users[0].ID)
-		prefix := config.TagFormat(t.prefix+config.WholeVersion).For(p.ID, p.Dir).Prefix()
-		examples := filter(missing(p), func(tag plan.ReleaseTag) bool { return tag.Prefix == prefix })
+		examples := filter(missing(p), func(tag plan.ReleaseTag) bool { return tag.Prefix == t.prefixOf(p) })
 		if examples == nil || len(t.users) == 1 && len(in.Packages) > 1 {
 			continue
 		}

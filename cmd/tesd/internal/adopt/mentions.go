@@ -115,7 +115,8 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 	err = s.repo.Grep(ctx, pattern, nil, func(name string, number int, line string) {
 		pages, _ := changelog.SplitPage(name)
 		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
-		isSettings := name == ".gitmodules" || name == config.FileName
+		// The manifest of release-please goes away with that tool.
+		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
 		if len(line) <= maxCopyLine && !hasNotes && !isSettings && !workspace.IsGenerated(name) {
 			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, byteOrderMark))...)
 		}
