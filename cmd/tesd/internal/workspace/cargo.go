@@ -25,11 +25,12 @@ func (cargo) spell(_ *member, v string) (string, error) {
 func (c cargo) load(l *loader) {
 	seen := make(map[string]bool)
 	for _, dir := range l.tree.dirs["Cargo.toml"] {
-		if seen[dir] || l.isOutside(dir) {
+		outside := l.isOutside(dir)
+		if seen[dir] || outside && !l.wantsBelow(dir) { // a wanted crate may inherit from a workspace that is outside
 			continue
 		}
-		if root := l.parse(path.Join(dir, "Cargo.toml"), true); root.Get("package", "workspace") == nil {
-			c.loadWorkspace(l, dir, root, seen, false)
+		if root := l.parse(path.Join(dir, "Cargo.toml"), !outside); root.Get("package", "workspace") == nil {
+			c.loadWorkspace(l, dir, root, seen, outside)
 		}
 	}
 	for _, dir := range l.tree.dirs["Cargo.toml"] {
@@ -78,7 +79,8 @@ func (c cargo) loadWorkspace(l *loader, top string, root *manifest.Value, seen m
 			owner, ownerDir = content, dir
 		}
 		m := c.add(l, dir, ownerDir, content, owner)
-		m.outside = outside || workspace == nil && dir != top && auxiliary(dir) && !l.wanted[dir]
+		strayDependency := workspace == nil && dir != top && auxiliary(dir)
+		m.outside = (outside || strayDependency) && !l.wanted[dir]
 		for _, d := range m.requires {
 			if d.linked && within(d.dir, top) && !excluded(d.dir) && l.tree.has(d.dir, "Cargo.toml") {
 				dirs = append(dirs, d.dir)

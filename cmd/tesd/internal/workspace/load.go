@@ -142,6 +142,16 @@ func (l *loader) isOutside(dir string) bool {
 	return auxiliary(dir)
 }
 
+// wantsBelow reports whether the settings name a package in a directory or below it.
+func (l *loader) wantsBelow(top string) bool {
+	for dir := range l.wanted {
+		if within(dir, top) {
+			return true
+		}
+	}
+	return false
+}
+
 // expand returns the directories that have one of the manifests and match a member pattern of the workspace at top.
 func (l *loader) expand(top string, pattern *manifest.Value, bases ...string) []string {
 	full := path.Join(top, pattern.Text)
