@@ -4,7 +4,8 @@ import { api } from './api.js'
 import { versionsOf } from './changes.js'
 import { el, field, href, patch, refLink, tag, utc } from './dom.js'
 import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from './receipts.js'
-import { releaseTable } from './releases.js'
+import { releaseTable, summaryOf, versionHref } from './releases.js'
+import { commitLink } from './source.js'
 import { store } from './store.js'
 import { View } from './view.js'
 
@@ -14,8 +15,27 @@ import { View } from './view.js'
 const maxLines = 3 // versions in a row
 const steps = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
 
-/** Returns one row for each release: a reservation appears only in its latest state. @param {Transaction[]} transactions @param {string} [entity] */
-export function historyRows(transactions, entity) {
+const maxDescribed = 16 // entities whose details are loaded, with one request each
+
+/** Returns the versions that a row may list, those that the request named first. @param {Transaction} t @param {string} [entity] */
+function listed(t, entity) {
+  const all = versionsOf(t, t.request)
+  const relevant = entity ? all.filter((c) => c.entityId === entity) : [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)]
+  return relevant.slice(0, maxLines)
+}
+
+/** Returns the recent versions with details of the entities that rows list. @param {Transaction[]} transactions @param {string} [entity] @returns {Promise<Release[]>} */
+export async function describedIn(transactions, entity) {
+  const ids = new Set(transactions.filter((t) => t.kind === 'commit').flatMap((t) => listed(t, entity).map((c) => c.entityId)))
+  const pages = await Promise.all([...ids].slice(0, maxDescribed).map((entityId) => api.get('releases', { entityId, details: true, limit: pageSize })))
+  return pages.flatMap((page) => page.releases).filter((r) => r.commit)
+}
+
+/**
+ * Returns one row for each release: a reservation appears only in its latest state.
+ * @param {Transaction[]} transactions @param {Release[]} described @param {string} [entity]
+ */
+export function historyRows(transactions, described, entity) {
   const seen = new Set()
   return transactions.filter((t) => {
     if (steps.includes(t.kind)) return false
@@ -23,24 +43,27 @@ export function historyRows(transactions, entity) {
     const superseded = seen.has(key) || t.state === 'committed' || (t.kind === 'reserve' && t.state !== 'open')
     seen.add(key)
     return !superseded
-  }).map((t) => row(t, entity))
+  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), entity))
 }
 
-/** @param {Transaction} t @param {string} [entity] the only one to list */
-function row(t, entity) {
+/** @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string} [entity] the only one to list */
+function row(t, described, entity) {
   const link = href('transaction', { revision: t.revision })
   const all = versionsOf(t, t.request)
-  const relevant = entity ? all.filter((c) => c.entityId === entity) : [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)]
-  const shown = relevant.slice(0, maxLines)
+  const shown = listed(t, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
+  // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
+  const first = shown[0]?.details
+  const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
       el('p', { class: 'summary' }, el('a', { class: 'kind', href: link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
-        valuesOf(t, 'reason').slice(0, maxLines).map((reason) => el('bdi', {}, reason)), valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
+        reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('p', { class: 'change' },
         el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', {}, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
-          el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
+          c.details ? el('a', { class: 'version link', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
+        c.details?.notes && summaryOf(c.details),
         c.cause && el('small', {}, 'because of ', el('bdi', {}, store.name(c.cause))), tag(c.note))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
@@ -58,7 +81,7 @@ async function after(point) {
   return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
-/** @typedef {{transactions?: Transaction[], releases?: Release[], next?: string | number}} Data */
+/** @typedef {{transactions?: Transaction[], described?: Release[], releases?: Release[], next?: string | number}} Data */
 
 /** @extends {View<Data>} */
 export class History extends View {
@@ -86,14 +109,15 @@ export class History extends View {
       const afterStart = since ? await after(since) : () => true
       const afterEnd = until ? await after(until) : () => false
       /** @type {{releases: Release[], next?: string}} */
-      const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', limit: pageSize, after: page })
+      const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', details: true, limit: pageSize, after: page })
       return { releases: releases.filter((r) => afterStart(r) && !afterEnd(r)), next }
     }
     // Fetch only what is new, unless a restore has set the registry back.
     const known = (this.data?.transactions ?? []).filter((t) => t.revision <= store.revision)
     const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
     const transactions = [...fresh, ...known].slice(0, pageSize)
-    return { transactions, next: transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined }
+    const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
+    return { transactions, described: await describedIn(transactions, entityId), next }
   }
 
   render() {
@@ -102,8 +126,8 @@ export class History extends View {
       entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'))
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
-    const { transactions = [], releases = [], next } = this.data
-    const rows = historyRows(transactions, entity)
+    const { transactions = [], described = [], releases = [], next } = this.data
+    const rows = historyRows(transactions, described, entity)
     patch(this.#results,
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),

@@ -3,7 +3,7 @@
 import { api } from './api.js'
 import { byCause, changeList } from './changes.js'
 import { el, entities, entityLink, field, href, patch } from './dom.js'
-import { historyRows } from './history.js'
+import { describedIn, historyRows } from './history.js'
 import { List } from './list.js'
 import { pageSize, readHistory } from './receipts.js'
 import { store } from './store.js'
@@ -74,7 +74,8 @@ function difference(from, to) {
 
 /**
  * @typedef {{from: number, to: number, changes: ReturnType<typeof difference>, period: {since: number, until: number},
- *   transactions: import('./receipts.js').Transaction[], caveats: ReturnType<typeof caveat>[]}} Comparison
+ *   transactions: import('./receipts.js').Transaction[], described: import('./releases.js').Release[],
+ *   caveats: ReturnType<typeof caveat>[]}} Comparison
  */
 
 /** @extends {View<Comparison>} */
@@ -101,7 +102,7 @@ export class Compare extends View {
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const transactions = period.since < period.until ? await readHistory(period) : []
     const caveats = [caveat(this.query.from, from), caveat(this.query.to, to)]
-    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, caveats }
+    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, described: await describedIn(transactions), caveats }
   }
 
   render() {
@@ -114,7 +115,7 @@ export class Compare extends View {
     this.#list.show(byCause(data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId) })) ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
       el('h3', {}, 'Changes in between'),
-      el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'))),
+      el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described)),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
   }
 }

@@ -58,7 +58,7 @@ export class TransactionView extends View {
     const reverting = !this.#revert.hidden
     const t = this.data?.t
     if (this.dirty()) this.#tree.show(t ? byCause(versionsOf(t, t.request)) : [])
-    this.#tree.hidden = !t || reverting
+    this.#tree.hidden = !t || reverting || t.kind === 'describe'
     if (!t) return
     const { revision, kind, request } = t
     const entities = named(request)

@@ -91,6 +91,18 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.wantPart(".hint", "Belongs to git.example/apps.")
 	p.want("tes-preview button")
 
+	t.Log("the history shows the notes and the tagged commit instead of the reason and the ref")
+	reserved, err := libs.api.Reserve(t.Context(), client.BumpRequest{EntityID: "ui", Scope: client.Minor, Ref: "aaaa", Reason: "**raw**"})
+	libs.must(reserved, err)
+	libs.must(libs.api.Commit(t.Context(), reserved.Reservation, client.CommitRequest{}))
+	details := client.Details{Commit: "0a1b2c3d4e", Notes: "- Add `Tabs`"}
+	libs.must(libs.api.Describe(t.Context(), client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: "ui", Version: "2.1.0", Details: details}}}))
+	for _, view := range []string{"history?registry=libs", "compare?registry=libs&from=ui@2.0.0"} {
+		p.eval(`location.hash = %q`, "#/"+view)
+		p.until(`$("tes-history, tes-compare")?.route === %q`, strings.Split(view, "?")[0])
+		p.want(".history li:first-child .what", "Release 0a1b2c3d ui 2.0.0 → 2.1.0 Add Tabs")
+	}
+
 	checkUntrustedNotes(p, libs)
 
 	t.Log("a token for one registry sees that one, without an error")
