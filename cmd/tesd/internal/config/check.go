@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -33,29 +34,38 @@ func checkString(test, text string) (string, error) {
 		if !commitID.MatchString(text) {
 			err = fmt.Errorf(`%q is not the id of a commit; "git rev-parse" prints it`, text)
 		}
+	case "entity":
+		err = fsm.CheckEntityID(text)
+	case "files":
+		_, err = cleanPath(strings.TrimLeft(text, "!/"))
+		err = cmp.Or(err, checkGlob(text))
 	case "glob":
-		if !doublestar.ValidatePattern(text) {
-			err = fmt.Errorf("%q is not a valid pattern; close each [ and {, or write \\ before it", text)
-		}
+		err = checkGlob(text)
 	case "heading":
 		err = checkLine(text, "{version}", "{tag}", "{date}")
 		if err == nil && !strings.Contains(text, "{version}") && !strings.Contains(text, "{tag}") {
 			err = errors.New("the heading needs {version} or {tag}")
 		}
+	case "line":
+		err = checkSingleLine(text)
 	case "path":
 		return cleanPath(text)
-	case "regexp":
-		if _, err = regexp.Compile(text); err != nil {
-			err = fmt.Errorf("%w; write \\ before a character that stands for itself", err)
+	case "refs":
+		if err = checkGlob(text); strings.HasPrefix(text, "!") {
+			err = fmt.Errorf("%q cannot be negated here; list the names that should match", text)
 		}
+	case "regexp":
+		err = checkRegexp(text)
 	case "registry":
 		err = fsm.CheckRegistryID(text)
 	case "scheme":
 		_, err = version.ParseScheme(text)
 	case "subject":
 		err = checkLine(text, "{versions}", "{version}")
+	case "type":
+		err = checkCommitType(text)
 	case "url":
-		return strings.TrimSuffix(text, "/"), checkURL(text)
+		return strings.TrimSuffix(strings.TrimSuffix(text, "/"), ".git"), checkURL(text)
 	case "version":
 		if !version.Plausible(text) {
 			err = fmt.Errorf("%q is not a version such as 1.2.3", text)
@@ -65,6 +75,34 @@ func checkString(test, text string) (string, error) {
 }
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{7,64}$`)
+
+func checkGlob(text string) error {
+	if !doublestar.ValidatePattern(text) {
+		return fmt.Errorf("%q is not a valid pattern; close each [ and {, or write \\ before it", text)
+	}
+	return nil
+}
+
+// checkRegexp returns an error unless a regular expression is valid both alone and as a part of a larger one.
+func checkRegexp(text string) error {
+	if _, err := regexp.Compile(text); err != nil {
+		return fmt.Errorf("%w; write \\ before a character that stands for itself", err)
+	}
+	if _, err := regexp.Compile("(" + text + ")"); err != nil {
+		return errors.New(`the pattern has no end; close \Q with \E`)
+	}
+	return nil
+}
+
+// commitType matches what can be the type in the title of a conventional commit, and the name for all other types.
+var commitType = regexp.MustCompile(`^([A-Za-z][\w-]*|\*)$`)
+
+func checkCommitType(name string) error {
+	if !commitType.MatchString(name) {
+		return fmt.Errorf(`%q is not a commit type; write one word without a scope, such as docs, or "*"`, name)
+	}
+	return nil
+}
 
 func cleanPath(text string) (string, error) {
 	name := path.Clean(text)
@@ -88,9 +126,17 @@ func cleanChangelog(text string) (string, error) {
 	return name, nil
 }
 
-func checkLine(text string, placeholders ...string) error {
+func checkSingleLine(text string) error {
 	if strings.ContainsAny(text, "\r\n") {
 		return errors.New("expected a single line")
+	}
+	return nil
+}
+
+// checkLine returns an error unless a text is a single line that has only the given placeholders.
+func checkLine(text string, placeholders ...string) error {
+	if err := checkSingleLine(text); err != nil {
+		return err
 	}
 	if err := checkPlaceholders(text, placeholders...); err != nil {
 		return fmt.Errorf("the text %w", err)

@@ -7,6 +7,7 @@
 //	doc    one or two sentences for users
 //	enum   the allowed values, separated by spaces
 //	check  the name of a test for each string in the value; see checkString
+//	names  the name of such a test for each key of a map
 //	or     "false" if a string can be switched off
 package config
 
@@ -44,7 +45,7 @@ type Config struct {
 	Repository string   `key:"repository" check:"url" doc:"The web address of the repository."`
 
 	DefaultBranch string   `key:"default-branch" doc:"The branch that releases the highest versions. The default is the one that the CI system or origin/HEAD names, or else main, master or trunk."`
-	Branches      []string `key:"branches" check:"glob" doc:"Patterns of the branches that may publish final versions. The default is any branch."`
+	Branches      []string `key:"branches" check:"refs" doc:"Patterns of the branches that may publish final versions. The default is any branch."`
 
 	Exclude []string   `key:"exclude" check:"glob" doc:"Patterns of folders and files that tesd neither reads nor edits."`
 	Groups  [][]string `key:"groups" doc:"Lists of packages that share one version. A name can be a pattern, and a leading ! removes packages from the list."`
@@ -52,7 +53,7 @@ type Config struct {
 	Intents    string   `key:"intents" enum:"commits changesets" doc:"What decides the versions if no argument does. The default is changesets if there is a .changeset folder."`
 	Commits    Commits  `key:"commits" doc:"What conventional commits mean."`
 	PatchTypes []string `key:"patch-types" doc:"More commit types that give a patch."`
-	Paths      []string `key:"paths" check:"glob" doc:"Patterns of files that count as a change of every package or, with a leading !, of none. The last pattern that matches decides."`
+	Paths      []string `key:"paths" check:"files" doc:"Patterns of files that count as a change of every package or, with a leading !, of none. The last pattern that matches decides."`
 
 	Dependents     string `key:"dependents" enum:"out-of-range never always" doc:"When a release also releases its dependents. With always, they move whatever their range, and so do development dependents; peers still move only when their range is left."`
 	Ranges         string `key:"ranges" enum:"raise keep" doc:"Whether a released package raises a lower bound that still accepts the new version of a dependency."`
@@ -61,14 +62,14 @@ type Config struct {
 
 	Tag        TagFormat   `key:"tag" or:"false" doc:"The format of release tags, or false for none. It does not apply to Go modules."`
 	OldTags    []TagFormat `key:"old-tags" doc:"Earlier formats, whose tags still count as releases."`
-	IgnoreTags []string    `key:"ignore-tags" check:"glob" doc:"Patterns of tags that are not releases."`
+	IgnoreTags []string    `key:"ignore-tags" check:"refs" doc:"Patterns of tags that are not releases."`
 	CountTags  string      `key:"count-tags" enum:"branch all" doc:"With all, the default branch also counts from release tags on other branches."`
 
 	Changelog     Changelog `key:"changelog" doc:"Where the notes go: a path, false for nowhere, or the keys below."`
 	CommitMessage string    `key:"commit-message" check:"subject" doc:"The subject of the release commit. {versions} stands for the packages with their versions, and {version} for the version alone if all have the same."`
 	Prepare       string    `key:"prepare" doc:"A shell command that runs after the versions are written. What it changes is committed."`
 
-	Packages map[string]Package `key:"packages" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
+	Packages map[string]Package `key:"packages" names:"entity" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
 
 	text  []byte
 	lines map[string]int // of each key and list item, by its joined path
@@ -77,10 +78,10 @@ type Config struct {
 
 // Commits says what conventional commits mean.
 type Commits struct {
-	Types    map[string]string `key:"types" enum:"none patch minor major" doc:"The scope of each commit type. The type * stands for every other commit, conventional or not."`
-	BelowOne map[string]string `key:"below-1.0" enum:"none patch minor major" doc:"The scope of each type while a package is below 1.0. The type breaking stands for breaking changes, which are minor by default."`
+	Types    map[string]string `key:"types" names:"type" enum:"none patch minor major" doc:"The scope of each commit type. The type * stands for every other commit, conventional or not."`
+	BelowOne map[string]string `key:"below-1.0" names:"type" enum:"none patch minor major" doc:"The scope of each type while a package is below 1.0. The type breaking stands for breaking changes, which are minor by default."`
 	Prefix   string            `key:"prefix" check:"regexp" doc:"A regular expression for text before the commit type, which is skipped."`
-	Sections map[string]string `key:"sections" doc:"The heading in the changelog for each type, including breaking and *. A type with a heading is listed even if it starts no release."`
+	Sections map[string]string `key:"sections" names:"type" check:"line" doc:"The heading in the changelog for each type, including breaking and *. A type with a heading is listed even if it starts no release."`
 }
 
 // A Package adds to what tesd finds about a package, or describes one that it cannot find.
@@ -94,7 +95,7 @@ type Package struct {
 	Tag         TagFormat   `key:"tag" or:"false" doc:"As at the top level, for this package."`
 	OldTags     []TagFormat `key:"old-tags" doc:"More earlier formats of its tags."`
 	Baseline    Baseline    `key:"baseline" doc:"A release that has no tag. It has no effect once a later release is known."`
-	Paths       []string    `key:"paths" check:"glob" doc:"Patterns of files that count or, with a leading !, do not count as a change of this package. They follow the patterns at the top level."`
+	Paths       []string    `key:"paths" check:"files" doc:"Patterns of files that count or, with a leading !, do not count as a change of this package. They start at the root of the checkout, and follow the patterns at the top level."`
 	Changelog   Changelog   `key:"changelog" doc:"As at the top level. It also applies to members of its group that have no CHANGELOG.md."`
 	Copies      []Copy      `key:"copies" doc:"Places that repeat its version. tesd writes them, but never reads the version from them."`
 }

@@ -60,6 +60,14 @@ func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 		"packages: {a: {relase: false}}":                   `did you mean release?`,
 		"commits: {zzz: 1}":                                "the keys are types, below-1.0",
 		"release: false":                                   "it belongs below packages",
+		"peers: keep":                                      `unknown key "peers"`,
+		"branches: ['!wip']":                               "cannot be negated",
+		"ignore-tags: ['!v1*']":                            "cannot be negated",
+		"paths: ['!../docs']":                              "outside the checkout",
+		"commits: {types: {'fix(ui)': none}}":              "one word without a scope",
+		`commits: {sections: {fix: "a\nb"}}`:               "a single line",
+		`commits: {prefix: '\Qa'}`:                         `close \Q with \E`,
+		"packages: {a: {baseline: 1.0.0}}":                 "the keys are version, commit",
 		"token: x":                                         "holds no secrets",
 		"registry: b":                                      "merge it with the one in line 1",
 		"dependents: often":                                `dependents is "often"; want`,
@@ -119,6 +127,15 @@ func TestLinkOutOfTheCheckoutIsNotRead(t *testing.T) {
 func TestNodeConfigurationIsNotRead(t *testing.T) {
 	if c, err := config.Load(checkout(t, "node-id: n1\nlog-level: debug\n")); err != nil || c.Path != "" {
 		t.Errorf("got %+v, %v; want no settings", c, err)
+	}
+}
+
+func TestRepositoryIsAWebAddress(t *testing.T) {
+	const want = "https://git.example/acme/ui"
+	for _, suffix := range []string{"", "/", ".git", ".git/"} {
+		if got := parse(t, "repository: "+want+suffix).Repository; got != want {
+			t.Errorf("with the suffix %q: got %s, want %s", suffix, got, want)
+		}
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
-	"github.com/tesd/tesd/fsm"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -62,7 +61,8 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, tag reflect.StructTag, k
 		}
 		v.SetBool(strings.EqualFold(n.Value, "true"))
 	case reflect.String:
-		if v.SetString(d.string(n, tag, key)); v.Interface() == TagFormat(Off) && tag.Get("or") != Off {
+		v.SetString(d.string(n, tag, key))
+		if canBeOff := tag.Get("or") == Off; v.Interface() == TagFormat(Off) && !canBeOff {
 			d.errorf(n, "%v", errNoVersion)
 		}
 	case reflect.Slice:
@@ -119,10 +119,8 @@ func (d *decoder) table(n *yaml.Node, v reflect.Value, tag reflect.StructTag, ke
 	v.Set(reflect.MakeMap(v.Type()))
 	d.mapping(n, key, func(name, value *yaml.Node, key []string) {
 		entry := reflect.New(v.Type().Elem()).Elem()
-		if entry.Type() == reflect.TypeFor[Package]() {
-			if err := fsm.CheckEntityID(name.Value); err != nil {
-				d.errorf(name, "%v", err)
-			}
+		if _, err := checkString(tag.Get("names"), name.Value); err != nil {
+			d.errorf(name, "%v", err)
 		}
 		d.decode(value, entry, tag, key)
 		v.SetMapIndex(reflect.ValueOf(name.Value), entry)
@@ -133,6 +131,10 @@ func (d *decoder) table(n *yaml.Node, v reflect.Value, tag reflect.StructTag, ke
 func (d *decoder) object(n *yaml.Node, v reflect.Value, key []string) {
 	if hasShorthand(v.Type()) && n.Kind == yaml.ScalarNode {
 		d.decode(n, v.Field(0), v.Type().Field(0).Tag, key)
+		return
+	}
+	if n.Kind != yaml.MappingNode && !isNull(n) {
+		d.errorf(n, `expected a mapping, such as "key: value"; %s`, listKeys(v.Type()))
 		return
 	}
 	d.mapping(n, key, func(name, value *yaml.Node, key []string) {
@@ -152,12 +154,17 @@ func suggestKey(t reflect.Type, typed string) string {
 	if _, ok := fieldByKey(reflect.TypeFor[Package](), typed); ok && t == reflect.TypeFor[Config]() {
 		return "; it belongs below packages and the name of a package"
 	}
-	var keys []string
+	return cmp.Or(phrase.DidYouMean(typed, keysOf(t)), "; "+listKeys(t))
+}
+
+func keysOf(t reflect.Type) (keys []string) {
 	for _, f := range keyedFields(t) {
 		keys = append(keys, keyOf(f))
 	}
-	return cmp.Or(phrase.DidYouMean(typed, keys), "; the keys are "+strings.Join(keys, ", "))
+	return keys
 }
+
+func listKeys(t reflect.Type) string { return "the keys are " + strings.Join(keysOf(t), ", ") }
 
 func (d *decoder) mapping(n *yaml.Node, key []string, member func(name, value *yaml.Node, key []string)) {
 	if n.Kind != yaml.MappingNode {

@@ -80,14 +80,17 @@ func Parse(name string, text []byte) (*Config, error) {
 // Text returns the content of the file, or nil if there is none.
 func (c *Config) Text() []byte { return c.text }
 
-// configuresNode reports whether a file is the configuration of "tesd serve", which may have the same name.
-func configuresNode(root *yaml.Node) bool {
-	if root.Kind == yaml.MappingNode {
-		for key := range yamlfile.Members(root) {
-			if slices.Contains([]string{"node-id", "data-dir", "peers", "http", "raft"}, key.Value) {
-				return true
-			}
-		}
+// configuresNode reports whether a file is the configuration of "tesd serve", which may have the same name. A file that
+// also has release settings is not, so that one wrong key cannot switch all of them off.
+func configuresNode(root *yaml.Node) (found bool) {
+	if root.Kind != yaml.MappingNode {
+		return false
 	}
-	return false
+	for key := range yamlfile.Members(root) {
+		if _, isSetting := fieldByKey(reflect.TypeFor[Config](), key.Value); isSetting {
+			return false
+		}
+		found = found || slices.Contains([]string{"node-id", "data-dir", "peers", "http", "raft"}, key.Value)
+	}
+	return found
 }
