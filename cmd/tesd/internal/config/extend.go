@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
 	"go.yaml.in/yaml/v4"
@@ -29,9 +30,16 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if text = strings.ReplaceAll(text, "\r\n", "\n"); text != "" {
 		text = strings.TrimSuffix(text, "\n") + "\n"
 	}
-	additions := group(settings)
-	text, err := spread(text, additions)
+	if err := checkLineBreaks(text); err != nil {
+		return nil, err
+	}
+	// The final line break can become part of a block scalar, so the result is compared with this text.
+	before, err := Parse(FileName, []byte(text))
 	if err != nil {
+		return nil, err
+	}
+	additions := group(settings)
+	if text, err = spread(text, additions); err != nil {
 		return nil, err
 	}
 	if text = insert(text, additions); crlf {
@@ -40,7 +48,18 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if hasMark {
 		text = byteOrderMark + text
 	}
-	return []byte(text), c.verify([]byte(text), settings)
+	return []byte(text), before.verify([]byte(text), settings)
+}
+
+// checkLineBreaks returns an error if a text has a character other than LF at which the YAML parser starts a new line.
+// The line numbers of the nodes would not fit the text.
+func checkLineBreaks(text string) error {
+	i := strings.IndexAny(text, "\r\u0085\u2028\u2029")
+	if i < 0 {
+		return nil
+	}
+	r, _ := utf8.DecodeRuneInString(text[i:])
+	return fmt.Errorf("%s:%d: the line break %U does not allow tesd to add settings; replace it with LF", FileName, strings.Count(text[:i], "\n")+1, r)
 }
 
 // verify returns an error unless a text has exactly the values of c and the settings.
@@ -191,6 +210,10 @@ func insert(text string, additions *addition) string {
 		lines[key.Line-1] += added.String()
 	}
 	root, end := rootOf(text), new(strings.Builder)
+	margin := ""
+	if len(root.Content) > 0 {
+		margin = strings.Repeat(" ", root.Column-1)
+	}
 	for _, child := range additions.children {
 		if key, value := member(root, child.name); key != nil {
 			visit(key, value, child)
@@ -199,7 +222,7 @@ func insert(text string, additions *addition) string {
 		if text != "" || end.Len() > 0 {
 			end.WriteString("\n")
 		}
-		child.write(end, strings.Repeat(" ", max(0, root.Column-1)*min(1, len(root.Content))), "")
+		child.write(end, margin, "")
 	}
 	return strings.Join(lines, "") + end.String()
 }
@@ -270,8 +293,9 @@ func dropLastComments(nodes ...*yaml.Node) {
 
 // toBlock puts a value and those below it into block style if they take additions. It reports whether it changed any.
 func toBlock(value *yaml.Node, a *addition) (changed bool) {
+	isDefault := isNull(value) || isBool(value) && strings.EqualFold(value.Value, "true")
 	switch {
-	case value.Kind == yaml.ScalarNode && !isNull(value): // the shorthand for a changelog
+	case value.Kind == yaml.ScalarNode && !isDefault: // the shorthand for a changelog
 		path := *value
 		*value = yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: "path"}, &path}}
 		return true

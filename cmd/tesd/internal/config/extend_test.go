@@ -70,10 +70,13 @@ func TestExtend(t *testing.T) {
 		{"null", "packages: ~\n", []config.Setting{release}, "packages:\n" + added},
 		{"JSON", `{"tag": false}`, []config.Setting{infer}, "\"tag\": false\n\ninfer: false\n"},
 		{"shorthand", "changelog: A.md\n", []config.Setting{value("changelog label", new(true))}, "changelog:\n  label: true\n  path: A.md\n"},
+		{"shorthand for the default", "changelog: true # c1\n", []config.Setting{value("changelog path", "A.md")}, "changelog: # c1\n  path: A.md\n"},
 		{"unindented list", "exclude:\n- a\n", []config.Setting{item("exclude", "b")}, "exclude:\n- b\n- a\n"},
 		{"weak", "", []config.Setting{because("Why.", weak(value("prepare", "make")))}, "# Why.\n# prepare: make\n"},
 		{"weak below weak keys", "", []config.Setting{weak(release)}, "# packages:\n#   a:\n#     # Why.\n#     release: false\n"},
-		{"declined", "packages:\n  # a:\n  #   release: false\n", []config.Setting{release}, "packages:\n  # a:\n  #   release: false\n"},
+		{"declined", "infer: false\npackages:\n  # a:\n  #   release: false\n", []config.Setting{release}, "infer: false\npackages:\n  # a:\n  #   release: false\n"},
+		{"infer declined", "# infer: false\n# tag: false\n", []config.Setting{infer, value("tag", config.Off)}, "# infer: false\n# tag: false\n"},
+		{"comment from before init", "# tag: false\n", []config.Setting{value("tag", config.Off)}, "# tag: false\n\ntag: false\n"},
 		{"evidence stays a comment", "", []config.Setting{because("a\nprepare: x", infer)}, "# a prepare: x\ninfer: false\n"},
 		{
 			"repeated evidence", "", []config.Setting{because("Why.", item("exclude", "a")), because("Why.", item("exclude", "b"))},
@@ -99,6 +102,22 @@ func TestExtendRefusesWhatItCannotKeep(t *testing.T) {
 		_, err := parse(t, text).Extend([]config.Setting{value("packages a release", new(false))})
 		if err == nil || !strings.Contains(err.Error(), "without anchors and document markers") {
 			t.Errorf("%q: got %v, want advice", text, err)
+		}
+	}
+}
+
+func TestExtendAfterScriptWithoutFinalLineBreak(t *testing.T) {
+	got, err := parse(t, "prepare: |\n  make").Extend([]config.Setting{value("infer", new(false))})
+	if want := "prepare: |\n  make\n\ninfer: false\n"; err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestExtendRefusesUnusualLineBreaks(t *testing.T) {
+	for _, lineBreak := range []string{"\r", "\u0085", "\u2028", "\u2029"} {
+		_, err := parse(t, "\n# a"+lineBreak+"# b\npackages:\n  a:\n    dir: a\n").Extend([]config.Setting{value("packages a release", new(false))})
+		if err == nil || !strings.Contains(err.Error(), "tesd.yaml:2: the line break") {
+			t.Errorf("%q: got %v, want an error in line 2", lineBreak, err)
 		}
 	}
 }
