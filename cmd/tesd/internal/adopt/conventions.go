@@ -101,8 +101,12 @@ func (f fact[V]) exceptions(pr *plan.Project) []*plan.Package {
 	})
 }
 
-// state proposes the default of a fact that leaves the fewest exceptions, and then these exceptions.
+// state proposes the default of a fact that leaves the fewest exceptions, and then these exceptions. If the user has
+// declined a default, it proposes nothing, because the exceptions would only repeat that default for each package.
 func (f fact[V]) state(in *inference) error {
+	if slices.ContainsFunc(f.defaults, in.Config.Declines) {
+		return nil
+	}
 	var best []config.Setting
 	fewest := len(f.exceptions(in.Project)) + 1 // a default that changes nothing still makes the file explicit
 	for _, candidate := range in.Config.Lacks(f.defaults) {

@@ -9,20 +9,35 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Lacks returns the settings that the file has neither as values nor as comments. So a person declines a setting by
-// commenting it out.
+// Lacks returns the settings that the file has neither as values nor as comments, each once. So a person declines a
+// setting by commenting it out.
+//
+// Only a file that mentions "infer", as every file from "tesd init" does, can decline a setting. The comments in any other
+// file were not written with that meaning, and must not change a release.
 func (c *Config) Lacks(settings []Setting) (missing []Setting) {
 	mentioned := mentionedLines(string(c.text))
+	canDecline := c.Line("infer") > 0 || mentioned[Setting{Key: []string{"infer"}, Value: false}.identity()]
+	listed := make(map[string]bool)
 	for _, s := range settings {
 		if c.Has(s) {
 			continue
 		}
-		content, _ := readLine(s.line())
-		if key := joinKey(append(slices.Clip(s.parent()), content)); !mentioned[key] {
-			missing, mentioned[key] = append(missing, s), true
+		id := s.identity()
+		commentSuffices := mentioned[id] && (s.Weak || canDecline)
+		if !commentSuffices && !listed[id] {
+			missing, listed[id] = append(missing, s), true
 		}
 	}
 	return missing
+}
+
+// Declines reports whether the file has a setting only as a comment, which declines it.
+func (c *Config) Declines(s Setting) bool { return !c.Has(s) && c.Lacks([]Setting{s}) == nil }
+
+// identity returns the entry that [mentionedLines] has for the line of the setting.
+func (s Setting) identity() string {
+	content, _ := readLine(s.line())
+	return joinKey(append(slices.Clip(s.parent()), content))
 }
 
 // A nesting has the keys around a line, the outermost first.

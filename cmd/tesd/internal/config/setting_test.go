@@ -66,7 +66,7 @@ func TestHasAndLacks(t *testing.T) {
 		{"groups: [[a, c]]", item("groups", []string{"a", "b"}), false, true},
 		{"groups:\n- [c, d]\n# - [a, b]\n", item("groups", []string{"a", "b"}), false, false},
 	} {
-		c := parse(t, test.text)
+		c := parse(t, "infer: false\n"+test.text)
 		if has, lacks := c.Has(test.setting), c.Lacks([]config.Setting{test.setting}) != nil; has != test.has || lacks != test.lacks {
 			t.Errorf("%q and %s: Has is %t, and Lacks is %t", test.text, test.setting, has, lacks)
 		}
