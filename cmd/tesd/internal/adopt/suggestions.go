@@ -24,6 +24,7 @@ func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]conf
 	settings := []config.Setting{
 		{Key: []string{"infer"}, Value: new(false), Evidence: "This file is complete, so tesd learns nothing from the history."},
 	}
+	settings = append(settings, defaultTag(bases.Project)...)
 	if folder := bases.Changesets; folder != nil {
 		settings = append(settings, config.Setting{Key: []string{"intents"}, Value: config.FromChangesets, Evidence: "The folder " + folder.Dir + " exists."})
 	}
@@ -49,12 +50,31 @@ func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]conf
 	weak = append(weak, config.Setting{Key: []string{"registry"}, Value: registry, Evidence: "A registry of its own keeps the packages apart from those of other repositories."})
 	weak = append(weak, prepareSetting(bases.Workspace, omitted))
 	for _, s := range weak {
-		// The line may have been edited, and is still a comment.
-		if s.Weak = true; len(s.Key) > 1 || s.Item || !bytes.Contains(bases.Config.Text(), []byte(s.Key[0]+":")) {
+		if s.Weak = true; !mentionsKey(bases.Config, s) {
 			settings = append(settings, s)
 		}
 	}
 	return settings, nil
+}
+
+// mentionsKey reports whether the file has the key of a single value at the top level, if only in a comment. A person may
+// have edited the suggested value there.
+func mentionsKey(c *config.Config, s config.Setting) bool {
+	return len(s.Key) == 1 && !s.Item && bytes.Contains(c.Text(), []byte(s.Key[0]+":"))
+}
+
+// defaultTag states the default format if neither a tag nor another tool has given one. The format then stays the same
+// when a second package is added.
+func defaultTag(pr *plan.Project) []config.Setting {
+	users := filter(pr.Packages, func(p *plan.Package) bool { return p.TagPrefix == "" && pr.Config.Packages[p.ID].Tag == "" })
+	if users == nil || slices.ContainsFunc(users, hasTags) {
+		return nil
+	}
+	format := config.NamedTag
+	if len(pr.Packages) == 1 {
+		format = config.PlainTag
+	}
+	return []config.Setting{{Key: []string{"tag"}, Value: format, Evidence: tagEvidence("")}}
 }
 
 // remoteSettings returns the address of the repository and its default branch, as far as they are known.
@@ -68,7 +88,7 @@ func remoteSettings(ctx context.Context, repo *git.Repo, pr *plan.Project) (sett
 	}
 	branch, err := repo.Branch(ctx, pr.History.Head(), "")
 	if branch.Default != "" {
-		settings = append(settings, config.Setting{Key: []string{"default-branch"}, Value: branch.Default, Evidence: "Other branches may release hotfixes below the highest version."})
+		settings = append(settings, config.Setting{Key: []string{"default-branch"}, Value: branch.Default, Evidence: "This is the default branch. Other branches may release hotfixes below its version."})
 	}
 	return settings, err
 }

@@ -71,17 +71,23 @@ func (in *inference) inferTags(ctx context.Context) (err error) {
 	for _, p := range in.Packages {
 		tags[p.ID] = p.Tags
 	}
+	anyTagged := slices.ContainsFunc(s.free, hasTags)
 	if in.Project, err = plan.Configure(in.Config, in.Snapshot); err != nil {
 		return err
 	}
 	if err := in.propose(s.groups...); err != nil {
 		return err
 	}
-	if err := formats.state(in); err != nil {
-		return err
+	// Without any evidence, the format stays open for the settings of other tools. See defaultTag.
+	if anyTagged || formats.exceptions(in.Project) != nil {
+		if err := formats.state(in); err != nil {
+			return err
+		}
 	}
 	return in.stateOldTags(tags)
 }
+
+func hasTags(p *plan.Package) bool { return p.Tags != nil }
 
 // addTags gives a package the tags with the prefixes.
 func (s *tagSearch) addTags(p *plan.Package, prefixes ...string) {
