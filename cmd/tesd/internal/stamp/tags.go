@@ -27,7 +27,7 @@ func configure(c *config.Config, w *workspace.Workspace, tags plan.TagIndex) (*p
 }
 
 // readTags returns the tagged versions, in ascending order, of the packages that have none in their files. Tags of all
-// branches count, because a registry describes the newest line.
+// branches count, because a registry describes the newest line. So does a baseline above all tags.
 func readTags(ctx context.Context, c Checkout, w *workspace.Workspace) (tags map[*workspace.Package][]version.Version, shallow bool, err error) {
 	packages := slices.DeleteFunc(slices.Clone(w.Packages), func(p *workspace.Package) bool { return !p.TagsOnly })
 	if len(packages) == 0 {
@@ -56,6 +56,9 @@ func readTags(ctx context.Context, c Checkout, w *workspace.Workspace) (tags map
 		found := pr.Package(p.ID).Tags
 		for _, tag := range found {
 			tags[p] = append(tags[p], tag.Version)
+		}
+		if baseline := p.Parse(c.Config.Packages[p.ID].Baseline.Version); baseline.Compare(found.Highest().Version) > 0 {
+			tags[p] = append(tags[p], baseline)
 		}
 		if found != nil && p.Ecosystem == workspace.Go {
 			latest[found.Highest().Commit+":"+path.Join(dirOf(p), "go.mod")] = p
