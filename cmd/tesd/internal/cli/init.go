@@ -33,7 +33,8 @@ it out.`,
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		if check && schema {
 			return Usagef("--check and --schema cannot be combined")
-		} else if schema {
+		}
+		if schema {
 			return a.Print("json", config.Schema(), nil)
 		}
 		proposal, err := release.Propose(ctx, a.checkoutOptions(release.Options{}, nil, nil))
@@ -69,7 +70,8 @@ func describeProposal(p *release.Proposal) string {
 	for _, part := range [][2]string{
 		{"Added to " + config.FileName, listSettings(p.Settings, false)},
 		{"Added as comments, for you to decide", listSettings(p.Settings, true)},
-		{"Not converted, because tesd has no equivalent", indented(p.Unconverted)},
+		{"Not converted", indented(p.Unconverted)},
+		{"Caution", indented(p.Caveats)},
 	} {
 		if part[1] != "" {
 			fmt.Fprintf(&b, "\n%s:\n%s", part[0], part[1])

@@ -16,7 +16,7 @@ func (pr *Project) checkClone() error {
 	if pr.History.Shallow {
 		return ShallowError("release tags on other branches")
 	}
-	if !pr.Clone.SingleBranch {
+	if !pr.Clone.SingleBranch && !pr.Clone.NoTags {
 		return nil
 	}
 	for _, p := range pr.Packages { // one such tag shows that somebody has fetched them
@@ -24,7 +24,7 @@ func (pr *Project) checkClone() error {
 			return nil
 		}
 	}
-	return fmt.Errorf(`%s: releases are tagged on other branches, which this single-branch clone lacks; run "git fetch --tags"`, pr.Config.Position("count-tags"))
+	return fmt.Errorf(`%s: releases are tagged on other branches, and this clone lacks those tags; run "git fetch --tags"`, pr.Config.Position("count-tags"))
 }
 
 // checkBase returns an error if the clone may hide the last release of a package, because it is shallow or has no tags.

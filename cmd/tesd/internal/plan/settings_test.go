@@ -90,6 +90,7 @@ func TestIncompleteClones(t *testing.T) {
 		{name: "shallow without the baseline", settings: "packages: {a: {baseline: {version: 1.0.0, commit: abcdef0}}}", shallow: true, history: []string{fix}, err: "--unshallow"},
 		{name: "without tags", clone: plan.Clone{NoTags: true}, history: []string{fix}, err: "git fetch --tags"},
 		{name: "single branch", clone: plan.Clone{SingleBranch: true}, history: since("v1.0.0", fix), want: "v1.0.1"},
+		{name: "without tags, but all tags count", settings: "count-tags: all", clone: plan.Clone{NoTags: true}, history: since("v1.0.0", fix), err: "tesd.yaml:1: releases are tagged on other branches"},
 		{name: "single branch, but all tags count", settings: "count-tags: all", clone: plan.Clone{SingleBranch: true}, history: since("v1.0.0", fix), err: "tesd.yaml:1: releases are tagged on other branches"},
 		{name: "shallow, but all tags count", settings: "count-tags: all", shallow: true, history: since("v1.0.0", fix), err: "--unshallow"},
 	})

@@ -20,6 +20,7 @@ type Proposal struct {
 	Project     *plan.Project    // with the settings
 	Settings    []config.Setting // in the order in which they were found
 	Unconverted []string         // the settings of other release tools that have no equivalent
+	Caveats     []string         // what this clone may hide
 
 	old *config.Config
 }
@@ -34,10 +35,12 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.History.Shallow {
-		return nil, plan.ShallowError("the conventions of earlier releases")
-	}
 	p := &Proposal{Root: c.root, old: c.config}
+	if err := p.checkClone(ctx, c, s); err != nil {
+		return nil, err
+	}
+	// The settings are for the default branch, even if they reach it through a pull request.
+	s.Branch.IsDefault = s.Branch.ContainsDefault
 	if err := p.addListedPackages(ctx, c, s); err != nil {
 		return nil, err
 	}
@@ -67,6 +70,33 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 		p.add(settings)
 	}
 	return p, p.check(ctx, c, s)
+}
+
+// checkClone returns an error if the clone lacks the history that the settings are inferred from. If it only may lack a
+// part of that history, checkClone adds a caveat.
+func (p *Proposal) checkClone(ctx context.Context, c *checkout, s *plan.Snapshot) error {
+	const conventions = "the conventions of earlier releases"
+	if c.repo == nil {
+		return nil
+	}
+	if s.History.Shallow {
+		return plan.ShallowError(conventions)
+	}
+	origin, err := c.repo.Origin(ctx)
+	if err != nil {
+		return err
+	}
+	hasTags := len(s.Tags.ByName) > 0
+	if origin.NoTags && !hasTags {
+		return fmt.Errorf(`this clone was made without tags, so it may hide %s; run "git fetch --tags"`, conventions)
+	}
+	if origin.SingleBranch || origin.NoTags {
+		p.Caveats = append(p.Caveats, `this clone does not fetch all tags. Unless you have run "git fetch --tags", do so, and run this command again`)
+	}
+	if hasTags && !s.Branch.ContainsDefault {
+		p.Caveats = append(p.Caveats, "HEAD does not contain the default branch, so settings may be missing. Run this command again on that branch, or set default-branch")
+	}
+	return nil
 }
 
 // config returns the existing settings together with the proposed ones.
