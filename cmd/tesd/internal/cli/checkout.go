@@ -25,6 +25,10 @@ func addPlanFlags(c *cobra.Command, o *release.Options) {
 	c.Flags().BoolVar(&o.NextFree, "next-free", false, "if another commit has a wanted version, take the next free one instead of failing")
 }
 
+func addTakeOverFlag(c *cobra.Command, takeOver *bool) {
+	c.Flags().BoolVar(takeOver, "take-over", false, "make this repository the owner of packages that another one has released in this registry")
+}
+
 // checkoutOptions completes o for the checkout in the working directory.
 func (a *App) checkoutOptions(o release.Options, c *client.Client, args []string) release.Options {
 	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, args, time.Now()

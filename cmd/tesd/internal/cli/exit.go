@@ -41,6 +41,11 @@ type codeError struct {
 
 func (e *codeError) Error() string { return e.message }
 
+// A jobError has the exit code of the user's command, in which 2 does not mean a mistake in the usage of tesd.
+type jobError struct{ codeError }
+
+func (e *jobError) Unwrap() error { return &e.codeError }
+
 // Usagef returns a usage error.
 func Usagef(format string, args ...any) error {
 	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
@@ -119,7 +124,8 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	} else {
 		a.tell("tesd: %s\n", printable(a.escape(err.Error()), '\n'))
 	}
-	if e, ok := errors.AsType[*codeError](err); ok && e.code == ExitUsage {
+	_, fromJob := errors.AsType[*jobError](err)
+	if e, ok := errors.AsType[*codeError](err); ok && e.code == ExitUsage && !fromJob {
 		if !command.HasSubCommands() {
 			a.tell("Usage: %s\n", command.UseLine())
 		}

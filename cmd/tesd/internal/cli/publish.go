@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/job"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/fsm"
 )
 
 // Publish returns the command that releases a checkout.
@@ -24,10 +26,12 @@ func Publish(a *App) *cobra.Command {
 		Short: "Release this checkout: versions, changelogs, commit, publish, tags",
 		Long: `Releases what "tesd plan" shows. It reserves the versions, writes manifests and changelogs,
 makes one git commit, runs COMMAND in the root, commits the reservation, and creates tags.
-It needs a clean work tree and never pushes: run "git push --follow-tags" afterwards.
+It needs a clean work tree. With --push, it pushes the commit before COMMAND and the tags
+afterwards. Otherwise, run "git push --follow-tags" when it has ended.
 
 If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
-get the same versions. If another commit has a wanted version, the exit code is 4.
+get the same versions, and --each skips the packages that are done. If another commit has a
+wanted version, or is still releasing after --wait, the exit code is 4.
 
 COMMAND gets these environment variables:
 
@@ -39,7 +43,7 @@ COMMAND gets these environment variables:
 With --each, or if only one package moves, it also gets TESD_ENTITY, TESD_VERSION,
 TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		Example: `  tesd publish -- pnpm -r publish --no-git-checks
-  tesd publish --each -- cargo publish
+  tesd publish --push --each -- cargo publish
   tesd publish --preid rc --each -- npm publish --tag next
   tesd publish ui=minor core=patch`,
 	}
@@ -48,10 +52,17 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&p.each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
+	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit to origin before COMMAND runs, and the tags afterwards")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait while another commit of the branch releases the same packages (default 30m with --push)")
+	c.Flags().DurationVar(&o.Lease, "lease", client.DefaultLease, "how long after this job dies its release counts as abandoned ($TESD_LEASE)")
+	addTakeOverFlag(c, &o.TakeOver)
 	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
 	a.Command(c, func(ctx context.Context, args []string) (err error) {
 		if args, p.command = splitAtDash(c, args); len(p.command) == 0 && (p.each || c.ArgsLenAtDash() >= 0) {
 			return Usagef("-- COMMAND is missing")
+		}
+		if err := p.readDurations(&o); err != nil {
+			return err
 		}
 		if p.cluster, err = p.client(); err != nil {
 			return err
@@ -61,18 +72,56 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 			return p.explain(err)
 		}
 		if len(published.Releases) > 0 {
-			p.tell("tesd: released %s. Now run: git push --follow-tags\n", count(len(published.Releases), "package", "packages"))
+			p.tell("tesd: released %s.%s\n", count(len(published.Releases), "package", "packages"), pushAdvice(published))
+		} else if advice := pushAdvice(published); advice != "" {
+			p.tell("tesd: created the tags of an earlier release.%s\n", advice)
 		}
 		if len(published.Releases) > 0 && len(p.command) > 0 && !p.given("output") {
 			return nil // standard output belongs to the command
 		}
-		return p.printPlan(published)
+		return p.printPlan(published.Plan)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
 		before, _ := splitAtDash(c, args)
 		return arguments("publish [PACKAGE=SCOPE...]")(c, before)
 	}
 	return c
+}
+
+// defaultPushWait is the default of --wait with --push. Without --push, waiting rarely helps, because the other release
+// then moves the branch.
+const defaultPushWait = 30 * time.Minute
+
+// readDurations completes and checks --wait and --lease.
+func (p *publishJob) readDurations(o *release.Options) (err error) {
+	if o.Push && !p.given("wait") {
+		o.Wait = defaultPushWait
+	}
+	if o.Wait < 0 {
+		return Usagef("--wait %v is negative", o.Wait)
+	}
+	name := "--lease"
+	if text := p.Getenv("TESD_LEASE"); text != "" && !p.given("lease") {
+		name = "TESD_LEASE"
+		if o.Lease, err = time.ParseDuration(text); err != nil {
+			return Usagef("%s %q is not a duration such as 2m", name, text)
+		}
+	}
+	if millis := o.Lease.Milliseconds(); millis < fsm.MinLease || millis > fsm.MaxLease {
+		return Usagef("%s %v is not between 1s and 24h", name, o.Lease)
+	}
+	return nil
+}
+
+// pushAdvice returns a sentence that says how to push what a run has created, or "".
+func pushAdvice(r *release.Result) string {
+	switch {
+	case !r.Unpushed:
+		return ""
+	case r.Detached:
+		return " HEAD is detached, so run: git push --follow-tags origin HEAD:refs/heads/" + cmp.Or(r.Branch, "BRANCH")
+	}
+	return " Now run: git push --follow-tags"
 }
 
 // A publishJob runs the commands of "tesd publish".
@@ -129,6 +178,9 @@ func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Re
 			return Usagef("%v; nothing was reserved", step.cmd.Err)
 		}
 	}
+	if p.each && len(p.steps(root, releases)) == 0 {
+		p.tell("tesd: COMMAND will not run, because --each leaves out private packages, such as %s\n", releases[0].EntityID)
+	}
 	var ids []string
 	for _, r := range releases {
 		ids = append(ids, r.EntityID)
@@ -145,21 +197,36 @@ func (p *publishJob) Prepare(ctx context.Context, root, script string, env []str
 	return nil
 }
 
+// Command implements [release.Runner].
+func (p *publishJob) Command(r *plan.Release) string {
+	if len(p.command) == 0 || p.each && r.Private {
+		return ""
+	}
+	return fmt.Sprintf("%t %q", p.each, p.command)
+}
+
 // Publish implements [release.Runner].
-func (p *publishJob) Publish(ctx context.Context, root string, releases []*plan.Release, reserved *client.ReserveResponse) error {
-	for _, step := range p.steps(root, releases) {
-		spec, name := jobSpec{reserved: reserved, grace: p.grace}, p.command[0]
-		if slices.ContainsFunc(step.releases, func(r *plan.Release) bool { return r.Backport }) {
-			spec.env = []string{"TESD_BACKPORT=1"}
+func (p *publishJob) Publish(ctx context.Context, u *release.Uploads) error {
+	for _, step := range p.steps(u.Root, u.Releases) {
+		if err := u.Do(ctx, step.releases, func() error { return p.runStep(ctx, step, u.Reserved) }); err != nil {
+			return err
 		}
-		if r := step.releases[0]; len(step.releases) == 1 {
-			spec.change = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}
-			spec.current, name = r.Current, name+" for "+r.String()
-			p.tell("tesd: publishing %s\n", r)
-		}
-		if err := p.runJob(ctx, step.cmd, spec); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+	}
+	return nil
+}
+
+func (p *publishJob) runStep(ctx context.Context, step publishStep, reserved *client.ReserveResponse) error {
+	spec, name := jobSpec{reserved: reserved, grace: p.grace}, p.command[0]
+	if slices.ContainsFunc(step.releases, func(r *plan.Release) bool { return r.Backport }) {
+		spec.env = []string{"TESD_BACKPORT=1"}
+	}
+	if r := step.releases[0]; len(step.releases) == 1 {
+		spec.change = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}
+		spec.current, name = r.Current, name+" for "+r.String()
+		p.tell("tesd: publishing %s\n", r)
+	}
+	if err := p.runJob(ctx, step.cmd, spec); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }
@@ -171,7 +238,7 @@ func (p *publishJob) explain(err error) error {
 		return checkoutError(err)
 	}
 	advice := fmt.Sprintf("Reservation %d is not released. Run the command again to retry with the same versions.\n"+
-		"Other commits will skip them. To free them, if no run has published any or is still running: tesd abandon %[1]d --reuse%s", e.Reservation, p.target())
+		"A later commit will release what is missing with the next versions.", e.Reservation)
 	switch {
 	case e.Published:
 		p.tell("tesd: the packages are published, but reservation %d is not committed. To finish, run the command again without COMMAND.\n", e.Reservation)
@@ -181,5 +248,5 @@ func (p *publishJob) explain(err error) error {
 	case hasCode(e.AbandonErr, client.CodeReservationEnded):
 		advice = "A concurrent run has released these versions. Run the command again to get its tags."
 	}
-	return &codeError{jobExitCode(e.Err), fmt.Sprintf("%v\n%s", e.Err, advice)}
+	return &jobError{codeError{jobExitCode(checkoutError(e.Err)), fmt.Sprintf("%v\n%s", e.Err, advice)}}
 }

@@ -15,6 +15,7 @@ func Record(a *App) *cobra.Command {
 		req  client.RecordRequest
 		ref  string
 		tags bool
+		o    release.Options
 	)
 	c := &cobra.Command{
 		Use:   "record <ENTITY | --tags> [VERSION...] [flags]",
@@ -31,6 +32,7 @@ has none. Use it when you start with tesd, and after a restore.`,
 	r := a.remoteWrite(c)
 	c.ValidArgsFunction = r.completeEntity()
 	c.Flags().BoolVar(&tags, "tags", false, "record the release tags of this checkout")
+	addTakeOverFlag(c, &o.TakeOver)
 	c.Flags().StringVar(&ref, "ref", "", "the git `commit` or digest of the versions")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be recorded, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -38,7 +40,9 @@ has none. Use it when you start with tesd, and after a restore.`,
 		case tags && (len(args) > 0 || ref != ""):
 			return Usagef("--tags takes neither arguments nor --ref")
 		case tags:
-			return r.recordTags(ctx, req.DryRun)
+			return r.recordTags(ctx, o, req.DryRun)
+		case o.TakeOver:
+			return Usagef("--take-over needs --tags")
 		case len(args) < 2:
 			return Usagef("name an entity and its versions, or pass --tags")
 		}
@@ -63,9 +67,9 @@ has none. Use it when you start with tesd, and after a restore.`,
 	})
 }
 
-func (r *remote) recordTags(ctx context.Context, dryRun bool) error {
+func (r *remote) recordTags(ctx context.Context, o release.Options, dryRun bool) error {
 	return show(r, func(c *client.Client) (client.RecordRequest, error) {
-		versions, err := release.RecordTags(ctx, r.checkoutOptions(release.Options{}, c, nil), dryRun)
+		versions, err := release.RecordTags(ctx, r.checkoutOptions(o, c, nil), dryRun)
 		return client.RecordRequest{Versions: versions, DryRun: dryRun}, err
 	}, (*Page).recorded)
 }

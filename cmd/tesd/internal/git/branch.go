@@ -14,6 +14,7 @@ const originRefs = "refs/remotes/origin/"
 type Branch struct {
 	Name      string // empty if HEAD is detached, and nothing says from which branch
 	IsDefault bool
+	Detached  bool
 
 	Default     string   // the name of the default branch; empty if the clone has no branch that could be it
 	DefaultTips []string // the commits of the default branch, here and at origin
@@ -26,13 +27,16 @@ func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, er
 	if err != nil {
 		return Branch{}, err
 	}
-	b := Branch{Name: r.getenv("CI_COMMIT_BRANCH"), Default: cmp.Or(defaultName, r.getenv("CI_DEFAULT_BRANCH"))}
+	b := Branch{Detached: true, Name: r.getenv("CI_COMMIT_BRANCH"), Default: cmp.Or(defaultName, r.getenv("CI_DEFAULT_BRANCH"))}
+	if name, ok := strings.CutPrefix(r.getenv("GITHUB_REF"), "refs/heads/"); ok {
+		b.Name = cmp.Or(b.Name, name)
+	}
 	tips := make(map[string]string)
 	for line := range strings.Lines(out) {
 		field := strings.Split(strings.TrimSpace(line), ":")
 		tips[field[0]] = field[1]
 		if field[3] == "*" {
-			b.Name = strings.TrimPrefix(field[0], "refs/heads/")
+			b.Name, b.Detached = strings.TrimPrefix(field[0], "refs/heads/"), false
 		} else if field[0] == originRefs+"HEAD" {
 			b.Default = cmp.Or(b.Default, strings.TrimPrefix(field[2], originRefs))
 		}

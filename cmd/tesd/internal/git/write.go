@@ -47,20 +47,34 @@ func (r *Repo) At(t time.Time) *Repo {
 	return r.with("GIT_AUTHOR_DATE="+date, "GIT_COMMITTER_DATE="+date)
 }
 
-// CommitAll commits the whole work tree and returns the new commit. Hooks run as usual.
+// CommitAll commits the whole work tree and returns the new commit. Hooks run as usual. If a hook changes files and
+// fails, as formatters do, CommitAll tries once more with those changes.
 func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
-	if _, err := r.run(ctx, "", "add", "--all"); err != nil {
-		return "", err
+	commit := func() error {
+		if _, err := r.run(ctx, "", "add", "--all"); err != nil {
+			return err
+		}
+		_, err := r.run(ctx, message, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")
+		return err
 	}
-	if _, err := r.run(ctx, message, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-"); err != nil {
+	err := commit()
+	if err != nil {
+		if changed, _ := r.run(ctx, "", "diff", "--name-only"); changed != "" {
+			err = commit()
+		}
+	}
+	if err != nil {
 		return "", err
 	}
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
-// FastForward moves HEAD and the work tree to a descendant.
-func (r *Repo) FastForward(ctx context.Context, commit string) error {
-	_, err := r.run(ctx, "", "merge", "--quiet", "--ff-only", commit)
+// MoveTo moves HEAD and the work tree to a commit. It fails rather than overwrite an uncommitted change.
+func (r *Repo) MoveTo(ctx context.Context, commit string) error {
+	if _, err := r.run(ctx, "", "update-index", "-q", "--refresh"); err != nil { // or a file that was only touched counts as changed
+		return err
+	}
+	_, err := r.run(ctx, "", "reset", "--quiet", "--keep", commit, "--")
 	return err
 }
 

@@ -127,7 +127,8 @@ func (p *Package) HighestFinal() (top version.Version) {
 		}
 	}
 	for _, a := range p.Ledger {
-		if !p.isRelease(a) || a.Version.IsPrerelease() || a.Version.Compare(top) <= 0 {
+		inIndex := p.isRelease(a) || a.Is(Reserved) && a.Uploaded
+		if !inIndex || a.Version.IsPrerelease() || a.Version.Compare(top) <= 0 {
 			continue
 		}
 		if p.CheckVersion(a.Version.String()) == nil {

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
@@ -73,6 +74,8 @@ type Allocation struct {
 	Command     Command   // of the "tesd publish" that reserved it; otherwise empty
 	Time        time.Time // of the release; zero if unknown
 	Described   bool      // the cluster has its details
+	Uploaded    bool      // its release has reported the upload
+	Unrecorded  bool      // it counts as released because of that upload, although its release has failed
 }
 
 // Is reports whether the version is allocated and has a state.
@@ -86,4 +89,17 @@ func (a *Allocation) command() Command {
 		return ""
 	}
 	return a.Command
+}
+
+// missedRelease reports whether a failed release has uploaded a version for other members of the package's group, but not
+// for the package. The tag that the group shares then does not stand for this package.
+func (p *Package) missedRelease(v version.Version) bool {
+	own := p.Ledger.Get(v)
+	if own == nil || own.Uploaded || own.Is(Released) || !own.HasReservation() {
+		return false
+	}
+	return slices.ContainsFunc(p.Peers.Members, func(member *Package) bool {
+		other := member.Ledger.Get(v)
+		return other != nil && other.Uploaded && other.Reservation == own.Reservation
+	})
 }

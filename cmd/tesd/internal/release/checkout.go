@@ -25,6 +25,11 @@ type Options struct {
 	Args     []string // each is PACKAGE=SCOPE or PACKAGE=VERSION; "PACKAGE=" is optional for a single package
 	Preid    string   // makes every version a pre-release
 	NextFree bool     // skips the versions of other commits instead of failing
+
+	Push     bool          // pushes the release commit before the first upload, and the tags after the last
+	Wait     time.Duration // for the release of another commit of the branch
+	Lease    time.Duration // zero for the default of the client
+	TakeOver bool          // publishes or records packages that belong to another repository
 }
 
 // A checkout is a work tree with its settings.
@@ -33,6 +38,8 @@ type checkout struct {
 	root   string
 	repo   *git.Repo      // nil outside a repository
 	config *config.Config // as written, without inferred settings
+
+	reservations map[uint64]*client.Reservation // those that were read for the latest plan
 }
 
 // findCheckout finds the root of the checkout and reads its settings.

@@ -6,14 +6,14 @@
 //	adopt     completes the settings from the history, unless they say "infer: false" (snapshot.go, init.go)
 //	plan      reads the changes since the last releases (changes.go), and calls package plan (plan.go)
 //	edits     computes the new manifests, copies of versions and changelogs (edits.go, changelogs.go)
-//	publish   reserves, commits, runs the command, and tags (publish.go, journal.go)
+//	publish   reserves, commits, uploads, tags and pushes; publish.go has the list of these steps
 //
-// A run is identified by its source commit and its command line, which are the ref and the reason of its reservation. A
-// rerun finds that reservation in the ledger and repeats the steps with its versions; each step is idempotent. These hold
-// wherever a run is killed:
+// The cluster keeps the state of a release, as docs/decisions/0028-a-release-in-the-cluster.md describes. A rerun finds the
+// release by its source commit and its arguments (rerun.go), and repeats the steps with its versions. These hold wherever
+// a run is killed:
 //
-//   - The command runs only on a commit that has the reserved versions.
+//   - A command runs only on the tree that the cluster has for the release.
 //   - A version is freed only if no command has seen it.
-//   - A tag is created only after the reservation is committed, and never moves.
+//   - A tag is created only for a released version, names the tree that was uploaded, and never moves.
 //   - Only the edits of a run are ever discarded.
 package release

@@ -1,6 +1,7 @@
 package release
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -34,6 +35,7 @@ const (
 	journalEdits     = "edits.json"
 	journalHeartbeat = "heartbeat"
 	journalDiscarded = "discarded" // keeps the files that were undone without knowing their content
+	journalAside     = "untracked" // keeps the untracked files while a rerun uploads
 )
 
 const (
@@ -150,8 +152,7 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 				continue
 			}
 			saved = append(saved, c.Path)
-			backup := j.path(path.Join(journalDiscarded, c.Path)) // a person may have saved it while prepare ran
-			if err := errors.Join(os.MkdirAll(filepath.Dir(backup), 0o777), os.WriteFile(backup, content, 0o600)); err != nil {
+			if err := j.keepCopy(c.Path, content); err != nil { // a person may have saved it while prepare ran
 				return err
 			}
 		}
@@ -167,6 +168,70 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 		j.logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
 	}
 	return j.clear()
+}
+
+// keepCopy saves the content of a file among the discarded ones. It adds a number to the name rather than overwrite a
+// different copy.
+func (j journal) keepCopy(name string, content []byte) error {
+	first := j.path(path.Join(journalDiscarded, name))
+	if err := os.MkdirAll(filepath.Dir(first), 0o777); err != nil {
+		return err
+	}
+	for backup, n := first, 2; ; backup, n = fmt.Sprintf("%s.%d", first, n), n+1 {
+		switch old, err := os.ReadFile(backup); {
+		case errors.Is(err, fs.ErrNotExist):
+			return os.WriteFile(backup, content, 0o600)
+		case err == nil && bytes.Equal(old, content):
+			return nil
+		case err != nil:
+			return err
+		}
+	}
+}
+
+// setAside moves untracked files out of the work tree until putBack is called, by this run or the next.
+func (j journal) setAside(names []string) error {
+	for _, name := range names {
+		if err := move(filepath.Join(j.repo.Root, name), j.path(path.Join(journalAside, name))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putBack undoes setAside. If a file was created again meanwhile, the old one joins the discarded files.
+func (j journal) putBack() error {
+	aside := j.path(journalAside)
+	if _, err := os.Stat(aside); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var replaced []string
+	err := fs.WalkDir(os.DirFS(aside), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		from, to := filepath.Join(aside, name), filepath.Join(j.repo.Root, name)
+		if _, err := os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
+			return move(from, to)
+		}
+		content, _ := os.ReadFile(from) // nil for a link whose target is elsewhere
+		replaced = append(replaced, name)
+		return j.keepCopy(name, content)
+	})
+	if err != nil {
+		return err
+	}
+	if replaced != nil {
+		j.logf("the command has written %s again; the old files are in %s", phrase.List(replaced), j.path(journalDiscarded))
+	}
+	return os.RemoveAll(aside)
+}
+
+func move(from, to string) error {
+	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
+		return err
+	}
+	return os.Rename(from, to)
 }
 
 func (j journal) clear() error {

@@ -22,6 +22,8 @@ type Plan struct {
 	command  plan.Command // with source, the identity of the run
 	source   string
 	rerun    *run // nil for a first run
+	request  plan.Request
+	finished bool // HEAD is released and tagged, so nothing is planned
 }
 
 // Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.
@@ -78,6 +80,22 @@ func (p *Plan) prepareEnv() []string { return []string{"TESD_VERSION=" + commonV
 
 // plan reads the checkout and plans its release. If there is an earlier run, repeat decides whether to keep its versions.
 func (c *checkout) plan(ctx context.Context, repeat func(*plan.Project) (bool, error)) (*Plan, error) {
+	p, err := c.startPlan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if earlier := c.findRun(ctx, p.project, p.command); earlier != nil {
+		if ok, err := repeat(p.project); err != nil {
+			return nil, err
+		} else if ok {
+			p.repeat(earlier)
+		}
+	}
+	return p, p.solve(ctx)
+}
+
+// startPlan reads the checkout, the cluster and the arguments. The plan has no releases yet.
+func (c *checkout) startPlan(ctx context.Context) (*Plan, error) {
 	pr, err := c.readProject(ctx)
 	if err != nil {
 		return nil, err
@@ -89,29 +107,31 @@ func (c *checkout) plan(ctx context.Context, repeat func(*plan.Project) (bool, e
 	if c.config.Infers() {
 		c.Logf(`the settings are inferred anew on each run; run "tesd init" to write them to %s`, config.FileName)
 	}
-	p := &Plan{Plan: &plan.Plan{Releases: []*plan.Release{}}, checkout: c, project: pr, command: arguments.Command, source: pr.History.Head()}
-	request := plan.Request{Arguments: arguments, NextFree: c.NextFree, Now: c.Now}
-	earlier, err := c.findRun(ctx, pr, p.command)
+	return &Plan{
+		Plan: &plan.Plan{Releases: []*plan.Release{}}, checkout: c, project: pr, command: arguments.Command, source: pr.History.Head(),
+		request: plan.Request{Arguments: arguments, NextFree: c.NextFree, Now: c.Now},
+	}, nil
+}
+
+// repeat gives the plan the source and the versions of an earlier run.
+func (p *Plan) repeat(earlier *run) {
+	p.rerun, p.finished = earlier, earlier.isFinished(p.project)
+	p.source, p.request.Pinned = earlier.source, earlier.versions
+}
+
+// solve decides the releases.
+func (p *Plan) solve(ctx context.Context) error {
+	if p.finished {
+		p.checkout.Logf("this commit is already released (reservation %d)", p.rerun.number())
+		return nil
+	}
+	made, err := p.checkout.makePlan(ctx, p.project, p.request)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if earlier != nil {
-		switch ok, err := repeat(pr); {
-		case err != nil:
-			return nil, err
-		case ok && earlier.isFinished(pr):
-			c.Logf("this commit is already released (reservation %d)", earlier.reservation)
-			p.rerun = earlier
-			return p, nil
-		case ok:
-			p.rerun, p.source, request.Pinned = earlier, earlier.source, earlier.versions
-		}
-	}
-	if p.Plan, err = c.makePlan(ctx, pr, request); err != nil {
-		return nil, err
-	}
-	c.warn(p.Warnings)
-	return p, nil
+	p.Plan = made
+	p.checkout.warn(p.Warnings)
+	return nil
 }
 
 // makePlan takes the steps of package plan, and reads what each of them asks for.

@@ -10,7 +10,6 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
@@ -24,9 +23,9 @@ type command struct {
 
 func (command) Check(context.Context, string, []*plan.Release) error { return nil }
 
-func (c command) Publish(context.Context, string, []*plan.Release, *client.ReserveResponse) error {
-	return c.err
-}
+func (command) Command(*plan.Release) string { return "upload" }
+
+func (c command) Publish(context.Context, *release.Uploads) error { return c.err }
 
 func TestRerunOnAnotherDayCreatesTheSameCommit(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {

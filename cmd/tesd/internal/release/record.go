@@ -23,6 +23,10 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err != nil {
 		return nil, err
 	}
+	owners, err := c.readOwners(ctx)
+	if err != nil {
+		return nil, err
+	}
 	pr, err := c.readProject(ctx)
 	if err != nil {
 		return nil, err
@@ -39,22 +43,30 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if len(others) > 0 {
 		c.Logf("skipping tags that are not releases of a package: %s", phrase.List(slices.Sorted(maps.Keys(others))))
 	}
-	versions := unrecordedTags(pr.Packages)
-	if dryRun {
-		return versions, nil
-	}
-	if err := c.register(ctx, pr.Packages, nil); err != nil {
+	all := func(*plan.Package, plan.ReleaseTag) bool { return true }
+	versions := unrecordedTags(pr.Packages, all)
+	if err := owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
 		return versions, err
+	}
+	if err := c.createEntities(ctx, pr.Packages, versions, nil); err != nil {
+		return nil, err
+	}
+	if err := c.record(ctx, versions, owners.source(pr)); err != nil {
+		return nil, err
 	}
 	return versions, c.describeTags(ctx, pr)
 }
 
-func unrecordedTags(packages []*plan.Package) []client.RecordedVersion {
+// unrecordedTags returns the versions that the ledger lacks, of the tags that count. Those of a package are in order.
+func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.ReleaseTag) bool) []client.RecordedVersion {
 	versions := []client.RecordedVersion{}
 	for _, p := range packages {
-		for i, tag := range p.Tags {
+		var previous version.Version
+		for _, tag := range p.Tags {
 			a := p.Ledger.Get(tag.Version)
-			if !a.Is(plan.Released) && !a.Is(plan.Reverted) && (i == 0 || tag.Version.Compare(p.Tags[i-1].Version) != 0) {
+			known := a.Is(plan.Released) || a.Is(plan.Reverted) || tag.Version.Compare(previous) == 0
+			if !known && counts(p, tag) {
+				previous = tag.Version
 				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time})
 			}
 		}
@@ -62,24 +74,34 @@ func unrecordedTags(packages []*plan.Package) []client.RecordedVersion {
 	return versions
 }
 
-// register records the tags of packages, and creates the entities that they and the releases need. A package without
-// either gets no entity, because its initial version would count as released.
-func (c *checkout) register(ctx context.Context, packages []*plan.Package, releases []*plan.Release) error {
-	initial := make(map[*plan.Package]version.Version)
+func entitiesOf(versions []client.RecordedVersion) (ids []string) {
+	for _, v := range versions {
+		ids = append(ids, v.EntityID)
+	}
+	return ids
+}
+
+// createEntities creates the entities that recorded versions and releases need. A package without either gets no entity,
+// because its initial version would count as released.
+func (c *checkout) createEntities(ctx context.Context, packages []*plan.Package, recorded []client.RecordedVersion, releases []*plan.Release) error {
+	initial := make(map[string]string)
 	for _, r := range releases {
-		initial[r.Base.Package] = startOf(r)
+		initial[r.EntityID] = startOf(r).String()
+	}
+	for _, v := range slices.Backward(recorded) {
+		initial[v.EntityID] = v.Version
 	}
 	var entities []client.Entity
 	for _, p := range packages {
-		if len(p.Tags) > 0 {
-			initial[p] = p.Tags[0].Version
+		if last := lastReleased(p.Ledger); !p.Registered && !last.IsZero() { // its entity was deleted
+			initial[p.ID] = last.String()
 		}
 		switch {
-		case initial[p].IsZero():
+		case initial[p.ID] == "":
 		case !p.Registered:
 			entities = append(entities, client.Entity{
 				ID: p.ID, Type: "component", UpdateStrategy: "independent", DisplayName: p.ID, DisplayInUI: true,
-				Scheme: p.Scheme, CurrentVersion: initial[p].String(),
+				Scheme: p.Scheme, CurrentVersion: initial[p.ID],
 			})
 		case p.LacksScheme: // the entity is from before schemes
 			e, err := c.Client.Entity(ctx, p.ID)
@@ -90,28 +112,36 @@ func (c *checkout) register(ctx context.Context, packages []*plan.Package, relea
 			entities = append(entities, e.Entity)
 		}
 	}
-	if entities != nil {
-		if _, err := c.Client.Apply(ctx, client.ApplyRequest{Entities: entities}); err != nil {
-			return err
+	if entities == nil {
+		return nil
+	}
+	_, err := c.Client.Apply(ctx, client.ApplyRequest{Entities: entities})
+	return err
+}
+
+func lastReleased(l plan.Ledger) (last version.Version) {
+	for _, a := range l {
+		if a.Is(plan.Released) {
+			last = version.Max(last, a.Version)
 		}
 	}
-	versions := unrecordedTags(packages)
-	for _, r := range releases { // later runs must count from the same commit, although the evidence changes
-		if past := r.Base.Baseline; past != nil && past.Commit != nil {
-			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
-		}
-	}
+	return last
+}
+
+// record records versions. source is nil if the cluster accepts none.
+func (c *checkout) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
 	for batch := range slices.Chunk(versions, recordBatch) {
-		if _, err := c.Client.Record(ctx, client.RecordRequest{Versions: batch}); err != nil {
+		if _, err := c.Client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// register prepares the registry for the plan. A token may be limited to the packages that it releases.
-func (p *Plan) register(ctx context.Context) error {
-	err := p.checkout.register(ctx, p.project.Packages, p.Releases)
+// register creates the entities of a new release, and records the tags that the plan has counted. A token may be limited
+// to the packages that it releases.
+func (p *publisher) register(ctx context.Context) error {
+	err := p.registerPackages(ctx, p.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
 	}
@@ -119,7 +149,43 @@ func (p *Plan) register(ctx context.Context) error {
 	for _, r := range p.Releases {
 		released = append(released, r.Base.Package)
 	}
-	return p.checkout.register(ctx, released, p.Releases)
+	return p.registerPackages(ctx, released)
+}
+
+func (p *publisher) registerPackages(ctx context.Context, packages []*plan.Package) error {
+	c := p.checkout
+	tagged := unrecordedTags(packages, p.hasCounted)
+	if err := p.owners.check(ctx, p.project, entitiesOf(tagged)); err != nil {
+		return err
+	}
+	if err := c.createEntities(ctx, packages, tagged, p.Releases); err != nil {
+		return err
+	}
+	versions := slices.Clone(tagged)
+	for _, r := range p.Releases { // later runs must count from the same commit, although the evidence changes
+		if past := r.Base.Baseline; past != nil && past.Commit != nil {
+			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
+		}
+	}
+	if err := c.record(ctx, versions, p.owners.source(p.project)); err != nil || len(tagged) == 0 {
+		return err
+	}
+	slices.Reverse(tagged) // the list may be cut, and the latest versions matter most
+	c.Logf("recorded from tags: %s", listVersions(tagged))
+	return nil
+}
+
+// hasCounted reports whether HEAD contains a tag, or the plan counts from its version all the same.
+func (p *Plan) hasCounted(pkg *plan.Package, tag plan.ReleaseTag) bool {
+	return p.project.History.Contains(tag.Commit) || tag.Version.Compare(p.Bases.Of(pkg).Last) == 0
+}
+
+func listVersions(versions []client.RecordedVersion) string {
+	var names []string
+	for _, v := range versions {
+		names = append(names, v.EntityID+"@"+v.Version)
+	}
+	return phrase.List(names)
 }
 
 // startOf returns a version below the new one: the old one, or a placeholder if a first release takes the manifest's version.

@@ -2,7 +2,6 @@ package release
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/tesd/tesd/client"
@@ -10,61 +9,70 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A run is an earlier or concurrent "tesd publish" with the same source commit and command line.
+// A run is an earlier or concurrent "tesd publish" with the same source commit and arguments.
 type run struct {
-	reservation uint64
-	source      string
-	versions    map[*plan.Package]version.Version
-	released    bool
-	from        map[string]string // the versions that its request counted from, by package
+	*client.Reservation
+	source   string
+	versions map[*plan.Package]version.Version
+	released bool
 }
 
-// findRun returns the run that a command line repeats on HEAD, which is its source or its release commit, or nil.
-func (c *checkout) findRun(ctx context.Context, pr *plan.Project, command plan.Command) (*run, error) {
+// findRun returns the run that a command repeats on HEAD, which is its source or its release commit. It returns nil if
+// there is none, or if that run cannot be continued.
+func (c *checkout) findRun(ctx context.Context, pr *plan.Project, command plan.Command) *run {
+	found := c.latestRun(pr, command)
+	if found == nil {
+		return nil
+	}
+	// The ledger was read in several requests, so it may show only a part of a concurrent run.
+	for _, change := range found.Reserved {
+		if p := pr.Package(change.EntityID); p != nil {
+			found.versions[p] = version.Adopt(p.Versioning, *change.NewVersion)
+		}
+	}
+	head, state := pr.History.Get(pr.History.Head()), found.Release
+	if state == nil {
+		if found.isAmendedLegacy(head) {
+			return nil
+		}
+		return found
+	}
+	found.released = found.State == stateCommitted
+	amended := head.ID != found.source && state.Tree != "" && c.repo.Tree(ctx, head.ID) != state.Tree
+	if amended || state.SupersededBy != 0 {
+		return nil
+	}
+	return found
+}
+
+// latestRun returns what the ledger shows of the last run of a command on HEAD, or nil.
+func (c *checkout) latestRun(pr *plan.Project, command plan.Command) (found *run) {
 	head := pr.History.Get(pr.History.Head())
 	if head == nil {
-		return nil, nil
+		return nil
 	}
-	var found *run
 	for _, p := range pr.Packages {
 		for _, a := range p.Ledger {
-			follows := head.Truncated || slices.Equal(head.Parents, []string{a.Ref})
-			wrote := follows && a.Reservation == head.Reservation && pr.History.ReleaseCommit(p, a.Version) == head
-			if a.Ref != head.ID && !wrote || a.Is(plan.Reverted) || a.Command != command {
+			if a.Command != command || a.Is(plan.Reverted) {
 				continue
 			}
-			if found == nil || a.Reservation > found.reservation {
-				found = &run{a.Reservation, a.Ref, make(map[*plan.Package]version.Version), true, make(map[string]string)}
+			follows := head.Truncated || slices.Equal(head.Parents, []string{a.Ref})
+			wrote := follows && a.Reservation == head.Reservation && pr.History.ReleaseCommit(p, a.Version) == head
+			if a.Ref != head.ID && !wrote {
+				continue
 			}
-			if a.Reservation == found.reservation {
+			if found == nil || a.Reservation > found.number() {
+				found = &run{c.reservations[a.Reservation], a.Ref, make(map[*plan.Package]version.Version), true}
+			}
+			if a.Reservation == found.number() {
 				found.versions[p], found.released = a.Version, found.released && a.Is(plan.Released)
 			}
 		}
 	}
-	if found == nil {
-		return nil, nil
-	}
-	// The ledger was read in several requests, so it may show only a part of a concurrent run.
-	r, err := c.Client.Reservation(ctx, found.reservation)
-	if found.released && errors.Is(err, client.ErrNotFound) { // it has expired
-		return found, nil
-	} else if err != nil {
-		return nil, err
-	}
-	// A release commit is dated at its reservation. An amended one may have other content than was published so far.
-	if !found.released && found.source != head.ID && head.Time != r.Since/1000 {
-		return nil, nil
-	}
-	for _, change := range r.Reserved {
-		if p := pr.Package(change.EntityID); p != nil {
-			found.versions[p] = version.Adopt(p.Versioning, *change.NewVersion)
-		}
-		if change.OldVersion != nil {
-			found.from[change.EntityID] = *change.OldVersion
-		}
-	}
-	return found, nil
+	return found
 }
+
+func (r *run) number() uint64 { return r.Reservation.Reservation }
 
 // isFinished reports whether the cluster, the files and the tags all have the versions of the run.
 func (r *run) isFinished(pr *plan.Project) bool {

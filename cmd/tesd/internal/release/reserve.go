@@ -1,121 +1,141 @@
 package release
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
-// errFreed means that another run freed the versions after this run had planned to share them.
-var errFreed = errors.New("another run of this commit has freed the versions")
+// slowCommit is how long a run tries to commit its reservation before it says so.
+const slowCommit = 5 * time.Second
 
-// lostRace reports whether a reservation was refused because of a change that the plan did not know.
-func lostRace(err error) bool {
-	for _, code := range []client.Code{client.CodeVersionTaken, client.CodeIdempotencyKeyReused, client.CodeReverted} {
-		if hasCode(err, code) {
-			return true
-		}
-	}
-	return errors.Is(err, errFreed)
+// A hold is the part of one run in a reservation: a [*client.Run], or a [legacyHold].
+type hold interface {
+	Confirm(ctx context.Context) error
+	Report(ctx context.Context, req client.ProgressRequest) error
+	Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error)
 }
 
-// request returns the request that reserves the plan, and the idempotency key that all its runs derive.
-//
-// A rerun repeats the request of the first run exactly, even if another release has changed the old versions since.
-// The cluster notes that a reservation is shared only when it replays the request.
-func (p *Plan) request(ctx context.Context) (req client.BumpRequest, key string, err error) {
-	registry, err := p.checkout.Client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
-	if err != nil {
-		return req, "", err
-	}
-	releases := slices.SortedFunc(slices.Values(p.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
-	var targets []client.Target
-	for _, r := range releases {
-		from := startOf(r).String()
-		if p.rerun != nil {
-			from = cmp.Or(p.rerun.from[r.EntityID], from)
-		}
-		targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: from})
-	}
-	req = client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: p.source, Reason: string(p.command)}
-	return req, "publish-" + digest(fmt.Appendln(nil, registry.RegistryID, p.source, p.command, releases)), nil
-}
-
-// reserve reserves the versions of the plan, or joins the run that has. The cluster repeats a refusal for the same key, so
-// only the first attempt makes a reservation with the derived one.
-func (p *publisher) reserve(ctx context.Context, first bool) error {
-	c := p.checkout
-	if p.rerun != nil && p.rerun.released {
-		p.released = true
-		return p.join(ctx, p.rerun.reservation)
-	}
-	if p.rerun == nil {
-		if err := p.register(ctx); err != nil {
-			return err
-		}
-	}
-	req, key, err := p.request(ctx)
-	if err != nil {
-		return err
-	}
-	if !first && p.rerun == nil {
-		key = ""
-	}
-	freed, err := p.wasFreed(ctx)
-	if err != nil {
-		return err
-	}
-	reserved, err := c.Client.Reserve(ctx, req, client.IdempotencyKey(key))
+// reserve reserves the versions of the plan, or joins the run that has.
+func (p *publisher) reserve(ctx context.Context) (err error) {
 	switch {
-	case p.rerun != nil && lostRace(err):
-		return p.join(ctx, p.rerun.reservation)
-	case err != nil:
-		return err
-	case reserved.Replayed:
-		return p.join(ctx, reserved.Reservation)
+	case len(p.Releases) == 0:
+		return errDone
+	case p.onlyRestores():
+		p.restore(p.rerun.Reservation)
+	case p.rerun != nil:
+		err = p.join(ctx)
+	default:
+		err = p.start(ctx)
 	}
-	reserved.Replayed, reserved.Reserved = freed, p.changes()
-	p.reserved, p.key = reserved, key
-	c.Logf("reservation %d has %s", reserved.Reservation, phrase.List(p.Releases))
+	if lostRace(err) {
+		return errors.Join(errPlanAgain, err)
+	}
+	return err
+}
+
+// lostRace reports whether the cluster has refused a request because of a change that the plan did not know.
+func lostRace(err error) bool {
+	codes := []client.Code{
+		client.CodeVersionTaken, client.CodeBranchBusy, client.CodePlanOutdated, client.CodeOtherRepository,
+		client.CodeReservationEnded, client.CodeReverted, client.CodeIdempotencyKeyReused,
+	}
+	return slices.ContainsFunc(codes, func(code client.Code) bool { return hasCode(err, code) })
+}
+
+// start makes a new reservation.
+func (p *publisher) start(ctx context.Context) error {
+	c := p.checkout
+	if err := p.register(ctx); err != nil {
+		return err
+	}
+	repeated, err := p.wasAbandoned(ctx)
+	if err != nil {
+		return err
+	}
+	source := p.owners.source(p.project)
+	if source == nil {
+		return p.startLegacy(ctx, repeated)
+	}
+	claim := client.Claim{Source: *source, Arguments: string(p.command), Basis: p.owners.Revision, LeaseMillis: uint64(c.Lease.Milliseconds())}
+	run, err := c.Client.StartRun(ctx, p.bump(), claim)
+	if err != nil {
+		return err
+	}
+	p.take(run, run.Reserved)
+	p.reserved.Replayed = repeated
 	return nil
 }
 
-// wasFreed reports whether an earlier run failed and freed its versions, which leaves no trace in the ledger.
-func (p *publisher) wasFreed(ctx context.Context) (bool, error) {
+// join continues the reservation of another run.
+func (p *publisher) join(ctx context.Context) error {
+	if p.rerun.Release == nil {
+		return p.joinLegacy(ctx)
+	}
+	run, err := p.checkout.Client.JoinRun(ctx, p.rerun.Reservation, client.JoinRequest{LeaseMillis: uint64(p.checkout.Lease.Milliseconds())})
+	if err != nil {
+		p.ended[p.rerun.number()] = hasCode(err, client.CodeReservationEnded)
+		return err
+	}
+	p.take(run, run.Reserved)
+	return nil
+}
+
+// take notes the reservation that the run holds.
+func (p *publisher) take(h hold, reserved client.ReserveResponse) {
+	reserved.Reserved = p.changes()
+	if p.hold, p.reserved = h, &reserved; reserved.Replayed {
+		p.checkout.Logf("continuing reservation %d, which has %s", reserved.Reservation, phrase.List(p.Releases))
+	} else {
+		p.checkout.Logf("reservation %d has %s", reserved.Reservation, phrase.List(p.Releases))
+	}
+}
+
+// restore notes a reservation that was committed before this run.
+func (p *publisher) restore(r *client.Reservation) {
+	p.reserved = &client.ReserveResponse{Reservation: r.Reservation, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: p.changes(), Replayed: true}
+	if r.Since == 0 { // it has expired
+		p.reserved.Timestamp = p.checkout.Now.UnixMilli()
+	}
+	p.released.Store(true)
+	p.checkout.Logf("reservation %d is already released; restoring its commit and tags without running the command", r.Reservation)
+}
+
+// bump returns the request that reserves the plan.
+func (p *Plan) bump() client.BumpRequest {
+	var targets []client.Target
+	for _, r := range p.releasesByID() {
+		targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: startOf(r).String()})
+	}
+	return client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: p.source}
+}
+
+func (p *Plan) releasesByID() []*plan.Release {
+	return slices.SortedFunc(slices.Values(p.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
+}
+
+// wasAbandoned reports whether an earlier run of this commit has failed. If it freed its versions, the ledger has no trace
+// of it.
+func (p *publisher) wasAbandoned(ctx context.Context) (bool, error) {
 	for r, err := range p.checkout.Client.Reservations(ctx, client.ReservationOptions{EntityID: p.Releases[0].EntityID, State: plan.Abandoned}) {
-		if err != nil || r.Ref == p.source && r.Reason == string(p.command) {
-			return true, err
+		if err != nil {
+			return false, err
+		}
+		command := r.Reason
+		if r.Release != nil {
+			command = r.Release.Arguments
+		}
+		if r.Ref == p.source && command == string(p.command) {
+			return true, nil
 		}
 	}
 	return false, nil
-}
-
-// join continues with the reservation of another run.
-func (p *publisher) join(ctx context.Context, number uint64) error {
-	c := p.checkout
-	r, err := c.Client.Reservation(ctx, number)
-	if p.released && errors.Is(err, client.ErrNotFound) { // it has expired
-		r = &client.Reservation{Since: c.Now.UnixMilli()}
-	} else if err != nil {
-		return err
-	}
-	if r.State == plan.Reverted {
-		return errFreed
-	}
-	p.reserved = &client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: p.changes(), Replayed: true}
-	if p.released = p.released || r.State == "committed"; p.released {
-		c.Logf("reservation %d is already released; restoring its commit and tags without running the command", number)
-	} else {
-		c.Logf("continuing reservation %d, which has %s", number, phrase.List(p.Releases))
-	}
-	return nil
 }
 
 // changes returns the releases as the command sees them: dependencies first, and with the old versions of this branch.
@@ -124,4 +144,85 @@ func (p *Plan) changes() (changes []client.Change) {
 		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
 	}
 	return changes
+}
+
+// state reads what the cluster now knows about the release. It is empty for a legacy reservation.
+func (p *publisher) state(ctx context.Context) (*client.ReleaseState, error) {
+	if p.isLegacy() {
+		return &client.ReleaseState{}, nil
+	}
+	r, err := p.checkout.Client.VerifyReservation(ctx, p.reserved.Reservation, p.reserved.TransactionID)
+	if err != nil {
+		return nil, err
+	}
+	return r.Release, nil
+}
+
+// confirm renews the lease, so that no other release of the branch can start before the next step ends.
+func (p *publisher) confirm(ctx context.Context) error {
+	if p.released.Load() {
+		return nil
+	}
+	return p.unlessCommitted(ctx, p.hold.Confirm(ctx))
+}
+
+// report tells the cluster the tree of the release, and uploads if there are any.
+func (p *publisher) report(ctx context.Context, uploads []client.Upload) error {
+	if p.released.Load() {
+		return nil
+	}
+	return p.unlessCommitted(ctx, p.hold.Report(ctx, client.ProgressRequest{Commit: p.releaseCommit, Tree: p.tree, Uploads: uploads}))
+}
+
+// unlessCommitted returns the error of a request about the reservation, unless a concurrent run has committed it.
+func (p *publisher) unlessCommitted(ctx context.Context, err error) error {
+	if !hasCode(err, client.CodeReservationEnded) {
+		return err
+	}
+	r, readErr := p.checkout.Client.Reservation(ctx, p.reserved.Reservation)
+	switch {
+	case readErr != nil:
+		return err
+	case r.State == stateCommitted:
+		p.released.Store(true)
+		p.checkout.Logf("a concurrent run has released reservation %d", r.Reservation)
+		return nil
+	case r.Release != nil && r.Release.SupersededBy != 0:
+		return &endedError{plan.Conflictf("this run has lost its lease, and reservation %d has superseded reservation %d.\n"+
+			"That release includes what this one has not finished.", r.Release.SupersededBy, r.Reservation)}
+	}
+	return &endedError{plan.Conflictf("somebody has freed the versions of reservation %d. Record those that are published, and run the command again.", r.Reservation)}
+}
+
+// An endedError says why no run can continue a reservation.
+type endedError struct{ error }
+
+func (e *endedError) Unwrap() error { return e.error }
+
+// finish commits the reservation.
+func (p *publisher) finish(ctx context.Context) error {
+	h := p.hold
+	if p.hold = nil; h == nil {
+		return nil
+	}
+	defer time.AfterFunc(slowCommit, func() {
+		p.checkout.Logf("the cluster has not committed reservation %d yet; trying for %v", p.reserved.Reservation, client.DefaultPatience)
+	}).Stop()
+	_, err := h.Finish(ctx, client.CommitRequest{Ref: p.source, Reason: p.summary()}, client.ReleaseOptions{}, nil)
+	return p.unlessCommitted(ctx, err)
+}
+
+// giveUp ends the run's part in the reservation after a step has failed, and returns the error for the user.
+func (p *publisher) giveUp(ctx context.Context, failed error) error {
+	err := failed
+	if p.hold != nil {
+		_, err = p.hold.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !p.mayUpload}, failed)
+	}
+	if _, ok := errors.AsType[*endedError](failed); ok {
+		return failed
+	}
+	if errors.Is(failed, errMovedOn) {
+		return p.leaveToNewerCommit()
+	}
+	return err
 }

@@ -41,7 +41,7 @@ func (c *checkout) readProject(ctx context.Context) (*plan.Project, error) {
 		return nil, err
 	}
 	c.warn(pr.Warnings)
-	return pr, c.completeCommands(ctx, pr)
+	return pr, c.addSources(ctx, pr)
 }
 
 // infer returns what the history adds to the given settings. If it finds more packages, it adds them to the snapshot.
@@ -81,12 +81,7 @@ func (c *checkout) readSnapshot(ctx context.Context) (*plan.Snapshot, error) {
 
 // readPackages reads the packages that the settings describe, and their ledgers.
 func (c *checkout) readPackages(ctx context.Context, s *plan.Snapshot, settings *config.Config) (err error) {
-	options := settings.Workspace()
-	options.IgnoreReleasePlease, options.KnownIDs = !settings.Infers(), make(map[string]bool)
-	for id := range s.Entities {
-		options.KnownIDs[id] = true
-	}
-	if s.Workspace, err = workspace.Load(c.root, options); err != nil {
+	if s.Workspace, err = c.readWorkspace(settings, s.Entities); err != nil {
 		return err
 	}
 	if s.ChangesetFolder, err = s.Workspace.ChangesetFolder(); err != nil {
@@ -94,6 +89,15 @@ func (c *checkout) readPackages(ctx context.Context, s *plan.Snapshot, settings 
 	}
 	s.Ledgers, err = c.readLedgers(ctx, s)
 	return err
+}
+
+func (c *checkout) readWorkspace(settings *config.Config, entities map[string]plan.Entity) (*workspace.Workspace, error) {
+	options := settings.Workspace()
+	options.IgnoreReleasePlease, options.KnownIDs = !settings.Infers(), make(map[string]bool)
+	for id := range entities {
+		options.KnownIDs[id] = true
+	}
+	return workspace.Load(c.root, options)
 }
 
 // readTags reads the tags, and whether the clone may lack some that matter.

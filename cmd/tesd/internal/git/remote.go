@@ -1,0 +1,92 @@
+package git
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// tagsPerPush keeps the command line of a push short enough for every system.
+const tagsPerPush = 200
+
+// A Remote is what the remote "origin" had when it was read.
+type Remote struct {
+	Tip  string            // of one branch; empty if the remote lacks that branch
+	Tags map[string]string // the commits, by name
+}
+
+// ReadRemote lists a branch and the tags of origin, and fetches what the clone lacks of them. It changes no local tag.
+func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
+	head := "refs/heads/" + branch
+	out, err := r.run(ctx, "", "ls-remote", "origin", head, "refs/tags/*")
+	if err != nil {
+		return nil, err
+	}
+	remote := &Remote{Tags: make(map[string]string)}
+	for line := range strings.Lines(out) {
+		id, ref, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		if name, ok := strings.CutPrefix(ref, "refs/tags/"); ok {
+			remote.Tags[strings.TrimSuffix(name, "^{}")] = id // the commit of an annotated tag follows the tag
+		} else if ref == head {
+			remote.Tip = id
+		}
+	}
+	local, err := r.Tags(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var refspecs strings.Builder
+	for name := range remote.Tags {
+		if _, ok := local[name]; !ok {
+			fmt.Fprintf(&refspecs, "refs/tags/%s:refs/tags/%[1]s\n", name)
+		}
+	}
+	if remote.Tip != "" && r.Tree(ctx, remote.Tip) == "" {
+		fmt.Fprintf(&refspecs, "+%s:%s%s\n", head, originRefs, branch)
+	}
+	if refspecs.Len() > 0 {
+		_, err = r.run(ctx, refspecs.String(), "fetch", "--quiet", "--no-tags", "--no-prune", "--no-recurse-submodules", "--stdin", "origin")
+	}
+	return remote, err
+}
+
+// Tree returns the tree of a commit, or "" if the clone lacks that commit.
+func (r *Repo) Tree(ctx context.Context, commit string) string {
+	tree, _ := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", commit+"^{tree}")
+	return tree
+}
+
+// Contains reports whether commit is tip or one of its ancestors. It is not if the clone lacks either.
+func (r *Repo) Contains(ctx context.Context, tip, commit string) bool {
+	_, err := r.run(ctx, "", "merge-base", "--is-ancestor", "--end-of-options", commit, tip)
+	return err == nil
+}
+
+// OriginContains reports whether a branch of origin contained a commit when it was last fetched.
+func (r *Repo) OriginContains(ctx context.Context, branch, commit string) bool {
+	return r.Contains(ctx, originRefs+branch, commit)
+}
+
+// PushBranch fast-forwards a branch of origin to a commit.
+func (r *Repo) PushBranch(ctx context.Context, branch, commit string) error {
+	return r.push(ctx, commit+":refs/heads/"+branch)
+}
+
+// PushTags pushes tags to origin. It moves none that exists there.
+func (r *Repo) PushTags(ctx context.Context, names []string) (err error) {
+	for batch := range slices.Chunk(names, tagsPerPush) {
+		var refs []string
+		for _, name := range batch {
+			refs = append(refs, "refs/tags/"+name)
+		}
+		err = errors.Join(err, r.push(ctx, refs...))
+	}
+	return err
+}
+
+func (r *Repo) push(ctx context.Context, refspecs ...string) error {
+	_, err := r.run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", "origin"}, refspecs...)...)
+	return err
+}

@@ -1,0 +1,97 @@
+package release
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+)
+
+// check computes the edits, and checks everything that can be checked without a reservation.
+func (p *publisher) check(ctx context.Context) (err error) {
+	c := p.checkout
+	if len(p.Releases) > 0 && p.source == p.project.History.Head() {
+		if p.files, p.needsCommit, err = p.edits(ctx, plan.ForCommit); err != nil {
+			return err
+		}
+	}
+	if err := p.checkClean(ctx); err != nil || len(p.Releases) == 0 {
+		return err
+	}
+	err = cmp.Or(p.checkBranch(), p.checkFresh(), p.checkNotOvertaken(ctx), p.checkTags(), c.repo.CheckWritable(ctx))
+	if err != nil {
+		return err
+	}
+	return p.runner.Check(ctx, c.root, p.Releases)
+}
+
+// checkClean returns an error if the work tree has uncommitted changes. The command of an earlier run may have left
+// untracked files behind, so a rerun that makes no commit accepts those, and sets them aside while it uploads.
+func (p *publisher) checkClean(ctx context.Context) error {
+	changes, err := p.checkout.repo.Status(ctx)
+	if err != nil {
+		return err
+	}
+	var dirty []string
+	acceptsUntracked := p.rerun != nil && !p.needsCommit
+	for _, change := range changes {
+		if acceptsUntracked && change.Untracked && !p.project.Changesets.Contains(change.Path) {
+			p.untracked = append(p.untracked, change.Path)
+		} else {
+			dirty = append(dirty, change.Path)
+		}
+	}
+	if dirty != nil {
+		return fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(dirty))
+	}
+	return nil
+}
+
+// checkNotOvertaken returns an error if the plan would supersede the failed release of a later commit. The cluster cannot
+// tell which of two commits is the later one.
+func (p *publisher) checkNotOvertaken(ctx context.Context) error {
+	if p.rerun != nil {
+		return nil
+	}
+	c, own := p.checkout, p.checkout.latestRun(p.project, p.command)
+	for _, other := range p.unfinishedReleases() {
+		source := other.Release.Source
+		if !p.overlaps(other) || p.project.History.Contains(source.Commit) {
+			continue
+		}
+		replacedOwn := own != nil && own.Release != nil && own.Release.SupersededBy != 0
+		if replacedOwn || c.repo.OriginContains(ctx, source.Branch, source.Commit) {
+			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (reservation %d).\nPull it, and run the command there.",
+				source.Branch, source.Commit, other.Reservation)
+		}
+	}
+	return nil
+}
+
+// checkTags returns an error if git would refuse a tag.
+func (p *Plan) checkTags() error {
+	tags, folders := p.project.Tags.ByName, make(map[string]string)
+	for name := range tags {
+		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+			folders[dir] = name
+		}
+	}
+	for _, r := range p.Releases {
+		name := r.Tag()
+		if name == "" || p.rerun != nil {
+			continue
+		}
+		if !plan.ValidTag(name) {
+			return fmt.Errorf("git does not allow the tag %q of %s", name, r.EntityID)
+		}
+		for dir := name; dir != "."; dir = path.Dir(dir) {
+			if other := cmp.Or(tags[dir].Name, folders[name]); other != "" {
+				return plan.Conflictf("cannot create tag %s, because tag %s exists", name, other)
+			}
+		}
+	}
+	return nil
+}
