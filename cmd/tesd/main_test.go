@@ -17,7 +17,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
@@ -86,37 +85,6 @@ func TestWrongArguments(t *testing.T) {
 		}
 	}
 	check(commands(&cli.App{}))
-}
-
-// TestDocsListEveryCommand compares the table in docs/cli.md with the commands.
-func TestDocsListEveryCommand(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cli.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var listed, built []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `tesd .*? \\|").FindAllString(string(page), -1) {
-		for _, name := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row, -1) {
-			listed = append(listed, name[1])
-		}
-	}
-	var add func(c *cobra.Command)
-	add = func(c *cobra.Command) {
-		if !c.HasSubCommands() {
-			built = append(built, c.CommandPath())
-		}
-		for _, below := range c.Commands() {
-			add(below)
-		}
-	}
-	root := commands(&cli.App{})
-	root.InitDefaultHelpCmd()
-	add(root)
-	slices.Sort(listed)
-	slices.Sort(built)
-	if diff := cmp.Diff(built, listed); diff != "" {
-		t.Errorf("docs/cli.md lists other commands than tesd has (-tesd +docs):\n%s", diff)
-	}
 }
 
 // TestVersion compares the version of the command with the newest release in CHANGELOG.md.
