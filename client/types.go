@@ -496,7 +496,7 @@ type TokenRequest struct {
 // A Token lists its bearer's permissions. The token "anonymous" applies to callers without one.
 type Token struct {
 	Name      string   `json:"name"`
-	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
+	Allow     []string `json:"allow" doc:"Permissions: read, bump, write, backup, admin, bump:GLOB or write:GLOB."`
 	Registry  string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
 	ExpiresAt int64    `json:"expiresAt,omitzero" doc:"Unix time in milliseconds. Absent if it never expires."`
 	CreatedAt int64    `json:"createdAt,omitzero" format:"unixMilli"`
@@ -514,7 +514,7 @@ type TrustRequest struct {
 	Issuer   string   `json:"issuer" doc:"The URL of the OIDC issuer."`
 	Audience string   `json:"audience" doc:"The audience that tokens must have."`
 	Claims   []string `json:"claims" doc:"The claims that tokens must match, each as NAME=GLOB."`
-	Allow    []string `json:"allow" doc:"Permissions: read, bump, write, admin, bump:GLOB or write:GLOB."`
+	Allow    []string `json:"allow" doc:"Permissions: read, bump, write, backup, admin, bump:GLOB or write:GLOB."`
 	Registry string   `json:"registry,omitzero" doc:"A glob of registry ids. Absent for all."`
 }
 

@@ -10,6 +10,6 @@
 //   - A path with empty, "." or ".." segments is NOT_FOUND. Nothing is redirected.
 //
 // A [Server] reaches the cluster only through [Node]. request.go shows what happens to every request, and bump.go how a
-// bump is served. To add a route, write a function that parses an input and one that serves its result, add a row to
-// routes.go, and describe it in docs/api.md. The OpenAPI document is generated from these functions and the row.
+// bump is served. To add a route, write a function that parses an input and one that serves its result, and add a row to
+// routes.go. The OpenAPI document and docs/routes.md are generated from these functions and the row.
 package httpapi

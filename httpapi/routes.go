@@ -32,21 +32,31 @@ func routes() []route {
 	)
 	return []route{
 		{"POST", "/version/bump", "bump", fsm.VerbBump, writeRegistry[client.BumpResponse](parseBump, (*call).bump),
-			"Bump entities. Linked children and dependents are bumped in the same transaction.", bumpErrors + " BUMP_FAILED"},
+			"Bump entities. Linked children and dependents are bumped in the same transaction. " +
+				"A dry run returns the same changes or error; send its revision as If-Match to get exactly that result. " +
+				"With once, a repeat of the same entity, ref, scope, preid and from creates no transaction, and has the earlier version in allocated. " +
+				"If that bump was reverted, the error is REVERTED.", bumpErrors + " BUMP_FAILED"},
 		{"POST", "/version/batch", "batch", fsm.VerbBump, writeRegistry[client.BatchResponse](parseBatch, (*call).bump),
-			"Apply several bumps atomically. Each sees the result of those before it.", bumpErrors + " BUMP_FAILED"},
+			"Apply several bumps atomically. Each sees the result of those before it. " +
+				"There can be 256. If one fails, none is applied, and the error's details name it as `requests[i]`.", bumpErrors + " BUMP_FAILED"},
 		{"POST", "/version/revert", "revert", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRevert, (*call).bump),
-			"Revert a transaction. Each entity returns to its previous version. A revert without reuse can itself be reverted.",
+			"Revert a transaction. Each entity returns to its previous version. A revert without reuse can itself be reverted. " +
+				"Bumps, batches, commits and records can be reverted, but records not with reuse. " +
+				"The previous version is the one before that transaction, even if a higher hotfix has been released since. " +
+				"Retrying or committing a reverted request fails with REVERTED.",
 			pastErrors + " VERSION_CONFLICT REVERTED"},
 		{"POST", "/version/record", "record", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRecord, (*call).bump),
 			"Record versions that were released elsewhere. The highest becomes current, and nothing cascades. " +
-				"Released and reverted versions are skipped.", "ENTITY_NOT_FOUND OTHER_REPOSITORY"},
+				"Released and reverted versions are skipped. " +
+				"Reserved and abandoned ones become released, and reuse never frees them. A request has up to 10,000 versions of existing entities.", "ENTITY_NOT_FOUND OTHER_REPOSITORY"},
 		{"POST", "/version/describe", "describe", fsm.VerbBump, writeRegistry[client.BumpResponse](parseDescribe, (*call).describeVersions),
 			"Store the details of released versions. Those that have details are skipped. " +
-				"Credentials in URLs are removed, and notes are cut at 16 KiB.", "ENTITY_NOT_FOUND"},
+				"Credentials in URLs are removed, and notes are cut at 16 KiB. " +
+				"A request has up to 256 versions. The transaction has no changes, and its receipt signs the details.", "ENTITY_NOT_FOUND"},
 
 		{"POST", "/version/reservations", "reserve", fsm.VerbBump, writeRegistry[client.ReserveResponse](parseReserve, (*call).bump),
-			"Reserve the versions that a bump would allocate. The request must name its entities. No current version changes.",
+			"Reserve the versions that a bump would allocate. The request must name its entities. No current version changes. " +
+				"A repeat with the same idempotency key returns the same versions as long as the cluster knows the reservation.",
 			bumpErrors + " RESERVATION_ENDED OTHER_REPOSITORY BRANCH_BUSY PLAN_OUTDATED"},
 		{"GET", "/version/reservations", "reservations", fsm.VerbRead, readRegistry[client.ReservationsResponse](parseReservations, (*call).reservations),
 			"List reservations. Oldest first, paginated.", "ENTITY_NOT_FOUND"},
@@ -56,38 +66,51 @@ func routes() []route {
 			"Commit a reservation. Its versions become current, except for entities that were deleted or have a higher version. " +
 				"A retry returns the first response.", endErrors},
 		{"POST", "/version/reservations/{n}/abandon", "abandon", fsm.VerbBump, writeRegistry[client.BumpResponse](parseAbandon, (*call).endReservation),
-			"Abandon a reservation. Without reuse, its versions stay allocated and it can still be committed.", endErrors},
+			"Abandon a reservation. Without reuse, its versions stay allocated and it can still be committed. " +
+				"With reuse, the versions and the idempotency key are free. A retry returns the first response.", endErrors},
 		{"POST", "/version/reservations/{n}/join", "join", fsm.VerbBump, writeRegistry[client.BumpResponse](parseJoin, (*call).continueRelease),
-			"Join a release. The run gets a lease, and an abandoned release is open again.", runErrors},
+			"Join a release. The run gets a lease, and an abandoned release is open again. " +
+				"At most 100 runs hold a lease. The transaction has no changes, and lists the versions in reserved.", runErrors},
 		{"POST", "/version/reservations/{n}/renew", "renew", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRenew, (*call).continueRelease),
 			"Renew the lease of a run. It creates no transaction, and ignores the idempotency key.", runErrors + " LEASE_LOST"},
 		{"POST", "/version/reservations/{n}/progress", "progress", fsm.VerbBump, writeRegistry[client.BumpResponse](parseProgress, (*call).continueRelease),
-			"Report the progress of a release. The first report fixes its tree. A report with nothing new creates no transaction.",
+			"Report the progress of a release. The first report fixes its tree. A report with nothing new creates no transaction. " +
+				"An abandon with reuse does not free the versions that were reported as uploaded.",
 			runErrors + " TREE_MISMATCH"},
 		{"GET", "/version/owners", "owners", fsm.VerbRead, readCluster[client.OwnersResponse]((*call).owners),
 			"List the repositories that own entities. The registry need not exist.", ""},
 
 		{"POST", "/version/migrate", "migrate", fsm.VerbWrite, writeRegistry[client.MigrateResponse](parseMigrate, (*call).migrate),
-			"Import a registry. It is created if necessary. If it already has transactions, nothing is imported.", "REGISTRY_INVALID"},
+			"Import a registry. It is created if necessary. If it already has transactions, nothing is imported. " +
+				"The errors of the validation are NO_ENTITIES, DUPLICATE_ID, MISSING_PARENT, CYCLE, NO_PARENT, BAD_VERSION, BAD_PATTERN and BAD_PATH. " +
+				"Its warnings are NO_GLOBAL_ANCESTOR, NO_ENDPOINT_PREFIX and NO_COMMAND_NAME, and its notes NO_GROUP and NOT_STRICT_SEMVER.", "REGISTRY_INVALID"},
 		{"GET", "/version/registry", "registry", fsm.VerbRead, readRegistry[client.RegistryResponse](parseFilter, (*call).entities),
-			"List entities. Sorted by id, and paginated if there is a limit.", ""},
+			"List entities. Sorted by id, and paginated if there is a limit. " +
+				"The lifecycle is the first that applies: ERROR (this node rejects writes), BLOCKED (no leader is known), CREATED (no entities), " +
+				"TERMINATED (no transaction within the alarm timeout), RUNNING.", ""},
 		{"PUT", "/version/registry", "apply", fsm.VerbWrite, writeRegistry[client.ApplyResponse](parseApply, (*call).apply),
-			"Make a registry match a list of entities. Atomic and idempotent. Existing entities keep their versions.",
+			"Make a registry match a list of entities. Atomic and idempotent. Existing entities keep their versions. " +
+				"A deleted entity can come back at its last version or above.",
 			"VERSION_CONFLICT VERSION_TAKEN REGISTRY_INVALID"},
 		{"GET", "/version/entities/{id...}", "entity", fsm.VerbRead, readRegistry[client.EntityResponse](parseEntityID, (*call).entity),
 			"Get an entity. The response includes the registry's revision.", "ENTITY_NOT_FOUND"},
 		{"PUT", "/version/entities/{id...}", "put", fsm.VerbWrite, writeRegistry[client.EntityWriteResponse](parsePut, (*call).putEntity),
-			"Create or replace an entity. An existing entity keeps its version. The first put creates the registry.",
+			"Create or replace an entity. An existing entity keeps its version. The first put creates the registry. " +
+				"A put that changes nothing creates no transaction. A deleted id can be created again only at a higher version. " +
+				"The scheme can change if the new one can parse the current version; this frees no version.",
 			"VERSION_CONFLICT VERSION_TAKEN ENTITY_EXISTS REGISTRY_INVALID"},
 		{"DELETE", "/version/entities/{id...}", "delete", fsm.VerbWrite, writeRegistry[client.EntityWriteResponse](parseDelete, (*call).writeEntity),
 			"Delete an entity. It must have no children or dependents. Its versions stay allocated.", "ENTITY_NOT_FOUND HAS_CHILDREN"},
 
 		{"GET", "/version/releases", "releases", fsm.VerbRead, readRegistry[client.ReleasesResponse](parseReleases, (*call).releases),
-			"List allocated versions. Sorted by entity, highest first, paginated.", "ENTITY_NOT_FOUND"},
+			"List allocated versions. Sorted by entity, highest first, paginated. " +
+				"Versions outlive the history and the deletion of their entity.", "ENTITY_NOT_FOUND"},
 		{"GET", "/version/at", "at", fsm.VerbRead, readRegistry[client.AtResponse](parseAt, (*call).at),
-			"Get the versions that were current at a point. A date means its start in UTC.", pastErrors + " ENTITY_NOT_FOUND"},
+			"Get the versions that were current at a point. A date means its start in UTC. " +
+				"A malformed or ambiguous point gets 400, an unknown one 404, and one that the history no longer has 410.", pastErrors + " ENTITY_NOT_FOUND"},
 		{"GET", "/version/history", "history", fsm.VerbRead, readRegistry[client.HistoryResponse](parsePage, (*call).history),
-			"List transactions. Oldest first, paginated.", pastErrors + " ENTITY_NOT_FOUND"},
+			"List transactions. Oldest first, paginated. " +
+				"To page backwards, combine until with last.", pastErrors + " ENTITY_NOT_FOUND"},
 		{"GET", "/version/receipts/{revision}", "receipt", fsm.VerbRead, readRegistry[client.Receipt](parseReceipt, (*call).receipt),
 			"Get the signed receipt of a transaction. Each payload contains the hash of the previous one.", pastErrors},
 		{"GET", "/version/keys", "keys", fsm.VerbRead, readCluster[client.KeysResponse]((*call).keys),
@@ -102,21 +125,29 @@ func routes() []route {
 		{"GET", "/registries", "registries", fsm.VerbRead, readCluster[client.RegistriesResponse]((*call).registries),
 			"List registries. Only those that the caller may read, sorted by id.", ""},
 		{"GET", "/releases", "allReleases", fsm.VerbRead, readAcross[client.ReleasesResponse](parseAllReleases, (*call).allReleases),
-			"List the versions of all registries. Only those that the caller may read; newest first, paginated.", ""},
+			"List the versions of all registries. Only those that the caller may read; newest first, paginated. " +
+				"Versions without a known time are omitted.", ""},
 		{"GET", "/reservations", "allReservations", fsm.VerbRead, readAcross[client.AllReservationsResponse](parseAllReservations, (*call).allReservations),
 			"List the reservations of all registries. Only those that the caller may read; by default, the running and failed ones.", ""},
 		{"GET", "/dependents", "dependents", fsm.VerbRead, readAcross[client.DependentsResponse](parseDependents, (*call).dependents),
-			"List the current versions that require a package. Only those in registries that the caller may read; paginated.", ""},
+			"List the current versions that require a package. Only those in registries that the caller may read; paginated. " +
+				"The provider is the entity that lists the name in its packages, or has it as its id and has no details. " +
+				"If several registries have one, the dependent's own comes first, and then the lowest id. " +
+				"A requirement of go accepts only the version that it names.", ""},
 		{"POST", "/version/freeze", "freeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseFreeze, (*call).changeRegistry),
-			"Freeze a registry. It refuses new bumps and reservations; commits, abandons and records still work.", ""},
+			"Freeze a registry. It refuses new bumps and reservations; commits, abandons and records still work. " +
+				"So do running releases, reverts, details and changes to entities. A refusal is not stored under the idempotency key.", ""},
 		{"POST", "/version/unfreeze", "unfreeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseUnfreeze, (*call).changeRegistry),
 			"Unfreeze a registry. Refused requests can be retried with the same idempotency key.", ""},
 		{"DELETE", "/cluster/registries/{registry}", "deleteRegistry", fsm.VerbAdmin,
 			writeRegistry[client.RegistryWriteResponse](parseDeleteRegistry, (*call).changeRegistry),
-			"Delete a registry. Its id can never be used again. The default registry cannot be deleted.", ""},
+			"Delete a registry. Its id can never be used again. The default registry cannot be deleted. " +
+				"The history is deleted too, and the registry's watches are closed.", ""},
 
 		{"GET", "/cluster/audit", "audit", fsm.VerbAdmin, readCluster[client.AuditResponse]((*call).auditLog),
-			"Get the audit log. It lists changes to tokens, trusts, signing keys, members and registries.", ""},
+			"Get the audit log. It lists changes to tokens, trusts, signing keys, members and registries. " +
+				"A membership change is added after it takes effect, so a crash at that moment can lose its entry. " +
+				"A node that is asked to remove itself adds node.remove.request beforehand instead.", ""},
 		{"GET", "/cluster", "cluster", fsm.VerbRead, readNode[client.ClusterStatus](noParams, (*call).clusterStatus),
 			"Get the cluster status. The node polls every member, waiting up to half a second.", ""},
 		{"POST", "/cluster/nodes", "addNode", fsm.VerbAdmin, writeCluster[client.ClusterStatus](parseAddNode, (*call).changeCluster),
@@ -143,7 +174,8 @@ func routes() []route {
 		{"GET", "/cluster/trusts", "trusts", fsm.VerbAdmin, readCluster[client.TrustsResponse]((*call).trusts),
 			"List trusted OIDC issuers. Each has the claims that a token must match.", ""},
 		{"POST", "/cluster/trusts", "addTrust", fsm.VerbAdmin, writeCluster[client.TrustsResponse](parseTrust, (*call).grant),
-			"Trust an OIDC issuer. The actor of its requests is NAME:SUBJECT.", "NAME_TAKEN"},
+			"Trust an OIDC issuer. The actor of its requests is NAME:SUBJECT. " +
+				"If several trusts accept a token, the first by name applies. Nodes cache an issuer's keys, and use them while it is down.", "NAME_TAKEN"},
 		{"DELETE", "/cluster/trusts/{name}", "removeTrust", fsm.VerbAdmin, writeCluster[client.TrustsResponse](parseName, (*call).removeTrust),
 			"Stop trusting an OIDC issuer. Its tokens stop working immediately.", "NOT_FOUND"},
 
