@@ -86,9 +86,17 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	readErr := read(bufio.NewReaderSize(stdout, 64<<10))
 	stdout.Close()
 	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a hook may leave a daemon behind
-		return cmp.Or[error](ctx.Err(), &failure{args[0], cmp.Or(strings.TrimSpace(stderr.String()), err.Error()), cmd.ProcessState.ExitCode()})
+		return cmp.Or[error](ctx.Err(), &failure{subcommand(args), cmp.Or(strings.TrimSpace(stderr.String()), err.Error()), cmd.ProcessState.ExitCode()})
 	}
 	return readErr
+}
+
+// subcommand returns the first argument that is not a setting.
+func subcommand(args []string) string {
+	for args[0] == "-c" {
+		args = args[2:]
+	}
+	return args[0]
 }
 
 // run returns the output of git without the final newline.

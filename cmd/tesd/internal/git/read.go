@@ -57,26 +57,13 @@ func (r *Repo) Shallow() ([]string, error) {
 
 // ChangedFiles visits each file in which one of the commits differs from its first parent, in the order of commits.
 func (r *Repo) ChangedFiles(ctx context.Context, commits []Commit, visit func(commit, path string)) error {
-	var stdin strings.Builder
-	for _, c := range commits {
-		stdin.WriteString(c.ID)
-		if len(c.Parents) > 1 {
-			stdin.WriteString(" " + c.Parents[0])
+	diffs := make([]Diff, len(commits))
+	for i, c := range commits {
+		if diffs[i].To = c.ID; len(c.Parents) > 0 {
+			diffs[i].From = c.Parents[0]
 		}
-		stdin.WriteByte('\n')
 	}
-	commit, isPath := "", false
-	return r.records(ctx, stdin.String(), []string{"diff-tree", "--stdin", "-r", "-z", "--root", "--no-renames"}, func(record string) {
-		switch {
-		case isPath:
-			visit(commit, record)
-			isPath = false
-		case strings.HasPrefix(record, ":"):
-			isPath = true
-		default:
-			commit = record
-		}
-	})
+	return r.Files(ctx, diffs, DiffOptions{}, func(d Diff, f FileChange) { visit(d.To, f.Path) })
 }
 
 // Patches visits the diff, without context, of each addition and modification of the files that rev contains, newest first.

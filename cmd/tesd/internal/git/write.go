@@ -51,7 +51,8 @@ func (r *Repo) At(t time.Time) *Repo {
 // fails, as formatters do, CommitAll tries once more with those changes.
 func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 	commit := func() error {
-		if _, err := r.run(ctx, "", "add", "--all"); err != nil {
+		// core.safecrlf would refuse a new changelog for its line ends, which git may convert without harm.
+		if _, err := r.run(ctx, "", "-c", "core.safecrlf=false", "add", "--all"); err != nil {
 			return err
 		}
 		_, err := r.run(ctx, message, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")

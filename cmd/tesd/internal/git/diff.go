@@ -1,0 +1,183 @@
+package git
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// A Diff is the difference between two commits. From is empty if To has no parent.
+type Diff struct{ From, To string }
+
+// A FileChange is one file of a [Diff].
+type FileChange struct {
+	Path    string
+	Status  byte   // as git spells it: A, D, M, R or T
+	OldPath string // of a renamed file
+	Blob    string // the id of the new content
+}
+
+// DiffOptions modify [Repo.Files].
+type DiffOptions struct {
+	Renames bool
+	Dir     string // leaves out the files outside this folder, unless it is empty
+}
+
+func diffLines(diffs []Diff) string {
+	var b strings.Builder
+	for _, d := range diffs {
+		b.WriteString(strings.TrimSpace(d.To+" "+d.From) + "\n")
+	}
+	return b.String()
+}
+
+// Files visits the files of each of the diffs, in their order. Without diffs it does not run git, and r may be nil.
+func (r *Repo) Files(ctx context.Context, diffs []Diff, o DiffOptions, visit func(Diff, FileChange)) error {
+	if len(diffs) == 0 {
+		return nil
+	}
+	args := []string{"diff-tree", "--stdin", "--always", "-r", "-z", "--root", "--no-renames"}
+	if o.Renames {
+		args = append(args, "--find-renames", "-l1000") // the limit must not depend on the user's settings
+	}
+	if o.Dir != "" {
+		args = append(args, "--", ":(literal)"+o.Dir)
+	}
+	current, f := -1, FileChange{}
+	return r.records(ctx, diffLines(diffs), args, func(record string) {
+		switch {
+		case f.Status == 'R' && f.OldPath == "":
+			f.OldPath = record
+		case f.Status != 0:
+			f.Path = record
+			visit(diffs[current], f)
+			f = FileChange{}
+		case strings.HasPrefix(record, ":"): // two modes, two blobs and the status
+			fields := strings.Fields(record)
+			f.Blob, f.Status = fields[3], fields[4][0]
+		default:
+			current++
+		}
+	})
+}
+
+// A Fingerprint identifies the content of a [Diff]. Only the results of one call of [Repo.Fingerprints] are comparable.
+type Fingerprint struct {
+	// Exact covers the changed lines and their neighbors, as "git patch-id" does.
+	Exact uint64
+
+	// Sum is the sum of the hashes of the added lines, minus those of the removed lines. Unlike patch ids, the sums of
+	// consecutive commits add up to that of their squash, and a revert has the negative sum.
+	Sum uint64
+}
+
+// Fingerprints returns the fingerprint of each of the diffs. Without diffs it does not run git, and r may be nil.
+func (r *Repo) Fingerprints(ctx context.Context, diffs []Diff) ([]Fingerprint, error) {
+	if len(diffs) == 0 {
+		return nil, nil
+	}
+	args := []string{"diff-tree", "--stdin", "--always", "-p", "-U1", "--root", "--no-renames", "--full-index", "--no-color", "--no-ext-diff", "--no-textconv"}
+	h := patchHasher{seed: maphash.MakeSeed()}
+	err := r.with("GIT_DIFF_OPTS=").stream(ctx, diffLines(diffs), args, func(in *bufio.Reader) error {
+		for {
+			line, err := in.ReadString('\n')
+			if err == io.EOF {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			if n := len(h.prints); n < len(diffs) && line == diffs[n].To+"\n" {
+				h.prints = append(h.prints, Fingerprint{})
+			} else if n > 0 {
+				h.read(line)
+			}
+		}
+	})
+	if err == nil && len(h.prints) != len(diffs) {
+		err = fmt.Errorf("git diff-tree: got %d patches instead of %d", len(h.prints), len(diffs))
+	}
+	return h.prints, err
+}
+
+// A patchHasher adds the lines of a patch to the last of its fingerprints.
+type patchHasher struct {
+	seed        maphash.Seed
+	prints      []Fingerprint
+	file, index string // the header lines of the current file
+	inHunk      bool
+}
+
+func (h *patchHasher) read(line string) {
+	switch {
+	case strings.HasPrefix(line, "diff --git "):
+		h.file, h.inHunk = line, false
+	case strings.HasPrefix(line, "@@"):
+		h.inHunk = true
+	case h.inHunk:
+		h.add(line[0], line[1:])
+	case strings.HasPrefix(line, "index "):
+		h.index = line
+	case strings.HasPrefix(line, "Binary files "):
+		old, now, _ := strings.Cut(strings.Fields(h.index)[1], "..")
+		h.add('-', strings.TrimLeft(old, "0")) // a missing file has only zeros
+		h.add('+', strings.TrimLeft(now, "0"))
+	case strings.HasPrefix(line, "old mode "):
+		h.add('-', line[len("old"):])
+	case strings.HasPrefix(line, "new mode "):
+		h.add('+', line[len("new"):])
+	}
+}
+
+func (h *patchHasher) add(sign byte, text string) {
+	if text == "" {
+		return
+	}
+	p, hash := &h.prints[len(h.prints)-1], maphash.Comparable(h.seed, [2]string{h.file, text})
+	p.Exact = maphash.Comparable(h.seed, [3]uint64{p.Exact, uint64(sign), hash})
+	switch sign {
+	case '+':
+		p.Sum += hash
+	case '-':
+		p.Sum -= hash
+	}
+}
+
+// ErrNoMergeBase means that two commits have no common ancestor in the clone.
+var ErrNoMergeBase = errors.New("no common ancestor")
+
+// Resolve returns the commit that a name such as origin/main stands for, or "" if there is none.
+func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
+	id, err := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", name+"^{commit}")
+	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 {
+		return "", nil
+	}
+	return id, err
+}
+
+// MergeBases returns the newest common ancestors of HEAD and a commit. Usually there is one.
+func (r *Repo) MergeBases(ctx context.Context, commit string) ([]string, error) {
+	out, err := r.run(ctx, "", "merge-base", "--all", "HEAD", commit)
+	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 {
+		return nil, ErrNoMergeBase
+	}
+	return strings.Fields(out), err
+}
+
+// Hidden returns the files of HEAD that a sparse checkout leaves out.
+func (r *Repo) Hidden(ctx context.Context) (names []string, err error) {
+	if _, err := os.Stat(filepath.Join(r.GitDir, "info", "sparse-checkout")); err != nil {
+		return nil, nil
+	}
+	err = r.records(ctx, "", []string{"ls-files", "-z", "-t"}, func(record string) {
+		if name, skipped := strings.CutPrefix(record, "S "); skipped {
+			names = append(names, name)
+		}
+	})
+	return names, err
+}
