@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"slices"
 	"strings"
 )
 
@@ -15,14 +14,20 @@ type ChangesetFolder struct {
 	Config []byte // its config.json; nil if it has none
 }
 
-// ChangesetFolder returns the .changeset folder in the root, or else in a top-level folder that has packages.
+// ChangesetFolder returns the .changeset folder in the root, or else in a top-level folder or a workspace that has
+// packages.
 func (w *Workspace) ChangesetFolder() (ChangesetFolder, error) {
 	dirs := []string{"."}
 	for _, p := range w.Packages {
 		top, _, _ := strings.Cut(p.Dir, "/")
 		dirs = append(dirs, top)
+		for _, m := range p.members {
+			if m.root != "" && !auxiliary(m.root) {
+				dirs = append(dirs, m.root)
+			}
+		}
 	}
-	for _, dir := range slices.Compact(dirs) {
+	for _, dir := range parentsFirst(dirs) {
 		folder := ChangesetFolder{Dir: path.Join(dir, ".changeset")}
 		_, info, err := w.dir.Resolve(folder.Dir)
 		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {

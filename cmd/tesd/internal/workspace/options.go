@@ -72,6 +72,9 @@ func (f File) Check() error {
 	return f.Format.Check()
 }
 
+// Excludes reports whether Exclude matches a file or a folder above it.
+func (o Options) Excludes(name string) bool { return (&tree{exclude: o.Exclude}).excludes(name) }
+
 func (o Options) check() error {
 	for _, pattern := range o.Exclude {
 		if !doublestar.ValidatePattern(pattern) {

@@ -6,6 +6,7 @@
 package workspace
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -83,6 +84,26 @@ func (w *Workspace) Named(name string) *Package {
 		return m.pkg
 	}
 	return nil
+}
+
+// HasMember reports whether any manifest of the checkout has a name, even if it is not released.
+func (w *Workspace) HasMember(name string) bool {
+	return slices.ContainsFunc(w.members, func(m *member) bool { return m.name == name })
+}
+
+// DeclaredName returns the name of the package in the content of a manifest, or "".
+func DeclaredName(name string, content []byte) string {
+	if path.Base(name) == "go.mod" {
+		return modfile.ModulePath(content)
+	}
+	f, err := manifest.Decode(name, content)
+	if err != nil || f.Parse() != nil {
+		return ""
+	}
+	if python := cmp.Or(f.Root.Str("project", "name"), f.Root.Str("tool", "poetry", "name")); python != "" {
+		return pypi.CanonPackageName(python)
+	}
+	return cmp.Or(f.Root.Str("name"), f.Root.Str("package", "name"))
 }
 
 // Root returns the absolute path of the checkout.
