@@ -69,7 +69,11 @@ func (s *tagSearch) ownersOfPlainTags(ctx context.Context) (owners []*plan.Packa
 		return p.Dir == "." && !tookOverRoot
 	})
 	tagsOnly := filter(s.free, func(p *plan.Package) bool { return p.TagsOnly && p.Tags == nil })
-	for _, candidates := range [][]*plan.Package{filter(root, isPublic), s.Whole(), filter(matching, isPublic), root, tagsOnly, matching} {
+	whole, isMatching := s.Whole(), func(p *plan.Package) bool { return slices.Contains(matching, p) }
+	if slices.ContainsFunc(root, isMatching) && !slices.ContainsFunc(whole, func(p *plan.Package) bool { return p.TagsOnly || isMatching(p) }) {
+		whole = nil // a private package in the root had the version of the tag, and the public ones did not
+	}
+	for _, candidates := range [][]*plan.Package{filter(root, isPublic), whole, filter(matching, isPublic), root, tagsOnly, matching} {
 		if owners = plan.SoleGroup(candidates); owners != nil {
 			return owners, nil
 		}
