@@ -116,6 +116,20 @@ func BenchmarkPlanAgainstChangesets(b *testing.B) {
 	b.ReportMetric(median(theirs)/median(ours), "times-as-fast")
 }
 
+// BenchmarkLongNote writes a release with one long note. The time per line should not grow.
+func BenchmarkLongNote(b *testing.B) {
+	for _, lines := range []int{10_000, 100_000} {
+		b.Run(fmt.Sprint(lines), func(b *testing.B) {
+			m := newMonorepo(b, 1, 0, 0)
+			for b.Loop() {
+				m.run("fix: one\n\nBREAKING CHANGE: "+strings.Repeat("a line of the note with some words in it\n", lines), "git", "commit", "-q", "--allow-empty", "-F", "-")
+				m.run("", commandName, "publish")
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*lines), "ns/line")
+		})
+	}
+}
+
 // BenchmarkPlanScale plans checkouts in which no commit is released yet. The time per commit should not grow.
 func BenchmarkPlanScale(b *testing.B) {
 	for _, packages := range []int{500, 5000} {

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/intent"
 )
 
@@ -10,15 +11,16 @@ func usualCommitTypes() []string {
 }
 
 // commitOfType returns what a commit of a type means with the settings so far.
-func (c *converter) commitOfType(kind string) intent.Commit {
+func (c *converter) commitOfType(kind string) intent.Change {
 	title := kind + ": change"
 	if kind == "breaking" {
 		title = "feat!: change"
 	}
-	if commit := intent.NewCommitRules(c.config).Parse("", title, 1); commit != nil && !commit.NoteOnly {
-		return *commit
+	change := intent.NewCommitRules(c.config).Parse(title, 1).Changes[0]
+	if change.Heading == changelog.HeadingCommits {
+		return intent.Change{}
 	}
-	return intent.Commit{}
+	return change
 }
 
 // addLevel gives a commit type a level.
@@ -42,7 +44,7 @@ func (c *converter) addReleasingType(o toolOption, kind string) {
 
 // addSection gives a commit type a heading in the changelog.
 func (c *converter) addSection(o toolOption, kind, heading string) {
-	if c.commitOfType(kind).Note.Heading != heading {
+	if c.commitOfType(kind).Heading != heading {
 		c.add(o, o.setting(heading, "commits", "sections", kind))
 	}
 }

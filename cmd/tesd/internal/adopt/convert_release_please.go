@@ -267,11 +267,11 @@ func (f *releasePleaseFile) convertExcludedPaths(i int) {
 	if all.inherited {
 		key = []string{"paths"}
 	}
-	touched := plan.NewTouched(f.project)
+	layout := plan.NewLayout(f.project)
 	escape := strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "{", `\{`)
 	for _, o := range all.children() {
 		dir := path.Clean(strings.Trim(o.Text, "/"))
-		if slices.Contains(touched.Owners(dir+"/file"), f.project.Package(f.ids[i])) {
+		if slices.Contains(layout.Owners(dir+"/file"), f.project.Package(f.ids[i])) {
 			f.add(o, all.item("!"+escape.Replace(dir)+"/**", key...))
 		}
 	}

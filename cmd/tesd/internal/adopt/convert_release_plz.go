@@ -240,7 +240,7 @@ func (f *releasePlzFile) convertParsers(parsers toolOption) {
 	for _, kind := range slices.Sorted(maps.Keys(skipped)) {
 		if commit := f.commitOfType(kind); commit.Level != intent.None {
 			f.reject(skipped[kind], "tesd lists every commit that starts a release")
-		} else if commit.Note.Heading != "" {
+		} else if commit.Heading != "" {
 			f.add(parsers, parsers.setting(intent.None.String(), "commits", "types", kind))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
@@ -167,7 +168,7 @@ func omittedFiles(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]str
 	}
 	var commits []git.Commit
 	for _, r := range last(bases.List[i].Past, sampledTags) {
-		if c := r.Commit; c != nil && (c.Intent == nil || c.Intent.NoteOnly) {
+		if c := r.Commit; c != nil && (c.Intent == nil || !slices.ContainsFunc(c.Intent.Changes, intent.Change.StartsRelease)) {
 			commits = append(commits, git.Commit{ID: c.ID, Parents: c.Parents})
 		}
 	}

@@ -18,6 +18,8 @@ const DefaultName = "CHANGELOG.md"
 // version only in tags, or no earlier release to compare the manifest with.
 const plannedMarker = "version planned by tesd"
 
+var markerLine = regexp.MustCompile(`(?m)^(<!--|\.\.) ` + plannedMarker)
+
 const byteOrderMark = "\ufeff"
 
 // A Log is the text of a changelog, as one package sees it.
@@ -26,6 +28,8 @@ type Log struct {
 	label string // precedes the version in headings if several packages share the file
 	rst   bool   // the file is not Markdown; plain text is treated as reStructuredText
 	plain bool   // the headings have no markup
+
+	onlyCR bool // the lines of the file end in carriage returns, which are line feeds in text
 }
 
 // minPlainHeadings is how many lines must start with a version before they count as headings. One can be a coincidence.
@@ -34,6 +38,11 @@ const minPlainHeadings = 2
 // Parse detects the format of a changelog. Of the formats that the file name allows, it picks the first in which the
 // text lists versions.
 func Parse(name, text string) Log {
+	if strings.Contains(text, "\r") && !strings.Contains(text, "\n") {
+		l := Parse(name, strings.ReplaceAll(text, "\r", "\n"))
+		l.onlyCR = true
+		return l
+	}
 	ext := strings.ToLower(path.Ext(name))
 	rst := ext != ".md" && ext != ".markdown"
 	for _, l := range []Log{{text: text, rst: rst}, {text: text, rst: ext == ".rst"}} {
@@ -199,11 +208,14 @@ func (l Log) Notes(version string) []Note {
 }
 
 // Planned returns the newest version if [Entry.Marked] was set for it, and otherwise "".
-func (l Log) Planned() string {
+func (l Log) Planned() string { return l.PlannedOr(func(string) bool { return false }) }
+
+// PlannedOr is like [Log.Planned], but also accepts a version for which written holds.
+func (l Log) PlannedOr(written func(version string) bool) string {
 	for s := range l.sections {
 		switch {
 		case s.version == "":
-		case strings.Contains(l.body(s), plannedMarker):
+		case markerLine.MatchString(l.body(s)), written(s.version):
 			return s.version
 		case !l.isUnreleased(s):
 			return ""

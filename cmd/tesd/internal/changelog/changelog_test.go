@@ -8,7 +8,7 @@ import (
 )
 
 func TestChangelogKeepsWhatIsThere(t *testing.T) {
-	e := Entry{Version: "1.1.0", Notes: []Note{{HeadingFeatures, "New\n\n## 9.9.9\n- nested"}}}
+	e := Entry{Version: "1.1.0", Notes: []Note{{Heading: HeadingFeatures, Text: "New\n\n## 9.9.9\n- nested"}}}
 	const section = "## 1.1.0\n\n### Features\n\n- New\n\n  ## 9.9.9\n  - nested\n\n"
 	for name, text := range map[string]string{ // | is where the section goes
 		"Changesets":       "# @h/ui\n\n|## 1.0.0\n\n- Old\n",
@@ -46,7 +46,7 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 
 func TestChangelogKeepsEditsOfAPendingSection(t *testing.T) {
 	const text = "## 2.0.0\n\nRead the guide.\n\n### Features\n\n* Reworded (abc1234)\n"
-	got := Log{text: text}.With(Entry{Version: "2.0.1", Replaces: "2.0.0", Notes: []Note{{HeadingFeatures, "terse (abc1234)"}}})
+	got := Log{text: text}.With(Entry{Version: "2.0.1", Replaces: "2.0.0", Notes: []Note{{Heading: HeadingFeatures, Text: "terse (abc1234)", Commit: "abc1234"}}})
 	if want := strings.Replace(text, "2.0.0", "2.0.1", 1); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -109,7 +109,7 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 
 func TestChangelogInRST(t *testing.T) {
 	const body = "\n\n.. version planned by tesd\n\n**Features**\n\n- Add ``x``\n\n"
-	e := Entry{Version: "1.10.0", Marked: true, Notes: []Note{{HeadingFeatures, "Add `x`"}}}
+	e := Entry{Version: "1.10.0", Marked: true, Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}
 	for text, want := range map[string]string{
 		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
 		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",

@@ -162,6 +162,10 @@ func (l Log) isAboutAnotherPackage(example section, e Entry) bool {
 
 // With returns the text with an entry. It changes no other section, and nothing at all if the entry is there already.
 func (l Log) With(e Entry) string {
+	if l.onlyCR {
+		l.onlyCR = false
+		return strings.ReplaceAll(l.With(e), "\n", "\r")
+	}
 	newline := "\n"
 	if first, _, _ := strings.Cut(l.text, "\n"); strings.HasSuffix(first, "\r") {
 		newline = "\r\n"
@@ -192,7 +196,7 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 	case l.rst:
 		style, comment, e.Notes = boldNotes, ".. "+plannedMarker, toRST(e, body)
 	case l.plain:
-		style = boldNotes
+		style, e.Notes = boldNotes, toPlainText(e.Notes)
 	case level >= 3, strings.HasPrefix(strings.TrimSpace(example), "#### "):
 		style = level4Notes
 	case level == 1 && strings.Contains(body+example, "\n## "):
@@ -206,7 +210,7 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 	}
 	body = addNotes(body, renameHeadings(e.Notes, body+example), style)
 	switch {
-	case !e.Marked || strings.Contains(body, plannedMarker):
+	case !e.Marked || markerLine.MatchString(body):
 		return body
 	case l.rst && strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
 		return body + "\n" + comment + "\n"

@@ -27,31 +27,62 @@ const (
 )
 
 // A Note is one item of a changelog, in Markdown.
-type Note struct{ Heading, Text string }
+type Note struct {
+	Heading, Text string
+	Commit        string // the short id of the commit whose message it comes from; empty if it was read from a file
+}
 
-var (
-	pullNumber   = regexp.MustCompile(`#\d+`)
-	commitSuffix = regexp.MustCompile(`(?m) \([0-9a-f]{7}\)$`)
-)
+var pullNumber = regexp.MustCompile(`#\d+`)
 
 // DependencyNote returns the note that a dependency has a new version.
 func DependencyNote(name string, v version.Version) Note {
-	return Note{HeadingDependencies, "`" + name + "` " + v.String()}
+	return Note{Heading: HeadingDependencies, Text: "`" + name + "` " + v.String()}
 }
 
 // ReleasedWithNote returns the note of a package that moves only because another one does.
-func ReleasedWithNote(name string) Note { return Note{HeadingOther, releasedWith + "`" + name + "`."} }
+func ReleasedWithNote(name string) Note {
+	return Note{Heading: HeadingOther, Text: releasedWith + "`" + name + "`."}
+}
 
-// IsFromCommit reports whether a note ends in the id of its commit.
-func (n Note) IsFromCommit() bool { return commitSuffix.MatchString(n.Text) }
+// FirstReleaseNote returns the note of a first release about which nothing else is known.
+func FirstReleaseNote() Note { return Note{Heading: HeadingOther, Text: "First release."} }
 
-// key identifies a note, even after a formatter has rewrapped it or a person has reworded the note of a commit.
+// IsFromCommit reports whether a note names its commit.
+func (n Note) IsFromCommit() bool { return n.commitInText() != "" }
+
+func (n Note) commitInText() string {
+	if m := commitReference.FindStringSubmatch(n.Text); m != nil {
+		return cmp.Or(m[1:]...)
+	}
+	return ""
+}
+
+// key identifies a note, even after a formatter has rewrapped it.
 func (n Note) key() string {
 	if n.Heading == HeadingDependencies {
 		name, _, _ := strings.Cut(n.Text, " ")
 		return name
 	}
-	return cmp.Or(commitSuffix.FindString(n.Text), strings.Join(strings.Fields(n.Text), " "))
+	return strings.Join(strings.Fields(n.Text), " ")
+}
+
+// Lacking returns the notes that are not among those that a changelog lists. It recognizes the note of a commit even if a
+// person has reworded it, and any other note with or without its links.
+func Lacking(listed, notes []Note) []Note {
+	if len(listed) == 0 {
+		return notes
+	}
+	unlinked := func(n Note) string { return linkedOrigin.ReplaceAllString(n.key(), "") }
+	commits, texts := make(map[string]bool), make(map[string]bool)
+	for _, n := range listed {
+		commits[n.commitInText()], texts[unlinked(n)] = true, true
+	}
+	return slices.DeleteFunc(slices.Clone(notes), func(n Note) bool {
+		if n.Commit != "" {
+			return commits[n.Commit]
+		}
+		return n.Heading != HeadingDependencies && texts[unlinked(n)]
+	})
 }
 
 const releasedWith = "Released together with "
@@ -107,6 +138,11 @@ const (
 
 func (s noteStyle) heading(title string) string { return "\n" + fmt.Sprintf(string(s), title) + "\n\n" }
 
+// find returns a heading as the body of a section spells it, up to the start of its list, or "" if the body lacks it.
+func (s noteStyle) find(body, title string) string {
+	return regexp.MustCompile(`\n` + regexp.QuoteMeta(fmt.Sprintf(string(s), title)) + `[ \t]*\n([ \t]*\n)?`).FindString(body)
+}
+
 // Markdown returns notes under headings of level 3. Unless the result is empty, it starts with a blank line.
 func Markdown(notes []Note) string { return formatNotes(notes, level3Notes) }
 
@@ -125,22 +161,30 @@ func formatNotes(notes []Note, style noteStyle) string {
 
 // parseNotes is the inverse of formatNotes. It skips text outside of lists.
 func parseNotes(body string) (notes []Note) {
-	heading, inItem := "", false
-	for line := range strings.Lines(strings.ReplaceAll(body, "\r\n", "\n")) {
-		switch {
-		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
-			notes, inItem = append(notes, Note{heading, line[2:]}), true
-		case inItem && (line == "\n" || strings.HasPrefix(line, "  ")):
-			notes[len(notes)-1].Text += strings.TrimPrefix(line, "  ")
-		case strings.HasPrefix(line, "##"), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
-			heading, inItem = strings.Trim(line, "#* \n"), false
-		default:
-			inItem = false
+	var (
+		heading string
+		item    strings.Builder // the open one
+	)
+	closeItem := func() {
+		if item.Len() > 0 {
+			notes = append(notes, Note{Heading: heading, Text: strings.TrimSpace(item.String()[len("- "):])})
+			item.Reset()
 		}
 	}
-	for i := range notes {
-		notes[i].Text = strings.TrimSpace(notes[i].Text)
+	for line := range strings.Lines(strings.ReplaceAll(body, "\r\n", "\n")) {
+		if item.Len() > 0 && (line == "\n" || strings.HasPrefix(line, "  ")) {
+			item.WriteString(strings.TrimPrefix(line, "  "))
+			continue
+		}
+		closeItem()
+		switch {
+		case strings.HasPrefix(line, "- "), strings.HasPrefix(line, "* "):
+			item.WriteString(line)
+		case strings.HasPrefix(line, "##"), strings.HasPrefix(line, "**") && strings.HasSuffix(line, "**\n"):
+			heading = strings.Trim(line, "#* \t\n")
+		}
 	}
+	closeItem()
 	return notes
 }
 
@@ -158,8 +202,8 @@ func renameHeadings(notes []Note, example string) []Note {
 
 // addNotes returns the body of a section with the notes that it lacks. What people wrote there stays.
 func addNotes(body string, notes []Note, style noteStyle) string {
-	present, described := make(map[string]Note), make(map[string]bool)
-	for _, n := range parseNotes(body) {
+	listed, present, described := parseNotes(body), make(map[string]Note), make(map[string]bool)
+	for _, n := range listed {
 		if present[n.key()] = n; !n.IsFromCommit() {
 			for _, number := range pullNumber.FindAllString(n.Text, -1) {
 				described[number] = true
@@ -167,27 +211,28 @@ func addNotes(body string, notes []Note, style noteStyle) string {
 		}
 	}
 	// Notes that people have written replace the list of unconventional commits.
-	if slices.ContainsFunc(noteItems(body), func(item string) bool { return !commitSuffix.MatchString(item) }) {
+	if slices.ContainsFunc(noteItems(body), func(item string) bool { return !commitReference.MatchString(item) }) {
 		notes = slices.DeleteFunc(slices.Clone(notes), func(n Note) bool { return n.Heading == HeadingCommits })
 	}
 	var rest []Note
-	for _, n := range SortNotes(notes) {
-		heading := style.heading(n.Heading)
-		if !strings.Contains(body, heading) {
-			heading = strings.TrimSuffix(heading, "\n") // its list may follow directly
+	headings := make(map[string]string)
+	for _, n := range SortNotes(Lacking(listed, notes)) {
+		heading, known := headings[n.Heading]
+		if !known {
+			heading = style.find(body, n.Heading)
+			headings[n.Heading] = heading
 		}
 		switch old, ok := present[n.key()]; {
 		case ok && n.Heading == HeadingDependencies:
 			body = strings.Replace(body, old.item(), n.item(), 1)
-		case ok:
-		case n.IsFromCommit() && described[pullNumber.FindString(n.Text)]: // a person has described its pull request
+		case n.Commit != "" && described[pullNumber.FindString(n.Text)]: // a person has described its pull request
 		case n.Heading == HeadingDependencies && strings.Contains(body, strings.Replace(n.Text[1:], "` ", "@", 1)): // as Changesets writes it
+		case heading == "":
+			rest = append(rest, n)
 		case strings.Contains(body, heading+"* "): // another bullet would split the list
 			body = strings.Replace(body, heading, heading+"*"+n.item()[1:], 1)
-		case strings.Contains(body, heading):
-			body = strings.Replace(body, heading, heading+n.item(), 1)
 		default:
-			rest = append(rest, n)
+			body = strings.Replace(body, heading, heading+n.item(), 1)
 		}
 	}
 	return body + formatNotes(rest, style)

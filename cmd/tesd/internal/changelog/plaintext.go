@@ -3,10 +3,22 @@ package changelog
 import (
 	"iter"
 	"regexp"
+	"slices"
 )
 
 // plainTitle matches a short line that starts a paragraph with a version or with "Unreleased".
 var plainTitle = regexp.MustCompile(`(?i)(?:\A\x{FEFF}?(?:\r?\n)?|\n\r?\n)((?:\*\*)?(?:(?:\d{4}-\d\d-\d\d[ :-]+)?(?:version |release )?v?\d+\.\d|unreleased)[^\r\n]{0,50})(?:\r|(?m:$))`)
+
+// toPlainText removes the links and escapes from the notes of commits.
+func toPlainText(notes []Note) []Note {
+	notes = slices.Clone(notes)
+	for i, n := range notes {
+		if n.Commit != "" {
+			notes[i].Text = PlainText(n.Text)
+		}
+	}
+	return notes
+}
 
 // plainHeadings yields the lines that serve as headings in a changelog that has no markup for them.
 func plainHeadings(text string) iter.Seq[heading] {

@@ -29,14 +29,14 @@ func rstHeadings(text string) iter.Seq[heading] {
 	}
 }
 
-// toRST converts the inline code of the notes that an entry adds to the body of a section.
+// toRST converts the inline code and the links of the notes that an entry adds to the body of a section.
 func toRST(e Entry, body string) []Note {
 	notes := slices.Clone(e.Notes)
 	for i, n := range notes {
-		verbatim := e.Verbatim && !n.IsFromCommit() && !n.IsAboutOthers()
+		verbatim := e.Verbatim && n.Commit == "" && !n.IsAboutOthers()
 		converted := strings.Contains(body, n.item()) // the note was read from this section
 		if !verbatim && !converted {
-			notes[i].Text = inlineCode.ReplaceAllString(n.Text, "``${1}``")
+			notes[i].Text = inlineLink.ReplaceAllString(inlineCode.ReplaceAllString(n.Text, "``${1}``"), "`$1 <$2>`__")
 		}
 	}
 	return notes

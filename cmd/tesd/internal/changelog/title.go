@@ -14,6 +14,7 @@ var (
 	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
 	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d?[-/]\d\d?|` + month + `\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?` + month + `,?[ -]\d{4})\b`)
 	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
+	withdrawn  = regexp.MustCompile(`(?i)[ *_\\(\[-]+(yanked|withdrawn|retracted)[\\)\]*_]*`)
 	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
 	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|date|on|notes|</\w+>)*$`)
 )
@@ -24,7 +25,7 @@ func (e Entry) title(example section) string {
 	if example.version == "" {
 		return e.Version
 	}
-	prefix, suffix, _ := strings.Cut(anchor.ReplaceAllString(example.heading.title, ""), example.version)
+	prefix, suffix, _ := strings.Cut(anchor.ReplaceAllString(withdrawn.ReplaceAllString(example.heading.title, ""), ""), example.version)
 	complete := decoration.MatchString(titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), ""))
 	suffix = titleURL.ReplaceAllStringFunc(suffix, func(url string) string {
 		url = e.link(url, example.version)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/job"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
@@ -16,6 +17,8 @@ func Plan(a *App) *cobra.Command {
 	var (
 		o              release.Options
 		write, offline bool
+		explain, check bool
+		since          string
 	)
 	c := &cobra.Command{
 		Use:   "plan [PACKAGE=SCOPE...] [flags]",
@@ -30,9 +33,14 @@ checkout. It reserves nothing. The first of these that applies decides what move
 A dependent gets a patch when a new version leaves its range.
 
 With --write, it updates manifests and changelogs for a pull request. After the merge,
-"tesd publish" releases those versions as they are.`,
+"tesd publish" releases those versions as they are.
+
+With --check, it exits with 1 if a package has changed since the merge base with --since,
+but has no changeset or conventional commit. An empty changeset covers all packages.`,
 		Example: `  tesd plan
   tesd plan ui=minor core=patch
+  tesd plan --explain
+  tesd plan --check --since origin/main
   tesd plan --preid rc -o json
   tesd plan --write -o markdown > ../pull-request.md`,
 	}
@@ -41,7 +49,18 @@ With --write, it updates manifests and changelogs for a pull request. After the 
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&write, "write", false, "write versions, ranges and changelogs, remove the changesets, and run prepare; do not commit")
 	c.Flags().BoolVar(&offline, "offline", false, "do not ask the cluster which versions are allocated")
+	c.Flags().BoolVar(&explain, "explain", false, "also list each commit or changeset, with its scope or the reason why it does not count")
+	c.Flags().BoolVar(&check, "check", false, "instead of planning, check that the changes since --since are described; needs no cluster")
+	c.Flags().StringVar(&since, "since", "", "the `ref` that a pull request targets, such as origin/main")
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
+		switch {
+		case check != (since != ""):
+			return Usagef("--check and --since go together, as in --check --since origin/main")
+		case check && (write || explain || len(args) > 0):
+			return Usagef("--check takes no arguments, and cannot be combined with --write or --explain")
+		case check:
+			return r.checkCoverage(ctx, a.checkoutOptions(o, nil, nil), since)
+		}
 		if o = a.checkoutOptions(o, nil, args); !offline {
 			if o.Client, err = r.client(); err != nil {
 				return err
@@ -64,28 +83,33 @@ With --write, it updates manifests and changelogs for a pull request. After the 
 		if err != nil {
 			return checkoutError(err)
 		}
+		if explain {
+			return r.printExplainedPlan(plan)
+		}
 		return r.printPlan(plan)
 	})
 }
 
-func (r *remote) printPlan(plan *release.Plan) error {
-	return r.Print(r.format, plan, func(p *Page) {
-		if r.format == formatMarkdown || len(plan.Releases) == 0 {
-			p.out.WriteString(printable(plan.Markdown(), '\n', '\t'))
-			return
+func (r *remote) printPlan(p *release.Plan) error {
+	return r.Print(r.format, p, func(page *Page) { r.writePlan(page, p) })
+}
+
+func (r *remote) writePlan(page *Page, p *release.Plan) {
+	if r.format == formatMarkdown || len(p.Releases) == 0 {
+		page.out.WriteString(printable(p.Markdown(), '\n', '\t'))
+		return
+	}
+	var rows [][]string
+	for _, release := range p.Releases {
+		why := release.Why
+		if len(release.Notes) > 0 {
+			first, _, _ := strings.Cut(release.Notes[0], "\n")
+			why += ": " + changelog.PlainText(strings.ReplaceAll(first, "**", ""))
 		}
-		var rows [][]string
-		for _, release := range plan.Releases {
-			why := release.Why
-			if len(release.Notes) > 0 {
-				first, _, _ := strings.Cut(release.Notes[0], "\n")
-				why += ": " + strings.ReplaceAll(first, "**", "")
-			}
-			if len(release.Notes) > 1 {
-				why += fmt.Sprintf(" (+%d)", len(release.Notes)-1)
-			}
-			rows = append(rows, []string{release.EntityID, release.OldVersion, "→", release.NewVersion, why})
+		if len(release.Notes) > 1 {
+			why += fmt.Sprintf(" (+%d)", len(release.Notes)-1)
 		}
-		p.Table([]string{"PACKAGE", "OLD", "", "NEW", "WHY"}, rows)
-	})
+		rows = append(rows, []string{release.EntityID, release.OldVersion, "→", release.NewVersion, why})
+	}
+	page.Table([]string{"PACKAGE", "OLD", "", "NEW", "WHY"}, rows)
 }

@@ -103,7 +103,8 @@ func ChangesetOf(name string, n changelog.Note) string {
 // MayBeChangeset reports whether a file in the .changeset folder has the name of a changeset.
 func MayBeChangeset(base string) bool {
 	base = strings.ToLower(base)
-	return base[0] != '.' && path.Ext(base) == ".md" && base != "readme.md"
+	documents := []string{"readme.md", "agents.md", "claude.md", "gemini.md"} // Changesets ignores these too
+	return base[0] != '.' && path.Ext(base) == ".md" && !slices.Contains(documents, base)
 }
 
 // ParseChangeset parses a file in the .changeset folder. It returns nil for a document such as CONTRIBUTING.md.
@@ -130,7 +131,7 @@ func ParseChangeset(name string, content []byte) *Changeset {
 		return s
 	}
 	start++
-	s.Summary = strings.TrimSpace(strings.Join(lines[start+length+1:], "\n"))
+	s.Summary = strings.TrimSpace(changelog.Printable(strings.Join(lines[start+length+1:], "\n")))
 	s.readFrontMatter(strings.Join(lines[start:start+length], "\n"), start)
 	return s
 }

@@ -2,7 +2,6 @@ package intent_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
@@ -29,11 +28,7 @@ func TestConventionalLevels(t *testing.T) {
 		"fix: x\n\nThis is no BREAKING CHANGE: y": patch,
 		"fix(a): handle f(x)!: y":                 patch,
 	} {
-		got := none
-		if c := rules(t, "patch-types: [docs]").Parse("", message, 1); c != nil {
-			got = c.Level
-		}
-		if got != want {
+		if got := rules(t, "patch-types: [docs]").Parse(message, 1).Changes[0].Level; got != want {
 			t.Errorf("%q is %s, want %s", message, got, want)
 		}
 	}
@@ -64,18 +59,11 @@ func TestCommitSettings(t *testing.T) {
 		{`{sections: {docs: Manual}}`, "docs: x", 1, "none none Manual"},
 	} {
 		got := ""
-		if commit := rules(t, "commits: "+c.settings).Parse("", c.message, c.parents); commit != nil {
-			got = fmt.Sprint(commit.Level, " ", commit.LevelBelowOne, " ", commit.Note.Heading)
+		if change := rules(t, "commits: "+c.settings).Parse(c.message, c.parents).Changes[0]; change.Heading != "" {
+			got = fmt.Sprint(change.Level, " ", change.LevelBelowOne, " ", change.Heading)
 		}
 		if got != c.want {
 			t.Errorf("with %s, %q is %q, want %q", c.settings, c.message, got, c.want)
 		}
-	}
-}
-
-func TestCodeInABreakingChangeHasNoFooters(t *testing.T) {
-	const want = "errors look like\n```\ndb: failed\n```"
-	if got := rules(t, "").Parse("", "fix: x\n\nBREAKING CHANGE: "+want+"\nRefs: 7", 1).Note.Text; !strings.HasSuffix(got, "\n\n"+want) {
-		t.Errorf("got %q, want it to end in %q", got, want)
 	}
 }

@@ -1,64 +1,253 @@
 package intent
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 )
 
 // A message is a parsed commit message.
 type message struct {
+	title    *title
+	squashed []*title // the conventional titles in the body
+	suspect  string   // the first line that resembles the mark of a breaking change, but is none
+
+	reverts, copies []string // ids of commits
+	listed          bool     // the body has a list of squashed commits
+	pull            string
+	closes          []string
+}
+
+// A title is the first line of a message, or of one that was squashed into it, together with its footers.
+type title struct {
+	line        string
 	kind        string // the type of a conventional commit, in lower case; otherwise empty
 	scope       string
-	description string // the title after the type, or all of it
+	description string // the line after the type, or all of it
+	reverts     string // the title that it undoes
 	breaking    bool
-	explanation string // of the breaking change
+	migration   []line // the text of the footers BREAKING CHANGE
 	releaseAs   string
 }
 
 var (
 	conventionalTitle = regexp.MustCompile(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
-	footerStart       = regexp.MustCompile(`^(BREAKING CHANGES?|[\w-]+)(?::(?: |$)| #)`)
+	revertTitle       = regexp.MustCompile(`^(Revert|Reapply) "(.*)"( \([#!]\d+\))*$`) // as git writes it
+	pullSuffixes      = regexp.MustCompile(`( \([#!]\d+\))+$`)
+
+	// titlePrefix matches what a host, a ticket or an emoji puts before the type.
+	titlePrefix = regexp.MustCompile(`^(?:(?:Merged PR \d+:|Pull request #\d+:|\[[^\]]*\]:?|\(?(?:[A-Z][A-Z\d]+-|[A-Z]*#)\d+\)?[:,]?|:[\w+-]+:|[^[:ascii:]\pL\pN]+)[\s|-]*)+`)
+
+	// pullInTitle and pullInBody match the number of a pull request as the hosts write it.
+	pullInTitle = regexp.MustCompile(`\([#!](\d+)\)(?: from \S+ into \S+)?$|^(?:Merge pull request #|Merged PR |Pull request #)(\d+)|\(pull request #(\d+)\)`)
+	pullInBody  = regexp.MustCompile(`^See merge request \S*!(\d+)`)
+
+	closedIssues = regexp.MustCompile(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
+	onlyIssues   = regexp.MustCompile(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
+	number       = regexp.MustCompile(`\d+`)
+	commitID     = regexp.MustCompile(`\b[0-9a-f]{7,64}\b`)
+	revertLine   = regexp.MustCompile(`^(?i:This reverts(?: the)? commits?):? (.*)`)
+	copyLine     = regexp.MustCompile(`^\(cherry[ -]picked from commit ([0-9a-f]{7,64})\)`)
+
+	breakingFooter = regexp.MustCompile(`^BREAKING(?: CHANGES?|-CHANGE)(?::\s*| (#))`)
+	releaseFooter  = regexp.MustCompile(`^(?i:Release-As): +v?(\S.*)`)
+
+	// trailer matches the lines that end the text of a breaking change. "Before:" and "Migration: ..." belong to that text.
+	trailer = regexp.MustCompile(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d|-{5,}\s*$)`)
+
+	// These match attempts to mark a breaking change.
+	suspectTitle = regexp.MustCompile(`^\w+(?:!\(|(?:\(.*?\))? *! *:|(?:\(.*?\))?:!)|(?:^|[^-\w])BREAKING\b|(?i:^\W*breaking\b)`)
+	suspectLine  = regexp.MustCompile(`^[\s*_#\x60-]*(?:(?i:\[x\]) +(?i:breaking)|BREAKING\b|(?i:breaking(?:[ _-]changes?)?[\s*_]*(?::|$)))`)
+	noBreaking   = regexp.MustCompile(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:none|no|n/a)\b`)
 )
 
-// parseMessage parses a commit message. prefix matches text before the type, and can be nil.
-func parseMessage(text string, prefix *regexp.Regexp) message {
-	title, body, _ := strings.Cut(normalize(text), "\n")
-	m, rest := message{description: strings.TrimSpace(title)}, title
-	if prefix != nil {
-		rest = strings.TrimLeft(title[len(prefix.FindString(title)):], " ")
+// parseMessage parses a commit message.
+func (r *CommitRules) parseMessage(text string) *message {
+	first, body, _ := strings.Cut(changelog.Printable(normalize(text)), "\n")
+	m := &message{title: r.parseTitle(strings.TrimSpace(first))}
+	if strings.ContainsAny(first, "#!") || strings.HasPrefix(first, "Merged PR") {
+		if found := pullInTitle.FindStringSubmatch(m.title.line); found != nil {
+			m.pull = cmp.Or(found[1:]...)
+		}
 	}
-	parts := conventionalTitle.FindStringSubmatch(rest)
-	if parts == nil && rest != title { // the pattern may have matched the type itself
-		parts = conventionalTitle.FindStringSubmatch(title)
+	if mayBeSuspect(first) && (suspectTitle.MatchString(first) || suspectTitle.MatchString(titlePrefix.ReplaceAllString(first, ""))) {
+		m.suspect = m.title.line
 	}
-	if parts != nil {
-		m.kind, m.scope, m.breaking, m.description = strings.ToLower(parts[1]), parts[2], parts[3] != "", strings.TrimSpace(parts[4])
-	} else if strings.HasPrefix(title, `Revert "`) { // as git writes it
-		m.kind = "revert"
+	if strings.TrimSpace(body) != "" {
+		b := bodyParser{rules: r, message: m, current: m.title}
+		b.parse(splitBody(body))
 	}
-	m.readFooters(body)
 	return m
 }
 
-// readFooters reads the footers BREAKING CHANGE and Release-As.
-func (m *message) readFooters(body string) {
-	var explanation strings.Builder
-	inBreaking, inCode := false, false
-	for line := range strings.SplitSeq(body, "\n") {
-		if inBreaking && strings.HasPrefix(line, "```") && strings.Count(line, "```") == 1 {
-			inCode = !inCode
+// mayBeSuspect spares most lines the regular expressions for breaking changes.
+func mayBeSuspect(text string) bool {
+	return strings.Contains(text, "!") || strings.Contains(text, "reaking") || strings.Contains(text, "REAKING")
+}
+
+// parseTitle parses the first line of a message.
+func (r *CommitRules) parseTitle(text string) *title {
+	t := &title{line: text, description: text}
+	rest := text
+	if r.prefix != nil {
+		rest = strings.TrimLeft(text[len(r.prefix.FindString(text)):], " ")
+	}
+	rest = rest[len(titlePrefix.FindString(rest)):]
+	if parts := revertTitle.FindStringSubmatch(rest); parts != nil {
+		return r.parseRevert(t, parts[1] == "Reapply", parts[2])
+	}
+	parts := conventionalTitle.FindStringSubmatch(rest)
+	if parts == nil && r.prefix != nil { // the pattern may have matched the type itself
+		parts = conventionalTitle.FindStringSubmatch(text)
+	}
+	if parts == nil {
+		return t
+	}
+	t.kind, t.scope, t.breaking, t.description = strings.ToLower(parts[1]), parts[2], parts[3] != "", parts[4]
+	if t.kind == "revert" {
+		t.reverts = strings.Trim(TitleKey(t.description), `"`)
+	}
+	return t
+}
+
+// parseRevert completes a title that quotes another one. The revert of a revert asks for what the original did.
+func (r *CommitRules) parseRevert(t *title, reapplies bool, quoted string) *title {
+	t.kind, t.reverts = "revert", quoted
+	if reapplies {
+		t.reverts = `Revert "` + quoted + `"`
+	}
+	inner := revertTitle.FindStringSubmatch(t.reverts)
+	if inner == nil || inner[1] != "Revert" || strings.HasPrefix(inner[2], `Revert "`) {
+		return t
+	}
+	if original := r.parseTitle(inner[2]); r.knows(original.kind) {
+		t.kind, t.scope, t.breaking, t.description = original.kind, original.scope, original.breaking, original.description
+	}
+	return t
+}
+
+// explanation returns the text of a breaking change as Markdown that cannot affect the rest of a changelog.
+func (t *title) explanation() string {
+	var b strings.Builder
+	blank := true // the previous line is empty or code, so that indented text is code too
+	for _, l := range t.migration {
+		indented := strings.HasPrefix(l.text, "    ") || strings.HasPrefix(l.text, "\t")
+		if l.place != inCode || indented && !blank {
+			l.text, blank = changelog.EscapeProse(l.text), strings.TrimSpace(l.text) == ""
+		} else {
+			blank = true
 		}
-		if footer := footerStart.FindStringSubmatch(line); footer != nil && !inCode {
-			line = strings.TrimSpace(line[len(footer[0]):])
-			inBreaking = strings.HasPrefix(footer[1], "BREAKING CHANGE") || footer[1] == "BREAKING-CHANGE"
-			m.breaking = m.breaking || inBreaking
-			if strings.EqualFold(footer[1], "Release-As") {
-				m.releaseAs = strings.TrimPrefix(line, "v")
+		b.WriteString(strings.TrimRight(l.text, " \t") + "\n")
+	}
+	return strings.TrimRight(strings.TrimLeft(b.String(), "\n"), "\n")
+}
+
+// A bodyParser adds the body of a message to its title.
+type bodyParser struct {
+	*message
+	rules       *CommitRules
+	current     *title // gets the footers
+	inMigration bool
+}
+
+func (b *bodyParser) parse(lines []line) {
+	startsBlock, afterTitle := true, false
+	for i, l := range lines {
+		isTitle := l.place == inProse && b.readTitle(l.text, startsBlock, afterTitle)
+		switch {
+		case isTitle, l.place == inComment:
+		case l.place == inProse && b.readFooter(l.text):
+		case b.inMigration:
+			b.current.migration = append(b.current.migration, l)
+		case l.place == inProse, l.place == inUnclosed:
+			b.noteSuspect(l.text, lines[i+1:])
+		}
+		if l.place == inProse && strings.Contains(l.text, "#") {
+			for _, found := range closedIssues.FindAllStringSubmatch(l.text, -1) {
+				b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
 			}
 		}
-		if inBreaking {
-			explanation.WriteString(line + "\n")
-		}
+		startsBlock, afterTitle = strings.TrimSpace(l.text) == "" || l.place == inComment, isTitle
 	}
-	m.explanation = strings.TrimSpace(explanation.String())
+}
+
+// readTitle reports whether a line is the title of a squashed commit. That is an item of a list, or starts a paragraph.
+func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
+	text = strings.TrimSpace(text)
+	isItem := strings.HasPrefix(text, "* ") || strings.HasPrefix(text, "- ")
+	if isItem {
+		text = strings.TrimSpace(text[len("* "):])
+	}
+	mayBeTitle := startsBlock || afterTitle || isItem && !b.inMigration
+	if !mayBeTitle || !strings.ContainsAny(text, `:"`) {
+		return false
+	}
+	t := b.rules.parseTitle(text)
+	if !b.rules.knows(t.kind) || onlyIssues.MatchString(t.description) { // "Fix: #12" is a footer
+		return false
+	}
+	b.inMigration, b.listed = false, b.listed || isItem
+	if i := slices.IndexFunc(b.squashed, t.undoes); i >= 0 {
+		b.squashed, b.current = slices.Delete(b.squashed, i, i+1), b.title
+		return true
+	}
+	if b.squashed = append(b.squashed, t); !b.rules.knows(b.title.kind) {
+		b.current = t
+	}
+	return true
+}
+
+func (t *title) undoes(other *title) bool { return t.reverts == other.line }
+
+// readFooter reports whether a line is a footer, or another line with a meaning to git or to a host.
+func (b *bodyParser) readFooter(text string) bool {
+	if found := breakingFooter.FindStringSubmatch(text); found != nil {
+		if b.current.migration != nil {
+			b.current.migration = append(b.current.migration, line{})
+		}
+		b.current.breaking, b.inMigration = true, true
+		b.current.migration = append(b.current.migration, line{text: found[1] + text[len(found[0]):]})
+		return true
+	}
+	if found := releaseFooter.FindStringSubmatch(text); found != nil {
+		b.current.releaseAs = strings.TrimSpace(found[1])
+	} else if found := revertLine.FindStringSubmatch(text); found != nil {
+		b.addReverts(found[1])
+	} else if ids, ok := strings.CutPrefix(text, "Refs: "); ok && b.title.kind == "revert" {
+		b.addReverts(ids)
+	} else if found := copyLine.FindStringSubmatch(text); found != nil {
+		b.copies = append(b.copies, found[1])
+	} else if found := gitLogHeader.FindStringSubmatch(text); found != nil {
+		b.copies, b.listed = append(b.copies, found[1]), true
+	} else if found := pullInBody.FindStringSubmatch(text); found != nil {
+		b.pull = found[1]
+	} else if !trailer.MatchString(text) {
+		return false
+	}
+	b.inMigration = false
+	return true
+}
+
+// addReverts adds the commits that a line names. If the revert is only one of several squashed commits, a later one may
+// have restored the change, so it is ignored.
+func (b *bodyParser) addReverts(text string) {
+	if !b.listed || b.title.reverts != "" {
+		text, _, _ = strings.Cut(text, "reversing") // the parent of a merge follows
+		b.reverts = append(b.reverts, commitID.FindAllString(text, -1)...)
+	}
+}
+
+// noteSuspect remembers a line that resembles the footer of a breaking change, unless it or the text below says that
+// there is none, as in the template of a pull request.
+func (b *bodyParser) noteSuspect(text string, below []line) {
+	if b.suspect != "" || !mayBeSuspect(text) || !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
+		return
+	}
+	i := slices.IndexFunc(below, func(l line) bool { return l.place != inComment && strings.TrimSpace(l.text) != "" })
+	if i < 0 || !noBreaking.MatchString(below[i].text) {
+		b.suspect = strings.TrimSpace(text)
+	}
 }

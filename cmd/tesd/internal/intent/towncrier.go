@@ -148,14 +148,14 @@ func (t *Towncrier) reference(issue string) string {
 	switch {
 	case strings.HasPrefix(issue, t.orphanPrefix):
 		return ""
-	case changelog.Note{Text: " (" + text + ")"}.IsFromCommit(): // two notes with this ending would count as one
+	case changelog.Note{Text: " (" + text + ")"}.IsFromCommit(): // the note would pass for that of a commit
 		return "commit " + text
 	}
 	return text
 }
 
 func (kind fragmentType) note(content, reference string) changelog.Note {
-	text := strings.TrimSpace(strings.ToValidUTF8(content, "\uFFFD"))
+	text := strings.TrimSpace(changelog.Printable(content))
 	switch {
 	case reference == "":
 	case kind.hidden || text == "":

@@ -86,7 +86,7 @@ func (p *Plan) catchUp(a *Actions, b *Base) {
 func (p *Plan) unpushedEntry(b *Base, r *PastRelease) changelog.Entry {
 	e := changelog.Entry{
 		Version: r.Version.String(), Released: b.WasReleased, Date: b.Ledger.Get(r.Version).Time,
-		Notes: slices.Clone(p.unpushedNotes[r]), Marked: b.TagsOnly,
+		Notes: slices.Clone(p.unpushedNotes[r]),
 	}
 	if b.Changelog.Heading != "" {
 		e.Heading, e.Tag = b.Changelog.Heading, b.TagFormat.Tag(e.Version)
@@ -114,7 +114,7 @@ func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time) e
 	_, hasNews := p.changes.News[b.Package]
 	e := changelog.Entry{
 		Version: r.NewVersion, Replaces: b.Superseded(), Previous: r.Old, Released: b.WasReleased, Date: date, Tag: r.Tag(),
-		Notes: r.Entry, Heading: b.Changelog.Heading, Verbatim: hasNews, Marked: b.TagsOnly,
+		Notes: r.Entry, Heading: b.Changelog.Heading, Verbatim: hasNews, Marked: b.TagsOnly && target == ForPullRequest,
 	}
 	needsMarker := target == ForPullRequest && p.needsMarker(r)
 	switch {

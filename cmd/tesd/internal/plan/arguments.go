@@ -3,7 +3,6 @@ package plan
 import (
 	"crypto/sha256"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -85,14 +84,10 @@ func (pr *Project) SplitArgument(arg string) (p *Package, how string, err error)
 		example := slices.MaxFunc(pr.Packages, func(a, b *Package) int { return len(a.Tags) - len(b.Tags) })
 		return nil, "", Usagef("%q is not PACKAGE=SCOPE, such as %s=minor; the checkout has %s", arg, example, phrase.List(pr.Packages))
 	}
-	if p = pr.byID[name]; p != nil {
-		return p, how, nil
-	}
-	short := slices.DeleteFunc(slices.Clone(pr.Packages), func(p *Package) bool { return path.Base(p.ID) != name })
-	if len(short) != 1 || slices.Contains(pr.Workspace.Skipped, name) {
+	if p = pr.byShortName(name); p == nil {
 		return nil, "", &UsageError{pr.unknownPackage(name), true}
 	}
-	return short[0], how, nil
+	return p, how, nil
 }
 
 // NamePackages reports whether the arguments say what to release.

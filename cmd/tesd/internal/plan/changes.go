@@ -1,38 +1,79 @@
 package plan
 
 import (
-	"path"
 	"slices"
-	"strings"
 
-	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/intent"
 )
 
 // Changes holds what has happened since the last releases. The comment of each field says what the caller must read.
 type Changes struct {
-	// Forks has the fork of each commit that [Bases.StrayCommits] returns.
-	Forks map[string]Fork
-
-	// Touched has the files of each commit that [Bases.UnreleasedCommits] returns.
-	Touched *Touched
+	// Work has the unreleased commits if commits decide. Fingerprints has the diffs that [Work.Comparisons] returns.
+	Work         *Work
+	Fingerprints map[Diff]Fingerprint
 
 	// Changesets has all changesets if [Bases.NeedChangesets] holds. OtherFiles counts what else their folder has.
 	Changesets []*intent.Changeset
 	OtherFiles int
 
-	// OldChangesets has the files that [Bases.OldChangesets] names, as far as they exist.
-	OldChangesets map[string][]byte
+	// Lives has the commits that added or deleted each changeset, by its path, newest first.
+	Lives map[string][]Event
 
-	// Superseded has the notes that the changelog of a package lists under [Base.Superseded].
-	Superseded map[*Package][]changelog.Note
+	// Files has the files of the diffs that [Changes.Deletions] returns.
+	Files map[Diff][]FileChange
+
+	// Old has the files that [Bases.OldFiles] names.
+	Old OldFiles
+
+	// Superseded has the notes that the changelog of a package lists under [Base.Superseded], and Published those
+	// under [Bases.Published].
+	Superseded, Published map[*Package][]changelog.Note
 
 	// Announced has the least scope of a package, if anything asks for its release.
 	Announced map[*Package]intent.Level
 
 	// News has the fragments of each package whose changelog towncrier maintains.
 	News map[*Package]News
+}
+
+// An Event is a commit that added or deleted a file.
+type Event struct {
+	Commit  *Commit
+	Deleted bool
+}
+
+// Deletions returns the diffs of the commits that deleted an earlier file with the name of a changeset.
+func (c *Changes) Deletions() (diffs []Diff) {
+	for _, s := range c.Changesets {
+		for _, e := range c.Lives[s.Path] {
+			if e.Deleted && !slices.Contains(diffs, e.Commit.Diff()) {
+				diffs = append(diffs, e.Commit.Diff())
+			}
+		}
+	}
+	return diffs
+}
+
+// OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that [Make] needs.
+func (bs *Bases) OldFiles(c *Changes) []string {
+	names := slices.Concat(bs.oldChangesets(c), bs.oldManifestsOfNewMembers(), bs.manifestsAtJumps())
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Published returns the released versions whose notes the next release of a package must not repeat. For a pre-release,
+// these are the earlier pre-releases. A shallow clone also needs the last final release, to notice restored changesets.
+func (bs *Bases) Published(b *Base) (versions []string) {
+	final := b.LastFinal()
+	for _, r := range b.Past {
+		earlierCandidate := bs.Preid != "" && r.Version.Compare(final) > 0
+		hidesChangesets := bs.History.Shallow && bs.Changesets != nil && r.Version.Compare(final) == 0
+		if earlierCandidate || hidesChangesets {
+			versions = append(versions, r.Version.String())
+		}
+	}
+	return versions
 }
 
 // A Fork relates a commit on another branch to HEAD.
@@ -46,87 +87,4 @@ type News struct {
 	Settings  *intent.Towncrier
 	Fragments []intent.Fragment
 	Alone     bool // the first folder of the settings has fragments, and nothing else
-}
-
-// Touched says which packages each commit changes. A file belongs to the innermost package around it, unless the setting
-// "paths" says otherwise.
-type Touched struct {
-	project  *Project
-	byDir    map[string][]*Package
-	withOwn  []*Package // the packages whose paths can include files outside their folder
-	byCommit map[string][]*Package
-	last     []string // the commit that last touched each package, by its index
-}
-
-// NewTouched returns an empty [Touched].
-func NewTouched(pr *Project) *Touched {
-	t := &Touched{project: pr, byDir: map[string][]*Package{".": {}}, byCommit: make(map[string][]*Package), last: make([]string, len(pr.Packages))}
-	for _, dir := range pr.Workspace.SkippedDirs {
-		t.byDir[dir] = []*Package{}
-	}
-	for _, p := range pr.Packages {
-		for _, dir := range p.Dirs {
-			t.byDir[dir] = append(t.byDir[dir], p)
-		}
-		if len(pr.Config.Packages[p.ID].Paths) > 0 {
-			t.withOwn = append(t.withOwn, p)
-		}
-	}
-	return t
-}
-
-// Add notes that a commit changes a file. All files of one commit must be added together.
-func (t *Touched) Add(commit, name string) {
-	list := t.byCommit[commit]
-	for _, p := range t.Owners(name) {
-		if t.last[p.index] != commit {
-			list, t.last[p.index] = append(list, p), commit
-		}
-	}
-	t.byCommit[commit] = list
-}
-
-// Owners returns the packages for which a file counts. The caller must not change the result.
-func (t *Touched) Owners(name string) []*Package {
-	dir := name
-	for t.byDir[dir] == nil {
-		dir = path.Dir(dir)
-	}
-	owners := t.byDir[dir]
-	if counts, decided := lastMatch(t.project.Config.Paths, name); decided && counts {
-		owners = t.project.Packages
-	} else if decided {
-		owners = nil
-	}
-	for _, p := range t.withOwn {
-		if counts, decided := lastMatch(t.project.Config.Packages[p.ID].Paths, name); decided {
-			if owners = slices.DeleteFunc(slices.Clone(owners), func(other *Package) bool { return other == p }); counts {
-				owners = append(owners, p)
-			}
-		}
-	}
-	return owners
-}
-
-// lastMatch reports whether any pattern matches a file or a folder above it, and whether the last such pattern includes it.
-func lastMatch(patterns []string, name string) (included, matched bool) {
-	for _, pattern := range slices.Backward(patterns) {
-		pattern, negated := strings.CutPrefix(pattern, "!")
-		if pattern = path.Clean(strings.TrimPrefix(pattern, "/")); doublestar.MatchUnvalidated(pattern, name) || doublestar.MatchUnvalidated(pattern+"/**", name) {
-			return !negated, true
-		}
-	}
-	return false, false
-}
-
-// packages returns the packages of a commit. A commit without files counts for those that stand for the repository.
-func (t *Touched) packages(commit string, whole []*Package) []*Package {
-	list, hasFiles := t.byCommit[commit]
-	switch {
-	case hasFiles:
-		return list
-	case whole != nil:
-		return whole
-	}
-	return t.byDir["."]
 }

@@ -1,125 +1,73 @@
 package plan
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
-// StrayCommits returns the tagged commits of the past releases that HEAD does not contain, as after a squash merge.
-func (bs *Bases) StrayCommits() (commits []string) {
-	for _, b := range bs.List {
-		for _, r := range b.Past {
-			if tag, ok := b.Tags.Find(r.Version); ok && r.Commit == nil {
-				commits = append(commits, tag.Commit)
-			}
-		}
-	}
-	return commits
-}
-
-// A frontier has the commits at which each package was released. It tells the commits that are new to a package.
-type frontier struct {
-	// Each package has one position in the walk of the history, followed by one for each of its unpushed releases.
-	size      int
-	positions []int // by the index of the package
-	anchors   map[*Commit][]int
-
-	unpushed   map[*Base][]*PastRelease
-	shipped    map[*Base]map[string]bool // the commits that a release on another branch has too
-	unanchored map[*Base]bool            // the whole history counts
-}
-
-func (bs *Bases) frontier(forks map[string]Fork) *frontier {
-	f := &frontier{
-		positions: make([]int, len(bs.List)), anchors: make(map[*Commit][]int), unpushed: make(map[*Base][]*PastRelease),
-		shipped: make(map[*Base]map[string]bool), unanchored: make(map[*Base]bool),
-	}
-	for i, b := range bs.List {
-		f.positions[i] = f.size
-		releases := b.anchors()
-		anchored := false
-		for _, r := range releases {
-			commit, position := r.Commit, f.positions[i]
-			if tag, ok := b.Tags.Find(r.Version); ok && commit == nil { // commits count from where the tag's branch forked
-				commit, f.shipped[b] = bs.History.Get(forks[tag.Commit].Point), forks[tag.Commit].Copies
-			}
-			if r.unpushed != "" {
-				f.size++
-				position, f.unpushed[b] = f.size, append(f.unpushed[b], r)
-			}
-			if commit != nil {
-				f.anchors[commit], anchored = append(f.anchors[commit], position), true
-			}
-		}
-		if !anchored && b.start != nil {
-			f.anchors[b.start] = append(f.anchors[b.start], f.positions[i])
-		} else if !anchored {
-			f.unanchored[b] = true
-		}
-		f.size++
-	}
-	return f
-}
-
-// anchors returns the releases whose commits no longer count for a package. A final release repeats the notes of its
-// pre-releases, so pre-releases are left out, unless the package has nothing else and another tool made them.
-func (b *Base) anchors() []*PastRelease {
-	finals := slices.DeleteFunc(slices.Clone(b.Past), func(r *PastRelease) bool { return r.Version.IsPrerelease() })
-	located := slices.ContainsFunc(finals, func(r *PastRelease) bool { return r.Commit != nil || b.Tags.Has(r.Version) })
-	if located || b.candidate {
-		return finals
-	}
-	return b.Past
-}
-
-// UnreleasedCommits returns the commits that ask for something and are new to at least one package.
-func (bs *Bases) UnreleasedCommits(forks map[string]Fork) (commits []*Commit, err error) {
-	f := bs.frontier(forks)
-	listsAll := bs.NamePackages() || slices.ContainsFunc(bs.List, func(b *Base) bool { return b.byArgument })
-	bs.History.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
-		if !c.Truncated {
-			if c.Intent != nil && (listsAll || !c.Intent.NoteOnly) {
-				commits = append(commits, c)
-			}
-			return
-		}
-		i := slices.IndexFunc(bs.List, func(b *Base) bool { return !b.Excluded && isNew(f.positions[b.index]) })
-		if i >= 0 && !bs.NamePackages() { // with arguments, commits give only notes
-			err = ShallowError("commits of " + bs.List[i].ID)
-		}
-	})
-	return commits, err
-}
-
 // readCommits collects the intents of the commits since the last release of each package, newest first. The notes of the
 // commits that an unpushed release covers go to that release.
 func (p *planner) readCommits() {
-	f, whole := p.frontier(p.changes.Forks), p.Whole()
-	p.History.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
-		if c.Intent == nil || c.Truncated {
-			return
-		}
-		touched := p.changes.Touched.packages(c.ID, whole)
-		if len(touched) == 0 && c.Intent.Exact != "" {
-			p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", c.ID)
-		}
-		for _, pkg := range touched {
-			b, position := p.Of(pkg), f.positions[pkg.index]
-			if !isNew(position) || f.shipped[b][c.ID] || c.Intent.NoteOnly && !p.listsAllCommits(b) {
-				continue
-			}
-			if r := firstContaining(f.unpushed[b], position+1, isNew); r != nil {
-				p.unpushedNotes[r] = append(p.unpushedNotes[r], c.Intent.Note)
-			} else {
-				p.intents[b] = append(p.intents[b], p.intentOf(b, c))
+	w := p.changes.Work
+	p.verdicts = w.judge(p.changes.Fingerprints)
+	for _, e := range w.entries {
+		origin := w.merges.origin(e.Commit)
+		for _, v := range p.verdicts[e] {
+			if v.reason == "" {
+				p.addIntents(v, origin)
 			}
 		}
-	})
-	p.warnOfWholeHistory(f)
+	}
+	p.warnOfWholeHistory(w.frontier)
+}
+
+// origin returns what the notes of a commit link to. A commit without a pull request has that of its merge.
+func (m merges) origin(c *Commit) changelog.Origin {
+	o := changelog.Origin{Commit: c.ID}
+	if c.Intent != nil {
+		o.Pull, o.Closes = c.Intent.Pull, c.Intent.Closes
+	}
+	for merge := m.of[c]; merge != nil && o.Pull == ""; merge = m.of[merge] {
+		if merge.Intent != nil {
+			o.Pull = merge.Intent.Pull
+		}
+	}
+	if c.imported != nil { // its numbers are those of another repository
+		o.Pull, o.Closes = "", nil
+	}
+	return o
+}
+
+// addIntents adds the intents of a commit that counts for a package.
+func (p *planner) addIntents(v *verdict, origin changelog.Origin) {
+	b, unpushed := v.base, p.changes.Work.frontier.unpushed[v.base]
+	if stage := v.stages[b]; stage < len(unpushed) {
+		v.reason = "already released in " + unpushed[stage].Version.String()
+	}
+	for _, change := range v.changes {
+		if change.Heading == "" || change.Heading == changelog.HeadingCommits && !p.listsAllCommits(b) {
+			continue
+		}
+		i := intent.Intent{Level: b.levelOf(change), Exact: change.Exact, Breaking: change.Breaking, Note: change.Note(p.links, origin)}
+		if v.reason != "" {
+			r := unpushed[v.stages[b]]
+			p.unpushedNotes[r] = append(p.unpushedNotes[r], i.Note)
+			continue
+		}
+		// A commit cannot be corrected, so a bad footer must not block all releases.
+		if i.Exact != "" && !b.canReach(i.Exact) {
+			p.Warnings.add("commit %.7s: ignoring \"Release-As: %s\", which is not a version above %s@%s", v.ID, i.Exact, b, version.Max(b.Last, b.Declared))
+			i.Exact = ""
+		}
+		p.intents[b] = append(p.intents[b], i)
+	}
 }
 
 // listsAllCommits reports whether the notes of a package include the commits that are not conventional.
@@ -127,29 +75,12 @@ func (p *planner) listsAllCommits(b *Base) bool {
 	return b.Past != nil && (p.NamePackages() || b.byArgument)
 }
 
-// firstContaining returns the first of the releases to which the visited commit is not new, or nil. The releases have
-// consecutive positions in the walk.
-func firstContaining(releases []*PastRelease, position int, isNew func(int) bool) *PastRelease {
-	for i, r := range releases {
-		if !isNew(position + i) {
-			return r
-		}
-	}
-	return nil
-}
-
-// intentOf returns what a commit means for a package.
-func (p *planner) intentOf(b *Base, c *Commit) intent.Intent {
-	i := c.Intent.Intent
+// levelOf returns the level that a change has for a package.
+func (b *Base) levelOf(change intent.Change) intent.Level {
 	if b.from.Part(0) == 0 {
-		i.Level = c.Intent.LevelBelowOne
+		return change.LevelBelowOne
 	}
-	// A commit cannot be corrected, so a bad footer must not block all releases.
-	if i.Exact != "" && !b.canReach(i.Exact) {
-		p.Warnings.add("commit %.7s: ignoring \"Release-As: %s\", which is not a version above %s@%s", c.ID, i.Exact, b, version.Max(b.Last, b.Declared))
-		i.Exact = ""
-	}
-	return i
+	return change.Level
 }
 
 // canReach reports whether a text is a version that the next release can have.
@@ -172,5 +103,70 @@ func (p *planner) warnOfWholeHistory(f *frontier) {
 	if len(unreleased) > 0 {
 		p.Warnings.add("found no release tag of %s, so the whole history counts. To change that, set tag, baseline or release under packages.%s in %s",
 			phrase.List(unreleased), unreleased[0], config.FileName)
+	}
+}
+
+// warnOfCommits reports the commits that count for less than their authors may expect.
+func (p *planner) warnOfCommits() {
+	if p.changes.Work == nil || p.NamePackages() || p.Pinned != nil {
+		return
+	}
+	unclear := 0
+	for _, e := range p.changes.Work.entries {
+		if e.newToAll && e.isEmpty && e.hasChanges() && e.imported == nil && slices.ContainsFunc(e.Intent.Changes, intent.Change.StartsRelease) {
+			p.Warnings.add("commit %.7s changes no file, so it counts for no package. Name the package as its scope, as in \"fix(%s): ...\"", e.ID, p.List[0])
+		} else if e.newToAll && e.hasChanges() && e.imported == nil && slices.ContainsFunc(e.Intent.Changes, func(c intent.Change) bool { return c.Exact != "" }) {
+			p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", e.ID)
+		}
+		var bases []*Base
+		for _, v := range p.verdicts[e] {
+			if v.reason == "" && !v.base.Excluded {
+				bases = append(bases, v.base)
+			}
+		}
+		if bases == nil {
+			continue
+		}
+		if p.changes.Work.isUnclear(e.Commit) {
+			unclear++
+		}
+		if e.Intent.Uncounted != nil {
+			p.warnOfUncounted(e.Commit, bases)
+		}
+	}
+	if unclear > 0 {
+		p.Warnings.add(`%s no conventional title, and will not start a release; "tesd plan --explain" lists all commits`,
+			cmp.Or(map[int]string{1: "1 commit has"}[unclear], fmt.Sprintf("%d commits have", unclear)))
+	}
+}
+
+// isUnclear reports whether neither a commit nor a merge that brought it in says what kind of change it is.
+func (w *Work) isUnclear(c *Commit) bool {
+	return len(c.Parents) < 2 && !c.Intent.Understood && w.describingMerge(c) == nil
+}
+
+// describingMerge returns the closest merge with a conventional title that brought a commit in, or nil.
+func (w *Work) describingMerge(c *Commit) *Commit {
+	merge := w.merges.of[c]
+	for merge != nil && !(merge.hasChanges() && merge.Intent.Understood) {
+		merge = w.merges.of[merge]
+	}
+	return merge
+}
+
+// warnOfUncounted reports a line of a commit that asks for more than its packages get from the commit.
+func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
+	u := c.Intent.Uncounted
+	i := slices.IndexFunc(bases, func(b *Base) bool { return p.moves[b] == nil || p.moves[b].level < u.Level })
+	if i < 0 && u.Level < intent.Major { // it would change nothing
+		return
+	}
+	b := bases[max(i, 0)]
+	title := map[intent.Level]string{intent.Patch: "fix(%s)", intent.Minor: "feat(%s)", intent.Major: "feat(%s)!"}[u.Level]
+	advice := fmt.Sprintf(`add an empty commit such as "`+title+`: ..."`, b)
+	if u.Squashed {
+		p.Warnings.add("commit %.7s counts by its title, but its body has %.80q. If that should count, %s", c.ID, u.Line, advice)
+	} else {
+		p.Warnings.add("commit %.7s looks like a breaking change, but %.80q does not mark one. If it is one, %s", c.ID, u.Line, advice)
 	}
 }

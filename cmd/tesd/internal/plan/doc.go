@@ -11,5 +11,8 @@
 //	Locate     finds the last release of each package              (base.go, locate.go)
 //	Make       turns the changes into versions and notes           (commits.go, changesets.go, solve.go, release.go)
 //
-// [Plan.Actions] then says what to write into the checkout.
+// Commits pass through three more: [Work] finds their packages (work.go, owners.go, imports.go), repeats.go finds work
+// that arrives twice, and verdicts.go decides which of them count.
+//
+// [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change.
 package plan

@@ -148,7 +148,7 @@ func (s scenario) addHistory(snapshot *plan.Snapshot, rules *intent.CommitRules)
 		}
 		id := strings.Repeat(fmt.Sprint(len(commits)), 7)
 		names, message, _ := strings.Cut(line, "|")
-		commits, files[id] = append(commits, &plan.Commit{ID: id, Parents: []string{parent}, Intent: rules.Parse(id, message, 1)}), strings.Fields(names)
+		commits, files[id] = append(commits, &plan.Commit{ID: id, Parents: []string{parent}, Intent: rules.Parse(message, 1)}), strings.Fields(names)
 	}
 	for _, name := range s.elsewhere {
 		tags[name] = plan.Tag{Name: name, Commit: "fffffff"}
@@ -173,18 +173,23 @@ func (s scenario) addLedgers(snapshot *plan.Snapshot) {
 }
 
 func (s scenario) changes(bases *plan.Bases, files map[string][]string) (plan.Changes, error) {
-	changes := plan.Changes{Touched: plan.NewTouched(bases.Project), Forks: map[string]plan.Fork{"fffffff": {Point: "0000000"}}}
+	changes := plan.Changes{Old: make(plan.OldFiles)}
 	if bases.Changesets != nil {
 		if text, ok := s.files[".changeset/x.md"]; ok && bases.NeedChangesets() {
 			changes.Changesets = append(changes.Changesets, intent.ParseChangeset(".changeset/x.md", []byte(text)))
 		}
 		return changes, nil
 	}
-	commits, err := bases.UnreleasedCommits(changes.Forks)
-	for _, c := range commits {
-		for _, name := range files[c.ID] {
-			changes.Touched.Add(c.ID, name)
+	work, err := bases.FindWork(map[string]plan.Fork{"fffffff": {Point: "0000000"}})
+	if err != nil {
+		return changes, err
+	}
+	diffs := make(map[plan.Diff][]plan.FileChange)
+	for _, d := range work.Diffs() {
+		for _, name := range files[d.To] {
+			diffs[d] = append(diffs[d], plan.FileChange{Path: name, Status: plan.Modified})
 		}
 	}
-	return changes, err
+	changes.Work = work
+	return changes, work.Assign(diffs, nil)
 }

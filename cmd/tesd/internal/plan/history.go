@@ -14,11 +14,12 @@ type Commit struct {
 	ID          string
 	Parents     []string
 	Time        int64          // of the committer, in Unix seconds; only for callers
-	Intent      *intent.Commit // nil if it asks for nothing
+	Intent      *intent.Commit // nil for a release commit
 	Reservation uint64         // of a release commit
 	Truncated   bool           // a shallow clone lacks its parents
 
-	position int32 // in History.Commits
+	position int32   // in History.Commits
+	imported *Import // set by [History.FindImports] if the commit belongs to unrelated history
 }
 
 // Follows reports whether c is other, or comes after other in the history.
@@ -67,7 +68,7 @@ func (h *History) ReleaseCommit(p *Package, v version.Version) *Commit {
 
 // find returns the commit whose id starts with a prefix, or nil.
 func (h *History) find(prefix string) *Commit {
-	if c := h.byID[prefix]; c != nil {
+	if c := h.byID[prefix]; c != nil || len(prefix) >= len(h.Head()) {
 		return c
 	}
 	if i := slices.IndexFunc(h.Commits, func(c *Commit) bool { return strings.HasPrefix(c.ID, prefix) }); i >= 0 {
@@ -80,8 +81,9 @@ func (h *History) find(prefix string) *Commit {
 // were released at a commit: for those packages, neither that commit nor its ancestors are new.
 //
 // Each commit passes a bit set on to its parents, so one pass serves all packages, and only the sets of open branches
-// are in memory.
-func (h *History) walk(n int, anchors map[*Commit][]int, visit func(c *Commit, isNew func(pkg int) bool)) {
+// are in memory. The result has the tips of each package: its anchors that no other one contains.
+func (h *History) walk(n int, anchors map[*Commit][]int, visit func(c *Commit, isNew func(pkg int) bool)) (tips [][]*Commit) {
+	tips = make([][]*Commit, n)
 	one := big.NewInt(1)
 	all := new(big.Int).Sub(new(big.Int).Lsh(one, uint(n)), one)
 	inherited := make(map[string]*big.Int)
@@ -92,6 +94,9 @@ func (h *History) walk(n int, anchors map[*Commit][]int, visit func(c *Commit, i
 		}
 		delete(inherited, c.ID)
 		for _, pkg := range anchors[c] {
+			if released.Bit(pkg) == 0 {
+				tips[pkg] = append(tips[pkg], c)
+			}
 			released.SetBit(released, pkg, 1)
 		}
 		if released.Cmp(all) != 0 {
@@ -108,4 +113,5 @@ func (h *History) walk(n int, anchors map[*Commit][]int, visit func(c *Commit, i
 			}
 		}
 	}
+	return tips
 }

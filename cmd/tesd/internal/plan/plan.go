@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
 // A Plan says what a checkout releases.
@@ -21,6 +21,8 @@ type Plan struct {
 	changes       Changes
 	changesets    []*changeset
 	unpushedNotes map[*PastRelease][]changelog.Note
+	verdicts      map[*entry][]*verdict
+	uninstallable []error
 }
 
 // A planner builds a [Plan].
@@ -30,12 +32,15 @@ type planner struct {
 	intents map[*Base][]intent.Intent // newest first
 	moves   map[*Base]*move
 	held    map[*Base]bool // the packages that cannot get the version that their commits ask for
+	links   changelog.Links
+	merges  func() merges
 }
 
 // Make returns the plan for the changes since the bases.
 func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p := &planner{
 		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool),
+		links: changelog.NewLinks(bases.Config.Repository, ""), merges: sync.OnceValue(bases.History.merges),
 		Plan: &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
 	}
 	if err := p.readIntents(); err != nil {
@@ -52,8 +57,12 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 			p.Releases = append(p.Releases, p.describe(b))
 		}
 	}
-	p.warnOfDependencies()
+	p.checkDependencies()
+	p.warnOfCommits()
+	p.warnOfPins()
+	p.warnOfTags()
 	p.warnOfMissingTags()
+	p.suggestFirstRelease()
 	return p.Plan, nil
 }
 
@@ -100,7 +109,7 @@ func (p *planner) addAnnounced() {
 func (p *planner) solve() (err error) {
 	var reasons []error
 	for {
-		p.moves, err = solve(p.Bases, p.intents, p.held)
+		p.moves, err = solve(p.Bases, p.intents, p.held, p.changes.Old)
 		unfit, ok := errors.AsType[*unfitError](err)
 		if !ok || p.Changesets != nil || p.NamePackages() {
 			break
@@ -134,42 +143,6 @@ func (p *planner) checkBases() error {
 		}
 	}
 	return nil
-}
-
-// warnOfDependencies reports the dependencies that users of the releases could not install, or would not expect.
-func (p *planner) warnOfDependencies() {
-	for _, r := range p.Releases {
-		if r.Private || r.Base.Tags == nil { // without tags, nothing shows what was released before tesd
-			continue
-		}
-		for _, d := range r.Base.Dependencies {
-			switch on := p.named(d.On.ID); {
-			case p.moves[on] != nil, on.Private, on.Excluded, p.held[on], d.Kind == workspace.Dev, !d.TiedAt(on.Standing):
-			case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
-				p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too", r, on, on.Declared, on.Declared.Final())
-			case on.Last.IsZero():
-				p.Warnings.add("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s", on, on.Declared)
-			}
-		}
-	}
-}
-
-// warnOfMissingTags reports the releases of tesd whose tags never reached this clone.
-func (p *planner) warnOfMissingTags() {
-	for _, b := range p.List {
-		if b.Past == nil || b.Untagged || p.History.Shallow || b.Tags.Has(b.Last) {
-			continue
-		}
-		last, written := b.Past[len(b.Past)-1], p.History.ReleaseCommit(b.Package, b.Last)
-		if last.Commit == nil || written == nil && last.unpushed == "" {
-			continue
-		}
-		at := last.Commit
-		if written != nil && slices.Equal(written.Parents, []string{at.ID}) { // the release commit was not rebased
-			at = written
-		}
-		p.Warnings.add(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.ID)
-	}
 }
 
 // CheckFresh returns an error if the default branch would release a version below the highest one.

@@ -23,7 +23,8 @@ type Project struct {
 	Packages   []*Package                // sorted by id
 	Warnings   Warnings
 
-	byID map[string]*Package
+	byID     map[string]*Package
+	imported map[*Import]map[*Package]string // see [Project.cameWith]
 }
 
 // A Package is a package of the workspace with its settings, and with what git and the cluster know about it.
@@ -51,7 +52,7 @@ func (p *Package) String() string { return p.ID }
 
 // Configure applies the settings to a snapshot.
 func Configure(c *config.Config, s *Snapshot) (*Project, error) {
-	pr := &Project{Snapshot: s, Config: c, byID: make(map[string]*Package, len(s.Workspace.Packages))}
+	pr := &Project{Snapshot: s, Config: c, byID: make(map[string]*Package, len(s.Workspace.Packages)), imported: make(map[*Import]map[*Package]string)}
 	if folder := s.ChangesetFolder; c.Intents == config.FromChangesets || c.Intents == "" && folder.Dir != "" {
 		var err error
 		if pr.Changesets, err = intent.ParseChangesetSettings(cmp.Or(folder.Dir, ".changeset"), folder.Config); err != nil {
@@ -82,12 +83,34 @@ func Configure(c *config.Config, s *Snapshot) (*Project, error) {
 	if err := pr.assignTags(); err != nil {
 		return nil, err
 	}
-	pr.assignChangelogs()
+	if pr.assignChangelogs(); pr.Changesets != nil {
+		pr.checkChangesetNames()
+	}
 	return pr, nil
 }
 
 // Package returns the package with an id, or nil.
 func (pr *Project) Package(id string) *Package { return pr.byID[id] }
+
+// byName returns the package with an id, or with a name in any spelling that its ecosystem allows. It can return nil.
+func (pr *Project) byName(name string) *Package {
+	if p := pr.Workspace.Named(name); p != nil {
+		return pr.byID[p.ID]
+	}
+	return nil
+}
+
+// byShortName is like byName, but also accepts the last part of an id, such as ui for @harbor/ui, if it is unambiguous.
+func (pr *Project) byShortName(name string) *Package {
+	if p := pr.byName(name); p != nil || name == "" {
+		return p
+	}
+	short := slices.DeleteFunc(slices.Clone(pr.Packages), func(p *Package) bool { return path.Base(p.ID) != name })
+	if len(short) != 1 || slices.Contains(pr.Workspace.Skipped, name) {
+		return nil
+	}
+	return short[0]
+}
 
 // Whole returns the packages that stand for the whole repository: the only one, the only public one, or a group that has
 // all public ones. Otherwise it returns nil.

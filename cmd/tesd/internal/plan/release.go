@@ -71,6 +71,9 @@ func (p *planner) describe(b *Base) *Release {
 	r.CompareWithRegistry(p.Snapshot)
 	p.addOwnNotes(r)
 	p.addDependencyNotes(r, m)
+	if b.neverReleased() && len(changelog.SortNotes(r.Entry)) == 0 {
+		r.Entry = []changelog.Note{changelog.FirstReleaseNote()}
+	}
 	return r
 }
 
@@ -97,10 +100,14 @@ func (p *planner) addOwnNotes(r *Release) {
 		r.Entry = append(r.Entry, news.Settings.Notes(news.Fragments)...)
 		described = p.Changesets == nil && slices.ContainsFunc(r.Entry, func(n changelog.Note) bool { return !n.IsFromCommit() })
 	}
+	var notes []changelog.Note
 	for _, i := range p.intents[r.Base] {
 		if !described || i.Breaking {
-			r.Entry = append(r.Entry, i.Note)
+			notes = append(notes, i.Note)
 		}
+	}
+	if r.Entry = append(r.Entry, changelog.Lacking(r.inherited, notes)...); r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
+		r.Entry = changelog.Lacking(p.changes.Published[r.Base.Package], r.Entry)
 	}
 	for _, n := range changelog.SortNotes(r.Entry) {
 		if n.Heading != changelog.HeadingCommits {
@@ -127,7 +134,7 @@ func (p *planner) addDependencyNotes(r *Release, m *move) {
 		}
 	}
 	if m.cause != nil {
-		if r.Cause = m.cause.ID; len(changelog.SortNotes(r.Entry)) == 0 && !b.sharesSection(m.cause.Package) {
+		if r.Cause = m.cause.ID; len(changelog.SortNotes(r.Entry)) == 0 && !b.sharesSection(m.cause.Package) && !b.neverReleased() {
 			r.Entry = []changelog.Note{changelog.ReleasedWithNote(r.Cause)}
 		}
 	}

@@ -31,6 +31,7 @@ type dependent struct {
 type solver struct {
 	*Bases
 	held       map[*Base]bool
+	old        OldFiles
 	moves      map[*Base]*move
 	dependents map[string][]dependent // by the id of the dependency
 	queue      []*Group               // each has a member that has started to move
@@ -41,8 +42,8 @@ type solver struct {
 //
 // It repeats two steps until nothing changes: a group with a moving member gets its version, and each new version moves
 // the dependents that need it. That ends, because a package starts to move at most once.
-func solve(bs *Bases, intents map[*Base][]intent.Intent, held map[*Base]bool) (map[*Base]*move, error) {
-	s := solver{Bases: bs, held: held, moves: make(map[*Base]*move), dependents: make(map[string][]dependent), queued: make(map[*Group]bool)}
+func solve(bs *Bases, intents map[*Base][]intent.Intent, held map[*Base]bool, old OldFiles) (map[*Base]*move, error) {
+	s := solver{Bases: bs, held: held, old: old, moves: make(map[*Base]*move), dependents: make(map[string][]dependent), queued: make(map[*Group]bool)}
 	for _, b := range bs.List {
 		for _, d := range b.Dependencies {
 			s.dependents[d.On.ID] = append(s.dependents[d.On.ID], dependent{b, d})
@@ -56,6 +57,9 @@ func solve(bs *Bases, intents map[*Base][]intent.Intent, held map[*Base]bool) (m
 	s.propagate()
 	s.startUnfinished() // last, so that a package that is also a dependent has its cause
 	s.propagate()
+	for s.startNewMembers() {
+		s.propagate()
+	}
 	for _, b := range bs.List {
 		if m := s.moves[b]; m != nil && m.err != nil {
 			return nil, m.err
@@ -105,6 +109,19 @@ func (s *solver) startUnfinished() {
 			s.start(b, &move{level: intent.Patch, why: "ends the pre-release"})
 		}
 	}
+}
+
+// startNewMembers moves the new members that the moving packages need, and reports whether there were any.
+func (s *solver) startNewMembers() bool {
+	moving := len(s.moves)
+	for _, b := range s.List {
+		if s.moves[b] != nil {
+			for _, on := range s.newMembers(b, s.old) {
+				s.start(on, firstMove(on, b))
+			}
+		}
+	}
+	return len(s.moves) > moving
 }
 
 // start makes a package move, unless it does already or must not.

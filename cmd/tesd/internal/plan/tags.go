@@ -28,7 +28,7 @@ func (pr *Project) assignTags() error {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
-			if pr.IgnoresTag(tag.Name) || p.missedRelease(tag.Version) {
+			if pr.IgnoresTag(tag.Name) || p.missedRelease(tag.Version) || pr.isForeign(tag.Commit, p) {
 				p.IgnoredTags = append(p.IgnoredTags, tag)
 			} else {
 				p.Tags = append(p.Tags, tag)

@@ -28,7 +28,23 @@ func (c *checkout) readChangelog(p *plan.Package, version string) (changelog.Log
 	return changelog.Parse(name, string(text)).For(p.Changelog.Label), err
 }
 
-// readMarkers returns the versions that the changelogs mark as planned.
+// readNotes returns the notes that the changelog of a package lists under some versions.
+func (c *checkout) readNotes(p *plan.Package, versions ...string) (notes []changelog.Note, err error) {
+	logs := make(map[string]changelog.Log)
+	for _, v := range versions {
+		name := changelog.Page(p.Changelog.Path, v)
+		if _, ok := logs[name]; !ok {
+			if logs[name], err = c.readChangelog(p, v); err != nil {
+				return nil, err
+			}
+		}
+		notes = append(notes, logs[name].Notes(v)...)
+	}
+	return notes, nil
+}
+
+// readMarkers returns the versions that the changelogs mark as planned. If a package has its version only in tags, the
+// section that a release commit has added needs no marker.
 func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, error) {
 	marked := make(map[*plan.Package]string)
 	for _, p := range pr.Packages {
@@ -42,7 +58,7 @@ func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, erro
 			if err != nil {
 				return nil, err
 			}
-			if marked[p] = log.Planned(); marked[p] != "" || p.WasReleased(v.String()) {
+			if marked[p] = log.PlannedOr(func(text string) bool { return p.TagsOnly && !pr.ReleasedOutsideTesd(p, p.Parse(text)) }); marked[p] != "" || p.WasReleased(v.String()) {
 				break
 			}
 		}

@@ -24,14 +24,19 @@ func (c *checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if err != nil {
 		return changes, err
 	}
-	changes.Superseded, changes.News = make(map[*plan.Package][]changelog.Note), make(map[*plan.Package]plan.News)
+	if changes.Old, err = c.repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
+		return changes, err
+	}
+	changes.Superseded, changes.Published = make(map[*plan.Package][]changelog.Note), make(map[*plan.Package][]changelog.Note)
+	changes.News = make(map[*plan.Package]plan.News)
 	for _, b := range bases.List {
 		if superseded := b.Superseded(); superseded != "" {
-			log, err := c.readChangelog(b.Package, superseded)
-			if err != nil {
+			if changes.Superseded[b.Package], err = c.readNotes(b.Package, superseded); err != nil {
 				return changes, err
 			}
-			changes.Superseded[b.Package] = log.Notes(superseded)
+		}
+		if changes.Published[b.Package], err = c.readNotes(b.Package, bases.Published(b)...); err != nil {
+			return changes, err
 		}
 		if !b.MayHaveNews() {
 			continue
@@ -49,45 +54,106 @@ func (c *checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	return changes, nil
 }
 
-// readCommits reads which packages the unreleased commits touch.
+// readCommits takes the steps that [plan.Work] lists.
 func (c *checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *plan.Changes) error {
 	if c.repo == nil && !bases.NamePackages() {
 		return plan.Usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s=minor", c.root, bases.Packages[0])
 	}
-	if stray := bases.StrayCommits(); stray != nil {
-		forks, err := c.repo.Forks(ctx, stray)
-		if err != nil {
-			return err
-		}
-		changes.Forks = make(map[string]plan.Fork, len(forks))
-		for id, fork := range forks {
-			changes.Forks[id] = plan.Fork(fork)
-		}
-	}
-	changes.Touched = plan.NewTouched(bases.Project)
-	unreleased, err := bases.UnreleasedCommits(changes.Forks)
-	if err != nil || unreleased == nil {
+	forks, err := c.readForks(ctx, bases.StrayCommits())
+	if err != nil {
 		return err
 	}
-	commits := make([]git.Commit, len(unreleased))
-	for i, commit := range unreleased {
-		commits[i] = git.Commit{ID: commit.ID, Parents: commit.Parents}
+	work, err := bases.FindWork(forks)
+	if err != nil {
+		return err
 	}
-	return c.repo.ChangedFiles(ctx, commits, changes.Touched.Add)
+	files, err := c.readFiles(ctx, work.Diffs(), git.DiffOptions{Renames: true})
+	if err != nil {
+		return err
+	}
+	old, err := c.repo.Blobs(ctx, work.Layout.SharedVersions(files))
+	if err != nil {
+		return err
+	}
+	if err := work.Assign(files, old); err != nil {
+		return err
+	}
+	diffs := work.Comparisons()
+	prints, err := c.repo.Fingerprints(ctx, gitDiffs(diffs))
+	if err != nil {
+		return err
+	}
+	changes.Work, changes.Fingerprints = work, make(map[plan.Diff]plan.Fingerprint, len(diffs))
+	for i, d := range diffs {
+		changes.Fingerprints[d] = plan.Fingerprint(prints[i])
+	}
+	return nil
 }
 
-// readChangesets reads the changesets, and the ones that unpushed releases saw.
+// readForks relates commits on other branches to HEAD.
+func (c *checkout) readForks(ctx context.Context, commits []string) (map[string]plan.Fork, error) {
+	if commits == nil {
+		return nil, nil
+	}
+	found, err := c.repo.Forks(ctx, commits)
+	forks := make(map[string]plan.Fork, len(found))
+	for id, fork := range found {
+		forks[id] = plan.Fork(fork)
+	}
+	return forks, err
+}
+
+func gitDiffs(diffs []plan.Diff) []git.Diff {
+	converted := make([]git.Diff, len(diffs))
+	for i, d := range diffs {
+		converted[i] = git.Diff(d)
+	}
+	return converted
+}
+
+// readFiles reads the files of diffs.
+func (c *checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffOptions) (map[plan.Diff][]plan.FileChange, error) {
+	files := make(map[plan.Diff][]plan.FileChange)
+	return files, c.repo.Files(ctx, gitDiffs(diffs), o, func(d git.Diff, f git.FileChange) {
+		files[plan.Diff(d)] = append(files[plan.Diff(d)], plan.FileChange{Path: f.Path, Status: f.Status, OldPath: f.OldPath})
+	})
+}
+
+// readChangesets reads the changesets, and the commits that added and deleted files with their names.
 func (c *checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
 	folder := bases.Changesets.Dir
+	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil || changes.Changesets == nil {
+		return err
+	}
+	var diffs []git.Diff
+	for _, commit := range bases.History.Commits {
+		if len(commit.Parents) < 2 {
+			diffs = append(diffs, git.Diff(commit.Diff()))
+		}
+	}
+	changes.Lives = make(map[string][]plan.Event)
+	err = c.repo.Files(ctx, diffs, git.DiffOptions{Dir: folder}, func(d git.Diff, f git.FileChange) {
+		if f.Status == plan.Added || f.Status == plan.Deleted {
+			changes.Lives[f.Path] = append(changes.Lives[f.Path], plan.Event{Commit: bases.History.Get(d.To), Deleted: f.Status == plan.Deleted})
+		}
+	})
+	if err == nil {
+		changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{})
+	}
+	return err
+}
+
+// readChangesetFolder returns the changesets in a folder, and the number of its other files.
+func (c *checkout) readChangesetFolder(folder string) (sets []*intent.Changeset, others int, err error) {
 	if _, err := os.Stat(filepath.Join(c.root, folder, "pre.json")); err == nil {
-		return fmt.Errorf("%s/pre.json:1: tesd has no pre mode; delete this file, and use --preid for pre-releases", folder)
+		return nil, 0, fmt.Errorf("%s/pre.json:1: tesd has no pre mode; delete this file, and use --preid for pre-releases", folder)
 	}
 	for _, dir := range []string{folder, folder + "/pre"} { // where pre mode keeps those of its pre-releases
 		files, err := c.readDir(dir)
 		if err != nil {
-			return err
+			return nil, 0, err
 		}
-		changes.OtherFiles += len(files)
+		others += len(files)
 		for _, f := range files {
 			if f.IsDir() || !intent.MayBeChangeset(f.Name()) {
 				continue
@@ -95,16 +161,14 @@ func (c *checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 			name := path.Join(dir, f.Name())
 			content, err := c.readFile(name)
 			if err != nil {
-				return err
+				return nil, 0, err
 			}
 			if s := intent.ParseChangeset(name, content); s != nil {
-				changes.Changesets = append(changes.Changesets, s)
+				sets = append(sets, s)
 			}
 		}
 	}
-	changes.OtherFiles -= len(changes.Changesets)
-	changes.OldChangesets, err = c.repo.Blobs(ctx, bases.OldChangesets(changes.Changesets))
-	return err
+	return sets, others - len(sets), nil
 }
 
 // readNews reads the news fragments of a package.

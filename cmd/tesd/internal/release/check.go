@@ -21,7 +21,7 @@ func (p *publisher) check(ctx context.Context) (err error) {
 	if err := p.checkClean(ctx); err != nil || len(p.Releases) == 0 {
 		return err
 	}
-	err = cmp.Or(p.checkBranch(), p.checkFresh(), p.checkNotOvertaken(ctx), p.checkTags(), c.repo.CheckWritable(ctx))
+	err = cmp.Or(p.checkBranch(), p.checkFresh(), p.checkInstallable(), p.checkNotOvertaken(ctx), p.checkTags(), c.repo.CheckWritable(ctx))
 	if err != nil {
 		return err
 	}

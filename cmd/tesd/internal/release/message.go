@@ -10,6 +10,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
@@ -122,6 +123,6 @@ func (p *Plan) summary() string {
 // headline returns the start of a note, without the characters for which the cluster would refuse a reason.
 func headline(note string) string {
 	line, _, _ := strings.Cut(note, "\n")
-	words := strings.FieldsFunc(line, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
+	words := strings.FieldsFunc(changelog.PlainText(line), func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
 	return fmt.Sprintf("%.100s", strings.Join(words, " "))
 }

@@ -3,6 +3,7 @@ package release
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/adopt"
@@ -39,7 +40,7 @@ func Preview(ctx context.Context, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.checkFresh(); err != nil {
+	if err := errors.Join(p.checkFresh(), p.checkInstallable()); err != nil {
 		c.Logf("%v", err)
 	}
 	p.warnOfDependents(ctx)
@@ -59,7 +60,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	}
 	p.warnOfDependents(ctx)
 	files, _, err := p.edits(ctx, plan.ForPullRequest)
-	if err = cmp.Or(p.checkFresh(), err); err != nil || len(files) == 0 {
+	if err = cmp.Or(p.checkFresh(), p.checkInstallable(), err); err != nil || len(files) == 0 {
 		return p, err
 	}
 	if err := workspace.Write(c.root, files); err != nil {

@@ -18,6 +18,9 @@ import (
 // readProject reads the checkout and the cluster, and applies the settings. Unless these say "infer: false", it first
 // completes them from the history.
 func (c *checkout) readProject(ctx context.Context) (*plan.Project, error) {
+	if err := c.checkSparse(ctx); err != nil {
+		return nil, err
+	}
 	s, err := c.readSnapshot(ctx)
 	if err != nil {
 		return nil, err
@@ -125,7 +128,7 @@ func (c *checkout) readHistory(ctx context.Context, s *plan.Snapshot) error {
 		reservation, wrote := parseCommitMessage(g.Message)
 		commit := &plan.Commit{ID: g.ID, Parents: g.Parents, Time: g.Time.Unix(), Reservation: reservation}
 		if reservation == 0 || !isOnlyRelease(g.Message) {
-			commit.Intent = rules.Parse(g.ID, g.Message, len(g.Parents))
+			commit.Intent = rules.Parse(g.Message, len(g.Parents))
 		}
 		h.Add(commit, wrote...)
 	})
@@ -140,6 +143,9 @@ func (c *checkout) readHistory(ctx context.Context, s *plan.Snapshot) error {
 		if commit := h.Get(id); commit != nil {
 			commit.Truncated, h.Shallow = true, true
 		}
+	}
+	if err := c.readImports(ctx, h.FindImports()); err != nil {
+		return err
 	}
 	b, err := c.repo.Branch(ctx, h.Head(), c.config.DefaultBranch)
 	s.Branch = plan.Branch{Name: b.Name, IsDefault: b.IsDefault, ContainsDefault: b.IsDefault || slices.ContainsFunc(b.DefaultTips, h.Contains)}

@@ -1,0 +1,69 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release"
+)
+
+// printExplainedPlan prints a plan, followed by what each change means for it.
+func (r *remote) printExplainedPlan(p *release.Plan) error {
+	result := struct {
+		*release.Plan
+		Changes []plan.Explanation `json:"changes"`
+	}{p, p.Explain()}
+	return r.Print(r.format, result, func(page *Page) {
+		if r.writePlan(page, p); len(result.Changes) == 0 {
+			return
+		}
+		var rows [][]string
+		for _, x := range result.Changes {
+			name := fmt.Sprintf("%.7s", x.Commit)
+			if x.Changeset != "" {
+				name = path.Base(x.Changeset)
+			}
+			rows = append(rows, []string{name, cmp.Or(phrase.List(x.Packages), "-"), cmp.Or(x.Scope, "none: "+x.Reason), x.Title})
+		}
+		if page.out.WriteString("\n"); r.format != formatMarkdown {
+			page.Table([]string{"CHANGE", "PACKAGES", "SCOPE", "TITLE"}, rows, "TITLE")
+			return
+		}
+		page.out.WriteString("| Change | Packages | Scope | Title |\n| --- | --- | --- | --- |\n")
+		for _, row := range rows {
+			for _, cell := range row {
+				page.out.WriteString("| " + strings.ReplaceAll(changelog.EscapeLine(printable(cell)), "|", `\|`) + " ")
+			}
+			page.out.WriteString("|\n")
+		}
+	})
+}
+
+// checkCoverage prints which packages have changed since a ref, and fails unless each change is described.
+func (r *remote) checkCoverage(ctx context.Context, o release.Options, since string) error {
+	coverage, err := release.CheckCoverage(ctx, o, since)
+	if err != nil {
+		return checkoutError(err)
+	}
+	source, advice := "conventional commit", `Give a commit a title such as "fix: ...", or "chore: ..." if it needs no release.`
+	if coverage.ByChangesets {
+		source, advice = "changeset", `Run "changeset add", or "changeset add --empty" if no release is needed.`
+	}
+	err = r.Print(r.format, coverage, func(page *Page) {
+		if len(coverage.Changed) == 0 {
+			fmt.Fprintf(page.out, "No package has changed since %s.\n", printable(since))
+		} else if len(coverage.Undescribed) == 0 {
+			fmt.Fprintf(page.out, "Each package that has changed since %s has a %s.\n", printable(since), source)
+		}
+	})
+	if err != nil || len(coverage.Undescribed) == 0 {
+		return err
+	}
+	return fmt.Errorf("these packages have changed since %s without a %s: %s\n%s", since, source, strings.Join(coverage.Undescribed, ", "), advice)
+}

@@ -1,0 +1,134 @@
+package plan
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/extglob"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// versionFile returns the file that has the version of a package, or "".
+func (p *Package) versionFile() string {
+	if spans := p.Locations(); spans != nil {
+		return spans[0].File.Path
+	} else if p.TagsOnly {
+		return ""
+	}
+	return p.Manifest
+}
+
+// hasVersionIn reports whether an earlier content of the [Package.versionFile] has the current version.
+func (p *Package) hasVersionIn(content []byte) bool {
+	text := p.Version
+	if spans := p.Locations(); spans != nil { // the key tells it from the version of a dependency
+		before := spans[0].File.Text[:spans[0].Start]
+		text = strings.TrimLeft(before[strings.LastIndexAny(before, "\n{,")+1:], " \t") + spans[0].File.Text[spans[0].Start:spans[0].End]
+	}
+	return bytes.Contains(content, []byte(text))
+}
+
+// jumpTag returns the tag that makes a package count from a version above that of its files, unless tesd made it.
+func (bs *Bases) jumpTag(b *Base) (ReleaseTag, bool) {
+	tag, tagged := b.Tags.Find(b.Last)
+	above := b.Last.Final().Compare(b.Declared.Final()) > 0 && !b.TagsOnly
+	return tag, tagged && above && bs.ReleasedOutsideTesd(b.Package, b.Last)
+}
+
+// manifestsAtJumps names the files that show whether a package ever had the version of its [Bases.jumpTag].
+func (bs *Bases) manifestsAtJumps() (names []string) {
+	for _, b := range bs.List {
+		if tag, ok := bs.jumpTag(b); ok {
+			names = append(names, tag.Commit+":"+b.versionFile())
+		}
+	}
+	return names
+}
+
+// warnOfTags reports the tags that may mislead the plan, and those that a Go module cannot continue.
+func (p *planner) warnOfTags() {
+	for _, r := range p.Releases {
+		b := r.Base
+		tag, jumps := p.jumpTag(b)
+		old := p.changes.Old[tag.Commit+":"+b.versionFile()]
+		hadOther := old != nil && !bytes.Contains(old, []byte(b.Last.String()))
+		if jumps && hadOther && !p.moves[b].named {
+			p.Warnings.add(`%s counts from the tag %s, although %s has another version there. If the tag is no release, add it to ignore-tags in %s. `+
+				`If the version exists only in tags, set "version-from: tags"`, b, tag.Name, b.versionFile(), config.FileName)
+		}
+		if b.Ecosystem != workspace.Go || !b.neverReleased() {
+			continue
+		}
+		series := p.Tags.Series(b.TagPrefix)
+		if len(series) == 0 || series[0].Version.Compare(r.New) < 0 || p.IgnoresTag(series[0].Name) || p.isForeign(series[0].Commit, b.Package) {
+			continue
+		}
+		if err := b.CheckVersion(series[0].Version.String()); err != nil && p.History.Contains(series[0].Commit) {
+			p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s", r, series[0].Name, err, config.FileName)
+		}
+	}
+}
+
+// warnOfMissingTags reports the releases of tesd whose tags never reached this clone.
+func (p *planner) warnOfMissingTags() {
+	for _, b := range p.List {
+		if b.Past == nil || b.Untagged || p.History.Shallow || b.Tags.Has(b.Last) {
+			continue
+		}
+		last, written := b.Past[len(b.Past)-1], p.History.ReleaseCommit(b.Package, b.Last)
+		if last.Commit == nil || written == nil && last.unpushed == "" {
+			continue
+		}
+		at := last.Commit
+		if written != nil && slices.Equal(written.Parents, []string{at.ID}) { // the release commit was not rebased
+			at = written
+		}
+		p.Warnings.add(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.ID)
+	}
+}
+
+// suggestFirstRelease says how to start in a repository that has no release and nothing that asks for one.
+func (p *planner) suggestFirstRelease() {
+	if len(p.Releases) > 0 || slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() }) {
+		return
+	}
+	const shown = 3
+	var arguments []string
+	for _, b := range p.List {
+		if !b.Excluded && !b.Private {
+			arguments = append(arguments, b.ID+"="+version.Max(b.Declared.Final(), b.Parse("0.0.1")).String())
+		}
+	}
+	if len(arguments) > shown {
+		arguments = append(arguments[:shown], "...")
+	}
+	if arguments != nil {
+		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "tesd publish %s"`, strings.Join(arguments, " "))
+	}
+}
+
+// checkChangesetNames reports the names in the settings of Changesets that match no package.
+func (pr *Project) checkChangesetNames() {
+	s, known := pr.Changesets, slices.Clone(pr.Workspace.Skipped)
+	for _, p := range pr.Packages {
+		known = append(known, p.ID, p.Name)
+	}
+	for _, list := range []struct {
+		key      string
+		patterns []string
+	}{{"ignore", s.Ignore}, {"fixed", slices.Concat(s.Fixed...)}, {"linked", slices.Concat(s.Linked...)}} {
+		for _, pattern := range list.patterns {
+			if slices.Contains(known, pattern) || strings.ContainsAny(pattern, "!*") || pr.Workspace.HasMember(pattern) {
+				continue
+			}
+			if !slices.ContainsFunc(known, func(name string) bool { return extglob.Selects([]string{pattern}, name) }) {
+				pr.Warnings.add("%s: %q under %s matches no package%s", s.ConfigPath(), pattern, list.key, cmp.Or(phrase.DidYouMean(pattern, slices.Compact(known)), "; correct or remove it"))
+			}
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/intent"
+)
+
+// A verdict says what a commit means for one package.
+type verdict struct {
+	*entry
+	base    *Base
+	changes []intent.Change // those that count
+	reason  string          // why the commit does not count; empty if it does
+}
+
+// A judge decides which commits count.
+type judge struct {
+	*Work
+	undone   map[*Commit][]*Commit           // by each revert; see [Work.undoneBy]
+	reverted map[*Commit]bool                // by a revert that still stands
+	repeats  map[*Commit]map[*Commit]*Commit // by the tip of a release; see [Work.repeats]
+	twins    map[*Commit]*Commit
+}
+
+// judge returns the verdicts for each commit that is new to one of its packages, in the order of the packages.
+func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
+	j := judge{
+		Work: w, undone: make(map[*Commit][]*Commit), reverted: make(map[*Commit]bool),
+		repeats: make(map[*Commit]map[*Commit]*Commit), twins: w.twins(prints),
+	}
+	for _, c := range w.bases.History.Commits {
+		if j.undone[c] = w.undoneBy(c); j.undone[c] == nil {
+			delete(j.undone, c)
+		} else if !j.reverted[c] {
+			for _, original := range j.withBrought(j.undone[c]) {
+				j.reverted[original] = true
+			}
+		}
+	}
+	for _, o := range w.overlaps {
+		j.repeats[o.tip] = w.repeats(o, prints, j.reverted)
+	}
+	byEntry, byBase := make(map[*entry][]*verdict), make([][]*verdict, len(w.bases.List))
+	for _, e := range w.entries {
+		for _, p := range e.touched {
+			if _, isNew := e.stages[w.bases.Of(p)]; isNew {
+				v := &verdict{entry: e, base: w.bases.Of(p), changes: j.changesOf(e.Commit)}
+				v.reason = j.whyReleased(v)
+				byEntry[e], byBase[p.index] = append(byEntry[e], v), append(byBase[p.index], v)
+			}
+		}
+	}
+	for _, verdicts := range byBase {
+		counting := make(map[*Commit]*verdict)
+		for _, v := range verdicts {
+			if v.reason == "" {
+				counting[v.Commit] = v
+			}
+		}
+		j.cancelTwins(verdicts, counting)
+		j.cancelReverts(verdicts, counting)
+		j.reduceMerges(verdicts, counting)
+	}
+	return byEntry
+}
+
+// withBrought returns commits together with those that they merged. A nil commit stays.
+func (j *judge) withBrought(commits []*Commit) (all []*Commit) {
+	for _, c := range commits {
+		all = append(all, j.merges.withBrought(c)...)
+	}
+	return all
+}
+
+// changesOf returns what a commit asks for. The revert of a revert asks for what the original did, footers included.
+func (j *judge) changesOf(c *Commit) (changes []intent.Change) {
+	if reverts := j.undone[c]; len(reverts) == 1 {
+		for _, original := range j.withBrought(j.undone[reverts[0]]) {
+			if original != nil && original.hasChanges() && original.Intent.Understood {
+				changes = append(changes, original.Intent.Changes...)
+			}
+		}
+	}
+	if changes == nil {
+		return c.Intent.Changes
+	}
+	seen := make(map[string]bool)
+	return slices.DeleteFunc(changes, func(change intent.Change) bool {
+		repeated := seen[change.Key()]
+		seen[change.Key()] = true
+		return repeated
+	})
+}
+
+// whyReleased returns how a release of the package already has the work of a commit, or "" if none does.
+func (j *judge) whyReleased(v *verdict) string {
+	if j.frontier.shipped[v.base][v.ID] {
+		return "already released from another branch"
+	}
+	var twin *Commit
+	for _, tip := range j.frontier.tips[j.frontier.positions[v.base.index]] {
+		twin = cmp.Or(twin, j.repeats[tip][v.Commit])
+	}
+	if original := j.bases.History.Get(v.pickedFrom()); twin == nil && v.isEmpty && original != nil {
+		return fmt.Sprintf("an empty copy of %.7s", original.ID)
+	} else if twin == nil {
+		return ""
+	}
+	return fmt.Sprintf("already released as %.7s", twin.ID)
+}
+
+func (j *judge) cancelTwins(verdicts []*verdict, counting map[*Commit]*verdict) {
+	for _, v := range verdicts {
+		if twin := j.twins[v.Commit]; v.reason == "" && counting[twin] != nil {
+			v.reason = fmt.Sprintf("the same change as %.7s", twin.ID)
+			delete(counting, v.Commit)
+		}
+	}
+}
+
+// cancelReverts cancels each revert against the commits that it undoes. A revert that also undoes released work counts.
+func (j *judge) cancelReverts(verdicts []*verdict, counting map[*Commit]*verdict) {
+	for _, revert := range verdicts {
+		if revert.reason != "" {
+			continue
+		}
+		var cancelled *Commit
+		undoesReleased := false
+		for _, c := range j.withBrought(j.undone[revert.Commit]) {
+			v, e := cmp.Or(counting[c], counting[j.twins[c]]), j.byCommit[c]
+			if v == nil || v.stages[v.base] != revert.stages[v.base] {
+				undoesReleased = undoesReleased || e == nil || j.wasReleased(e, revert)
+				continue
+			}
+			v.reason, cancelled = fmt.Sprintf("reverted by %.7s", revert.ID), cmp.Or(cancelled, c)
+			delete(counting, v.Commit)
+		}
+		if cancelled != nil && !undoesReleased {
+			revert.reason = fmt.Sprintf("reverts %.7s, which was not released", cancelled.ID)
+			delete(counting, revert.Commit)
+		}
+	}
+}
+
+// wasReleased reports whether users have got the work of a commit for the package of a later revert.
+func (j *judge) wasReleased(e *entry, revert *verdict) bool {
+	b := revert.base
+	if stage, isNew := e.stages[b]; isNew {
+		return stage != revert.stages[b] || j.whyReleased(&verdict{entry: e, base: b}) != ""
+	}
+	return slices.Contains(e.touched, b.Package)
+}
+
+// reduceMerges removes what the titles of merges repeat of the commits that they bring in.
+func (j *judge) reduceMerges(verdicts []*verdict, counting map[*Commit]*verdict) {
+	for _, v := range slices.Backward(verdicts) { // inner merges first
+		if len(v.Parents) < 2 || v.reason != "" {
+			continue
+		}
+		brought := j.merges.withBrought(v.Commit)[1:]
+		if !slices.ContainsFunc(brought, func(c *Commit) bool { return counting[c] != nil || c.imported != nil }) {
+			v.reason = "merges nothing new"
+			delete(counting, v.Commit)
+			continue
+		}
+		for _, c := range brought {
+			if c.hasChanges() {
+				v.absorb(c, counting[c])
+			}
+		}
+	}
+}
+
+// absorb removes the changes that a merge shares with one of its commits from whichever of the two says less. own is the
+// verdict on that commit, or nil if it does not count for the package.
+func (merge *verdict) absorb(c *Commit, own *verdict) {
+	for _, change := range c.Intent.Changes {
+		key := change.Key()
+		i := slices.IndexFunc(merge.changes, func(other intent.Change) bool { return other.Key() == key })
+		if i < 0 {
+			continue
+		}
+		loser, winner := merge, c
+		if other := merge.changes[i]; other.Breaking && !change.Breaking || other.Exact != "" && change.Exact == "" {
+			loser, winner = own, merge.Commit
+		}
+		if loser == nil {
+			continue
+		}
+		loser.changes = slices.DeleteFunc(slices.Clone(loser.changes), func(other intent.Change) bool { return other.Key() == key })
+		if len(loser.changes) == 0 {
+			loser.reason = fmt.Sprintf("the same change as %.7s", winner.ID)
+		}
+	}
+}
