@@ -70,7 +70,7 @@ has none. Use it when you start with tesd, and after a restore.`,
 func (r *remote) recordTags(ctx context.Context, o release.Options, dryRun bool) error {
 	return show(r, func(c *client.Client) (client.RecordRequest, error) {
 		versions, err := release.RecordTags(ctx, r.checkoutOptions(o, c, nil), dryRun)
-		return client.RecordRequest{Versions: versions, DryRun: dryRun}, err
+		return client.RecordRequest{Versions: versions, DryRun: dryRun}, checkoutError(err)
 	}, (*Page).recorded)
 }
 

@@ -50,7 +50,7 @@ func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
 			return nil, err
 		}
 		a.Versions[r.EntityID], released[r.Base] = r.NewVersion, r
-		a.Changed = a.Changed || r.New.Compare(r.Base.pending) != 0
+		a.Changed = a.Changed || r.Base.outdated || r.New.Compare(r.Base.pending) != 0
 	}
 	if len(a.Entries) == 0 && len(a.Versions) == 0 {
 		return a, nil

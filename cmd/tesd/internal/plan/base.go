@@ -25,6 +25,9 @@ type Base struct {
 	pending version.Version
 	failed  bool
 
+	outdated bool            // pending comes from a release pull request that lacks a change
+	due      version.Version // the version that such a change needs, if it is above pending
+
 	candidate  bool // Last is a pre-release that publish made, so its intents still apply
 	byArgument bool // an argument asked for the candidate, the failed release or an unpushed release
 

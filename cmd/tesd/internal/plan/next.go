@@ -151,19 +151,16 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 		}
 		return false, nil
 	}
-	origin := fmt.Sprintf("revision %d", a.Revision)
-	if a.HasReservation() {
-		origin = fmt.Sprintf("reservation %d", a.Reservation)
-	}
-	if a.Ref != "" {
-		origin += ", commit " + a.Ref
-	}
-	if a.Actor != "" {
-		origin += ", by " + a.Actor
-	}
+	origin := a.origin()
 	switch a.State {
 	case Released:
-		return false, Conflictf("%s@%s is already released (%s).\nRun \"git pull --tags\" to get that release, or %s.", p, v, origin, nextFree)
+		advice := `Run "git pull --tags" to get that release`
+		if tag, ok := p.Tags.Find(v); ok {
+			advice = "This branch lacks the commit of its tag. Merge " + tag.Name
+		} else if !a.HasReservation() {
+			advice = a.revertAdvice()
+		}
+		return false, Conflictf("%s@%s is already released (%s).\n%s, or %s.", p, v, origin, advice, nextFree)
 	case Reserved:
 		return false, Conflictf("%s@%s is reserved by another release (%s).\nWait for it and pull; run \"tesd abandon %d\" if its job has died; or %s.",
 			p, v, origin, a.Reservation, nextFree)

@@ -46,6 +46,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	if err := p.readIntents(); err != nil {
 		return nil, err
 	}
+	p.findLateChanges()
 	unsolved := p.solve()
 	if err := cmp.Or(p.checkBases(), unsolved); err != nil { // a missing history explains other errors, so it comes first
 		return nil, err
@@ -61,7 +62,6 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfCommits()
 	p.warnOfPins()
 	p.warnOfTags()
-	p.warnOfMissingTags()
 	p.suggestFirstRelease()
 	return p.Plan, nil
 }
@@ -149,11 +149,19 @@ func (p *planner) checkBases() error {
 func (p *Plan) CheckFresh() error {
 	for _, r := range p.Releases {
 		if r.Backport && p.Bases.Branch.IsDefault {
-			return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
-				"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, r.Base.HighestFinal())
+			return p.staleError(r)
 		}
 	}
 	return nil
+}
+
+func (p *Plan) staleError(r *Release) error {
+	highest := r.Base.HighestFinal()
+	if a := r.Base.Ledger.Get(highest); a != nil && !a.HasReservation() && !r.Base.Tags.Has(highest) {
+		return Conflictf("%s is below the released version %s (%s).\n%s, or pass --next-free to count from %[2]s.", r, highest, a.origin(), a.revertAdvice())
+	}
+	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
+		"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, highest)
 }
 
 // CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.

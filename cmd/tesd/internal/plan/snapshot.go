@@ -84,6 +84,30 @@ func (a *Allocation) Is(state string) bool { return a != nil && a.State == state
 // HasReservation reports whether the version was allocated by a reservation.
 func (a *Allocation) HasReservation() bool { return a != nil && a.Reservation != 0 }
 
+// origin says where an allocation comes from.
+func (a *Allocation) origin() string {
+	origin := fmt.Sprintf("revision %d", a.Revision)
+	if a.HasReservation() {
+		origin = fmt.Sprintf("reservation %d", a.Reservation)
+	}
+	if a.Ref != "" {
+		origin += ", commit " + a.Ref
+	}
+	if a.Actor != "" {
+		origin += ", by " + a.Actor
+	}
+	return origin
+}
+
+// revertAdvice names the ways out for a version that was bumped or recorded, and that has no tag in this clone.
+func (a *Allocation) revertAdvice() string {
+	revert := fmt.Sprintf(`run "tesd revert %d" if that was a mistake`, a.Revision)
+	if a.Ref == "" {
+		return "It was bumped or recorded without a commit; " + revert
+	}
+	return `It was bumped or recorded. Run "git pull --tags" if it has a tag, ` + revert
+}
+
 func (a *Allocation) command() Command {
 	if a == nil {
 		return ""

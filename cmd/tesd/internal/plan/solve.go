@@ -83,6 +83,8 @@ func ownMove(b *Base, intents []intent.Intent) (*move, error) {
 		}
 	}
 	switch {
+	case !b.due.IsZero() && !named:
+		m.exact, m.why = b.due, m.level.String()+", which "+b.pending.String()+" in the files does not cover"
 	case b.Raised() && !named:
 		m.exact, m.why = b.pending, "already in the files"
 	case !m.exact.IsZero():
@@ -99,16 +101,44 @@ func ownMove(b *Base, intents []intent.Intent) (*move, error) {
 func (s *solver) startUnfinished() {
 	mergedCandidate := slices.ContainsFunc(s.List, func(b *Base) bool { return b.Raised() && b.pending.IsPrerelease() })
 	endsCandidates := s.Command == BareCommand && !mergedCandidate
+	partial := s.partialReleases()
 	for _, b := range s.List {
-		switch {
+		switch missed := s.missedVersion(b, partial); {
 		case !s.Pinned[b.Package].IsZero():
 			s.start(b, &move{why: "reserved by an earlier run"})
 		case b.failed:
 			s.start(b, &move{level: intent.Patch, why: "the release of " + b.pending.String() + " failed"})
+		case !missed.IsZero():
+			s.start(b, &move{exact: missed, why: "the release of " + missed.String() + " failed"})
 		case b.candidate && endsCandidates:
 			s.start(b, &move{level: intent.Patch, why: "ends the pre-release"})
 		}
 	}
+}
+
+// partialReleases returns the reservations of this branch that have uploaded a version.
+func (s *solver) partialReleases() map[uint64]bool {
+	reservations := make(map[uint64]bool)
+	for _, b := range s.List {
+		for _, a := range b.Ledger {
+			if a.Uploaded && s.History.Contains(a.Ref) {
+				reservations[a.Reservation] = true
+			}
+		}
+	}
+	return reservations
+}
+
+// missedVersion returns the final version that one of the reservations did not upload for a package, unless a later release
+// has made up for it. If the release commit is lost, nothing else shows that the package is still due.
+func (s *solver) missedVersion(b *Base, reservations map[uint64]bool) (missed version.Version) {
+	for _, a := range b.Ledger {
+		due := !a.Version.IsPrerelease() && a.Version.Compare(version.Max(b.Last, b.Declared)) > 0
+		if due && a.Is(Abandoned) && reservations[a.Reservation] {
+			missed = version.Max(missed, a.Version)
+		}
+	}
+	return missed
 }
 
 // startNewMembers moves the new members that the moving packages need, and reports whether there were any.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/internal/version"
@@ -31,7 +32,7 @@ func (p *publisher) catchUp(ctx context.Context) error {
 }
 
 // isEarlierRelease reports whether another run has released a version from a commit that HEAD contains.
-func (p *publisher) isEarlierRelease(a *plan.Allocation) bool {
+func (p *Plan) isEarlierRelease(a *plan.Allocation) bool {
 	if !a.Is(plan.Released) || !a.HasReservation() || !p.project.History.Contains(a.Ref) {
 		return false
 	}
@@ -69,7 +70,7 @@ func (p *publisher) tagEarlierReleases(ctx context.Context) error {
 		if pkg.Untagged {
 			continue
 		}
-		last := p.lastSharedTag(pkg)
+		last := p.lastTag(pkg, p.remote)
 		for _, a := range pkg.Ledger {
 			if a.Version.Compare(last) > 0 && p.isEarlierRelease(a) {
 				text := a.Version.String()
@@ -89,10 +90,10 @@ func (p *publisher) tagEarlierReleases(ctx context.Context) error {
 	return nil
 }
 
-// lastSharedTag returns the highest version of a package whose tag HEAD contains. With Push, the remote must have it too.
-func (p *publisher) lastSharedTag(pkg *plan.Package) (last version.Version) {
+// lastTag returns the highest version of a package whose tag HEAD contains. Unless remote is nil, it must have the tag too.
+func (p *Plan) lastTag(pkg *plan.Package, remote *git.Remote) (last version.Version) {
 	for _, tag := range pkg.Tags {
-		if p.project.History.Contains(tag.Commit) && (p.remote == nil || p.remote.Tags[tag.Name] != "") {
+		if p.project.History.Contains(tag.Commit) && (remote == nil || remote.Tags[tag.Name] != "") {
 			last = tag.Version
 		}
 	}
@@ -105,7 +106,7 @@ func (p *publisher) tagEarlierRelease(ctx context.Context, r *client.Reservation
 	var (
 		created []taggedRelease
 		names   []string
-		commit  = p.uploadedCommit(ctx, r, releases[0])
+		commit  = p.uploadedCommit(ctx, r, releases[0].Package, releases[0].Package.Parse(releases[0].Version))
 	)
 	for _, t := range releases {
 		tag, exists := t.Package.Tags.Find(t.Package.Parse(t.Version))
@@ -131,12 +132,12 @@ func (p *publisher) tagEarlierRelease(ctx context.Context, r *client.Reservation
 
 // uploadedCommit returns a commit that has the tree of a release, or "". It prefers the release commit on this branch,
 // which can come from another run than the one that the cluster knows.
-func (p *publisher) uploadedCommit(ctx context.Context, r *client.Reservation, t taggedRelease) string {
+func (p *Plan) uploadedCommit(ctx context.Context, r *client.Reservation, pkg *plan.Package, v version.Version) string {
 	if r.Release == nil || r.Release.Tree == "" {
 		return ""
 	}
 	candidates := []string{r.Release.Commit}
-	if written := p.project.History.ReleaseCommit(t.Package, t.Package.Parse(t.Version)); written != nil {
+	if written := p.project.History.ReleaseCommit(pkg, v); written != nil {
 		candidates = []string{written.ID, r.Release.Commit}
 	}
 	for _, commit := range candidates {
@@ -145,4 +146,35 @@ func (p *publisher) uploadedCommit(ctx context.Context, r *client.Reservation, t
 		}
 	}
 	return ""
+}
+
+// warnOfMissingTags names the earlier releases that lack tags, unless catchUp can create those.
+func (p *Plan) warnOfMissingTags(ctx context.Context) {
+	history, commits := &p.project.History, make(map[uint64]string)
+	if history.Shallow {
+		return
+	}
+	for _, pkg := range p.project.Packages {
+		last := p.lastTag(pkg, nil)
+		for _, a := range pkg.Ledger {
+			lacksTag := !pkg.Untagged && !pkg.Tags.Has(a.Version) && !pkg.IgnoredTags.Has(a.Version)
+			if !lacksTag || a.Command == "" || !p.isEarlierRelease(a) {
+				continue
+			}
+			recent := a.Version.Compare(last) > 0
+			if recent && p.uploadedCommit(ctx, p.checkout.reservations[a.Reservation], pkg, a.Version) != "" {
+				continue
+			}
+			if !recent && a.Version.IsPrerelease() { // people delete those
+				continue
+			}
+			commits[a.Reservation] = a.Ref
+			if written := history.ReleaseCommit(pkg, a.Version); written != nil && slices.Equal(written.Parents, []string{a.Ref}) {
+				commits[a.Reservation] = written.ID // it was not rebased
+			}
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(commits)) {
+		p.checkout.Logf(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, commits[number])
+	}
 }

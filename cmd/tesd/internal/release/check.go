@@ -62,7 +62,7 @@ func (p *publisher) checkNotOvertaken(ctx context.Context) error {
 		if !p.overlaps(other) || p.project.History.Contains(source.Commit) {
 			continue
 		}
-		replacedOwn := own != nil && own.Release != nil && own.Release.SupersededBy != 0
+		replacedOwn := own != nil && own.isSuperseded()
 		if replacedOwn || c.repo.OriginContains(ctx, source.Branch, source.Commit) {
 			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (reservation %d).\nPull it, and run the command there.",
 				source.Branch, source.Commit, other.Reservation)

@@ -132,6 +132,7 @@ func (p *Plan) solve(ctx context.Context) error {
 	}
 	p.Plan = made
 	p.checkout.warn(p.Warnings)
+	p.warnOfMissingTags(ctx)
 	return nil
 }
 

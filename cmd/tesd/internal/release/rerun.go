@@ -14,7 +14,7 @@ type run struct {
 	*client.Reservation
 	source   string
 	versions map[*plan.Package]version.Version
-	released bool
+	released bool // nothing is left to upload: it is committed, or superseded
 }
 
 // findRun returns the run that a command repeats on HEAD, which is its source or its release commit. It returns nil if
@@ -37,12 +37,24 @@ func (c *checkout) findRun(ctx context.Context, pr *plan.Project, command plan.C
 		}
 		return found
 	}
-	found.released = found.State == stateCommitted
-	amended := head.ID != found.source && state.Tree != "" && c.repo.Tree(ctx, head.ID) != state.Tree
-	if amended || state.SupersededBy != 0 {
+	if head.ID != found.source && state.Tree != "" && c.repo.Tree(ctx, head.ID) != state.Tree { // it was amended
 		return nil
 	}
+	if found.isSuperseded() && !found.lacksTags(pr) {
+		return nil
+	}
+	found.released = found.State == stateCommitted || found.isSuperseded()
 	return found
+}
+
+func (r *run) isSuperseded() bool { return r.Release != nil && r.Release.SupersededBy != 0 }
+
+// lacksTags reports whether the run has uploaded a version that has no tag.
+func (r *run) lacksTags(pr *plan.Project) bool {
+	return slices.ContainsFunc(r.Release.Uploads, func(u client.Upload) bool {
+		p := pr.Package(u.EntityID)
+		return p != nil && !p.Untagged && !p.Tags.Has(r.versions[p])
+	})
 }
 
 // latestRun returns what the ledger shows of the last run of a command on HEAD, or nil.

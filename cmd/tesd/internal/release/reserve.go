@@ -104,7 +104,11 @@ func (p *publisher) restore(r *client.Reservation) {
 		p.reserved.Timestamp = p.checkout.Now.UnixMilli()
 	}
 	p.released.Store(true)
-	p.checkout.Logf("reservation %d is already released; restoring its commit and tags without running the command", r.Reservation)
+	state := "is already released"
+	if r.Release != nil && r.Release.SupersededBy != 0 {
+		state = "was superseded after some of its uploads"
+	}
+	p.checkout.Logf("reservation %d %s; restoring its commit and tags without running the command", r.Reservation, state)
 }
 
 // bump returns the request that reserves the plan.

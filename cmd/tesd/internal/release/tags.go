@@ -3,6 +3,7 @@ package release
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
@@ -24,6 +25,10 @@ func (p *publisher) tag(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
+	if p.rerun != nil && p.rerun.isSuperseded() { // a later release has taken over what this one has not uploaded
+		uploaded := commandsOf(p.rerun.Release)
+		p.Releases = slices.DeleteFunc(p.Releases, func(r *plan.Release) bool { return uploaded[r.EntityID] == "" })
+	}
 	var releases []taggedRelease
 	for _, r := range p.Releases {
 		if r.Tag() != "" {
