@@ -52,7 +52,7 @@ func Locate(pr *Project, r Request, marked map[*Package]string) (*Bases, error) 
 	}
 	bs := &Bases{Project: pr, Request: r, List: make([]*Base, len(pr.Packages))}
 	for i, p := range pr.Packages {
-		l := locator{Project: pr, b: &Base{Package: p}, pinned: r.Pinned[p], arguments: r.intents[p]}
+		l := locator{Project: pr, b: &Base{Package: p}, pinned: r.Pinned[p], preid: r.Preid, arguments: r.intents[p]}
 		if v, err := p.Versioning.Parse(marked[p]); err == nil && p.CheckVersion(v.String()) == nil {
 			l.planned = v
 		}
@@ -70,6 +70,7 @@ type locator struct {
 	b         *Base
 	pinned    version.Version // zero unless an earlier run has released or reserved the package
 	planned   version.Version // zero unless the changelog marks a version
+	preid     string
 	arguments []intent.Intent
 }
 
@@ -156,7 +157,7 @@ func (l *locator) addLedger() {
 			if counts && !v.IsPrerelease() && v.Compare(older.Version) > 0 {
 				older = PastRelease{Version: v, Commit: source}
 			}
-		case l.branchedBefore(a, tagged):
+		case l.branchedBefore(a, tagged), l.isPreviewElsewhere(a):
 		case source != nil && a.Command != "":
 			l.add(&PastRelease{Version: v, Commit: source, unpushed: a.Command})
 		case order == 0 && (a.Command == "" || l.History.Shallow): // otherwise another branch has published the same version
@@ -176,6 +177,13 @@ func (l *locator) branchedBefore(later *Allocation, tagged version.Version) bool
 		return false
 	}
 	return later.Version.Compare(l.b.Declared) > 0 && tagged.StepTo(later.Version) != version.Patch
+}
+
+// isPreviewElsewhere reports whether a version is a pre-release of another branch, and this run is for final versions. If
+// HEAD lacks its release commit, the packages that only moved along with such a pre-release need no final release.
+func (l *locator) isPreviewElsewhere(a *Allocation) bool {
+	otherBranch := a.Branch != "" && a.Branch != l.Branch.Name
+	return otherBranch && a.Version.IsPrerelease() && l.preid == ""
 }
 
 // addDeclared adds the version of the files if the cluster does not know it, but git shows that it is released: it has a

@@ -69,6 +69,7 @@ type Allocation struct {
 	State       string
 	Ref         string // the source commit
 	Actor       string
+	Branch      string // of the source; empty if unknown
 	Revision    uint64
 	Reservation uint64    // zero if the version was bumped or recorded
 	Command     Command   // of the "tesd publish" that reserved it; otherwise empty

@@ -130,7 +130,7 @@ func (c *checkout) addSources(ctx context.Context, pr *plan.Project) error {
 			continue
 		}
 		for _, a := range allocations {
-			a.Ref, a.Command = r.Release.Source.Commit, plan.Command(r.Release.Arguments)
+			a.Ref, a.Branch, a.Command = r.Release.Source.Commit, r.Release.Source.Branch, plan.Command(r.Release.Arguments)
 		}
 	}
 	return nil
