@@ -100,7 +100,7 @@ func commonTemplates(packages []*plan.Package, prefixes func(*plan.Package) []st
 }
 
 func (t template) prefixOf(p *plan.Package) string {
-	return config.TagFormat(t.prefix + config.WholeVersion).For(p.ID, p.Dir).Prefix()
+	return config.TagFormat(t.prefix+config.WholeVersion).For(p.ID, p.Dir).Prefix()
 }
 
 // stateOldTags proposes the earlier formats that give each package its wanted tags.
