@@ -3,7 +3,6 @@ package release
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
-	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/fsm"
@@ -33,34 +31,9 @@ func (v undescribedVersion) String() string { return v.pkg.ID + "@" + v.version 
 // each. The current versions get theirs in any case.
 const maxPastCommits = 100
 
-// acceptsDetails reports whether the registry exists, and the cluster has reached the feature level of details.
-func (c *checkout) acceptsDetails(ctx context.Context) (bool, error) {
-	owners, err := c.Client.Owners(ctx)
-	if hasCode(err, client.CodeNotFound) || hasCode(err, client.CodeRegistryNotFound) {
-		return false, nil
-	}
-	return err == nil && owners.Available, err
-}
-
-// describeTags stores the details of all tagged versions that have none.
-func (c *checkout) describeTags(ctx context.Context, pr *plan.Project) error {
-	if ok, err := c.acceptsDetails(ctx); !ok {
-		return err
-	}
-	versions, err := c.findUndescribed(ctx, pr, true)
-	if err != nil || len(versions) == 0 {
-		return err
-	}
-	if err := c.describe(ctx, pr, versions); err != nil {
-		return fmt.Errorf("the tags are recorded, but some of their details are missing: %w", err)
-	}
-	c.Logf("stored the details of %s", phrase.List(versions))
-	return nil
-}
-
-// findUndescribed returns the released versions without details whose commits this clone has, newest first. With all
-// false, it returns only the current versions and those that tesd has released.
-func (c *checkout) findUndescribed(ctx context.Context, pr *plan.Project, all bool) (found []undescribedVersion, err error) {
+// findUndescribed returns the wanted versions that are released, lack details and have a tag, newest first. created has
+// the tags that are newer than the project. For a package without tags, the release commit is enough.
+func (c *checkout) findUndescribed(ctx context.Context, pr *plan.Project, created []taggedRelease, wanted func(a *plan.Allocation, isCurrent bool) bool) (found []undescribedVersion, err error) {
 	now := &plan.Snapshot{Workspace: pr.Workspace}
 	if now.Entities, err = c.readEntities(ctx); err != nil {
 		return nil, err
@@ -68,17 +41,23 @@ func (c *checkout) findUndescribed(ctx context.Context, pr *plan.Project, all bo
 	if now.Ledgers, err = c.readLedgers(ctx, now); err != nil {
 		return nil, err
 	}
+	newTags := make(map[string]taggedRelease)
+	for _, t := range created {
+		newTags[t.Package.ID+"@"+t.Version] = t
+	}
 	times := make(map[string]int64) // of the releases, by commit
 	for _, p := range pr.Packages {
 		for _, a := range now.Ledgers[p.ID] {
 			isCurrent := a.Version.String() == now.Entities[p.ID].CurrentVersion
-			wanted := all || isCurrent || a.HasReservation()
-			if !wanted || !a.Is(plan.Released) || a.Described {
+			isReleased := a.Is(plan.Released) && !a.Unrecorded
+			if !isReleased || a.Described || !wanted(a, isCurrent) {
 				continue
 			}
 			v := undescribedVersion{pkg: p, version: a.Version.String(), skipRequirements: !isCurrent}
 			if tag, ok := p.Tags.Find(a.Version); ok {
 				v.tag, v.commit = tag.Name, tag.Commit
+			} else if t, ok := newTags[v.String()]; ok {
+				v.tag, v.commit, v.entry = t.Tag, t.Commit, t.Notes
 			} else if commit := pr.History.ReleaseCommit(p, a.Version); commit != nil && p.Untagged {
 				v.commit = commit.ID
 			} else {

@@ -24,8 +24,9 @@ func (p *publisher) steps() []func(context.Context) error {
 		p.decide,       // plan; wait while another commit of the branch releases the same packages
 		p.check,        // refuse mistakes before they cost a version
 
-		p.catchUp, // record, tag and push what earlier releases have uploaded
-		p.reserve, // stop if there is nothing to release; otherwise reserve or join, and hold a lease
+		p.catchUp,        // record, tag and push what earlier releases have uploaded
+		p.catchUpDetails, // with nothing to release, store the details that they lack
+		p.reserve,        // stop if there is nothing to release; otherwise reserve or join, and hold a lease
 
 		// If one of these steps fails, the run gives up its lease. Before fixTree, that frees versions that no other run has.
 		p.commit,     // write the files and make the release commit, or find that of another run
@@ -36,6 +37,7 @@ func (p *publisher) steps() []func(context.Context) error {
 
 		// The versions are released. If one of these steps fails, any later run makes up for it.
 		p.tag,
+		p.storeDetails, // store the tagged commit, the notes and the requirements; this step never fails
 		p.pushTags,
 		p.checkCommand, // fail if another command than this one has published the release
 	}

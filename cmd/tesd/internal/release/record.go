@@ -54,7 +54,7 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err := c.record(ctx, versions, owners.source(pr)); err != nil {
 		return nil, err
 	}
-	return versions, c.describeTags(ctx, pr)
+	return versions, c.describeTags(ctx, pr, owners)
 }
 
 // unrecordedTags returns the versions that the ledger lacks, of the tags that count. Those of a package are in order.

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestOversizedDetails publishes more notes and requirements than a version, and than one request, can have.
+func TestOversizedDetails(t *testing.T) {
+	const packages = 20
+	m := newMonorepo(t, packages, 0, 1)
+	var changeset, dependencies strings.Builder
+	for i := range packages {
+		fmt.Fprintf(&changeset, "p%d: minor\n", i)
+	}
+	for i := range 2100 {
+		fmt.Fprintf(&dependencies, `"library-%d": "^1.0.0-%s", `, i, strings.Repeat("x", 200))
+	}
+	for name, text := range map[string]string{
+		".changeset/c0.md":   "---\n" + changeset.String() + "---\n\n" + strings.Repeat("One of many lines.\n", 1000),
+		"p/0/0/package.json": `{"name": "p0", "version": "1.0.0", "dependencies": {` + dependencies.String() + `"no name": "1"}}`,
+	} {
+		if err := os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	m.run("", "git", "commit", "-qam", "Add much")
+	if output, _ := m.run("", commandName, "publish"); !bytes.Contains(output, []byte("the details of p0@1.1.0 lack 1601 of its requirements")) {
+		t.Errorf("publish printed\n%.2000s", output)
+	}
+	versions, _ := m.run("", commandName, "versions", "--details", "-o", "json")
+	if n := bytes.Count(versions, []byte("(cut at 16 KiB)")); n != packages {
+		t.Errorf("%d versions have notes that are cut, want %d", n, packages)
+	}
+}
