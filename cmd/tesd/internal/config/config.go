@@ -21,7 +21,7 @@ import (
 // FileName is the name of the settings file.
 const FileName = "tesd.yaml"
 
-// Off is the value of a tag or a changelog that is set to false.
+// Off is the value of a tag, a changelog or an upload that is set to false.
 const Off = "false"
 
 // The values of the settings that are a choice.
@@ -69,6 +69,9 @@ type Config struct {
 	CommitMessage string    `key:"commit-message" check:"subject" doc:"The subject of the release commit. {versions} stands for the packages with their versions, and {version} for the version alone if all have the same."`
 	Prepare       string    `key:"prepare" doc:"A shell command that runs after the versions are written. What it changes is committed."`
 
+	Forge         string `key:"forge" enum:"github gitlab gitea" doc:"The kind of forge that hosts the remote origin, if neither the CI system nor the address tells."`
+	ForgeReleases *bool  `key:"forge-releases" doc:"With false, --push and --pull-request create no releases on the forge."`
+
 	Packages map[string]Package `key:"packages" names:"entity" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
 
 	text  []byte
@@ -89,6 +92,7 @@ type Package struct {
 	Dir         string      `key:"dir" check:"path" doc:"Its folder."`
 	Release     *bool       `key:"release" doc:"With false, it is never released, but its ranges move."`
 	Private     *bool       `key:"private" doc:"With true, it gets versions but is not uploaded."`
+	Upload      string      `key:"upload" or:"false" doc:"For --upload: a shell command that runs in its folder instead of the package manager, also if it is private; or false for no upload."`
 	Scheme      string      `key:"scheme" check:"scheme" doc:"A version scheme other than that of its ecosystem."`
 	VersionFrom string      `key:"version-from" enum:"files tags" doc:"As at the top level, for this package."`
 	Files       []File      `key:"files" doc:"More places that define its version. A new package without files has its version only in tags."`
