@@ -2,14 +2,18 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os/exec"
 	"runtime"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/job"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
@@ -32,10 +36,10 @@ func addTakeOverFlag(c *cobra.Command, takeOver *bool) {
 // checkoutOptions completes o for the checkout in the working directory.
 func (a *App) checkoutOptions(o release.Options, c *client.Client, args []string) release.Options {
 	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, args, time.Now()
-	said := make(map[string]bool) // a run that loses a race plans again
+	var said sync.Map // a run that loses a race plans again
 	o.Logf = func(format string, args ...any) {
-		if text := fmt.Sprintf(format, args...); !said[text] {
-			said[text] = true
+		text := fmt.Sprintf(format, args...)
+		if _, repeated := said.LoadOrStore(text, true); !repeated {
 			a.tell("tesd: %s\n", printable(text, '\n'))
 		}
 	}
@@ -64,6 +68,16 @@ func (a *App) prepareCommand(dir, script string) *exec.Cmd {
 	if cmd.Err != nil && runtime.GOOS == "windows" {
 		cmd = exec.Command("cmd", "/c", script)
 	}
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, a.Environ, a.Stderr, a.Stderr
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, release.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
 	return cmd
+}
+
+// prepareUnreserved runs "prepare" for versions that have no reservation.
+func (a *App) prepareUnreserved(ctx context.Context, dir, script string, env []string) error {
+	cmd := a.prepareCommand(dir, script)
+	cmd.Env = slices.Concat(cmd.Env, env)
+	if err := job.Run(ctx, cmd, job.Options{Handling: a.passesSignals.Store}); err != nil {
+		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
+	}
+	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
 // enclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
@@ -26,6 +27,9 @@ type jobSpec struct {
 	current  string        // the current version of that entity
 	env      []string      // additional variables
 	grace    time.Duration // see job.Options
+
+	parallel     bool // other commands run too, so a signal must also cancel the context
+	noForgeToken bool
 }
 
 // runJob runs the command of a release. It sets the command's environment, and those of its streams that are nil.
@@ -52,7 +56,14 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 		fmt.Sprintf("%s=%d:%s %s", enclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(enclosingVariable)),
 	})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
-	err = job.Run(ctx, cmd, job.Options{Grace: j.grace, Handling: r.passesSignals.Store})
+	if j.noForgeToken {
+		cmd.Env = release.WithoutForgeToken(cmd.Env)
+	}
+	options := job.Options{Grace: j.grace}
+	if !j.parallel {
+		options.Handling = r.passesSignals.Store
+	}
+	err = job.Run(ctx, cmd, options)
 	if failed, ok := errors.AsType[*job.Error](err); ok && failed.Unsettled {
 		return fmt.Errorf("%w; %w", err, client.ErrMaybePublished)
 	}
@@ -82,7 +93,7 @@ func (j jobSpec) variables() []string {
 // describesRelease reports whether only some releases set a variable, so that it must not be inherited from an outer one.
 func describesRelease(pair string) bool {
 	switch name, _, _ := strings.Cut(pair, "="); name {
-	case "TESD_ENTITY", "TESD_ENTITIES", "TESD_VERSION", "TESD_OLD_VERSION", "TESD_CURRENT_VERSION", "TESD_RERUN", "TESD_BACKPORT":
+	case "TESD_ENTITY", "TESD_ENTITIES", "TESD_VERSION", "TESD_OLD_VERSION", "TESD_CURRENT_VERSION", "TESD_RERUN", "TESD_BACKPORT", outputsVariable:
 		return true
 	}
 	return false

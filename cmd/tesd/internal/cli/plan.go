@@ -3,12 +3,10 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
@@ -70,10 +68,8 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 		if write {
 			a.Graceful()
 			plan, err = release.Write(ctx, o, func(dir, script string, env []string) error {
-				cmd := a.prepareCommand(dir, script)
-				cmd.Env = slices.Concat(cmd.Env, env)
-				if err := job.Run(ctx, cmd, job.Options{Handling: a.passesSignals.Store}); err != nil {
-					return fmt.Errorf("the files are written, but prepare of tesd.yaml failed: %w", err)
+				if err := a.prepareUnreserved(ctx, dir, script, env); err != nil {
+					return fmt.Errorf("the files are written, but %w", err)
 				}
 				return nil
 			})

@@ -29,6 +29,9 @@ makes one git commit, runs COMMAND in the root, commits the reservation, and cre
 It needs a clean work tree. With --push, it pushes the commit before COMMAND and the tags
 afterwards. Otherwise, run "git push --follow-tags" when it has ended.
 
+With --upload, the package managers of the workspace replace COMMAND. With --push or
+--pull-request, tesd also creates releases on GitHub, GitLab or Gitea, with $TESD_FORGE_TOKEN.
+
 If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
 get the same versions, and --each skips the packages that are done. If another commit has a
 wanted version, or is still releasing after --wait, the exit code is 4.
@@ -42,9 +45,10 @@ COMMAND gets these environment variables:
 
 With --each, or if only one package moves, it also gets TESD_ENTITY, TESD_VERSION,
 TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
-		Example: `  tesd publish -- pnpm -r publish --no-git-checks
+		Example: `  tesd publish --upload --push
+  tesd publish --upload --pull-request
+  tesd publish --snapshot pr-7
   tesd publish --push --each -- cargo publish
-  tesd publish --preid rc --each -- npm publish --tag next
   tesd publish ui=minor core=patch`,
 	}
 	p := &publishJob{remote: a.remote(c)}
@@ -53,23 +57,24 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&p.each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
 	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit to origin before COMMAND runs, and the tags afterwards")
-	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait while another commit of the branch releases the same packages (default 30m with --push)")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait while another commit of the branch releases the same packages (default 30m with --push or --pull-request)")
 	c.Flags().DurationVar(&o.Lease, "lease", client.DefaultLease, "how long after this job dies its release counts as abandoned ($TESD_LEASE)")
 	addTakeOverFlag(c, &o.TakeOver)
+	p.addModeFlags(c, &o)
 	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
 	a.Command(c, func(ctx context.Context, args []string) (err error) {
 		if args, p.command = splitAtDash(c, args); len(p.command) == 0 && (p.each || c.ArgsLenAtDash() >= 0) {
 			return Usagef("-- COMMAND is missing")
 		}
-		if err := p.readDurations(&o); err != nil {
+		if err := cmp.Or(p.checkModes(o), p.readDurations(&o)); err != nil {
 			return err
 		}
-		if p.cluster, err = p.client(); err != nil {
-			return err
-		}
-		published, err := release.Publish(ctx, a.checkoutOptions(o, p.cluster, args), p)
+		published, err := p.publish(ctx, a.checkoutOptions(o, nil, args))
 		if err != nil {
 			return p.explain(err)
+		}
+		if err := p.writeOutputs(published); err != nil {
+			return err
 		}
 		if len(published.Releases) > 0 {
 			p.tell("tesd: released %s.%s\n", count(len(published.Releases), "package", "packages"), pushAdvice(published))
@@ -78,6 +83,9 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		}
 		if len(published.Releases) > 0 && len(p.command) > 0 && !p.given("output") {
 			return nil // standard output belongs to the command
+		}
+		if len(published.Releases) == 0 && published.PullRequest != "" && !p.given("output") {
+			return p.write([]byte(printable(published.PullRequest) + "\n"))
 		}
 		return p.printPlan(published.Plan)
 	})
@@ -94,7 +102,7 @@ const defaultPushWait = 30 * time.Minute
 
 // readDurations completes and checks --wait and --lease.
 func (p *publishJob) readDurations(o *release.Options) (err error) {
-	if o.Push && !p.given("wait") {
+	if (o.Push || p.pullRequest) && !p.given("wait") {
 		o.Wait = defaultPushWait
 	}
 	if o.Wait < 0 {
@@ -131,6 +139,9 @@ type publishJob struct {
 	command []string
 	each    bool
 	grace   time.Duration
+
+	pullRequest bool
+	snapshot    string
 }
 
 // commandIn returns COMMAND for a folder of the checkout. A relative path of the program is looked up in that folder, in
@@ -181,6 +192,9 @@ func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Re
 	if p.each && len(p.steps(root, releases)) == 0 {
 		p.tell("tesd: COMMAND will not run, because --each leaves out private packages, such as %s\n", releases[0].EntityID)
 	}
+	if err := p.checkNPMCommand(releases); err != nil {
+		return err
+	}
 	var ids []string
 	for _, r := range releases {
 		ids = append(ids, r.EntityID)
@@ -191,7 +205,10 @@ func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Re
 
 // Prepare implements [release.Runner].
 func (p *publishJob) Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error {
-	if err := p.runJob(ctx, p.prepareCommand(root, script), jobSpec{reserved: reserved, grace: p.grace, env: env}); err != nil {
+	if reserved == nil {
+		return p.prepareUnreserved(ctx, root, script, env)
+	}
+	if err := p.runJob(ctx, p.prepareCommand(root, script), jobSpec{reserved: reserved, grace: p.grace, env: env, noForgeToken: true}); err != nil {
 		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
 	}
 	return nil
@@ -215,14 +232,23 @@ func (p *publishJob) Publish(ctx context.Context, u *release.Uploads) error {
 	return nil
 }
 
-func (p *publishJob) runStep(ctx context.Context, step publishStep, reserved *client.ReserveResponse) error {
-	spec, name := jobSpec{reserved: reserved, grace: p.grace}, p.command[0]
-	if slices.ContainsFunc(step.releases, func(r *plan.Release) bool { return r.Backport }) {
+// specOf returns what the command that uploads releases is told about them.
+func (p *publishJob) specOf(releases []*plan.Release, reserved *client.ReserveResponse) jobSpec {
+	spec := jobSpec{reserved: reserved, grace: p.grace, noForgeToken: true}
+	if slices.ContainsFunc(releases, func(r *plan.Release) bool { return r.Backport }) {
 		spec.env = []string{"TESD_BACKPORT=1"}
 	}
+	if r := releases[0]; len(releases) == 1 {
+		spec.change, spec.current = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}, r.Current
+	}
+	return spec
+}
+
+func (p *publishJob) runStep(ctx context.Context, step publishStep, reserved *client.ReserveResponse) error {
+	spec, name := p.specOf(step.releases, reserved), p.command[0]
+	spec.env = append(spec.env, p.distTagEnv(step.releases)...)
 	if r := step.releases[0]; len(step.releases) == 1 {
-		spec.change = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}
-		spec.current, name = r.Current, name+" for "+r.String()
+		name += " for " + r.String()
 		p.tell("tesd: publishing %s\n", r)
 	}
 	if err := p.runJob(ctx, step.cmd, spec); err != nil {
@@ -234,7 +260,9 @@ func (p *publishJob) runStep(ctx context.Context, step publishStep, reserved *cl
 // explain adds what became of the versions to an error, and how to go on.
 func (p *publishJob) explain(err error) error {
 	e, ok := errors.AsType[*client.ReleaseError](err)
-	if !ok {
+	if _, failed := errors.AsType[*job.Error](err); !ok && failed {
+		return &jobError{codeError{jobExitCode(err), err.Error()}}
+	} else if !ok {
 		return checkoutError(err)
 	}
 	advice := fmt.Sprintf("Reservation %d is not released. Run the command again to retry with the same versions.\n"+

@@ -27,8 +27,8 @@ func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, er
 	if err != nil {
 		return Branch{}, err
 	}
-	b := Branch{Detached: true, Name: r.getenv("CI_COMMIT_BRANCH"), Default: cmp.Or(defaultName, r.getenv("CI_DEFAULT_BRANCH"))}
-	if name, ok := strings.CutPrefix(r.getenv("GITHUB_REF"), "refs/heads/"); ok {
+	b := Branch{Detached: true, Name: cmp.Or(r.detachedFrom, r.Getenv("CI_COMMIT_BRANCH")), Default: cmp.Or(defaultName, r.Getenv("CI_DEFAULT_BRANCH"))}
+	if name, ok := strings.CutPrefix(r.Getenv("GITHUB_REF"), "refs/heads/"); ok {
 		b.Name = cmp.Or(b.Name, name)
 	}
 	tips := make(map[string]string)
@@ -106,7 +106,8 @@ func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
 	return o, err
 }
 
-func (r *Repo) getenv(name string) string {
+// Getenv returns a variable of the environment in which git runs.
+func (r *Repo) Getenv(name string) string {
 	for _, pair := range slices.Backward(r.env) {
 		if value, ok := strings.CutPrefix(pair, name+"="); ok {
 			return value

@@ -28,8 +28,9 @@ type Repo struct {
 	Root   string
 	GitDir string // private to this work tree
 
-	shallowFile string
-	env         []string
+	shallowFile  string
+	env          []string
+	detachedFrom string // see OnBranch
 }
 
 // Open finds the work tree that contains dir. git runs with the environment env.

@@ -13,7 +13,7 @@ import (
 // check computes the edits, and checks everything that can be checked without a reservation.
 func (p *publisher) check(ctx context.Context) (err error) {
 	c := p.checkout
-	if len(p.Releases) > 0 && p.source == p.project.History.Head() {
+	if len(p.Releases) > 0 && p.source == p.project.History.Head() && !p.byPullRequest {
 		if p.files, p.needsCommit, err = p.edits(ctx, plan.ForCommit); err != nil {
 			return err
 		}
@@ -21,7 +21,7 @@ func (p *publisher) check(ctx context.Context) (err error) {
 	if err := p.checkClean(ctx); err != nil || len(p.Releases) == 0 {
 		return err
 	}
-	err = cmp.Or(p.checkBranch(), p.checkFresh(), p.checkInstallable(), p.checkNotOvertaken(ctx), p.checkTags(), c.repo.CheckWritable(ctx))
+	err = cmp.Or(p.checkMerged(ctx), p.checkBranch(), p.checkFresh(), p.checkInstallable(), p.checkNotOvertaken(ctx), p.checkTags(), c.repo.CheckWritable(ctx))
 	if err != nil {
 		return err
 	}
@@ -44,10 +44,24 @@ func (p *publisher) checkClean(ctx context.Context) error {
 			dirty = append(dirty, change.Path)
 		}
 	}
-	if dirty != nil {
-		return fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(dirty))
+	return dirtyError(dirty)
+}
+
+// requireClean returns an error if the work tree has any uncommitted change.
+func (c *checkout) requireClean(ctx context.Context) error {
+	changes, err := c.repo.Status(ctx)
+	var dirty []string
+	for _, change := range changes {
+		dirty = append(dirty, change.Path)
 	}
-	return nil
+	return cmp.Or(err, dirtyError(dirty))
+}
+
+func dirtyError(paths []string) error {
+	if paths == nil {
+		return nil
+	}
+	return fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(paths))
 }
 
 // checkNotOvertaken returns an error if the plan would supersede the failed release of a later commit. The cluster cannot

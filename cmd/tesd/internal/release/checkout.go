@@ -16,11 +16,11 @@ import (
 
 // Options say which checkout to release, and how.
 type Options struct {
-	Dir     string         // any directory of the checkout
-	Environ []string       // for git
-	Client  *client.Client // nil plans without the cluster
-	Now     time.Time      // for calendar versions and changelogs
-	Logf    func(format string, args ...any)
+	Dir     string                           // any directory of the checkout
+	Environ []string                         // for git
+	Client  *client.Client                   // nil plans without the cluster
+	Now     time.Time                        // for calendar versions and changelogs
+	Logf    func(format string, args ...any) // must be safe for concurrent use
 
 	Args     []string // each is PACKAGE=SCOPE or PACKAGE=VERSION; "PACKAGE=" is optional for a single package
 	Preid    string   // makes every version a pre-release
@@ -30,6 +30,10 @@ type Options struct {
 	Wait     time.Duration // for the release of another commit of the branch
 	Lease    time.Duration // zero for the default of the client
 	TakeOver bool          // publishes or records packages that belong to another repository
+
+	Upload  bool // uploads with the package managers instead of [Runner.Publish]
+	Jobs    int  // how many packages they upload at a time; zero for the default
+	Offline bool // Client is that of an empty, temporary registry
 }
 
 // A checkout is a work tree with its settings.

@@ -68,7 +68,7 @@ func (p *publisher) existingCommit(ctx context.Context, state *client.ReleaseSta
 // findReleaseCommit returns the release commit of a reservation among the commits from the source up to tip, or "".
 func (p *publisher) findReleaseCommit(ctx context.Context, tip string, reservation uint64) (commit string, err error) {
 	err = p.checkout.repo.Log(ctx, p.source+".."+tip, -1, func(g git.Commit) {
-		if n, _ := parseCommitMessage(g.Message); n == reservation && slices.Equal(g.Parents, []string{p.source}) {
+		if n, _ := parseCommitMessage(g.Message); p.checkout.isReservation(n, reservation) && slices.Equal(g.Parents, []string{p.source}) {
 			commit = g.ID
 		}
 	})
@@ -106,12 +106,16 @@ func (p *publisher) buildCommit(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	message := commitMessage(c.config.CommitMessage, p.Releases, p.reserved.Reservation)
+	if c.Offline {
+		message += commandTrailer + string(p.command) + "\n"
+	}
 	var commit string
 	err = p.journal.transact(ctx, p.source, p.files, func() (err error) {
 		if err := p.prepare(ctx); err != nil {
 			return err
 		}
-		commit, err = c.repo.At(reserved).CommitAll(ctx, commitMessage(c.config.CommitMessage, p.Releases, p.reserved.Reservation))
+		commit, err = c.repo.At(reserved).CommitAll(ctx, message)
 		return err
 	})
 	if err != nil {

@@ -21,7 +21,11 @@ const (
 
 // decide plans the release. If a running release of the branch is in the way, it waits for that release to end.
 func (p *publisher) decide(ctx context.Context) error {
-	err := p.solve(ctx)
+	solve := p.solve
+	if p.byPullRequest {
+		solve = p.solveMerged
+	}
+	err := solve(ctx)
 	if err == nil {
 		err = p.checkFresh()
 	}

@@ -63,8 +63,29 @@ func (j journal) lock() (unlock func(), err error) {
 	return sync.OnceFunc(unlock), nil
 }
 
+// begin is lock for the start of a run: it also undoes the edits of a run that was killed.
+func (j journal) begin(ctx context.Context) (unlock func(), err error) {
+	if unlock, err = j.lock(); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(j.recover(ctx), j.putBack()); err != nil {
+		unlock()
+		return nil, fmt.Errorf("undoing the edits of an earlier run: %w", err)
+	}
+	return unlock, nil
+}
+
 // transact writes files and calls commit. If either fails, it restores the work tree of source, which must have been clean.
 func (j journal) transact(ctx context.Context, source string, files []workspace.FileEdit, commit func() error) error {
+	return j.edit(ctx, source, files, commit, true)
+}
+
+// borrow is like transact, but restores the work tree also if use succeeds.
+func (j journal) borrow(ctx context.Context, source string, files []workspace.FileEdit, use func() error) error {
+	return j.edit(ctx, source, files, use, false)
+}
+
+func (j journal) edit(ctx context.Context, source string, files []workspace.FileEdit, use func() error, commits bool) error {
 	record := journalRecord{source, make(map[string]string)}
 	for _, f := range files {
 		record.Files[f.Path] = digest(f.New)
@@ -80,10 +101,10 @@ func (j journal) transact(ctx context.Context, source string, files []workspace.
 	prepared := err == nil // otherwise, any other change is a person's
 	if prepared {
 		stop := j.beat()
-		err = commit()
+		err = use()
 		stop()
 	}
-	if err != nil {
+	if err != nil || !commits {
 		return errors.Join(err, j.undo(context.WithoutCancel(ctx), record, func(string) bool { return prepared }))
 	}
 	return j.clear()

@@ -54,7 +54,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
-	p, err := c.plan(ctx, func(*plan.Project) (bool, error) { return false, nil })
+	p, err := c.plan(ctx, neverRepeat)
 	if err != nil {
 		return nil, err
 	}
@@ -75,6 +75,11 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	}
 	return p, prepare(c.root, c.config.Prepare, p.prepareEnv())
 }
+
+func neverRepeat(*plan.Project) (bool, error) { return false, nil }
+
+// CommonVersion returns the new version if all releases have the same, and otherwise "".
+func (p *Plan) CommonVersion() string { return commonVersion(p.Releases) }
 
 // prepareEnv returns the variables for "prepare": the new version, if all releases have the same.
 func (p *Plan) prepareEnv() []string { return []string{"TESD_VERSION=" + commonVersion(p.Releases)} }

@@ -3,13 +3,15 @@ package release
 import (
 	"context"
 	"errors"
-	"fmt"
+	"os/exec"
 	"sync/atomic"
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/forge"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/upload"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
@@ -19,12 +21,16 @@ func (p *publisher) steps() []func(context.Context) error {
 		// These steps write nothing to the cluster or the remote.
 		p.lock,         // lock the work tree, and undo the edits of a run that was killed
 		p.readRemote,   // with Push, fetch the branch and the tags
+		p.fillOffline,  // with Offline, fill the temporary registry from git
 		p.read,         // read the checkout and the cluster, and find an earlier run of this commit
 		p.followRemote, // with Push, stop if the branch has moved on
 		p.decide,       // plan; wait while another commit of the branch releases the same packages
 		p.check,        // refuse mistakes before they cost a version
+		p.checkForge,   // with Push, find the forge and try the token
+		p.checkIndexes, // with Upload, try the package managers, and look for the versions
 
 		p.catchUp,        // record, tag and push what earlier releases have uploaded
+		p.catchUpOnForge, // create the releases that they lack on the forge
 		p.catchUpDetails, // with nothing to release, store the details that they lack
 		p.reserve,        // stop if there is nothing to release; otherwise reserve or join, and hold a lease
 
@@ -39,6 +45,7 @@ func (p *publisher) steps() []func(context.Context) error {
 		p.tag,
 		p.storeDetails, // store the tagged commit, the notes and the requirements; this step never fails
 		p.pushTags,
+		p.releaseOnForge,
 		p.checkCommand, // fail if another command than this one has published the release
 	}
 }
@@ -52,7 +59,8 @@ var (
 // maxAttempts limits how often in a row a run plans again because another one was faster.
 const maxAttempts = 20
 
-// A Runner runs the user's commands. root is that of the checkout. In reserved, Replayed is set for a rerun.
+// A Runner runs the user's commands. root is that of the checkout. In reserved, Replayed is set for a rerun. reserved is nil
+// for a snapshot, and for the commit of a release pull request.
 type Runner interface {
 	// Check is the last chance to refuse the releases before they cost a number.
 	Check(ctx context.Context, root string, releases []*plan.Release) error
@@ -66,6 +74,9 @@ type Runner interface {
 
 	// Publish uploads the release commit. It passes each upload to [Uploads.Do].
 	Publish(ctx context.Context, u *Uploads) error
+
+	// Run runs a package manager for a release, possibly while others run. It adds its own environment to cmd.Env.
+	Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, reserved *client.ReserveResponse) error
 }
 
 // A Result is what a run has done.
@@ -74,6 +85,8 @@ type Result struct {
 	Unpushed bool   // the user has to push the commit or the tags
 	Branch   string // empty if unknown
 	Detached bool   // HEAD is not on a local branch
+
+	PullRequest string // the URL of the open release pull request
 }
 
 // A job has what all attempts of one call of [Publish] share.
@@ -85,6 +98,10 @@ type job struct {
 	attempts int             // since the start or the last wait
 	ended    map[uint64]bool // the failed releases that the cluster did not let this run join
 	tagged   []taggedRelease
+	forge    forge.Forge // nil if there is none
+
+	byPullRequest bool // the job commits nothing, and pushes only tags
+	merged        bool // with byPullRequest: HEAD has merged a release pull request that is not published yet
 }
 
 // A publisher is one attempt to take the steps. Each field is set by the step that its comment names.
@@ -100,6 +117,7 @@ type publisher struct {
 	files       []workspace.FileEdit // check
 	needsCommit bool                 // check
 	untracked   []string             // check
+	batch       *upload.Batch        // checkIndexes
 
 	hold     hold                    // reserve; nil for a release that was committed before, and after finish
 	reserved *client.ReserveResponse // reserve
@@ -115,14 +133,25 @@ func Publish(ctx context.Context, o Options, runner Runner) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &job{runner: runner, journal: journal{c.repo, c.Logf}, deadline: time.Now().Add(o.Wait), ended: make(map[uint64]bool)}
+	return newJob(c, runner).publish(ctx, c)
+}
+
+func newJob(c *checkout, runner Runner) *job {
+	if c.Upload {
+		runner = packageManagers{runner, c}
+	}
+	return &job{runner: runner, journal: journal{c.repo, c.Logf}, deadline: time.Now().Add(c.Wait), ended: make(map[uint64]bool)}
+}
+
+// publish takes the steps, again and again while other runs are faster.
+func (j *job) publish(ctx context.Context, c *checkout) (*Result, error) {
 	for {
 		p := &publisher{job: j, checkout: c, unlock: func() {}}
 		j.attempts++
 		switch err := p.takeSteps(ctx); {
 		case err == nil, errors.Is(err, errDone):
 			created := len(p.Releases) > 0 || len(j.tagged) > 0
-			return &Result{p.Plan, created && !o.Push, j.branch.Name, j.branch.Detached}, nil
+			return &Result{Plan: p.Plan, Unpushed: created && !c.Push, Branch: j.branch.Name, Detached: j.branch.Detached}, nil
 		case !errors.Is(err, errPlanAgain), j.attempts == maxAttempts:
 			return nil, err
 		}
@@ -140,15 +169,11 @@ func (p *publisher) takeSteps(ctx context.Context) error {
 }
 
 func (p *publisher) lock(ctx context.Context) error {
-	unlock, err := p.journal.lock()
-	if err != nil {
-		return err
+	unlock, err := p.journal.begin(ctx)
+	if err == nil {
+		p.unlock = unlock
 	}
-	p.unlock = unlock
-	if err := errors.Join(p.journal.recover(ctx), p.journal.putBack()); err != nil {
-		return fmt.Errorf("undoing the edits of an earlier run: %w", err)
-	}
-	return nil
+	return err
 }
 
 func (p *publisher) read(ctx context.Context) (err error) {

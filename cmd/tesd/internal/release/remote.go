@@ -73,7 +73,7 @@ func (p *publisher) pushedCommit(ctx context.Context, reservation uint64) (strin
 // followRemote ends the run if the remote branch has moved on without the commit of its release. The tags of a release
 // that is committed can be pushed in any case.
 func (p *publisher) followRemote(ctx context.Context) error {
-	if p.remote == nil || p.onlyRestores() || p.canPush(ctx, p.project.History.Head()) {
+	if p.remote == nil || p.byPullRequest || p.onlyRestores() || p.canPush(ctx, p.project.History.Head()) {
 		return nil
 	}
 	if p.rerun != nil {

@@ -69,7 +69,7 @@ func (c *checkout) latestRun(pr *plan.Project, command plan.Command) (found *run
 				continue
 			}
 			follows := head.Truncated || slices.Equal(head.Parents, []string{a.Ref})
-			wrote := follows && a.Reservation == head.Reservation && pr.History.ReleaseCommit(p, a.Version) == head
+			wrote := follows && c.isReservation(head.Reservation, a.Reservation) && pr.History.ReleaseCommit(p, a.Version) == head
 			if a.Ref != head.ID && !wrote {
 				continue
 			}

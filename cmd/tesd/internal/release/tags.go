@@ -58,7 +58,9 @@ func (p *publisher) createTags(ctx context.Context, releases []taggedRelease, re
 	}
 	notes := make(map[string][]changelog.Note) // the members of a group may share a tag
 	for i, r := range releases {
-		if settings := r.Package.Changelog; settings.Path != "" {
+		// No commit follows the merge of a pull request, so its changelog can lack the notes of late changes.
+		hasLateNotes := p.byPullRequest && r.Notes != nil
+		if settings := r.Package.Changelog; settings.Path != "" && !hasLateNotes {
 			log := changelog.Parse(changelog.Page(settings.Path, r.Version), string(files[names[i]])).For(settings.Label)
 			if written := log.Notes(r.Version); written != nil {
 				releases[i].Notes = written

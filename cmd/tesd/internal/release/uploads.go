@@ -135,7 +135,7 @@ func (p *publisher) readAgain(ctx context.Context, releases []*plan.Release) (no
 // checkCommand returns an error if another run has committed the release without running this run's command. The user
 // would otherwise believe that the command has published the packages.
 func (p *publisher) checkCommand(ctx context.Context) error {
-	if !p.released.Load() || p.isLegacy() {
+	if !p.released.Load() || p.isLegacy() || p.checkout.Offline {
 		return nil
 	}
 	r, err := p.checkout.Client.Reservation(ctx, p.reserved.Reservation)

@@ -1,0 +1,157 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/offline"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/cmd/tesd/internal/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+)
+
+// addModeFlags adds the flags with which "tesd publish" finishes a release by itself.
+func (p *publishJob) addModeFlags(c *cobra.Command, o *release.Options) {
+	c.Flags().BoolVar(&o.Upload, "upload", false, "upload each public package with its package manager, instead of running COMMAND")
+	c.Flags().IntVar(&o.Jobs, "jobs", upload.DefaultJobs, "how many packages are uploaded at a time")
+	c.Flags().BoolVar(&p.pullRequest, "pull-request", false, "publish the release pull request that was merged, and open or update the next one")
+	c.Flags().StringVar(&p.snapshot, "snapshot", "", "upload the planned npm packages as 0.0.0-`NAME`-COMMIT with the dist-tag NAME; change nothing else")
+	c.Flags().BoolVar(&o.Offline, "offline", false, "publish without a cluster; nothing then protects against concurrent jobs")
+}
+
+// checkModes returns an error if the flags contradict each other.
+func (p *publishJob) checkModes(o release.Options) error {
+	isSnapshot := p.given("snapshot")
+	switch {
+	case (o.Upload || isSnapshot) && len(p.command) > 0:
+		return Usagef("--upload and --snapshot cannot be combined with a command; to upload one package with a command, set packages.NAME.upload in tesd.yaml")
+	case o.Jobs < 1:
+		return Usagef("--jobs %d is not positive", o.Jobs)
+	case p.given("jobs") && !o.Upload && !isSnapshot:
+		return Usagef("--jobs needs --upload or --snapshot")
+	case o.Push && p.pullRequest:
+		return Usagef("--push and --pull-request are mutually exclusive")
+	case !isSnapshot:
+		return nil
+	case o.Push, p.pullRequest, o.Preid != "":
+		return Usagef("--snapshot cannot be combined with --push, --pull-request or --preid")
+	case !upload.ValidDistTag(p.snapshot):
+		return Usagef("--snapshot %q cannot be a dist-tag; use letters, digits and hyphens, and neither \"latest\" nor a number", p.snapshot)
+	}
+	return nil
+}
+
+// publish releases the checkout in the way that the flags select.
+func (p *publishJob) publish(ctx context.Context, o release.Options) (result *release.Result, err error) {
+	if p.snapshot != "" {
+		p.Graceful()
+		return release.PublishSnapshot(ctx, o, p.snapshot, p)
+	}
+	if o.Offline {
+		url, stop, err := offline.Start()
+		if err != nil {
+			return nil, fmt.Errorf("starting the temporary registry: %w", err)
+		}
+		defer stop()
+		p.connection = func() (connection, error) { return connection{endpoints: []string{url}}, nil }
+		p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
+	}
+	if p.cluster, err = p.client(); err != nil {
+		return nil, err
+	}
+	if o.Client = p.cluster; p.pullRequest {
+		p.Graceful()
+		return release.PublishByPullRequest(ctx, o, p)
+	}
+	return release.Publish(ctx, o, p)
+}
+
+// Run implements [release.Runner].
+func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, reserved *client.ReserveResponse) error {
+	if reserved == nil {
+		cmd.Env = slices.Concat(release.WithoutForgeToken(p.Environ), cmd.Env)
+		return job.Run(ctx, cmd, job.Options{Grace: p.grace})
+	}
+	spec := p.specOf([]*plan.Release{r}, reserved)
+	spec.env, spec.parallel = append(spec.env, cmd.Env...), true
+	return p.runJob(ctx, cmd, spec)
+}
+
+// distTagEnv returns the variable that keeps "npm publish" in a command from moving "latest" to a pre-release or a backport.
+// It returns none if the npm packages need different dist-tags, or if the user has chosen one.
+func (p *publishJob) distTagEnv(releases []*plan.Release) []string {
+	var tags []string
+	for _, r := range releases {
+		if r.Base.Ecosystem == workspace.NPM && !r.Private {
+			tags = append(tags, upload.DistTag(r.NewVersion, r.Backport))
+		}
+	}
+	chosen := p.Getenv("npm_config_tag") != "" || p.Getenv("NPM_CONFIG_TAG") != ""
+	if tags = slices.Compact(tags); chosen || len(tags) != 1 || tags[0] == "" {
+		return nil
+	}
+	return []string{"npm_config_tag=" + tags[0]}
+}
+
+// checkNPMCommand returns an error if the command is "npm publish" and would upload a package that nobody can install. If
+// it is a script that mentions "npm publish", it may correct the manifest first, so it only gets a warning.
+func (p *publishJob) checkNPMCommand(releases []*plan.Release) error {
+	if !regexp.MustCompile(`\bnpm publish\b`).MatchString(strings.Join(p.command, " ")) {
+		return nil
+	}
+	for _, r := range releases {
+		for _, a := range r.Base.Artifacts(r.NewVersion) {
+			if a.Ecosystem != workspace.NPM {
+				continue
+			}
+			if err := upload.CheckForNPM(a); err != nil && p.command[0] == "npm" {
+				return fmt.Errorf("%w.\nPass --upload instead of the command", err)
+			} else if err != nil {
+				p.tell("tesd: %s\n", printable(err.Error()))
+			}
+		}
+	}
+	return nil
+}
+
+// outputsVariable names a file to which "tesd publish" appends its results, in the format of GitHub's step outputs.
+const outputsVariable = "TESD_OUTPUTS"
+
+func (p *publishJob) writeOutputs(result *release.Result) error {
+	name := p.Getenv(outputsVariable)
+	if name == "" {
+		return nil
+	}
+	type released struct {
+		Name    string `json:"name"`
+		Version string `json:"version"`
+	}
+	list := []released{}
+	for _, r := range result.Releases {
+		list = append(list, released{r.EntityID, r.NewVersion})
+	}
+	releases, err := json.Marshal(list)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+	if err == nil {
+		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, result.CommonVersion(), printable(result.PullRequest))
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("the release is done, but %s cannot be written: %w", outputsVariable, err)
+	}
+	return nil
+}

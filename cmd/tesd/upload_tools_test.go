@@ -1,0 +1,157 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/forgetest"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// A project is a folder in which scripts run with tesd, a node of their own, and package managers that reach only one index.
+type project struct {
+	tb  testing.TB
+	dir string
+	env []string
+}
+
+func newProject(tb testing.TB, index *indextest.Index) *project {
+	testenv.Need(tb, "git", "sh")
+	return &project{tb, tb.TempDir(), slices.Concat(index.Environ, gitEnviron(), []string{"TESD_ENDPOINTS=" + clienttest.New(tb).URL})}
+}
+
+// sh runs a script that must succeed, and checks that its output contains the texts.
+func (p *project) sh(script string, texts ...string) {
+	p.tb.Helper()
+	cmd := exec.Command("sh", "-ec", "tesd() { "+commandName+` "$@"; }`+"\n"+script)
+	cmd.Dir, cmd.Env = p.dir, p.env
+	output, err := cmd.CombinedOutput()
+	if lacks := func(text string) bool { return !strings.Contains(string(output), text) }; err != nil || slices.ContainsFunc(texts, lacks) {
+		p.tb.Fatalf("%s: %v; want %q in\n%s", script, err, texts, output)
+	}
+}
+
+// unpack writes the workspace of a package manager to repo, and a project that uses its packages to user. It returns the
+// script that prepares the workspace.
+func (p *project) unpack(tool string) (prepare string) {
+	testenv.Need(p.tb, tool)
+	archive, err := txtar.ParseFile("internal/upload/testdata/" + tool + ".txtar")
+	if err == nil {
+		err = txtar.Write(archive, p.dir)
+	}
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	return "cd repo\n" + string(archive.Comment) + `printf '%s\n' node_modules .yarn target > .gitignore
+		git init -qb main; git add -A; git commit -qm 'feat!: start'
+	`
+}
+
+// TestUploadWithRealTools releases new versions, whose lock files tesd has edited, and installs them.
+func TestUploadWithRealTools(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	for tool, start := range map[string]func(testing.TB) *indextest.Index{
+		"pnpm": indextest.NPM, "yarn": indextest.NPM, "bun": indextest.NPM, "cargo": indextest.Cargo, "uv": indextest.Python,
+	} {
+		t.Run(tool, func(t *testing.T) {
+			t.Parallel()
+			p := newProject(t, start(t))
+			prepare := p.unpack(tool)
+			if tool == "cargo" {
+				prepare += "cargo generate-lockfile; git add -A; git commit -q --amend --no-edit; sed -i.old 's/\"1\"/\"2\"/' ../user/Cargo.toml\n"
+			}
+			if p.sh(prepare); slices.Contains([]string{"pnpm", "yarn", "bun"}, tool) {
+				p.sh("cd repo; tesd publish --snapshot try; git diff --exit-code")
+				p.sh("cd $(mktemp -d -p .); npm install --prefix . @"+tool+"/reef@try; npm ls --all", "kelp@0.0.0-try-")
+			}
+			p.sh("cd repo; tesd publish --upload", "kelp@2.0.0 with "+tool)
+			p.sh("cd user; . ./judge.sh", "reef with kelp")
+		})
+	}
+}
+
+// TestProtectedBranchOnGitea releases through a pull request with the real Gitea, npm and verdaccio.
+func TestProtectedBranchOnGitea(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	gitea, p := forgetest.StartGitea(t), newProject(t, indextest.NPM(t))
+	p.env = append(p.env, "TESD_FORGE_TOKEN="+gitea.Token, "ORIGIN="+gitea.CreateRepository(t, "sea"))
+	p.sh(p.unpack("npm") + `echo 'forge: gitea' > tesd.yaml; git add -A; git commit -qm 'chore: name the forge'
+		git remote add origin $ORIGIN; git push -q origin main`)
+	gitea.AwaitFirstPush(t, "sea")
+	gitea.Call(t, http.MethodPost, "/repos/ada/sea/branch_protections", `{"rule_name": "main"}`)
+	p.sh("cd repo; tesd publish --upload --pull-request; tesd publish --upload --pull-request", "/ada/sea/pulls/1")
+	gitea.Merge(t, "sea", 1, "squash")
+
+	gitea.Call(t, http.MethodPost, "/repos/ada/sea/tag_protections", `{"name_pattern": "npm-*", "whitelist_usernames": ["nobody-else"]}`)
+	p.sh("git clone -q $ORIGIN merged; cd merged; ! tesd publish --upload --pull-request", "protected")
+	gitea.Call(t, http.MethodDelete, "/repos/ada/sea/tag_protections/1", "")
+	p.sh("git clone -q $ORIGIN again; cd again; tesd publish --upload --pull-request")
+	p.sh("cd user; . ./judge.sh", "reef with kelp")
+	for _, tag := range []string{"npm-kelp@2.0.0", "@npm/reef@2.0.0"} {
+		if releases := gitea.Call(t, http.MethodGet, "/repos/ada/sea/releases", ""); !strings.Contains(releases, tag) {
+			t.Errorf("there is no release of %s in %s", tag, releases)
+		}
+	}
+}
+
+// BenchmarkUploadAgainstChangesets releases 30 packages in three levels of dependencies to an index that answers after
+// 200 ms. The program changeset must be on the PATH.
+func BenchmarkUploadAgainstChangesets(b *testing.B) {
+	const perLevel, levels, latency = 10, 3, 200 * time.Millisecond
+	testenv.Need(b, "changeset", "npm")
+	index := indextest.NPM(b)
+	index.Intercept(func(http.ResponseWriter, *http.Request) bool {
+		<-time.After(latency)
+		return false
+	})
+	workspaces := 0
+	release := func(script string) time.Duration {
+		workspaces++
+		p, name := newProject(b, index), func(i int) string { return fmt.Sprintf("w%d-p%d", workspaces, i) }
+		files := map[string]string{
+			"package.json": `{"name": "root", "private": true, "workspaces": ["p/*"]}`, "package-lock.json": "{}",
+			".changeset/config.json": `{"baseBranch": "main"}`,
+		}
+		var tags string
+		for i := range perLevel * levels {
+			dependency := ""
+			if i >= perLevel {
+				dependency = fmt.Sprintf(`%q: "^1.0.0"`, name(i-perLevel))
+			}
+			files[fmt.Sprintf("p/%d/package.json", i)] = fmt.Sprintf(`{"name": %q, "version": "1.0.0", "dependencies": {%s}}`, name(i), dependency)
+			files[fmt.Sprintf(".changeset/c%d.md", i)] = fmt.Sprintf("---\n%s: minor\n---\n\nA change.\n", name(i))
+			tags += "; git tag " + name(i) + "@1.0.0"
+		}
+		for name, text := range files {
+			name = filepath.Join(p.dir, name)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o666)); err != nil {
+				b.Fatal(err)
+			}
+		}
+		p.sh("git init -qb main; git add -A; git commit -qm start" + tags)
+		start := time.Now()
+		p.sh(script)
+		took := time.Since(start)
+		p.sh("cd $(mktemp -d -p .); npm install --prefix . "+name(perLevel*levels-1)+"; npm ls --prefix . --all", name(perLevel-1)+"@1.1.0")
+		return took
+	}
+	var ours, theirs time.Duration
+	for b.Loop() {
+		ours += release("tesd publish --upload --jobs 10")
+		theirs += release("changeset version; changeset publish")
+	}
+	b.ReportMetric(float64(ours)/float64(b.N), "ns/op")
+	b.ReportMetric(float64(theirs)/float64(ours), "times-as-fast")
+}
