@@ -1,10 +1,10 @@
 name: tesd release
-description: Reserves a version in a tesd cluster, publishes it, and makes it current
+description: Releases a repository, or one entity of a tesd cluster
 
-# The job needs TESD_ENDPOINTS, the permission "id-token: write", and a trust in the cluster. See docs/releases.md.
+# "tesd init --ci github" writes a workflow that uses this action. See docs/pipelines.md.
 inputs:
   entity:
-    description: What to release, such as @harbor/ui. Without entity, targets and publish, the action only installs tesd.
+    description: What to release, such as @harbor/ui. Without entity, targets, publish and check, the action only installs tesd.
   scope:
     description: How to bump the entity, such as patch, minor, major or next.
     default: patch
@@ -18,7 +18,31 @@ inputs:
     description: Allocate one version for this commit, the same in every job and workflow run.
     default: "false"
   publish:
-    description: Release the checkout with "tesd publish".
+    description: Release the checkout with "tesd publish". The inputs from upload to offline imply it.
+    default: "false"
+  upload:
+    description: Upload each package with its package manager, instead of running a script.
+    default: "false"
+  each:
+    description: Run the script in the folder of each public package.
+    default: "false"
+  push:
+    description: Push the release commit and the tags, and create releases on the forge.
+    default: "false"
+  pull-request:
+    description: Keep a release pull request up to date, and release it once it is merged.
+    default: "false"
+  snapshot:
+    description: Upload the planned npm packages as a snapshot with this dist-tag.
+  offline:
+    description: Release without a cluster.
+    default: "false"
+  jobs:
+    description: How many packages are uploaded at a time.
+  wait:
+    description: How long to wait for the release of an earlier commit, such as 10m.
+  check:
+    description: In a pull request, fail if a package has changed without a changeset or a conventional commit.
     default: "false"
   run:
     description: The bash script that publishes $TESD_VERSION.
@@ -32,8 +56,17 @@ inputs:
     default: auto
 outputs:
   version:
-    description: The version of entity.
+    description: The version of entity, or the one that all released packages have.
     value: ${{ steps.release.outputs.version }}
+  released:
+    description: With publish, true if anything was released, and otherwise false.
+    value: ${{ steps.release.outputs.released }}
+  releases:
+    description: 'With publish, the released packages as JSON: [{"name": "ui", "version": "1.2.0"}].'
+    value: ${{ steps.release.outputs.releases }}
+  pull-request:
+    description: The URL of the open release pull request.
+    value: ${{ steps.release.outputs.pull-request }}
 
 runs:
   using: composite
@@ -53,8 +86,8 @@ runs:
           download) "$GITHUB_ACTION_PATH/packaging/install.sh" "$bin" ;;
           source)
             command -v go > /dev/null || { echo "::error::Building tesd needs Go. Add actions/setup-go before this step."; exit 1; }
-            # The job may be set up to cross-compile its own project.
-            GOOS= GOARCH= GOWORK=off go build -C "$GITHUB_ACTION_PATH" -mod=readonly -buildvcs=false -o "$bin/" ./cmd/tesd ;;
+            # The job may be set up to cross-compile its own project, or to stay with a Go that is too old for tesd.
+            GOOS='' GOARCH='' GOWORK=off GOTOOLCHAIN=auto go build -C "$GITHUB_ACTION_PATH" -mod=readonly -buildvcs=false -o "$bin/" ./cmd/tesd ;;
           *) echo "::error::The input install must be auto, download or source."; exit 2 ;;
         esac
         echo "$bin" >> "$GITHUB_PATH"
@@ -69,17 +102,42 @@ runs:
         TESD_INPUT_PREID: ${{ inputs.preid }}
         TESD_INPUT_ONCE: ${{ inputs.once }}
         TESD_INPUT_PUBLISH: ${{ inputs.publish }}
+        TESD_INPUT_UPLOAD: ${{ inputs.upload }}
+        TESD_INPUT_EACH: ${{ inputs.each }}
+        TESD_INPUT_PUSH: ${{ inputs.push }}
+        TESD_INPUT_PULL_REQUEST: ${{ inputs.pull-request }}
+        TESD_INPUT_SNAPSHOT: ${{ inputs.snapshot }}
+        TESD_INPUT_OFFLINE: ${{ inputs.offline }}
+        TESD_INPUT_JOBS: ${{ inputs.jobs }}
+        TESD_INPUT_WAIT: ${{ inputs.wait }}
+        TESD_INPUT_CHECK: ${{ inputs.check }}
+        TESD_JOB_TOKEN: ${{ github.token }}
         TESD_INPUT_RUN: ${{ inputs.run }}
         TESD_INPUT_KEY: ${{ inputs.key }}
         TESD_INPUT_IDENTITY: ${{ inputs.identity }}
         TESD_MATRIX_JOBS: ${{ strategy.job-total }}
       run: |
         refuse() { echo "::error::$1"; exit 2; }
-        for input in "$TESD_INPUT_ONCE" "$TESD_INPUT_PUBLISH"; do
-          [[ $input =~ ^(true|false)?$ ]] || refuse "The inputs once and publish must be true or false."
+        # enabled reports whether a boolean input is true.
+        enabled() {
+          local variable=TESD_INPUT_$(tr a-z- A-Z_ <<< "$1")
+          [[ ${!variable} =~ ^(true|false)?$ ]] || refuse "The input $1 must be true or false."
+          [[ ${!variable} == true ]]
+        }
+        job_token=$TESD_JOB_TOKEN
+        unset TESD_JOB_TOKEN # only tesd gets it, and only if it calls the forge
+
+        flags=(${TESD_INPUT_SNAPSHOT:+"--snapshot=$TESD_INPUT_SNAPSHOT"})
+        for input in upload each push pull-request offline; do
+          if enabled $input; then flags+=("--$input"); fi
         done
+        if enabled publish || ((${#flags[@]})); then TESD_INPUT_PUBLISH=true; fi
+        if enabled once && enabled publish; then refuse "Set once or publish, not both."; fi
+        if enabled check; then
+          [[ -n $GITHUB_BASE_REF ]] || refuse "The input check needs a pull request."
+          tesd plan --check --since "refs/remotes/origin/$GITHUB_BASE_REF"
+        fi
         [[ -z $TESD_INPUT_ENTITY || -z $TESD_INPUT_TARGETS ]] || refuse "Set entity or targets, not both."
-        [[ $TESD_INPUT_ONCE != true || $TESD_INPUT_PUBLISH != true ]] || refuse "Set once or publish, not both."
         if [[ -z $TESD_INPUT_ENTITY$TESD_INPUT_TARGETS && $TESD_INPUT_PUBLISH != true ]]; then
           [[ -z $TESD_INPUT_RUN && $TESD_INPUT_ONCE != true ]] || echo "::warning::Nothing was released: the inputs entity, targets and publish are empty."
           exit 0
@@ -95,8 +153,21 @@ runs:
           echo "version=$version" >> "$GITHUB_OUTPUT"
           TESD_VERSION=$version TESD_ENTITY=$TESD_INPUT_ENTITY TESD_IDENTITY=$TESD_INPUT_IDENTITY exec "${script[@]}"
         fi
-        [[ $TESD_INPUT_RUN == *[![:space:]]* ]] || echo "::warning::The input run is missing: the version is committed, but nothing is published."
-        if [[ $TESD_INPUT_PUBLISH == true ]]; then exec tesd publish "${args[@]}" -- "${script[@]}"; fi
+        if [[ $TESD_INPUT_RUN != *[![:space:]]* ]] && ((${#flags[@]} == 0)); then
+          echo "::warning::The input run is missing: the version is committed, but nothing is published."
+        fi
+        if enabled publish; then
+          # The token of the job is only for the server that runs the job.
+          if { enabled push || enabled pull-request; } && [[ $(git config remote.origin.url) =~ ^([a-z]+://)?([^/@]+@)?"${GITHUB_SERVER_URL#*://}"[/:] ]]; then
+            export TESD_FORGE_TOKEN=${TESD_FORGE_TOKEN:-$job_token}
+          fi
+          if ! git config user.email > /dev/null && [[ -z $GIT_COMMITTER_EMAIL ]]; then
+            export GIT_{AUTHOR,COMMITTER}_NAME=tesd GIT_{AUTHOR,COMMITTER}_EMAIL=tesd@noreply.invalid
+          fi
+          flags+=(${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"})
+          if [[ $TESD_INPUT_RUN == *[![:space:]]* ]]; then flags+=(-- "${script[@]}"); fi
+          TESD_OUTPUTS=$GITHUB_OUTPUT exec tesd publish "${args[@]}" "${flags[@]}"
+        fi
 
         # A rerun has the same key, and so gets the same version.
         request=$(printf '%s\n' "$GITHUB_REPOSITORY" "$TESD_REGISTRY" "$TESD_INPUT_KEY" "${args[@]}" | cksum)

@@ -160,6 +160,16 @@ func TestPipelineInputs(t *testing.T) {
 			publish := job(r, `publish: true, targets: lib=minor, run: cat package.json`)
 			publish.Dir += "/repo"
 			r.want(publish, 0, `"version":"1.1.0"`)
+
+			r.want(r.shell(`git init -q -b main two; git init -q --bare two.git; cd two; mkdir c d; git remote add origin ../two.git
+				echo '{"private":true,"workspaces":["*"]}' > package.json
+				for p in c d; do echo '{"name":"'$p'","version":"1.0.0"}' > $p/package.json; done
+				git add .; git -c user.name=A -c user.email=a@example.com commit -qm start; rm -f ../output`), 0, "")
+			publish = job(r, `each: true, push: true, targets: c=minor d=patch, run: 'echo "got $TESD_VERSION"'`)
+			publish.Dir += "/two"
+			r.want(publish, 0, "got 1.0.1")
+			r.want(r.shell("git -C two.git tag"), 0, "c@1.1.0")
+			r.want(r.shell("cat output || cat two/tesd.env"), 0, `=[{"name":"c","version":"1.1.0"},{"name":"d","version":"1.0.1"}]`)
 		})
 	}
 }

@@ -8,12 +8,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/pipeline"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
 // Init returns the command that writes the settings of a checkout.
 func Init(a *App) *cobra.Command {
-	var check, schema bool
+	var (
+		check, schema bool
+		ci            pipeline.Options
+	)
 	c := &cobra.Command{
 		Use:   "init [flags]",
 		Short: "Write the settings of this checkout to tesd.yaml",
@@ -23,14 +27,22 @@ tesd follows the file and guesses nothing.
 
 It needs no cluster and no network. It keeps the values and comments of an existing file, and
 converts the settings of release-please, release-plz and Lerna. To decline a setting, comment
-it out.`,
+it out.
+
+With --ci, it also writes a pipeline that checks pull requests and releases, and lists the
+secrets that the pipeline needs.`,
 		Example: `  tesd init
+  tesd init --ci github --pull-request
   tesd init --check
   tesd init --schema > tesd.schema.json`,
 	}
 	c.Flags().BoolVar(&check, "check", false, "write nothing, and exit with 1 if the checkout has something that tesd.yaml does not cover")
 	c.Flags().BoolVar(&schema, "schema", false, "print a JSON Schema of tesd.yaml")
+	addPipelineFlags(c, &ci)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
+		if err := checkPipelineFlags(c, ci); err != nil {
+			return err
+		}
 		if check && schema {
 			return Usagef("--check and --schema cannot be combined")
 		}
@@ -47,7 +59,10 @@ it out.`,
 		if err := proposal.Write(); err != nil {
 			return err
 		}
-		return a.write([]byte(printable(describeProposal(proposal), '\n')))
+		if err := a.write([]byte(printable(describeProposal(proposal), '\n'))); err != nil || ci.Kind == "" {
+			return err
+		}
+		return a.writePipeline(proposal.Project, ci)
 	})
 }
 

@@ -27,6 +27,7 @@ type Snapshot struct {
 // A Branch describes what HEAD is on.
 type Branch struct {
 	Name            string // empty if unknown
+	Default         string // the name of the default branch; empty if unknown
 	IsDefault       bool
 	ContainsDefault bool // it is the default branch or starts from its tip, as the branch of a pull request does
 }

@@ -148,7 +148,7 @@ func (c *checkout) readHistory(ctx context.Context, s *plan.Snapshot) error {
 		return err
 	}
 	b, err := c.repo.Branch(ctx, h.Head(), c.config.DefaultBranch)
-	s.Branch = plan.Branch{Name: b.Name, IsDefault: b.IsDefault, ContainsDefault: b.IsDefault || slices.ContainsFunc(b.DefaultTips, h.Contains)}
+	s.Branch = plan.Branch{Name: b.Name, Default: b.Default, IsDefault: b.IsDefault, ContainsDefault: b.IsDefault || slices.ContainsFunc(b.DefaultTips, h.Contains)}
 	return err
 }
 

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/pipeline"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+)
+
+// addPipelineFlags adds the flags with which "tesd init" writes a pipeline.
+func addPipelineFlags(c *cobra.Command, o *pipeline.Options) {
+	c.Flags().StringVar(&o.Kind, "ci", "", "also write a pipeline for this `system`: github, gitlab or gitea")
+	c.Flags().BoolVar(&o.PullRequest, "pull-request", false, "with --ci, release through a pull request, as a protected branch needs")
+	c.Flags().BoolVar(&o.Offline, "offline", false, "with --ci, release without a cluster")
+}
+
+func checkPipelineFlags(c *cobra.Command, o pipeline.Options) error {
+	switch given := c.Flags().Changed; {
+	case !given("ci") && (o.PullRequest || o.Offline):
+		return Usagef("--pull-request and --offline describe a pipeline, so they need --ci")
+	case !given("ci"):
+		return nil
+	case given("check"), given("schema"):
+		return Usagef("--ci cannot be combined with --check or --schema")
+	case !slices.Contains([]string{forge.GitHub, forge.GitLab, forge.Gitea}, o.Kind):
+		return Usagef("--ci is %q; want github, gitlab or gitea", o.Kind)
+	}
+	return nil
+}
+
+// writePipeline writes the pipeline of a project, and says what else it needs.
+func (a *App) writePipeline(project *plan.Project, o pipeline.Options) error {
+	o.Version = ReadBuild().Version
+	p, err := pipeline.New(project, o)
+	if err != nil {
+		return err
+	}
+	if written, err := p.Write(project.Workspace.Root()); err != nil {
+		return err
+	} else if !written {
+		return a.write(fmt.Appendf(nil, "\n%s exists and stays as it is. To get a new one, delete it and run this command again.\n", p.Path))
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "\nThe pipeline is in %s. Commit it too.\n", p.Path)
+	if len(p.Secrets) > 0 {
+		b.WriteString("It needs these secrets:\n")
+	}
+	for _, s := range p.Secrets {
+		fmt.Fprintf(&b, "  %s: %s\n", s.Name, s.Purpose)
+	}
+	for _, advice := range p.Advice {
+		b.WriteString(advice + "\n")
+	}
+	return a.write([]byte(printable(b.String(), '\n')))
+}
