@@ -32,14 +32,16 @@ type round struct {
 
 func randomRounds(seed uint64) (rounds []round) {
 	random, n := rand.New(rand.NewPCG(seed, 0)), 0
-	change := func(level int, reverted bool) plannedChange {
+	pick := func() string { return []string{"a", "b"}[random.IntN(2)] }
+	change := func(pkg string, level int, reverted bool) plannedChange {
 		n++
-		return plannedChange{fmt.Sprintf("change-%02d", n), []string{"a", "b"}[random.IntN(2)], level, reverted}
+		return plannedChange{fmt.Sprintf("change-%02d", n), pkg, level, reverted}
 	}
 	for range 2 {
-		r := round{fix: change(1, false)}
+		// A squash of several changes does not say which of them belongs to which package, so they share one.
+		r, pkg := round{fix: change(pick(), 1, false)}, pick()
 		for range 2 + random.IntN(2) {
-			r.changes = append(r.changes, change(random.IntN(len(changeTypes())), random.IntN(4) == 0))
+			r.changes = append(r.changes, change(pkg, random.IntN(len(changeTypes())), random.IntN(4) == 0))
 		}
 		rounds = append(rounds, r)
 	}

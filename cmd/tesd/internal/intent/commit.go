@@ -32,6 +32,7 @@ type Commit struct {
 	RevertsTitle string   // the title of such a commit, which survives a rebase
 	Copies       []string // the ids of the commits that were cherry-picked or squashed into it
 	IsSquash     bool     // its body lists several commits
+	Sources      []string // the [Change.Source] of each title in its body, oldest first
 
 	Pull   string   // the number of the pull request that it merges
 	Closes []string // the numbers of issues
@@ -45,6 +46,7 @@ type Change struct {
 	LevelBelowOne Level  // replaces Level for a package below 1.0
 	Exact         string // from a footer Release-As
 	Breaking      bool
+	Source        string // of a title in the body: the id of its commit if the message has that, and otherwise the title
 
 	// Heading is empty if the changelog does not list the change. Only releases by argument list the changes under
 	// [changelog.HeadingCommits], because a project without conventional commits would otherwise get an empty changelog.
@@ -153,7 +155,8 @@ var routineTitle = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|rele
 func (r *CommitRules) Parse(text string, parents int) *Commit {
 	m := r.parseMessage(text)
 	c := &Commit{
-		Title: strings.Clone(m.title.line), Reverts: m.reverts, RevertsTitle: m.title.reverts, Copies: m.copies, IsSquash: m.listed, Pull: m.pull, Closes: m.closes,
+		Title: strings.Clone(m.title.line), Reverts: m.reverts, RevertsTitle: m.title.reverts, Copies: m.copies, IsSquash: m.listed, Sources: m.sources,
+		Pull: m.pull, Closes: m.closes,
 	}
 	own := r.change(m.title, parents)
 	_, coversAll := r.levels[anyType]
@@ -187,7 +190,7 @@ func (r *CommitRules) change(t *title, parents int) Change {
 	}
 	// The commits that a merge brings in count by themselves.
 	plainMerge := kind == "" && parents > 1
-	c := Change{Type: t.kind, Scope: t.scope, Description: t.description, Exact: t.releaseAs, Breaking: t.breaking, explanation: t.explanation()}
+	c := Change{Type: t.kind, Scope: t.scope, Description: t.description, Exact: t.releaseAs, Breaking: t.breaking, Source: t.source, explanation: t.explanation()}
 	level, hasRule := r.levels[kind]
 	heading, isOther := r.headings[kind], !hasRule && !plainMerge
 	if isOther {

@@ -13,6 +13,7 @@ import (
 type message struct {
 	title    *title
 	squashed []*title // the conventional titles in the body
+	sources  []string // of those, including reverted ones
 	suspect  string   // the first line that resembles the mark of a breaking change, but is none
 
 	reverts, copies []string // ids of commits
@@ -31,6 +32,7 @@ type title struct {
 	breaking    bool
 	migration   []line // the text of the footers BREAKING CHANGE
 	releaseAs   string
+	source      string // see [Change.Source]
 }
 
 var (
@@ -78,7 +80,13 @@ func (r *CommitRules) parseMessage(text string) *message {
 	}
 	if strings.TrimSpace(body) != "" {
 		b := bodyParser{rules: r, message: m, current: m.title}
-		b.parse(splitBody(body))
+		if b.parse(splitBody(body)); b.logged != "" {
+			slices.Reverse(m.squashed)
+		}
+		for _, t := range m.squashed {
+			m.sources = append(m.sources, t.source)
+		}
+		m.squashed = withoutReverted(m.squashed)
 	}
 	return m
 }
@@ -151,6 +159,7 @@ type bodyParser struct {
 	rules       *CommitRules
 	current     *title // gets the footers
 	inMigration bool
+	logged      string // the id of the current commit in the output of "git log"
 }
 
 func (b *bodyParser) parse(lines []line) {
@@ -190,17 +199,24 @@ func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
 		return false
 	}
 	b.inMigration, b.listed = false, b.listed || isItem
-	if i := slices.IndexFunc(b.squashed, t.undoes); i >= 0 {
-		b.squashed, b.current = slices.Delete(b.squashed, i, i+1), b.title
-		return true
-	}
+	t.source = cmp.Or(b.logged, t.line)
 	if b.squashed = append(b.squashed, t); !b.rules.knows(b.title.kind) {
 		b.current = t
 	}
 	return true
 }
 
-func (t *title) undoes(other *title) bool { return t.reverts == other.line }
+// withoutReverted returns squashed titles, oldest first, without the pairs of a title and its revert.
+func withoutReverted(titles []*title) (rest []*title) {
+	for _, t := range titles {
+		if i := slices.IndexFunc(rest, func(other *title) bool { return t.reverts == other.line }); i >= 0 {
+			rest = slices.Delete(rest, i, i+1)
+		} else {
+			rest = append(rest, t)
+		}
+	}
+	return rest
+}
 
 // readFooter reports whether a line is a footer, or another line with a meaning to git or to a host.
 func (b *bodyParser) readFooter(text string) bool {
@@ -221,7 +237,7 @@ func (b *bodyParser) readFooter(text string) bool {
 	} else if found := copyLine.FindStringSubmatch(text); found != nil {
 		b.copies = append(b.copies, found[1])
 	} else if found := gitLogHeader.FindStringSubmatch(text); found != nil {
-		b.copies, b.listed = append(b.copies, found[1]), true
+		b.copies, b.listed, b.logged = append(b.copies, found[1]), true, found[1]
 	} else if found := pullInBody.FindStringSubmatch(text); found != nil {
 		b.pull = found[1]
 	} else if !trailer.MatchString(text) {

@@ -23,15 +23,19 @@ type judge struct {
 	reverted map[*Commit]bool                // by a revert that still stands
 	repeats  map[*Commit]map[*Commit]*Commit // by the tip of a release; see [Work.repeats]
 	twins    map[*Commit]*Commit
+	squashes map[string][]*Commit // by the first of their sources
 }
 
 // judge returns the verdicts for each commit that is new to one of its packages, in the order of the packages.
 func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 	j := judge{
 		Work: w, undone: make(map[*Commit][]*Commit), reverted: make(map[*Commit]bool),
-		repeats: make(map[*Commit]map[*Commit]*Commit), twins: w.twins(prints),
+		repeats: make(map[*Commit]map[*Commit]*Commit), twins: w.twins(prints), squashes: make(map[string][]*Commit),
 	}
 	for _, c := range w.bases.History.Commits {
+		if c.isSquash() {
+			j.squashes[c.Intent.Sources[0]] = append(j.squashes[c.Intent.Sources[0]], c)
+		}
 		if j.undone[c] = w.undoneBy(c); j.undone[c] == nil {
 			delete(j.undone, c)
 		} else if !j.reverted[c] {
@@ -48,7 +52,9 @@ func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 		for _, p := range e.touched {
 			if _, isNew := e.stages[w.bases.Of(p)]; isNew {
 				v := &verdict{entry: e, base: w.bases.Of(p), changes: j.changesOf(e.Commit)}
-				v.reason = j.whyReleased(v)
+				if v.reason = j.whyReleased(v); len(v.changes) == 0 {
+					v.reason = "lists only what an earlier squash has"
+				}
 				byEntry[e], byBase[p.index] = append(byEntry[e], v), append(byBase[p.index], v)
 			}
 		}
@@ -85,7 +91,7 @@ func (j *judge) changesOf(c *Commit) (changes []intent.Change) {
 		}
 	}
 	if changes == nil {
-		return c.Intent.Changes
+		return j.withoutSquashedBefore(c)
 	}
 	seen := make(map[string]bool)
 	return slices.DeleteFunc(changes, func(change intent.Change) bool {
@@ -93,6 +99,29 @@ func (j *judge) changesOf(c *Commit) (changes []intent.Change) {
 		seen[change.Key()] = true
 		return repeated
 	})
+}
+
+func (c *Commit) isSquash() bool {
+	return c.Intent != nil && len(c.Parents) == 1 && c.Intent.Sources != nil
+}
+
+// withoutSquashedBefore returns the changes of a commit, except those that it repeats. If a branch is squashed a second
+// time, the new list of titles starts with the whole old one. A single title without an id may be the same by chance.
+func (j *judge) withoutSquashedBefore(c *Commit) []intent.Change {
+	if !c.isSquash() {
+		return c.Intent.Changes
+	}
+	sources := c.Intent.Sources
+	for _, earlier := range j.squashes[sources[0]] { // newest first, so the longest list comes first
+		old := earlier.Intent.Sources
+		certain := earlier.Intent.Copies != nil || len(old) > 1 && len(old) < len(sources)
+		if certain && !earlier.Follows(c) && slices.Equal(old, sources[:min(len(old), len(sources))]) {
+			return slices.DeleteFunc(slices.Clone(c.Intent.Changes), func(change intent.Change) bool {
+				return slices.Contains(old, change.Source) && !slices.Contains(sources[len(old):], change.Source)
+			})
+		}
+	}
+	return c.Intent.Changes
 }
 
 // whyReleased returns how a release of the package already has the work of a commit, or "" if none does.
