@@ -65,6 +65,8 @@ git add -A; git commit -qm 'chore: start'; git tag a@1.0.0; git tag b@1.0.0
 
 // workflows returns what each workflow does differently from the prelude.
 func workflows() map[string]string {
+	// A copy of develop has no merge commits, so a revert must name a plain commit there.
+	const rebaseMerges = `land() { git switch -q $trunk; GIT_COMMITTER_NAME=Bot git cherry-pick topic; }` + "\n"
 	gitFlow := func(promote string) string {
 		return `trunk=develop; git branch develop; git branch promoted
 			release() { git switch -q main; ` + promote + `; $TESD publish; git switch -q develop; git merge -q --no-edit main; git branch -f promoted; }
@@ -75,11 +77,11 @@ func workflows() map[string]string {
 	return map[string]string{
 		"merge commits": "",
 		"squash merges": `land() { git switch -q main; git merge -q --squash topic; git commit -qm "Topic (#$n)" -m "* $(git log -1 --format=%B topic)"; }`,
-		"rebase merges": `land() { git switch -q main; GIT_COMMITTER_NAME=Host git cherry-pick topic; }`,
+		"rebase merges": rebaseMerges,
 
 		"git-flow":             gitFlow(`git merge -q --no-ff --no-edit develop`),
-		"git-flow with squash": gitFlow(`git merge -q --squash develop; git commit -q --allow-empty --no-edit`),
-		"git-flow with rebase": gitFlow(`GIT_COMMITTER_NAME=Host git cherry-pick $(git rev-list --reverse --topo-order --no-merges promoted..develop)`),
+		"git-flow with squash": rebaseMerges + gitFlow(`git merge -q --squash develop; git commit -q --allow-empty --no-edit`),
+		"git-flow with rebase": rebaseMerges + gitFlow(`GIT_COMMITTER_NAME=Host git cherry-pick $(git rev-list --reverse --topo-order --no-merges promoted..develop)`),
 
 		// The fix waits until main has later changes, so it must be released from a branch.
 		"hotfixes": `git branch stable

@@ -29,6 +29,7 @@ type title struct {
 	scope       string
 	description string // the line after the type, or all of it
 	reverts     string // the title that it undoes
+	revertedIDs []string
 	breaking    bool
 	migration   []line // the text of the footers BREAKING CHANGE
 	releaseAs   string
@@ -87,6 +88,9 @@ func (r *CommitRules) parseMessage(text string) *message {
 			m.sources = append(m.sources, t.source)
 		}
 		m.squashed = withoutReverted(m.squashed)
+		for _, t := range m.squashed {
+			m.reverts = append(m.reverts, t.revertedIDs...)
+		}
 	}
 	return m
 }
@@ -247,12 +251,15 @@ func (b *bodyParser) readFooter(text string) bool {
 	return true
 }
 
-// addReverts adds the commits that a line names. If the revert is only one of several squashed commits, a later one may
-// have restored the change, so it is ignored.
+// addReverts adds the commits that a line names. In a list of squashed commits, they belong to the last title, because a
+// later one may restore the change.
 func (b *bodyParser) addReverts(text string) {
+	text, _, _ = strings.Cut(text, "reversing") // the parent of a merge follows
+	ids := commitID.FindAllString(text, -1)
 	if !b.listed || b.title.reverts != "" {
-		text, _, _ = strings.Cut(text, "reversing") // the parent of a merge follows
-		b.reverts = append(b.reverts, commitID.FindAllString(text, -1)...)
+		b.reverts = append(b.reverts, ids...)
+	} else if b.current != b.title {
+		b.current.revertedIDs = append(b.current.revertedIDs, ids...)
 	}
 }
 

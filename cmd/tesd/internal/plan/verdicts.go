@@ -153,7 +153,9 @@ func (j *judge) cancelTwins(verdicts []*verdict, counting map[*Commit]*verdict) 
 // cancelReverts cancels each revert against the commits that it undoes. A revert that also undoes released work counts.
 func (j *judge) cancelReverts(verdicts []*verdict, counting map[*Commit]*verdict) {
 	for _, revert := range verdicts {
-		if revert.reason != "" {
+		// If a release has copies of both commits, only that of the revert is recognized, because the other one is undone.
+		isCopy := j.undone[revert.Commit] != nil && j.whyReleased(revert) != ""
+		if revert.reason != "" && !isCopy {
 			continue
 		}
 		var cancelled *Commit
@@ -167,10 +169,16 @@ func (j *judge) cancelReverts(verdicts []*verdict, counting map[*Commit]*verdict
 			v.reason, cancelled = fmt.Sprintf("reverted by %.7s", revert.ID), cmp.Or(cancelled, c)
 			delete(counting, v.Commit)
 		}
-		if cancelled != nil && !undoesReleased {
-			revert.reason = fmt.Sprintf("reverts %.7s, which was not released", cancelled.ID)
-			delete(counting, revert.Commit)
+		if cancelled == nil || undoesReleased || isCopy {
+			continue
 		}
+		others := slices.DeleteFunc(slices.Clone(revert.changes), func(c intent.Change) bool { return c.Source == "" || c.Type == "revert" })
+		if len(others) > 0 { // a squash has more than the revert
+			revert.changes = others
+			continue
+		}
+		revert.reason = fmt.Sprintf("reverts %.7s, which was not released", cancelled.ID)
+		delete(counting, revert.Commit)
 	}
 }
 
