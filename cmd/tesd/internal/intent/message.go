@@ -225,7 +225,7 @@ func withoutReverted(titles []*title) (rest []*title) {
 // readFooter reports whether a line is a footer, or another line with a meaning to git or to a host.
 func (b *bodyParser) readFooter(text string) bool {
 	if found := breakingFooter.FindStringSubmatch(text); found != nil {
-		if b.current.migration != nil {
+		if n := len(b.current.migration); n > 0 && b.current.migration[n-1].text != "" {
 			b.current.migration = append(b.current.migration, line{})
 		}
 		b.current.breaking, b.inMigration = true, true
