@@ -51,7 +51,7 @@ echo "job ${PWD##*/} $TESD_VERSION rerun=$TESD_RERUN backport=$TESD_BACKPORT"
 //	clone DIR ARGS…               clones that origin and enters the clone
 //	commit MESSAGE [FILE [TEXT]]  writes FILE and commits everything; \n is a line break
 //	changeset ID SCOPE WORD       commits .changeset/WORD.md with the summary WORD
-//	guide HEADING                 runs the first block of commands below a heading of docs/monorepo.md
+//	guide PAGE HEADING            runs the first block of commands below a heading of a page in docs
 //	infers TEXT…                  checks that tesd init would add a setting with each text
 //	suggests TEXT…                checks that tesd init would add a comment with each text
 func TestPublish(t *testing.T) { runCheckoutScripts(t, "testdata/publish") }
@@ -169,13 +169,13 @@ func (s checkoutScript) changeset(args ...string) {
 }
 
 func (s checkoutScript) guide(args ...string) {
-	page, err := os.ReadFile("../../docs/monorepo.md")
+	page, err := os.ReadFile("../../docs/" + args[0])
 	s.Check(err)
-	_, rest, _ := strings.Cut(string(page), "# "+args[0]+"\n")
+	_, rest, _ := strings.Cut(string(page), "# "+args[1]+"\n")
 	_, rest, _ = strings.Cut(rest, "```sh\n")
 	block, _, found := strings.Cut(rest, "```")
 	if !found {
-		s.Fatalf("the guide has no commands below %q", args[0])
+		s.Fatalf("the guide has no commands below %q", args[1])
 	}
 	s.Check(s.Exec("sh", "-ec", block))
 }

@@ -103,18 +103,6 @@ func (r *runner) background(cmd *exec.Cmd, ready string) (finish func(code int, 
 	}
 }
 
-// TestReleasesGuide runs the console sessions of docs/releases.md.
-func TestReleasesGuide(t *testing.T) {
-	t.Parallel()
-	r := newRunner(t)
-	for _, m := range regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)").FindAllStringSubmatch(r.source("docs/releases.md"), -1) {
-		out, _ := r.shell(m[1]).CombinedOutput()
-		if !regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(m[2]), "…\n", ".*") + "$").Match(out) {
-			t.Errorf("%s printed\n%swant\n%s", m[1], out, m[2])
-		}
-	}
-}
-
 // TestLatestRecipe has a second release overtake the first just before that writes the tag.
 func TestLatestRecipe(t *testing.T) {
 	t.Parallel()
