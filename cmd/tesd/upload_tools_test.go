@@ -94,7 +94,7 @@ func TestProtectedBranchOnGitea(t *testing.T) {
 	p.sh("cd repo; tesd publish --upload --pull-request; tesd publish --upload --pull-request", "/ada/sea/pulls/1")
 	gitea.Merge(t, "sea", 1, "squash")
 
-	gitea.Call(t, http.MethodPost, "/repos/ada/sea/tag_protections", `{"name_pattern": "npm-*", "whitelist_usernames": ["nobody-else"]}`)
+	gitea.Call(t, http.MethodPost, "/repos/ada/sea/tag_protections", `{"name_pattern": "npm-*", "whitelist_usernames": ["bob"]}`)
 	p.sh("git clone -q $ORIGIN merged; cd merged; ! tesd publish --upload --pull-request", "protected")
 	gitea.Call(t, http.MethodDelete, "/repos/ada/sea/tag_protections/1", "")
 	p.sh("git clone -q $ORIGIN again; cd again; tesd publish --upload --pull-request")

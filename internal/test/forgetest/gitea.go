@@ -37,7 +37,7 @@ ENABLED = false
 LEVEL = Error
 `
 
-// A Gitea is a running Gitea with the user ada.
+// A Gitea is a running Gitea with the users ada, whose token it has, and bob.
 type Gitea struct {
 	URL   string
 	Token string
@@ -71,6 +71,7 @@ func StartGitea(t testing.TB) *Gitea {
 	var output []byte
 	for _, args := range [][]string{
 		{"migrate"},
+		{"admin", "user", "create", "--username=bob", "--random-password", "--email=bob@example.com"},
 		{"admin", "user", "create", "--username=ada", "--random-password", "--email=ada@example.com", "--must-change-password=false", "--access-token"},
 	} {
 		if output, err = gitea(args...).CombinedOutput(); err != nil {
