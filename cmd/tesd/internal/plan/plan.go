@@ -40,7 +40,7 @@ type planner struct {
 func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p := &planner{
 		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool),
-		links: changelog.NewLinks(bases.Config.Repository, ""), merges: sync.OnceValue(bases.History.merges),
+		links: changelog.NewLinks(bases.Config.Repository, bases.Config.Forge), merges: sync.OnceValue(bases.History.merges),
 		Plan: &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
 	}
 	if err := p.readIntents(); err != nil {
