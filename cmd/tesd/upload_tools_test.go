@@ -122,7 +122,7 @@ func BenchmarkUploadAgainstChangesets(b *testing.B) {
 		p, name := newProject(b, index), func(i int) string { return fmt.Sprintf("w%d-p%d", workspaces, i) }
 		files := map[string]string{
 			"package.json": `{"name": "root", "private": true, "workspaces": ["p/*"]}`, "package-lock.json": "{}",
-			".changeset/config.json": `{"baseBranch": "main"}`,
+			".changeset/config.json": `{"baseBranch": "main", "access": "public"}`,
 		}
 		var tags string
 		for i := range perLevel * levels {
