@@ -72,7 +72,7 @@ func (a *App) checkSettings(p *release.Proposal) error {
 	if missing == "" {
 		return a.write([]byte(config.FileName + " covers this checkout.\n"))
 	}
-	return fmt.Errorf("%s lacks these settings:\n%sRun \"tesd init\" to add them. To decline one, comment it out afterwards.", config.FileName, missing)
+	return fmt.Errorf("%s lacks these settings:\n%sRun \"tesd init\" to add them. To decline one, comment it out afterwards", config.FileName, missing)
 }
 
 func describeProposal(p *release.Proposal) string {

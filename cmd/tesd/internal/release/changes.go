@@ -45,7 +45,7 @@ func (c *checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 		if err != nil {
 			return changes, err
 		}
-		if settings != nil && settings.Changelog == b.Changelog.Path {
+		if settings != nil && settings.Changelog == b.Changelog.Path && !b.Changelog.MarkersOnly {
 			if changes.News[b.Package], err = c.readNews(settings); err != nil {
 				return changes, err
 			}

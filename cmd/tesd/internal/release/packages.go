@@ -2,6 +2,7 @@ package release
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
@@ -98,7 +99,13 @@ func (p *publisher) checkIndexes(ctx context.Context) (err error) {
 	}
 	var packages []*upload.Package
 	for _, r := range p.Releases {
-		packages = append(packages, c.uploadOf(r.Base.Package, r.NewVersion))
+		u := c.uploadOf(r.Base.Package, r.NewVersion)
+		if u.Artifacts != nil && r.Base.KeepsPlaceholder() {
+			return fmt.Errorf("%s keeps a placeholder, which its package manager would upload instead of %s, so nothing was reserved.\n"+
+				"Set packages.%s.upload in %s to a command that publishes $TESD_VERSION, or remove version-from",
+				r.Base.Manifest, r.NewVersion, r.EntityID, config.FileName)
+		}
+		packages = append(packages, u)
 	}
 	if p.batch, err = c.newBatch(packages); err != nil {
 		return err

@@ -161,7 +161,11 @@ func (b *Batch) Each(ctx context.Context, do func(*Package) error) error {
 // Upload uploads one package, and reports that in one line.
 func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	if p.Script != "" {
-		if err := b.checkout.run(ctx, o, shellCommand(p.Dir, p.Script)); err != nil {
+		script := shellCommand(p.Dir, p.Script)
+		if tag := cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)); tag != "" { // the script may call "npm publish"
+			script.env = []string{"npm_config_tag=" + tag}
+		}
+		if err := b.checkout.run(ctx, o, script); err != nil {
 			return fmt.Errorf("uploading %s: %w", p, err)
 		}
 		b.logf("uploaded %s with its command", p)

@@ -37,6 +37,11 @@ func (p *Package) Artifacts(version string) (artifacts []Artifact) {
 	return artifacts
 }
 
+// KeepsPlaceholder reports whether a manifest of the package has a version that tesd never changes.
+func (p *Package) KeepsPlaceholder() bool {
+	return slices.ContainsFunc(p.members, func(m *member) bool { return m.placeholder })
+}
+
 // Pin computes the npm manifests in which the packages have the given versions, by ID, and every member that uses one
 // of them requires exactly that version. Unlike [Workspace.Edit], it is meant for files that are not committed.
 func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
