@@ -20,8 +20,11 @@ type tagForm struct {
 	separator string
 }
 
+// nameKinds is the number of names that tags may use for a package.
+const nameKinds = 4
+
 // tagNames returns what tags may call a package, the most specific first.
-func tagNames(p *plan.Package) [4]string { return config.TagNames(p.ID, p.Dir) }
+func tagNames(p *plan.Package) [nameKinds]string { return config.TagNames(p.ID, p.Dir) }
 
 func (f tagForm) prefix(p *plan.Package) string { return tagNames(p)[f.name] + f.separator }
 
@@ -30,7 +33,7 @@ func (f tagForm) template() string { return config.NamePlaceholders()[f.name] + 
 
 // tagForms returns the forms that tesd recognizes. The first is the default.
 func tagForms() (forms []tagForm) {
-	for name := range config.NamePlaceholders() {
+	for name := range nameKinds {
 		for _, separator := range tagSeparators() {
 			forms = append(forms, tagForm{name, separator})
 		}
@@ -130,7 +133,7 @@ func (s *tagSearch) findNamedTags() {
 // ownersOfNames maps the names that tags may have to packages. An ambiguous name maps to nil.
 func (s *tagSearch) ownersOfNames() map[string]*plan.Package {
 	owners := make(map[string]*plan.Package)
-	for i := len(config.NamePlaceholders()) - 1; i >= 0; i-- { // more specific names overwrite
+	for i := nameKinds - 1; i >= 0; i-- { // more specific names overwrite
 		level := make(map[string]*plan.Package)
 		for _, p := range s.Packages {
 			name := tagNames(p)[i]

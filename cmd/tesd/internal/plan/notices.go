@@ -74,24 +74,6 @@ func (p *planner) warnOfTags() {
 	}
 }
 
-// warnOfMissingTags reports the releases of tesd whose tags never reached this clone.
-func (p *planner) warnOfMissingTags() {
-	for _, b := range p.List {
-		if b.Past == nil || b.Untagged || p.History.Shallow || b.Tags.Has(b.Last) {
-			continue
-		}
-		last, written := b.Past[len(b.Past)-1], p.History.ReleaseCommit(b.Package, b.Last)
-		if last.Commit == nil || written == nil && last.unpushed == "" {
-			continue
-		}
-		at := last.Commit
-		if written != nil && slices.Equal(written.Parents, []string{at.ID}) { // the release commit was not rebased
-			at = written
-		}
-		p.Warnings.add(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, at.ID)
-	}
-}
-
 // suggestFirstRelease says how to start in a repository that has no release and nothing that asks for one.
 func (p *planner) suggestFirstRelease() {
 	if len(p.Releases) > 0 || slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() }) {
