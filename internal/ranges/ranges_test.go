@@ -85,7 +85,7 @@ func TestRangesAgreeWithTools(t *testing.T) {
 		{NPM, ";=;^;~;>;>=;<;<=;>=0.1.0 <;0.1.0 - ;^3 || ^", "0 0.0 0.0.1 0.2 1 1.x 1.2.x 1.2.3 1.2.3-rc.1 2.0.0-0 2.0.0",
 			"0.0.0 0.0.1 0.0.2 0.2.1 1.0.0-rc.0 1.0.0 1.2.3-rc.1 1.2.3-rc.2 1.2.3 1.3.0-0 1.3.0 2.0.0-rc.0 2.0.0",
 			`node -e 'const fs = require("fs"), semver = require("module").createRequire(fs.realpathSync(process.argv[1]))("semver")
-for (const [r, v, ok] of JSON.Parse(fs.readFileSync(0))) if (semver.satisfies(v, r) != ok) console.log(r, "/", v, ok)' "$(command -v npm)"`},
+for (const [r, v, ok] of JSON.parse(fs.readFileSync(0))) if (semver.satisfies(v, r) != ok) console.log(r, "/", v, ok)' "$(command -v npm)"`},
 		{Python, "==;!=;~=;>;>=;<;<=;>=0.1,<", "0.2 1.0 1.2.3 1.2.3rc1 1.0.post1 2.0.dev0 2.0.0",
 			"0.2.1 1 1.2.3rc1 1.2.3rc2 1.2.3 1.0.post1 1.3.0 2.0.0.dev1 2.0.0rc0 2.0.0",
 			`python3 -c 'import json, sys
