@@ -144,7 +144,9 @@ func (r remote) isOn(address string) bool {
 // locate returns the web address of the forge, and the path of the project on it. The forge may be installed below a path.
 func (r remote) locate(kind, ciServer, repository string) (server, project string) {
 	web := r
-	if configured, ok := parseRemote(repository); !r.isHTTP() && ok && configured.isHTTP() && r.isOn(repository) && strings.HasSuffix(configured.Path, r.Path) {
+	configured, ok := parseRemote(repository)
+	sameProject := ok && r.isOn(repository) && strings.HasSuffix(configured.Path, r.Path)
+	if sameProject && configured.isHTTP() && !r.isHTTP() {
 		web = configured
 	} else if !r.isHTTP() {
 		web = remote{&url.URL{Scheme: "https", Host: r.Hostname(), Path: r.Path}}

@@ -113,9 +113,10 @@ func (p *planner) warnOfCommits() {
 	}
 	unclear := 0
 	for _, e := range p.changes.Work.entries {
-		if e.newToAll && e.isEmpty && e.hasChanges() && e.imported == nil && slices.ContainsFunc(e.Intent.Changes, intent.Change.StartsRelease) {
+		isNewWork := e.newToAll && e.hasChanges() && e.imported == nil
+		if isNewWork && e.isEmpty && slices.ContainsFunc(e.Intent.Changes, intent.Change.StartsRelease) {
 			p.Warnings.add("commit %.7s changes no file, so it counts for no package. Name the package as its scope, as in \"fix(%s): ...\"", e.ID, p.List[0])
-		} else if e.newToAll && e.hasChanges() && e.imported == nil && slices.ContainsFunc(e.Intent.Changes, func(c intent.Change) bool { return c.Exact != "" }) {
+		} else if isNewWork && slices.ContainsFunc(e.Intent.Changes, func(c intent.Change) bool { return c.Exact != "" }) {
 			p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", e.ID)
 		}
 		var bases []*Base

@@ -145,6 +145,7 @@ func ValidTag(name string) bool {
 		}
 	}
 	forbidden := func(r rune) bool { return r <= ' ' || strings.ContainsRune("~^:?*[\\\x7f", r) }
-	return name[0] != '-' && !strings.HasSuffix(name, ".") && !strings.Contains(name, "..") && !strings.Contains(name, "@{") &&
-		!strings.ContainsFunc(name, forbidden)
+	badEnds := name[0] == '-' || strings.HasSuffix(name, ".")
+	hasRevisionSyntax := strings.Contains(name, "..") || strings.Contains(name, "@{")
+	return !badEnds && !hasRevisionSyntax && !strings.ContainsFunc(name, forbidden)
 }

@@ -62,7 +62,8 @@ func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
 		}
 		for _, d := range m.requires {
 			at := m.at.File.Root.Get(d.field, d.key)
-			if at == nil || d.field == overridesField || d.On == nil || versions[d.On.ID] == "" || !d.Tied() {
+			pinned := d.On != nil && versions[d.On.ID] != "" && d.Tied()
+			if !pinned || at == nil || d.field == overridesField {
 				continue
 			}
 			if d.key == d.name {

@@ -72,7 +72,10 @@ func (e *editor) updateImporter(importer *manifest.Value, m *member, settings []
 		source := d
 		for _, s := range settings {
 			o := s.override
-			if o != nil && o.name == d.key && !o.restricted && (o.parent == m.name || o.parent == "" && source == d) {
+			if o == nil || o.name != d.key || o.restricted {
+				continue
+			}
+			if o.parent == m.name || o.parent == "" && source == d {
 				source = s
 			}
 		}
