@@ -37,6 +37,8 @@ inputs:
   offline:
     description: Release without a cluster.
     default: "false"
+  build:
+    description: A shell command that runs before the uploads, on the commit that is released.
   jobs:
     description: How many packages are uploaded at a time.
   wait:
@@ -108,6 +110,7 @@ runs:
         TESD_INPUT_PULL_REQUEST: ${{ inputs.pull-request }}
         TESD_INPUT_SNAPSHOT: ${{ inputs.snapshot }}
         TESD_INPUT_OFFLINE: ${{ inputs.offline }}
+        TESD_INPUT_BUILD: ${{ inputs.build }}
         TESD_INPUT_JOBS: ${{ inputs.jobs }}
         TESD_INPUT_WAIT: ${{ inputs.wait }}
         TESD_INPUT_CHECK: ${{ inputs.check }}
@@ -164,7 +167,7 @@ runs:
           if ! git config user.email > /dev/null && [[ -z $GIT_COMMITTER_EMAIL ]]; then
             export GIT_{AUTHOR,COMMITTER}_NAME=tesd GIT_{AUTHOR,COMMITTER}_EMAIL=tesd@noreply.invalid
           fi
-          flags+=(${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"})
+          flags+=(${TESD_INPUT_BUILD:+"--build=$TESD_INPUT_BUILD"} ${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"})
           if [[ $TESD_INPUT_RUN == *[![:space:]]* ]]; then flags+=(-- "${script[@]}"); fi
           TESD_OUTPUTS=$GITHUB_OUTPUT exec tesd publish "${args[@]}" "${flags[@]}"
         fi

@@ -47,6 +47,9 @@ spec:
       description: Release without a cluster.
       type: boolean
       default: false
+    build:
+      description: A shell command that runs before the uploads, on the commit that is released.
+      default: ""
     jobs:
       description: How many packages are uploaded at a time.
       default: ""
@@ -94,6 +97,9 @@ spec:
     TESD_INPUT_WAIT: $[[ inputs.wait ]]
     TESD_INPUT_NAME: $[[ inputs.name ]]
     TESD_INPUT_DOWNLOADS: $[[ inputs.downloads ]]
+    TESD_INPUT_BUILD:
+      value: $[[ inputs.build ]]
+      expand: false
     TESD_INPUT_RUN:
       value: $[[ inputs.run ]]
       expand: false # TESD_VERSION is not known yet
@@ -141,7 +147,7 @@ spec:
             git config --replace-all "credential.$CI_SERVER_URL.helper" ""
             git config --add "credential.$CI_SERVER_URL.helper" '!f() { echo "password=$TESD_FORGE_TOKEN"; }; f'
           fi
-          set -- "$@" $flags ${TESD_INPUT_SNAPSHOT:+"--snapshot=$TESD_INPUT_SNAPSHOT"} \
+          set -- "$@" $flags ${TESD_INPUT_SNAPSHOT:+"--snapshot=$TESD_INPUT_SNAPSHOT"} ${TESD_INPUT_BUILD:+"--build=$TESD_INPUT_BUILD"} \
             ${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"}
           if [ -n "$TESD_INPUT_RUN" ]; then set -- "$@" -- "$shell" -eo pipefail -c "$TESD_INPUT_RUN"; fi
           outputs=$(mktemp)

@@ -142,6 +142,7 @@ type publishJob struct {
 
 	pullRequest bool
 	snapshot    string
+	build       string
 }
 
 // commandIn returns COMMAND for a folder of the checkout. A relative path of the program is looked up in that folder, in

@@ -24,6 +24,7 @@ import (
 // addModeFlags adds the flags with which "tesd publish" finishes a release by itself.
 func (p *publishJob) addModeFlags(c *cobra.Command, o *release.Options) {
 	c.Flags().BoolVar(&o.Upload, "upload", false, "upload each public package with its package manager, instead of running COMMAND")
+	c.Flags().StringVar(&p.build, "build", "", "run the shell command `SCRIPT` in the root before the uploads, on the commit that is released")
 	c.Flags().IntVar(&o.Jobs, "jobs", upload.DefaultJobs, "how many packages are uploaded at a time")
 	c.Flags().BoolVar(&p.pullRequest, "pull-request", false, "publish the release pull request that was merged, and open or update the next one")
 	c.Flags().StringVar(&p.snapshot, "snapshot", "", "upload the planned npm packages as 0.0.0-`NAME`-COMMIT with the dist-tag NAME; change nothing else")
@@ -75,6 +76,19 @@ func (p *publishJob) publish(ctx context.Context, o release.Options) (result *re
 		return release.PublishByPullRequest(ctx, o, p)
 	}
 	return release.Publish(ctx, o, p)
+}
+
+// Build implements [release.Runner].
+func (p *publishJob) Build(ctx context.Context, root string, env []string) error {
+	if p.build == "" {
+		return nil
+	}
+	cmd := p.prepareCommand(root, p.build)
+	cmd.Env = slices.Concat(cmd.Env, env)
+	if err := job.Run(ctx, cmd, job.Options{Grace: p.grace, Handling: p.passesSignals.Store}); err != nil {
+		return fmt.Errorf("the script of --build failed: %w", err)
+	}
+	return nil
 }
 
 // Run implements [release.Runner].

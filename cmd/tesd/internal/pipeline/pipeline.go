@@ -48,6 +48,10 @@ type Secret struct{ Name, Purpose string }
 // New returns the pipeline of a project.
 func New(pr *plan.Project, o Options) (*Pipeline, error) {
 	s := newSetup(pr)
+	// With a pull request, tesd may release an earlier commit than that of the job, so tesd has to run the builds.
+	if !o.PullRequest {
+		s.Commands, s.Builds = append(s.Commands, s.Builds...), nil
+	}
 	p, name := new(Pipeline), "actions.tmpl"
 	switch o.Kind {
 	case forge.GitHub:
@@ -73,7 +77,7 @@ func New(pr *plan.Project, o Options) (*Pipeline, error) {
 	p.Secrets = append(p.Secrets, s.Secrets...)
 
 	// The syntax of GitHub's expressions collides with the usual delimiters.
-	t, err := template.New(name).Delims("<%", "%>").Funcs(template.FuncMap{"quote": strconv.Quote, "branchRule": branchRule}).ParseFS(templates, name)
+	t, err := template.New(name).Delims("<%", "%>").Funcs(template.FuncMap{"quote": strconv.Quote, "shellQuote": shellQuote, "branchRule": branchRule}).ParseFS(templates, name)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,8 @@ import (
 type setup struct {
 	Ecosystems map[string]bool
 	Images     []string // one container image for each ecosystem
-	Commands   []string // install the package managers and the dependencies, build, and log in
+	Commands   []string // install the package managers and the dependencies, and log in
+	Builds     []string // create ignored files that the packages contain
 	Secrets    []Secret
 
 	root string
@@ -61,11 +62,18 @@ func (s *setup) needSecret(name, index string) {
 
 // run adds a command for a folder.
 func (s *setup) run(dir, command string) {
-	if dir != "." {
-		command = "(cd " + shellQuote(dir) + " && " + command + ")"
-	}
-	s.Commands = appendNew(s.Commands, command)
+	s.Commands = appendNew(s.Commands, inFolder(dir, command))
 }
+
+func inFolder(dir, command string) string {
+	if dir == "." {
+		return command
+	}
+	return "(cd " + shellQuote(dir) + " && " + command + ")"
+}
+
+// BuildScript returns the builds as one shell command.
+func (s *setup) BuildScript() string { return strings.Join(s.Builds, " && ") }
 
 func (s *setup) read(dir, base string) string {
 	text, _ := os.ReadFile(filepath.Join(s.root, dir, base))
@@ -95,7 +103,7 @@ func (s *setup) add(a workspace.Artifact, tool string) {
 	}
 }
 
-// addNode installs the dependencies of a workspace without changing its files, and runs its build script.
+// addNode installs the dependencies of a workspace without changing its files, and notes its build script.
 func (s *setup) addNode(root, tool string) {
 	secret := "NPM_TOKEN"
 	switch {
@@ -114,7 +122,7 @@ func (s *setup) addNode(root, tool string) {
 		s.run(root, "npm install --no-package-lock")
 	}
 	if regexp.MustCompile(`"build"\s*:\s*"`).MatchString(s.read(root, "package.json")) {
-		s.run(root, tool+" run build")
+		s.Builds = appendNew(s.Builds, inFolder(root, tool+" run build"))
 	}
 	s.needSecret(secret, "the npm registry")
 }

@@ -38,7 +38,7 @@ func (p *publisher) steps() []func(context.Context) error {
 		p.commit,     // write the files and make the release commit, or find that of another run
 		p.pushCommit, // with Push, let the remote decide which commit is released
 		p.fixTree,    // tell the cluster from which tree all uploads come
-		p.upload,     // run the command; confirm the lease before each upload, and report the upload afterwards
+		p.upload,     // build and upload; confirm the lease before each upload, and report the upload afterwards
 		p.finish,     // commit the reservation
 
 		// The versions are released. If one of these steps fails, any later run makes up for it.
@@ -67,6 +67,9 @@ type Runner interface {
 
 	// Prepare runs the script of tesd.yaml after the files are written.
 	Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error
+
+	// Build runs the user's build script, if there is one. The work tree has the files that are uploaded next.
+	Build(ctx context.Context, root string, env []string) error
 
 	// Command returns a text that identifies the command that uploads a release, or "" if there is none. The cluster gets
 	// only a salted digest of it.

@@ -23,6 +23,8 @@ type command struct {
 
 func (command) Check(context.Context, string, []*plan.Release) error { return nil }
 
+func (command) Build(context.Context, string, []string) error { return nil }
+
 func (command) Command(*plan.Release) string { return "upload" }
 
 func (c command) Publish(context.Context, *release.Uploads) error { return c.err }

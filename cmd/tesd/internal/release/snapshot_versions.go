@@ -75,6 +75,9 @@ func (p *Plan) uploadSnapshot(ctx context.Context, name, version string, runner 
 			return err
 		}
 	}
+	if err := runner.Build(ctx, c.root, p.prepareEnv()); err != nil {
+		return err
+	}
 	return batch.Each(ctx, func(u *upload.Package) error {
 		// The same commit has the same version, so any run may be a rerun.
 		return batch.Upload(ctx, u, upload.Options{Rerun: true, DistTag: name, Run: func(ctx context.Context, cmd *exec.Cmd) error {

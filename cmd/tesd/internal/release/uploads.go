@@ -40,9 +40,16 @@ func (p *publisher) upload(ctx context.Context) error {
 	err := p.journal.setAside(p.untracked)
 	p.unlock() // the command may call tesd
 	if err == nil {
-		err = p.runner.Publish(ctx, u)
+		err = p.buildAndPublish(ctx, u)
 	}
 	return errors.Join(err, p.journal.putBack())
+}
+
+func (p *publisher) buildAndPublish(ctx context.Context, u *Uploads) error {
+	if err := p.runner.Build(ctx, u.Root, p.prepareEnv()); err != nil {
+		return err
+	}
+	return p.runner.Publish(ctx, u)
 }
 
 func commandsOf(state *client.ReleaseState) map[string]string {
