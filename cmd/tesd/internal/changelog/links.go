@@ -70,7 +70,8 @@ func (l Links) WithOrigin(n Note, o Origin) Note {
 	if at := paragraphEnd.FindStringIndex(n.Text); at != nil {
 		end = at[0]
 	}
-	if origin := l.origin(n.Text, o); end == 0 { // the note starts with a list or with code
+	origin := l.origin("", o) // the numbers in the text are not links, so they do not stand in for these
+	if end == 0 {             // the note starts with a list or with code
 		n.Text += "\n\n" + strings.TrimSpace(origin)
 	} else {
 		n.Text = n.Text[:end] + origin + n.Text[end:]

@@ -204,7 +204,8 @@ func renameHeadings(notes []Note, example string) []Note {
 func addNotes(body string, notes []Note, style noteStyle) string {
 	listed, present, described := parseNotes(body), make(map[string]Note), make(map[string]bool)
 	for _, n := range listed {
-		if present[n.key()] = n; !n.IsFromCommit() {
+		present[n.key()] = n
+		if !n.IsFromCommit() {
 			for _, number := range pullNumber.FindAllString(n.Text, -1) {
 				described[number] = true
 			}

@@ -153,7 +153,7 @@ var routineTitle = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|rele
 
 // Parse returns what the message of a commit with a number of parents says.
 func (r *CommitRules) Parse(text string, parents int) *Commit {
-	m := r.parseMessage(text)
+	m := r.parseMessage(text, parents > 1)
 	c := &Commit{
 		Title: strings.Clone(m.title.line), Reverts: m.reverts, RevertsTitle: m.title.reverts, Copies: m.copies, IsSquash: m.listed, Sources: m.sources,
 		Pull: m.pull, Closes: m.closes,

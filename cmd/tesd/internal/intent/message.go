@@ -39,6 +39,7 @@ type title struct {
 var (
 	conventionalTitle = regexp.MustCompile(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
 	revertTitle       = regexp.MustCompile(`^(Revert|Reapply) "(.*)"( \([#!]\d+\))*$`) // as git writes it
+	proseLabel        = regexp.MustCompile(`^[A-Z][a-z]+: `)
 	pullSuffixes      = regexp.MustCompile(`( \([#!]\d+\))+$`)
 
 	// titlePrefix matches what a host, a ticket or an emoji puts before the type.
@@ -59,7 +60,7 @@ var (
 	releaseFooter  = regexp.MustCompile(`^(?i:Release-As): +v?(\S.*)`)
 
 	// trailer matches the lines that end the text of a breaking change. "Before:" and "Migration: ..." belong to that text.
-	trailer = regexp.MustCompile(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d|-{5,}\s*$)`)
+	trailer = regexp.MustCompile(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d+(?:(?:[\s,]|and|\w+ )*#\d+)*[.\s]*$|-{5,}\s*$)`)
 
 	// These match attempts to mark a breaking change.
 	suspectTitle = regexp.MustCompile(`^\w+(?:!\(|(?:\(.*?\))? *! *:|(?:\(.*?\))?:!)|(?:^|[^-\w])BREAKING\b|(?i:^\W*breaking\b)`)
@@ -68,7 +69,7 @@ var (
 )
 
 // parseMessage parses a commit message.
-func (r *CommitRules) parseMessage(text string) *message {
+func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
 	first, body, _ := strings.Cut(changelog.Printable(normalize(text)), "\n")
 	m := &message{title: r.parseTitle(strings.TrimSpace(first))}
 	if strings.ContainsAny(first, "#!") || strings.HasPrefix(first, "Merged PR") {
@@ -80,8 +81,9 @@ func (r *CommitRules) parseMessage(text string) *message {
 		m.suspect = m.title.line
 	}
 	if strings.TrimSpace(body) != "" {
-		b := bodyParser{rules: r, message: m, current: m.title}
-		if b.parse(splitBody(body)); b.logged != "" {
+		b := bodyParser{rules: r, message: m, current: m.title, isMerge: isMerge}
+		b.parse(splitBody(body))
+		if b.logged != "" { // "git log" starts with the newest commit
 			slices.Reverse(m.squashed)
 		}
 		for _, t := range m.squashed {
@@ -162,6 +164,7 @@ type bodyParser struct {
 	*message
 	rules       *CommitRules
 	current     *title // gets the footers
+	isMerge     bool
 	inMigration bool
 	logged      string // the id of the current commit in the output of "git log"
 }
@@ -198,13 +201,19 @@ func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
 	if !mayBeTitle || !strings.ContainsAny(text, `:"`) {
 		return false
 	}
+	// Where nothing suggests a list of titles, a paragraph such as "Test: ran it twice" is prose.
+	expected := isItem || b.isMerge || b.logged != ""
+	if !expected && proseLabel.MatchString(text) {
+		return false
+	}
 	t := b.rules.parseTitle(text)
 	if !b.rules.knows(t.kind) || onlyIssues.MatchString(t.description) { // "Fix: #12" is a footer
 		return false
 	}
 	b.inMigration, b.listed = false, b.listed || isItem
 	t.source = cmp.Or(b.logged, t.line)
-	if b.squashed = append(b.squashed, t); !b.rules.knows(b.title.kind) {
+	b.squashed = append(b.squashed, t)
+	if !b.rules.knows(b.title.kind) { // otherwise the footers belong to the first title, which decides
 		b.current = t
 	}
 	return true

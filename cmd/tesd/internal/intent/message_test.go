@@ -17,9 +17,10 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 		`Reapply "feat: a"`:                "minor a",
 		"Topic (#1)\n\n* fix: a\n* fix: a": "patch a",
 
-		"Topic\n\n* fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":                                                  "patch a, major b",
-		"Topic\n\n* feat!: a\n\n* Revert \"feat!: a\"\n\n* fix: b":                                              "patch b",
-		"Topic\n\nNote: a\n\nFix: #12":                                                                          "none Topic",
+		"Topic\n\n* fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":     "patch a, major b",
+		"Topic\n\n* feat!: a\n\n* Revert \"feat!: a\"\n\n* fix: b": "patch b",
+		"Topic\n\nTest: ran it":                                    "none Topic",
+		"Topic\n\nNote: a\n\nFix: #12":                             "none Topic",
 		"Squashed commit of the following:\n\ncommit " + strings.Repeat("a", 40) + "\nAuthor: A\n\n    feat: a": "minor a",
 
 		"fix: a\n\n* feat: b":                          "patch a ? feat: b",
@@ -60,6 +61,7 @@ func TestMigrationText(t *testing.T) {
 		"a\n\nBefore:\n\n    f<T>()\n\nCo-authored-by: A <a@b.c>": "a\n\nBefore:\n\n    f<T>()",
 		"a\n\nMigration: b\n\n<!-- bot -->\n\n* test: c\n\nd":     "a\n\nMigration: b",
 		"a\n\nBREAKING CHANGE: b\n\n---------\n\nc":               "a\n\nb",
+		"a\nSee #12 for\nthe steps.\nCloses #3, #4":               "a\nSee #12 for\nthe steps.",
 		"a <img src=x>\n## 9.0.0":                                 "a \\<img src=x\\>\n\\## 9.0.0",
 		"a\n```\nb":                                               "a\n\\```\nb",
 	} {
