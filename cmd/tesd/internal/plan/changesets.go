@@ -103,7 +103,8 @@ func (p *planner) addChangeset(s *changeset) {
 			p.intents[b] = append(p.intents[b], i)
 		}
 	}
-	if p.changesets = append(p.changesets, s); restored {
+	p.changesets = append(p.changesets, s)
+	if restored {
 		p.Warnings.add("%s does not count, because it was released before. Delete it, or reword it if it describes a new change", s.Path)
 	}
 }

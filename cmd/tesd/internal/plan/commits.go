@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -112,12 +111,10 @@ func (p *planner) warnOfCommits() {
 		return
 	}
 	unclear := 0
+	corrected := make(map[*Base]intent.Level) // by later empty commits
 	for _, e := range p.changes.Work.entries {
-		isNewWork := e.newToAll && e.hasChanges() && e.imported == nil
-		if isNewWork && e.isEmpty && slices.ContainsFunc(e.Intent.Changes, intent.Change.StartsRelease) {
-			p.Warnings.add("commit %.7s changes no file, so it counts for no package. Name the package as its scope, as in \"fix(%s): ...\"", e.ID, p.List[0])
-		} else if isNewWork && slices.ContainsFunc(e.Intent.Changes, func(c intent.Change) bool { return c.Exact != "" }) {
-			p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", e.ID)
+		if e.newToAll && e.hasChanges() && e.imported == nil {
+			p.warnOfNoPackage(e)
 		}
 		var bases []*Base
 		for _, v := range p.verdicts[e] {
@@ -131,13 +128,29 @@ func (p *planner) warnOfCommits() {
 		if p.changes.Work.isUnclear(e.Commit) {
 			unclear++
 		}
-		if e.Intent.Uncounted != nil {
-			p.warnOfUncounted(e.Commit, bases)
+		if e.isEmpty {
+			for _, b := range bases {
+				corrected[b] = max(corrected[b], e.Intent.Changes[0].Level)
+			}
+		}
+		if u := e.Intent.Uncounted; u != nil {
+			p.warnOfUncounted(e.Commit, slices.DeleteFunc(bases, func(b *Base) bool { return corrected[b] >= u.Level }))
 		}
 	}
-	if unclear > 0 {
-		p.Warnings.add(`%s no conventional title, and will not start a release; "tesd plan --explain" lists all commits`,
-			cmp.Or(map[int]string{1: "1 commit has"}[unclear], fmt.Sprintf("%d commits have", unclear)))
+	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits`
+	if unclear == 1 {
+		p.Warnings.add("1 commit has %s", advice)
+	} else if unclear > 1 {
+		p.Warnings.add("%d commits have %s", unclear, advice)
+	}
+}
+
+// warnOfNoPackage reports a commit that counts for no package, if its author has clearly expected a release.
+func (p *planner) warnOfNoPackage(e *entry) {
+	if e.isEmpty && slices.ContainsFunc(e.Intent.Changes, intent.Change.StartsRelease) {
+		p.Warnings.add(`commit %.7s changes no file, so it counts for no package. Name the package as its scope, as in "fix(%s): ..."`, e.ID, p.List[0])
+	} else if slices.ContainsFunc(e.Intent.Changes, func(c intent.Change) bool { return c.Exact != "" }) {
+		p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", e.ID)
 	}
 }
 
@@ -159,7 +172,7 @@ func (w *Work) describingMerge(c *Commit) *Commit {
 func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
 	u := c.Intent.Uncounted
 	i := slices.IndexFunc(bases, func(b *Base) bool { return p.moves[b] == nil || p.moves[b].level < u.Level })
-	if i < 0 && u.Level < intent.Major { // it would change nothing
+	if len(bases) == 0 || i < 0 && u.Level < intent.Major { // the line would change nothing
 		return
 	}
 	b := bases[max(i, 0)]

@@ -82,7 +82,8 @@ func (p *Plan) explainCommit(e *entry) (list []Explanation) {
 	if !e.newToAll { // without verdicts, it is older than the last release of its packages
 		return list
 	}
-	switch x.Packages = []string{}; {
+	x.Packages = []string{}
+	switch {
 	case e.Intent == nil:
 		x.Reason = "written by tesd"
 	case !e.hasChanges():
@@ -99,7 +100,8 @@ func (p *Plan) explainCommit(e *entry) (list []Explanation) {
 func (p *Plan) outcome(v *verdict) (scope, reason string) {
 	level, exact := intent.None, ""
 	for _, change := range v.changes {
-		if level = max(level, v.base.levelOf(change)); change.Exact != "" && v.base.canReach(change.Exact) {
+		level = max(level, v.base.levelOf(change))
+		if change.Exact != "" && v.base.canReach(change.Exact) {
 			exact = cmp.Or(exact, change.Exact)
 		}
 	}

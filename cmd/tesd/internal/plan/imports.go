@@ -111,8 +111,8 @@ func (pr *Project) cameWith(imp *Import) map[*Package]string {
 	return pr.imported[imp]
 }
 
-// isForeign reports whether a commit belongs to unrelated history that a package did not come with.
-func (pr *Project) isForeign(commit string, p *Package) bool {
+// isUnrelated reports whether a commit belongs to unrelated history that a package did not come with.
+func (pr *Project) isUnrelated(commit string, p *Package) bool {
 	c := pr.History.Get(commit)
 	return c != nil && c.imported != nil && pr.cameWith(c.imported)[p] == ""
 }

@@ -120,7 +120,8 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 			if err != nil && !s.NextFree && (named || !spent) {
 				return v, err
 			}
-			if taken = cmp.Or(taken, err); err != nil && !spent {
+			taken = cmp.Or(taken, err)
+			if err != nil && !spent {
 				skip = step
 			}
 		}

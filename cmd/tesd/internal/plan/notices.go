@@ -1,8 +1,8 @@
 package plan
 
 import (
-	"bytes"
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,14 +23,17 @@ func (p *Package) versionFile() string {
 	return p.Manifest
 }
 
-// hasVersionIn reports whether an earlier content of the [Package.versionFile] has the current version.
-func (p *Package) hasVersionIn(content []byte) bool {
-	text := p.Version
-	if spans := p.Locations(); spans != nil { // the key tells it from the version of a dependency
+// declares reports whether an earlier content of the [Package.versionFile] gives the package a version. The key before
+// the version tells it from the version of a dependency.
+func (p *Package) declares(content []byte, version string) bool {
+	key := ""
+	if spans := p.Locations(); spans != nil {
 		before := spans[0].File.Text[:spans[0].Start]
-		text = strings.TrimLeft(before[strings.LastIndexAny(before, "\n{,")+1:], " \t") + spans[0].File.Text[spans[0].Start:spans[0].End]
+		key = before[strings.LastIndexAny(before, "\n{,")+1:]
 	}
-	return bytes.Contains(content, []byte(text))
+	unformatted := strings.NewReplacer(" ", "", "\t", "", "'", `"`).Replace
+	wholeVersion := regexp.MustCompile(regexp.QuoteMeta(unformatted(key+version)) + `($|[^\w.+-])`)
+	return wholeVersion.MatchString(unformatted(string(content)))
 }
 
 // jumpTag returns the tag that makes a package count from a version above that of its files, unless tesd made it.
@@ -56,7 +59,7 @@ func (p *planner) warnOfTags() {
 		b := r.Base
 		tag, jumps := p.jumpTag(b)
 		old := p.changes.Old[tag.Commit+":"+b.versionFile()]
-		hadOther := old != nil && !bytes.Contains(old, []byte(b.Last.String()))
+		hadOther := old != nil && !b.declares(old, b.Last.String())
 		if jumps && hadOther && !p.moves[b].named {
 			p.Warnings.add(`%s counts from the tag %s, although %s has another version there. If the tag is no release, add it to ignore-tags in %s. `+
 				`If the version exists only in tags, set "version-from: tags"`, b, tag.Name, b.versionFile(), config.FileName)
@@ -65,11 +68,13 @@ func (p *planner) warnOfTags() {
 			continue
 		}
 		series := p.Tags.Series(b.TagPrefix)
-		if len(series) == 0 || series[0].Version.Compare(r.New) < 0 || p.IgnoresTag(series[0].Name) || p.isForeign(series[0].Commit, b.Package) {
+		if len(series) == 0 || series[0].Version.Compare(r.New) < 0 {
 			continue
 		}
-		if err := b.CheckVersion(series[0].Version.String()); err != nil && p.History.Contains(series[0].Commit) {
-			p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s", r, series[0].Name, err, config.FileName)
+		top := series[0]
+		isOwn := p.History.Contains(top.Commit) && !p.IgnoresTag(top.Name) && !p.isUnrelated(top.Commit, b.Package)
+		if err := b.CheckVersion(top.Version.String()); err != nil && isOwn {
+			p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s", r, top.Name, err, config.FileName)
 		}
 	}
 }

@@ -68,7 +68,8 @@ func NewLayout(pr *Project) *Layout {
 		for _, dir := range p.Dirs {
 			l.byDir[dir] = append(l.byDir[dir], p)
 		}
-		if l.manifests[p.Manifest] = p; len(pr.Config.Packages[p.ID].Paths) > 0 {
+		l.manifests[p.Manifest] = p
+		if len(pr.Config.Packages[p.ID].Paths) > 0 {
 			l.withOwn = append(l.withOwn, p)
 		}
 	}
@@ -120,7 +121,8 @@ func (l *Layout) withPaths(name string, owners []*Package) []*Package {
 	}
 	for _, p := range l.withOwn {
 		if counts, decided := lastMatch(l.project.Config.Packages[p.ID].Paths, name); decided {
-			if owners = slices.DeleteFunc(slices.Clone(owners), func(other *Package) bool { return other == p }); counts {
+			owners = slices.DeleteFunc(slices.Clone(owners), func(other *Package) bool { return other == p })
+			if counts {
 				owners = append(owners, p)
 			}
 		}
@@ -132,7 +134,8 @@ func (l *Layout) withPaths(name string, owners []*Package) []*Package {
 func lastMatch(patterns []string, name string) (included, matched bool) {
 	for _, pattern := range slices.Backward(patterns) {
 		pattern, negated := strings.CutPrefix(pattern, "!")
-		if pattern = path.Clean(strings.TrimPrefix(pattern, "/")); doublestar.MatchUnvalidated(pattern, name) || doublestar.MatchUnvalidated(pattern+"/**", name) {
+		pattern = path.Clean(strings.TrimPrefix(pattern, "/"))
+		if doublestar.MatchUnvalidated(pattern, name) || doublestar.MatchUnvalidated(pattern+"/**", name) {
 			return !negated, true
 		}
 	}
@@ -164,7 +167,8 @@ func (l *Layout) packages(d Diff, files []FileChange, old OldFiles, precedes fun
 				owners = append(slices.Clip(owners), l.project.byID[p.ID])
 			}
 		}
-		if all = append(all, l.withPaths(f.Path, owners)...); f.OldPath != "" {
+		all = append(all, l.withPaths(f.Path, owners)...)
+		if f.OldPath != "" {
 			all = append(all, l.withPaths(f.OldPath, l.innermost(f.OldPath, precedes))...)
 		}
 	}
@@ -222,7 +226,8 @@ func (l *Layout) oldManifest(p *Package, manifest FileChange, files []FileChange
 	for _, f := range files {
 		// A package that leaves the root leaves the manifest of a workspace behind. One that has no tags may be a new part.
 		leftRoot := f.Path == base && len(l.byDir["."]) == 0 && p.Tags != nil
-		if gone[f.OldPath] = true; f.Status == Deleted || leftRoot {
+		gone[f.OldPath] = true
+		if f.Status == Deleted || leftRoot {
 			gone[f.Path] = true
 		}
 	}

@@ -83,7 +83,8 @@ func Configure(c *config.Config, s *Snapshot) (*Project, error) {
 	if err := pr.assignTags(); err != nil {
 		return nil, err
 	}
-	if pr.assignChangelogs(); pr.Changesets != nil {
+	pr.assignChangelogs()
+	if pr.Changesets != nil {
 		pr.checkChangesetNames()
 	}
 	return pr, nil

@@ -24,7 +24,7 @@ type PullRequest struct {
 	project *Project
 	layout  *Layout
 	whole   Diff
-	commits []*Commit
+	commits []*Commit // those with a conventional title; none if changesets decide
 }
 
 // NewPullRequest returns the pull request with the given merge bases, which HEAD must contain.
@@ -34,14 +34,25 @@ func NewPullRequest(pr *Project, mergeBases []string) *PullRequest {
 	for _, id := range mergeBases {
 		bases = append(bases, h.Get(id))
 	}
-	return &PullRequest{project: pr, layout: NewLayout(pr), whole: Diff{mergeBases[0], h.Head()}, commits: h.between([]*Commit{h.Commits[0]}, bases...)}
+	r := &PullRequest{project: pr, layout: NewLayout(pr), whole: Diff{mergeBases[0], h.Head()}}
+	if pr.Changesets != nil {
+		return r
+	}
+	all := h.between([]*Commit{h.Commits[0]}, bases...)
+	for _, c := range all {
+		mergesTarget := len(c.Parents) > 1 && !slices.Contains(all, h.Get(c.Parents[1]))
+		if c.hasChanges() && c.Intent.Understood && !mergesTarget {
+			r.commits = append(r.commits, c)
+		}
+	}
+	return r
 }
 
 // Diffs returns the diffs whose files the check needs.
 func (r *PullRequest) Diffs() []Diff {
 	diffs := []Diff{r.whole}
 	for _, c := range r.commits {
-		if r.project.Changesets == nil && c.hasChanges() && c.Intent.Understood && c.Diff() != r.whole {
+		if c.Diff() != r.whole {
 			diffs = append(diffs, c.Diff())
 		}
 	}
@@ -57,6 +68,8 @@ func (r *PullRequest) OldFiles() []string {
 	for _, p := range r.layout.packages(r.whole, r.Files[r.whole], nil, nil) {
 		if name := p.versionFile(); name != "" {
 			names = append(names, r.whole.From+":"+name)
+		} else if name := p.Changelog.Path; name != "" {
+			names = append(names, r.whole.From+":"+name, r.whole.To+":"+name)
 		}
 	}
 	return names
@@ -82,7 +95,8 @@ func (r *PullRequest) Check() (*Coverage, error) {
 		if p.Excluded {
 			continue
 		}
-		if c.Changed = append(c.Changed, p.ID); !described(p) && !slices.Contains(raised, p) {
+		c.Changed = append(c.Changed, p.ID)
+		if !described(p) && !slices.Contains(raised, p) {
 			c.Undescribed = append(c.Undescribed, p.ID)
 		}
 	}
@@ -105,9 +119,6 @@ func (r *PullRequest) described() (func(*Package) bool, error) {
 		}
 	}
 	for _, c := range r.commits {
-		if pr.Changesets != nil || !c.hasChanges() || !c.Intent.Understood {
-			continue
-		}
 		packages := r.layout.packages(c.Diff(), r.Files[c.Diff()], r.Old, nil)
 		if r.Files[c.Diff()] == nil {
 			packages = r.layout.packagesOfEmpty(c.Intent, pr.Whole())
@@ -124,10 +135,22 @@ func withoutCR(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r"),
 
 // raised returns the packages whose version the pull request changes. They are released as they are.
 func (r *PullRequest) raised() []*Package {
-	return slices.DeleteFunc(slices.Clone(r.project.Packages), func(p *Package) bool {
-		old, existed := r.Old[r.whole.From+":"+p.versionFile()]
-		return !existed || p.hasVersionIn(old)
-	})
+	return slices.DeleteFunc(slices.Clone(r.project.Packages), func(p *Package) bool { return !r.raises(p) })
+}
+
+// raises reports whether the pull request changes the version of a package. If no file has that version, the changelog
+// marks it as planned.
+func (r *PullRequest) raises(p *Package) bool {
+	if name := p.versionFile(); name != "" {
+		old, existed := r.Old[r.whole.From+":"+name]
+		return existed && !p.declares(old, p.Version)
+	}
+	planned := func(commit string) string {
+		name := p.Changelog.Path
+		return changelog.Parse(name, string(r.Old[commit+":"+name])).For(p.Changelog.Label).Planned()
+	}
+	now := planned(r.whole.To)
+	return now != "" && now != planned(r.whole.From)
 }
 
 // substantialFiles returns the changed files, except notes. A release pull request also changes manifests and lock files

@@ -106,7 +106,8 @@ func (p *planner) addOwnNotes(r *Release) {
 			notes = append(notes, i.Note)
 		}
 	}
-	if r.Entry = append(r.Entry, changelog.Lacking(r.inherited, notes)...); r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
+	r.Entry = append(r.Entry, changelog.Lacking(r.inherited, notes)...)
+	if r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
 		r.Entry = changelog.Lacking(p.changes.Published[r.Base.Package], r.Entry)
 	}
 	for _, n := range changelog.SortNotes(r.Entry) {
@@ -129,14 +130,18 @@ func (p *planner) addDependencyNotes(r *Release, m *move) {
 		if !needed && !caused {
 			continue
 		}
-		if r.Updated = append(r.Updated, on.ID); !b.sharesSection(on.Package) {
+		r.Updated = append(r.Updated, on.ID)
+		if !b.sharesSection(on.Package) {
 			r.Entry = append(r.Entry, changelog.DependencyNote(on.ID, p.moves[on].version))
 		}
 	}
-	if m.cause != nil {
-		if r.Cause = m.cause.ID; len(changelog.SortNotes(r.Entry)) == 0 && !b.sharesSection(m.cause.Package) && !b.neverReleased() {
-			r.Entry = []changelog.Note{changelog.ReleasedWithNote(r.Cause)}
-		}
+	if m.cause == nil {
+		return
+	}
+	r.Cause = m.cause.ID
+	hasOwnSection := !b.sharesSection(m.cause.Package)
+	if hasOwnSection && !b.neverReleased() && len(changelog.SortNotes(r.Entry)) == 0 {
+		r.Entry = []changelog.Note{changelog.ReleasedWithNote(r.Cause)}
 	}
 }
 

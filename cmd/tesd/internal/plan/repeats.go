@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -15,6 +16,10 @@ type Fingerprint struct {
 	Exact uint64 // of the changed lines and their neighbors
 	Sum   uint64 // of the changed lines alone; the sums of consecutive commits add up to that of their squash
 }
+
+// key is the same for two diffs that change the same lines. The sum of a diff that only reorders lines is zero, so its
+// neighbors must match too. The key of an empty diff is zero.
+func (f Fingerprint) key() uint64 { return cmp.Or(f.Sum, f.Exact) }
 
 // An overlap is a release together with the branches that forked before it and were merged after it.
 type overlap struct {
@@ -117,6 +122,11 @@ func (w *Work) Comparisons() (diffs []Diff) {
 	for _, c := range slices.Concat(w.namesake...) {
 		add(c.Diff())
 	}
+	for _, e := range w.entries {
+		for _, d := range w.doubtfulRevert(e.Commit) {
+			add(d)
+		}
+	}
 	return diffs
 }
 
@@ -133,7 +143,7 @@ type match struct {
 }
 
 // repeats returns the commits of an overlap whose work its release has, each with the released commit that has it.
-func (w *Work) repeats(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit]bool) map[*Commit]*Commit {
+func (w *Work) repeats(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) map[*Commit]*Commit {
 	h, matches := &w.bases.History, w.matches(o, prints, reverted)
 	var others []*Commit
 	for _, m := range matches {
@@ -156,16 +166,17 @@ func (w *Work) repeats(o *overlap, prints map[Diff]Fingerprint, reverted map[*Co
 }
 
 // matches compares the commits on both sides of an overlap, parents first. It skips released work that was reverted.
-func (w *Work) matches(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit]bool) (matches []match) {
+func (w *Work) matches(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) (matches []match) {
 	h := &w.bases.History
-	bySum, byID := make(map[uint64]*Commit), make(map[string]*Commit)
+	byKey, byID := make(map[uint64]*Commit), make(map[string]*Commit)
 	for _, c := range slices.Backward(o.released) {
-		sum := prints[c.Diff()].Sum
-		if c.Intent == nil || reverted[c] {
+		if c.Intent == nil || reverted[c] != nil {
 			continue
 		}
-		if delete(bySum, -sum); sum != 0 && (bySum[sum] == nil || len(c.Parents) == 1) {
-			bySum[sum] = c
+		key := prints[c.Diff()].key()
+		delete(byKey, -key) // c undoes that commit
+		if key != 0 && (byKey[key] == nil || len(c.Parents) == 1) {
+			byKey[key] = c
 		}
 		for _, id := range append([]string{c.ID}, c.Intent.Copies...) {
 			byID[id] = c
@@ -174,16 +185,15 @@ func (w *Work) matches(o *overlap, prints map[Diff]Fingerprint, reverted map[*Co
 	sinceBase := make(map[*Commit]uint64) // the sum of the diff between a commit and its base
 	for _, c := range slices.Backward(o.side) {
 		own := prints[c.Diff()]
-		if sinceBase[c] = sinceBase[h.parent(c)] + own.Sum; o.changesBase(c, h) {
+		sinceBase[c] = sinceBase[h.parent(c)] + own.Sum
+		if o.changesBase(c, h) {
 			sinceBase[c] = prints[Diff{o.base[c].ID, c.ID}].Sum
 		}
-		if squash := bySum[sinceBase[c]]; squash != nil && sinceBase[c] != own.Sum {
+		if squash := byKey[sinceBase[c]]; squash != nil && sinceBase[c] != own.Sum {
 			matches = append(matches, match{c, squash, true})
-		} else if twin := bySum[own.Sum]; twin != nil && (own == prints[twin.Diff()] || sameTitle(c, twin)) {
+		} else if twin := byKey[own.key()]; twin != nil && (own == prints[twin.Diff()] || sameTitle(c, twin)) {
 			matches = append(matches, match{c, twin, false})
-		} else if twin := byID[c.ID]; twin != nil {
-			matches = append(matches, match{c, twin, false})
-		} else if twin := byID[c.pickedFrom()]; twin != nil {
+		} else if twin := cmp.Or(byID[c.ID], byID[c.pickedFrom()]); twin != nil {
 			matches = append(matches, match{c, twin, false})
 		}
 	}
@@ -204,30 +214,36 @@ func (c *Commit) pickedFrom() string {
 	return c.Intent.Copies[0]
 }
 
-// twins returns the unreleased commits that repeat an older unreleased one, each with that one.
-func (w *Work) twins(prints map[Diff]Fingerprint) map[*Commit]*Commit {
+// twins returns the unreleased commits that repeat an older unreleased one, each with that one. Two copies are separate
+// changes if one of them was reverted before the other was merged.
+func (w *Work) twins(prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) map[*Commit]*Commit {
 	var (
 		matches []match
-		older   []*Commit
+		copies  []*Commit
 	)
 	for _, set := range w.namesake {
-		bySum, byID := make(map[uint64]*Commit), make(map[string]*Commit)
+		byKey, byID := make(map[uint64]*Commit), make(map[string]*Commit)
 		for _, c := range slices.Backward(set) {
-			sum := prints[c.Diff()].Sum
+			key := prints[c.Diff()].key()
 			twin := byID[c.pickedFrom()]
-			if twin == nil && sum != 0 {
-				twin = bySum[sum]
+			if twin == nil && key != 0 {
+				twin = byKey[key]
 			}
 			if twin != nil {
-				matches, older = append(matches, match{commit: c, other: twin}), append(older, twin)
+				matches, copies = append(matches, match{commit: c, other: twin}), append(copies, c, twin)
 			} else {
-				bySum[sum], byID[c.ID] = c, c
+				byKey[key], byID[c.ID] = c, c
 			}
 		}
 	}
-	contains, twins := w.bases.History.descent(older), make(map[*Commit]*Commit)
+	contains, twins := w.bases.History.descent(copies), make(map[*Commit]*Commit)
+	outlives := func(c, other *Commit) bool {
+		undoesBoth := func(revert *Commit) bool { return contains(revert, c) }
+		return reverted[other] != nil && reverted[c] == nil && !slices.ContainsFunc(reverted[other], undoesBoth)
+	}
 	for _, m := range matches {
-		if !contains(m.commit, m.other) {
+		separate := contains(m.commit, m.other) || outlives(m.commit, m.other) || outlives(m.other, m.commit)
+		if !separate {
 			twins[m.commit] = m.other
 		}
 	}

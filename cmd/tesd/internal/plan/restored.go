@@ -81,9 +81,10 @@ func (p *planner) checkDepth(s *changeset) error {
 		return nil
 	}
 	for b, level := range s.levels {
-		listed := changelog.Lacking(p.changes.Published[b.Package], []changelog.Note{s.Intent(level).Note})
-		revertedRelease := b.Last.Compare(b.Declared) > 0 && p.History.ReleaseCommit(b.Package, b.Last) != nil && p.History.ReleaseCommit(b.Package, b.Last).Truncated
-		if len(listed) == 0 && !b.candidate || revertedRelease {
+		listed := len(changelog.Lacking(p.changes.Published[b.Package], []changelog.Note{s.Intent(level).Note})) == 0
+		written := p.History.ReleaseCommit(b.Package, b.Last)
+		revertedRelease := b.Last.Compare(b.Declared) > 0 && written != nil && written.Truncated
+		if listed && !b.candidate || revertedRelease {
 			return ShallowError("that " + s.Path + " is already released")
 		}
 	}

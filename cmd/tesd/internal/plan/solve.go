@@ -164,7 +164,8 @@ func (s *solver) start(b *Base, m *move) {
 	if (b.Excluded || s.held[b]) && !inherits {
 		return
 	}
-	if s.moves[b] = m; !s.queued[b.Peers] {
+	s.moves[b] = m
+	if !s.queued[b.Peers] {
 		s.queue, s.queued[b.Peers] = append(s.queue, b.Peers), true
 	}
 }
@@ -226,7 +227,8 @@ func (s *solver) assign(b *Base, v version.Version, err error) {
 	} else if err == nil {
 		v, err = b.accept(v)
 	}
-	if m.err = err; err != nil || v.Compare(m.version) == 0 {
+	m.err = err
+	if err != nil || v.Compare(m.version) == 0 {
 		return
 	}
 	m.version = v

@@ -18,7 +18,8 @@ func (pr *Project) assignTags() error {
 	}
 	for _, p := range pr.Packages {
 		var prefixes []string
-		if p.TagFormat = pr.tagFormat(p, owner); p.TagFormat == config.Off {
+		p.TagFormat = pr.tagFormat(p, owner)
+		if p.TagFormat == config.Off {
 			if p.TagsOnly && !p.Excluded {
 				return fmt.Errorf("%s: %s has its version only in tags, so it needs a tag format such as %q", pr.tagPosition(p), p, config.NamedTag)
 			}
@@ -28,7 +29,7 @@ func (pr *Project) assignTags() error {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
-			if pr.IgnoresTag(tag.Name) || p.missedRelease(tag.Version) || pr.isForeign(tag.Commit, p) {
+			if pr.IgnoresTag(tag.Name) || p.missedRelease(tag.Version) || pr.isUnrelated(tag.Commit, p) {
 				p.IgnoredTags = append(p.IgnoredTags, tag)
 			} else {
 				p.Tags = append(p.Tags, tag)

@@ -19,8 +19,8 @@ type verdict struct {
 // A judge decides which commits count.
 type judge struct {
 	*Work
-	undone   map[*Commit][]*Commit           // by each revert; see [Work.undoneBy]
-	reverted map[*Commit]bool                // by a revert that still stands
+	undone   map[*Commit][]*Commit           // the originals of each revert; see [Work.undoneBy]
+	reverted map[*Commit][]*Commit           // the reverts of each original, unless they were reverted too
 	repeats  map[*Commit]map[*Commit]*Commit // by the tip of a release; see [Work.repeats]
 	twins    map[*Commit]*Commit
 	squashes map[string][]*Commit // by the first of their sources
@@ -29,21 +29,16 @@ type judge struct {
 // judge returns the verdicts for each commit that is new to one of its packages, in the order of the packages.
 func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 	j := judge{
-		Work: w, undone: make(map[*Commit][]*Commit), reverted: make(map[*Commit]bool),
-		repeats: make(map[*Commit]map[*Commit]*Commit), twins: w.twins(prints), squashes: make(map[string][]*Commit),
+		Work: w, undone: make(map[*Commit][]*Commit), reverted: make(map[*Commit][]*Commit),
+		repeats: make(map[*Commit]map[*Commit]*Commit), squashes: make(map[string][]*Commit),
 	}
 	for _, c := range w.bases.History.Commits {
 		if c.isSquash() {
 			j.squashes[c.Intent.Sources[0]] = append(j.squashes[c.Intent.Sources[0]], c)
 		}
-		if j.undone[c] = w.undoneBy(c); j.undone[c] == nil {
-			delete(j.undone, c)
-		} else if !j.reverted[c] {
-			for _, original := range j.withBrought(j.undone[c]) {
-				j.reverted[original] = true
-			}
-		}
+		j.addRevert(c, prints)
 	}
+	j.twins = w.twins(prints, j.reverted)
 	for _, o := range w.overlaps {
 		j.repeats[o.tip] = w.repeats(o, prints, j.reverted)
 	}
@@ -52,7 +47,8 @@ func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 		for _, p := range e.touched {
 			if _, isNew := e.stages[w.bases.Of(p)]; isNew {
 				v := &verdict{entry: e, base: w.bases.Of(p), changes: j.changesOf(e.Commit)}
-				if v.reason = j.whyReleased(v); len(v.changes) == 0 {
+				v.reason = j.whyReleased(v)
+				if len(v.changes) == 0 {
 					v.reason = "lists only what an earlier squash has"
 				}
 				byEntry[e], byBase[p.index] = append(byEntry[e], v), append(byBase[p.index], v)
@@ -71,6 +67,27 @@ func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 		j.reduceMerges(verdicts, counting)
 	}
 	return byEntry
+}
+
+// addRevert notes what a commit reverts. It must see children before their parents.
+func (j *judge) addRevert(c *Commit, prints map[Diff]Fingerprint) {
+	originals := j.undoneBy(c)
+	if originals == nil {
+		return
+	}
+	var remainder uint64
+	for _, d := range j.doubtfulRevert(c) {
+		remainder += prints[d].Sum
+	}
+	if remainder != 0 { // the commit does more than revert, so both it and its originals count
+		return
+	}
+	j.undone[c] = originals
+	if j.reverted[c] == nil {
+		for _, original := range j.withBrought(originals) {
+			j.reverted[original] = append(j.reverted[original], c)
+		}
+	}
 }
 
 // withBrought returns commits together with those that they merged. A nil commit stays.
@@ -106,7 +123,8 @@ func (c *Commit) isSquash() bool {
 }
 
 // withoutSquashedBefore returns the changes of a commit, except those that it repeats. If a branch is squashed a second
-// time, the new list of titles starts with the whole old one. A single title without an id may be the same by chance.
+// time, the new list of titles starts with the whole old one. A single title without an id may be the same by chance, and
+// the titles of a reverted squash count again.
 func (j *judge) withoutSquashedBefore(c *Commit) []intent.Change {
 	if !c.isSquash() {
 		return c.Intent.Changes
@@ -115,7 +133,8 @@ func (j *judge) withoutSquashedBefore(c *Commit) []intent.Change {
 	for _, earlier := range j.squashes[sources[0]] { // newest first, so the longest list comes first
 		old := earlier.Intent.Sources
 		certain := earlier.Intent.Copies != nil || len(old) > 1 && len(old) < len(sources)
-		if certain && !earlier.Follows(c) && slices.Equal(old, sources[:min(len(old), len(sources))]) {
+		stands := !earlier.Follows(c) && j.reverted[earlier] == nil
+		if certain && stands && slices.Equal(old, sources[:min(len(old), len(sources))]) {
 			return slices.DeleteFunc(slices.Clone(c.Intent.Changes), func(change intent.Change) bool {
 				return slices.Contains(old, change.Source) && !slices.Contains(sources[len(old):], change.Source)
 			})
@@ -133,12 +152,13 @@ func (j *judge) whyReleased(v *verdict) string {
 	for _, tip := range j.frontier.tips[j.frontier.positions[v.base.index]] {
 		twin = cmp.Or(twin, j.repeats[tip][v.Commit])
 	}
-	if original := j.bases.History.Get(v.pickedFrom()); twin == nil && v.isEmpty && original != nil {
-		return fmt.Sprintf("an empty copy of %.7s", original.ID)
-	} else if twin == nil {
-		return ""
+	if twin != nil {
+		return fmt.Sprintf("already released as %.7s", twin.ID)
 	}
-	return fmt.Sprintf("already released as %.7s", twin.ID)
+	if original := j.bases.History.Get(v.pickedFrom()); original != nil && v.isEmpty {
+		return fmt.Sprintf("an empty copy of %.7s", original.ID)
+	}
+	return ""
 }
 
 func (j *judge) cancelTwins(verdicts []*verdict, counting map[*Commit]*verdict) {

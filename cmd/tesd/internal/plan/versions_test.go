@@ -17,6 +17,8 @@ func TestScopes(t *testing.T) {
 		{name: "highest wins", history: since("v1.0.0", "a/x|feat: x", "a/x|fix: y"), want: "v1.1.0"},
 		{name: "breaking", history: since("v1.0.0", "a/x|fix!: x"), want: "v2.0.0"},
 		{name: "chore", history: since("v1.0.0", "a/x|chore: x", "a/x|Tidy up"), warning: "1 commit has no conventional title"},
+		{name: "breaking, but not marked", history: since("v1.0.0", "a/x|fix: x\n\nBreaking: y"), want: "v1.0.1", warning: "add an empty commit"},
+		{name: "corrected by an empty commit", history: since("v1.0.0", "a/x|fix: x\n\nBreaking: y", "|feat(a)!: y"), want: "v2.0.0"},
 		{name: "released commit", history: []string{"a/x|feat: x", "tag v1.0.0"}},
 		{name: "breaking below 1.0", packages: young, history: since("v0.3.0", "a/x|feat!: x"), want: "v0.4.0"},
 		{name: "setting below 1.0", settings: "commits: {below-1.0: {feat: patch}}", packages: young, history: since("v0.3.0", "a/x|feat: x"), want: "v0.3.1"},

@@ -21,7 +21,7 @@ type Work struct {
 	merges   merges
 	entries  []*entry // newest first
 	byCommit map[*Commit]*entry
-	titles   map[string][]*Commit // all commits by [intent.TitleKey], newest first; nil until a revert needs them
+	titles   map[string][]*Commit // see [Work.titled]; nil until a revert needs them
 
 	overlaps []*overlap
 	namesake [][]*Commit // sets of unreleased commits on different branches that have the same title
@@ -94,12 +94,13 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 		if e == nil {
 			return
 		}
-		if e.isEmpty = files[c.Diff()] == nil; c.hasChanges() && e.isEmpty {
+		e.isEmpty = files[c.Diff()] == nil
+		if c.hasChanges() && e.isEmpty {
 			e.touched = w.packagesOfEmpty(c, whole)
 		} else if c.hasChanges() {
 			e.touched = layouts[c.imported].packages(c.Diff(), files[c.Diff()], old, func(move *Commit) bool { return !contains(c, move) })
 		}
-		e.touched = slices.DeleteFunc(e.touched, func(p *Package) bool { return bs.isForeign(c.ID, p) })
+		e.touched = slices.DeleteFunc(e.touched, func(p *Package) bool { return bs.isUnrelated(c.ID, p) })
 		e.stages = make(map[*Base]int, len(e.touched))
 		for _, p := range e.touched {
 			if isNew(f.positions[p.index]) {
@@ -114,40 +115,10 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 
 // packagesOfEmpty returns the packages of a commit without files. A revert has those of its original.
 func (w *Work) packagesOfEmpty(c *Commit, whole []*Package) []*Package {
-	for originals := w.undoneBy(c); len(originals) == 1 && originals[0] != nil && originals[0].Intent != nil; originals = w.undoneBy(c) {
-		c = originals[0]
+	if originals := w.undoneBy(c); len(originals) == 1 {
+		if original := originals[0]; original != nil && original.Intent != nil {
+			return w.packagesOfEmpty(original, whole)
+		}
 	}
 	return w.Layout.packagesOfEmpty(c.Intent, whole)
-}
-
-// undoneBy returns the commits that a commit reverts. A commit that HEAD does not contain is nil. A rebase changes the id
-// of the original, so its title is the fallback.
-func (w *Work) undoneBy(c *Commit) (originals []*Commit) {
-	if c.Intent == nil {
-		return nil
-	}
-	for _, id := range c.Intent.Reverts {
-		original := w.bases.History.find(id)
-		if original != nil && original.Follows(c) {
-			original = nil
-		}
-		originals = append(originals, original)
-	}
-	if len(originals) > 1 || len(originals) == 1 && originals[0] != nil || c.Intent.RevertsTitle == "" {
-		return originals
-	}
-	if w.titles == nil {
-		w.titles = make(map[string][]*Commit)
-		for _, other := range w.bases.History.Commits {
-			if other.Intent != nil {
-				key := intent.TitleKey(other.Intent.Title)
-				w.titles[key] = append(w.titles[key], other)
-			}
-		}
-	}
-	candidates := w.titles[intent.TitleKey(c.Intent.RevertsTitle)]
-	if i := slices.IndexFunc(candidates, func(other *Commit) bool { return !other.Follows(c) }); i >= 0 {
-		return candidates[i : i+1]
-	}
-	return originals
 }
