@@ -134,8 +134,17 @@ func TestUploadedVersionIsNeverFreed(t *testing.T) {
 	b.want(report("other", "a", "1.0.1"), client.CodeTreeMismatch)
 	_, err := b.Abandon(t.Context(), r.Reserved.Reservation, client.AbandonRequest{Reuse: true})
 	b.want(err, "")
-	if next := b.mustStart("c2").Reserved.Version(); next != "1.0.2" {
-		t.Errorf("the next release has %s", next)
+	if r = b.mustStart("c2"); r.Reserved.Version() != "1.0.2" {
+		t.Fatalf("after an abandon, the next release has %s", r.Reserved.Version())
+	}
+
+	b.want(report("t", "a", "1.0.2"), "")
+	committed, err := r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
+	b.want(err, "")
+	_, err = b.Revert(t.Context(), client.RevertRequest{Revision: committed.Revision, Reuse: true})
+	b.want(err, "")
+	if next := b.mustStart("c3").Reserved.Version(); next != "1.0.3" {
+		t.Errorf("after a revert, the next release has %s", next)
 	}
 }
 

@@ -149,7 +149,7 @@ func (m *model) postRevert(r *modelRegistry, c fsm.Command, op fsm.Revert, o out
 		case e == nil || e.Revision != original.Revision || leftOut:
 		case r.undone(original.Revision):
 			e.State = fsm.VersionReleased
-		case op.Reuse && !e.recorded && m.mayFree(c, e.EntityID):
+		case op.Reuse && !e.recorded && e.Upload == "" && m.mayFree(c, e.EntityID):
 			r.freed = append(r.freed, *e)
 			r.remove(e.EntityID, e.Version)
 		default:

@@ -106,13 +106,19 @@ func (p posting) endReservation() {
 		case p.t.Kind == KindCommit:
 			p.setRef(&e, request.Ref)
 			p.enter(e, VersionReleased)
-		case request.Reuse && e.upload == "" && p.mayFree(e.id):
+		case request.Reuse && p.canFree(&e):
 			p.remove(e)
 		default:
 			e.state, e.revision = VersionAbandoned, e.reservation
 			p.put(e)
 		}
 	}
+}
+
+// canFree reports whether Reuse frees a version. It never frees one that the ledger knows to be published.
+func (p posting) canFree(e *ledgerEntry) bool {
+	published := e.recorded || e.upload != ""
+	return !published && p.mayFree(e.id)
 }
 
 func (p posting) reopen() {
@@ -131,7 +137,7 @@ func (p posting) revert() {
 		switch e := p.entry(c); {
 		case e.revision != mark.original && e.revision != 0: // another transaction released it
 		case e.revision == 0 && e.recorded && p.r.s.level >= ReleaseLevel: // a record has only vouched for it
-		case mark.final && !e.recorded && p.mayFree(e.id):
+		case mark.final && p.canFree(&e):
 			if p.remove(e); e.signature != "" {
 				p.set(freedKey(e.id, e.signature, e.ref), binary.AppendUvarint(nil, e.revision))
 			}

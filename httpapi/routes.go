@@ -75,7 +75,7 @@ func routes() []route {
 			"Renew the lease of a run. It creates no transaction, and ignores the idempotency key.", runErrors + " LEASE_LOST"},
 		{"POST", "/version/reservations/{n}/progress", "progress", fsm.VerbBump, writeRegistry[client.BumpResponse](parseProgress, (*call).continueRelease),
 			"Report the progress of a release. The first report fixes its tree. A report with nothing new creates no transaction. " +
-				"An abandon with reuse does not free the versions that were reported as uploaded.",
+				"Reuse never frees the versions that were reported as uploaded.",
 			runErrors + " TREE_MISMATCH"},
 		{"GET", "/version/owners", "owners", fsm.VerbRead, readCluster[client.OwnersResponse]((*call).owners),
 			"List the repositories that own entities. The registry need not exist.", ""},
