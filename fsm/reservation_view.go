@@ -165,6 +165,15 @@ func (r Registry) Reservations(after uint64, all bool) iter.Seq2[Reservation, er
 	}
 }
 
+// ReservationID returns the id of the transaction that made a reservation, or false if the registry has no such
+// reservation. Unlike [Registry.Reservation], it does not read the versions.
+func (r Registry) ReservationID(number uint64) (string, bool) {
+	if r.r.holds.reservation(number) == nil {
+		return "", false
+	}
+	return transactionID(r.origin().cluster(number), r.r.id, number), true
+}
+
 // Reservation returns a reservation by its number, or [ErrNoReservation].
 func (r Registry) Reservation(number uint64) (Reservation, error) {
 	v := r.r.holds.reservation(number)

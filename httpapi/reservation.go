@@ -81,12 +81,10 @@ func (c *call) checkReservationID(number uint64, id string) error {
 			return unknownRegistry(c.registry)
 		}
 	}
-	switch found, err := r.Reservation(number); {
-	case errors.Is(err, fsm.ErrNoReservation):
+	switch actual, exists := r.ReservationID(number); {
+	case !exists:
 		return c.unknownReservation()
-	case err != nil:
-		return fmt.Errorf("reading a reservation: %w", err)
-	case found.Made.ID != id:
+	case actual != id:
 		message := fmt.Sprintf("reservation %d does not have the id %q: the cluster was restored, or this is another registry", number, wire.Shorten(id))
 		return &failure{code: client.CodeReservationNotFound, message: message}
 	}
@@ -100,7 +98,7 @@ func (c *call) unknownReservation() error {
 	hint := ": list the reservations to find yours"
 	if number, ok := parseRevision(text); ok {
 		for r := range c.s.node.View().Registries() {
-			if _, err := r.Reservation(number); err == nil && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
+			if _, exists := r.ReservationID(number); exists && r.ID() != c.registry && c.may(fsm.VerbRead, r.ID()) == nil {
 				hint = fmt.Sprintf("; registry %q has one", r.ID())
 				break
 			}
