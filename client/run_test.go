@@ -161,6 +161,8 @@ func TestClaimsThatAreRefused(t *testing.T) {
 	if b.want(err, client.CodeInvalidRequest); !strings.Contains(err.Error(), "claim.leaseMillis") {
 		t.Errorf("the error does not name the field: %v", err)
 	}
+	_, err = b.start(client.Source{Repository: "origin", Commit: "c2"}, 1<<53) // its receipt would not be canonical JSON
+	b.want(err, client.CodeInvalidRequest)
 	_, err = b.start(client.Source{Repository: "other", Commit: "c2", TakeOver: true}, 99)
 	b.want(err, "")
 }

@@ -96,6 +96,9 @@ func (o *object) flag(name string, value bool) {
 	}
 }
 
+// maxJSONInteger is the largest integer that JSON can represent (RFC 7493).
+const maxJSONInteger = 1<<53 - 1
+
 func (o *object) uint(name string, value uint64) {
 	o.name(name)
 	o.dst = strconv.AppendUint(o.dst, value, 10)

@@ -69,6 +69,13 @@ func (c *checker) name(path, s string) {
 	c.text(path, s, MaxRef)
 }
 
+// revision checks a revision that goes into a receipt whether or not the registry has it.
+func (c *checker) revision(path string, n uint64) {
+	if n > maxJSONInteger {
+		c.add(path, "is above %d, the largest integer that a receipt can contain", uint64(maxJSONInteger))
+	}
+}
+
 func (c *checker) require(ok bool, path, message string) {
 	if !ok {
 		c.problems = append(c.problems, Problem{path, message})

@@ -26,7 +26,7 @@ const (
 
 	compressAbove = 256 << 10 // bytes; a larger body is compressed
 	maxBody       = 256 << 20 // bytes of a body; a forged length may say more
-	maxStamp      = 1<<53 - 1 // the largest integer that JSON can represent (RFC 7493)
+	maxStamp      = maxJSONInteger
 )
 
 // MaxCommands is the largest number of commands in an entry.

@@ -17,6 +17,7 @@ type ReleaseClaim struct {
 func (c *ReleaseClaim) check(ch *checker) {
 	c.Source.check(ch, "claim.source")
 	ch.text("claim.arguments", c.Arguments, MaxReason)
+	ch.revision("claim.basis", c.Basis)
 	c.Lease.check(ch, "claim.")
 }
 

@@ -22,6 +22,7 @@ func (s *Source) check(c *checker, path string) {
 	c.text(path+".repository", s.Repository, MaxText)
 	c.text(path+".branch", s.Branch, MaxRef)
 	c.name(path+".commit", s.Commit)
+	c.revision(path+".checked", s.Checked)
 }
 
 func (s *Source) encode(e *encoder) {
