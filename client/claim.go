@@ -9,7 +9,7 @@ import (
 
 // A Source says where a release or a record comes from. An entity belongs to the repository of its first source.
 type Source struct {
-	Repository string `json:"repository,omitzero" doc:"Its URL, without credentials."`
+	Repository string `json:"repository,omitzero" doc:"Its URL. Credentials are removed."`
 	Branch     string `json:"branch,omitzero" doc:"Releases of one branch exclude each other."`
 	Commit     string `json:"commit"`
 	Side       bool   `json:"side,omitzero" doc:"The branch is not the default one, so its pre-releases do not become current."`

@@ -166,3 +166,20 @@ func TestClaimsThatAreRefused(t *testing.T) {
 	_, err = b.start(client.Source{Repository: "other", Commit: "c2", TakeOver: true}, 99)
 	b.want(err, "")
 }
+
+func TestSourceLosesItsCredentials(t *testing.T) {
+	b := newBranch(t)
+	const url = "https://git.example/shop"
+	_, err := b.Record(t.Context(), client.RecordRequest{
+		Versions: []client.RecordedVersion{{EntityID: "a", Version: "1.1.0"}},
+		Source:   &client.Source{Repository: "https://job:first@git.example/shop", Commit: "c1"},
+	})
+	b.want(err, "")
+	r, err := b.start(client.Source{Repository: "https://job:second@git.example/shop", Commit: "c2"}, 99)
+	b.want(err, "")
+	owners, err := b.Owners(t.Context())
+	b.want(err, "")
+	if owner, source := owners.Owners[0].Repository, b.reservation(r).Release.Source.Repository; owner != url || source != url {
+		t.Errorf("the owner is %s and the source is %s, want %s", owner, source, url)
+	}
+}

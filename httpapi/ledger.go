@@ -15,7 +15,7 @@ func parseRecord(in *input) (fsm.Op, bool) {
 	r := listBody[client.RecordRequest](in)
 	op := fsm.Record{Versions: make([]fsm.Recorded, len(r.Versions))}
 	if r.Source != nil {
-		op.Source = new(fsm.Source(*r.Source))
+		op.Source = new(wire.Source(*r.Source))
 	}
 	for i, v := range r.Versions {
 		op.Versions[i] = fsm.Recorded{EntityID: v.EntityID, Version: v.Version, Ref: v.Ref}

@@ -18,7 +18,7 @@ func parseReserve(in *input) (fsm.Op, bool) {
 	in.limitPlainBump(&r.BumpRequest)
 	op := fsm.Reserve{Bump: wire.Bump(&r.BumpRequest)}
 	if c := r.Claim; c != nil {
-		op.Claim = &fsm.ReleaseClaim{Source: fsm.Source(c.Source), Arguments: c.Arguments, Basis: c.Basis, Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}}
+		op.Claim = &fsm.ReleaseClaim{Source: wire.Source(c.Source), Arguments: c.Arguments, Basis: c.Basis, Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}}
 	}
 	return op, r.DryRun
 }

@@ -20,6 +20,12 @@ func Described(v client.DescribedVersion) fsm.Described {
 	return fsm.Described{EntityID: v.EntityID, Version: v.Version, Details: details}
 }
 
+// Source returns the source of a request as the state machine gets it, without credentials in its URL.
+func Source(s client.Source) fsm.Source {
+	s.Repository = client.Details{Repository: s.Repository}.Sanitized().Repository
+	return fsm.Source(s)
+}
+
 // Details returns the details of a version as clients see them.
 func Details(d *fsm.Details) client.Details {
 	details := client.Details{Commit: d.Commit, Tag: d.Tag, Repository: d.Repository, URL: d.URL, Notes: d.Notes}
