@@ -56,7 +56,7 @@ func (h HeldLease) Expiry() Command {
 func (v View) Leases() iter.Seq[HeldLease] {
 	return func(yield func(HeldLease) bool) {
 		for r := range v.Registries() {
-			if open, _ := r.OpenReservations(); open == 0 || v.s.level < ReleaseLevel {
+			if !r.HasLeases() {
 				continue
 			}
 			for key, value := range r.r.ledger.records.scan(tableLeases, "") {
@@ -67,6 +67,12 @@ func (v View) Leases() iter.Seq[HeldLease] {
 			}
 		}
 	}
+}
+
+// HasLeases reports whether a run holds a lease on one of the registry's releases.
+func (r Registry) HasLeases() bool {
+	open, _ := r.OpenReservations()
+	return open > 0 && r.s.level >= ReleaseLevel && r.r.ledger.uses(tableLeases)
 }
 
 func leaseKey(number uint64, run string) string {

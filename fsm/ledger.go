@@ -76,13 +76,18 @@ func (l *ledger) number(key string) uint64 {
 
 func (l *ledger) setNumber(key string, n uint64) { l.set(key, binary.AppendUvarint(nil, n)) }
 
+// uses reports whether a table has a record.
+func (l *ledger) uses(table string) bool {
+	for range l.records.scan(table, "") {
+		return true
+	}
+	return false
+}
+
 // level returns the lowest feature level that has the tables in use. Every release and every record with a source
 // leaves an owner behind.
 func (l *ledger) level() uint64 {
-	for range l.records.scan(tableOwners, "") {
-		return ReleaseLevel
-	}
-	if l.number(tableDescribed) != 0 {
+	if l.uses(tableOwners) || l.uses(tableDescribed) {
 		return ReleaseLevel
 	}
 	return LedgerLevel

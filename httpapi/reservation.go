@@ -114,10 +114,16 @@ func (c *call) reservation(r fsm.Registry, number uint64) (*response, error) {
 		return nil, c.unknownReservation()
 	case err != nil:
 		return nil, fmt.Errorf("reading a reservation: %w", err)
-	case c.isKnown(r.Revision()):
+	case c.knowsReservations(r):
 		return notModified(), nil
 	}
 	return jsonResponse(reservationOf(&found))
+}
+
+// knowsReservations reports whether the client has the current reservations. The revision cannot tell that while there
+// are leases, because a run can leave a release without a transaction.
+func (c *call) knowsReservations(r fsm.Registry) bool {
+	return c.isKnown(r.Revision()) && !r.HasLeases()
 }
 
 type reservationFilter struct {
@@ -142,7 +148,7 @@ func (c *call) reservations(r fsm.Registry, p reservationFilter) (*response, err
 	if p.entityID != "" && !r.Knows(p.entityID) {
 		return nil, unknownEntity(p.entityID, r.ID())
 	}
-	if c.isKnown(r.Revision()) {
+	if c.knowsReservations(r) {
 		return notModified(), nil
 	}
 	return numbered[fsm.Reservation]{

@@ -106,3 +106,16 @@ func TestReservationsDuringUpgrade(t *testing.T) {
 		t.Errorf("an old request returned %s", r.body)
 	}
 }
+
+func TestRunThatLeavesIsNotHiddenByETag(t *testing.T) {
+	h := start(t)
+	h.post("/version/reservations", `{"scope":"patch","entityId":"component:shop","claim":{"source":{"commit":"c"},"basis":1,"run":"a","leaseMillis":60000}}`)
+	h.post("/version/reservations/2/join", `{"run":"b","leaseMillis":60000}`)
+	tag := h.get("/version/reservations").header.Get("ETag")
+	h.post("/version/reservations/2/abandon", `{"run":"a"}`)
+	for _, path := range []string{"/version/reservations", "/version/reservations/2"} {
+		if r := h.get(path, "If-None-Match: "+tag); !strings.Contains(r.body, `"runs":["b"]`) {
+			t.Errorf("%s: status %d: %s", path, r.status, r.body)
+		}
+	}
+}
