@@ -70,12 +70,19 @@ func (n *Node) Propose(_ context.Context, c fsm.Command) (fsm.Result, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.expireLeases()
-	defer n.expireLeases() // starts the timer of a new lease
+	defer n.advanceLeases() // starts the timer of a new or renewed lease
 	return n.apply(fsm.Entry{Stamp: n.cfg.Now().UnixMilli(), Commands: []fsm.Command{decoded}})[0], nil
 }
 
 // expireLeases ends the leases that are due. Without a goroutine, that must happen before each read and write.
 func (n *Node) expireLeases() {
+	if !n.timed.IsZero() {
+		n.advanceLeases()
+	}
+}
+
+// advanceLeases looks at the leases of all registries.
+func (n *Node) advanceLeases() {
 	view := n.machine.View()
 	if !lease.Any(view) {
 		n.leases, n.timed = lease.Timers{}, time.Time{}
