@@ -51,7 +51,8 @@ func NewFromEnv(options ...Option) (*Client, error) {
 		}
 		defaults = append(defaults, WithTokenSource(source))
 	}
-	if file := os.Getenv("TESD_CA_FILE"); file != "" && explicit.http == nil && explicit.tls == nil {
+	hasTransport := explicit.http != nil || explicit.tls != nil
+	if file := os.Getenv("TESD_CA_FILE"); file != "" && !hasTransport {
 		pool, err := readAuthorities(file)
 		if err != nil {
 			return nil, fmt.Errorf("making a tesd client: TESD_CA_FILE: %w", err)

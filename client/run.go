@@ -94,7 +94,8 @@ func (r *Run) startRenewing(ctx context.Context) {
 			}
 			pause = interval
 			// Only Confirm takes a lost lease again, so a conflict here is no reason to hurry.
-			if _, err := r.post(ctx, r.client, "/renew", RenewRequest{r.lease.Run}); errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
+			_, err := r.post(ctx, r.client, "/renew", RenewRequest{r.lease.Run})
+			if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome) {
 				pause = min(interval, maxRenewalPause)
 			}
 		}

@@ -34,10 +34,12 @@ func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 		view, available := n.leasesToTime(ctx, c)
 		now, current := time.Now(), c.raft.CurrentTerm()
 		elapsed := now.Sub(previous)
-		if !available || current != term || elapsed > maxLeaseTick {
+		interrupted := current != term || elapsed > maxLeaseTick
+		term, previous = current, now
+		if interrupted || !available {
 			timers, resumed = lease.Timers{}, now
 		}
-		if term, previous = current, now; now.Sub(resumed) < leaseGrace {
+		if now.Sub(resumed) < leaseGrace {
 			continue
 		}
 		if due := timers.Advance(view, elapsed); len(due) > 0 {

@@ -62,8 +62,10 @@ func (v *Described) Size() int {
 
 // CheckPackageName returns an error unless the name has 1 to 256 printable ASCII characters, without spaces and commas.
 func CheckPackageName(name string) error {
-	forbidden := func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }
-	if name == "" || len(name) > MaxEntityID || strings.ContainsFunc(name, forbidden) {
+	notPrintable := func(r rune) bool { return r < ' ' || r > '~' }
+	badLength := name == "" || len(name) > MaxEntityID
+	badCharacter := strings.ContainsFunc(name, notPrintable) || strings.ContainsAny(name, " ,")
+	if badLength || badCharacter {
 		return fmt.Errorf("%s is not 1 to %d printable ASCII characters without spaces and commas", quoteShort(name), MaxEntityID)
 	}
 	return nil
@@ -185,32 +187,42 @@ func (v *Described) appendJSON(dst []byte) []byte {
 	return o.close()
 }
 
-func (op Describe) execute(d *draft) (Result, *Refusal) {
-	anyNew := false
+// resolve refuses versions that have not been released, and reports whether one of the others lacks details.
+func (op Describe) resolve(r *registry) (anyNew bool, _ *Refusal) {
 	for i, v := range op.Versions {
-		s := d.r.slot(v.EntityID)
+		s := r.slot(v.EntityID)
 		if s == nil {
-			return Result{}, refuse(CodeEntityNotFound, v.EntityID, "", "")
+			return false, refuse(CodeEntityNotFound, v.EntityID, "", "")
 		}
-		e := d.r.ledger.find(s, v.Version)
-		if _, err := s.scheme.Parse(v.Version); e.pending() || err != nil && e.text != v.Version {
-			return Result{}, refuseField(s, fmt.Sprintf("versions[%d].version", i), fmt.Errorf("%s has not been released", quoteShort(v.Version)))
+		e := r.ledger.find(s, v.Version)
+		_, err := s.scheme.Parse(v.Version)
+		misspelled := err != nil && e.text != v.Version // a version of an earlier scheme must match exactly
+		if e.pending() || misspelled {
+			return false, refuseField(s, fmt.Sprintf("versions[%d].version", i), fmt.Errorf("%s has not been released", quoteShort(v.Version)))
 		}
 		anyNew = anyNew || e.details.commit == ""
+	}
+	return anyNew, nil
+}
+
+func (op Describe) execute(d *draft) (Result, *Refusal) {
+	anyNew, refusal := op.resolve(d.r)
+	if refusal != nil {
+		return Result{}, refusal
 	}
 	if !anyNew {
 		return Result{Revision: d.r.revision}, nil
 	}
 	d.begin()
-	l, notes := d.r.ledger, notesLocation{revision: d.t.Revision}
+	l, nextNotes := d.r.ledger, notesLocation{revision: d.t.Revision}
 	for _, v := range op.Versions {
-		at := notesLocation{}
+		var notes notesLocation
 		if v.Notes != "" {
-			at = notes
-			notes.index++
+			notes = nextNotes
+			nextNotes.index++
 		}
 		if e := l.find(d.r.slot(v.EntityID), v.Version); e.details.commit == "" {
-			l.describe(e, &v.Details, at)
+			l.describe(e, &v.Details, notes)
 		}
 	}
 	l.setNumber(tableDescribed, d.t.Revision)

@@ -52,7 +52,11 @@ func (s *storedDetails) body() detailsBody {
 func (s *storedDetails) requirements() iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) {
 		body := decoder{buf: s.rest}
-		for d := (decoder{buf: body.bytes()}); len(d.buf) > 0 && yield(d.uint(), d.bytes()); {
+		pairs := decoder{buf: body.bytes()}
+		for len(pairs.buf) > 0 {
+			if !yield(pairs.uint(), pairs.bytes()) {
+				return
+			}
 		}
 	}
 }
@@ -165,11 +169,11 @@ func (r Registry) Provider(p Package) (EntityVersion, bool) {
 		return EntityVersion{}, false
 	}
 	l := r.r.ledger
-	s := r.r.live(string(l.records.get(tableProviders + p.key())))
-	if s == nil {
-		if s = r.r.live(p.Name); s == nil || l.find(s, s.version).details.commit != "" {
-			return EntityVersion{}, false
-		}
+	if s := r.r.live(string(l.records.get(tableProviders + p.key()))); s != nil {
+		return EntityVersion{s.def.ID, s.version}, true
 	}
-	return EntityVersion{s.def.ID, s.version}, true
+	if s := r.r.live(p.Name); s != nil && l.find(s, s.version).details.commit == "" {
+		return EntityVersion{s.def.ID, s.version}, true
+	}
+	return EntityVersion{}, false
 }

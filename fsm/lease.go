@@ -196,9 +196,9 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 	return Result{Revision: d.r.revision}, nil
 }
 
-// leave ends the lease that an [Abandon] names, if other runs keep the release open. It reports whether that settles the
-// command, as it also does if an expiry comes too late.
-func (d *draft) leave(op Abandon) (settled bool) {
+// leave ends the lease that an [Abandon] names, if other runs keep the release open. It reports whether the release stays
+// as it is: either other runs have a lease, or the command is an expiry that a renewal has overtaken.
+func (d *draft) leave(op Abandon) (stays bool) {
 	held, ok := d.r.ledger.lease(op.Reservation, op.Run)
 	if op.Serial != 0 && op.Serial != held.Serial {
 		return true

@@ -39,7 +39,7 @@ type VersionFilter struct {
 
 // matches applies the parts of the filter that [registry.search] does not, or only approximately.
 func (f *VersionFilter) matches(r *registry, e *ledgerEntry) bool {
-	if f.State != 0 && e.state != f.State || !e.hasRef(f.Ref) {
+	if otherState := f.State != 0 && e.state != f.State; otherState || !e.hasRef(f.Ref) {
 		return false
 	}
 	return f.Version == "" || r.slot(e.id).parse(f.Version).Key() == e.key

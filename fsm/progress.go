@@ -97,7 +97,8 @@ func (op Progress) execute(d *draft) (Result, *Refusal) {
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	if r.Tree != "" && r.Tree != op.Tree {
+	treeIsFixed := r.Tree != ""
+	if treeIsFixed && r.Tree != op.Tree {
 		return Result{}, refuse(CodeTreeMismatch, "", "", "").
 			because("reservation %d is released from tree %s of commit %s, not from tree %s", v.number, r.Tree, r.Commit, op.Tree)
 	}
@@ -105,11 +106,11 @@ func (op Progress) execute(d *draft) (Result, *Refusal) {
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	if r.Tree != "" && len(entries) == 0 {
+	if treeIsFixed && len(entries) == 0 {
 		return Result{Revision: d.r.revision}, nil
 	}
 	d.begin()
-	if r.Tree == "" {
+	if !treeIsFixed {
 		r.Commit, r.Tree = op.Commit, op.Tree
 		d.r.ledger.putRelease(r)
 		d.share(v)

@@ -55,7 +55,7 @@ type ReleaseState struct {
 type release struct {
 	ReleaseState
 	number uint64
-	serial uint64 // the last one that a lease has got
+	serial uint64 // the last serial number that was given to a lease
 }
 
 func releaseKey(number uint64) string {
@@ -156,7 +156,7 @@ func (d *draft) supersede(v *reservation) {
 	}
 }
 
-// outdatePlans refuses all claims that have not seen the current transaction, and that share an entity with it.
+// outdatePlans marks the entities of the current transaction as changed, so that admit refuses claims with an older basis.
 func (d *draft) outdatePlans() {
 	for _, change := range d.t.Reserved {
 		d.r.ledger.setNumber(tableChanged+change.EntityID, d.t.Revision)

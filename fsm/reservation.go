@@ -43,7 +43,11 @@ func (Abandon) kind() Kind { return KindAbandon }
 
 // reserves reports whether transactions of the kind have reserved versions.
 func (k Kind) reserves() bool {
-	return k == KindReserve || k == KindCommit || k == KindAbandon || k == KindJoin || k == KindProgress
+	switch k {
+	case KindReserve, KindCommit, KindAbandon, KindJoin, KindProgress:
+		return true
+	}
+	return false
 }
 
 func (op Reserve) entityID() string { return op.Bump.EntityID }
@@ -224,12 +228,13 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	if refusal != nil {
 		return Result{}, refusal
 	}
+	repeated := v.state == Abandoned && !op.Reuse
 	switch {
 	case op.Run != "" && d.r.ledger.release(v.number) == nil:
 		return Result{}, refuseUnclaimed(v.number)
 	case v.state == Committed:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
-	case v.state == Released, v.state == Abandoned && !op.Reuse && v.end >= d.r.oldest:
+	case v.state == Released, repeated && v.end >= d.r.oldest:
 		return d.m.endOf(d.r, v)
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuse(CodeReservationShared, "", "", v.name())

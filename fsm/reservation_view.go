@@ -103,10 +103,10 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 	return func(yield func(Reservation, error) bool) {
 		reader := r.reader()
 		for v := range r.candidates(f) {
-			found := Reservation{State: r.r.holds.stateOf(v)}
 			if !f.selects(r, v) {
 				continue
 			}
+			found := Reservation{State: r.r.holds.stateOf(v)}
 			var err error
 			found.Made, err = v.read(reader)
 			if err == nil && f.EntityID != "" && !slices.ContainsFunc(found.Made.Reserved, func(c Change) bool { return c.EntityID == f.EntityID }) {

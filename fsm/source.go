@@ -54,7 +54,7 @@ func (s *Source) appendJSON(dst []byte) []byte {
 
 // promotes reports whether a version that is released from the source becomes current. The source may be nil.
 func (s *Source) promotes(entity *slot, version string) bool {
-	if s != nil && s.Side && entity.parse(version).IsPrerelease() {
+	if side := s != nil && s.Side; side && entity.parse(version).IsPrerelease() {
 		return false
 	}
 	return entity.advances(version)
@@ -69,7 +69,10 @@ type Owner struct {
 // is reports whether the source is the repository of an owner.
 func (s *Source) is(o Owner) bool {
 	sameURL := s.Repository != "" && s.Repository == o.Repository
-	return sameURL || s.Commit == o.Commit || o.Revision <= s.Checked && !s.TakeOver
+	if sameURL || s.Commit == o.Commit {
+		return true
+	}
+	return o.Revision <= s.Checked && !s.TakeOver
 }
 
 func decodeOwner(value []byte) Owner {

@@ -177,7 +177,8 @@ func (c *call) allReservations(registries []fsm.Registry, p allReservationsFilte
 		filter := p.ReservationFilter
 		if r.ID() < p.afterRegistry {
 			continue
-		} else if r.ID() > p.afterRegistry {
+		}
+		if r.ID() != p.afterRegistry {
 			filter.After = 0
 		}
 		for found, err := range r.FindReservations(filter) {

@@ -62,19 +62,16 @@ func (p *dependentsFilter) search(registries []fsm.Registry) iter.Seq2[fsm.Regis
 		for _, name := range p.storedNames() {
 			onlyPython := !slices.Contains(p.names, name)
 			for _, r := range registries {
-				order := cmp.Or(strings.Compare(name, p.after.name), strings.Compare(r.ID(), p.after.registryID))
-				if order < 0 || p.registryID != "" && r.ID() != p.registryID {
+				after, selected := p.resume(name, r.ID())
+				if !selected {
 					continue
-				}
-				after := ""
-				if order == 0 {
-					after = p.after.entityID
 				}
 				for d := range r.Dependents(name, max(after, p.entityID)) {
 					if p.entityID != "" && d.EntityID != p.entityID {
 						break
 					}
-					if d.EntityID == after || onlyPython && d.Ecosystem != "python" {
+					otherEcosystem := onlyPython && d.Ecosystem != "python"
+					if d.EntityID == after || otherEcosystem {
 						continue
 					}
 					if !yield(r, d) {
@@ -84,6 +81,19 @@ func (p *dependentsFilter) search(registries []fsm.Registry) iter.Seq2[fsm.Regis
 			}
 		}
 	}
+}
+
+// resume reports whether the page can have dependents of a name in a registry. If the previous page has ended among
+// them, it also returns that page's last entity.
+func (p *dependentsFilter) resume(name, registryID string) (after string, selected bool) {
+	if p.registryID != "" && registryID != p.registryID {
+		return "", false
+	}
+	order := cmp.Or(strings.Compare(name, p.after.name), strings.Compare(registryID, p.after.registryID))
+	if order == 0 {
+		return p.after.entityID, true
+	}
+	return "", order > 0
 }
 
 func (c *call) dependents(registries []fsm.Registry, p dependentsFilter) (*response, error) {
@@ -143,7 +153,8 @@ func (j *judge) accepts(q judgement) *bool {
 	if known {
 		return verdict
 	}
-	if syntax, ok := ranges.Of(q.ecosystem); ok && (q.rangeText == "" || syntax.Valid(q.rangeText)) {
+	syntax, supported := ranges.Of(q.ecosystem)
+	if isRange := q.rangeText == "" || syntax.Valid(q.rangeText); supported && isRange {
 		verdict = new(syntax.Accepts(q.rangeText, q.version))
 	}
 	j.verdicts[q] = verdict

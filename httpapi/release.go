@@ -3,9 +3,10 @@ package httpapi
 import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
-// A release is a reservation with a claim. This file has the routes of its runs.
+// A release is a reservation with a claim. This file has the routes of its runs, its details and its owners.
 
 func parseJoin(in *input) (fsm.Op, bool) {
 	number, r := parseEnd(in), body[client.JoinRequest](in)
@@ -26,7 +27,15 @@ func parseProgress(in *input) (fsm.Op, bool) {
 	return op, false
 }
 
-// continueRelease serves a join, a renewal or a report of progress. These change no version, so they do not count as bumps.
+func parseDescribe(in *input) (fsm.Op, bool) {
+	var op fsm.Describe
+	for _, v := range listBody[client.DescribeRequest](in).Versions {
+		op.Versions = append(op.Versions, wire.Described(v))
+	}
+	return op, false
+}
+
+// continueRelease serves the writes above. They change no version, so they do not count as bumps.
 func (c *call) continueRelease(cmd command) (*response, error) {
 	done, err := c.execute(cmd.Command, fsm.VerbBump)
 	if err != nil {

@@ -49,7 +49,7 @@ func routes() []route {
 			"Record versions that were released elsewhere. The highest becomes current, and nothing cascades. " +
 				"Released and reverted versions are skipped. " +
 				"Reserved and abandoned ones become released, and reuse never frees them. A request has up to 10,000 versions of existing entities.", "ENTITY_NOT_FOUND OTHER_REPOSITORY"},
-		{"POST", "/version/describe", "describe", fsm.VerbBump, writeRegistry[client.BumpResponse](parseDescribe, (*call).describeVersions),
+		{"POST", "/version/describe", "describe", fsm.VerbBump, writeRegistry[client.BumpResponse](parseDescribe, (*call).continueRelease),
 			"Store the details of released versions. Those that have details are skipped. " +
 				"Credentials in URLs are removed, and notes are cut at 16 KiB. " +
 				"A request has up to 256 versions. The transaction has no changes, and its receipt signs the details.", "ENTITY_NOT_FOUND"},
@@ -132,7 +132,7 @@ func routes() []route {
 		{"GET", "/dependents", "dependents", fsm.VerbRead, readAcross[client.DependentsResponse](parseDependents, (*call).dependents),
 			"List the current versions that require a package. Only those in registries that the caller may read; paginated. " +
 				"The provider is the entity that lists the name in its packages, or has it as its id and has no details. " +
-				"If several registries have one, the dependent's own comes first, and then the lowest id. " +
+				"The dependent's own registry comes first, and there the id alone is enough; then the registry with the lowest id. " +
 				"A requirement of go accepts only the version that it names.", ""},
 		{"POST", "/version/freeze", "freeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseFreeze, (*call).changeRegistry),
 			"Freeze a registry. It refuses new bumps and reservations; commits, abandons and records still work. " +
