@@ -88,8 +88,8 @@ func TestGitLab(t *testing.T) { useEverything(t, forge.GitLab, forgetest.GitLab(
 
 func TestNotesRunNoQuickActionsOnGitLab(t *testing.T) {
 	s := forgetest.GitLab(t)
-	_, err := open(t, forge.GitLab, s.URL, forgetest.Token).CreatePullRequest(t.Context(), forge.Branches{Head: "a", Base: "b"}, "title", "A note.\n\n/merge\n")
-	if must(t, err); strings.Contains(s.Pulls()[0].Body, "\n/merge") {
+	_, err := open(t, forge.GitLab, s.URL, forgetest.Token).CreatePullRequest(t.Context(), forge.Branches{Head: "a", Base: "b"}, "title", "A note.\n\n/merge\n\r/close\n")
+	if must(t, err); s.Pulls()[0].Body != "A note.\n\n /merge\n /close\n" {
 		t.Errorf("the description is %q", s.Pulls()[0].Body)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // gitlabMaxText is GitLab's limit on notes and descriptions.
@@ -97,5 +98,6 @@ func (g *gitlab) edit(ctx context.Context, number int, fields object) error {
 
 // gitlabDescription indents lines that start with a slash. GitLab would run a note such as "/merge" as a quick action.
 func gitlabDescription(body string) string {
+	body = strings.ReplaceAll(body, "\r", "") // as GitLab does before it looks for them
 	return cutText(regexp.MustCompile(`(?m)^/`).ReplaceAllString(body, " /"), gitlabMaxText)
 }
