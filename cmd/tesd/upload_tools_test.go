@@ -63,6 +63,7 @@ func TestUploadWithRealTools(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	for tool, start := range map[string]func(testing.TB) *indextest.Index{
 		"pnpm": indextest.NPM, "yarn": indextest.NPM, "bun": indextest.NPM, "cargo": indextest.Cargo, "uv": indextest.Python,
+		"poetry": indextest.Python,
 	} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
@@ -75,7 +76,7 @@ func TestUploadWithRealTools(t *testing.T) {
 				p.sh("cd repo; tesd publish --snapshot try; git diff --exit-code")
 				p.sh("cd $(mktemp -d -p .); npm install --prefix . @"+tool+"/reef@try; npm ls --all", "kelp@0.0.0-try-")
 			}
-			p.sh("cd repo; tesd publish --upload", "kelp@2.0.0 with "+tool)
+			p.sh("cd repo; tesd publish --upload", "@2.0.0 with "+tool)
 			p.sh("cd user; . ./judge.sh", "reef with kelp")
 		})
 	}

@@ -36,7 +36,8 @@ func newSetup(pr *plan.Project) *setup {
 		}
 		for _, a := range p.Artifacts(p.Version) {
 			tool := checkout.Tool(a)
-			if s.add(a, tool); a.Ecosystem == workspace.NPM && tool != "yarn" {
+			s.add(a, tool, checkout.TokenVariable(a))
+			if a.Ecosystem == workspace.NPM && tool != "yarn" {
 				logins = appendNew(logins, s.npmLogin(a))
 			}
 		}
@@ -80,23 +81,15 @@ func (s *setup) read(dir, base string) string {
 	return string(text)
 }
 
-func (s *setup) add(a workspace.Artifact, tool string) {
+func (s *setup) add(a workspace.Artifact, tool, tokenVariable string) {
 	switch tool {
 	case "cargo":
 		s.use(a.Ecosystem, "rust:1")
-		if registries := a.Manifest.All("package", "publish"); len(registries) == 1 && registries[0].Key.Text == "" {
-			s.needSecret("CARGO_REGISTRIES_"+strings.ToUpper(strings.ReplaceAll(registries[0].Text, "-", "_"))+"_TOKEN", "the registry "+registries[0].Text)
-		} else {
-			s.needSecret("CARGO_REGISTRY_TOKEN", "Cargo's registry")
-		}
-	case "uv":
+		s.needSecret(tokenVariable, "Cargo's registry")
+	case "uv", "poetry":
 		s.use(a.Ecosystem, "python:3")
-		s.run(".", "pip install uv")
-		s.needSecret("UV_PUBLISH_TOKEN", "the Python index")
-	case "poetry":
-		s.use(a.Ecosystem, "python:3")
-		s.run(".", "pip install poetry")
-		s.needSecret("POETRY_PYPI_TOKEN_PYPI", "the Python index")
+		s.run(".", "pip install "+tool)
+		s.needSecret(tokenVariable, "the Python index")
 	default:
 		s.use(a.Ecosystem, "node:24")
 		s.addNode(a.Root, tool)

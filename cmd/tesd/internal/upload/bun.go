@@ -8,6 +8,9 @@ type bun struct{ nodePackage }
 func (bun) Tool() string { return "bun" }
 
 func (b bun) Check(ctx context.Context) error {
+	if err := b.refuseOwnDirectory(); err != nil {
+		return err
+	}
 	if b.scope() != "" {
 		return nil // the scope may have a registry of its own, which "bun pm whoami" cannot ask
 	}

@@ -10,7 +10,6 @@ import (
 // What Cargo and its registries say.
 const (
 	cargoAbsent    = "could not find `[^`]+` in registry"
-	cargoListed    = "failed to (download|unpack|verify the checksum)" // the index has the version, but its archive is not available
 	cargoDuplicate = `crate .* already (exists|uploaded)`
 	cargoLoggedOut = `no token found`
 )
@@ -34,13 +33,10 @@ func (c cargo) Check(ctx context.Context) error {
 // Exists always names the registry. Otherwise Cargo would describe the crate in the checkout.
 func (c cargo) Exists(ctx context.Context) (bool, error) {
 	_, err := c.query(ctx, command{dir: c.Dir, args: []string{"cargo", "info", "--color=never", "--registry=" + c.registry(), c.Name + "@" + c.Version}})
-	switch {
-	case failedWith(err, cargoAbsent):
+	if failedWith(err, cargoAbsent) {
 		return false, nil
-	case err == nil, failedWith(err, cargoListed):
-		return true, nil
 	}
-	return false, err
+	return err == nil, err
 }
 
 func (c cargo) Upload(ctx context.Context, o Options) error {
@@ -63,6 +59,13 @@ func (c cargo) registry() string {
 	return cmp.Or(c.getenv("CARGO_REGISTRY_DEFAULT"), c.configuredRegistry(), cargoDefaultRegistry)
 }
 
+func (c cargo) tokenVariable() string {
+	if registry := c.registry(); registry != cargoDefaultRegistry {
+		return "CARGO_REGISTRIES_" + inVariable(registry) + "_TOKEN"
+	}
+	return "CARGO_REGISTRY_TOKEN"
+}
+
 // configuredRegistry returns the setting registry.default, which stable versions of Cargo cannot print.
 func (c cargo) configuredRegistry() string {
 	var folders []string
@@ -71,8 +74,7 @@ func (c cargo) configuredRegistry() string {
 			break
 		}
 	}
-	home := cmp.Or(c.getenv("HOME"), c.getenv("USERPROFILE"))
-	for _, folder := range append(folders, cmp.Or(c.getenv("CARGO_HOME"), filepath.Join(home, ".cargo"))) {
+	for _, folder := range append(folders, cmp.Or(c.getenv("CARGO_HOME"), filepath.Join(c.home(), ".cargo"))) {
 		for _, base := range []string{"config", "config.toml"} {
 			if name := readSettings(filepath.Join(folder, base), "config.toml").Str("registry", "default"); name != "" {
 				return name

@@ -2,6 +2,7 @@ package upload
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,3 +135,8 @@ func (c *Checkout) getenv(name string) string {
 	}
 	return ""
 }
+
+func (c *Checkout) home() string { return cmp.Or(c.getenv("HOME"), c.getenv("USERPROFILE")) }
+
+// inVariable spells the name of an index as Cargo and Poetry do in the names of their variables.
+func inVariable(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "-", "_")) }

@@ -2,6 +2,8 @@ package upload_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -77,8 +79,72 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 	}
 }
 
+// TestRefusals covers the mistakes that a package manager would report too late, or not at all.
+func TestRefusals(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the fake package managers are shell scripts")
+	}
+	const (
+		python    = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry    = python + "[tool.poetry]\n"
+		noKeyring = "SETTINGS=keyring.enabled = false"
+		fromDist  = `{"name": "a", "version": "1.0.0", "publishConfig": {"directory": "dist"}}`
+	)
+	type files = map[string]string // the home folder is "home"
+	bin := t.TempDir()
+	for _, tool := range []string{"poetry", "uv", "npm", "pnpm"} {
+		writeFile(t, bin, tool, fakeTool)
+	}
+	t.Setenv("PATH", bin)
+	for name, c := range map[string]struct {
+		files   files
+		environ []string
+		want    string // in the error; empty for success
+	}{
+		"uv without a token":     {files{"pyproject.toml": python}, nil, "set UV_PUBLISH_TOKEN"},
+		"uv with an empty token": {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN="}, "set UV_PUBLISH_TOKEN"},
+		"uv with a token":        {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN=t"}, ""},
+		"uv with an identity":    {files{"pyproject.toml": python}, []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}, ""},
+		"uv with a user in URL":  {files{"pyproject.toml": python}, []string{"UV_PUBLISH_URL=http://a:b@127.0.0.1:1/"}, ""},
+		"uv with netrc":          {files{"pyproject.toml": python, "home/.netrc": "default login a password b"}, nil, ""},
+		"uv with a keyring":      {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "keyring-provider = 'subprocess'"}, nil, ""},
+
+		"Poetry with a keyring":     {files{"pyproject.toml": poetry}, nil, ""},
+		"Poetry without a keyring":  {files{"pyproject.toml": poetry}, []string{noKeyring}, "set POETRY_PYPI_TOKEN_PYPI"},
+		"Poetry in a job":           {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_PYPI_TOKEN_PYPI="}, "set POETRY_PYPI_TOKEN_PYPI"},
+		"Poetry with a job keyring": {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_KEYRING_ENABLED=true"}, ""},
+		"Poetry with a login":       {files{"pyproject.toml": poetry, "home/.config/pypoetry/auth.toml": "[pypi-token]"}, []string{noKeyring}, ""},
+		"Poetry with another token": {
+			files{"pyproject.toml": poetry}, []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"}, "set POETRY_PYPI_TOKEN_IN_HOUSE",
+		},
+
+		"npm with a directory":  {files{"package.json": fromDist}, nil, "only pnpm"},
+		"pnpm with a new build": {files{"package.json": fromDist, "pnpm-lock.yaml": "", "dist/package.json": `{"version": "1.0.0"}`}, nil, ""},
+		"pnpm with an old one":  {files{"package.json": fromDist, "pnpm-lock.yaml": "", "dist/package.json": `{"version": "0.9.0"}`}, nil, "0.9.0 from dist"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			environ := append(c.environ, "CALLS="+os.DevNull, "HOME="+filepath.Join(root, "home"))
+			u, err := upload.Open(root, environ).Uploader(artifactsOf(t, root)[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err = u.Check(t.Context()); err == nil {
+				err = u.Upload(t.Context(), upload.Options{Run: runWith(environ)})
+			}
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
 func writeFile(t *testing.T, dir, name, text string) {
-	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o777); err != nil {
+	name = filepath.Join(dir, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o777)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -17,7 +18,7 @@ const (
 // What the package managers and the npm registries say.
 const (
 	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
-	nodeDuplicate = `(?i)EPUBLISHCONFLICT|previously published|cannot publish over|already present|version already exists`
+	nodeDuplicate = `(?i)EPUBLISHCONFLICT|previously published|cannot publish over|package is already present|package version already exists`
 	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication|failed to authenticate`
 )
 
@@ -97,6 +98,17 @@ func (p nodePackage) checkLogin(ctx context.Context, whoami command) error {
 		return fmt.Errorf("%s has no valid token for the registry of %s: %w", whoami.args[0], p.Name, err)
 	}
 	return ctx.Err()
+}
+
+// ownDirectory returns the folder that the manifest names for uploads instead of its own, or "".
+func (p nodePackage) ownDirectory() string { return p.Manifest.Str("publishConfig", "directory") }
+
+// refuseOwnDirectory is for the package managers that would ignore that folder, and upload the sources.
+func (p nodePackage) refuseOwnDirectory() error {
+	if path.Clean(p.ownDirectory()) == "." {
+		return nil
+	}
+	return p.Manifest.Get("publishConfig", "directory").Errorf("only pnpm uploads from publishConfig.directory; give %s an upload command in tesd.yaml", p.Name)
 }
 
 // publish runs a command that takes the flags of "npm publish".

@@ -14,7 +14,7 @@ type npm struct{ nodePackage }
 func (npm) Tool() string { return "npm" }
 
 func (n npm) Check(ctx context.Context) error {
-	if err := CheckForNPM(n.Artifact); err != nil {
+	if err := cmp.Or(CheckForNPM(n.Artifact), n.refuseOwnDirectory()); err != nil {
 		return err
 	}
 	registry, err := n.registry(ctx, "npm")

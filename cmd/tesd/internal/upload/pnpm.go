@@ -1,6 +1,12 @@
 package upload
 
-import "context"
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+)
 
 type pnpm struct{ nodePackage }
 
@@ -24,5 +30,14 @@ func (p pnpm) Exists(ctx context.Context) (bool, error) {
 
 // Upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) Upload(ctx context.Context, o Options) error {
-	return p.publish(ctx, o, "pnpm", "publish", "--no-git-checks")
+	err := p.publish(ctx, o, "pnpm", "publish", "--no-git-checks")
+	if err != nil && !errors.Is(err, ErrExists) {
+		return err
+	}
+	// The scripts of the upload may write that folder, so its version is known only now.
+	dir := path.Join(p.Dir, p.ownDirectory())
+	if sent := p.settings(dir, "package.json").Str("version"); p.ownDirectory() != "" && cmp.Or(sent, p.Version) != p.Version {
+		return fmt.Errorf("pnpm has taken the version %s from %s; build that folder in the script prepublishOnly", sent, dir)
+	}
+	return err
 }

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -19,9 +20,51 @@ type poetry struct{ pythonPackage }
 
 func (poetry) Tool() string { return "poetry" }
 
+// poetryDefaultRepository is Poetry's name for the repository that it uses without any setting.
+const poetryDefaultRepository = "pypi"
+
+func poetryTokenVariable(repository string) string {
+	return "POETRY_PYPI_TOKEN_" + inVariable(cmp.Or(repository, poetryDefaultRepository))
+}
+
+// tokenVariable knows only the repositories of the checkout, as a new job would.
+func (p poetry) tokenVariable() string {
+	if repositories := p.settings(p.Dir, "poetry.toml").All("repositories"); len(repositories) == 1 {
+		return poetryTokenVariable(repositories[0].Key.Text)
+	}
+	return poetryTokenVariable("")
+}
+
 func (p poetry) Check(ctx context.Context) error {
-	_, err := p.repository(ctx)
-	return err
+	repository, err := p.repository(ctx)
+	if err != nil {
+		return err
+	}
+	name := regexp.QuoteMeta(inVariable(cmp.Or(repository, poetryDefaultRepository)))
+	if p.mayUseKeyring(ctx) || p.mayHaveCredentials(credentialSources{
+		variables: `^POETRY_(CONFIG_DIR|(PYPI_TOKEN|HTTP_BASIC|CERTIFICATES)_` + name + `\w*)=.|^POETRY_.*` + urlWithUser,
+		settings:  `pypi-token|http-basic|client-cert|` + urlWithUser,
+		files:     []string{path.Join(p.Dir, "poetry.toml")},
+		userFiles: []string{"pypoetry/auth.toml", "pypoetry/config.toml"},
+	}) {
+		return nil
+	}
+	return fmt.Errorf("poetry has no credentials for the index of %s; set %s, to any text if that index needs none, "+
+		"or POETRY_KEYRING_ENABLED=true if a keyring has them", p.Name, poetryTokenVariable(repository))
+}
+
+// mayUseKeyring reports whether the credentials may be in a keyring, into which tesd cannot look. Poetry enables the keyring
+// by default, but a CI job rarely has one.
+func (p poetry) mayUseKeyring(ctx context.Context) bool {
+	if p.getenv("CI") != "" && p.getenv("POETRY_KEYRING_ENABLED") == "" {
+		return false
+	}
+	settings, _ := p.listSettings(ctx) // repository has reported the error
+	return !strings.Contains(settings, "keyring.enabled = false")
+}
+
+func (p poetry) listSettings(ctx context.Context) (string, error) {
+	return p.sharedQuery(ctx, command{dir: p.Dir, args: []string{"poetry", "config", "--list", "--no-ansi"}})
 }
 
 // Exists searches the source that has the name of the repository. Poetry keeps the two addresses apart.
@@ -74,7 +117,7 @@ func (p poetry) Upload(ctx context.Context, o Options) error {
 
 // repository returns the only repository in Poetry's settings, or "" if there is none. Poetry has no setting that selects one.
 func (p poetry) repository(ctx context.Context) (string, error) {
-	settings, err := p.sharedQuery(ctx, command{dir: p.Dir, args: []string{"poetry", "config", "--list"}})
+	settings, err := p.listSettings(ctx)
 	if err != nil {
 		return "", err
 	}

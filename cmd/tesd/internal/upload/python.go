@@ -12,7 +12,7 @@ import (
 )
 
 // pythonDuplicate is what uv, Poetry and the indexes say about a file that was uploaded before.
-const pythonDuplicate = `(?i)already exists?|already been (taken|used)|409 Conflict|Error 409|do not match|updating asset`
+const pythonDuplicate = `(?i)already exists?|already been (taken|used)|409 Conflict|Error 409|index\s+file\s+do\s+not\s+match|updating asset`
 
 // A pythonPackage has what uv and Poetry have in common.
 type pythonPackage struct{ target }

@@ -73,6 +73,15 @@ func (c *Checkout) Uploader(a workspace.Artifact) (Uploader, error) {
 // Tool returns the name of the program that uploads an artifact, whether or not it is installed.
 func (c *Checkout) Tool(a workspace.Artifact) string { return c.uploader(a).Tool() }
 
+// TokenVariable returns the environment variable from which Cargo, uv or Poetry reads the token for an artifact. It runs
+// no program. The result is "" for the other package managers.
+func (c *Checkout) TokenVariable(a workspace.Artifact) string {
+	if u, ok := c.uploader(a).(interface{ tokenVariable() string }); ok {
+		return u.tokenVariable()
+	}
+	return ""
+}
+
 func (c *Checkout) uploader(a workspace.Artifact) Uploader {
 	t := target{c, a}
 	switch a.Ecosystem {

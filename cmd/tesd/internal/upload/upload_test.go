@@ -85,17 +85,14 @@ func (f *fixture) wantExists(u upload.Uploader, want bool) {
 // TestRealPackageManagers uploads a workspace with each package manager, and installs the result.
 func TestRealPackageManagers(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	for tool, c := range map[string]struct {
-		index       func(testing.TB) *indextest.Index
-		checksToken bool
-	}{
-		"npm": {indextest.NPM, true}, "pnpm": {indextest.NPM, true}, "yarn": {indextest.NPM, true}, "bun": {indextest.NPM, true},
-		"cargo": {indextest.Cargo, true}, "uv": {indextest.Python, false}, "poetry": {indextest.Python, false},
+	for tool, start := range map[string]func(testing.TB) *indextest.Index{
+		"npm": indextest.NPM, "pnpm": indextest.NPM, "yarn": indextest.NPM, "bun": indextest.NPM,
+		"cargo": indextest.Cargo, "uv": indextest.Python, "poetry": indextest.Python,
 	} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, tool, c.index(t))
-			if err := f.uploader(f.artifacts[0], f.index.LoggedOut).Check(t.Context()); c.checksToken && err == nil {
+			f := newFixture(t, tool, start(t))
+			if err := f.uploader(f.artifacts[0], f.index.LoggedOut).Check(t.Context()); err == nil {
 				t.Error("Check accepts a missing token")
 			}
 			var u upload.Uploader
@@ -128,6 +125,15 @@ func TestRealPackageManagers(t *testing.T) {
 				t.Errorf("after status 401, Exists() = %v, %v", exists, err)
 			}
 		})
+	}
+}
+
+// TestCargoIndexThatIsDown guards reruns, which skip the upload of a version that exists.
+func TestCargoIndexThatIsDown(t *testing.T) {
+	f := newFixture(t, "cargo", indextest.Cargo(t))
+	f.index.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
+	if exists, err := f.uploader(f.artifacts[0], f.index.Environ).Exists(t.Context()); exists || err == nil {
+		t.Errorf("Exists() = %v, %v", exists, err)
 	}
 }
 

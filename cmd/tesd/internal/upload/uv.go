@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"slices"
+	"path"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
@@ -23,10 +23,26 @@ type uv struct{ pythonPackage }
 
 func (uv) Tool() string { return "uv" }
 
-// Check cannot look for credentials: uv has many sources for them, and some indexes need none.
+func (uv) tokenVariable() string { return "UV_PUBLISH_TOKEN" }
+
+// Check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.
 func (u uv) Check(context.Context) error {
-	_, err := u.namedIndex()
-	return err
+	if _, err := u.namedIndex(); err != nil {
+		return err
+	}
+	const (
+		ownVariables      = `^UV_\w*(TOKEN|USERNAME|PASSWORD|KEYRING|CREDENTIALS|CONFIG_FILE|PREVIEW)\w*=.|^UV_.*` + urlWithUser
+		trustedPublishing = `^(\w+_ID_TOKEN\w*|BUILDKITE|CIRCLECI)=.`
+	)
+	if u.mayHaveCredentials(credentialSources{
+		variables: ownVariables + "|" + trustedPublishing,
+		settings:  `keyring-provider|\[\[credential\]\]|publish-url.*` + urlWithUser,
+		files:     []string{path.Join(u.Root, "uv.toml"), path.Join(u.Root, "pyproject.toml")},
+		userFiles: []string{"uv/uv.toml", "uv/credentials/credentials.toml", "uv/data/credentials/credentials.toml"},
+	}) {
+		return nil
+	}
+	return fmt.Errorf("uv has no credentials for the index of %s; set %s", u.Name, u.tokenVariable())
 }
 
 // Exists lets uv resolve the version, outside the workspace so that it finds no local source.
@@ -84,9 +100,12 @@ func (u uv) namedIndex() (*manifest.Value, error) {
 	if wanted == "" && u.setting("UV_PUBLISH_URL", "publish-url") != "" {
 		return nil, nil
 	}
-	indexes := slices.DeleteFunc(slices.Clone(u.workspaceSettings().All("index")), func(index *manifest.Value) bool {
-		return index.Str("publish-url") == "" || wanted != "" && index.Str("name") != wanted
-	})
+	var indexes []*manifest.Value
+	for _, index := range u.workspaceSettings().All("index") {
+		if isWanted := wanted == "" || index.Str("name") == wanted; isWanted && index.Str("publish-url") != "" {
+			indexes = append(indexes, index)
+		}
+	}
 	switch len(indexes) {
 	case 0:
 		return nil, nil
@@ -120,5 +139,8 @@ func (u uv) lookUpIndex() (string, error) {
 func sameServer(a, b string) bool {
 	first, err1 := url.Parse(a)
 	second, err2 := url.Parse(b)
-	return err1 == nil && err2 == nil && first.Host != "" && strings.EqualFold(first.Host, second.Host)
+	if err1 != nil || err2 != nil {
+		return false
+	}
+	return first.Host != "" && strings.EqualFold(first.Host, second.Host)
 }

@@ -15,6 +15,9 @@ type yarn struct{ nodePackage }
 func (yarn) Tool() string { return "yarn" }
 
 func (y yarn) Check(ctx context.Context) error {
+	if err := y.refuseOwnDirectory(); err != nil {
+		return err
+	}
 	if version, err := y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "--version"}}); err != nil {
 		return err
 	} else if strings.HasPrefix(version, "1.") {

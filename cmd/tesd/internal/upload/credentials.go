@@ -1,0 +1,48 @@
+package upload
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// urlWithUser matches an address that has credentials.
+const urlWithUser = `://[^/\s]+@`
+
+// credentialSources are the places in which uv or Poetry looks for credentials. Unlike the other package managers, neither
+// has a command that says whether it has any.
+type credentialSources struct {
+	variables string   // matches NAME=VALUE for the variables that have credentials or lead to them
+	settings  string   // matches the same in the files
+	files     []string // of the checkout
+	userFiles []string // from the folders in which programs keep their settings and data
+}
+
+// mayHaveCredentials returns false only if none of the sources mentions credentials, and the user has no netrc file.
+func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
+	if slices.ContainsFunc(c.environ, regexp.MustCompile(`^NETRC=.|`+s.variables).MatchString) {
+		return true
+	}
+	home := c.home()
+	files := []string{filepath.Join(home, ".netrc"), filepath.Join(home, "_netrc")}
+	for _, name := range s.files {
+		files = append(files, c.path(name))
+	}
+	for _, folder := range []string{
+		cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(home, ".config")),
+		cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(home, ".local", "share")),
+		filepath.Join(home, "Library", "Application Support"),
+		"/etc",
+	} {
+		for _, name := range s.userFiles {
+			files = append(files, filepath.Join(folder, name))
+		}
+	}
+	mention := regexp.MustCompile(`\bpassword\b|` + s.settings)
+	return slices.ContainsFunc(files, func(name string) bool {
+		text, _ := os.ReadFile(name) // most are missing
+		return mention.Match(text)
+	})
+}
