@@ -163,6 +163,11 @@ runs:
           # The token of the job is only for the server that runs the job.
           if { enabled push || enabled pull-request; } && [[ $(git config remote.origin.url) =~ ^([a-z]+://)?([^/@]+@)?"${GITHUB_SERVER_URL#*://}"[/:] ]]; then
             export TESD_FORGE_TOKEN=${TESD_FORGE_TOKEN:-$job_token}
+            # git reads the token from that variable, which the uploads do not inherit. The empty helper turns off those that store it.
+            for helper in '' '!f() { [ -z "$TESD_FORGE_TOKEN" ] || printf "username=tesd\npassword=%s\n" "$TESD_FORGE_TOKEN"; }; f'; do
+              n=${GIT_CONFIG_COUNT:-0}
+              export "GIT_CONFIG_KEY_$n=credential.$GITHUB_SERVER_URL.helper" "GIT_CONFIG_VALUE_$n=$helper" GIT_CONFIG_COUNT=$((n + 1))
+            done
           fi
           if ! git config user.email > /dev/null && [[ -z $GIT_COMMITTER_EMAIL ]]; then
             export GIT_{AUTHOR,COMMITTER}_NAME=tesd GIT_{AUTHOR,COMMITTER}_EMAIL=tesd@noreply.invalid

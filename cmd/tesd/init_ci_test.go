@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/forgetest"
 	"github.com/tesd/tesd/internal/test/indextest"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
@@ -31,15 +32,15 @@ func TestGeneratedWorkflowsPassActionlint(t *testing.T) {
 	p.sh("tesd init --ci gitea --pull-request --offline; actionlint .gitea/workflows/tesd.yml; ! grep TESD_TOKEN .gitea/workflows/tesd.yml")
 }
 
-// newPipelineProject returns an npm workspace in repo with a generated pipeline, and an origin at URL/acme/ui.git. The job
-// gets the npm token only as a secret, and downloads tesd from a server of the test.
-func newPipelineProject(t *testing.T, kind, runner string) *project {
+// newPipelineProject returns an npm workspace in repo with a generated pipeline, and an origin at URL/ada/ui.git in Gitea.
+// The job gets its tokens only as secrets, and downloads tesd from a server of the test. Each script of npm fails if it can
+// get the token of the forge from its environment or from git.
+func newPipelineProject(t *testing.T, flags, runner string) *project {
 	if !*runPipelines {
 		t.Skip("-run-pipelines is not set")
 	}
 	testenv.Need(t, runner, "curl")
-	index := indextest.NPM(t)
-	p := newProject(t, index)
+	gitea, p := forgetest.StartGitea(t), newProject(t, indextest.NPM(t))
 	installer, err := os.ReadFile("../../packaging/install.sh")
 	if err != nil {
 		t.Fatal(err)
@@ -53,29 +54,33 @@ func newPipelineProject(t *testing.T, kind, runner string) *project {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.env = append(p.env, "TESD_DOWNLOADS="+downloads.URL, "URL="+downloads.URL, "ROOT="+root, "VERSION="+cli.ReadBuild().Version, "WORK="+p.dir)
-	p.sh(`sed -n 's/.*_authToken=//p' ~/.npmrc > token; sed -i /_authToken/d ~/.npmrc; git init -q --bare -b main origin.git
-		` + p.unpack("npm") + `git remote add origin $WORK/origin.git
-		tesd init --ci ` + kind + `; git add -A; git commit -qm 'ci: release with tesd'; git push -qu origin main`)
+	p.env = append(p.env, "DOWNLOADS="+downloads.URL, "URL="+gitea.URL, "ORIGIN="+gitea.CreateRepository(t, "ui"), "ROOT="+root, "WORK="+p.dir)
+	p.sh(`sed -n 's/.*_authToken=//p' ~/.npmrc > npm-token; sed -i /_authToken/d ~/.npmrc; echo ` + gitea.Token + ` > forge-token
+		` + p.unpack("npm") + `spy="! { env; echo url=$URL | GIT_TERMINAL_PROMPT=0 git credential fill; } | grep -qFf $WORK/forge-token"
+		npm pkg set "scripts.preinstall=$spy"; npm pkg set "scripts.prepublishOnly=$spy" --workspaces
+		echo 'forge: gitea' > tesd.yaml; git remote add origin $URL/ada/ui.git
+		tesd init ` + flags + `; git add -A; git commit -qm 'ci: release with tesd'
+		git push -q $ORIGIN main; git fetch -q origin; git branch -qu origin/main`)
 	return p
 }
 
 // TestGeneratedWorkflowInAct replaces the actions that set up tools with an empty one, because the test has the tools.
 func TestGeneratedWorkflowInAct(t *testing.T) {
-	p := newPipelineProject(t, "github", "act")
+	p := newPipelineProject(t, "--ci github --action acme/tesd@main", "act")
 	p.sh(`mkdir -p empty tesd/packaging; cp $ROOT/action.yml tesd; cp $ROOT/packaging/install.sh tesd/packaging
 		echo 'runs: {using: composite, steps: [{run: "true", shell: sh}]}' > empty/action.yml
 		cd repo; ACT_DISABLE_VERSION_CHECK=1 act push -P ubuntu-latest=-self-hosted --action-offline-mode --no-cache-server --container-daemon-socket - \
-			--local-repository tesd/tesd@v$VERSION=$WORK/tesd --local-repository actions/setup-node@v6=$WORK/empty \
-			--artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 \
-			-s TESD_ENDPOINTS -s GITHUB_TOKEN=none -s NPM_TOKEN=$(cat ../token)`, "released=true")
-	p.sh("git -C origin.git tag; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
+			--local-repository acme/tesd@main=$WORK/tesd --local-repository actions/setup-node@v6=$WORK/empty \
+			--local-repository actions/setup-go@v6=$WORK/empty --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 \
+			--env GITHUB_SERVER_URL=$URL --var TESD_DOWNLOADS=$DOWNLOADS \
+			-s TESD_ENDPOINTS -s GITHUB_TOKEN=none -s TESD_FORGE_TOKEN=$(cat ../forge-token) -s NPM_TOKEN=$(cat ../npm-token)`, "released=true", "created the release")
+	p.sh("git ls-remote $ORIGIN; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
 }
 
 func TestGeneratedPipelineInGitLabCILocal(t *testing.T) {
-	p := newPipelineProject(t, "gitlab", "gitlab-ci-local")
-	p.sh(`git config -f ~/gitconfig url.$WORK/origin.git.insteadOf http://tesd@${URL#http://}/acme/ui.git
-		cd repo; GIT_CONFIG_GLOBAL=~/gitconfig gitlab-ci-local --shell-isolation --force-shell-executor --variable NPM_TOKEN=$(cat ../token) \
-			--variable CI_SERVER_URL=$URL --variable CI_PROJECT_URL=$URL/acme/ui --variable CI_JOB_TOKEN= --ignore-predefined-vars CI_SERVER_URL,CI_PROJECT_URL`)
-	p.sh("git -C origin.git tag; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
+	p := newPipelineProject(t, "--ci gitlab", "gitlab-ci-local")
+	p.sh(`cd repo; gitlab-ci-local --shell-isolation --force-shell-executor --variable TESD_DOWNLOADS=$DOWNLOADS \
+			--variable NPM_TOKEN=$(cat ../npm-token) --variable TESD_FORGE_TOKEN=$(cat ../forge-token) \
+			--variable CI_SERVER_URL=$URL --variable CI_PROJECT_URL=$URL/ada/ui --ignore-predefined-vars CI_SERVER_URL,CI_PROJECT_URL`, "created the release")
+	p.sh("git ls-remote $ORIGIN; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
 }

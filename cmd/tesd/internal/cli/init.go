@@ -32,7 +32,7 @@ it out.
 With --ci, it also writes a pipeline that checks pull requests and releases, and lists the
 secrets that the pipeline needs.`,
 		Example: `  tesd init
-  tesd init --ci github --pull-request
+  tesd init --ci github --action acme/tesd@main --pull-request
   tesd init --check
   tesd init --schema > tesd.schema.json`,
 	}

@@ -17,7 +17,7 @@ type setup struct {
 	Ecosystems map[string]bool
 	Images     []string // one container image for each ecosystem
 	Commands   []string // install the package managers and the dependencies, and log in
-	Builds     []string // create ignored files that the packages contain
+	Builds     []string // tesd runs them, so that they see the commit that is released and its versions
 	Secrets    []Secret
 
 	root string
