@@ -54,13 +54,13 @@ func newPipelineProject(t *testing.T, flags, runner string) *project {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.env = append(p.env, "DOWNLOADS="+downloads.URL, "URL="+gitea.URL, "ORIGIN="+gitea.CreateRepository(t, "ui"), "ROOT="+root, "WORK="+p.dir)
+	p.env = append(p.env, "DOWNLOADS="+downloads.URL, "URL="+gitea.URL, "ROOT="+root, "WORK="+p.dir)
 	p.sh(`sed -n 's/.*_authToken=//p' ~/.npmrc > npm-token; sed -i /_authToken/d ~/.npmrc; echo ` + gitea.Token + ` > forge-token
 		` + p.unpack("npm") + `spy="! { env; echo url=$URL | GIT_TERMINAL_PROMPT=0 git credential fill; } | grep -qFf $WORK/forge-token"
 		npm pkg set "scripts.preinstall=$spy"; npm pkg set "scripts.prepublishOnly=$spy" --workspaces
 		echo 'forge: gitea' > tesd.yaml; git remote add origin $URL/ada/ui.git
 		tesd init ` + flags + `; git add -A; git commit -qm 'ci: release with tesd'
-		git push -q $ORIGIN main; git fetch -q origin; git branch -qu origin/main`)
+		git push -q ` + gitea.CreateRepository(t, "ui") + ` main; git fetch -q origin; git branch -qu origin/main`)
 	return p
 }
 
@@ -74,7 +74,7 @@ func TestGeneratedWorkflowInAct(t *testing.T) {
 			--local-repository actions/setup-go@v6=$WORK/empty --artifact-server-addr 127.0.0.1 --cache-server-addr 127.0.0.1 \
 			--env GITHUB_SERVER_URL=$URL --var TESD_DOWNLOADS=$DOWNLOADS \
 			-s TESD_ENDPOINTS -s GITHUB_TOKEN=none -s TESD_FORGE_TOKEN=$(cat ../forge-token) -s NPM_TOKEN=$(cat ../npm-token)`, "released=true", "created the release")
-	p.sh("git ls-remote $ORIGIN; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
+	p.sh("git ls-remote $URL/ada/ui.git; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
 }
 
 func TestGeneratedPipelineInGitLabCILocal(t *testing.T) {
@@ -82,5 +82,5 @@ func TestGeneratedPipelineInGitLabCILocal(t *testing.T) {
 	p.sh(`cd repo; gitlab-ci-local --shell-isolation --force-shell-executor --variable TESD_DOWNLOADS=$DOWNLOADS \
 			--variable NPM_TOKEN=$(cat ../npm-token) --variable TESD_FORGE_TOKEN=$(cat ../forge-token) \
 			--variable CI_SERVER_URL=$URL --variable CI_PROJECT_URL=$URL/ada/ui --ignore-predefined-vars CI_SERVER_URL,CI_PROJECT_URL`, "created the release")
-	p.sh("git ls-remote $ORIGIN; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
+	p.sh("git ls-remote $URL/ada/ui.git; cd user; . ./judge.sh", "npm-kelp@2.0.0", "reef with kelp")
 }
