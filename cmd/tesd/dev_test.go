@@ -44,7 +44,7 @@ func TestDev(t *testing.T) {
 		{[]string{"registries"}, "tes-registry-v1  2         24        RUNNING\n"},
 		{[]string{"dependents", "@seaway/components", "--behind"}, "example-apps  @seaway/kiosk  1.8.3    ^2.7.0  3.0.0    no\n"},
 		{[]string{"versions", "-A", "--ref", "@seaway/portal@5.3.0"}, "Add a dark theme\n"},
-		{[]string{"reservations", "-A"}, "open, 1 of 2 uploaded"},
+		{[]string{"reservations", "-A"}, "1 of 2 uploaded"},
 		{[]string{"delete", "docs:booking-guide"}, "docs:booking-guide removed at 4.3.0\n"},
 		{[]string{"put", file}, "docs:booking-guide created at 4.3.1\n"},
 		{[]string{"put", file}, "nothing was changed: docs:booking-guide is like that already\n"},

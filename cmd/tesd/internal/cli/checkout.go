@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -35,7 +36,7 @@ func addTakeOverFlag(c *cobra.Command, takeOver *bool) {
 
 // checkoutOptions completes o for the checkout in the working directory.
 func (a *App) checkoutOptions(o release.Options, c *client.Client, args []string) release.Options {
-	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, args, time.Now()
+	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, planArguments(args), time.Now()
 	var said sync.Map // a run that loses a race plans again
 	o.Logf = func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
@@ -44,6 +45,18 @@ func (a *App) checkoutOptions(o release.Options, c *client.Client, args []string
 		}
 	}
 	return o
+}
+
+// planArguments rewrites "SCOPE PACKAGE", which bump and release accept, as "PACKAGE=SCOPE".
+func planArguments(args []string) []string {
+	if len(args) != 2 || strings.Contains(args[0]+args[1], "=") {
+		return args
+	}
+	isScopeOrVersion := func(arg string) bool { return slices.Contains(scopes(), arg) || looksLikeVersion(arg) }
+	if !isScopeOrVersion(args[0]) || isScopeOrVersion(args[1]) {
+		return args
+	}
+	return []string{args[1] + "=" + args[0]}
 }
 
 // checkoutError gives the errors of package release their exit codes.

@@ -4,29 +4,41 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"regexp"
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 )
 
 // detailedReleases is [client.Client.Releases] with all details. A node that is too old for details lists the versions
 // without them.
 func (r *remote) detailedReleases(ctx context.Context, c *client.Client, o client.ReleasesOptions) iter.Seq2[client.ReleaseInfo, error] {
 	return func(yield func(client.ReleaseInfo, error) bool) {
-		detailed, first := o, true
-		detailed.Details, o.Details = true, false
+		detailed, plain := o, o
+		detailed.Details, plain.Details = true, false
+		first := true
 		for v, err := range c.Releases(ctx, detailed, r.freshness()...) {
 			if first && errors.Is(err, client.ErrInvalid) {
-				c.Releases(ctx, o, r.freshness()...)(yield)
+				c.Releases(ctx, plain, r.freshness()...)(yield)
 				return
 			}
-			if first = false; !yield(v, err) {
+			if !yield(v, err) {
 				return
 			}
+			first = false
 		}
 	}
+}
+
+// findRelease returns one version with its details, in whatever state it is.
+func (r *remote) findRelease(ctx context.Context, c *client.Client, id, version string) (client.ReleaseInfo, error) {
+	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: id, Version: version, State: "all", Limit: 1}) {
+		return v, err
+	}
+	return client.ReleaseInfo{}, &codeError{ExitNotFound, fmt.Sprintf("%q has no version %q", id, version)}
 }
 
 // notes writes the notes of a version, with an indent before each line.
@@ -48,19 +60,24 @@ func (p *Page) requirements(list []client.Requirement) {
 	p.Table([]string{"REQUIRES", "RANGE", "ECOSYSTEM"}, rows)
 }
 
-// summarizer returns a function that sums a version up in one line: by its first note, or else by its reason.
-func summarizer() func(client.ReleaseInfo) string {
-	link := regexp.MustCompile(`\[([^\[\]]*)\]\([^()]*\)`)
-	return func(v client.ReleaseInfo) string {
-		for line := range strings.Lines(v.Notes) {
-			if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-				line = strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* ")
-				return strings.ReplaceAll(link.ReplaceAllString(line, "$1"), "**", "")
-			}
+// summary sums a version up in one line: by its first note, or else by its reason.
+func summary(v client.ReleaseInfo) string {
+	for line := range strings.Lines(v.Notes) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			return plainNote(strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* "))
 		}
-		if v.Initial {
-			return "the entity was created with this version"
-		}
-		return why(v.Cause, v.Reason)
 	}
+	if v.Initial {
+		return "the entity was created with this version"
+	}
+	return why(v.Cause, v.Reason)
 }
+
+// plainNote returns the first line of a note without its Markdown, for a table.
+func plainNote(note string) string {
+	line, _, _ := strings.Cut(note, "\n")
+	line = markdownLink.ReplaceAllString(line, "$1")
+	return changelog.PlainText(strings.ReplaceAll(line, "**", ""))
+}
+
+var markdownLink = regexp.MustCompile(`\[([^\[\]]*[^\[\]\\])\]\([^()]*\)`)

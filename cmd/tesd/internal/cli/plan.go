@@ -3,10 +3,8 @@ package cli
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
@@ -99,8 +97,7 @@ func (r *remote) writePlan(page *Page, p *release.Plan) {
 	for _, release := range p.Releases {
 		why := release.Why
 		if len(release.Notes) > 0 {
-			first, _, _ := strings.Cut(release.Notes[0], "\n")
-			why += ": " + changelog.PlainText(strings.ReplaceAll(first, "**", ""))
+			why += ": " + plainNote(release.Notes[0])
 		}
 		if len(release.Notes) > 1 {
 			why += fmt.Sprintf(" (+%d)", len(release.Notes)-1)

@@ -45,16 +45,20 @@ func (r *remote) at(ctx context.Context, c *client.Client, point string) (*clien
 	if err != nil || !isRelease {
 		return at, err
 	}
-	for i, v := range at.Versions {
-		switch {
-		case v.EntityID != id || v.Version == version:
-		case r.format == formatMarkdown: // release notes are about the named version, even if it was a hotfix or recorded later
-			at.Versions[i].Version = version
-		default:
-			r.tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, v.Version)
-		}
+	i := slices.IndexFunc(at.Versions, func(v client.EntityVersion) bool { return v.EntityID == id })
+	if i < 0 || at.Versions[i].Version == version {
+		return at, nil
 	}
-	return at, err
+	named, err := r.findRelease(ctx, c, id, version) // the cluster may spell the version differently, as without a "v"
+	if err != nil {
+		return nil, err
+	}
+	if r.format == formatMarkdown { // release notes are about the named version, even if it was a hotfix or recorded later
+		at.Versions[i].Version = named.Version
+	} else if current := at.Versions[i].Version; current != named.Version {
+		r.tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, current)
+	}
+	return at, nil
 }
 
 // entityAt returns the version that an entity had at a point. Its other fields are not kept in the history.
@@ -130,13 +134,14 @@ func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 		}
 	}
 	d := &pointDiff{revisions[0], revisions[1], []pointChange{}}
+	firstEntity, _, _ := splitRelease(points[0])
 	for _, id := range slices.Sorted(maps.Keys(versions)) {
 		change := pointChange{id, versions[id][0], versions[id][1], []client.ReleaseInfo{}}
 		if optional(change.OldVersion) == optional(change.NewVersion) {
 			continue
 		}
 		if r.format != FormatTable && change.NewVersion != nil {
-			if err := r.addReleases(ctx, c, d, &change, r.format == formatMarkdown && namesBoth(points, id)); err != nil {
+			if err := r.addReleases(ctx, c, d, &change, r.format == formatMarkdown && id == firstEntity); err != nil {
 				return nil, err
 			}
 		}
@@ -145,27 +150,18 @@ func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 	return d, nil
 }
 
-// namesBoth reports whether both points are releases of an entity.
-func namesBoth(points []string, id string) bool {
-	from, _, _ := splitRelease(points[0])
-	to, _, _ := splitRelease(points[1])
-	return from == id && to == id
-}
-
-// addReleases looks up the releases that led to a change. With byVersion, those are all between the two versions,
-// whenever they were entered: one transaction can record many. Otherwise they must lie between the revisions.
-func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, byVersion bool) error {
+// addReleases looks up the releases that led to a change. They must have been entered after the first point, unless that
+// point names the old version: one transaction can record many versions, in any order.
+func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, namesOldVersion bool) error {
 	reached := false // whether the list has come down to the new version
 	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}) {
 		if err != nil || v.Version == optional(change.OldVersion) {
 			return err
 		}
 		reached = reached || v.Version == *change.NewVersion
-		between := d.From < v.Revision && v.Revision <= d.To
-		if byVersion {
-			between = reached && v.Revision <= max(d.From, d.To)
-		}
-		if between && (v.State == "released" || v.Version == *change.NewVersion) {
+		inPeriod := (namesOldVersion || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
+		counts := v.State == "released" || v.Version == *change.NewVersion
+		if reached && inPeriod && counts {
 			change.Releases = append(change.Releases, v)
 		}
 	}

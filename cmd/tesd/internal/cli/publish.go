@@ -8,9 +8,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/job"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
@@ -62,8 +64,14 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	addTakeOverFlag(c, &o.TakeOver)
 	p.addModeFlags(c, &o)
 	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
+	dryRun := c.Flags().Bool("dry-run", false, "")
+	hideFlags(c, "dry-run")
 	a.Command(c, func(ctx context.Context, args []string) (err error) {
-		if args, p.command = splitAtDash(c, args); len(p.command) == 0 && (p.each || c.ArgsLenAtDash() >= 0) {
+		args, p.command = splitAtDash(c, args)
+		if *dryRun {
+			return Usagef("publish has no --dry-run; to see what it would release, run: %s", planCommandLine(a, c, args))
+		}
+		if len(p.command) == 0 && (p.each || c.ArgsLenAtDash() >= 0) {
 			return Usagef("-- COMMAND is missing")
 		}
 		if err := cmp.Or(p.checkModes(o), p.readDurations(&o)); err != nil {
@@ -76,24 +84,28 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		if err := p.writeOutputs(published); err != nil {
 			return err
 		}
-		if len(published.Releases) > 0 {
-			p.tell("tesd: released %s.%s\n", count(len(published.Releases), "package", "packages"), pushAdvice(published))
-		} else if advice := pushAdvice(published); advice != "" {
-			p.tell("tesd: created the tags of an earlier release.%s\n", advice)
-		}
-		if len(published.Releases) > 0 && len(p.command) > 0 && !p.given("output") {
-			return nil // standard output belongs to the command
-		}
-		if len(published.Releases) == 0 && published.PullRequest != "" && !p.given("output") {
-			return p.write([]byte(printable(published.PullRequest) + "\n"))
-		}
-		return p.printPlan(published.Plan)
+		return p.report(published)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
 		before, _ := splitAtDash(c, args)
 		return arguments("publish [PACKAGE=SCOPE...]")(c, before)
 	}
 	return c
+}
+
+// planCommandLine returns the "tesd plan" that has the arguments of a "tesd publish", and those of its flags that apply.
+func planCommandLine(a *App, publish *cobra.Command, args []string) string {
+	words := append([]string{"tesd", "plan"}, args...)
+	planFlags := Plan(a).Flags()
+	publish.Flags().Visit(func(f *pflag.Flag) {
+		if planFlags.Lookup(f.Name) != nil {
+			words = append(words, "--"+f.Name+"="+f.Value.String())
+		}
+	})
+	for i, word := range words {
+		words[i] = shellQuote(word)
+	}
+	return strings.Join(words, " ")
 }
 
 // defaultPushWait is the default of --wait with --push. Without --push, waiting rarely helps, because the other release
@@ -119,6 +131,24 @@ func (p *publishJob) readDurations(o *release.Options) (err error) {
 		return Usagef("%s %v is not between 1s and 24h", name, o.Lease)
 	}
 	return nil
+}
+
+// report prints the result of a successful run.
+func (p *publishJob) report(r *release.Result) error {
+	released := len(r.Releases) > 0
+	if released {
+		p.tell("tesd: released %s.%s\n", count(len(r.Releases), "package", "packages"), pushAdvice(r))
+	} else if advice := pushAdvice(r); advice != "" {
+		p.tell("tesd: created the tags of an earlier release.%s\n", advice)
+	}
+	switch {
+	case p.given("output"):
+	case released && len(p.command) > 0:
+		return nil // standard output belongs to the command
+	case !released && r.PullRequest != "":
+		return p.write([]byte(printable(r.PullRequest) + "\n"))
+	}
+	return p.printPlan(r.Plan)
 }
 
 // pushAdvice returns a sentence that says how to push what a run has created, or "".
@@ -270,7 +300,11 @@ func (p *publishJob) explain(err error) error {
 		"A later commit will release what is missing with the next versions.", e.Reservation)
 	switch {
 	case e.Published:
-		p.tell("tesd: the packages are published, but reservation %d is not committed. To finish, run the command again without COMMAND.\n", e.Reservation)
+		how := "again"
+		if len(p.command) > 0 {
+			how = "again without COMMAND"
+		}
+		p.tell("tesd: the packages are published, but reservation %d is not committed. To finish, run the command %s.\n", e.Reservation, how)
 		return checkoutError(e.Err)
 	case e.Reusable:
 		advice = "Nothing was published, and the versions are free again."

@@ -201,18 +201,28 @@ otherwise.`,
 			}
 			return list, err
 		}, func(p *Page, list *client.ReservationsResponse) {
-			first := 1 // column
-			if r.allRegistries {
-				first = 0
-			}
-			var rows [][]string
-			for _, v := range list.Reservations {
-				row := []string{v.RegistryID, number(v.Reservation), reservationState(v), timeText(v.Since), v.Actor, changesText(v.Reserved, entity)}
-				rows = append(rows, row[first:])
-			}
-			p.Table([]string{"REGISTRY", "RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS"}[first:], rows)
+			p.reservations(list.Reservations, entity, r.allRegistries)
 		})
 	})
+}
+
+// reservations writes a table that names one version of each reservation, preferably that of entity.
+func (p *Page) reservations(list []client.Reservation, entity string, withRegistry bool) {
+	header := []string{"REGISTRY", "RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS", "PROGRESS"}
+	first, end := 1, len(header)-1 // of the columns to show
+	if withRegistry {
+		first = 0
+	}
+	var rows [][]string
+	for _, v := range list {
+		progress := progressText(v)
+		if progress != "" {
+			end = len(header)
+		}
+		row := []string{v.RegistryID, number(v.Reservation), v.State, p.time(v.Since), v.Actor, changesText(v.Reserved, entity), progress}
+		rows = append(rows, row[first:end])
+	}
+	p.Table(header[first:end], rows, "ACTOR", "SINCE")
 }
 
 func (r *remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {
@@ -230,15 +240,16 @@ func (r *remote) listReservations(ctx context.Context, c *client.Client, entity,
 	return list, nil
 }
 
-// reservationState returns the state of a reservation and, for an unfinished release, how far it has got.
-func reservationState(v client.Reservation) string {
+// progressText says how far an unfinished run of "tesd publish" has got. It returns "" for other reservations.
+func progressText(v client.Reservation) string {
+	unfinished := v.State == "open" || v.State == "abandoned"
 	switch {
-	case v.Release == nil || v.State != "open" && v.State != "abandoned":
-		return v.State
+	case v.Release == nil || !unfinished:
+		return ""
 	case v.Release.SupersededBy != 0:
 		return "superseded by " + number(v.Release.SupersededBy)
 	}
-	return fmt.Sprintf("%s, %d of %d uploaded", v.State, len(v.Release.Uploads), len(v.Reserved))
+	return fmt.Sprintf("%d of %d uploaded", len(v.Release.Uploads), len(v.Reserved))
 }
 
 // Revert returns the command that reverts a transaction.

@@ -45,30 +45,42 @@ type explained struct {
 	Reservation uint64 `json:"reservation,omitzero"`
 	Reverted    bool   `json:"reverted,omitzero"`
 
-	client.Details          // of the version that the point names
-	Described      []string `json:"described,omitzero"` // the versions of a describe, as ENTITY@VERSION
+	Described []string `json:"described,omitzero"` // the versions of a describe, as ENTITY@VERSION
+
+	// These belong to the version that the point names, if it has details.
+	client.Details
+	Release          string `json:"release,omitzero"`          // as ENTITY@VERSION
+	ReleaseTimestamp string `json:"releaseTimestamp,omitzero"` // a recorded version is older than its transaction
 }
 
 func (r *remote) explainPoint(ctx context.Context, c *client.Client, point string) (*explained, error) {
-	e, err := r.explainTransaction(ctx, c, point)
-	expired := hasCode(err, client.CodeRevisionCompacted)
+	e, historyErr := r.explainTransaction(ctx, c, point)
+	expired := hasCode(historyErr, client.CodeRevisionCompacted)
+	if historyErr != nil && !expired {
+		return nil, historyErr
+	}
 	id, version, isRelease := splitRelease(point)
-	if !isRelease || err != nil && !expired {
-		return e, err
+	if !isRelease {
+		return e, historyErr
 	}
-	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: id, Version: version, State: "all", Limit: 1}) {
-		if err != nil {
-			return nil, err
-		}
-		if !expired {
-			e.Details = v.Details
-		} else if v.Commit != "" { // the details outlive the transaction
-			r.tell("The history no longer has the transaction of %s.\n", printable(point))
-			event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
-			return &explained{Event: event, Reservation: v.Reservation, Reverted: v.State == "reverted", Details: v.Details}, nil
-		}
+	v, err := r.findRelease(ctx, c, id, version)
+	if err != nil {
+		return nil, err
 	}
-	return e, err
+	hasDetails := v.Commit != ""
+	if expired && !hasDetails {
+		return nil, historyErr
+	}
+	if expired { // the details outlive the transaction
+		r.tell("The history no longer has the transaction of %s.\n", printable(point))
+		event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
+		e = &explained{Event: event, Reservation: v.Reservation}
+	}
+	e.Reverted = e.Reverted || v.State == "reverted"
+	if hasDetails {
+		e.Details, e.Release, e.ReleaseTimestamp = v.Details, v.EntityID+"@"+v.Version, v.ReleaseTimestamp
+	}
+	return e, nil
 }
 
 // described returns the versions that a describe names, which only its receipt has.
@@ -132,7 +144,12 @@ func (p *Page) explained(e *explained) {
 	if e.Reverted {
 		kind = cmp.Or(kind, "release") + ", later reverted"
 	}
-	p.facts("revision", number(e.Revision), "kind", kind, "time", timeText(e.Timestamp), "actor", e.Actor,
+	released := e.ReleaseTimestamp
+	if released == timeText(e.Timestamp) {
+		released = ""
+	}
+	p.facts("release", e.Release, "released", released,
+		"revision", number(e.Revision), "kind", kind, "time", timeText(e.Timestamp), "actor", e.Actor,
 		"ref", e.Ref, "reason", e.Reason, "transaction", e.TransactionID,
 		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "))
 	if e.Notes != "" {
@@ -142,6 +159,9 @@ func (p *Page) explained(e *explained) {
 	if e.Requires != nil {
 		p.gap()
 		p.requirements(*e.Requires)
+	}
+	if e.Release != "" && (e.Kind == "record" || e.Kind == "apply") {
+		return // the other versions of the transaction were not released with this one
 	}
 	if versions := eventVersions(e.Event); len(versions) > 0 {
 		p.gap()

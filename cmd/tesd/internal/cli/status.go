@@ -93,13 +93,13 @@ func (p *Page) diagnosis(d *diagnosis) {
 // frozen says which registries are frozen, if any are.
 func (p *Page) frozen(ids []string) {
 	const maxNamed = 5
-	switch n := len(ids); {
-	case n == 1:
-		p.line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
-	case n > maxNamed:
+	n := len(ids)
+	if n > maxNamed {
 		ids = append(ids[:maxNamed:maxNamed], count(n-maxNamed, "other", "others"))
-		fallthrough
-	case n > 1:
+	}
+	if n == 1 {
+		p.line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
+	} else if n > 1 {
 		p.line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, enumerate(ids, "and"))
 	}
 }

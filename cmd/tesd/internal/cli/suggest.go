@@ -33,11 +33,15 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 	return phrase.DidYouMean(registry, ids)
 }
 
-// otherRegistry names the registry in which a repository has last released an entity, if there is one.
+// otherRegistry names the registry in which a repository has last released an entity, unless that is the client's own.
 func otherRegistry(ctx context.Context, c *client.Client, id string) string {
+	own, err := c.Registry(ctx, client.RegistryOptions{Limit: 1}, client.Stale())
+	if err != nil {
+		return ""
+	}
 	o := client.AllReleasesOptions{ReleasesOptions: client.ReleasesOptions{EntityID: id, Limit: 1}}
 	for v, err := range c.AllReleases(ctx, o, client.Stale()) {
-		if err == nil && v.Commit != "" {
+		if published := err == nil && v.Commit != ""; published && v.RegistryID != own.RegistryID {
 			return fmt.Sprintf("; did you mean --registry %s?", v.RegistryID)
 		}
 	}

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -69,7 +68,10 @@ versions that entities were merely created with then appear only with --all.
 		}
 		table := (*Page).releases
 		if r.allRegistries {
-			table, q.Details = (*Page).allReleases, q.Details || r.format == FormatTable
+			table = (*Page).allReleases
+		}
+		if r.format == FormatTable {
+			q.Details = r.allRegistries || a.newPage().isTerminal() // these tables show notes
 		}
 		return show(r, func(c *client.Client) (*client.ReleasesResponse, error) {
 			list, err := r.releases(ctx, c, q)
@@ -97,8 +99,8 @@ type versionQuery struct {
 // releases returns the versions that q selects.
 func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery) ([]client.ReleaseInfo, error) {
 	o := q.ReleasesOptions
-	if q.within != "" || !q.since.IsZero() && !r.allRegistries { // the server does not apply these
-		o.Limit = 0
+	if filtersByTime := !q.since.IsZero() && !r.allRegistries; filtersByTime || q.within != "" {
+		o.Limit = 0 // the node does not apply these filters
 	}
 	versions := c.Releases(ctx, o, r.freshness()...)
 	if r.allRegistries {
@@ -159,7 +161,7 @@ func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.Releas
 }
 
 func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
-	header := []string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", "REF", "ACTOR", "REASON"}
+	refHeading := "REF"
 	var rows [][]string
 	for _, v := range list {
 		when := "-" // unknown for a version from before the retained history
@@ -167,7 +169,7 @@ func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 			when = p.time(t.UnixMilli())
 		}
 		if p.isTerminal() && v.Commit != "" { // people look for the tagged commit, and scripts rely on the ref
-			header[slices.Index(header, "TIME")+1], v.Ref = "COMMIT", v.Commit
+			refHeading, v.Ref = "COMMIT", v.Commit
 		}
 		if p.isTerminal() && o.EntityID != "" {
 			v.EntityID = ""
@@ -175,14 +177,13 @@ func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 		if p.isTerminal() && o.State == "" {
 			v.State = ""
 		}
-		rows = append(rows, []string{v.EntityID, v.Version, v.State, number(v.Revision), when, p.ref(v.Ref), cmp.Or(v.Actor, "-"), why(v.Cause, v.Reason)})
+		rows = append(rows, []string{v.EntityID, v.Version, v.State, number(v.Revision), when, p.ref(v.Ref), cmp.Or(v.Actor, "-"), summary(v)})
 	}
-	p.Table(header, rows, "ACTOR", "REASON", "REVISION")
+	p.Table([]string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", refHeading, "ACTOR", "REASON"}, rows, "ACTOR", "REASON", "REVISION")
 }
 
 func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 	var rows [][]string
-	summary := summarizer()
 	for _, v := range list {
 		if p.isTerminal() && o.State == "" {
 			v.State = ""
