@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/client"
@@ -35,6 +36,16 @@ func TestExitCodes(t *testing.T) {
 	} {
 		if got := exitCode(c.err); got != c.want {
 			t.Errorf("%s: exit code %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestUnknownRouteSuggestsOldNode(t *testing.T) {
+	for operation, want := range map[string]bool{"route": true, "removeNode": false} {
+		e := &client.Error{Status: 404, Code: client.CodeNotFound, Endpoint: "http://127.0.0.1:1", Outcome: client.OutcomeRejected}
+		e.Context.Operation = operation
+		if text := refusalText(e); strings.Contains(text, "older release") != want {
+			t.Errorf("operation %s:\n%s", operation, text)
 		}
 	}
 }

@@ -222,7 +222,7 @@ func (p *Page) reservations(list []client.Reservation, entity string, withRegist
 		row := []string{v.RegistryID, number(v.Reservation), v.State, p.time(v.Since), v.Actor, changesText(v.Reserved, entity), progress}
 		rows = append(rows, row[first:end])
 	}
-	p.Table(header[first:end], rows, "ACTOR", "SINCE")
+	p.Table(header[first:end], rows, "ACTOR")
 }
 
 func (r *remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {

@@ -14,7 +14,7 @@ import (
 // An exampleRelease is one run of "tesd publish" in an example repository.
 type exampleRelease struct {
 	repository string // also the id of its registry, after "example-"
-	hoursAgo   time.Duration
+	hoursAgo   int
 	versions   []exampleVersion
 }
 
@@ -91,7 +91,7 @@ func addExamples(ctx context.Context, node *cluster.Node) error {
 // finished records a release with its details, and returns the revision of its registry.
 func (w *exampleWriter) finished(ctx context.Context, r exampleRelease, url string) uint64 {
 	source := r.source()
-	releasedAt := time.Now().Add(-r.hoursAgo * time.Hour).UnixMilli()
+	releasedAt := time.Now().Add(-time.Duration(r.hoursAgo) * time.Hour).UnixMilli()
 	apply, record, describe := fsm.Apply{}, fsm.Record{Source: &source}, fsm.Describe{}
 	for _, v := range r.versions {
 		apply.Entities = append(apply.Entities, fsm.Entity{
