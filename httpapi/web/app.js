@@ -51,7 +51,8 @@ function navigate() {
 
   const [path, ...search] = location.hash.slice(2).split('?')
   const query = Object.fromEntries(new URLSearchParams(search.join('?')))
-  route = Object.hasOwn(routes, path) ? path : query.registry || query.entity ? 'registry' : 'releases'
+  const home = query.registry || query.entity ? 'registry' : 'releases'
+  route = Object.hasOwn(routes, path) ? path : home
   if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
   store.open(query.registry ?? '')
 
@@ -65,6 +66,7 @@ function navigate() {
   document.title = [query.entity ?? query.point ?? query.revision, route === 'version' && query.version, tab, 'tesd'].filter(Boolean).join(' · ')
   patch(find('nav'), [...new Set(Object.values(routes).map((r) => r.tab))].map((name) =>
     el('a', { href: href(name.toLowerCase()), 'aria-current': name === tab && 'page' }, name)))
+  find('nav [aria-current]').scrollIntoView({ block: 'nearest', inline: 'nearest' }) // a phone shows only some tabs
   showRegistries()
   Object.assign(visit.view, { route, query })
   find('main').replaceChildren(visit.view)

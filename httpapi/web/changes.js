@@ -32,7 +32,7 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
     if (parent && moved.has(parent)) return parent
     return roots.size === 1 ? [...roots][0] : undefined
   }
-  const pending = kind === 'reserve' || kind === 'abandon'
+  const pending = ['reserve', 'join', 'progress', 'abandon'].includes(kind)
   return all.map((c) => {
     const row = { ...c, cause: c.cause ?? implied(c.entityId) }
     if (pending || current.has(`${c.entityId} ${c.newVersion}`)) return row

@@ -4,7 +4,6 @@ import { api, queryString } from './api.js'
 import { el, href } from './dom.js'
 
 /**
- * @typedef {import('./releases.js').Release} Release
  * @typedef {{ecosystem: string, name: string, range: string}} Requirement
  * @typedef {{registryId: string, entityId: string, version: string}} Current the current version of an entity
  * @typedef {Requirement & {accepts?: boolean, provider?: Current}} Resolved
@@ -33,15 +32,21 @@ async function search(names, filter = {}) {
 /** @param {Resolved} requirement */
 export const isBehind = ({ accepts }) => accepts === false
 
-/** Returns the requirements of a current version: those that are behind, then those in the cluster, then the rest. @param {string} registryId @param {Release} release */
-export async function requirementsOf(registryId, { entityId, requires = [] }) {
+/**
+ * Returns the requirements of an entity's current version: those that are behind, then those in the cluster, then the rest.
+ * @param {string} registryId @param {string} entityId @param {string[]} names of the packages that it may require
+ */
+export async function requirementsOf(registryId, entityId, names) {
   const rank = (/** @type {Resolved} */ r) => (isBehind(r) ? 0 : r.provider ? 1 : 2)
-  return (await search(requires.map((r) => r.name), { registryId, entityId })).sort((a, b) => rank(a) - rank(b))
+  return (await search(names, { registryId, entityId })).sort((a, b) => rank(a) - rank(b))
 }
 
-/** Returns the dependents of an entity, those that are behind first. @param {string} registryId @param {Release} release its latest with details */
-export async function dependentsOf(registryId, { entityId, packages = [] }) {
-  const all = await search([entityId, ...packages.map((p) => p.name)])
+/**
+ * Returns the dependents of an entity, those that are behind first.
+ * @param {string} registryId @param {string} entityId @param {string[]} names of its packages, besides its id
+ */
+export async function dependentsOf(registryId, entityId, names) {
+  const all = await search([entityId, ...names])
   return all.filter(({ provider }) => provider?.registryId === registryId && provider.entityId === entityId)
     .sort((a, b) => Number(isBehind(b)) - Number(isBehind(a)))
 }

@@ -13,6 +13,7 @@ import { View } from './view.js'
 /** @typedef {import('./releases.js').Release} Release */
 
 const pageSize = 200
+const recentVersions = 20 // whose details name the packages to look up
 
 /**
  * @typedef {{releases: Release[], next?: string, below: Release[]}} Versions below starts the next page
@@ -43,16 +44,16 @@ export class EntityView extends View {
     return { ...versions, ...packages, owner }
   }
 
-  /** Loads what the manifests say, as the details of versions have it. @param {string} entityId @returns {Promise<Packages>} */
+  /** Loads the requirements and the dependents that the manifests declare. @param {string} entityId @returns {Promise<Packages>} */
   async #loadPackages(entityId) {
     /** @type {[{registryId: string}, {releases: Release[]}]} */
     const [{ registryId }, { releases }] = await Promise.all([
-      api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: 20, details: true })])
-    const described = releases.filter((r) => r.commit)
-    if (described.length === 0) return { requirements: [], dependents: [] }
-    // The cluster returns only those of the requirements that the current version has.
-    const all = { ...described[0], requires: described.flatMap((r) => r.requires ?? []) }
-    const [requirements, dependents] = await Promise.all([requirementsOf(registryId, all), dependentsOf(registryId, all)])
+      api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: recentVersions, details: true })])
+    // The current version need not be the highest. The cluster returns only the requirements that it has.
+    const required = releases.flatMap((r) => r.requires ?? []).map((p) => p.name)
+    const provided = releases.flatMap((r) => r.packages ?? []).map((p) => p.name)
+    const [requirements, dependents] = await Promise.all([
+      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, provided)])
     return { requirements, dependents }
   }
 

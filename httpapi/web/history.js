@@ -52,7 +52,7 @@ function row(t, described, entity) {
   const all = versionsOf(t, t.request)
   const shown = listed(t, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
   // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
-  const first = shown[0]?.details
+  const first = t.kind === 'commit' && shown[0]?.details
   const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
@@ -128,10 +128,11 @@ export class History extends View {
     if (!this.data) return patch(this.#results)
     const { transactions = [], described = [], releases = [], next } = this.data
     const rows = historyRows(transactions, described, entity)
+    const onlySteps = transactions.length > 0 && 'This page has only the steps of releases, such as uploads.'
     patch(this.#results,
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),
-      rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : 'No changes in this period.'),
+      rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || 'No changes in this period.'),
       el('div', { class: 'actions pager' }, page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'First page'),
         Boolean(next) && el('a', { class: 'button', href: this.href({ page: next }) }, ref ? 'More' : 'Older')))
   }

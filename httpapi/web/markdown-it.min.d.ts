@@ -4,6 +4,7 @@ export interface Token {
   type: string
   tag: string
   nesting: -1 | 0 | 1
+  level: number
   content: string
   hidden: boolean
   children: Token[] | null

@@ -51,10 +51,12 @@ function build(tokens) {
 /** Renders notes. @param {string} notes */
 export const markdown = (notes) => el('div', { class: 'notes' }, build(parser.parse(notes, {})))
 
-/** Renders the first paragraph or list item of notes, and counts the other items. @param {string} notes */
+/** Renders the first paragraph or list item of notes, and counts the other items, without nested ones. @param {string} notes */
 export function firstNote(notes) {
   const tokens = parser.parse(notes, {})
   const first = tokens.find((token, i) => token.type === 'inline' && tokens[i - 1].type === 'paragraph_open')
-  const more = tokens.filter((token) => token.type === 'list_item_open').length - 1
+  const items = tokens.filter((token) => token.type === 'list_item_open' && token.level === 1).length
+  const firstIsItem = first !== undefined && first.level > 1
+  const more = firstIsItem ? items - 1 : items
   return first && el('span', { class: 'note' }, el('bdi', {}, leaf(first)), more > 0 && el('span', { class: 'quiet' }, ` and ${more} more`))
 }

@@ -1,7 +1,7 @@
 // All registries at a glance: the releases that are running or have failed, and the latest ones.
 
 import { api, queryString } from './api.js'
-import { el, href, patch, refLink, utc, when } from './dom.js'
+import { el, href, patch, refLink, tag, utc, when } from './dom.js'
 import { summaryOf, versionHref } from './releases.js'
 import { commitLink, progress } from './source.js'
 import { View } from './view.js'
@@ -96,10 +96,9 @@ function unfinishedRow(r) {
   return el('li', { id: `reservation-${registry}-${r.reservation}` },
     el('div', { class: 'where' }, registryLink(registry), el('small', {}, when(r.since), ' by ', r.actor)),
     el('div', { class: 'what' },
-      r.reserved.slice(0, maxVersions).map((c) => el('div', { class: 'released' },
-        el('span', { class: 'name' }, el('a', { href: href('entity', { registry, entity: c.entityId }) }, c.entityId), ' ',
-          el('span', { class: 'version' }, c.newVersion)),
-        el('div', {}, uploaded.has(c.entityId) && 'uploaded'))),
+      r.reserved.slice(0, maxVersions).map((c) => el('div', { class: 'reserved' },
+        el('a', { href: href('entity', { registry, entity: c.entityId }) }, c.entityId), ' ',
+        el('span', { class: 'version' }, c.newVersion), ' ', tag(uploaded.has(c.entityId) && 'uploaded'))),
       more(r.reserved.length, href('transaction', { registry, revision: r.reservation }))),
     el('div', { class: 'proof' }, progress(r),
       el('small', {}, el('a', { href: href('reservations', { registry }) }, `reservation ${r.reservation}`),

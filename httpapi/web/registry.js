@@ -72,7 +72,10 @@ export class Registry extends View {
       : !store.complete ? store.problem || 'Loading…'
         : store.entities.size > 0 ? 'Nothing matches.'
           : ['This registry is empty. To fill it from a checkout, run ', el('code', {}, 'tesd scan | tesd apply -')])
-    if (this.dirty()) this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
+    if (this.dirty()) {
+      this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
+      this.classList.toggle('no-cascades', store.index.dependents.size === 0)
+    }
     this.#list.show(shown.flatMap((group) => (mixed ? [group.title, ...group.entities] : group.entities)))
   }
 

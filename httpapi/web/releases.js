@@ -32,7 +32,7 @@ export function releaseCells(r, previous) {
   const point = `${r.entityId}@${r.version}`
   const time = r.releaseTimestamp && utc(r.releaseTimestamp)
   return [
-    el('td', { class: 'version' }, el('a', { href: versionHref(r) }, r.version),
+    el('td', { class: 'version' }, el('a', { href: versionHref(r), class: Boolean(r.commit) && 'link' }, r.version),
       tag(!released && r.state)),
     el('td', { class: 'date', title: time }, time?.slice(0, 10)),
     el('td', { class: 'ref' }, commitLink(r) || refLink(r.ref)),

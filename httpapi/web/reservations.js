@@ -55,9 +55,15 @@ export class Reservations extends View {
       el('td', { class: 'version' }, first.newVersion),
       el('td', { class: 'since' }, when(r.since), el('small', {}, r.actor)),
       el('td', { class: 'reason' }, r.release ? progress(r) : r.reason, el('small', {}, refLink(r.ref))),
-      el('td', { class: 'end' }, store.mayBump([first.entityId]) && el('div', { class: 'actions' },
-        el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
-        el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'))))
+      el('td', { class: 'end' }, this.#waysToEnd(r)))
+  }
+
+  /** Only "tesd publish" commits its releases, because it also uploads what is missing and creates the tags. @param {Reservation} r */
+  #waysToEnd(r) {
+    if (r.state !== 'open') return el('small', {}, 'To finish it, run ', el('code', {}, 'tesd publish'), ' again.')
+    return store.mayBump([r.reserved[0].entityId]) && el('div', { class: 'actions' },
+      !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
+      el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'))
   }
 
   /** Asks for confirmation, and then ends a reservation. @param {Reservation} r @param {'commit' | 'abandon'} verb */

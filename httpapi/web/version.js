@@ -27,8 +27,9 @@ export class VersionView extends View {
 
   render() {
     if (!this.dirty()) return
-    const { entity = '', version } = this.query
     const r = this.data?.releases[0]
+    const entity = r?.entityId ?? this.query.entity ?? ''
+    const version = r?.version ?? this.query.version // the URL may have only its start
     patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
       r && tag(r.state !== 'released' && r.state),
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))

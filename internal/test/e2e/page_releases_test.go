@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
 )
@@ -58,12 +59,15 @@ func TestPageOfAllRepositories(t *testing.T) {
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
 	libs, apps := newPublisher(t, c, "libs"), newPublisher(t, c, "apps")
 	libs.publish("ui", "1.0.0", client.Details{Notes: "- Start"})
-	apps.publish("shop", "1.0.0", client.Details{Requires: &[]client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "^1.0.0"}}})
+	apps.publish("shop", "1.0.0", client.Details{Requires: &[]client.Requirement{
+		{Package: client.Package{Ecosystem: "npm", Name: "ui"}, Range: "^1.0.0"},
+		{Package: client.Package{Ecosystem: "npm", Name: "icons"}, Range: "^1.0.0"},
+	}})
 	p := newTab(t, browser, c.Nodes[0].URL)
 	p.want(".released .name", "shop 1.0.0", "ui 1.0.0")
 
 	t.Log("new, running and failed releases appear")
-	libs.publish("ui", "2.0.0", client.Details{Notes: "### Features\n\n- Add a **dark** theme\n- Drop `blue`", URL: "https://ci.example/7"})
+	libs.publish("ui", "2.0.0", client.Details{Notes: "### Features\n\n- Add a **dark** theme\n  - Also for print\n- Drop `blue`", URL: "https://ci.example/7"})
 	owners, err := apps.api.Owners(t.Context())
 	apps.must(owners, err)
 	claim := client.Claim{Source: apps.source(), Basis: owners.Revision}
@@ -74,6 +78,16 @@ func TestPageOfAllRepositories(t *testing.T) {
 	c.Run("abandon", fmt.Sprint(owners.Revision+1), "--registry", "apps")
 	p.want(".progress", "failed 0 of 1 uploaded")
 	p.checkAccessibility()
+
+	t.Log("a failed release says how to finish it, and no width hides its progress or overflows the window")
+	p.click(".proof", "reservation")
+	p.want("td.end", "To finish it, run tesd publish again.")
+	for _, width := range []int64{375, 860, 1280} {
+		p.do(chromedp.EmulateViewport(width, 800))
+		p.want(".progress", "failed 0 of 1 uploaded")
+		p.until(`innerWidth === %d && document.documentElement.scrollWidth <= innerWidth`, width)
+	}
+	p.click("nav", "Releases")
 
 	t.Log("one click leads to the notes, and one more to the dependents")
 	p.click(".released", "2.0.0")
@@ -86,7 +100,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.wantPart(".owner", "Belongs to git.example/libs.")
 	p.checkAccessibility()
 	p.click(".downstream", "shop")
-	p.want(".upstream li", "ui 2.0.0 in libs ^1.0.0 behind")
+	p.want(".upstream li", "ui 2.0.0 in libs ^1.0.0 behind", "icons ^1.0.0")
 	p.eval(`location.hash = "#/bump?registry=apps&entity=shop"`)
 	p.wantPart(".hint", "Belongs to git.example/apps.")
 	p.want("tes-preview button")
@@ -102,6 +116,12 @@ func TestPageOfAllRepositories(t *testing.T) {
 		p.until(`$("tes-history, tes-compare")?.route === %q`, strings.Split(view, "?")[0])
 		p.want(".history li:first-child .what", "Release 0a1b2c3d ui 2.0.0 → 2.1.0 Add Tabs")
 	}
+
+	t.Log("an entity without details has dependents too")
+	icons := client.Entity{ID: "icons", DisplayName: "icons", CurrentVersion: "1.2.0", Type: "component", UpdateStrategy: "independent"}
+	libs.must(libs.api.Apply(t.Context(), client.ApplyRequest{Entities: []client.Entity{icons}}))
+	p.eval(`location.hash = "#/entity?registry=libs&entity=icons"`)
+	p.want(".downstream", "Dependents shop 1.0.0 in apps ^1.0.0")
 
 	checkUntrustedNotes(p, libs)
 
