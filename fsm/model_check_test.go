@@ -186,6 +186,7 @@ func TestTargetOrder(t *testing.T) {
 
 // TestGeneratorReachesEverything checks that the random commands lead to every kind of result.
 func TestGeneratorReachesEverything(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	seen := make(map[string]int)
 	for seed := range uint64(110) {
 		machine := fsm.New()

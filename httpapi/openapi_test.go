@@ -16,6 +16,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/apicheck"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // described returns the OpenAPI document of a server, and the same as plain values.
@@ -214,9 +215,7 @@ func TestClientKnowsEveryRoute(t *testing.T) {
 
 // TestTypeScriptClient compiles testdata/client.ts against the types that openapi-typescript generates.
 func TestTypeScriptClient(t *testing.T) {
-	if os.Getenv("TESD_TEST_LONG") == "" {
-		t.Skip("installs packages with npm; set TESD_TEST_LONG=1")
-	}
+	testenv.SkipUnlessLong(t) // it installs packages with npm
 	program, err := os.ReadFile("testdata/client.ts")
 	if err != nil {
 		t.Fatal(err)

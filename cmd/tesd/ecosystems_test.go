@@ -98,9 +98,7 @@ for p in projects.values():
 // TestTenReleases takes random workspaces through pre-releases, 1.0, a hotfix and edits of their manifests. After each
 // release, the package manager must accept the checkout offline without changing its lock file.
 func TestTenReleases(t *testing.T) {
-	if os.Getenv("TESD_TEST_LONG") == "" {
-		t.Skip("TESD_TEST_LONG is not set")
-	}
+	testenv.SkipUnlessLong(t)
 	for tool := range strings.SplitSeq(*workspaceTools, ",") {
 		for seed := range *workspaceSeeds {
 			t.Run(fmt.Sprint(tool, "/", seed), func(t *testing.T) {

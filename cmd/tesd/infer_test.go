@@ -8,10 +8,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestInfer runs a script for each rule that infers settings from the history. The commands are those of [TestPublish].
-func TestInfer(t *testing.T) { runCheckoutScripts(t, "testdata/infer") }
+func TestInfer(t *testing.T) {
+	testenv.SkipUnlessLong(t) // the rules are frozen, and their histories take long to build
+	runCheckoutScripts(t, "testdata/infer")
+}
 
 func (s checkoutScript) infers(texts ...string)   { s.wantSettings("Added to tesd.yaml", texts) }
 func (s checkoutScript) suggests(texts ...string) { s.wantSettings("Added as comments", texts) }

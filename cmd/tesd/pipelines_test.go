@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -17,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -100,7 +100,7 @@ func (r *runner) gitlab(with string) *exec.Cmd {
 // newPipelineRunner returns a runner whose cluster accepts only the identity of the job, and has the entities a and b.
 func newPipelineRunner(t *testing.T) *runner {
 	r := newRunner(t)
-	needTools(t, "curl", "jq", "git")
+	testenv.Need(t, "curl", "jq", "git")
 	name := fmt.Sprintf("tesd_0.3.0_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH)
 	archive := packed(t, "tesd", "#!/bin/sh\nexec "+commandName+` "$@"`)
 	github, identity := newGitHub(t, map[string][]byte{
@@ -123,6 +123,7 @@ func newPipelineRunner(t *testing.T) *runner {
 
 // TestPipelineInputs runs the same jobs with the action and with the GitLab template.
 func TestPipelineInputs(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	const run = `, run: 'echo "got $TESD_VERSION"'`
 	for name, job := range map[string]func(*runner, string) *exec.Cmd{
 		"gitlab": (*runner).gitlab,
@@ -178,7 +179,7 @@ func TestAction(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRunner(t)
 	installs := []string{""}
-	if os.Getenv("TESD_TEST_LONG") == "1" {
+	if testenv.Long() {
 		installs = append(installs, "install: source")
 	}
 	for _, with := range installs {

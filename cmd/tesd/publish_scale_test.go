@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A monorepo is a generated npm workspace with a node of its own.
@@ -25,9 +26,7 @@ type monorepo struct {
 // newMonorepo generates tagged packages that depend on each other as a tree, followed by fixes and changesets that take
 // turns among them. The packages are in folders of 50.
 func newMonorepo(tb testing.TB, packages, fixes, changesets int) *monorepo {
-	if _, err := exec.LookPath("git"); err != nil {
-		tb.Skip(err)
-	}
+	testenv.Need(tb, "git")
 	var script strings.Builder
 	clock := 1700000000
 	commit := func(message string) {

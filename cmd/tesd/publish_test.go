@@ -14,6 +14,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // gitEnviron isolates git from the user's settings.
@@ -57,9 +58,7 @@ echo "job ${PWD##*/} $TESD_VERSION rerun=$TESD_RERUN backport=$TESD_BACKPORT"
 func TestPublish(t *testing.T) { runCheckoutScripts(t, "testdata/publish") }
 
 func runCheckoutScripts(t *testing.T, dir string) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip(err)
-	}
+	testenv.Need(t, "git")
 	commands := make(map[string]func(*testscript.TestScript, bool, []string))
 	for name, command := range map[string]func(checkoutScript, ...string){
 		"tesd": checkoutScript.tesd, "exits": checkoutScript.exits, "plans": checkoutScript.plans, "git": checkoutScript.git,
@@ -81,7 +80,7 @@ func runCheckoutScripts(t *testing.T, dir string) {
 			if name != "long" {
 				return false, fmt.Errorf("unknown condition %q", name)
 			}
-			return os.Getenv("TESD_TEST_LONG") != "", nil
+			return testenv.Long(), nil
 		},
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, gitEnviron()...)

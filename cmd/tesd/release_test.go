@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A runner runs shell scripts in a directory of its own, with tesd on the PATH and a "tesd dev" cluster.
@@ -24,7 +26,7 @@ type runner struct {
 }
 
 func newRunner(t *testing.T) *runner {
-	needTools(t, "bash")
+	testenv.Need(t, "bash")
 	dev := start(t, nil, "dev", "--port-base", "0")
 	r := &runner{t: t, dir: t.TempDir()}
 	r.env = []string{
@@ -33,17 +35,6 @@ func newRunner(t *testing.T) *runner {
 	}
 	r.program("tesd", "exec "+commandName+` "$@"`)
 	return r
-}
-
-func needTools(t *testing.T, names ...string) {
-	t.Helper()
-	for _, name := range names {
-		if _, err := exec.LookPath(name); err != nil && os.Getenv("TESD_TEST_LONG") == "1" {
-			t.Fatal(err)
-		} else if err != nil {
-			t.Skip(err)
-		}
-	}
 }
 
 // program installs a script. A shell writes it, because a file that this process has open during a fork cannot be executed.
@@ -106,7 +97,7 @@ func (r *runner) background(cmd *exec.Cmd, ready string) (finish func(code int, 
 // TestLatestRecipe has a second release overtake the first just before that writes the tag.
 func TestLatestRecipe(t *testing.T) {
 	t.Parallel()
-	needTools(t, "jq")
+	testenv.Need(t, "jq")
 	r := newRunner(t)
 	r.program("job", "tesd release $1 @harbor/ui -- true\n"+r.recipe("Moving a `latest` tag"))
 	r.program("npm", `if mkdir overtaken; then job minor; fi; echo "$3" > "$4"`)
@@ -133,7 +124,7 @@ func TestReleaseSignals(t *testing.T) {
 		t.Skip("needs the Linux versions of script and env")
 	}
 	t.Parallel()
-	needTools(t, "script", "setsid")
+	testenv.Need(t, "script", "setsid")
 	r := newRunner(t)
 	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
 	r.program("upload", `sleep 600 & echo started; wait`) // a background process ignores SIGINT

@@ -4,12 +4,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestTutorial runs all commands of the tutorial in one shell, and compares the output of its console blocks.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
-	needTools(t, "git")
+	testenv.Need(t, "git")
 	r := newRunner(t)
 	r.env = append(r.env, "HOME="+r.dir, "XDG_CONFIG_HOME=", "CI=", "GITHUB_ACTIONS=", "GITLAB_CI=", "GITEA_ACTIONS=", "TESD_FORCE_TTY=100")
 	script := "git config --global user.name Ada; git config --global user.email ada@example.com\n"

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var workflowSeeds = flag.Uint64("workflow-seeds", 1, "number of random lists of changes for each git workflow")
@@ -96,9 +97,7 @@ func workflows() map[string]string {
 // TestWorkflowsAgree takes one list of changes through each common git workflow. All must end with the versions that the
 // list asks for, and must list each note once.
 func TestWorkflowsAgree(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip(err)
-	}
+	testenv.Need(t, "git")
 	for seed := range *workflowSeeds {
 		rounds := randomRounds(seed)
 		for name, steps := range workflows() {

@@ -3,10 +3,11 @@ package ranges
 import (
 	"bytes"
 	"encoding/json"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var moves = []struct {
@@ -74,9 +75,7 @@ func FuzzMove(f *testing.F) {
 
 // TestRangesAgreeWithTools compares the evaluation of ranges, before and after a move, with that of npm and pip.
 func TestRangesAgreeWithTools(t *testing.T) {
-	if os.Getenv("TESD_TEST_LONG") == "" {
-		t.Skip("TESD_TEST_LONG is not set")
-	}
+	testenv.SkipUnlessLong(t)
 	for _, c := range []struct {
 		syntax                Syntax
 		ops, bounds, versions string

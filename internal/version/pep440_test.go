@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"slices"
 	"testing"
 
+	"github.com/tesd/tesd/internal/test/testenv"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -74,7 +74,7 @@ func python(t *testing.T) string {
 			return name
 		}
 	}
-	if os.Getenv("TESD_TEST_LONG") != "" {
+	if testenv.Long() {
 		t.Fatal("Python with the packaging module is required")
 	}
 	t.Skip("Python with the packaging module is not installed")

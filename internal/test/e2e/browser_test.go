@@ -16,6 +16,7 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // axe is an accessibility checker. scripts/check installs it.
@@ -25,10 +26,8 @@ const axe = "../../../.node/node_modules/axe-core/axe.min.js"
 func newBrowser(t *testing.T) context.Context {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
-	if err != nil && os.Getenv("TESD_TEST_LONG") == "" {
-		t.Skip("chromium is not installed")
-	} else if err != nil {
-		t.Fatal(err)
+	if err != nil {
+		testenv.Missing(t, "chromium")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.WindowSize(1280, 800),
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("no-sandbox", os.Geteuid() == 0),

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestPage bumps on one node's page and watches another node's, while the nodes are killed one by one.
@@ -65,9 +65,7 @@ func TestPage(t *testing.T) {
 
 // TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
 func TestPageViews(t *testing.T) {
-	if os.Getenv("TESD_TEST_LONG") == "" {
-		t.Skip("set TESD_TEST_LONG=1 to run it")
-	}
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)

@@ -22,6 +22,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -36,7 +37,7 @@ var (
 func TestPromise(t *testing.T) {
 	t.Parallel()
 	jobs := cmp.Or(*promiseJobs, 40)
-	if os.Getenv("TESD_TEST_LONG") == "1" {
+	if testenv.Long() {
 		jobs = cmp.Or(*promiseJobs, 400)
 	}
 	p := &promise{t: t, binary: cmp.Or(*promiseBinary, binary), uploads: make(map[string]string)}
