@@ -256,6 +256,29 @@ func checkReleases(t rapid.TB, want *modelRegistry, view fsm.View, r fsm.Registr
 	if d := diff(wantLeases, leases); d != "" {
 		t.Fatalf("leases in %q: model (-), machine (+):\n%s", r.ID(), d)
 	}
+	checkUnfinished(t, want, r)
+}
+
+// checkUnfinished compares the unfinished reservations, from the start and after the first of them.
+func checkUnfinished(t rapid.TB, model *modelRegistry, r fsm.Registry) {
+	abandoned := func(c fsm.Change) bool { return model.find(c.EntityID, c.NewVersion).State == fsm.VersionAbandoned }
+	var want []uint64
+	for _, number := range slices.Sorted(maps.Keys(model.reservations)) {
+		v := model.reservations[number]
+		resumable := v.state == fsm.Abandoned && v.claimed && v.SupersededBy == 0
+		if v.state == fsm.Open || resumable && slices.ContainsFunc(v.reserved, abandoned) {
+			want = append(want, number)
+		}
+	}
+	for i, after := range append([]uint64{0}, want[:min(len(want), 1)]...) {
+		var got []uint64
+		for v := range r.FindReservations(fsm.ReservationFilter{State: fsm.Unfinished, After: after}) {
+			got = append(got, v.Made.Revision)
+		}
+		if !slices.Equal(got, want[i:]) {
+			t.Fatalf("the unfinished reservations after %d are %v, and in the model %v", after, got, want[i:])
+		}
+	}
 }
 
 func (d dice) source(r fsm.Registry) *fsm.Source {

@@ -141,6 +141,13 @@ func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
 			h.open.Ascend(f.After, func(number uint64, _ struct{}) bool { return visit(number) })
 			return
 		}
+		if h != nil && f.State == Unfinished {
+			numbers := slices.Concat(h.open.Keys(), h.abandoned.Values())
+			slices.Sort(numbers)
+			start, _ := slices.BinarySearch(numbers, f.After)
+			slices.Values(numbers[start:])(visit)
+			return
+		}
 		for v := range h.after(f.After) {
 			if f.EntityID != "" && v.number >= r.r.oldest {
 				r.EntityRevisions(f.EntityID, f.After)(visit)
