@@ -65,6 +65,11 @@ func pure() []string { return append([]string{"fsm"}, mayImport["fsm"]...) }
 
 func TestImports(t *testing.T) {
 	_, files := sources(t)
+	for _, dir := range layeredDirs() {
+		if files[dir] == nil {
+			t.Errorf("%s has rules, but no sources", dir)
+		}
+	}
 	for dir, all := range files {
 		for _, file := range all {
 			for _, spec := range file.Imports {
@@ -97,6 +102,15 @@ func TestImportsAreRefused(t *testing.T) {
 		{"httpapi", "github.com/hashicorp/raft", true},
 		{"httpapi", "testing/synctest", true},
 		{"somewhere", "strings", true},
+		{tool + "plan", "os", true},
+		{tool + "plan", module + tool + "config", false},
+		{tool + "intent", "os/exec", true},
+		{tool + "intent", module + tool + "git", true},
+		{tool + "changelog", module + "client", true},
+		{tool + "cli", module + tool + "adopt", true},
+		{tool + "release", module + tool + "adopt", false},
+		{tool + "stamp", module + tool + "release", true},
+		{tool + "stamp", module + tool + "plan", false},
 	} {
 		if reason := refuse(c.dir, c.pkg); (reason != "") != c.refused {
 			t.Errorf("whether %s may import %s: %q", c.dir, c.pkg, reason)
@@ -106,6 +120,9 @@ func TestImportsAreRefused(t *testing.T) {
 
 // refuse returns why a directory must not import a package, or "" if it may.
 func refuse(dir, pkg string) string {
+	if reason := refuseLayer(dir, pkg); reason != "" {
+		return reason
+	}
 	row := rowOf(dir)
 	if row == "" {
 		return "mayImport has no row for this directory"
