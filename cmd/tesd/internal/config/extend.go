@@ -15,12 +15,14 @@ import (
 
 const (
 	byteOrderMark = "\ufeff"
+	documentEnd   = "...\n"
 	indentStep    = 2
 )
 
 // Extend returns the text of the file with more settings, each below a comment with its evidence. The settings must be
 // among those that [Config.Lacks] returns. The existing lines stay as they are, except that a value on one line is spread
-// over several if it must take a setting. New items go to the start of a list, so that later patterns still win.
+// over several if it must take a setting, and that the aliases of such a value become copies. New items go to the start of
+// a list, so that later patterns still win.
 func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if len(settings) == 0 {
 		return c.text, nil
@@ -38,17 +40,31 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	additions := group(settings)
-	if text, err = spread(text, additions); err != nil {
+	if text, err = addTo(text, group(settings)); err != nil {
 		return nil, err
 	}
-	if text = insert(text, additions); crlf {
+	if crlf {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
 	if hasMark {
 		text = byteOrderMark + text
 	}
 	return []byte(text), before.verify([]byte(text), settings)
+}
+
+// addTo adds lines to a valid text in which each line ends with LF.
+func addTo(text string, additions *addition) (_ string, err error) {
+	end := ""
+	if strings.HasSuffix(text, "\n"+documentEnd) {
+		text, end = strings.TrimSuffix(text, documentEnd), documentEnd
+	}
+	if text, err = inlineAliases(text, additions); err != nil {
+		return "", err
+	}
+	if text, err = spread(text, additions); err != nil {
+		return "", err
+	}
+	return insert(text, additions) + end, nil
 }
 
 // checkLineBreaks returns an error if a text has a character other than LF at which the YAML parser starts a new line.
@@ -64,7 +80,7 @@ func checkLineBreaks(text string) error {
 
 // verify returns an error unless a text has exactly the values of c and the settings.
 func (c *Config) verify(text []byte, settings []Setting) error {
-	const advice = "the layout of the file does not allow tesd to add settings; write it without anchors and document markers"
+	const advice = "the layout of the file does not allow tesd to add settings; write it as one document, and without |+ or a << at the top level"
 	extended, err := Parse(FileName, text)
 	if err != nil {
 		return fmt.Errorf("%s: %s. The result would be invalid: %w", FileName, advice, err)
@@ -225,101 +241,4 @@ func insert(text string, additions *addition) string {
 		child.write(end, margin, "")
 	}
 	return strings.Join(lines, "") + end.String()
-}
-
-// spread rewrites the entries whose value takes additions, but is not in block style.
-func spread(text string, additions *addition) (string, error) {
-	root := rootOf(text)
-	if root.Style&yaml.FlowStyle != 0 { // the file is written like JSON
-		toBlock(root, additions)
-		return dump(root)
-	}
-	lines := slices.Collect(strings.Lines(text))
-	err := spreadEntries(lines, root, additions)
-	return strings.Join(lines, ""), err
-}
-
-// spreadEntries is [spread] for a mapping in block style that ends with the last of the lines. The other lines keep their
-// numbers, because the first line of an entry takes all of its new text.
-func spreadEntries(lines []string, mapping *yaml.Node, additions *addition) error {
-	for i := len(mapping.Content) - 2; i >= 0; i -= 2 {
-		key, value := mapping.Content[i], mapping.Content[i+1]
-		switch a := additions.byName[key.Value]; {
-		case a == nil:
-		case value.Kind == yaml.MappingNode && value.Style&yaml.FlowStyle == 0:
-			if err := spreadEntries(lines, value, a); err != nil {
-				return err
-			}
-		case toBlock(value, a):
-			if err := rewriteEntry(lines[key.Line-1:], key, value); err != nil {
-				return err
-			}
-		}
-		lines = lines[:key.Line-1]
-	}
-	return nil
-}
-
-// rewriteEntry replaces the lines of an entry, except for the comments after it.
-func rewriteEntry(lines []string, key, value *yaml.Node) error {
-	key.HeadComment = ""
-	dropLastComments(key, value)
-	entry, err := dump(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, value}})
-	for isBlankOrComment(lines[len(lines)-1]) {
-		lines = lines[:len(lines)-1]
-	}
-	clear(lines)
-	for line := range strings.Lines(entry) {
-		if line != "\n" {
-			lines[0] += strings.Repeat(" ", key.Column-1)
-		}
-		lines[0] += line
-	}
-	return err
-}
-
-func isBlankOrComment(line string) bool {
-	line = strings.TrimSpace(line)
-	return line == "" || line[0] == '#'
-}
-
-// dropLastComments removes the comments that follow an entry from its nodes. These comments stay in the text.
-func dropLastComments(nodes ...*yaml.Node) {
-	for _, n := range nodes {
-		n.FootComment = ""
-		dropLastComments(n.Content[max(0, len(n.Content)-2):]...)
-	}
-}
-
-// toBlock puts a value and those below it into block style if they take additions. It reports whether it changed any.
-func toBlock(value *yaml.Node, a *addition) (changed bool) {
-	isDefault := isNull(value) || isBool(value) && strings.EqualFold(value.Value, "true")
-	switch {
-	case value.Kind == yaml.ScalarNode && !isDefault: // the shorthand for a changelog
-		path := *value
-		*value = yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: "path"}, &path}}
-		return true
-	case value.Kind != yaml.AliasNode && len(value.Content) == 0:
-		changed = value.Kind != yaml.ScalarNode || value.Value != ""
-		*value = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", LineComment: value.LineComment}
-		return changed
-	case value.Style&yaml.FlowStyle != 0:
-		value.Style, changed = 0, true
-		value.Content[0].HeadComment = strings.TrimSpace(value.LineComment + "\n" + value.Content[0].HeadComment)
-		value.LineComment = ""
-	}
-	for _, child := range a.children {
-		if _, below := member(value, child.name); below != nil && toBlock(below, child) {
-			changed = true
-		}
-	}
-	return changed
-}
-
-func dump(n *yaml.Node) (string, error) {
-	if len(n.Content) == 0 {
-		return "", nil
-	}
-	text, err := yaml.Dump(n, yaml.WithIndent(indentStep), yaml.WithLineWidth(-1), yaml.WithCompactSeqIndent(false))
-	return string(text), err
 }

@@ -69,9 +69,23 @@ func TestExtend(t *testing.T) {
 		{"empty mapping", "packages: {}\n", []config.Setting{release}, "packages:\n" + added},
 		{"null", "packages: ~\n", []config.Setting{release}, "packages:\n" + added},
 		{"JSON", `{"tag": false}`, []config.Setting{infer}, "\"tag\": false\n\ninfer: false\n"},
+		{"JSON with comments", "# c1\n\n# c2\n{tag: false}\n\n# c3\n", []config.Setting{infer}, "# c1\n\n# c2\ntag: false\n\n# c3\n\ninfer: false\n"},
 		{"shorthand", "changelog: A.md\n", []config.Setting{value("changelog label", new(true))}, "changelog:\n  label: true\n  path: A.md\n"},
 		{"shorthand for the default", "changelog: true # c1\n", []config.Setting{value("changelog path", "A.md")}, "changelog: # c1\n  path: A.md\n"},
 		{"unindented list", "exclude:\n- a\n", []config.Setting{item("exclude", "b")}, "exclude:\n- b\n- a\n"},
+		{"document end", "tag: false\n...\n", []config.Setting{infer}, "tag: false\n\ninfer: false\n...\n"},
+		{
+			"alias", "packages:\n  b: &x {private: true}\n  a: *x\n  c: *x\n", []config.Setting{release},
+			"packages:\n  b: &x {private: true}\n" + added + "    private: true\n  c: *x\n",
+		},
+		{
+			"anchor", "packages:\n  a: &x\n    private: true # c1\n  b: *x # c2\n", []config.Setting{release},
+			"packages:\n  a: &x\n    # Why.\n    release: false\n    private: true # c1\n  b: {private: true} # c2\n",
+		},
+		{
+			"merged list", "packages:\n  b: &x {paths: [b]}\n  a:\n    <<: *x\n", []config.Setting{item("packages a paths", "a")},
+			"packages:\n  b: &x {paths: [b]}\n  a:\n    paths:\n      - a\n      - b\n    <<: *x\n",
+		},
 		{"weak", "", []config.Setting{because("Why.", weak(value("prepare", "make")))}, "# Why.\n# prepare: make\n"},
 		{"weak below weak keys", "", []config.Setting{weak(release)}, "# packages:\n#   a:\n#     # Why.\n#     release: false\n"},
 		{"declined", "infer: false\npackages:\n  # a:\n  #   release: false\n", []config.Setting{release}, "infer: false\npackages:\n  # a:\n  #   release: false\n"},
@@ -97,10 +111,39 @@ func TestExtendQuotesWhatYAMLWouldMisread(t *testing.T) {
 	}
 }
 
+// TestExtendKeepsAnchorsApart adds each subset of some settings to files whose values share anchors.
+func TestExtendKeepsAnchorsApart(t *testing.T) {
+	pool := []config.Setting{
+		value("changelog label", new(true)), value("packages a release", new(false)), item("packages a paths", "new"),
+		item("packages b paths", "other"), value("packages c changelog summary", "ALL.md"),
+	}
+	for _, text := range []string{
+		"packages:\n  a: &x\n    paths: [p] # c1\n    upload: |\n      one\n      two\n    dir:\n  b: *x # c2\n  c:\n    # c3\n    <<: *x\n    private: true\n",
+		"changelog: &log NEWS.md\npaths: &p [p]\npackages: {a: &x {upload: écho, changelog: *log, paths: *p}, b: &y {<<: *x}, c: {<<: [*y, *x]}}\n",
+		"packages:\n  a: &x {}\n  b: *x\n  c: *x\n",
+	} {
+		for subset := range 1 << len(pool) {
+			var settings []config.Setting
+			for i, s := range pool {
+				if subset&(1<<i) != 0 {
+					settings = append(settings, s)
+				}
+			}
+			extend(t, text, settings...)
+		}
+	}
+}
+
+func TestExtendFileWithoutSettings(t *testing.T) {
+	for _, text := range []string{"# c1\n{} # c2\n# c3\n", "# c1\n~ # c2\n", "null", "---", "--- # c1\n...\n", "--- {}\n", "--- {tag: false}\n", "{ # c1\n}\n"} {
+		extend(t, text, value("infer", new(false)))
+	}
+}
+
 func TestExtendRefusesWhatItCannotKeep(t *testing.T) {
-	for _, text := range []string{"packages:\n  a: &x\n    dir: a\n  b: *x\n", "tag: false\n...\n"} {
+	for _, text := range []string{"<<: {packages: {b: {dir: b}}}\n", "prepare: |+\n  make\n", "tag: false\n---\n"} {
 		_, err := parse(t, text).Extend([]config.Setting{value("packages a release", new(false))})
-		if err == nil || !strings.Contains(err.Error(), "without anchors and document markers") {
+		if err == nil || !strings.Contains(err.Error(), "write it as one document") {
 			t.Errorf("%q: got %v, want advice", text, err)
 		}
 	}
