@@ -9,6 +9,7 @@
 //	check  the name of a test for each string in the value; see checkString
 //	names  the name of such a test for each key of a map
 //	or     "false" if a string can be switched off
+//	empty  if a list must have items, what to write instead of an empty one
 package config
 
 import (
@@ -45,7 +46,7 @@ type Config struct {
 	Repository string   `key:"repository" check:"url" doc:"The web address of the repository."`
 
 	DefaultBranch string   `key:"default-branch" doc:"The branch that releases the highest versions. The default is the one that the CI system or origin/HEAD names, or else main, master or trunk."`
-	Branches      []string `key:"branches" check:"refs" doc:"Patterns of the branches that may publish final versions. The default is any branch."`
+	Branches      []string `key:"branches" check:"refs" empty:"name a branch, or remove the key to allow any branch" doc:"Patterns of the branches that may publish final versions. The default is any branch."`
 
 	Exclude []string   `key:"exclude" check:"glob" doc:"Patterns of folders and files that tesd neither reads nor edits."`
 	Groups  [][]string `key:"groups" doc:"Lists of packages that share one version. A name can be a pattern, and a leading ! removes packages from the list."`
@@ -144,7 +145,7 @@ func (c *Config) Infers() bool { return c.Infer == nil || *c.Infer }
 func (c *Config) Workspace() workspace.Options {
 	o := workspace.Options{
 		Exclude: c.Exclude, VersionFrom: c.VersionFrom, MoveGoRequirements: c.GoRequirements == Move,
-		Packages: make(map[string]workspace.PackageOptions),
+		IgnoreReleasePlease: !c.Infers(), Packages: make(map[string]workspace.PackageOptions),
 	}
 	for id, p := range c.Packages {
 		options := workspace.PackageOptions{

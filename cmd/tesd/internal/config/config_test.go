@@ -62,6 +62,8 @@ func TestErrorsNameTheLineAndAWayOut(t *testing.T) {
 		"release: false":                                   "it belongs below packages",
 		"peers: keep":                                      `unknown key "peers"`,
 		"branches: ['!wip']":                               "cannot be negated",
+		"branches: []":                                     "remove the key to allow any branch",
+		"packages: {a: {upload: yes}}":                     "write true or false instead of yes",
 		"ignore-tags: ['!v1*']":                            "cannot be negated",
 		"paths: ['!../docs']":                              "outside the checkout",
 		"commits: {types: {'fix(ui)': none}}":              "one word without a scope",

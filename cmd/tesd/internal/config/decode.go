@@ -85,11 +85,16 @@ func (d *decoder) string(n *yaml.Node, tag reflect.StructTag, key []string) stri
 		d.errorf(n, "expected a non-empty string; quote text that begins with !, { or [")
 		return ""
 	}
-	if isBool(n) && tag.Get("or") == Off {
-		if strings.EqualFold(n.Value, Off) {
+	if tag.Get("or") == Off {
+		switch strings.ToLower(n.Value) {
+		case Off:
 			return Off
+		case "true": // the default
+			return ""
+		case "yes", "no", "on", "off": // YAML 1.1 reads these as booleans
+			d.errorf(n, "write true or false instead of %s", n.Value)
+			return ""
 		}
-		return "" // true stands for the default
 	}
 	if choices := strings.Fields(tag.Get("enum")); len(choices) > 0 && !slices.Contains(choices, n.Value) {
 		d.errorf(n, "%s is %q; want %s", key[len(key)-1], n.Value, phrase.AnyOf(choices))
@@ -105,6 +110,9 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, key
 	if n.Kind != yaml.SequenceNode {
 		d.errorf(n, "expected a list, such as [a, b]")
 		return
+	}
+	if advice := tag.Get("empty"); advice != "" && len(n.Content) == 0 {
+		d.errorf(n, "the list is empty; %s", advice)
 	}
 	for i, item := range n.Content {
 		itemKey := append(slices.Clip(key), strconv.Itoa(i))

@@ -21,7 +21,11 @@ func schemaOf(t reflect.Type, tag reflect.StructTag) map[string]any {
 	case reflect.Bool:
 		return map[string]any{"type": "boolean"}
 	case reflect.Slice:
-		return map[string]any{"type": "array", "items": schemaOf(t.Elem(), tag)}
+		schema := map[string]any{"type": "array", "items": schemaOf(t.Elem(), tag)}
+		if tag.Get("empty") != "" {
+			schema["minItems"] = 1
+		}
+		return schema
 	case reflect.Map:
 		entry := schemaOf(t.Elem(), tag)
 		if t.Elem().Kind() == reflect.Struct {

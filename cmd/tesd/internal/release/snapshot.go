@@ -18,9 +18,6 @@ import (
 // readProject reads the checkout and the cluster, and applies the settings. Unless these say "infer: false", it first
 // completes them from the history.
 func (c *checkout) readProject(ctx context.Context) (*plan.Project, error) {
-	if err := c.checkSparse(ctx); err != nil {
-		return nil, err
-	}
 	s, err := c.readSnapshot(ctx)
 	if err != nil {
 		return nil, err
@@ -65,6 +62,9 @@ func (c *checkout) infer(ctx context.Context, s *plan.Snapshot, given *config.Co
 
 // readSnapshot reads the packages, git and the cluster.
 func (c *checkout) readSnapshot(ctx context.Context) (*plan.Snapshot, error) {
+	if err := c.checkSparse(ctx); err != nil {
+		return nil, err
+	}
 	var (
 		s = new(plan.Snapshot)
 		g errgroup.Group
@@ -96,7 +96,7 @@ func (c *checkout) readPackages(ctx context.Context, s *plan.Snapshot, settings 
 
 func (c *checkout) readWorkspace(settings *config.Config, entities map[string]plan.Entity) (*workspace.Workspace, error) {
 	options := settings.Workspace()
-	options.IgnoreReleasePlease, options.KnownIDs = !settings.Infers(), make(map[string]bool)
+	options.KnownIDs = make(map[string]bool)
 	for id := range entities {
 		options.KnownIDs[id] = true
 	}
@@ -148,8 +148,26 @@ func (c *checkout) readHistory(ctx context.Context, s *plan.Snapshot) error {
 		return err
 	}
 	b, err := c.repo.Branch(ctx, h.Head(), c.config.DefaultBranch)
+	if err != nil {
+		return err
+	}
 	s.Branch = plan.Branch{Name: b.Name, Default: b.Default, IsDefault: b.IsDefault, ContainsDefault: b.IsDefault || slices.ContainsFunc(b.DefaultTips, h.Contains)}
-	return err
+	return c.checkDefaultBranch(ctx, h.Head(), b)
+}
+
+// checkDefaultBranch returns an error if the clone lacks the branch that "default-branch" names, but has the branch that
+// would be the default without that setting. A clone with neither, as for a pull request, shows no mistake.
+func (c *checkout) checkDefaultBranch(ctx context.Context, head string, configured git.Branch) error {
+	hasDefault := func(b git.Branch) bool { return b.IsDefault || b.DefaultTips != nil }
+	if c.config.DefaultBranch == "" || hasDefault(configured) {
+		return nil
+	}
+	usual, err := c.repo.Branch(ctx, head, "")
+	if err != nil || !hasDefault(usual) {
+		return err
+	}
+	return fmt.Errorf("%s: this clone has no branch %s; did you mean %s? If not, fetch that branch",
+		c.config.Position("default-branch"), c.config.DefaultBranch, usual.Default)
 }
 
 // reportWorkspace reports the members that were left out by mistake, and returns an error if no package remains.
