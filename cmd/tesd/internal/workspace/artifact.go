@@ -1,9 +1,8 @@
 package workspace
 
 import (
-	"maps"
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 )
@@ -62,19 +61,16 @@ func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
 		}
 		for _, d := range m.requires {
 			at := m.at.File.Root.Get(d.field, d.key)
-			pinned := d.On != nil && versions[d.On.ID] != "" && d.Tied()
-			if !pinned || at == nil || d.field == overridesField {
+			if at == nil || d.field == overridesField {
 				continue
 			}
-			if d.key == d.name {
-				replace(at.Span, versions[d.On.ID])
-			} else {
-				replace(at.Span, "npm:"+d.name+"@"+versions[d.On.ID])
+			if text := d.pinned(versions); text != "" {
+				replace(at.Span, text)
 			}
 		}
 	}
 	var edits []FileEdit
-	for _, f := range slices.SortedFunc(maps.Keys(replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) }) {
+	for _, f := range sortedFiles(replacements) {
 		edited, err := f.Apply(replacements[f])
 		if err != nil {
 			return nil, err
@@ -82,4 +78,17 @@ func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
 		edits = append(edits, FileEdit{Path: f.Path, Old: f.Raw, New: edited.Raw})
 	}
 	return edits, nil
+}
+
+// pinned returns the npm requirement for exactly the given version of the dependency's package. It returns "" if the
+// package has no such version, or if the dependent does not follow the package.
+func (d *Dependency) pinned(versions map[string]string) string {
+	v := versions[d.On.ID]
+	if v == "" || !cmp.Or(d.catalog, d).Tied() {
+		return ""
+	}
+	if d.key != d.to.name {
+		return "npm:" + d.to.name + "@" + v
+	}
+	return v
 }

@@ -167,9 +167,9 @@ func (c cargo) updateLock(e *editor, root string, _ []*member) {
 	}
 }
 
-// cyclicDevRanges returns the ranges by which a public crate has a development dependency on a crate that needs it,
-// with the first crate, if both get new versions. Cargo resolves such a range in the registry before the second crate
-// can be there.
+// cyclicDevRanges finds each public crate A with a development dependency on a crate B that needs A, where both get new
+// versions. It maps A's range for B to A. Cargo resolves that range in the registry when it publishes A, before the new
+// B can be there.
 func (e *editor) cyclicDevRanges() map[manifest.Span]*member {
 	cyclic := make(map[manifest.Span]*member)
 	for _, m := range e.members {

@@ -45,12 +45,12 @@ type Dependency struct {
 	downloaded bool        // pnpm: it is remote only because the lock file says so
 }
 
-// A Standing is where the package of a dependency stands: its [Package.Version] and [Package.Released].
+// A Standing is the [Package.Version] and the [Package.Released] of the package that a dependency refers to.
 type Standing struct{ Version, Released string }
 
 func (p *Package) standing() Standing { return Standing{p.Version, p.Released} }
 
-// current returns the higher of the two versions of a standing.
+// current returns the higher of the two versions in s.
 func (p *Package) current(s Standing) string {
 	if s.Released != "" && p.Parse(s.Released).Compare(p.Parse(s.Version)) > 0 {
 		return s.Released

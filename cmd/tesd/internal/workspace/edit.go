@@ -110,13 +110,18 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	e.moveCopies(opts.Copies)
 	e.updateLocks()
 	e.result.Checked = len(e.checked)
-	for _, f := range slices.SortedFunc(maps.Keys(e.replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) }) {
+	for _, f := range sortedFiles(e.replacements) {
 		e.apply(f)
 	}
 	if e.errs != nil {
 		return nil, errors.Join(e.errs...)
 	}
 	return &e.result, nil
+}
+
+// sortedFiles returns the files that have replacements, in the order of their paths.
+func sortedFiles(replacements map[*manifest.File][]manifest.Replacement) []*manifest.File {
+	return slices.SortedFunc(maps.Keys(replacements), func(a, b *manifest.File) int { return strings.Compare(a.Path, b.Path) })
 }
 
 // Verify reads the checkout again, and returns an error unless its manifests have the given versions, by ID.

@@ -227,33 +227,6 @@ func (n npm) addSettings(m *member, root, pnpm, yarn *manifest.Value) {
 	}
 }
 
-// locateCatalogs records the entries of catalogs that m uses. The settings can be nil.
-func (m *member) locateCatalogs(settings ...*manifest.Value) {
-	for _, d := range m.requires {
-		catalog, ok := d.catalogName()
-		if !ok {
-			continue
-		}
-		places := [][]string{{"catalogs", catalog, d.key}, {"workspaces", "catalogs", catalog, d.key}}
-		if catalog == defaultCatalog {
-			places = append(places, []string{"catalog", d.key}, []string{"workspaces", "catalog", d.key})
-		}
-		for _, root := range settings {
-			for _, keys := range places {
-				if root.Get(keys...) != nil {
-					m.inherits = append(m.inherits, declaration{root.File.Path, keys})
-				}
-			}
-		}
-	}
-}
-
-// catalogName returns the catalog from which a dependency takes its range, if it does.
-func (d *Dependency) catalogName() (string, bool) {
-	name, ok := strings.CutPrefix(d.at.Text, catalogField)
-	return cmp.Or(name, defaultCatalog), ok
-}
-
 func (npm) require(m *member, v *manifest.Value, field string, kind Kind) *Dependency {
 	d := &Dependency{Kind: kind, at: v.Span, field: field, key: v.Key.Text, name: v.Key.Text}
 	m.requires = append(m.requires, d)
@@ -270,15 +243,14 @@ func (npm) require(m *member, v *manifest.Value, field string, kind Kind) *Depen
 
 // resolveNPM completes the requirements that refer to packages. The work would be wasted on all others.
 func (l *loader) resolveNPM() {
-	type catalogKey struct{ root, field, key string }
-	catalogs := make(map[catalogKey]*Dependency)
+	catalogs := make(catalogIndex)
 	for _, m := range l.members {
 		if m.ecosystem != (npm{}) {
 			continue
 		}
 		last := make(map[string]*Dependency)
 		for _, d := range slices.Backward(m.requires) {
-			if d.override == nil {
+			if isSetting := d.override != nil || strings.HasPrefix(d.field, catalogField); !isSetting {
 				last[d.key] = cmp.Or(last[d.key], d)
 				d.last = last[d.key]
 			}
@@ -292,16 +264,12 @@ func (l *loader) resolveNPM() {
 				d.downloaded = !d.remote && l.pnpmDownloads(m, d)
 				d.remote = d.remote || d.downloaded
 			}
-			if strings.HasPrefix(d.field, catalogField) {
-				catalogs[catalogKey{m.root, d.field, d.key}] = d
-			}
 		}
+		catalogs.add(m, m.requires)
 	}
 	for _, m := range l.members {
 		for _, d := range m.requires {
-			if name, ok := d.catalogName(); ok {
-				d.catalog = catalogs[catalogKey{m.root, catalogField + name, d.key}]
-			}
+			d.catalog = catalogs.entryFor(m, d)
 		}
 	}
 }

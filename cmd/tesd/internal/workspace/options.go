@@ -101,11 +101,10 @@ func (l *loader) configure(opts Options) error {
 			slices.SortStableFunc(candidates, func(a, b *member) int { return a.claim() - b.claim() })
 		}
 		if len(candidates) == 0 && o.Dir != "" {
-			// Files describe a second package in the directory, unless they have the version of the first.
 			candidates = slices.DeleteFunc(slices.Clone(byDir[path.Clean(o.Dir)]), func(m *member) bool {
-				_, configured := opts.Packages[m.name]
-				return configured && len(byName[m.name]) == 1 || m.id != "" || len(o.Files) > 0 && len(m.locations) > 0 &&
-					!slices.ContainsFunc(o.Files, func(f File) bool { at, _ := l.locate(f); return at == m.locations[0].Span })
+				_, hasEntry := opts.Packages[m.name]
+				taken := m.id != "" || hasEntry && len(byName[m.name]) == 1
+				return taken || l.describeOtherPackage(o.Files, m)
 			})
 		}
 		err := l.configurePackage(id, o, candidates)
@@ -122,6 +121,18 @@ func (l *loader) configure(opts Options) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// describeOtherPackage reports whether files define a second package in the directory of m. They do unless one of them
+// locates the version of m.
+func (l *loader) describeOtherPackage(files []File, m *member) bool {
+	if len(files) == 0 || len(m.locations) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(files, func(f File) bool {
+		at, _ := l.locate(f) // configurePackage reports the error
+		return at == m.locations[0].Span
+	})
 }
 
 var errNoSuchPackage = errors.New("no package has this name")
@@ -146,7 +157,7 @@ func (l *loader) configurePackage(id string, o PackageOptions, candidates []*mem
 			o.Dir = path.Dir(o.Files[0].Path)
 		}
 		if _, _, err := l.dir.Resolve(o.Dir); err != nil {
-			return fmt.Errorf("%s: %w", o.Dir, err)
+			return fmt.Errorf("%s: %w; name a folder of the checkout, or remove this entry", o.Dir, err)
 		}
 		config, _ := manifest.Decode("tesd.yaml", nil)
 		m = &member{name: id, dir: path.Clean(o.Dir), at: config.Span(0, 0)}

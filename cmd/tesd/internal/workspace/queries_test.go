@@ -76,6 +76,28 @@ func TestNeedsUnreleased(t *testing.T) {
 	}
 }
 
+func TestPin(t *testing.T) {
+	for requirement, want := range map[string]string{
+		`"a": "^1.0.0"`:         `"a": "0.0.0-x"`,
+		`"a": "workspace:^"`:    `"a": "0.0.0-x"`,
+		`"a": "catalog:"`:       `"a": "0.0.0-x"`,
+		`"a": "catalog:old"`:    `"a": "catalog:old"`,
+		`"a": "0.5.0"`:          `"a": "0.5.0"`,
+		`"z": "workspace:a@*"`:  `"z": "npm:a@0.0.0-x"`,
+		`"z": "workspace:../a"`: `"z": "npm:a@0.0.0-x"`,
+	} {
+		w := load(t, map[string]string{
+			"pnpm-workspace.yaml": "packages: [a, b]\ncatalog: {a: ^1.1.0}\ncatalogs: {old: {a: 0.5.0}}\n",
+			"a/package.json":      `{"name": "a", "version": "1.1.0"}`,
+			"b/package.json":      `{"name": "b", "version": "1.0.0", "dependencies": {` + requirement + `}}`,
+		})
+		edits, err := w.Pin(map[string]string{"a": "0.0.0-x", "b": "0.0.0-x"})
+		if must(t, err); !strings.Contains(string(edits[1].New), want) {
+			t.Errorf("%s: got %s, want %s", requirement, edits[1].New, want)
+		}
+	}
+}
+
 func TestVerify(t *testing.T) {
 	w := load(t, map[string]string{"package.json": `{"name": "a", "version": "1.0.0"}`})
 	for content, want := range map[string]string{

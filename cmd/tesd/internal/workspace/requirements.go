@@ -38,14 +38,9 @@ func DeclaresRequirements(name string) bool {
 // Requirements returns the run-time and peer dependencies of each member, including those outside the checkout. If
 // several members have a name, a package comes before the others, such as test fixtures.
 func (w *Workspace) Requirements() map[Name][]Requirement {
-	type catalogKey struct{ root, field, key string }
-	catalogs := make(map[catalogKey]*Dependency)
+	catalogs := make(catalogIndex)
 	for _, m := range w.members {
-		for _, d := range m.declared {
-			if strings.HasPrefix(d.field, catalogField) {
-				catalogs[catalogKey{m.root, d.field, d.key}] = d
-			}
-		}
+		catalogs.add(m, m.declared)
 	}
 	all := make(map[Name][]Requirement)
 	for _, m := range w.members {
@@ -60,10 +55,7 @@ func (w *Workspace) Requirements() map[Name][]Requirement {
 			if !m.needsAtRunTime(d) {
 				continue
 			}
-			if catalog, ok := d.catalogName(); ok {
-				d = cmp.Or(catalogs[catalogKey{m.root, catalogField + catalog, d.key}], d)
-			}
-			name, text := d.published()
+			name, text := cmp.Or(catalogs.entryFor(m, d), d).published()
 			list = append(list, Requirement{Name{m.ecosystem.String(), m.canonical(name)}, text})
 		}
 		slices.SortFunc(list, func(a, b Requirement) int {
