@@ -11,8 +11,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
-// Convert returns the equivalents of what the files of release-please, release-plz and Lerna say explicitly, as far as
-// they change the project. unconverted has a line for each option that tesd does not follow.
+// Convert returns the equivalents of the options of release-please, release-plz and Lerna, as far as they change the
+// project. unconverted has a line for each option that tesd does not follow.
 func Convert(pr *plan.Project) (settings []config.Setting, unconverted []string, err error) {
 	c := &converter{project: pr, config: pr.Config, handled: make(map[*manifest.Value]bool)}
 	for _, convert := range []func() error{c.releasePlease, c.releasePlz, c.lerna} {
@@ -72,7 +72,11 @@ func (o toolOption) list() []toolOption {
 
 // setting returns a setting for which the option is the evidence.
 func (o toolOption) setting(value any, key ...string) config.Setting {
-	return config.Setting{Key: key, Value: value, Evidence: fmt.Sprintf("Converted from %s in %s.", o.key, o.file)}
+	source := o.key
+	if !o.exists() {
+		source = "the default of " + o.key
+	}
+	return config.Setting{Key: key, Value: value, Evidence: fmt.Sprintf("Converted from %s in %s.", source, o.file)}
 }
 
 // item is like setting, for an item of a list.
@@ -98,35 +102,6 @@ func (c *converter) take(object toolOption, name string) toolOption {
 	o := object.get(name)
 	c.handled[o.Value] = true
 	return o
-}
-
-// inherit is like take, but falls back to the object that has the defaults for all packages.
-func (c *converter) inherit(own, defaults toolOption, name string) toolOption {
-	o, fallback := c.take(own, name), c.take(defaults, name)
-	if o.exists() {
-		return o
-	}
-	fallback.inherited = true
-	return fallback
-}
-
-// unanimous returns an option that tesd has only for the whole repository, if it is the same for all packages.
-func (c *converter) unanimous(packages []toolOption, defaults toolOption, name string) toolOption {
-	var all []toolOption
-	for _, own := range packages {
-		all = append(all, c.inherit(own, defaults, name))
-	}
-	if all == nil {
-		return c.take(defaults, name)
-	}
-	differs := func(o toolOption) bool { return o.exists() != all[0].exists() || o.exists() && !o.Equal(all[0].Value) }
-	if !slices.ContainsFunc(all, differs) {
-		return all[0]
-	}
-	for _, o := range all {
-		c.reject(o, "it differs between packages, and tesd has one such setting for all")
-	}
-	return toolOption{}
 }
 
 // listRest lists the members of an object that nothing has taken, except those that need no setting.

@@ -13,10 +13,7 @@ import (
 
 // A releasePleaseFile is a release-please-config.json.
 type releasePleaseFile struct {
-	*converter
-	root    toolOption
-	ids     []string     // of the packages that the file lists
-	entries []toolOption // the options of each
+	layeredFile // with the packages that the file lists
 }
 
 // releasePlease converts the settings and the manifest of release-please.
@@ -29,9 +26,10 @@ func (c *converter) releasePlease() error {
 	if err != nil {
 		return err
 	}
-	f := &releasePleaseFile{converter: c, root: root}
+	f := &releasePleaseFile{layeredFile{converter: c, defaults: root}}
 	f.findPackages()
 	f.convertPlugins()
+	f.excludeUnlisted()
 	f.convertTags()
 	f.convertChangelogs()
 	f.convertLevels()
@@ -56,7 +54,7 @@ func (f *releasePleaseFile) findPackages() {
 		}
 	}
 	whole := f.project.Whole()
-	for _, entry := range f.take(f.root, "packages").children() {
+	for _, entry := range f.take(f.defaults, "packages").children() {
 		entry.key = `packages["` + entry.Key.Text + `"]`
 		p := byDir[path.Clean(entry.Key.Text)]
 		if isRoot := path.Clean(entry.Key.Text) == "."; p == nil && isRoot && whole != nil {
@@ -70,9 +68,22 @@ func (f *releasePleaseFile) findPackages() {
 	}
 }
 
-// option returns an option of the package with an index.
-func (f *releasePleaseFile) option(i int, name string) toolOption {
-	return f.inherit(f.entries[i], f.root, name)
+// excludeUnlisted leaves out the packages that the file does not list, unless they share a version with a listed one. A
+// person must decide about a package with release tags, because something else may release it.
+func (f *releasePleaseFile) excludeUnlisted() {
+	if f.ids == nil {
+		return
+	}
+	isListed := func(p *plan.Package) bool { return slices.Contains(f.ids, p.ID) }
+	var batch []convertedSetting
+	for _, p := range f.project.Packages {
+		if !p.Excluded && !slices.ContainsFunc(p.Peers.Members, isListed) {
+			s := f.defaults.get("packages").exclusion(p)
+			s.Weak = hasTags(p)
+			batch = append(batch, s)
+		}
+	}
+	f.addTogether(batch...)
 }
 
 // resolve returns the path of a file that the options of a package name. A leading slash stands for the root.
@@ -98,7 +109,7 @@ func (f *releasePleaseFile) component(i int) string {
 }
 
 func (f *releasePleaseFile) convertPlugins() {
-	for _, plugin := range f.take(f.root, "plugins").children() {
+	for _, plugin := range f.take(f.defaults, "plugins").children() {
 		switch kind := cmp.Or(plugin.Str("type"), plugin.Str()); kind {
 		case "node-workspace", "cargo-workspace": // tesd always moves the ranges within a workspace
 			f.listRest(plugin, "type", "merge")
@@ -177,7 +188,7 @@ func (f *releasePleaseFile) convertChangelogs() {
 }
 
 func (f *releasePleaseFile) convertLevels() {
-	switch o := f.unanimous(f.entries, f.root, "versioning"); o.Str() {
+	switch o := f.unanimous("versioning"); o.Str() {
 	case "default":
 	case "always-bump-patch":
 		f.addLevel(o, "breaking", intent.Patch)
@@ -186,17 +197,17 @@ func (f *releasePleaseFile) convertLevels() {
 	default:
 		f.noEquivalent(o)
 	}
-	if o := f.unanimous(f.entries, f.root, "bump-minor-pre-major"); o.is("false") {
+	if o, off := f.offBelowOne("bump-minor-pre-major"); off {
 		f.addLevelBelowOne(o, "breaking", f.commitOfType("breaking").Level)
 	}
-	if o := f.unanimous(f.entries, f.root, "bump-patch-for-minor-pre-major"); o.is("true") {
+	if o := f.unanimous("bump-patch-for-minor-pre-major"); o.is("true") {
 		f.addLevelBelowOne(o, "feat", intent.Patch)
 	}
 }
 
 // convertSections converts the sections of the changelog. A commit starts a release exactly if its section is visible.
 func (f *releasePleaseFile) convertSections() {
-	sections := f.unanimous(f.entries, f.root, "changelog-sections")
+	sections := f.unanimous("changelog-sections")
 	for _, section := range sections.children() {
 		switch kind := section.Str("type"); {
 		case kind == "", section.get("scope").exists():
@@ -213,10 +224,10 @@ func (f *releasePleaseFile) convertSections() {
 // convertTitle converts the title of the release pull request, which is also the subject of its commit.
 func (f *releasePleaseFile) convertTitle() {
 	var o toolOption
-	if separate := f.root.get("separate-pull-requests"); separate.is("true") || !separate.exists() && len(f.ids) == 1 {
-		o = f.unanimous(f.entries, f.root, "pull-request-title-pattern")
+	if separate := f.defaults.get("separate-pull-requests"); separate.is("true") || !separate.exists() && len(f.ids) == 1 {
+		o = f.unanimous("pull-request-title-pattern")
 	} else {
-		o = f.take(f.root, "group-pull-request-title-pattern")
+		o = f.take(f.defaults, "group-pull-request-title-pattern")
 	}
 	// ${component} starts with a space.
 	subject := strings.NewReplacer("${component} ${version}", " {versions}", "${version}", "{version}").Replace(o.Str())
@@ -230,7 +241,7 @@ func (f *releasePleaseFile) convertTitle() {
 // convertBaseline converts the last release of a package that has no tag. If it has one, a higher version in the manifest
 // belongs to a merged pull request that still awaits its release.
 func (f *releasePleaseFile) convertBaseline(i int, versions toolOption) {
-	p, last, bootstrap := f.project.Package(f.ids[i]), f.take(f.root, "last-release-sha"), f.take(f.root, "bootstrap-sha")
+	p, last, bootstrap := f.project.Package(f.ids[i]), f.take(f.defaults, "last-release-sha"), f.take(f.defaults, "bootstrap-sha")
 	if p.Excluded {
 		return
 	}

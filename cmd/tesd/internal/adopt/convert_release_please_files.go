@@ -19,13 +19,7 @@ func (f *releasePleaseFile) convertExtraFiles(i int) {
 		return
 	}
 	id := f.ids[i]
-	covered := f.project.Workspace.Managed()
-	for _, known := range f.config.Packages[id].Copies {
-		places, _ := f.project.Workspace.Places(workspace.CopyRule(known)) // the plan reports a rule that finds nothing
-		for _, at := range places {
-			covered.Add(at)
-		}
-	}
+	covered := coveredPlaces(f.project.Workspace, f.config.Packages[id].Copies)
 	if versionFile.exists() {
 		f.addCopy(versionFile, id, config.Copy{Path: f.resolve(i, versionFile.Text), Pattern: workspace.VersionPlaceholder}, covered)
 	}

@@ -13,7 +13,7 @@ func TestConvertReleasePlease(t *testing.T) {
 		want: []string{`tag: "{unscoped}@{version}"`, `packages.@acme/ui.tag: "web@{version}"`},
 	}, {
 		name: "empty name",
-		file: `{"packages": {"packages/core": {"package-name": ""}, "packages/ui": {}}}`,
+		file: `{"packages": {"packages/core": {"package-name": ""}, "packages/ui": {}, "packages/site": {}}}`,
 		want: []string{`packages.@acme/core.tag: "v{version}"`},
 	}, {
 		name: "linked versions",
@@ -30,6 +30,21 @@ func TestConvertReleasePlease(t *testing.T) {
 		name: "below 1.0",
 		file: `{"bump-minor-pre-major": false, "bump-patch-for-minor-pre-major": true, ` + all,
 		want: []string{"commits.below-1.0.breaking: major", "commits.below-1.0.feat: patch"},
+	}, {
+		name: "default below 1.0",
+		file: `{` + all,
+		more: map[string]string{"packages/ui/package.json": `{"name": "@acme/ui", "version": "0.2.0"}`},
+		want: []string{"commits.below-1.0.breaking: major"},
+	}, {
+		name: "unlisted packages",
+		file: `{"packages": {"packages/ui": {}}}`,
+		tags: []string{"@acme/core@1.2.0"},
+		want: []string{"# packages.@acme/core.release: false", "packages.site.release: false"},
+	}, {
+		name: "unlisted member of a group",
+		file: `{"packages": {"packages/ui": {}}}`,
+		more: map[string]string{"tesd.yaml": `groups: [["@acme/*"]]`},
+		want: []string{"packages.site.release: false"},
 	}, {
 		name: "always a patch",
 		file: `{"versioning": "always-bump-patch", "bump-minor-pre-major": false, ` + all,
@@ -51,6 +66,7 @@ func TestConvertReleasePlease(t *testing.T) {
 		name: "no equivalent",
 		file: `{"draft": true, "bootstrap-sha": "abcdef0", "group-pull-request-title-pattern": "release ${branch}", "packages": {"gone": {}, "packages/ui": {"release-as": "2.0.0"}},
 			"separate-pull-requests": false}`,
+		want: []string{"packages.@acme/core.release: false", "packages.site.release: false"},
 		unconverted: []string{
 			`packages["gone"] is not converted: tesd finds no package in that folder`,
 			"group-pull-request-title-pattern is not converted: the subject of a release commit can have only versions as placeholders",
@@ -59,7 +75,7 @@ func TestConvertReleasePlease(t *testing.T) {
 		},
 	}, {
 		name: "excluded paths",
-		file: `{"packages": {"packages/ui": {"exclude-paths": ["packages/ui/docs/", "packages/core"]}}}`,
+		file: `{"packages": {"packages/ui": {"exclude-paths": ["packages/ui/docs/", "packages/core"]}, "packages/core": {}, "packages/site": {}}}`,
 		want: []string{`packages.@acme/ui.paths: ["!packages/ui/docs/**"]`},
 	}})
 }

@@ -15,10 +15,7 @@ import (
 
 // A releasePlzFile is a release-plz.toml.
 type releasePlzFile struct {
-	*converter
-	defaults toolOption   // [workspace]
-	crates   []string     // ids
-	tables   []toolOption // the [[package]] of each crate, which need not exist
+	layeredFile // with [workspace], and the [[package]] of each crate
 }
 
 // releasePlz converts the settings of release-plz.
@@ -27,7 +24,7 @@ func (c *converter) releasePlz() error {
 	if err != nil || !root.exists() {
 		return err
 	}
-	f := releasePlzFile{converter: c, defaults: c.take(root, "workspace")}
+	f := releasePlzFile{layeredFile{converter: c, defaults: c.take(root, "workspace")}}
 	f.findCrates(c.take(root, "package"))
 	f.convertReleases()
 	f.convertGroups()
@@ -44,7 +41,7 @@ func (c *converter) releasePlz() error {
 			c.add(o, o.setting(subject, "commit-message"))
 		}
 	}
-	for _, table := range slices.Concat([]toolOption{root, f.defaults}, f.tables, []toolOption{changelog}) {
+	for _, table := range slices.Concat([]toolOption{root, f.defaults}, f.entries, []toolOption{changelog}) {
 		c.listRest(table, "$schema", "name")
 	}
 	return nil
@@ -58,7 +55,7 @@ func (f *releasePlzFile) findCrates(tables toolOption) {
 	}
 	for _, p := range f.project.Packages {
 		if p.Ecosystem == workspace.Cargo {
-			f.crates, f.tables = append(f.crates, p.ID), append(f.tables, byName[p.Name])
+			f.ids, f.entries = append(f.ids, p.ID), append(f.entries, byName[p.Name])
 			delete(byName, p.Name)
 		}
 	}
@@ -69,14 +66,9 @@ func (f *releasePlzFile) findCrates(tables toolOption) {
 	}
 }
 
-// option returns an option of the crate with an index.
-func (f *releasePlzFile) option(i int, name string) toolOption {
-	return f.inherit(f.tables[i], f.defaults, name)
-}
-
 func (f *releasePlzFile) convertReleases() {
 	var excluded []convertedSetting
-	for i, id := range f.crates {
+	for i, id := range f.ids {
 		release, publish, gitOnly := f.option(i, "release"), f.option(i, "publish"), f.option(i, "git_only")
 		switch p := f.project.Package(id); {
 		case p.Excluded:
@@ -96,8 +88,8 @@ func (f *releasePlzFile) convertReleases() {
 // person must decide about a group whose versions have drifted apart.
 func (f *releasePlzFile) convertGroups() {
 	members, sources := make(map[string][]string), make(map[string]toolOption)
-	for i, id := range f.crates {
-		if o := f.take(f.tables[i], "version_group"); o.exists() {
+	for i, id := range f.ids {
+		if o := f.take(f.entries[i], "version_group"); o.exists() {
 			members[o.Text], sources[o.Text] = append(members[o.Text], id), o
 		}
 	}
@@ -110,7 +102,7 @@ func (f *releasePlzFile) convertGroups() {
 
 func (f *releasePlzFile) convertTags() {
 	var choices []packageChoice
-	for i, id := range f.crates {
+	for i, id := range f.ids {
 		switch enabled, template := f.option(i, "git_tag_enable"), f.option(i, "git_tag_name"); {
 		case enabled.is("false"):
 			choices = append(choices, packageChoice{id, config.Off, enabled})
@@ -149,7 +141,7 @@ func (f *releasePlzFile) expand(template toolOption, name string) (string, bool)
 
 func (f *releasePlzFile) convertChangelogs() {
 	var choices []packageChoice
-	for i, id := range f.crates {
+	for i, id := range f.ids {
 		switch update, name := f.option(i, "changelog_update"), f.option(i, "changelog_path"); {
 		case update.is("false"):
 			choices = append(choices, packageChoice{id, config.Off, update})
@@ -163,17 +155,11 @@ func (f *releasePlzFile) convertChangelogs() {
 }
 
 func (f *releasePlzFile) convertLevels() {
-	var released []toolOption
-	for i, id := range f.crates {
-		if !f.project.Package(id).Excluded {
-			released = append(released, f.tables[i])
-		}
-	}
-	if o := f.unanimous(released, f.defaults, "features_always_increment_minor"); o.is("false") {
+	if o, off := f.offBelowOne("features_always_increment_minor"); off {
 		f.addLevelBelowOne(o, "feat", intent.Patch)
 	}
 	for _, level := range []intent.Level{intent.Major, intent.Minor} {
-		o := f.unanimous(released, f.defaults, "custom_"+level.String()+"_increment_regex")
+		o := f.unanimous("custom_" + level.String() + "_increment_regex")
 		for _, kind := range f.typesOf(o) {
 			f.addLevel(o, kind, level)
 		}
@@ -217,8 +203,8 @@ func (f *releasePlzFile) convertParsers(parsers toolOption) {
 	skipped := make(map[string]toolOption)
 	for _, parser := range parsers.children() {
 		message, group, skip := parser.get("message"), parser.get("group"), parser.get("skip")
-		onlyTwoKeys := len(parser.All()) == 2
-		if !onlyTwoKeys || !message.exists() || !group.exists() && !skip.is("true") {
+		hasAction := group.exists() || skip.is("true")
+		if isSimple := len(parser.All()) == 2 && message.exists() && hasAction; !isSimple {
 			f.noEquivalent(parser)
 			continue
 		}

@@ -5,9 +5,9 @@ import "testing"
 func TestConvertReleasePlz(t *testing.T) {
 	crates := map[string]string{
 		"Cargo.toml":   "[workspace]\nmembers = ['a', 'b', 'c']\n",
-		"a/Cargo.toml": "[package]\nname = 'a'\nversion = '0.2.0'\n",
-		"b/Cargo.toml": "[package]\nname = 'b'\nversion = '0.2.0'\n",
-		"c/Cargo.toml": "[package]\nname = 'c'\nversion = '0.5.0'\n",
+		"a/Cargo.toml": "[package]\nname = 'a'\nversion = '1.2.0'\n",
+		"b/Cargo.toml": "[package]\nname = 'b'\nversion = '1.2.0'\n",
+		"c/Cargo.toml": "[package]\nname = 'c'\nversion = '1.5.0'\n",
 	}
 	runConversions(t, "release-plz.toml", crates, []conversionTest{{
 		name: "defaults",
@@ -23,9 +23,9 @@ func TestConvertReleasePlz(t *testing.T) {
 	}, {
 		name:        "existing tags win",
 		file:        "[workspace]\ngit_tag_enable = false\n",
-		tags:        []string{"a@0.2.0"},
+		tags:        []string{"a@1.2.0"},
 		want:        []string{"packages.b.tag: false", "packages.c.tag: false"},
-		unconverted: []string{"workspace.git_tag_enable is not converted: a was released with the tag a@0.2.0"},
+		unconverted: []string{"workspace.git_tag_enable is not converted: a was released with the tag a@1.2.0"},
 	}, {
 		name: "one format for different versions",
 		file: "[workspace]\ngit_tag_name = 'v{{ version }}'\n",
@@ -63,6 +63,10 @@ func TestConvertReleasePlz(t *testing.T) {
 			"commits.below-1.0.feat: patch", "commits.types.minor: minor", "commits.types.enhancement: minor", "commits.types.docs: patch",
 			"commits.types.perf: none", "commits.types.revert: none", "commits.types.deps: none",
 		},
+	}, {
+		name: "default below 1.0",
+		more: map[string]string{"c/Cargo.toml": "[package]\nname = 'c'\nversion = '0.5.0'\n"},
+		want: []string{"commits.below-1.0.feat: patch"},
 	}, {
 		name:        "level of one crate",
 		file:        "[[package]]\nname = 'a'\nfeatures_always_increment_minor = false\n",
