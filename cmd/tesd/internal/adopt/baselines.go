@@ -91,7 +91,7 @@ func (in *inference) inferBaselines(context.Context) error {
 			settings = append(settings, config.Setting{Key: keyOfPackage(p.ID, "baseline"), Value: baseline, Evidence: found.evidence})
 		}
 	}
-	return in.propose(settings...)
+	return in.presume(settings...)
 }
 
 // lastPublication returns the last release of a package that has no tag of its own. If nothing shows that the package was

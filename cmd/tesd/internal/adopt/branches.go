@@ -60,7 +60,7 @@ func (in *inference) inferSideReleases(ctx context.Context) error {
 		return nil
 	}
 	evidence := fmt.Sprintf("Releases such as %s are tagged outside the default branch.", example.Name)
-	return in.propose(config.Setting{Key: []string{"count-tags"}, Value: config.AllTags, Evidence: evidence})
+	return in.presume(config.Setting{Key: []string{"count-tags"}, Value: config.AllTags, Evidence: evidence})
 }
 
 // lastContained returns the highest final tag of a package that HEAD contains or that tesd has reserved.
@@ -109,7 +109,7 @@ func (in *inference) inferIgnoredTags(context.Context) error {
 			})
 		}
 	}
-	return in.propose(settings...)
+	return in.presume(settings...)
 }
 
 // abandonedTags returns the tags of a package that would otherwise count as its last release, or that would make the
@@ -142,7 +142,11 @@ func (in *inference) abandonedTags(p *plan.Package) (abandoned []plan.ReleaseTag
 // merged hotfix, so it is evidence only against a pre-release, and only if the manifest is lower too.
 func (in *inference) wasDropped(p *plan.Package, tag plan.ReleaseTag) bool {
 	pre := tag.Version.IsPrerelease()
-	if p.TagsOnly && !pre || !p.TagsOnly && tag.Version.Compare(declared(p)) <= 0 {
+	suspect := pre
+	if !p.TagsOnly {
+		suspect = tag.Version.Compare(declared(p)) > 0
+	}
+	if !suspect {
 		return false
 	}
 	patchesCount := pre && !p.TagsOnly

@@ -78,6 +78,15 @@ func (in *inference) propose(settings ...config.Setting) (err error) {
 	return err
 }
 
+// presume is like [inference.propose], for what only the course of earlier releases implies. Once the file says
+// "infer: false", releases follow the file and are no evidence against it, so these settings are weak.
+func (in *inference) presume(settings ...config.Setting) error {
+	for i := range settings {
+		settings[i].Weak = !in.given.Infers()
+	}
+	return in.propose(settings...)
+}
+
 // suggest adds a weak setting.
 func (in *inference) suggest(s config.Setting) {
 	s.Weak = true

@@ -77,7 +77,7 @@ func (in *inference) inferTwins(context.Context) error {
 			settings = append(settings, groupSetting(in.Project, twins, "The latest releases of these packages had the same versions."))
 		}
 	}
-	return in.propose(settings...)
+	return in.presume(settings...)
 }
 
 // twinsAmong returns the members of the group that some packages with the same version should form, or nil.

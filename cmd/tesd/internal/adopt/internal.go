@@ -28,7 +28,8 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 		if configured || wanted[p.ID] || len(p.Peers.Members) > 1 {
 			return false
 		}
-		internal := in.looksInternal(p) || dormant[p] || p.Private && !privateAreTagged
+		untaggedKind := p.Private && !privateAreTagged
+		internal := in.looksInternal(p) || dormant[p] || untaggedKind
 		return internal && (p.Tags == nil || isRetired(p, releases))
 	})
 	latest := first(releases, precedents)
@@ -51,7 +52,7 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 		}
 		settings = append(settings, config.Setting{Key: keyOfPackage(p.ID, "release"), Value: new(false), Evidence: evidence})
 	}
-	return in.propose(settings...)
+	return in.presume(settings...)
 }
 
 // regularReleases returns the releases without tesd, newest first. If the project tags them on other branches, they are
@@ -77,14 +78,21 @@ func (in *inference) wantedPackages(args []string) map[string]bool {
 	}
 	for _, p := range in.Packages {
 		for _, d := range p.Dependencies {
-			bothPublic := !p.Private && !d.On.Private
-			installed := p.Ecosystem == workspace.Go || bothPublic && d.Kind != workspace.Dev && !d.On.InAuxiliaryDir()
-			if p.Tags != nil && installed && d.Tied() {
+			if hasTags(p) && usersInstall(p, d) && d.Tied() {
 				wanted[d.On.ID] = true
 			}
 		}
 	}
 	return wanted
+}
+
+// usersInstall reports whether the users of p also get one of its dependencies.
+func usersInstall(p *plan.Package, d *workspace.Dependency) bool {
+	if p.Ecosystem == workspace.Go {
+		return true
+	}
+	bothPublic := !p.Private && !d.On.Private
+	return bothPublic && d.Kind != workspace.Dev && !d.On.InAuxiliaryDir()
 }
 
 // looksInternal reports whether the manifest or the folder of a package suggests that nobody installs it. Go modules
