@@ -126,8 +126,8 @@ func isFinal(t plan.ReleaseTag) bool { return !t.Version.IsPrerelease() }
 type ownerIndex struct {
 	byName, byDir map[string][]trace
 	first         []trace
-	ambiguous     bool // they are in different groups
-	wanted        bool // one of them is
+	ambiguous     bool // the packages are in different groups
+	wanted        bool // the search is for at least one of the packages
 }
 
 // indexOwners finds the packages for each text that a copy can have today.

@@ -7,8 +7,8 @@
 //	Packages     manifests that no workspace declares                              (packages.go)
 //	Conventions  tags, groups, changelogs, releases without tags, internal packages (conventions.go)
 //	Copies       other places that repeat a version                                (copies.go)
-//	Suggestions  what a person should look at; only for "tesd init"                (suggestions.go)
 //	Convert      the settings of other release tools; only for "tesd init"         (convert.go)
+//	Suggestions  what a person should look at; only for "tesd init"                (suggestions.go)
 //
 // The set of rules is frozen. A rule that gives wrong results is corrected or removed, and an unusual repository gets a
 // setting instead of a new rule. Each rule has a script with its name in cmd/tesd/testdata/infer.

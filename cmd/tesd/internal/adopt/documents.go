@@ -113,8 +113,8 @@ const minPages = 3
 // the default changelog does not exist.
 func (in *inference) chooseChangelog(dir string, documents []string, packages []*plan.Package) (best string) {
 	standard := path.Join(dir, changelog.DefaultName)
-	if target, err := os.Readlink(filepath.Join(in.Workspace.Root(), standard)); err == nil && filepath.IsLocal(filepath.Join(dir, target)) && !filepath.IsAbs(target) {
-		return path.Join(dir, filepath.ToSlash(target))
+	if target, ok := in.linkTarget(standard); ok {
+		return target
 	}
 	if slices.Contains(documents, standard) {
 		if best = standard; len(documents) == 1 || in.Changesets != nil {
@@ -146,6 +146,16 @@ func (in *inference) chooseChangelog(dir string, documents []string, packages []
 		}
 	}
 	return best
+}
+
+// linkTarget returns the file that a symbolic link names, unless that file is outside the checkout.
+func (in *inference) linkTarget(name string) (string, bool) {
+	target, err := os.Readlink(filepath.Join(in.Workspace.Root(), name))
+	if err != nil || filepath.IsAbs(target) {
+		return "", false
+	}
+	target = path.Join(path.Dir(name), filepath.ToSlash(target))
+	return target, filepath.IsLocal(target)
 }
 
 // latestListed returns the first release of the packages in a document, and whether the document lists any version. A

@@ -117,7 +117,7 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
 		// The manifest of release-please goes away with that tool.
 		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
-		if len(line) <= maxCopyLine && !hasNotes && !isSettings && !workspace.IsGenerated(name) {
+		if skipped := hasNotes || isSettings || workspace.IsGenerated(name); !skipped && len(line) <= maxCopyLine {
 			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, byteOrderMark))...)
 		}
 	})

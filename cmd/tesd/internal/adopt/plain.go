@@ -31,7 +31,8 @@ func (s *tagSearch) findPlainTags(ctx context.Context) error {
 		return err
 	}
 	partners := filter(s.free, func(p *plan.Package) bool {
-		return p.Dir == "." && p.TagsOnly && p.Ecosystem == workspace.Python && p.Tags == nil
+		pythonRoot := p.Dir == "." && p.Ecosystem == workspace.Python
+		return pythonRoot && p.TagsOnly && !hasTags(p)
 	})
 	if taken {
 		partners = filter(modules[:1], func(p *plan.Package) bool { return p.CheckVersion(owners[0].Version) == nil })
