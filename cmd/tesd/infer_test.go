@@ -34,11 +34,11 @@ func (s checkoutScript) wantSettings(heading string, texts []string) {
 	})
 }
 
-// inCopy calls do in a copy of the current checkout.
+// inCopy calls do in a copy of the current checkout. Each copy has the same path, which "prepare" may write down.
 func (s checkoutScript) inCopy(do func()) {
 	here := s.MkAbs(".")
-	dir, err := os.MkdirTemp(s.Getenv("WORK"), "copy")
-	s.Check(err)
+	dir := s.inWork(".copy")
+	s.Check(os.Mkdir(dir, 0o777))
 	s.Check(s.Exec("cp", "-RP", here, dir))
 	s.Check(s.Chdir(filepath.Join(dir, filepath.Base(here))))
 	do()
