@@ -34,7 +34,9 @@ func Printable(text string) string {
 
 // EscapeLine returns Markdown that shows a line of plain text as it is. Only code spans keep their meaning.
 func EscapeLine(text string) string {
-	text = outsideCode(text, func(part string) string { return inlineMarkup.ReplaceAllStringFunc(part, escapeMarkup) })
+	if strings.ContainsAny(text, "<*`~_]\\&") { // spares most titles the regular expression
+		text = outsideCode(text, func(part string) string { return inlineMarkup.ReplaceAllStringFunc(part, escapeMarkup) })
+	}
 	if marker := strings.TrimSpace(blockMarkup.FindString(text)); marker != "" {
 		return marker[:len(marker)-1] + `\` + text[len(marker)-1:]
 	}

@@ -29,10 +29,17 @@ type DiffOptions struct {
 	Dir     string // leaves out the files outside this folder, unless it is empty
 }
 
+// diffLines returns the input of "git diff-tree --stdin" for at least one diff.
 func diffLines(diffs []Diff) string {
 	var b strings.Builder
+	b.Grow(len(diffs) * 2 * len(diffs[0].To+" "))
 	for _, d := range diffs {
-		b.WriteString(strings.TrimSpace(d.To+" "+d.From) + "\n")
+		b.WriteString(d.To)
+		if d.From != "" {
+			b.WriteString(" ")
+			b.WriteString(d.From)
+		}
+		b.WriteString("\n")
 	}
 	return b.String()
 }

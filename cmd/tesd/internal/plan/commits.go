@@ -47,8 +47,8 @@ func (m merges) origin(c *Commit) changelog.Origin {
 // addIntents adds the intents of a commit that counts for a package.
 func (p *planner) addIntents(v *verdict, origin changelog.Origin) {
 	b, unpushed := v.base, p.changes.Work.frontier.unpushed[v.base]
-	if stage := v.stages[b]; stage < len(unpushed) {
-		v.reason = "already released in " + unpushed[stage].Version.String()
+	if v.stage < len(unpushed) {
+		v.reason = "already released in " + unpushed[v.stage].Version.String()
 	}
 	for _, change := range v.changes {
 		if change.Heading == "" || change.Heading == changelog.HeadingCommits && !p.listsAllCommits(b) {
@@ -56,7 +56,7 @@ func (p *planner) addIntents(v *verdict, origin changelog.Origin) {
 		}
 		i := intent.Intent{Level: b.levelOf(change), Exact: change.Exact, Breaking: change.Breaking, Note: change.Note(p.links, origin)}
 		if v.reason != "" {
-			r := unpushed[v.stages[b]]
+			r := unpushed[v.stage]
 			p.unpushedNotes[r] = append(p.unpushedNotes[r], i.Note)
 			continue
 		}

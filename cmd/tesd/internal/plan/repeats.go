@@ -38,8 +38,8 @@ func (w *Work) findOverlaps() error {
 	}
 	contains, late := h.descent(tips), make(map[*Commit][]*Commit)
 	for _, e := range w.entries {
-		for b := range e.stages {
-			for _, tip := range f.tips[f.positions[b.index]] {
+		for _, n := range e.newTo {
+			for _, tip := range f.tips[f.positions[n.base.index]] {
 				if !contains(e.Commit, tip) && e.imported == nil {
 					late[tip] = append(late[tip], e.Commit)
 				}
@@ -89,7 +89,7 @@ func (w *Work) findNamesakes() {
 	}
 	byKey := make(map[string][]*Commit)
 	for _, e := range w.entries {
-		if len(e.stages) > 0 && len(e.Parents) == 1 && e.Intent.Changes[0].Heading != "" {
+		if e.newTo != nil && len(e.Parents) == 1 && e.Intent.Changes[0].Heading != "" {
 			key := e.Intent.Changes[0].Key()
 			byKey[key] = append(byKey[key], e.Commit)
 		}

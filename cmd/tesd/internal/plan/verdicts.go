@@ -11,7 +11,7 @@ import (
 // A verdict says what a commit means for one package.
 type verdict struct {
 	*entry
-	base    *Base
+	novelty
 	changes []intent.Change // those that count
 	reason  string          // why the commit does not count; empty if it does
 }
@@ -42,17 +42,15 @@ func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 	for _, o := range w.overlaps {
 		j.repeats[o.tip] = w.repeats(o, prints, j.reverted)
 	}
-	byEntry, byBase := make(map[*entry][]*verdict), make([][]*verdict, len(w.bases.List))
+	byEntry, byBase := make(map[*entry][]*verdict, len(w.entries)), make([][]*verdict, len(w.bases.List))
 	for _, e := range w.entries {
-		for _, p := range e.touched {
-			if _, isNew := e.stages[w.bases.Of(p)]; isNew {
-				v := &verdict{entry: e, base: w.bases.Of(p), changes: j.changesOf(e.Commit)}
-				v.reason = j.whyReleased(v)
-				if len(v.changes) == 0 {
-					v.reason = "lists only what an earlier squash has"
-				}
-				byEntry[e], byBase[p.index] = append(byEntry[e], v), append(byBase[p.index], v)
+		for _, n := range e.newTo {
+			v := &verdict{entry: e, novelty: n, changes: j.changesOf(e.Commit)}
+			v.reason = j.whyReleased(v)
+			if len(v.changes) == 0 {
+				v.reason = "lists only what an earlier squash has"
 			}
+			byEntry[e], byBase[n.base.index] = append(byEntry[e], v), append(byBase[n.base.index], v)
 		}
 	}
 	for _, verdicts := range byBase {
@@ -182,7 +180,7 @@ func (j *judge) cancelReverts(verdicts []*verdict, counting map[*Commit]*verdict
 		undoesReleased := false
 		for _, c := range j.withBrought(j.undone[revert.Commit]) {
 			v, e := cmp.Or(counting[c], counting[j.twins[c]]), j.byCommit[c]
-			if v == nil || v.stages[v.base] != revert.stages[v.base] {
+			if v == nil || v.stage != revert.stage {
 				undoesReleased = undoesReleased || e == nil || j.wasReleased(e, revert)
 				continue
 			}
@@ -204,11 +202,12 @@ func (j *judge) cancelReverts(verdicts []*verdict, counting map[*Commit]*verdict
 
 // wasReleased reports whether users have got the work of a commit for the package of a later revert.
 func (j *judge) wasReleased(e *entry, revert *verdict) bool {
-	b := revert.base
-	if stage, isNew := e.stages[b]; isNew {
-		return stage != revert.stages[b] || j.whyReleased(&verdict{entry: e, base: b}) != ""
+	for _, n := range e.newTo {
+		if n.base == revert.base {
+			return n.stage != revert.stage || j.whyReleased(&verdict{entry: e, novelty: n}) != ""
+		}
 	}
-	return slices.Contains(e.touched, b.Package)
+	return slices.Contains(e.touched, revert.base.Package)
 }
 
 // reduceMerges removes what the titles of merges repeat of the commits that they bring in.

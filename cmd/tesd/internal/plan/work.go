@@ -31,9 +31,15 @@ type Work struct {
 type entry struct {
 	*Commit
 	touched  []*Package
-	stages   map[*Base]int // for each touched package to which it is new; see [frontier.stage]
-	isEmpty  bool          // it changes no file
+	newTo    []novelty // the touched packages whose last release lacks it
+	isEmpty  bool      // it changes no file
 	newToAll bool
+}
+
+// A novelty says that a commit is new to a package.
+type novelty struct {
+	base  *Base
+	stage int // see [frontier.stage]
 }
 
 // FindWork returns the commits since the last releases. forks has the fork of each commit that [Bases.StrayCommits] returns.
@@ -66,7 +72,8 @@ func (c *Commit) hasChanges() bool {
 }
 
 // Diffs returns the diffs whose files [Work.Assign] needs, with renames.
-func (w *Work) Diffs() (diffs []Diff) {
+func (w *Work) Diffs() []Diff {
+	diffs := make([]Diff, 0, len(w.entries))
 	for _, e := range w.entries {
 		if e.hasChanges() {
 			diffs = append(diffs, e.Diff())
@@ -101,10 +108,9 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 			e.touched = layouts[c.imported].packages(c.Diff(), files[c.Diff()], old, func(move *Commit) bool { return !contains(c, move) })
 		}
 		e.touched = slices.DeleteFunc(e.touched, func(p *Package) bool { return bs.isUnrelated(c.ID, p) })
-		e.stages = make(map[*Base]int, len(e.touched))
 		for _, p := range e.touched {
 			if isNew(f.positions[p.index]) {
-				e.stages[bs.Of(p)] = f.stage(bs.Of(p), isNew)
+				e.newTo = append(e.newTo, novelty{bs.Of(p), f.stage(bs.Of(p), isNew)})
 			}
 		}
 		e.newToAll = len(e.touched) == 0 && !slices.ContainsFunc(f.positions, func(position int) bool { return !isNew(position) })

@@ -7,11 +7,13 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+	"golang.org/x/sync/errgroup"
 )
 
 // readChanges reads what has happened since the bases. Each field of [plan.Changes] says what it needs.
@@ -111,12 +113,22 @@ func gitDiffs(diffs []plan.Diff) []git.Diff {
 	return converted
 }
 
-// readFiles reads the files of diffs.
+// readFiles reads the files of diffs. That is most of the work of a plan, so two processes of git share it.
 func (c *checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffOptions) (map[plan.Diff][]plan.FileChange, error) {
-	files := make(map[plan.Diff][]plan.FileChange)
-	return files, c.repo.Files(ctx, gitDiffs(diffs), o, func(d git.Diff, f git.FileChange) {
+	var (
+		files = make(map[plan.Diff][]plan.FileChange, len(diffs))
+		mu    sync.Mutex
+		g     errgroup.Group
+	)
+	add := func(d git.Diff, f git.FileChange) {
+		mu.Lock()
+		defer mu.Unlock()
 		files[plan.Diff(d)] = append(files[plan.Diff(d)], plan.FileChange{Path: f.Path, Status: f.Status, OldPath: f.OldPath})
-	})
+	}
+	for _, half := range [][]plan.Diff{diffs[:len(diffs)/2], diffs[len(diffs)/2:]} {
+		g.Go(func() error { return c.repo.Files(ctx, gitDiffs(half), o, add) })
+	}
+	return files, g.Wait()
 }
 
 // readChangesets reads the changesets, and the commits that added and deleted files with their names.
