@@ -23,7 +23,9 @@ func (p *publisher) catchUp(ctx context.Context) error {
 		return err
 	}
 	// An earlier run without Push may have left the release commit in this clone.
-	if head := p.project.History.Head(); p.finished && p.remote != nil && p.remote.Tip != head && p.canPush(ctx, head) {
+	head := p.project.History.Head()
+	remoteDiffers := p.remote != nil && p.remote.Tip != head
+	if p.finished && remoteDiffers && p.canPush(ctx, head) {
 		if err := p.checkout.repo.PushBranch(ctx, p.branch.Name, head); err != nil {
 			return err
 		}

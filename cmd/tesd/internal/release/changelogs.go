@@ -58,7 +58,8 @@ func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, erro
 			if err != nil {
 				return nil, err
 			}
-			if marked[p] = log.PlannedOr(func(text string) bool { return p.TagsOnly && !pr.ReleasedOutsideTesd(p, p.Parse(text)) }); marked[p] != "" || p.WasReleased(v.String()) {
+			marked[p] = log.PlannedOr(func(text string) bool { return p.TagsOnly && !pr.ReleasedOutsideTesd(p, p.Parse(text)) })
+			if marked[p] != "" || p.WasReleased(v.String()) {
 				break
 			}
 		}

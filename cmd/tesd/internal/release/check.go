@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
@@ -62,6 +63,18 @@ func dirtyError(paths []string) error {
 		return nil
 	}
 	return fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(paths))
+}
+
+// checkMerged returns an error if the job of a pull request would publish a final version of code that is not merged.
+func (p *publisher) checkMerged(ctx context.Context) error {
+	repo := p.checkout.repo
+	target := cmp.Or(repo.Getenv("GITHUB_BASE_REF"), repo.Getenv("CI_MERGE_REQUEST_TARGET_BRANCH_NAME"), repo.Getenv("CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME"))
+	i := slices.IndexFunc(p.Releases, func(r *plan.Release) bool { return !r.New.IsPrerelease() })
+	if target == "" || i < 0 || repo.OriginContains(ctx, target, p.source) {
+		return nil
+	}
+	return plan.Conflictf("this is the job of a pull request, and %s does not contain its commit, so it cannot publish the final version %s.\n"+
+		"Pass --snapshot or --preid, or publish from %[1]s after the merge.", target, p.Releases[i])
 }
 
 // checkNotOvertaken returns an error if the plan would supersede the failed release of a later commit. The cluster cannot

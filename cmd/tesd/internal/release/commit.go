@@ -17,10 +17,7 @@ import (
 
 // commit makes HEAD the release commit.
 func (p *publisher) commit(ctx context.Context) error {
-	state := &client.ReleaseState{}
-	if p.rerun != nil && p.rerun.Release != nil {
-		state = p.rerun.Release
-	}
+	state := p.earlierState()
 	commit, err := p.existingCommit(ctx, state)
 	switch {
 	case err != nil:

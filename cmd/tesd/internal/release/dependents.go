@@ -33,7 +33,7 @@ func (p *Plan) findLeftBehind(ctx context.Context) (map[*plan.Release][]string, 
 	releases := make(map[client.Package]*plan.Release)
 	var names []string
 	for _, r := range p.Releases {
-		if r.Backport || !r.Base.Registered { // the first does not become current, and the second has no users yet
+		if r.Backport || !r.Base.Registered { // a backport does not become current, and a new package has no users
 			continue
 		}
 		public := publicNames(r.Base.Package)

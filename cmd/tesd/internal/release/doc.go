@@ -8,6 +8,9 @@
 //	edits     computes the new manifests, copies of versions and changelogs (edits.go, changelogs.go)
 //	publish   reserves, commits, uploads, tags and pushes; publish.go has the list of these steps
 //
+// The other modes reuse them: pullrequest.go publishes a merge, pullrequest_next.go writes the next pull request,
+// snapshot_versions.go uploads without a release, and offline.go fills a temporary registry.
+//
 // The cluster keeps the state of a release, as docs/decisions/0028-a-release-in-the-cluster.md describes. A rerun finds the
 // release by its source commit and its arguments (rerun.go), and repeats the steps with its versions. These hold wherever
 // a run is killed:

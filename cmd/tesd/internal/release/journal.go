@@ -136,18 +136,19 @@ func (j journal) recover(ctx context.Context) error {
 		return nil
 	}
 	text, readErr := os.ReadFile(j.path(journalEdits))
-	head := ""
-	if err := errors.Join(err, readErr, j.repo.Log(ctx, "HEAD", 1, func(c git.Commit) { head = c.ID })); err != nil {
+	head, headErr := j.repo.Resolve(ctx, "HEAD")
+	if err := errors.Join(err, readErr, headErr); err != nil {
 		return err
 	}
 	var record journalRecord
 	if json.Unmarshal(text, &record) != nil || record.Source != head { // killed before its first edit, or after the commit
 		return j.clear()
 	}
-	alive, neverPrepared := os.Stat(j.path(journalHeartbeat))
+	alive, err := os.Stat(j.path(journalHeartbeat))
+	neverPrepared := err != nil
 	return j.undo(ctx, record, func(name string) bool {
 		info, err := os.Lstat(filepath.Join(j.repo.Root, name))
-		if err != nil || neverPrepared != nil || info.ModTime().Before(began.ModTime()) {
+		if err != nil || neverPrepared || info.ModTime().Before(began.ModTime()) {
 			return false
 		}
 		late := info.ModTime().Sub(alive.ModTime())

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/adopt"
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
@@ -172,6 +173,15 @@ func (c *checkout) locate(pr *plan.Project, r plan.Request) (*plan.Bases, error)
 	return plan.Locate(pr, r, marked)
 }
 
+// earlierState returns what earlier runs had reported when the plan was made. It is empty for a first run, and for a
+// legacy reservation.
+func (p *Plan) earlierState() *client.ReleaseState {
+	if p.rerun == nil || p.rerun.Release == nil {
+		return &client.ReleaseState{}
+	}
+	return p.rerun.Release
+}
+
 // onlyRestores reports whether the plan repeats a release that is already committed.
 func (p *Plan) onlyRestores() bool { return p.rerun != nil && p.rerun.released }
 
@@ -189,4 +199,12 @@ func (p *Plan) checkBranch() error {
 		return nil
 	}
 	return p.CheckBranch()
+}
+
+// checkInstallable returns an error if users could not install a release. A rerun is past that point.
+func (p *Plan) checkInstallable() error {
+	if p.rerun != nil {
+		return nil
+	}
+	return p.CheckInstallable()
 }

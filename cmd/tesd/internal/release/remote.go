@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
@@ -14,11 +13,11 @@ import (
 var errMovedOn = errors.New("the remote branch has moved on")
 
 // readRemote finds the branch of HEAD. With Push, it also fetches that branch and the tags.
-func (p *publisher) readRemote(ctx context.Context) (err error) {
+func (p *publisher) readRemote(ctx context.Context) error {
 	c := p.checkout
 	if p.branch.Name == "" {
-		head := ""
-		if err := c.repo.Log(ctx, "HEAD", 1, func(g git.Commit) { head = g.ID }); err != nil {
+		head, err := c.repo.Resolve(ctx, "HEAD")
+		if err != nil {
 			return err
 		}
 		if p.branch, err = c.repo.Branch(ctx, head, c.config.DefaultBranch); err != nil {
@@ -64,7 +63,7 @@ func (p *publisher) pushedCommit(ctx context.Context, reservation uint64) (strin
 		return "", nil
 	}
 	// After the merge of a pull request, the source itself is the release commit.
-	if p.rerun != nil && p.rerun.Release != nil && p.rerun.Release.Commit == p.source && p.isPushed(ctx, p.source) {
+	if p.earlierState().Commit == p.source && p.isPushed(ctx, p.source) {
 		return p.source, nil
 	}
 	return p.findReleaseCommit(ctx, p.remote.Tip, reservation)
@@ -73,7 +72,8 @@ func (p *publisher) pushedCommit(ctx context.Context, reservation uint64) (strin
 // followRemote ends the run if the remote branch has moved on without the commit of its release. The tags of a release
 // that is committed can be pushed in any case.
 func (p *publisher) followRemote(ctx context.Context) error {
-	if p.remote == nil || p.byPullRequest || p.onlyRestores() || p.canPush(ctx, p.project.History.Head()) {
+	pushesCommit := p.remote != nil && !p.byPullRequest && !p.onlyRestores()
+	if !pushesCommit || p.canPush(ctx, p.project.History.Head()) {
 		return nil
 	}
 	if p.rerun != nil {

@@ -30,10 +30,7 @@ func (p *publisher) upload(ctx context.Context) error {
 		p.unlock()
 		return nil
 	}
-	u := &Uploads{Root: p.checkout.root, Releases: p.Releases, Reserved: p.reserved, publisher: p}
-	if p.rerun != nil && p.rerun.Release != nil {
-		u.earlier = commandsOf(p.rerun.Release)
-	}
+	u := &Uploads{Root: p.checkout.root, Releases: p.Releases, Reserved: p.reserved, publisher: p, earlier: commandsOf(p.earlierState())}
 	if p.untracked != nil {
 		p.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(p.untracked))
 	}
@@ -153,7 +150,8 @@ func (p *publisher) checkCommand(ctx context.Context) error {
 	for _, own := range p.Releases {
 		// A package without a report was recorded by a person, unless no command has run at all.
 		reported, ok := commands[own.EntityID]
-		if p.runner.Command(own) == "" || reported == p.commandDigest(own) || !ok && len(commands) > 0 {
+		wasRecorded := !ok && len(commands) > 0
+		if p.runner.Command(own) == "" || reported == p.commandDigest(own) || wasRecorded {
 			continue
 		}
 		return plan.Conflictf("%s was published with another command (%s). Its commit and tags are restored, but this command did not run.\n"+
