@@ -26,6 +26,33 @@ func (p *publisher) fillOffline(ctx context.Context) error {
 	return p.checkout.fillRegistry(ctx, p.remote)
 }
 
+// needsMark reports whether neither a cluster nor a release commit could show that the uploads have started. That is so
+// if HEAD already has the versions, as after the merge of a pull request.
+func (p *publisher) needsMark() bool {
+	leavesNoTrace := p.checkout.Offline && p.rerun == nil && !p.needsCommit
+	return leavesNoTrace && p.hasUploads()
+}
+
+// findMark looks for the mark of an earlier run.
+func (p *publisher) findMark(ctx context.Context) (err error) {
+	if p.needsMark() {
+		p.marked, err = p.checkout.repo.IsMarked(ctx, p.source, p.checkout.Push)
+	}
+	return err
+}
+
+// mark tells later runs that the uploads have started. Without the mark, a rerun only needs a person's help, so a failure
+// is a warning.
+func (p *publisher) mark(ctx context.Context) error {
+	if !p.needsMark() {
+		return nil
+	}
+	if err := p.checkout.repo.Mark(ctx, p.source, p.checkout.Push); err != nil {
+		p.checkout.Logf("a rerun in another clone will not know that this run has started to upload: %v", err)
+	}
+	return ctx.Err()
+}
+
 // fillRegistry gives a temporary registry what git knows: the tags of all branches, and the last release. So the other
 // steps can treat a rerun and a failed release as they do with a cluster.
 func (c *checkout) fillRegistry(ctx context.Context, remote *git.Remote) error {

@@ -85,11 +85,8 @@ func (m packageManagers) Publish(ctx context.Context, u *Uploads) error {
 	})
 }
 
-// mayHaveUploaded reports whether an earlier run of this release may have uploaded a version. Without a cluster, that holds
-// whenever the files already have the versions.
-func (p *publisher) mayHaveUploaded() bool {
-	return p.rerun != nil || p.checkout.Offline && !p.needsCommit
-}
+// mayHaveUploaded reports whether an earlier run of this release may have uploaded a version.
+func (p *publisher) mayHaveUploaded() bool { return p.rerun != nil || p.marked }
 
 // checkIndexes returns an error if a package manager cannot upload, or if somebody else has uploaded a planned version.
 func (p *publisher) checkIndexes(ctx context.Context) (err error) {
@@ -121,10 +118,14 @@ func (p *publisher) checkIndexes(ctx context.Context) (err error) {
 		return errPlanAgain // a concurrent run of this release may have uploaded them
 	}
 	first := existing[0]
+	otherwise := fmt.Sprintf(`run "tesd record %s %s", and pass --next-free`, first.ID, first.Version)
+	if c.Offline {
+		otherwise = fmt.Sprintf("ask for a higher version with %s=VERSION", first.ID)
+	}
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
-		"If that commit is unknown, run \"tesd record %s %s\", and pass --next-free.",
-		phrase.List(existing), p.project.Package(first.ID).TagFormat.Tag(first.Version), first.ID, first.Version)
+		"If that commit is unknown, %s.",
+		phrase.List(existing), p.project.Package(first.ID).TagFormat.Tag(first.Version), otherwise)
 }
 
 // awaitTurn waits while another run of the release has an older lease, so that only one of them uploads.

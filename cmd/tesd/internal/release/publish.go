@@ -27,6 +27,7 @@ func (p *publisher) steps() []func(context.Context) error {
 		p.decide,       // plan; wait while another commit of the branch releases the same packages
 		p.check,        // refuse mistakes before they cost a version
 		p.checkForge,   // with Push, find the forge and try the token
+		p.findMark,     // with Offline, find out whether an earlier run has started to upload HEAD
 		p.checkIndexes, // with Upload, try the package managers, and look for the versions
 
 		p.catchUp,        // record, tag and push what earlier releases have uploaded
@@ -38,6 +39,7 @@ func (p *publisher) steps() []func(context.Context) error {
 		p.commit,     // write the files and make the release commit, or find that of another run
 		p.pushCommit, // with Push, let the remote decide which commit is released
 		p.fixTree,    // tell the cluster from which tree all uploads come
+		p.mark,       // with Offline, tell git instead
 		p.upload,     // build and upload; confirm the lease before each upload, and report the upload afterwards
 		p.finish,     // commit the reservation
 
@@ -120,6 +122,7 @@ type publisher struct {
 	files       []workspace.FileEdit // check
 	needsCommit bool                 // check
 	untracked   []string             // check
+	marked      bool                 // findMark
 	batch       *upload.Batch        // checkIndexes
 
 	hold     hold                    // reserve; nil for a release that was committed before, and after finish

@@ -69,7 +69,7 @@ func (p *publisher) start(ctx context.Context) error {
 		return err
 	}
 	p.take(run, run.Reserved)
-	p.reserved.Replayed = repeated
+	p.reserved.Replayed = repeated || p.marked
 	return nil
 }
 

@@ -49,6 +49,11 @@ func (p *publisher) buildAndPublish(ctx context.Context, u *Uploads) error {
 	return p.runner.Publish(ctx, u)
 }
 
+// hasUploads reports whether any of the releases has a command.
+func (p *publisher) hasUploads() bool {
+	return slices.ContainsFunc(p.Releases, func(r *plan.Release) bool { return p.runner.Command(r) != "" })
+}
+
 func commandsOf(state *client.ReleaseState) map[string]string {
 	commands := make(map[string]string)
 	for _, upload := range state.Uploads {
