@@ -59,7 +59,7 @@ type Config struct {
 	Dependents     string `key:"dependents" enum:"out-of-range never always" doc:"When a release also releases its dependents. With always, they move whatever their range, and so do development dependents; peers still move only when their range is left."`
 	Ranges         string `key:"ranges" enum:"raise keep" doc:"Whether a released package raises a lower bound that still accepts the new version of a dependency."`
 	GoRequirements string `key:"go-requirements" enum:"keep move" doc:"Whether a requirement on a local Go module moves although go.sum has its checksum and nothing replaces it."`
-	VersionFrom    string `key:"version-from" enum:"files tags" doc:"With tags, versions exist only in tags, and the manifests keep a placeholder such as 0.0.0."`
+	VersionFrom    string `key:"version-from" enum:"files tags" doc:"With tags, the manifests keep a placeholder such as 0.0.0. They have the real versions only during the uploads, uncommitted."`
 
 	Tag        TagFormat   `key:"tag" or:"false" doc:"The format of release tags, or false for none. It does not apply to Go modules."`
 	OldTags    []TagFormat `key:"old-tags" doc:"Earlier formats, whose tags still count as releases."`

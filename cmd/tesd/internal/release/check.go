@@ -26,6 +26,9 @@ func (p *publisher) check(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if _, err := p.placeholderEdits(); err != nil {
+		return err
+	}
 	return p.runner.Check(ctx, c.root, p.Releases)
 }
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -85,16 +86,40 @@ func (j journal) borrow(ctx context.Context, source string, files []workspace.Fi
 	return j.edit(ctx, source, files, use, false)
 }
 
-func (j journal) edit(ctx context.Context, source string, files []workspace.FileEdit, use func() error, commits bool) error {
+// overlay writes files, calls use, and restores those files. Unlike borrow, it keeps whatever else use has written.
+func (j journal) overlay(ctx context.Context, source string, files []workspace.FileEdit, use func() error) error {
+	record, err := j.announce(source, files)
+	if err != nil {
+		return err
+	}
+	if err = workspace.Write(j.repo.Root, files); err == nil {
+		err = use()
+	}
+	ctx = context.WithoutCancel(ctx)
+	changes, statusErr := j.repo.Status(ctx)
+	if statusErr != nil {
+		return errors.Join(err, statusErr)
+	}
+	changes = slices.DeleteFunc(changes, func(c git.Change) bool { return record.Files[c.Path] == "" })
+	return errors.Join(err, j.discard(ctx, record, changes, func(string) bool { return true }))
+}
+
+// announce records edits before they are made.
+func (j journal) announce(source string, files []workspace.FileEdit) (journalRecord, error) {
 	record := journalRecord{source, make(map[string]string)}
 	for _, f := range files {
 		record.Files[f.Path] = digest(f.New)
 	}
 	text, err := json.Marshal(record)
 	if err != nil {
-		return err
+		return record, err
 	}
-	if err := os.WriteFile(j.path(journalEdits), text, 0o666); err != nil {
+	return record, os.WriteFile(j.path(journalEdits), text, 0o666)
+}
+
+func (j journal) edit(ctx context.Context, source string, files []workspace.FileEdit, use func() error, commits bool) error {
+	record, err := j.announce(source, files)
+	if err != nil {
 		return err
 	}
 	err = workspace.Write(j.repo.Root, files)
@@ -162,6 +187,11 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 	if err != nil {
 		return err
 	}
+	return j.discard(ctx, record, changes, prepared)
+}
+
+// discard is undo for the given changes.
+func (j journal) discard(ctx context.Context, record journalRecord, changes []git.Change, prepared func(path string) bool) error {
 	var (
 		own         []git.Change
 		saved, kept []string

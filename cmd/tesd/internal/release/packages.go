@@ -73,7 +73,7 @@ func (m packageManagers) Publish(ctx context.Context, u *Uploads) error {
 		var failed error
 		err := u.Do(ctx, []*plan.Release{r}, func() error {
 			failed = p.batch.Upload(ctx, pkg, upload.Options{
-				Rerun: p.mayHaveUploaded(), Backport: r.Backport,
+				Rerun: p.mayHaveUploaded(), Backport: r.Backport, Uncommitted: u.uncommitted,
 				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved) },
 			})
 			return failed
@@ -96,13 +96,7 @@ func (p *publisher) checkIndexes(ctx context.Context) (err error) {
 	}
 	var packages []*upload.Package
 	for _, r := range p.Releases {
-		u := c.uploadOf(r.Base.Package, r.NewVersion)
-		if u.Artifacts != nil && r.Base.KeepsPlaceholder() {
-			return fmt.Errorf("%s keeps a placeholder, which its package manager would upload instead of %s, so nothing was reserved.\n"+
-				"Set packages.%s.upload in %s to a command that publishes $TESD_VERSION, or remove version-from",
-				r.Base.Manifest, r.NewVersion, r.EntityID, config.FileName)
-		}
-		packages = append(packages, u)
+		packages = append(packages, c.uploadOf(r.Base.Package, r.NewVersion))
 	}
 	if p.batch, err = c.newBatch(packages); err != nil {
 		return err

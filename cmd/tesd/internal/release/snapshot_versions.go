@@ -46,7 +46,10 @@ func (p *Plan) pinToSnapshot(version string) ([]workspace.FileEdit, error) {
 		hasOwnCommand := u.Script != "" && r.Base.Ecosystem == workspace.NPM && !r.Private
 		return !hasOwnCommand && !slices.ContainsFunc(u.Artifacts, isNPM)
 	})
-	versions := make(map[string]string)
+	if len(p.Releases) == 0 {
+		return nil, nil
+	}
+	versions := p.placeholderVersions()
 	for _, r := range p.Releases {
 		r.NewVersion, versions[r.EntityID] = version, version
 	}

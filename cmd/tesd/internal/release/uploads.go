@@ -20,14 +20,15 @@ type Uploads struct {
 	Releases []*plan.Release // dependencies first
 	Reserved *client.ReserveResponse
 
-	publisher *publisher
-	earlier   map[string]string // the digests of the commands that earlier runs have reported, by package
+	publisher   *publisher
+	earlier     map[string]string // the digests of the commands that earlier runs have reported, by package
+	uncommitted bool              // the manifests have versions that the release commit lacks
 }
 
 // upload lets the runner publish the release commit, from a work tree that has nothing else.
 func (p *publisher) upload(ctx context.Context) error {
+	defer p.unlock()
 	if p.released.Load() {
-		p.unlock()
 		return nil
 	}
 	u := &Uploads{Root: p.checkout.root, Releases: p.Releases, Reserved: p.reserved, publisher: p, earlier: commandsOf(p.earlierState())}
@@ -35,18 +36,31 @@ func (p *publisher) upload(ctx context.Context) error {
 		p.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(p.untracked))
 	}
 	err := p.journal.setAside(p.untracked)
-	p.unlock() // the command may call tesd
 	if err == nil {
 		err = p.buildAndPublish(ctx, u)
 	}
 	return errors.Join(err, p.journal.putBack())
 }
 
+// buildAndPublish calls the runner. Meanwhile, the manifests that keep a placeholder have their real versions.
 func (p *publisher) buildAndPublish(ctx context.Context, u *Uploads) error {
-	if err := p.runner.Build(ctx, u.Root, p.prepareEnv()); err != nil {
+	publish := func() error {
+		if err := p.runner.Build(ctx, u.Root, p.prepareEnv()); err != nil {
+			return err
+		}
+		return p.runner.Publish(ctx, u)
+	}
+	files, err := p.placeholderEdits()
+	if err != nil {
 		return err
 	}
-	return p.runner.Publish(ctx, u)
+	if len(files) == 0 {
+		p.unlock() // the command may call tesd
+		return publish()
+	}
+	// The work tree stays locked, because another run would undo the edits.
+	u.uncommitted = true
+	return p.journal.overlay(ctx, p.releaseCommit, files, publish)
 }
 
 // hasUploads reports whether any of the releases has a command.

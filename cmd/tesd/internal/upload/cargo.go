@@ -40,7 +40,11 @@ func (c cargo) Exists(ctx context.Context) (bool, error) {
 }
 
 func (c cargo) Upload(ctx context.Context, o Options) error {
-	err := c.run(ctx, o, command{dir: c.Dir, args: []string{"cargo", "publish", "--package=" + c.Name, "--registry=" + c.registry()}})
+	args := []string{"cargo", "publish", "--package=" + c.Name, "--registry=" + c.registry()}
+	if o.Uncommitted {
+		args = append(args, "--allow-dirty")
+	}
+	err := c.run(ctx, o, command{dir: c.Dir, args: args})
 	if failedWith(err, cargoDuplicate) {
 		return fmt.Errorf("%w: %w", ErrExists, err)
 	}

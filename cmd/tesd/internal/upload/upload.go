@@ -43,6 +43,8 @@ type Options struct {
 	Backport bool   // a higher final version is released
 	DistTag  string // overrides the npm dist-tag that follows from the version and from Backport
 
+	Uncommitted bool // the version is written into the manifest, but not committed
+
 	// Run runs a command that builds or uploads. It adds the environment of the release to the variables in cmd.Env.
 	Run func(ctx context.Context, cmd *exec.Cmd) error
 }

@@ -2,6 +2,7 @@ package workspace
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
@@ -39,6 +40,26 @@ func (p *Package) Artifacts(version string) (artifacts []Artifact) {
 // KeepsPlaceholder reports whether a manifest of the package has a version that tesd never changes.
 func (p *Package) KeepsPlaceholder() bool {
 	return slices.ContainsFunc(p.members, func(m *member) bool { return m.placeholder })
+}
+
+// FillPlaceholders computes the files in which the packages that keep a placeholder have the given versions, by ID. They
+// are meant for an upload, and not for a commit.
+func (w *Workspace) FillPlaceholders(versions map[string]string) ([]FileEdit, error) {
+	options := w.options
+	options.VersionFrom, options.Packages = "", maps.Clone(options.Packages)
+	for id, o := range options.Packages {
+		o.VersionFrom = ""
+		options.Packages[id] = o
+	}
+	now, err := Load(w.Root(), options)
+	if err != nil {
+		return nil, err
+	}
+	edits, err := now.Edit(versions, EditOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return edits.Files, nil
 }
 
 // Pin computes the npm manifests in which the packages have the given versions, by ID, and every member that uses one

@@ -110,6 +110,8 @@ func (d *Dependency) NeedsUnreleased(released []string) bool {
 		}
 	case !d.linked && !d.acceptsCurrent(d.On.standing()): // a pin of a version that the checkout knows nothing about
 		return false
+	case d.to.placeholder: // the upload moves the range along with the placeholder
+		text = ""
 	}
 	return !slices.ContainsFunc(released, func(v string) bool { return d.includes(text, v) })
 }
