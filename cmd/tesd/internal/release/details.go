@@ -22,6 +22,7 @@ type undescribedVersion struct {
 	version, tag, commit string
 	entry                []changelog.Note // the planned notes, if this run has released the version
 	url                  string           // of the CI run, likewise
+	hasLateNotes         bool             // entry may have notes that the changelog lacks
 	skipRequirements     bool
 }
 

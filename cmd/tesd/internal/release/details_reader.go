@@ -72,9 +72,10 @@ func (v undescribedVersion) taggedChangelog() string {
 }
 
 // currentNotes prefers the changelog in the work tree, which people may have edited, to the plan, unless the changelog
-// mixes the notes of several packages.
+// mixes the notes of several packages or may lack late ones.
 func (r *detailsReader) currentNotes(v undescribedVersion) ([]changelog.Note, error) {
-	if r.writers[sectionOf(v.pkg)] > 1 && len(v.entry) > 0 {
+	isShared := r.writers[sectionOf(v.pkg)] > 1
+	if (isShared || v.hasLateNotes) && len(v.entry) > 0 {
 		return v.entry, nil
 	}
 	log, err := r.readChangelog(v.pkg, v.version)

@@ -41,7 +41,10 @@ func (p *publisher) describeOwn(ctx context.Context) error {
 	}
 	var own []undescribedVersion
 	for _, r := range p.Releases {
-		own = append(own, undescribedVersion{pkg: r.Base.Package, version: r.NewVersion, tag: r.Tag(), commit: p.releaseCommit, entry: r.Entry, url: url})
+		own = append(own, undescribedVersion{
+			pkg: r.Base.Package, version: r.NewVersion, tag: r.Tag(), commit: p.releaseCommit,
+			entry: r.Entry, hasLateNotes: p.keepsLateNotes(), url: url,
+		})
 	}
 	return p.checkout.describe(ctx, p.project, own)
 }

@@ -26,6 +26,11 @@ func (p *Plan) edits(ctx context.Context, target plan.Target) (files []workspace
 		return nil, false, err
 	}
 	needed = actions.Changed || len(files) > 0
+	if target == plan.ForPullRequest {
+		if err := p.addLateNotes(ctx, actions.Entries); err != nil {
+			return nil, false, err
+		}
+	}
 	files, err = p.withChangelogs(ctx, append(files, actions.Removed...), actions.Entries)
 	return append(files, actions.Restored...), needed, err
 }

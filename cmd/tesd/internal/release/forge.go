@@ -113,16 +113,7 @@ func (p *publisher) createForgeReleases(ctx context.Context, commit string) erro
 // pushedGroups returns the versions that tesd has tagged at a commit, with one list for each group of packages. It leaves
 // out the tags that the remote lacks, because a forge would create them on its default branch.
 func (p *publisher) pushedGroups(commit string, messages map[string]git.TagMessage) (groups [][]taggedRelease) {
-	all := slices.Clone(p.tagged)
-	for _, pkg := range p.project.Packages {
-		for _, tag := range pkg.Tags {
-			// Without a cluster, only the message shows who has made a tag.
-			hasNotes := messages[tag.Name].Subject == tag.Name && messages[tag.Name].Body != ""
-			if pkg.Ledger.Get(tag.Version).HasReservation() || p.checkout.Offline && hasNotes {
-				all = append(all, taggedRelease{Package: pkg, Version: tag.Version.String(), Tag: tag.Name, Commit: tag.Commit})
-			}
-		}
-	}
+	all := slices.Concat(p.tagged, p.ownTags(commit, messages))
 	all = slices.DeleteFunc(all, func(t taggedRelease) bool { return t.Commit != commit || p.remote.Tags[t.Tag] != commit })
 	// The release of a group belongs to the tag of the member that is closest to the root.
 	slices.SortFunc(all, func(a, b taggedRelease) int {

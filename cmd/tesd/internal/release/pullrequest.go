@@ -118,7 +118,9 @@ func isPublished(pr *plan.Project, merge *plan.Commit) bool {
 			if a.Ref != merge.ID || !a.HasReservation() {
 				continue
 			}
-			if a.Is(plan.Reserved) || a.Is(plan.Abandoned) {
+			// Only the plan of the merge has the late notes for a missing tag.
+			lacksTag := a.Is(plan.Released) && !pkg.Untagged && !pkg.Tags.Has(a.Version)
+			if a.Is(plan.Reserved) || a.Is(plan.Abandoned) || lacksTag {
 				return false
 			}
 			released = true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
@@ -16,6 +17,35 @@ type taggedRelease struct {
 	Version     string
 	Tag, Commit string
 	Notes       []changelog.Note
+}
+
+// changelogName names the changelog in the tagged commit, as [git.Repo.Blobs] does.
+func (t taggedRelease) changelogName() string {
+	return t.Commit + ":" + changelog.Page(t.Package.Changelog.Path, t.Version)
+}
+
+// notesIn returns the notes of the version in its changelog, which files must have under changelogName.
+func (t taggedRelease) notesIn(files map[string][]byte) []changelog.Note {
+	settings := t.Package.Changelog
+	if settings.Path == "" {
+		return nil
+	}
+	return changelog.Parse(changelog.Page(settings.Path, t.Version), string(files[t.changelogName()])).For(settings.Label).Notes(t.Version)
+}
+
+// ownTags returns the tags of a commit that earlier runs of tesd have made. messages are those of that commit's tags.
+func (p *Plan) ownTags(commit string, messages map[string]git.TagMessage) (own []taggedRelease) {
+	for _, pkg := range p.project.Packages {
+		for _, tag := range pkg.Tags {
+			// Without a cluster, only the message shows who has made a tag.
+			hasNotes := messages[tag.Name].Subject == tag.Name && messages[tag.Name].Body != ""
+			isOwn := pkg.Ledger.Get(tag.Version).HasReservation() || p.checkout.Offline && hasNotes
+			if isOwn && tag.Commit == commit {
+				own = append(own, taggedRelease{Package: pkg, Version: tag.Version.String(), Tag: tag.Name, Commit: commit})
+			}
+		}
+	}
+	return own
 }
 
 // tag tags the release commit, also if the run was canceled meanwhile.
@@ -42,7 +72,7 @@ func (p *publisher) tag(ctx context.Context) error {
 }
 
 // createTags tags releases of one commit. The tags have the date of the reservation and the notes of the changelogs in
-// that commit, so all runs create the same objects. The given notes count only for a package without a changelog.
+// that commit, so all runs create the same objects. The given notes count only without a changelog, or if some may be late.
 func (p *publisher) createTags(ctx context.Context, releases []taggedRelease, reserved time.Time) error {
 	if len(releases) == 0 {
 		return nil
@@ -50,7 +80,7 @@ func (p *publisher) createTags(ctx context.Context, releases []taggedRelease, re
 	repo, commit := p.checkout.repo, releases[0].Commit
 	var names []string
 	for _, r := range releases {
-		names = append(names, commit+":"+changelog.Page(r.Package.Changelog.Path, r.Version))
+		names = append(names, r.changelogName())
 	}
 	files, err := repo.Blobs(ctx, names)
 	if err != nil {
@@ -58,13 +88,9 @@ func (p *publisher) createTags(ctx context.Context, releases []taggedRelease, re
 	}
 	notes := make(map[string][]changelog.Note) // the members of a group may share a tag
 	for i, r := range releases {
-		// No commit follows the merge of a pull request, so its changelog can lack the notes of late changes.
-		hasLateNotes := p.byPullRequest && r.Notes != nil
-		if settings := r.Package.Changelog; settings.Path != "" && !hasLateNotes {
-			log := changelog.Parse(changelog.Page(settings.Path, r.Version), string(files[names[i]])).For(settings.Label)
-			if written := log.Notes(r.Version); written != nil {
-				releases[i].Notes = written
-			}
+		prefersPlan := p.keepsLateNotes() && r.Notes != nil
+		if written := r.notesIn(files); written != nil && !prefersPlan {
+			releases[i].Notes = written
 		}
 		notes[r.Tag] = append(notes[r.Tag], releases[i].Notes...)
 	}
