@@ -168,7 +168,7 @@ func (p *publisher) listOtherFiles(ctx context.Context) error {
 
 // fixTree makes the tree of the release commit the only one that the release can upload.
 func (p *publisher) fixTree(ctx context.Context) error {
-	p.mayUpload = true
+	p.keepsVersions = true
 	err := p.report(ctx, nil)
 	if !hasCode(err, client.CodeTreeMismatch) && !p.released.Load() {
 		return err

@@ -13,7 +13,7 @@ import (
 // storeDetails stores the details of this release, and those that earlier ones lack. The versions are released by now,
 // so a failure is only a warning.
 func (p *publisher) storeDetails(ctx context.Context) error {
-	if !p.owners.Available {
+	if !p.owners.Available || p.checkout.Offline {
 		return nil
 	}
 	err := p.describeOwn(ctx)

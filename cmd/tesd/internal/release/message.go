@@ -72,7 +72,7 @@ func parseCommitMessage(message string) (reservation uint64, versions []string) 
 	for _, m := range releaseLine.FindAllStringSubmatch(message, -1) {
 		if n, err := strconv.ParseUint(m[2], 10, 64); err == nil {
 			reservation = n
-		} else {
+		} else if m[1] != "" {
 			versions = append(versions, m[1])
 		}
 	}

@@ -130,7 +130,7 @@ type publisher struct {
 	released atomic.Bool             // reserve, or any later step: another run has committed the reservation
 
 	releaseCommit, tree string // commit and pushCommit
-	mayUpload           bool   // fixTree
+	keepsVersions       bool   // pushCommit and fixTree: a failure no longer frees them
 }
 
 // Publish releases a checkout. If it fails while it holds a reservation, the error is a [*client.ReleaseError].

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 )
 
@@ -52,7 +53,9 @@ func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Resul
 	if len(result.Releases) > 0 && len(o.Args) > 0 {
 		return result, nil // the arguments have asked for this release, and not for another one
 	}
-	result.PullRequest, err = p.propose(ctx)
+	if result.PullRequest, err = p.propose(ctx); err != nil && len(result.Releases) > 0 {
+		p.Logf("released %s, but the next pull request has failed", phrase.List(result.Releases))
+	}
 	return result, err
 }
 

@@ -87,7 +87,7 @@ func (p *proposer) commitProposal(ctx context.Context) (next *Plan, commit strin
 		return next, "", nil
 	}
 	files, _, err := next.edits(ctx, plan.ForPullRequest)
-	if err = cmp.Or(next.checkBranch(), next.checkFresh(), next.checkTags(), err, p.requireClean(ctx), p.repo.CheckWritable(ctx)); err != nil {
+	if err = cmp.Or(next.checkBranch(), next.checkFresh(), next.checkInstallable(), next.checkTags(), err, p.requireClean(ctx), p.repo.CheckWritable(ctx)); err != nil {
 		return nil, "", err
 	}
 	back, err := p.repo.Visit(ctx, p.head)

@@ -108,6 +108,7 @@ func (p *publisher) pushCommit(ctx context.Context) error {
 		return nil
 	}
 	if err := p.readRemote(ctx); err != nil {
+		p.keepsVersions = true // the push may have arrived, and a rerun then needs the reservation to recognize the commit
 		return errors.Join(rejected, p.dropCommit(ctx))
 	}
 	if p.isPushed(ctx, p.releaseCommit) { // only the response was lost, or another run has pushed the same commit

@@ -220,7 +220,7 @@ func (p *publisher) finish(ctx context.Context) error {
 func (p *publisher) giveUp(ctx context.Context, failed error) error {
 	err := failed
 	if p.hold != nil {
-		_, err = p.hold.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !p.mayUpload}, failed)
+		_, err = p.hold.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !p.keepsVersions}, failed)
 	}
 	if _, ok := errors.AsType[*endedError](failed); ok {
 		return failed
