@@ -142,7 +142,7 @@ the job may have published them, and "tesd commit" can still make them current.
 --reuse asserts that nothing was published and that no job with these versions
 is still running. They can then be allocated again, and the reservation can no
 longer be committed. Versions whose upload "tesd publish" has reported stay
-allocated.`,
+allocated. A job can die before it reports one, so check the package index first.`,
 		Example: `  tesd abandon 12
   tesd abandon 12 --reuse --reason "the tests failed"`,
 	}

@@ -166,7 +166,7 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 		return false, Conflictf("%s@%s is reserved by another release (%s).\nWait for it and pull; run \"tesd abandon %d\" if its job has died; or %s.",
 			p, v, origin, a.Reservation, nextFree)
 	case Abandoned:
-		return true, Conflictf("%s@%s was used up by a failed release (%s).\nRun \"tesd abandon %d --reuse\" if it published nothing, or %s.",
+		return true, Conflictf("%s@%s was used up by a failed release (%s).\nIf the package index has none of its versions, run \"tesd abandon %d --reuse\"; otherwise %s.",
 			p, v, origin, a.Reservation, nextFree)
 	}
 	return true, Conflictf("%s@%s was reverted (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
