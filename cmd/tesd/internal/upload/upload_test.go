@@ -185,6 +185,24 @@ func TestWorkspaceChoosesItsPackageManager(t *testing.T) {
 	}
 }
 
+func TestTokenVariable(t *testing.T) {
+	const crate, poetry = "[package]\nname = 'a'\nversion = '1.0.0'\n", "[tool.poetry]\nname = 'a'\nversion = '1.0.0'\n"
+	for want, files := range map[string]map[string]string{
+		"CARGO_REGISTRY_TOKEN":            {"Cargo.toml": crate + "publish = ['crates-io']\n"},
+		"CARGO_REGISTRIES_IN_HOUSE_TOKEN": {"Cargo.toml": crate, ".cargo/config.toml": "registry.default = 'in-house'\n"},
+		"POETRY_PYPI_TOKEN_PYPI":          {"pyproject.toml": poetry},
+		"POETRY_PYPI_TOKEN_IN_HOUSE":      {"pyproject.toml": poetry, "poetry.toml": "[repositories.in-house]\nurl = 'u'\n"},
+	} {
+		root := t.TempDir()
+		for name, text := range files {
+			writeFile(t, root, name, text)
+		}
+		if got := upload.Open(root, nil).TokenVariable(artifactsOf(t, root)[0]); got != want {
+			t.Errorf("%v: got %s, want %s", files, got, want)
+		}
+	}
+}
+
 func TestDistTag(t *testing.T) {
 	for _, c := range []struct {
 		version  string
