@@ -33,6 +33,13 @@ func diffSettings(want, got *config.Config, options ...cmp.Option) string {
 	return cmp.Diff(want, got, append(options, cmpopts.IgnoreUnexported(config.Config{}), cmpopts.EquateEmpty())...)
 }
 
+func TestQuotedTrueIsACommand(t *testing.T) {
+	c := parse(t, `packages: {a: {upload: "true"}, b: {upload: true}}`)
+	if a, b := c.Packages["a"].Upload, c.Packages["b"].Upload; a != "true" || b != "" {
+		t.Errorf(`the uploads are %q and %q, want the command "true" and the default`, a, b)
+	}
+}
+
 func TestFind(t *testing.T) {
 	dir := checkout(t, "\ufeffendpoints: [https://n1.example]\r\nregistry: ui\r\ngroups: [[a]]\r\nprepare:\r\nchangelog: false\r\n"+
 		"packages: {a: {dir: ./a/, tag: 'v{version}', release: false, changelog: ./NEWS.md}}\r\n")

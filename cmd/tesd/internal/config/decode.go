@@ -89,8 +89,10 @@ func (d *decoder) string(n *yaml.Node, tag reflect.StructTag, key []string) stri
 		switch strings.ToLower(n.Value) {
 		case Off:
 			return Off
-		case "true": // the default
-			return ""
+		case "true":
+			if isBool(n) { // the default; in quotes, it is text, such as the name of a command
+				return ""
+			}
 		case "yes", "no", "on", "off": // YAML 1.1 reads these as booleans
 			d.errorf(n, "write true or false instead of %s", n.Value)
 			return ""
