@@ -43,13 +43,14 @@ directories; they join automatically. The cluster serves once all have the data.
 --node-id and --peers, the result is a single-node cluster.
 
 Versions that were allocated after the backup can be allocated again. Before releases resume,
-run "tesd record --tags" in each checkout, or "tesd record ENTITY VERSION", to skip them.
+run "tesd record --tags" in each checkout, or "tesd record ENTITY VERSION", to skip them,
+and move each counter ahead.
 With --frozen, a registry rejects bumps and reservations until "tesd registry unfreeze".
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. If the old
 nodes had a signing key, the new ones need the same key.`,
-		Example: `  tesd restore tesd.backup --data-dir data
-  tesd restore tesd.backup --node-id n1 --data-dir /var/lib/tesd \
+		Example: `  tesd restore tesd.backup --frozen --data-dir data
+  tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
 		Args: cobra.ExactArgs(1),
 	}
