@@ -194,7 +194,7 @@ func omittedFiles(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]str
 func prepareSetting(w *workspace.Workspace, omitted []string) config.Setting {
 	s := config.Setting{Key: []string{"prepare"}, Value: "make generate", Evidence: "This command would run after the versions are written, and what it changes would be committed."}
 	if w.Read("package.json") != nil {
-		s.Value = "npm run build"
+		s.Value = "npm run generate"
 	}
 	if omitted != nil {
 		s.Evidence = fmt.Sprintf("Earlier releases also changed %s. A command can update such files.", phrase.List(omitted))

@@ -113,6 +113,9 @@ func (p nodePackage) refuseOwnDirectory() error {
 
 // publish runs a command that takes the flags of "npm publish".
 func (p nodePackage) publish(ctx context.Context, o Options, args ...string) error {
+	if err := p.checkBuilt(); err != nil {
+		return err
+	}
 	args = append(args, flag("tag", cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)))...)
 	// Repositories that come from Changesets often declare the access of all packages there.
 	if p.Manifest.Get("publishConfig", "access") == nil && p.settings(".changeset", "config.json").Str("access") == "public" {
