@@ -17,9 +17,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release"
 )
 
-// enclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
-const enclosingVariable = "_TESD_RELEASES"
-
 // A jobSpec is what the command of a release is told about it.
 type jobSpec struct {
 	reserved *client.ReserveResponse
@@ -53,7 +50,7 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 	}
 	cmd.Env = slices.Concat(slices.DeleteFunc(slices.Clone(r.Environ), describesRelease), connection, j.variables(), []string{
 		"TESD_CHANGES=" + changes.Name(),
-		fmt.Sprintf("%s=%d:%s %s", enclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(enclosingVariable)),
+		fmt.Sprintf("%s=%d:%s %s", release.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(release.EnclosingVariable)),
 	})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
 	if j.noForgeToken {
@@ -131,7 +128,7 @@ func (r *remote) reservationID(n uint64) string {
 // refuseNested returns an error if this process runs inside a release of one of the entities. A publish hook that calls
 // the release script would otherwise allocate a version at each level of the recursion.
 func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []string) error {
-	for field := range strings.FieldsSeq(r.Getenv(enclosingVariable)) {
+	for field := range strings.FieldsSeq(r.Getenv(release.EnclosingVariable)) {
 		text, id, _ := strings.Cut(field, ":")
 		n, _ := strconv.ParseUint(text, 10, 64)
 		outer, err := c.VerifyReservation(ctx, n, id)

@@ -19,6 +19,7 @@ import (
 	"github.com/rogpeppe/go-internal/lockedfile"
 	"github.com/tesd/tesd/cmd/tesd/internal/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 )
 
@@ -29,7 +30,12 @@ import (
 type journal struct {
 	repo *git.Repo
 	logf func(format string, args ...any)
+
+	release string // the id of the reservation that the run holds, if any
 }
+
+// EnclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
+const EnclosingVariable = "_TESD_RELEASES"
 
 // The files of a journal.
 const (
@@ -47,6 +53,8 @@ const (
 type journalRecord struct {
 	Source string            `json:"source"` // the commit that was edited
 	Files  map[string]string `json:"files"`  // digests of the new contents, by path
+
+	Release string `json:"release,omitempty"` // the id of the reservation
 }
 
 func (j journal) path(name string) string { return filepath.Join(j.repo.GitDir, "tesd", name) }
@@ -66,6 +74,10 @@ func (j journal) lock() (unlock func(), err error) {
 
 // begin is lock for the start of a run: it also undoes the edits of a run that was killed.
 func (j journal) begin(ctx context.Context) (unlock func(), err error) {
+	if j.isNested() {
+		return nil, plan.Conflictf("this command runs inside the release of this checkout, so nothing was reserved; " +
+			"check whether a publish hook calls the release script again")
+	}
 	if unlock, err = j.lock(); err != nil {
 		return nil, err
 	}
@@ -74,6 +86,17 @@ func (j journal) begin(ctx context.Context) (unlock func(), err error) {
 		return nil, fmt.Errorf("undoing the edits of an earlier run: %w", err)
 	}
 	return unlock, nil
+}
+
+// isNested reports whether this process runs inside the release that is editing the work tree. That release keeps the lock
+// until this process has ended.
+func (j journal) isNested() bool {
+	var record journalRecord
+	text, _ := os.ReadFile(j.path(journalEdits)) // usually missing
+	if json.Unmarshal(text, &record) != nil || record.Release == "" {
+		return false
+	}
+	return strings.Contains(j.repo.Getenv(EnclosingVariable), record.Release)
 }
 
 // transact writes files and calls commit. If either fails, it restores the work tree of source, which must have been clean.
@@ -106,7 +129,7 @@ func (j journal) overlay(ctx context.Context, source string, files []workspace.F
 
 // announce records edits before they are made.
 func (j journal) announce(source string, files []workspace.FileEdit) (journalRecord, error) {
-	record := journalRecord{source, make(map[string]string)}
+	record := journalRecord{source, make(map[string]string), j.release}
 	for _, f := range files {
 		record.Files[f.Path] = digest(f.New)
 	}

@@ -146,7 +146,7 @@ func newJob(c *checkout, runner Runner) *job {
 	if c.Upload {
 		runner = packageManagers{runner, c}
 	}
-	return &job{runner: runner, journal: journal{c.repo, c.Logf}, deadline: time.Now().Add(c.Wait), ended: make(map[uint64]bool)}
+	return &job{runner: runner, journal: journal{repo: c.repo, logf: c.Logf}, deadline: time.Now().Add(c.Wait), ended: make(map[uint64]bool)}
 }
 
 // publish takes the steps, again and again while other runs are faster.

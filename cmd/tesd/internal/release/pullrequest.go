@@ -33,7 +33,7 @@ func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Resul
 	if err != nil {
 		return nil, err
 	}
-	p := &proposer{checkout: c, runner: runner, journal: journal{c.repo, c.Logf}}
+	p := &proposer{checkout: c, runner: runner, journal: journal{repo: c.repo, logf: c.Logf}}
 	if err := p.connect(ctx); err != nil {
 		return nil, err
 	}

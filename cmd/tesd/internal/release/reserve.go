@@ -90,6 +90,7 @@ func (p *publisher) join(ctx context.Context) error {
 // take notes the reservation that the run holds.
 func (p *publisher) take(h hold, reserved client.ReserveResponse) {
 	reserved.Reserved = p.changes()
+	p.journal.release = reserved.TransactionID
 	if p.hold, p.reserved = h, &reserved; reserved.Replayed {
 		p.checkout.Logf("continuing reservation %d, which has %s", reserved.Reservation, phrase.List(p.Releases))
 	} else {

@@ -18,7 +18,7 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err != nil {
 		return nil, err
 	}
-	j := journal{c.repo, c.Logf}
+	j := journal{repo: c.repo, logf: c.Logf}
 	unlock, err := j.begin(ctx)
 	if err != nil {
 		return nil, err
