@@ -186,7 +186,18 @@ func (m *model) revert(r *modelRegistry, id string, op fsm.Revert) outcome {
 		}
 	}
 	if moved != "" && (!op.Rest || o.Allocated == nil) {
-		return outcome{Code: fsm.CodeVersionConflict, EntityID: moved, Actual: decimal(uint64(len(o.Allocated)))}
+		refused := outcome{Code: fsm.CodeVersionConflict, EntityID: moved, Actual: decimal(uint64(len(o.Allocated)))}
+		if o.Allocated != nil && m.level >= fsm.ReleaseLevel {
+			others := make(map[string]bool)
+			refused.Actual = ""
+			for i, c := range o.Allocated {
+				if i < len(o.Changes) || !slices.Contains(order, c.EntityID) {
+					others[c.EntityID] = true
+					refused.Actual = decimal(uint64(len(others)))
+				}
+			}
+		}
+		return refused
 	}
 	return o
 }

@@ -93,6 +93,9 @@ func (r *Refusal) Error() string {
 			if r.Actual == "0" {
 				return "every entity has moved since, so there is nothing to revert"
 			}
+			if r.Actual == "" {
+				return "every entity has moved since: set rest to revert only the versions that did not become current"
+			}
 			return fmt.Sprintf("entities have moved since, %q among them: set rest to revert only the others (%s)", r.EntityID, r.Actual)
 		}
 		return fmt.Sprintf("version of %q is %q, not %q", r.EntityID, r.Actual, r.Expected)

@@ -105,10 +105,28 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	}
 	if rest := max(len(back), len(plan.Allocated)); len(moved) > 0 && (!op.Rest || rest == 0) {
 		refusal := refuse(CodeVersionConflict, moved[0].EntityID, "", strconv.Itoa(rest))
+		if rest > 0 && r.s.level >= ReleaseLevel { // earlier levels count versions
+			refusal.Actual = countOthers(&t, back)
+		}
 		refusal.Findings = moved
 		return nil, refusal
 	}
 	return plan.finish(r.r), nil
+}
+
+// countOthers returns how many entities of t have not moved since, or "" if all have. back undoes the changes of t.
+func countOthers(t *Transaction, back []Change) string {
+	others := make(map[string]bool)
+	for _, c := range t.Versions() {
+		others[c.EntityID] = true
+	}
+	for _, c := range t.Changes {
+		delete(others, c.EntityID)
+	}
+	if n := len(others) + len(back); n > 0 {
+		return strconv.Itoa(n)
+	}
+	return ""
 }
 
 func (op Revert) execute(d *draft) (Result, *Refusal) {

@@ -36,7 +36,7 @@ func newStage(t *testing.T) *stage {
 //	bump SCOPE ID|everything [alone] [expecting VERSION] [because REASON] [preid PREID] [ref REF]
 //	bump to VERSION ID                       an exact version
 //	bump ID=SCOPE|ID=VERSION…                several targets; any bump may have [from VERSION] [once]
-//	record ID VERSION… [ref REF]
+//	record ID VERSION… [and ID VERSION…]… [ref REF]
 //	reserve …                                like bump
 //	commit N [ref REF], abandon N [reuse] [exclusive] end a reservation
 //	revert N [rest] [reuse]                  takes revision N back
@@ -142,6 +142,10 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		ref, _ := s.named("ref")
 		var op fsm.Record
 		for id := s.next(); len(s.words) > 0; {
+			if s.words[0] == "and" {
+				s.next()
+				id = s.next()
+			}
 			op.Versions = append(op.Versions, fsm.Recorded{EntityID: id, Version: s.next(), Ref: ref})
 		}
 		c.Op = op
