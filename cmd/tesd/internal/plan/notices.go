@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/extglob"
+	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
 	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -15,25 +16,36 @@ import (
 
 // versionFile returns the file that has the version of a package, or "".
 func (p *Package) versionFile() string {
-	if spans := p.Locations(); spans != nil {
+	if spans := p.Declaration(); spans != nil {
 		return spans[0].File.Path
-	} else if p.TagsOnly {
-		return ""
 	}
-	return p.Manifest
+	return ""
 }
 
-// declares reports whether an earlier content of the [Package.versionFile] gives the package a version. The key before
-// the version tells it from the version of a dependency.
+// declares reports whether an earlier content of the [Package.versionFile] gives the package a version. A version that is
+// split into numbers is recognized only if it is the current one.
 func (p *Package) declares(content []byte, version string) bool {
-	key := ""
-	if spans := p.Locations(); spans != nil {
+	spans := p.Declaration()
+	if len(spans) == 1 {
 		before := spans[0].File.Text[:spans[0].Start]
-		key = before[strings.LastIndexAny(before, "\n{,")+1:]
+		return hadText(content, spans[0], before[strings.LastIndexAny(before, "\n{,")+1:]+version)
 	}
+	return version == p.Version && !slices.ContainsFunc(spans, func(at manifest.Span) bool {
+		upToEnd := at.File.Text[:at.End]
+		return !hadText(content, at, upToEnd[strings.LastIndexByte(upToEnd, '\n')+1:])
+	})
+}
+
+// hadText reports whether an earlier content of a file has a text that ends as the span does, whatever the spaces and quotes.
+// The text starts with a key, which tells the version of a package from that of a dependency.
+func hadText(content []byte, at manifest.Span, text string) bool {
 	unformatted := strings.NewReplacer(" ", "", "\t", "", "'", `"`).Replace
-	wholeVersion := regexp.MustCompile(regexp.QuoteMeta(unformatted(key+version)) + `($|[^\w.+-])`)
-	return wholeVersion.MatchString(unformatted(string(content)))
+	end := `$|[^\w.+-]`
+	if rest, _, _ := strings.Cut(unformatted(at.File.Text[at.End:]), "\n"); rest != "" {
+		end += "|" + regexp.QuoteMeta(rest)
+	}
+	found, _ := regexp.MatchString(regexp.QuoteMeta(unformatted(text))+"("+end+")", unformatted(string(content))) // fails only for invalid UTF-8
+	return found
 }
 
 // jumpTag returns the tag that makes a package count from a version above that of its files, unless tesd made it.

@@ -263,6 +263,23 @@ func (p *Package) Locations() (spans []manifest.Span) {
 	return spans
 }
 
+// Declaration returns the first place that has the version, even one from [Options]. If that place splits the version
+// into numbers, there is a span for each.
+func (p *Package) Declaration() (spans []manifest.Span) {
+	if whole := p.Locations(); whole != nil {
+		return whole[:1]
+	}
+	for _, at := range p.members[0].locations {
+		if at.field == wholeVersion && spans == nil {
+			return []manifest.Span{at.Span}
+		}
+		if at.field != wholeVersion && (spans == nil || at.File == spans[0].File) {
+			spans = append(spans, at.Span)
+		}
+	}
+	return spans
+}
+
 // Parse parses a version in the scheme of the package. It returns the zero Version if the text is invalid.
 func (p *Package) Parse(text string) version.Version {
 	scheme, _ := version.ParseScheme(p.Scheme) // Load has checked it
