@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 func refusalCode(result fsm.Result) fsm.Code {
@@ -79,6 +80,7 @@ func TestGrantLimit(t *testing.T) {
 // TestEntityLimit has the largest and deepest registry: a chain of 100,000 linked entities. Nothing may recurse
 // through it.
 func TestEntityLimit(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	if testing.Short() {
 		t.Skip("a registry of 100,000 entities takes a second or two")
 	}

@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestLargeResponses reads a registry and transactions that do not fit into one part of a response, and pages that
 // end before their limit. Clients that know only "next" must get everything.
 func TestLargeResponses(t *testing.T) {
 	const entities, bumps = 10_000, 5
+	testenv.SkipUnlessLong(t)
 	h := startEmpty(t, newFakeNode(0))
 	h.http.Transport = nil // to compare so much with the schemas takes long
 	h.migrate("", components(entities))

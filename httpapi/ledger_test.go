@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // startSchemes starts a server with an entity of each scheme and a group. Its client is checked against the OpenAPI document.
@@ -119,6 +120,7 @@ func TestPutKeepsSchemeAndGroup(t *testing.T) {
 }
 
 func TestTenThousandTargets(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	h := startEmpty(t, newFakeNode(0))
 	var apply fsm.Apply
 	var targets []client.Target

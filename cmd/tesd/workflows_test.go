@@ -97,6 +97,7 @@ func workflows() map[string]string {
 // TestWorkflowsAgree takes one list of changes through each common git workflow. All must end with the versions that the
 // list asks for, and must list each note once.
 func TestWorkflowsAgree(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	testenv.Need(t, "git")
 	for seed := range *workflowSeeds {
 		rounds := randomRounds(seed)

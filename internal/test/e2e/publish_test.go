@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	publishJobs   = flag.Int("publish.jobs", testenv.Pick(12, 80), "number of faulty jobs with --push in TestPublishUnderFaults")
+	publishJobs   = flag.Int("publish.jobs", 80, "number of faulty jobs with --push in TestPublishUnderFaults")
 	publishBinary = flag.String("publish.binary", "", "tesd binary for TestPublishUnderFaults (default built from this checkout)")
 	publishSeed   = flag.Uint64("publish.seed", 1, "seed of TestPublishUnderFaults")
 )
@@ -34,6 +34,7 @@ const (
 // TestPublishUnderFaults has real publish processes release git repositories to a stand-in package index while leaders are
 // killed. It checks what docs/reliability.md promises. A fifth of the projects publish without --push.
 func TestPublishUnderFaults(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	s := newStage(t, e2e.New(t, cmp.Or(*publishBinary, binary)))
 	var (
