@@ -104,7 +104,6 @@ func TestReleasedProgram(t *testing.T) {
 func TestReleasedExamples(t *testing.T) { forEachRelease(t, testReleasedExamples) }
 
 func testReleasedExamples(t *testing.T, b *builds) {
-	testenv.SkipUnlessLong(t)
 	root, err := output(".", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/tesd/tesd")
 	if err != nil {
 		t.Fatal(err)

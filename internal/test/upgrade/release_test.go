@@ -47,15 +47,13 @@ const (
 	secondKey = "the second signing key of the test"
 )
 
-// forEachRelease runs test for the newest release, and with TESD_TEST_LONG=1 for all of them.
+// forEachRelease runs test for each release. Building them is slow, so it needs a long run.
 func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
-	for i, r := range releases() {
+	for _, r := range releases() {
 		t.Run(r.commit[:7], func(t *testing.T) {
 			t.Parallel()
-			if i > 0 {
-				testenv.SkipUnlessLong(t)
-			}
 			if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
 				testenv.Missing(t, "commit "+r.commit+" from the full git history")
 			}
