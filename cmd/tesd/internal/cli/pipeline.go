@@ -15,7 +15,7 @@ import (
 // addPipelineFlags adds the flags with which "tesd init" writes a pipeline.
 func addPipelineFlags(c *cobra.Command, o *pipeline.Options) {
 	c.Flags().StringVar(&o.Kind, "ci", "", "also write a pipeline for this `system`: github, gitlab or gitea")
-	c.Flags().StringVar(&o.Action, "action", "", "with --ci github or gitea, take the action from this copy of tesd's repository: `OWNER/NAME@REF`, on Gitea as a whole URL")
+	c.Flags().StringVar(&o.Action, "action", "", "with --ci github or gitea, take the action from this copy of tesd's repository: `OWNER/NAME@REF`; on Gitea, its full URL")
 	c.Flags().BoolVar(&o.PullRequest, "pull-request", false, "with --ci, release through a pull request, as a protected branch needs")
 	c.Flags().BoolVar(&o.Offline, "offline", false, "with --ci, release without a cluster")
 }

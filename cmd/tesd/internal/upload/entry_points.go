@@ -2,6 +2,7 @@ package upload
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,25 +13,32 @@ import (
 // upload it without its code, and report success.
 func (p nodePackage) checkBuilt() error {
 	entryPoints := p.entryPoints()
-	if len(entryPoints) == 0 || !p.needsBuild() || slices.ContainsFunc(entryPoints, p.hasEntryPoint) {
+	if len(entryPoints) == 0 || slices.ContainsFunc(entryPoints, p.hasEntryPoint) {
 		return nil
 	}
 	missing := entryPoints[0]
+	if !p.needsBuild(missing.Text) {
+		return nil
+	}
 	return missing.Errorf("%s does not exist, so the package would have no code. Run the command again with --build SCRIPT, or correct this path", missing.Text)
 }
 
-// needsBuild reports whether the package or its workspace has a build script, and the upload runs no script that could call it.
-func (p nodePackage) needsBuild() bool {
+// needsBuild reports whether a build script may write a missing file, and the upload runs no script that could call it.
+func (p nodePackage) needsBuild(file string) bool {
 	hasScript := func(name string) bool { return p.Manifest.Get("scripts", name) != nil }
 	if slices.ContainsFunc([]string{"prepublishOnly", "prepublish", "prepack", "prepare"}, hasScript) {
 		return false
 	}
-	return hasScript("build") || p.settings(p.Root, "package.json").Get("scripts", "build") != nil
+	if hasScript("build") {
+		return true
+	}
+	// "npm init" names index.js, even in a package that never gets any code.
+	return file != "index.js" && p.settings(p.Root, "package.json").Get("scripts", "build") != nil
 }
 
 // entryPoints returns the files through which users load or run the package.
 func (p nodePackage) entryPoints() (files []*manifest.Value) {
-	if p.ownDirectory() != "" {
+	if path.Clean(p.ownDirectory()) != "." {
 		return nil // that folder has another manifest
 	}
 	var add func(*manifest.Value)
@@ -54,5 +62,7 @@ func (p nodePackage) entryPoints() (files []*manifest.Value) {
 
 // hasEntryPoint reports whether a file exists. Node.js allows "main" to omit the extension.
 func (p nodePackage) hasEntryPoint(file *manifest.Value) bool {
-	return p.has(p.Dir, file.Text) || p.has(p.Dir, file.Text+".js")
+	return slices.ContainsFunc([]string{"", ".js", ".json", ".node"}, func(extension string) bool {
+		return p.has(p.Dir, file.Text+extension)
+	})
 }
