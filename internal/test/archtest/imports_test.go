@@ -35,7 +35,11 @@ var mayImport = map[string][]string{
 	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/signing", "internal/version"},
 	"internal/test":     {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing", "internal/version"}, // no other row has it: the product does without
 	"internal/bench":    {"client", "internal", "internal/test"},                                                     // a module of its own
-	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/version"},
+	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/release", "internal/release/publish/offline", "internal/version"},
+
+	// The release tool is a client of the registry. The exception is --offline, which runs a registry in the process.
+	"internal/release":                 {"client", "fsm", "internal", "internal/glob", "internal/release/publish/offline", "internal/version"},
+	"internal/release/publish/offline": {"client", "cluster", "fsm", "httpapi", "internal"},
 }
 
 // onlyFor names the directories that may import some packages from elsewhere.
@@ -102,15 +106,17 @@ func TestImportsAreRefused(t *testing.T) {
 		{"httpapi", "github.com/hashicorp/raft", true},
 		{"httpapi", "testing/synctest", true},
 		{"somewhere", "strings", true},
-		{tool + "plan", "os", true},
-		{tool + "plan", module + tool + "config", false},
-		{tool + "intent", "os/exec", true},
-		{tool + "intent", module + tool + "git", true},
-		{tool + "changelog", module + "client", true},
-		{tool + "cli", module + tool + "adopt", true},
-		{tool + "release", module + tool + "adopt", false},
-		{tool + "stamp", module + tool + "release", true},
-		{tool + "stamp", module + tool + "plan", false},
+		{"cluster", module + tool, true},
+		{"httpapi", module + tool + "/plan", true},
+		{tool + "/plan", "os", true},
+		{tool + "/plan", module + tool + "/config", false},
+		{tool + "/plan/intent", "os/exec", true},
+		{tool + "/plan/intent", module + tool + "/checkout/git", true},
+		{tool + "/plan/changelog", module + "client", true},
+		{"cmd/tesd/internal/cli", module + tool + "/adopt", true},
+		{tool, module + tool + "/adopt", false},
+		{"cmd/tesd/internal/stamp", module + tool, true},
+		{"cmd/tesd/internal/stamp", module + tool + "/plan", false},
 	} {
 		if reason := refuse(c.dir, c.pkg); (reason != "") != c.refused {
 			t.Errorf("whether %s may import %s: %q", c.dir, c.pkg, reason)

@@ -2,26 +2,24 @@ package archtest
 
 import "slices"
 
-// tool is the directory of the packages of the command tesd.
-const tool = "cmd/tesd/internal/"
-
-// planningDirs returns the directories that decide versions and notes.
-func planningDirs() []string { return []string{tool + "plan", tool + "intent", tool + "changelog"} }
+// tool is the directory of the release tool.
+const tool = "internal/release"
 
 // layeredDirs returns the directories that [refuseLayer] names.
 func layeredDirs() []string {
-	return append(planningDirs(), tool+"adopt", tool+"release", tool+"stamp")
+	return []string{tool + "/plan", tool + "/adopt", tool + "/checkout/git", "cmd/tesd/internal/stamp"}
 }
 
-// refuseLayer is the part of [refuse] that keeps the planner free of I/O, and inference out of everything but a release.
+// refuseLayer is the part of [refuse] that keeps the planner free of I/O, and inference inside the release tool.
 func refuseLayer(dir, pkg string) string {
-	doesIO := slices.ContainsFunc([]string{"os", module + tool + "git", module + "client"}, func(p string) bool { return within(pkg, p) })
+	ioPackages := []string{"os", module + tool + "/checkout/git", module + "client"}
+	doesIO := slices.ContainsFunc(ioPackages, func(p string) bool { return within(pkg, p) })
 	switch {
-	case doesIO && slices.Contains(planningDirs(), dir):
+	case doesIO && within(dir, tool+"/plan"):
 		return "a plan is a function of its arguments"
-	case pkg == module+tool+"adopt" && dir != tool+"release":
-		return "only release may infer settings"
-	case pkg == module+tool+"release" && dir == tool+"stamp":
+	case pkg == module+tool+"/adopt" && dir != tool:
+		return "only the release tool may infer settings"
+	case pkg == module+tool && dir == "cmd/tesd/internal/stamp":
 		return "scan and stamp get groups and tags from plan"
 	}
 	return ""

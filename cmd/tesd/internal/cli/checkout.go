@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/plan"
 )
 
 // CheckoutCommands returns the commands that work on a checkout, in the order of the help text.

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
-	"github.com/tesd/tesd/cmd/tesd/internal/logins"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/logins"
 	"github.com/tesd/tesd/internal/certs"
 	"github.com/tesd/tesd/internal/jobtoken"
+	"github.com/tesd/tesd/internal/release/config"
 )
 
 // DefaultEndpoints are the nodes that the Procfile and "tesd dev" start.

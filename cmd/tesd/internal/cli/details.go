@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
 
 // detailedReleases is [client.Client.Releases] with all details. A node that is too old for details lists the versions

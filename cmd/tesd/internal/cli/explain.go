@@ -7,10 +7,10 @@ import (
 	"path"
 	"strings"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/changelog"
-	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
 
 // printExplainedPlan prints a plan, followed by what each change means for it.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/constraint"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/constraint"
 	"github.com/tesd/tesd/fsm"
 )
 

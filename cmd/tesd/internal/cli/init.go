@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
-	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
-	"github.com/tesd/tesd/cmd/tesd/internal/pipeline"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/pipeline"
 )
 
 // Init returns the command that writes the settings of a checkout.

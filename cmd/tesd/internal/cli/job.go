@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/internal/release"
 )
 
 // A jobSpec is what the command of a release is told about it.

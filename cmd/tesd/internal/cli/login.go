@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/logins"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/logins"
 	"github.com/tesd/tesd/internal/wire"
 	"golang.org/x/term"
 )

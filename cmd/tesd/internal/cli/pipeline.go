@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/cmd/tesd/internal/forge"
-	"github.com/tesd/tesd/cmd/tesd/internal/pipeline"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
+	"github.com/tesd/tesd/internal/release/pipeline"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/forge"
 )
 
 // addPipelineFlags adds the flags with which "tesd init" writes a pipeline.

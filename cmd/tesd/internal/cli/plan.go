@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release"
 )
 
 // Plan returns the command that shows what a checkout would release.

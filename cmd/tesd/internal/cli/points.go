@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // checkPoints rejects arguments that cannot be points, such as file names.

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/plan"
 )
 
 // Publish returns the command that releases a checkout.

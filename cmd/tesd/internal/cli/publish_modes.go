@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
-	"github.com/tesd/tesd/cmd/tesd/internal/offline"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
-	"github.com/tesd/tesd/cmd/tesd/internal/upload"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/offline"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // addModeFlags adds the flags with which "tesd publish" finishes a release by itself.

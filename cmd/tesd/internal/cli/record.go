@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/release"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/release"
 )
 
 // Record returns the command that adds versions that were released elsewhere to the ledger.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 )
 
 // Release returns the command that reserves versions, runs a command to publish them, and commits them.

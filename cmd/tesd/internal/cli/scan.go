@@ -7,9 +7,9 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
+	"github.com/tesd/tesd/internal/release/config"
 )
 
 // Scan returns the command that creates a registry file for a checkout.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
+	"github.com/tesd/tesd/internal/release/config"
 )
 
 // Stamp returns the command that writes versions into the files of a checkout.

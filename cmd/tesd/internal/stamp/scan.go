@@ -11,12 +11,12 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
-	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
 )
 

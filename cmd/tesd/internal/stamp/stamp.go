@@ -13,9 +13,9 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
-	"github.com/tesd/tesd/cmd/tesd/internal/manifest"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/version"
 )
 

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/config"
-	"github.com/tesd/tesd/cmd/tesd/internal/git"
-	"github.com/tesd/tesd/cmd/tesd/internal/plan"
-	"github.com/tesd/tesd/cmd/tesd/internal/workspace"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/mod/modfile"
 )

@@ -1,0 +1,132 @@
+package adopt
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// A packageChoice is the tag format or the changelog that an option gives a package.
+type packageChoice struct {
+	id, value string
+	source    toolOption
+}
+
+// A packageKey is a setting that exists both at the top level and for each package.
+type packageKey struct {
+	name    string
+	value   func(text string) any
+	applies func(p *plan.Package) bool              // the value at the top level affects the package
+	holds   func(p *plan.Package, text string) bool // the package has the value already
+}
+
+// addTags gives packages their tag formats. A package that has release tags keeps their format, because a file can be
+// outdated, and a wrong format would hide the releases.
+func (c *converter) addTags(choices []packageChoice) {
+	key := packageKey{
+		name:    "tag",
+		value:   func(text string) any { return config.TagFormat(text) },
+		applies: func(p *plan.Package) bool { return p.TagPrefix == "" },
+		holds: func(p *plan.Package, text string) bool {
+			if p.Untagged {
+				return text == config.Off
+			}
+			return p.TagFormat == config.TagFormat(text).For(p.ID, p.Dir)
+		},
+	}
+	c.addChoices(key, slices.DeleteFunc(choices, func(choice packageChoice) bool {
+		switch p := c.project.Package(choice.id); {
+		case p.Excluded, key.holds(p, choice.value):
+			return false
+		case p.TagPrefix != "":
+			c.reject(choice.source, fmt.Sprintf("Go requires the tags %q for %s", p.TagFormat, p))
+		case p.Tags != nil:
+			c.reject(choice.source, fmt.Sprintf("%s was released with the tag %s", p, p.Tags.Highest().Name))
+		default:
+			return false
+		}
+		return true
+	}))
+}
+
+// addChangelogs gives packages their changelogs.
+func (c *converter) addChangelogs(choices []packageChoice) {
+	c.addChoices(packageKey{
+		name:    "changelog",
+		value:   func(text string) any { return config.Changelog{Path: text} },
+		applies: func(*plan.Package) bool { return true },
+		holds: func(p *plan.Package, text string) bool {
+			if p.Changelog.Path == "" {
+				return text == config.Off
+			}
+			return p.Changelog.Path == path.Clean(strings.ReplaceAll(text, "{dir}", p.Dir))
+		},
+	}, choices)
+}
+
+// addChoices writes the most common choice at the top level if it can, and the others as exceptions. A value that the
+// top level has already wins over the other tool's default.
+func (c *converter) addChoices(key packageKey, choices []packageChoice) {
+	choices = slices.DeleteFunc(choices, func(choice packageChoice) bool { return c.project.Package(choice.id).Excluded })
+	hadDefault := c.config.Has(config.Setting{Key: []string{key.name}})
+	if common, ok := c.commonChoice(key, choices); ok && !hadDefault {
+		c.addTogether(convertedSetting{common.source.setting(key.value(common.value), key.name), common.source})
+	}
+	var exceptions []convertedSetting
+	for _, choice := range choices {
+		overruled := hadDefault && choice.source.inherited
+		if !overruled && !key.holds(c.project.Package(choice.id), choice.value) {
+			exceptions = append(exceptions, convertedSetting{choice.source.setting(key.value(choice.value), "packages", choice.id, key.name), choice.source})
+		}
+	}
+	c.addTogether(exceptions...)
+}
+
+// commonChoice returns the choice of most packages. It reports false if that choice would change nothing at the top level,
+// or would change a package that has no choice.
+func (c *converter) commonChoice(key packageKey, choices []packageChoice) (common packageChoice, ok bool) {
+	counts, chosen := make(map[string]int), make(map[string]string)
+	for _, choice := range choices {
+		chosen[choice.id] = choice.value
+		if counts[choice.value]++; counts[choice.value] > counts[common.value] {
+			common = choice
+		}
+	}
+	if 2*counts[common.value] <= len(choices) {
+		return common, false
+	}
+	for _, p := range c.project.Packages {
+		hasOwn := c.config.Has(config.Setting{Key: []string{"packages", p.ID, key.name}})
+		if p.Excluded || hasOwn || !key.applies(p) || key.holds(p, common.value) {
+			continue
+		}
+		if chosen[p.ID] == "" {
+			return common, false
+		}
+		ok = ok || chosen[p.ID] == common.value
+	}
+	return common, ok
+}
+
+// addGroup makes packages share one version, unless they do already.
+func (c *converter) addGroup(o toolOption, ids []string, weak bool) {
+	var members []*plan.Package
+	for _, id := range ids {
+		members = append(members, c.project.Package(id))
+	}
+	if len(members) < 2 || plan.SoleGroup(members) != nil {
+		return
+	}
+	s := o.item(slices.Sorted(slices.Values(ids)), "groups")
+	s.Weak = weak
+	c.addTogether(convertedSetting{s, o})
+}
+
+// exclusion returns the setting that keeps a package from being released.
+func (o toolOption) exclusion(p *plan.Package) convertedSetting {
+	return convertedSetting{o.setting(new(false), "packages", p.ID, "release"), o}
+}

@@ -1,0 +1,205 @@
+package adopt
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// The formats in which source code or documentation repeats a version.
+const (
+	wholeFormat workspace.Format = ""
+	tupleFormat workspace.Format = "{major}, {minor}, {patch}"
+	minorFormat workspace.Format = "{major}.{minor}" // so common that the line must say what it is the version of
+)
+
+// A finding is a place that repeats the version of a package.
+type finding struct {
+	pkg      *plan.Base
+	at       manifest.Span
+	format   workspace.Format
+	evidence string
+	weak     bool
+}
+
+// A copySearch holds the state of [Copies].
+type copySearch struct {
+	*plan.Bases
+	repo   *git.Repo
+	wanted func(*plan.Package) bool
+	owners map[string]*ownerIndex // by the text that a copy has today
+}
+
+// Copies returns the places that repeat the versions of the wanted packages, and that have followed earlier releases:
+// constants, install instructions, and the settings of other tools.
+func Copies(ctx context.Context, repo *git.Repo, bases *plan.Bases, wanted func(*plan.Package) bool) ([]config.Setting, error) {
+	if repo == nil {
+		return nil, nil
+	}
+	s := &copySearch{Bases: bases, repo: repo, wanted: wanted}
+	s.indexOwners()
+	var found []finding
+	for _, rule := range []func(context.Context) ([]finding, error){s.findSplitCopies, s.findFollowers, s.findConstants} {
+		more, err := rule(ctx)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, more...)
+	}
+	return s.settingsFor(found), nil
+}
+
+// A trace is the last change of a package's version in one format. A line that changed in the same way between the two
+// tags is a copy of the version.
+type trace struct {
+	pkg      *plan.Base
+	format   workspace.Format
+	from, to plan.ReleaseTag
+}
+
+func (t trace) evidence() string {
+	return fmt.Sprintf("This place followed the release %s.", t.to.Name)
+}
+
+// spell returns a version in the format of the trace, or "" if it cannot be written so.
+func (t trace) spell(v version.Version) string {
+	if t.format == wholeFormat {
+		return v.String()
+	}
+	return t.format.Spell(v)
+}
+
+// lastChange returns the trace that ends with the last of the tags, if the version changed in a format.
+func lastChange(b *plan.Base, format workspace.Format, tags plan.ReleaseTags) (trace, bool) {
+	t := trace{pkg: b, format: format, to: tags.Highest()}
+	for _, t.from = range slices.Backward(tags) {
+		if t.spell(t.from.Version) != t.spell(t.to.Version) {
+			return t, true
+		}
+	}
+	return t, false
+}
+
+// traces returns the traces of a package by the text that a copy has today. Many copies skip pre-releases.
+func (s *copySearch) traces(b *plan.Base) map[string][]trace {
+	traces := make(map[string][]trace)
+	add := func(format workspace.Format, tags plan.ReleaseTags) {
+		if t, ok := lastChange(b, format, tags); ok {
+			for _, text := range slices.Compact([]string{t.spell(t.to.Version), t.spell(b.Declared)}) {
+				traces[text] = append(traces[text], t)
+			}
+		}
+	}
+	isHere := func(t plan.ReleaseTag) bool { return s.History.Contains(t.Commit) }
+	latest, _ := b.Tags.Find(b.Last)
+	past := filter(b.Tags, func(t plan.ReleaseTag) bool {
+		hotfix := isHere(latest) && !isHere(t) && isPatch(t.Version)
+		return !hotfix && t.Version.Compare(b.Last) <= 0
+	})
+	finals := filter(past, isFinal)
+	for _, format := range []workspace.Format{wholeFormat, tupleFormat, minorFormat} {
+		add(format, finals)
+	}
+	if len(past) > len(finals) {
+		add(wholeFormat, past)
+	}
+	if !isHere(latest) { // this branch may not have followed the releases of other branches
+		add(wholeFormat, filter(finals, isHere))
+	}
+	delete(traces, "")
+	return traces
+}
+
+func isFinal(t plan.ReleaseTag) bool { return !t.Version.IsPrerelease() }
+
+// An ownerIndex tells apart the packages that have the same version.
+type ownerIndex struct {
+	byName, byDir map[string][]trace
+	first         []trace
+	ambiguous     bool // the packages are in different groups
+	wanted        bool // the search is for at least one of the packages
+}
+
+// indexOwners finds the packages for each text that a copy can have today.
+func (s *copySearch) indexOwners() {
+	s.owners = make(map[string]*ownerIndex)
+	for _, b := range s.List {
+		for text, traces := range s.traces(b) {
+			o := s.owners[text]
+			if o == nil {
+				o = &ownerIndex{byName: make(map[string][]trace), byDir: make(map[string][]trace), first: traces}
+				s.owners[text] = o
+			}
+			for _, name := range tagNames(b.Package) {
+				if key := foldName(name); o.byName[key] == nil || name == b.ID {
+					o.byName[key] = traces
+				}
+			}
+			o.byDir[b.Dir], o.wanted = traces, o.wanted || s.wanted(b.Package)
+			o.ambiguous = o.ambiguous || b.Peers != o.first[0].pkg.Peers
+		}
+	}
+	// The copies of a package without traces must not be taken for those of another one.
+	for _, b := range s.List {
+		o := s.owners[b.Declared.String()]
+		if o == nil || b.Peers == o.first[0].pkg.Peers {
+			continue
+		}
+		if key := foldName(b.ID); o.byName[key] == nil {
+			o.byName[key] = []trace{}
+		}
+		if o.byDir[b.Dir] == nil {
+			o.byDir[b.Dir] = []trace{}
+		}
+	}
+}
+
+var nameText = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
+
+// find returns the traces of the package that a line names last, or else of the one around the file.
+func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {
+	for _, name := range slices.Backward(nameText.FindAllString(line, -1)) {
+		parts := append([]string{name}, strings.Split(name, "/")...)
+		for i := len(name) - 1; i > 0; i-- { // the package of a companion such as db-cli-linux
+			if name[i] == '-' || name[i] == '_' {
+				parts = append(parts, name[:i])
+			}
+		}
+		for _, part := range parts {
+			if traces := o.byName[foldName(part)]; traces != nil {
+				return traces, true
+			}
+		}
+	}
+	if traces, ok := innermost(o.byDir, file); ok || o.ambiguous {
+		return traces, false
+	}
+	return o.first, false
+}
+
+// innermost returns the value of the deepest directory around a file.
+func innermost[T any](byDir map[string]T, name string) (value T, ok bool) {
+	for !ok && name != "." {
+		name = path.Dir(name)
+		value, ok = byDir[name]
+	}
+	return value, ok
+}
+
+// place returns the text at a position that git has reported, unless the file is excluded or cannot be read.
+func (s *copySearch) place(name string, line, column int, text string) (manifest.Span, bool) {
+	if f := s.Workspace.Read(name); f != nil {
+		return f.Find(line, column, text)
+	}
+	return manifest.Span{}, false
+}

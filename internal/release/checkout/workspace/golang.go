@@ -1,0 +1,312 @@
+package workspace
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
+)
+
+// golang reads go.mod. The version of a module is in its tags, and sometimes in versions.yaml, the file of
+// OpenTelemetry's multimod.
+type golang struct{}
+
+func (golang) String() string { return Go }
+
+func (golang) spell(m *member, v string) (string, error) {
+	tag := "v" + v
+	if semver.Canonical(tag) != tag {
+		return "", errors.New("a Go module needs a strict SemVer version without build metadata")
+	}
+	if prefix, major, _ := module.SplitPathVersion(m.name); module.CheckPathMajor(tag, major) != nil {
+		if semver.Compare(semver.Major(tag), "v2") >= 0 {
+			prefix += (major + "/")[:1] + semver.Major(tag)
+		}
+		return "", fmt.Errorf("this major version needs the module path %s", prefix)
+	}
+	if Retracts(m.retracted, v) {
+		return "", errors.New("go.mod retracts it")
+	}
+	return v, nil
+}
+
+// Retracts reports whether one of the directives covers a version.
+func Retracts(directives []*modfile.Retract, v string) bool {
+	return slices.ContainsFunc(directives, func(r *modfile.Retract) bool {
+		return semver.Compare(r.Low, "v"+v) <= 0 && semver.Compare("v"+v, r.High) <= 0
+	})
+}
+
+// updateLock updates vendor folders. It notes the requirements that stay because go.sum would need the checksum of an
+// unpublished version.
+func (golang) updateLock(e *editor, _ string, members []*member) {
+	for _, m := range members {
+		e.updateGoVendor(m)
+		// A local module that requires a new version raises the indirect requirements too.
+		hasLocal := slices.ContainsFunc(m.requires, func(d *Dependency) bool { return d.dir != "" })
+		for _, d := range m.requires {
+			if v := e.moved[d.to]; v != "" && d.remote && (d.Kind != Dev || hasLocal) && m.pkg != nil && !m.private {
+				note := d.at.Errorf("no replace directive makes this requirement local; after the push, run \"go get %s@v%s\"", d.name, v)
+				e.result.Notes = append(e.result.Notes, note.Error())
+			}
+		}
+	}
+}
+
+// The list of a module's vendored modules, and the vendor folder of a Go workspace.
+const (
+	goVendorList = "vendor/modules.txt"
+	goWorkVendor = "vendor"
+)
+
+// updateGoVendor repeats the moved requirements of m in its vendor folder. That is enough for a module that is replaced
+// by a directory, because its code does not depend on the version.
+func (e *editor) updateGoVendor(m *member) {
+	moved := e.movedRanges(m)
+	if len(moved) == 0 {
+		return
+	}
+	for dir := m.dir; ; dir = path.Dir(dir) {
+		switch f, err := e.dir.Read(path.Join(dir, goVendorList)); {
+		case err != nil:
+		case strings.HasPrefix(f.Text, "## workspace"):
+			e.needsCommand(dir, goWorkVendor, "is out of date")
+		case dir == m.dir:
+			for _, d := range moved {
+				if v := search(f, `(?m)^# `+regexp.QuoteMeta(d.name)+` (\S+) => `); v != nil && d.dir != "" {
+					e.replace(v.Span, e.texts[d.at], d.On)
+				} else {
+					e.needsCommand(dir, goVendorList, "is out of date")
+				}
+			}
+		}
+		if dir == "." {
+			return
+		}
+	}
+}
+
+// fillGoPlaceholders gives real versions to the placeholders in the public modules that are released, because their
+// users ignore replace directives. The go command then wants these versions in the local users of those modules too.
+func (e *editor) fillGoPlaceholders() {
+	type requirement struct{ from, to *member }
+	filled := make(map[requirement]bool)
+	for again := true; again; {
+		again = false
+		for _, m := range e.members {
+			released := m.pkg != nil && !m.pkg.Private && e.versions[m.pkg.ID] != ""
+			for _, d := range m.requires {
+				v := cmp.Or(e.versions[d.On.ID], d.On.Released)
+				if !d.isGoPlaceholder() || v == "" || filled[requirement{m, d.to}] {
+					continue
+				}
+				raised := slices.ContainsFunc(m.requires, func(other *Dependency) bool { return other.dir != "" && filled[requirement{other.to, d.to}] })
+				if released || raised {
+					e.setRange(d, "v"+v)
+					filled[requirement{m, d.to}], again = true, true
+				}
+			}
+		}
+	}
+}
+
+func (d *Dependency) isGoPlaceholder() bool {
+	return d.syntax == goSyntax && d.dir != "" && !d.remote && isPlaceholder(d.Range)
+}
+
+// isIdlePlaceholder reports whether a Go module that is not released requires an arbitrary version of a local one, which
+// can stay. It could not if the module's other local requirements needed the new version.
+func (m *member) isIdlePlaceholder(d *Dependency) bool {
+	return d.syntax == goSyntax && d.dir != "" && m.pkg == nil && d.On.Released != "" && d.Range != "v"+d.On.Released && d.Range != "v"+d.On.Version &&
+		!slices.ContainsFunc(m.requires, func(other *Dependency) bool { return len(other.to.requires) > 0 })
+}
+
+// GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the repository.
+func GoTagPrefix(name, dir string) string {
+	if _, major, _ := module.SplitPathVersion(name); major == "/"+path.Base(dir) { // tags omit a major subdirectory
+		dir = path.Dir(dir)
+	}
+	return path.Join(dir, "v")
+}
+
+func (g golang) load(l *loader) {
+	first, cache := len(l.members), make(map[string][]goReplace)
+	for _, dir := range l.tree.dirs["go.mod"] {
+		g.add(l, dir, goWorkReplaces(l, dir, cache))
+	}
+	modules, byDir := make(map[string]*member), make(map[string]*member)
+	for _, m := range l.members[first:] {
+		if byDir[m.dir] = m; !m.outside {
+			modules[m.name] = m
+		}
+	}
+	for _, dir := range l.tree.dirs["version.go"] {
+		top := dir
+		for top != "." && !l.tree.has(top, "go.mod") {
+			top = path.Dir(top)
+		}
+		if m := byDir[top]; m != nil && !auxiliary(relative(top, dir)) {
+			m.sourceDirs = append(m.sourceDirs, dir)
+		}
+	}
+	// Until the tags are known, the best guess for a version is the highest that is required.
+	for _, m := range l.members[first:] {
+		for _, d := range m.requires {
+			to := modules[d.name]
+			if to == nil || m.outside || module.IsPseudoVersion(d.Range) || semver.Compare(d.Range, "v"+to.version) <= 0 {
+				continue
+			}
+			if v, err := to.spell(d.Range[1:]); err == nil {
+				to.version = v
+			}
+		}
+	}
+	if len(modules) > 0 {
+		g.loadModuleSets(l, modules)
+	}
+}
+
+func (g golang) add(l *loader, dir string, shared []goReplace) {
+	name := path.Join(dir, "go.mod")
+	outside := !l.wanted[dir] && dir != "." && slices.ContainsFunc(strings.Split(dir, "/"), func(name string) bool {
+		return name == "vendor" || name == "testdata" || name[0] == '_' || name[0] == '.' // as for the go command
+	})
+	required := !outside && !auxiliary(dir)
+	f, err := l.dir.Read(name)
+	if err != nil {
+		l.parse(name, required) // reports it
+		return
+	}
+	mod, err := modfile.Parse(name, []byte(f.Text), nil)
+	if err != nil && required {
+		l.Errors, l.broken = append(l.Errors, err), append(l.broken, f)
+	}
+	if err != nil || mod.Module == nil { // an empty go.mod only cuts a directory out of the module around it
+		return
+	}
+	m := l.add(dir, dir, f, nil)
+	m.name, m.at = mod.Module.Mod.Path, f.Span(mod.Module.Syntax.Start.Byte, mod.Module.Syntax.End.Byte)
+	prefix, major, _ := module.SplitPathVersion(m.name)
+	fixture := auxiliary(dir) && !l.wanted[dir] && !strings.HasSuffix(prefix, "/"+dir) // nobody can import it
+	m.version = cmp.Or(module.PathMajorPrefix(major), "v0")[1:] + ".0.0"
+	m.tagsOnly, m.outside, m.private = true, outside || fixture, auxiliary(dir)
+	m.retracted = mod.Retract
+	replaces := make(map[module.Version]goReplace)
+	for _, r := range append(goReplaces(f, dir, mod.Replace), shared...) {
+		replaces[r.old] = r
+	}
+	var downloaded map[module.Version]bool
+	if !l.options.MoveGoRequirements {
+		downloaded = goChecksums(l, dir)
+	}
+	for _, r := range mod.Require {
+		d := &Dependency{syntax: goSyntax, name: r.Mod.Path, Range: r.Mod.Version, at: goVersion(f, r.Syntax, r.Mod)}
+		if r.Indirect {
+			d.Kind = Dev
+		}
+		replace, exact := replaces[r.Mod]
+		if exact {
+			d.copies = []manifest.Span{replace.at}
+		} else {
+			replace = replaces[module.Version{Path: d.name}]
+		}
+		d.dir = replace.dir
+		d.linked = d.dir != "" && !isPlaceholder(d.Range)
+		// A module that is downloaded cannot require a version before that is pushed.
+		d.remote = d.at.Text == "" || d.dir == "" && (replace.old.Path != "" || downloaded[r.Mod])
+		m.requires = append(m.requires, d)
+	}
+}
+
+// goWorkReplaces returns the replace directives of the nearest go.work in dir or above it.
+func goWorkReplaces(l *loader, dir string, cache map[string][]goReplace) []goReplace {
+	replaces, ok := cache[dir]
+	if ok {
+		return replaces
+	}
+	if f, err := l.dir.Read(path.Join(dir, "go.work")); err == nil {
+		if work, err := modfile.ParseWork(f.Path, []byte(f.Text), nil); err == nil {
+			replaces = goReplaces(f, dir, work.Replace)
+		}
+	} else if dir != "." {
+		replaces = goWorkReplaces(l, path.Dir(dir), cache)
+	}
+	cache[dir] = replaces
+	return replaces
+}
+
+// isPlaceholder reports whether a version is one of those that people and the go command write for a replaced module.
+func isPlaceholder(v string) bool {
+	base, err := module.PseudoVersionBase(v)
+	return v == "v0.0.0" || err == nil && base == ""
+}
+
+// goChecksums returns the versions of modules in a go.sum.
+func goChecksums(l *loader, dir string) map[module.Version]bool {
+	versions := make(map[module.Version]bool)
+	if f, err := l.dir.Read(path.Join(dir, "go.sum")); err == nil {
+		for line := range strings.Lines(f.Text) {
+			if field := strings.Fields(line); len(field) > 1 {
+				versions[module.Version{Path: field[0], Version: strings.TrimSuffix(field[1], "/go.mod")}] = true
+			}
+		}
+	}
+	return versions
+}
+
+// A goReplace is a replace directive.
+type goReplace struct {
+	old module.Version
+	at  manifest.Span // of old.Version
+	dir string        // empty if the replacement is another module
+}
+
+func goReplaces(f *manifest.File, dir string, directives []*modfile.Replace) (all []goReplace) {
+	for _, r := range directives {
+		replace := goReplace{old: r.Old, at: goVersion(f, r.Syntax, r.Old)}
+		if r.New.Version == "" {
+			replace.dir = path.Join(dir, r.New.Path)
+		}
+		all = append(all, replace)
+	}
+	return all
+}
+
+// goVersion returns the span of the version that follows a module path. It is empty unless the version is canonical.
+func goVersion(f *manifest.File, line *modfile.Line, mod module.Version) manifest.Span {
+	text, _, _ := strings.Cut(f.Text[line.Start.Byte:line.End.Byte], "=>")
+	i := strings.LastIndex(text, mod.Version)
+	if i < 0 {
+		return f.Span(line.Start.Byte, line.Start.Byte)
+	}
+	return f.Span(line.Start.Byte+i, line.Start.Byte+i+len(mod.Version))
+}
+
+func (golang) loadModuleSets(l *loader, modules map[string]*member) {
+	root := l.parse("versions.yaml", l.tree.has(".", "versions.yaml"))
+	for _, set := range root.All("module-sets") {
+		if !semver.IsValid(set.Str("version")) {
+			l.fail(set.Key, "%s has no version such as v1.2.3", set.Key.Text)
+			continue
+		}
+		for _, name := range set.All("modules") {
+			if m := modules[name.Text]; m != nil {
+				m.private = false
+				m.setVersion(set.Get("version"))
+			}
+		}
+	}
+	for _, name := range root.All("excluded-modules") {
+		if m := modules[name.Text]; m != nil {
+			m.skip = m.name + " is excluded in versions.yaml, so it is left out"
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package workspace
+
+import (
+	"cmp"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/internal/extglob"
+)
+
+// A tree lists the manifests, lock files and documents of a checkout. It omits installed packages, other repositories, and what
+// git ignores.
+type tree struct {
+	root      string
+	exclude   []string
+	ignored   map[string]bool     // nil outside a git repository
+	dirs      map[string][]string // directories by the name of a file in them, parents first
+	files     map[string]bool
+	links     []string
+	foreign   []string // manifests that no ecosystem reads
+	documents []string
+	notes     []string // about unreadable directories
+}
+
+// IsManifest reports whether [Load] looks for packages in files with this name.
+func IsManifest(name string) bool {
+	switch path.Base(name) {
+	case "package.json", "pnpm-workspace.yaml", "lerna.json", "go.mod", "versions.yaml", "Cargo.toml", "pyproject.toml", "setup.cfg", "setup.py":
+		return true
+	}
+	return false
+}
+
+// IsDocument reports whether a file, by its name, is in Markdown, reStructuredText or plain text.
+func IsDocument(name string) bool {
+	return slices.Contains([]string{".md", ".markdown", ".rst", ".txt", ""}, strings.ToLower(path.Ext(name)))
+}
+
+func readTree(root string, exclude []string) (*tree, error) {
+	t := &tree{root: root, exclude: exclude, dirs: make(map[string][]string), files: make(map[string]bool)}
+	git := exec.Command("git", "-c", "core.fsmonitor=false", "ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory")
+	git.Dir = root
+	if out, err := git.Output(); err == nil {
+		t.ignored = make(map[string]bool)
+		for name := range strings.SplitSeq(string(out), "\x00") {
+			t.ignored[strings.TrimSuffix(name, "/")] = true
+		}
+	}
+	return t, t.walk(".")
+}
+
+func (t *tree) walk(dir string) error {
+	entries, err := os.ReadDir(filepath.Join(t.root, dir))
+	if err != nil || dir != "." && slices.ContainsFunc(entries, t.marksForeignDir) {
+		return err
+	}
+	var subdirs []string
+	for _, entry := range entries {
+		base := entry.Name()
+		switch name := path.Join(dir, base); {
+		case t.ignored[name], manifest.IsVCS(base), base == "node_modules", base == "bower_components", base == "site-packages":
+		case entry.IsDir():
+			subdirs = append(subdirs, name)
+		case IsManifest(base), strings.Contains(base, "lock"), base == "npm-shrinkwrap.json", base == "version.go", base == pnpmYAML, base == pnpmJSON5:
+			t.dirs[base], t.files[name] = append(t.dirs[base], dir), true
+		case versionKey(base) != "":
+			t.foreign = append(t.foreign, name)
+		case entry.Type()&fs.ModeSymlink != 0:
+			t.links = append(t.links, name)
+		case IsDocument(base):
+			t.documents = append(t.documents, name)
+		}
+	}
+	for _, name := range slices.DeleteFunc(subdirs, t.excludes) {
+		if err := t.walk(name); err != nil {
+			t.notes = append(t.notes, err.Error())
+		}
+	}
+	return nil
+}
+
+// marksForeignDir reports whether a file marks a virtual environment, a cache, a vendored crate or a submodule.
+func (t *tree) marksForeignDir(entry fs.DirEntry) bool {
+	name := entry.Name()
+	return name == "pyvenv.cfg" || name == "CACHEDIR.TAG" || name == ".cargo-checksum.json" || name == ".git" && t.ignored != nil
+}
+
+// excludes reports whether [Options.Exclude] matches a directory or one above it.
+func (t *tree) excludes(dir string) bool {
+	return slices.ContainsFunc(t.exclude, func(pattern string) bool {
+		pattern = path.Join(".", pattern)
+		return doublestar.MatchUnvalidated(pattern, dir) || doublestar.MatchUnvalidated(pattern+"/**", dir)
+	})
+}
+
+// has reports whether a directory has one of the files.
+func (t *tree) has(dir string, bases ...string) bool {
+	return slices.ContainsFunc(bases, func(base string) bool { return t.files[path.Join(dir, base)] })
+}
+
+// match returns the directories below top that match a pattern and have one of the files. Wildcards skip hidden directories.
+func (t *tree) match(top, pattern string, bases ...string) (dirs []string) {
+	if !isGlob(pattern) {
+		if dir := path.Join(top, pattern); t.has(dir, bases...) {
+			return []string{dir}
+		}
+		return nil
+	}
+	for _, base := range bases {
+		for _, dir := range t.dirs[base] {
+			if matches(top, pattern, dir) && strings.Count("/"+relative(top, dir), "/.") <= strings.Count("/"+path.Clean(pattern), "/.") {
+				dirs = append(dirs, dir)
+			}
+		}
+	}
+	return dirs
+}
+
+func isGlob(pattern string) bool {
+	return strings.ContainsAny(pattern, "*?[{") || extendedGlob.MatchString(pattern)
+}
+
+// extendedGlob matches the start of a group such as !(a|b), which JavaScript tools allow in patterns.
+var extendedGlob = regexp.MustCompile(`[@?*+!]\(`)
+
+// matches reports whether dir matches a pattern that is relative to top.
+func matches(top, pattern, dir string) bool {
+	if !within(dir, top) && !strings.HasPrefix(pattern, "..") {
+		return false
+	}
+	if extendedGlob.MatchString(pattern) {
+		return extglob.Selects([]string{path.Clean(pattern)}, relative(top, dir))
+	}
+	return doublestar.MatchUnvalidated(path.Clean(pattern), relative(top, dir))
+}
+
+func within(dir, top string) bool {
+	rest, ok := strings.CutPrefix(dir, top)
+	return top == "." || ok && (rest == "" || rest[0] == '/')
+}
+
+func relative(top, dir string) string {
+	rel, _ := filepath.Rel(top, dir) // both are relative to the root
+	return filepath.ToSlash(rel)
+}
+
+// auxiliary reports whether a directory, by its path, holds tests, examples or other people's code.
+func auxiliary(dir string) bool {
+	for name := range strings.SplitSeq(dir, "/") {
+		switch strings.TrimSuffix(strings.Trim(strings.ToLower(name), "_"), "s") {
+		case "test", "testdata", "test-data", "test_data", "e2e", "fixture", "example", "sample", "demo", "template", "fuzz",
+			"bench", "benche", "benchmark", "doc", "playground", "vendor", "third_party", "third-party":
+			return true
+		}
+		if name != "." && name[0] == '.' || strings.Contains(name, "{{") {
+			return true
+		}
+	}
+	return false
+}
+
+// parentsFirst returns the union of lists of directories, each after those above it.
+func parentsFirst(lists ...[]string) []string {
+	dirs := slices.Concat(lists...)
+	slices.SortFunc(dirs, func(a, b string) int {
+		return cmp.Or(strings.Compare(strings.TrimSuffix(a, "."), strings.TrimSuffix(b, ".")), len(a)-len(b))
+	})
+	return slices.Compact(dirs)
+}

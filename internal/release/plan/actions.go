@@ -1,0 +1,210 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// Actions are what a plan writes into the checkout, including what unpushed releases would have written.
+type Actions struct {
+	Versions map[string]string            // for manifests, ranges and lock files, by package id
+	Copies   map[*Package]version.Version // for the copies of versions
+	Entries  map[*Package][]changelog.Entry
+	Removed  []workspace.FileEdit // the changesets and fragments that are used up, and files that keep their folders
+	Restored []workspace.FileEdit // changesets and fragments for the final release after a pre-release
+
+	// Changed is false if the files already have each released version, as after the merge of a release pull request.
+	Changed  bool
+	Warnings Warnings
+}
+
+// A Target says where the actions of a plan end up.
+type Target int
+
+// The targets.
+const (
+	ForCommit      Target = iota // the release commit of "tesd publish"
+	ForPullRequest               // a pull request, after whose merge "tesd publish" must find the same versions
+)
+
+// Actions returns what the plan writes. date is that of the new entries in the changelogs.
+func (p *Plan) Actions(target Target, date time.Time) (*Actions, error) {
+	a := &Actions{Versions: make(map[string]string), Copies: make(map[*Package]version.Version), Entries: make(map[*Package][]changelog.Entry)}
+	if p.Bases == nil {
+		return a, nil
+	}
+	for _, b := range p.Bases.List {
+		p.catchUp(a, b)
+	}
+	released := make(map[*Base]*Release)
+	for _, r := range p.Releases {
+		if err := p.addEntry(a, r, target, date); err != nil {
+			return nil, err
+		}
+		a.Versions[r.EntityID], released[r.Base] = r.NewVersion, r
+		a.Changed = a.Changed || r.Base.outdated || r.New.Compare(r.Base.pending) != 0
+	}
+	if len(a.Entries) == 0 && len(a.Versions) == 0 {
+		return a, nil
+	}
+	for id, text := range a.Versions {
+		// A merged pull request is published as it is.
+		if b := p.Bases.named(id); target == ForPullRequest || text != b.pending.String() {
+			a.Copies[b.Package] = version.Adopt(b.Versioning, text)
+		}
+	}
+	a.Removed = append(p.usedChangesets(released), p.usedFragments()...)
+	a.Restored = p.restoredNotes()
+	a.Changed = a.Changed || len(a.Removed) > 0 || p.Bases.NamePackages()
+	return a, nil
+}
+
+// catchUp adds the versions and entries of a package's unpushed releases.
+func (p *Plan) catchUp(a *Actions, b *Base) {
+	for _, r := range b.unpushed() {
+		behind := r.Version.Compare(b.Declared) > 0
+		if behind {
+			a.Versions[b.ID] = b.Last.String()
+			a.Warnings.add("catching up with %s@%s, which was released from commit %.7s but not pushed", b, r.Version, r.Commit.ID)
+		}
+		lacksEntry := behind || p.unpushedNotes[r] != nil
+		if lacksEntry && !r.Version.IsPrerelease() && !b.Changelog.MarkersOnly {
+			a.Entries[b.Package] = append(a.Entries[b.Package], p.unpushedEntry(b, r))
+		}
+	}
+}
+
+// unpushedEntry returns the changelog entry of an unpushed release.
+func (p *Plan) unpushedEntry(b *Base, r *PastRelease) changelog.Entry {
+	e := changelog.Entry{
+		Version: r.Version.String(), Released: b.WasReleased, Date: b.Ledger.Get(r.Version).Time,
+		Notes: slices.Clone(p.unpushedNotes[r]),
+	}
+	if b.Changelog.Heading != "" {
+		e.Heading, e.Tag = b.Changelog.Heading, b.TagFormat.Tag(e.Version)
+	}
+	if b.Ledger.Get(b.Declared).Is(Abandoned) {
+		e.Replaces = b.Declared.String()
+	}
+	for _, d := range b.Dependencies {
+		on := p.Bases.named(d.On.ID)
+		if d.Kind == workspace.Dev || !d.TiedAt(on.Standing) {
+			continue
+		}
+		for _, other := range on.unpushed() {
+			if other.Commit == r.Commit && other.unpushed == r.unpushed {
+				e.Notes = append(e.Notes, changelog.DependencyNote(on.ID, other.Version))
+			}
+		}
+	}
+	return e
+}
+
+// addEntry adds the changelog entry of a release, unless the package keeps its notes elsewhere.
+func (p *Plan) addEntry(a *Actions, r *Release, target Target, date time.Time) error {
+	b := r.Base
+	_, hasNews := p.changes.News[b.Package]
+	e := changelog.Entry{
+		Version: r.NewVersion, Replaces: b.Superseded(), Previous: r.Old, Released: b.WasReleased, Date: date, Tag: r.Tag(),
+		Notes: r.Entry, Heading: b.Changelog.Heading, Verbatim: hasNews, Marked: b.TagsOnly && target == ForPullRequest,
+	}
+	needsMarker := target == ForPullRequest && p.needsMarker(r)
+	switch {
+	case needsMarker && b.Changelog.Path == "":
+		return fmt.Errorf(`%s needs a changelog to mark %s as planned; remove its "changelog: false" from %s, or run "tesd publish" directly`, b, r.New, config.FileName)
+	case needsMarker:
+		e.Marked = true
+	case b.Changelog.MarkersOnly:
+		return nil
+	case target == ForPullRequest && p.mayLookPublished(r):
+		e.Marked = true
+	}
+	a.Entries[b.Package] = append(a.Entries[b.Package], e)
+	return nil
+}
+
+// needsMarker reports whether "tesd publish" could not tell, after the merge of a pull request, that the new version
+// awaits its release. A marker in the changelog tells it then.
+func (p *Plan) needsMarker(r *Release) bool {
+	b := r.Base
+	if b.TagsOnly { // from commits alone, publish derives the same version again
+		return p.Bases.Changesets != nil || p.Bases.Command != BareCommand
+	}
+	noTagToCompare := b.Untagged || b.Tags == nil || b.Baseline != nil || b.Last.IsZero()
+	raisedAgain := b.Raised() && r.New.Compare(b.pending) != 0
+	return noTagToCompare || raisedAgain || IsDevelopment(r.New)
+}
+
+// mayLookPublished reports whether a patch is the first release with tesd of a package that has had several without. If
+// its pull request stays unpublished for long, the inference would take the version for one whose tag was forgotten.
+func (p *Plan) mayLookPublished(r *Release) bool {
+	return r.New.Part(2) > 0 && len(r.Base.Tags) > 1 && p.Bases.ReleasedOutsideTesd(r.Base.Package, r.Base.Last)
+}
+
+// usedChangesets returns the removal of the changesets that have served their purpose.
+func (p *Plan) usedChangesets(released map[*Base]*Release) (files []workspace.FileEdit) {
+	for _, s := range p.changesets {
+		if s.consumed || p.Bases.Command == BareCommand && s.isReleased(released) {
+			files = append(files, workspace.FileEdit{Path: s.Path, Old: s.Content})
+		}
+	}
+	// git would drop an empty folder, and the next clone would release from commits instead.
+	if len(files) > 0 && len(files) == len(p.changesets) && p.changes.OtherFiles == 0 {
+		files = append(files, workspace.FileEdit{Path: p.Bases.Changesets.ConfigPath(), New: []byte("{}\n")})
+	}
+	return files
+}
+
+// usedFragments returns the removal of the news fragments of final releases. Packages can share their fragments.
+func (p *Plan) usedFragments() (files []workspace.FileEdit) {
+	seen := make(map[string]bool)
+	add := func(f workspace.FileEdit) {
+		if !seen[f.Path] {
+			seen[f.Path], files = true, append(files, f)
+		}
+	}
+	for _, r := range p.Releases {
+		if r.New.IsPrerelease() {
+			continue
+		}
+		news := p.changes.News[r.Base.Package]
+		for _, f := range news.Fragments {
+			add(workspace.FileEdit{Path: f.Path, Old: f.Content})
+		}
+		if news.Alone { // git would drop the empty folder, and with it the place for new or restored fragments
+			add(workspace.FileEdit{Path: news.Settings.Dirs[0] + "/.gitkeep", New: []byte("\n")})
+		}
+	}
+	return files
+}
+
+// restoredNotes returns changesets or fragments for the notes that pre-releases inherit from final versions. A failed
+// release or a pull request has removed the originals, which the final release still needs.
+func (p *Plan) restoredNotes() (files []workspace.FileEdit) {
+	for _, r := range p.Releases {
+		if !r.New.IsPrerelease() || r.Base.Declared.IsPrerelease() {
+			continue
+		}
+		news, hasNews := p.changes.News[r.Base.Package]
+		for _, n := range changelog.SortNotes(r.inherited) {
+			if folder := p.Bases.Changesets; folder != nil {
+				text := intent.ChangesetOf(r.EntityID, n)
+				digest := sha256.Sum256([]byte(r.NewVersion + text))
+				files = append(files, workspace.FileEdit{Path: fmt.Sprintf("%s/%x.md", folder.Dir, digest[:6]), New: []byte(text)})
+			} else if hasNews {
+				if f, ok := news.Settings.Restore(n); ok {
+					files = append(files, workspace.FileEdit{Path: f.Path, New: f.Content})
+				}
+			}
+		}
+	}
+	return files
+}

@@ -1,0 +1,173 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// next returns the version for those members of a group that share one.
+func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
+	want, err := s.combinedMove(set)
+	if err != nil {
+		return version.Version{}, err
+	}
+	// All schemes with pre-releases read the spelling of SemVer, so a mixed group counts in SemVer.
+	scheme := set[max(0, slices.IndexFunc(set, func(b *Base) bool { return b.Versioning == version.SemVer{} }))].Versioning
+	var from, floor, last, peak version.Version
+	for _, p := range g.Members {
+		from = version.Max(from, s.Of(p).from)
+	}
+	for _, b := range set {
+		floor = version.Max(floor, b.floor)
+		if b.Versioning == scheme {
+			last = version.Max(last, b.Last)
+		}
+		if s.NextFree && s.Branch.IsDefault {
+			peak = version.Max(peak, b.HighestFinal())
+		}
+	}
+	step := version.Step{Scope: want.level.Scope(), Time: s.Now.UnixMilli()}
+	v := want.exact
+	if v.IsZero() || !want.named && v.Compare(peak) < 0 {
+		counted, err := version.Max(from, peak).Increment(step)
+		if err != nil {
+			return v, Conflictf("%s has no version after %s: %v", set[0], from, err)
+		}
+		if len(set) == 1 && set[0].startsMajorModule(from) {
+			counted = from
+		}
+		if s.Preid == "" {
+			counted = orElse(announcedPrerelease(scheme, from, counted), counted)
+		}
+		v = version.Max(counted, floor)
+	}
+	v, err = s.firstFree(set, v, step, want.named)
+	if err != nil || s.Preid == "" || v.IsPrerelease() {
+		return v, err
+	}
+	if v, err = s.prerelease(scheme, v, last); err != nil {
+		return v, Usagef("%s: --preid %s: %v", set[0], s.Preid, err)
+	}
+	return s.firstFree(set, v, step, false)
+}
+
+// combinedMove returns the highest level and the exact version that any of the packages asks for. An argument wins over
+// other exact versions.
+func (s *solver) combinedMove(set []*Base) (want move, err error) {
+	for _, b := range set {
+		m := s.moves[b]
+		if m.named && want.named && m.exact.Compare(want.exact) != 0 {
+			return want, Usagef("%s share a version, which cannot be both %s and %s", phrase.List(set), want.exact, m.exact)
+		}
+		if m.named || !want.named && m.exact.Compare(want.exact) > 0 {
+			want.exact, want.named = m.exact, m.named
+		}
+		want.level = max(want.level, m.level)
+	}
+	return want, nil
+}
+
+// startsMajorModule reports whether v is the first version of a Go module that was never released, such as 2.0.0 for a
+// path that ends in /v2.
+func (b *Base) startsMajorModule(v version.Version) bool {
+	unreleased := b.TagsOnly && b.Last.IsZero() && b.pending.IsZero()
+	return unreleased && strings.HasSuffix(b.Name, "/v"+strings.TrimSuffix(v.String(), ".0.0"))
+}
+
+// announcedPrerelease returns the pre-release of final that a development version leads to, such as 0.66b0 for 0.66b0.dev.
+// Otherwise it returns the zero Version.
+func announcedPrerelease(scheme version.Scheme, from, final version.Version) version.Version {
+	if !IsDevelopment(from) {
+		return version.Version{}
+	}
+	aim, err := scheme.Parse(developmentSuffix.ReplaceAllString(from.String(), ""))
+	if err != nil || !aim.IsPrerelease() || aim.Compare(from) <= 0 || aim.Final().Compare(final) != 0 {
+		return version.Version{}
+	}
+	return aim
+}
+
+// prerelease returns the pre-release of final that follows last. In a scheme without pre-releases, that is final itself.
+func (s *solver) prerelease(scheme version.Scheme, final, last version.Version) (version.Version, error) {
+	step, err := scheme.Adapt(version.Step{Scope: version.Prerelease, Preid: s.Preid})
+	switch {
+	case !step.Scope.IsPre():
+		return final, nil
+	case err != nil && s.Preid != "alpha" && s.Preid != "beta":
+		return final, err
+	case last.IsPrerelease() && last.Final().Compare(final) == 0:
+		return last.Increment(step)
+	case scheme == version.SemVer{}:
+		return scheme.Parse(fmt.Sprintf("%d.%d.%d-%s.0", final.Part(0), final.Part(1), final.Part(2), step.Preid))
+	case step.Preid == "dev":
+		return scheme.Parse(final.String() + ".dev0")
+	}
+	return scheme.Parse(final.String() + step.Preid + "0")
+}
+
+// firstFree returns v, or the next version that none of the packages has. A version that a failed release used up is
+// skipped by the smallest step. A version that another commit holds is a conflict, unless NextFree skips it by step.
+func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, named bool) (version.Version, error) {
+	for {
+		skip, taken := version.Step{Scope: version.Next, Time: step.Time}, error(nil)
+		for _, p := range set {
+			spent, err := p.checkFree(version.Adopt(p.Versioning, v.String()))
+			if err != nil && !s.NextFree && (named || !spent) {
+				return v, err
+			}
+			taken = cmp.Or(taken, err)
+			if err != nil && !spent {
+				skip = step
+			}
+		}
+		if taken == nil {
+			return v, nil
+		}
+		if v.IsPrerelease() {
+			skip.Scope = version.Prerelease
+		}
+		next, err := v.Increment(skip)
+		if err != nil || next.Compare(v) <= 0 {
+			return v, taken
+		}
+		v = next
+	}
+}
+
+// checkFree returns a [*ConflictError] if the package cannot have a version. spent is set if a release that failed or was
+// reverted has it.
+func (p *Package) checkFree(v version.Version) (spent bool, err error) {
+	const nextFree = "pass --next-free to take the next free version"
+	a := p.Ledger.Get(v)
+	if a == nil {
+		for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
+			if tag, ok := tags.Find(v); ok {
+				return false, Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\nPull that release, or %s.", p, v, tag.Name, tag.Commit, nextFree)
+			}
+		}
+		return false, nil
+	}
+	origin := a.origin()
+	switch a.State {
+	case Released:
+		advice := `Run "git pull --tags" to get that release`
+		if tag, ok := p.Tags.Find(v); ok {
+			advice = "This branch lacks the commit of its tag. Merge " + tag.Name
+		} else if !a.HasReservation() {
+			advice = a.revertAdvice()
+		}
+		return false, Conflictf("%s@%s is already released (%s).\n%s, or %s.", p, v, origin, advice, nextFree)
+	case Reserved:
+		return false, Conflictf("%s@%s is reserved by another release (%s).\nWait for it and pull; run \"tesd abandon %d\" if its job has died; or %s.",
+			p, v, origin, a.Reservation, nextFree)
+	case Abandoned:
+		return true, Conflictf("%s@%s was used up by a failed release (%s).\nIf the package index has none of its versions, run \"tesd abandon %d --reuse\"; otherwise %s.",
+			p, v, origin, a.Reservation, nextFree)
+	}
+	return true, Conflictf("%s@%s was reverted (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
+}

@@ -1,0 +1,133 @@
+package plan
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/internal/extglob"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// versionFile returns the file that has the version of a package, or "".
+func (p *Package) versionFile() string {
+	if spans := p.Declaration(); spans != nil {
+		return spans[0].File.Path
+	}
+	return ""
+}
+
+// declares reports whether an earlier content of the [Package.versionFile] gives the package a version. A version that is
+// split into numbers is recognized only if it is the current one.
+func (p *Package) declares(content []byte, version string) bool {
+	spans := p.Declaration()
+	if len(spans) == 1 {
+		before := spans[0].File.Text[:spans[0].Start]
+		return hadText(content, spans[0], before[strings.LastIndexAny(before, "\n{,")+1:]+version)
+	}
+	return version == p.Version && !slices.ContainsFunc(spans, func(at manifest.Span) bool {
+		upToEnd := at.File.Text[:at.End]
+		return !hadText(content, at, upToEnd[strings.LastIndexByte(upToEnd, '\n')+1:])
+	})
+}
+
+// hadText reports whether an earlier content of a file has a text that ends as the span does, whatever the spaces and quotes.
+// The text starts with a key, which tells the version of a package from that of a dependency.
+func hadText(content []byte, at manifest.Span, text string) bool {
+	unformatted := strings.NewReplacer(" ", "", "\t", "", "'", `"`).Replace
+	end := `$|[^\w.+-]`
+	if rest, _, _ := strings.Cut(unformatted(at.File.Text[at.End:]), "\n"); rest != "" {
+		end += "|" + regexp.QuoteMeta(rest)
+	}
+	found, _ := regexp.MatchString(regexp.QuoteMeta(unformatted(text))+"("+end+")", unformatted(string(content))) // fails only for invalid UTF-8
+	return found
+}
+
+// jumpTag returns the tag that makes a package count from a version above that of its files, unless tesd made it.
+func (bs *Bases) jumpTag(b *Base) (ReleaseTag, bool) {
+	tag, tagged := b.Tags.Find(b.Last)
+	above := b.Last.Final().Compare(b.Declared.Final()) > 0 && !b.TagsOnly
+	return tag, tagged && above && bs.ReleasedOutsideTesd(b.Package, b.Last)
+}
+
+// manifestsAtJumps names the files that show whether a package ever had the version of its [Bases.jumpTag].
+func (bs *Bases) manifestsAtJumps() (names []string) {
+	for _, b := range bs.List {
+		if tag, ok := bs.jumpTag(b); ok {
+			names = append(names, tag.Commit+":"+b.versionFile())
+		}
+	}
+	return names
+}
+
+// warnOfTags reports the tags that may mislead the plan, and those that a Go module cannot continue.
+func (p *planner) warnOfTags() {
+	for _, r := range p.Releases {
+		b := r.Base
+		tag, jumps := p.jumpTag(b)
+		old := p.changes.Old[tag.Commit+":"+b.versionFile()]
+		hadOther := old != nil && !b.declares(old, b.Last.String())
+		if jumps && hadOther && !p.moves[b].named {
+			p.Warnings.add(`%s counts from the tag %s, although %s has another version there. If the tag is no release, add it to ignore-tags in %s. `+
+				`If the version exists only in tags, set "version-from: tags"`, b, tag.Name, b.versionFile(), config.FileName)
+		}
+		if b.Ecosystem != workspace.Go || !b.neverReleased() {
+			continue
+		}
+		series := p.Tags.Series(b.TagPrefix)
+		if len(series) == 0 || series[0].Version.Compare(r.New) < 0 {
+			continue
+		}
+		top := series[0]
+		isOwn := p.History.Contains(top.Commit) && !p.IgnoresTag(top.Name) && !p.isUnrelated(top.Commit, b.Package)
+		if err := b.CheckVersion(top.Version.String()); err != nil && isOwn {
+			p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s", r, top.Name, err, config.FileName)
+		}
+	}
+}
+
+// suggestFirstRelease says how to start in a repository that has no release and nothing that asks for one.
+func (p *planner) suggestFirstRelease() {
+	if len(p.Releases) > 0 || slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() }) {
+		return
+	}
+	const shown = 3
+	var arguments []string
+	for _, b := range p.List {
+		if !b.Excluded && !b.Private {
+			arguments = append(arguments, b.ID+"="+version.Max(b.Declared.Final(), b.Parse("0.0.1")).String())
+		}
+	}
+	if len(arguments) > shown {
+		arguments = append(arguments[:shown], "...")
+	}
+	if arguments != nil {
+		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "tesd publish %s"`, strings.Join(arguments, " "))
+	}
+}
+
+// checkChangesetNames reports the names in the settings of Changesets that match no package.
+func (pr *Project) checkChangesetNames() {
+	s, known := pr.Changesets, slices.Clone(pr.Workspace.Skipped)
+	for _, p := range pr.Packages {
+		known = append(known, p.ID, p.Name)
+	}
+	for _, list := range []struct {
+		key      string
+		patterns []string
+	}{{"ignore", s.Ignore}, {"fixed", slices.Concat(s.Fixed...)}, {"linked", slices.Concat(s.Linked...)}} {
+		for _, pattern := range list.patterns {
+			if slices.Contains(known, pattern) || strings.ContainsAny(pattern, "!*") || pr.Workspace.HasMember(pattern) {
+				continue
+			}
+			if !slices.ContainsFunc(known, func(name string) bool { return extglob.Selects([]string{pattern}, name) }) {
+				pr.Warnings.add("%s: %q under %s matches no package%s", s.ConfigPath(), pattern, list.key, cmp.Or(phrase.DidYouMean(pattern, slices.Compact(known)), "; correct or remove it"))
+			}
+		}
+	}
+}

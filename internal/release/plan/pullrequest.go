@@ -1,0 +1,176 @@
+package plan
+
+import (
+	"bytes"
+	"path"
+	"slices"
+
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/release/plan/intent"
+)
+
+// A PullRequest is what HEAD adds to its merge bases with another branch. The caller completes it in this order:
+//
+//	NewPullRequest
+//	Diffs       says whose Files to read
+//	OldFiles    says what to read into Old, given the Files and the Changesets
+//	Check
+type PullRequest struct {
+	Files      map[Diff][]FileChange
+	Changesets []*intent.Changeset
+	Old        OldFiles
+
+	project *Project
+	layout  *Layout
+	whole   Diff
+	commits []*Commit // those with a conventional title; none if changesets decide
+}
+
+// NewPullRequest returns the pull request with the given merge bases, which HEAD must contain.
+func NewPullRequest(pr *Project, mergeBases []string) *PullRequest {
+	h := &pr.History
+	var bases []*Commit
+	for _, id := range mergeBases {
+		bases = append(bases, h.Get(id))
+	}
+	r := &PullRequest{project: pr, layout: NewLayout(pr), whole: Diff{mergeBases[0], h.Head()}}
+	if pr.Changesets != nil {
+		return r
+	}
+	all := h.between([]*Commit{h.Commits[0]}, bases...)
+	for _, c := range all {
+		mergesTarget := len(c.Parents) > 1 && !slices.Contains(all, h.Get(c.Parents[1]))
+		if c.hasChanges() && c.Intent.Understood && !mergesTarget {
+			r.commits = append(r.commits, c)
+		}
+	}
+	return r
+}
+
+// Diffs returns the diffs whose files the check needs.
+func (r *PullRequest) Diffs() []Diff {
+	diffs := []Diff{r.whole}
+	for _, c := range r.commits {
+		if c.Diff() != r.whole {
+			diffs = append(diffs, c.Diff())
+		}
+	}
+	return diffs
+}
+
+// OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that the check needs.
+func (r *PullRequest) OldFiles() []string {
+	names := r.layout.SharedVersions(r.Files)
+	for _, s := range r.Changesets {
+		names = append(names, r.whole.From+":"+s.Path)
+	}
+	for _, p := range r.layout.packages(r.whole, r.Files[r.whole], nil, nil) {
+		if name := p.versionFile(); name != "" {
+			names = append(names, r.whole.From+":"+name)
+		} else if name := p.Changelog.Path; name != "" {
+			names = append(names, r.whole.From+":"+name, r.whole.To+":"+name)
+		}
+	}
+	return names
+}
+
+// A Coverage is the result of [PullRequest.Check].
+type Coverage struct {
+	Changed     []string `json:"changed"`     // the ids of the packages that the pull request changes
+	Undescribed []string `json:"undescribed"` // those of them that lack a changeset or a conventional commit
+
+	ByChangesets bool `json:"-"`
+}
+
+// Check finds the packages that the pull request changes without saying how. An invalid changeset is an error.
+func (r *PullRequest) Check() (*Coverage, error) {
+	described, err := r.described()
+	if err != nil {
+		return nil, err
+	}
+	raised := r.raised()
+	c := &Coverage{Changed: []string{}, Undescribed: []string{}, ByChangesets: r.project.Changesets != nil}
+	for _, p := range r.layout.packages(r.whole, r.substantialFiles(len(raised) > 0), r.Old, nil) {
+		if p.Excluded {
+			continue
+		}
+		c.Changed = append(c.Changed, p.ID)
+		if !described(p) && !slices.Contains(raised, p) {
+			c.Undescribed = append(c.Undescribed, p.ID)
+		}
+	}
+	return c, nil
+}
+
+// described returns a function that reports whether a changeset or a commit of the pull request covers a package.
+func (r *PullRequest) described() (func(*Package) bool, error) {
+	pr, covered, all := r.project, make(map[*Package]bool), false
+	if err := pr.checkChangesets(r.Changesets); err != nil {
+		return nil, err
+	}
+	for _, s := range r.Changesets {
+		if old, existed := r.Old[r.whole.From+":"+s.Path]; existed && bytes.Equal(withoutCR(old), withoutCR(s.Content)) {
+			continue
+		}
+		all = all || len(s.Lines) == 0
+		for _, line := range s.Lines {
+			covered[pr.byName(line.Package)] = true
+		}
+	}
+	for _, c := range r.commits {
+		packages := r.layout.packages(c.Diff(), r.Files[c.Diff()], r.Old, nil)
+		if r.Files[c.Diff()] == nil {
+			packages = r.layout.packagesOfEmpty(c.Intent, pr.Whole())
+		}
+		for _, p := range packages {
+			covered[p] = true
+		}
+	}
+	return func(p *Package) bool { return all || covered[p] }, nil
+}
+
+// withoutCR undoes what core.autocrlf does to the files of a checkout.
+func withoutCR(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r"), nil) }
+
+// raised returns the packages whose version the pull request changes. They are released as they are.
+func (r *PullRequest) raised() []*Package {
+	return slices.DeleteFunc(slices.Clone(r.project.Packages), func(p *Package) bool { return !r.raises(p) })
+}
+
+// raises reports whether the pull request changes the version of a package. If no file has that version, the changelog
+// marks it as planned.
+func (r *PullRequest) raises(p *Package) bool {
+	if name := p.versionFile(); name != "" {
+		old, existed := r.Old[r.whole.From+":"+name]
+		return existed && !p.declares(old, p.Version)
+	}
+	planned := func(commit string) string {
+		name := p.Changelog.Path
+		return changelog.Parse(name, string(r.Old[commit+":"+name])).For(p.Changelog.Label).Planned()
+	}
+	now := planned(r.whole.To)
+	return now != "" && now != planned(r.whole.From)
+}
+
+// substantialFiles returns the changed files, except notes. A release pull request also changes manifests and lock files
+// of packages that it does not release.
+func (r *PullRequest) substantialFiles(raisesVersions bool) []FileChange {
+	pr, files := r.project, r.Files[r.whole]
+	changelogs := make(map[string]bool)
+	for _, p := range pr.Packages {
+		changelogs[p.Changelog.Path], changelogs[p.Changelog.Summary] = true, true
+	}
+	isChangelog := func(f FileChange) bool {
+		pages, _ := changelog.SplitPage(f.Path)
+		return changelogs[f.Path] || changelogs[pages]
+	}
+	consumes := func(f FileChange) bool {
+		return f.Status == Deleted && pr.Changesets.Contains(f.Path) && intent.MayBeChangeset(path.Base(f.Path))
+	}
+	isRelease := raisesVersions || slices.ContainsFunc(files, consumes) && slices.ContainsFunc(files, isChangelog)
+	return slices.DeleteFunc(slices.Clone(files), func(f FileChange) bool {
+		editedByRelease := isRelease && (workspace.IsManifest(f.Path) || workspace.IsLockFile(f.Path))
+		return editedByRelease || isChangelog(f) || pr.Changesets.Contains(f.Path)
+	})
+}

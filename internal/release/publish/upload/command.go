@@ -1,0 +1,142 @@
+package upload
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+)
+
+// queryTimeout limits a command that only reads. An upload has no limit of its own, because it includes the build.
+const queryTimeout = time.Minute
+
+// outputDelay is how long the output of a command is read after its exit. A daemon that it started may keep the pipe open.
+const outputDelay = 2 * time.Second
+
+// A target is an artifact in a checkout. The uploaders embed it.
+type target struct {
+	*Checkout
+	workspace.Artifact
+}
+
+// A command is a call of a package manager. No shell is involved.
+type command struct {
+	dir  string // from the root of the checkout
+	args []string
+	env  []string // additional variables
+}
+
+// A commandError is the failure of a package manager, with everything that it printed.
+type commandError struct {
+	name   string
+	output string
+	err    error
+}
+
+func (e *commandError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("%s: %v\n%s", e.name, e.err, e.output))
+}
+
+func (e *commandError) Unwrap() error { return e.err }
+
+// failedWith reports whether err is the failure of a command whose output matches a regular expression.
+func failedWith(err error, pattern string) bool {
+	failed, ok := errors.AsType[*commandError](err)
+	return ok && regexp.MustCompile(pattern).MatchString(failed.output)
+}
+
+func (c command) failure(err error, output string) error {
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	return &commandError{name: strings.Join(c.args[:2], " "), output: output, err: err}
+}
+
+// query runs a command that changes nothing, and returns its standard output.
+func (c *Checkout) query(ctx context.Context, q command) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, queryTimeout, fmt.Errorf("no answer within %v", queryTimeout))
+	defer cancel()
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, q.args[0], q.args[1:]...)
+	cmd.Dir, cmd.Env = c.path(q.dir), slices.Concat(c.environ, q.env)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, outputDelay
+	err := cmd.Run()
+	if err != nil && ctx.Err() != nil {
+		return "", q.failure(context.Cause(ctx), "")
+	}
+	return strings.TrimSpace(stdout.String()), q.failure(err, stdout.String()+stderr.String())
+}
+
+// sharedQuery is like query, but runs the command only once for all packages.
+func (c *Checkout) sharedQuery(ctx context.Context, q command) (string, error) {
+	key := fmt.Sprintf("%q", q)
+	c.mu.Lock()
+	if c.answers[key] == nil {
+		c.answers[key] = sync.OnceValues(func() (string, error) { return c.query(ctx, q) })
+	}
+	answer := c.answers[key]
+	c.mu.Unlock()
+	return answer()
+}
+
+// run runs a command that builds or uploads. Its output is shown only if it fails, because uploads run in parallel.
+func (c *Checkout) run(ctx context.Context, o Options, q command) error {
+	var output bytes.Buffer
+	cmd := exec.Command(q.args[0], q.args[1:]...)
+	cmd.Dir, cmd.Env = c.path(q.dir), q.env
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(""), &output, &output, outputDelay
+	err := o.Run(ctx, cmd)
+	return q.failure(err, output.String())
+}
+
+func (c *Checkout) path(name string) string { return filepath.Join(c.root, name) }
+
+func (c *Checkout) has(dir, base string) bool {
+	_, err := os.Stat(c.path(path.Join(dir, base)))
+	return err == nil
+}
+
+// settings returns the content of a file. It returns nil for a missing or broken one, which the package manager reports.
+func (c *Checkout) settings(dir, base string) *manifest.Value {
+	return readSettings(c.path(path.Join(dir, base)), base)
+}
+
+// readSettings parses a file in the format that the name like implies.
+func readSettings(name, like string) *manifest.Value {
+	raw, err := os.ReadFile(name)
+	if err != nil {
+		return nil
+	}
+	f, err := manifest.Decode(like, raw)
+	if err != nil || f.Parse() != nil {
+		return nil
+	}
+	return f.Root
+}
+
+func (c *Checkout) getenv(name string) string {
+	for _, pair := range slices.Backward(c.environ) {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+func (c *Checkout) home() string { return cmp.Or(c.getenv("HOME"), c.getenv("USERPROFILE")) }
+
+// inVariable spells the name of an index as Cargo and Poetry do in the names of their variables.
+func inVariable(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "-", "_")) }

@@ -1,0 +1,158 @@
+package upload_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/release/publish/upload"
+)
+
+// fakeTool logs its arguments. As "config --list" it prints $SETTINGS, and as "build" it makes a wheel.
+const fakeTool = `#!/bin/sh
+echo "$*" >> "$CALLS"
+case $1 in
+  config) printf '%s\n' "$SETTINGS" ;;
+  build) : > "$3/a-1.0.0-py3-none-any.whl" ;;
+esac
+`
+
+// TestUploadsGoToTheConfiguredIndex uses fake package managers, because a real one without settings would call a public index.
+func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the fake package managers are shell scripts")
+	}
+	const (
+		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry = python + "[tool.poetry]\n"
+		crate  = "[package]\nname = 'a'\nversion = '1.0.0'\n"
+		listed = `SETTINGS=repositories.listed.url = "http://127.0.0.1:1/"`
+		set    = "POETRY_REPOSITORIES_IN_HOUSE_URL=http://127.0.0.1:1/"
+		index  = "[[tool.uv.index]]\nurl = 'http://127.0.0.1:1/'\npublish-url = 'http://127.0.0.1:1/'\n"
+	)
+	bin := t.TempDir()
+	for _, tool := range []string{"poetry", "uv", "cargo"} {
+		writeFile(t, bin, tool, fakeTool)
+	}
+	t.Setenv("PATH", bin)
+	for name, c := range map[string]struct {
+		file, text string
+		environ    []string
+		want       string // the end of the last call, or of the error
+	}{
+		"Poetry's default":          {"pyproject.toml", poetry, nil, ".whl.d"},
+		"Poetry's settings":         {"pyproject.toml", poetry, []string{listed}, "--repository=listed"},
+		"Poetry's variables":        {"pyproject.toml", poetry, []string{set}, "--repository=in-house"},
+		"two repositories":          {"pyproject.toml", poetry, []string{listed, set}, "an upload command in tesd.yaml"},
+		"uv's default":              {"pyproject.toml", python, nil, ".whl"},
+		"uv's only index":           {"pyproject.toml", python + index + "name = 'one'\n", nil, "--index=one"},
+		"two indexes":               {"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", nil, "to the one for a"},
+		"Cargo's default":           {"Cargo.toml", crate, nil, "--registry=crates-io"},
+		"Cargo's variable":          {"Cargo.toml", crate, []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=set"},
+		"the crate's only registry": {"Cargo.toml", crate + "publish = ['own']\n", []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=own"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
+			writeFile(t, root, c.file, c.text)
+			environ := append(c.environ, "CALLS="+calls, "HOME="+t.TempDir())
+			u, err := upload.Open(root, environ).Uploader(artifactsOf(t, root)[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = u.Upload(t.Context(), upload.Options{Run: runWith(environ)})
+			log, _ := os.ReadFile(calls)
+			got := strings.TrimSpace(string(log))
+			if err != nil {
+				got = err.Error()
+			}
+			if !strings.HasSuffix(got, c.want) || err != nil && strings.Contains(string(log), "publish") {
+				t.Errorf("got %v after the calls\n%swant %q", err, log, c.want)
+			}
+		})
+	}
+}
+
+// TestRefusals covers the mistakes that a package manager would report too late, or not at all.
+func TestRefusals(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the fake package managers are shell scripts")
+	}
+	const (
+		python    = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry    = python + "[tool.poetry]\n"
+		noKeyring = "SETTINGS=keyring.enabled = false"
+		fromDist  = `{"name": "a", "version": "1.0.0", "publishConfig": {"directory": "dist"}}`
+	)
+	type files = map[string]string // the home folder is "home"
+	bin := t.TempDir()
+	for _, tool := range []string{"poetry", "uv", "npm", "pnpm"} {
+		writeFile(t, bin, tool, fakeTool)
+	}
+	t.Setenv("PATH", bin)
+	for name, c := range map[string]struct {
+		files   files
+		environ []string
+		want    string // in the error; empty for success
+	}{
+		"uv without a token":     {files{"pyproject.toml": python}, nil, "set UV_PUBLISH_TOKEN"},
+		"uv with an empty token": {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN="}, "set UV_PUBLISH_TOKEN"},
+		"uv with a token":        {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN=t"}, ""},
+		"uv with an identity":    {files{"pyproject.toml": python}, []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}, ""},
+		"uv with a user in URL":  {files{"pyproject.toml": python}, []string{"UV_PUBLISH_URL=http://a:b@127.0.0.1:1/"}, ""},
+		"uv with netrc":          {files{"pyproject.toml": python, "home/.netrc": "default login a password b"}, nil, ""},
+		"uv with a keyring":      {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "keyring-provider = 'subprocess'"}, nil, ""},
+
+		"Poetry with a keyring":     {files{"pyproject.toml": poetry}, nil, ""},
+		"Poetry without a keyring":  {files{"pyproject.toml": poetry}, []string{noKeyring}, "set POETRY_PYPI_TOKEN_PYPI"},
+		"Poetry in a job":           {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_PYPI_TOKEN_PYPI="}, "set POETRY_PYPI_TOKEN_PYPI"},
+		"Poetry with a job keyring": {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_KEYRING_ENABLED=true"}, ""},
+		"Poetry with a login":       {files{"pyproject.toml": poetry, "home/.config/pypoetry/auth.toml": "[pypi-token]"}, []string{noKeyring}, ""},
+		"Poetry with another token": {
+			files{"pyproject.toml": poetry}, []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"}, "set POETRY_PYPI_TOKEN_IN_HOUSE",
+		},
+
+		"npm with a directory":  {files{"package.json": fromDist}, nil, "only pnpm"},
+		"pnpm with a new build": {files{"package.json": fromDist, "pnpm-lock.yaml": "", "dist/package.json": `{"version": "1.0.0"}`}, nil, ""},
+		"pnpm with an old one":  {files{"package.json": fromDist, "pnpm-lock.yaml": "", "dist/package.json": `{"version": "0.9.0"}`}, nil, "0.9.0 from dist"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			environ := append(c.environ, "CALLS="+os.DevNull, "HOME="+filepath.Join(root, "home"))
+			u, err := upload.Open(root, environ).Uploader(artifactsOf(t, root)[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err = u.Check(t.Context()); err == nil {
+				err = u.Upload(t.Context(), upload.Options{Run: runWith(environ)})
+			}
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
+func writeFile(t *testing.T, dir, name, text string) {
+	name = filepath.Join(dir, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o777)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// runWith returns a function for [upload.Options] that gives commands no other environment.
+func runWith(environ []string) func(context.Context, *exec.Cmd) error {
+	return func(_ context.Context, cmd *exec.Cmd) error {
+		cmd.Env = slices.Concat(environ, cmd.Env)
+		return cmd.Run()
+	}
+}

@@ -1,0 +1,143 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+)
+
+type poetry struct{ pythonPackage }
+
+func (poetry) Tool() string { return "poetry" }
+
+// poetryDefaultRepository is Poetry's name for the repository that it uses without any setting.
+const poetryDefaultRepository = "pypi"
+
+func poetryTokenVariable(repository string) string {
+	return "POETRY_PYPI_TOKEN_" + inVariable(cmp.Or(repository, poetryDefaultRepository))
+}
+
+// tokenVariable knows only the repositories of the checkout, as a new job would.
+func (p poetry) tokenVariable() string {
+	if repositories := p.settings(p.Dir, "poetry.toml").All("repositories"); len(repositories) == 1 {
+		return poetryTokenVariable(repositories[0].Key.Text)
+	}
+	return poetryTokenVariable("")
+}
+
+func (p poetry) Check(ctx context.Context) error {
+	repository, err := p.repository(ctx)
+	if err != nil {
+		return err
+	}
+	name := regexp.QuoteMeta(inVariable(cmp.Or(repository, poetryDefaultRepository)))
+	if p.mayUseKeyring(ctx) || p.mayHaveCredentials(credentialSources{
+		variables: `^POETRY_(CONFIG_DIR|(PYPI_TOKEN|HTTP_BASIC|CERTIFICATES)_` + name + `\w*)=.|^POETRY_.*` + urlWithUser,
+		settings:  `pypi-token|http-basic|client-cert|` + urlWithUser,
+		files:     []string{path.Join(p.Dir, "poetry.toml")},
+		userFiles: []string{"pypoetry/auth.toml", "pypoetry/config.toml"},
+	}) {
+		return nil
+	}
+	return fmt.Errorf("poetry has no credentials for the index of %s; set %s, to any text if that index needs none, "+
+		"or POETRY_KEYRING_ENABLED=true if a keyring has them", p.Name, poetryTokenVariable(repository))
+}
+
+// mayUseKeyring reports whether the credentials may be in a keyring, into which tesd cannot look. Poetry enables the keyring
+// by default, but a CI job rarely has one.
+func (p poetry) mayUseKeyring(ctx context.Context) bool {
+	if p.getenv("CI") != "" && p.getenv("POETRY_KEYRING_ENABLED") == "" {
+		return false
+	}
+	settings, _ := p.listSettings(ctx) // repository has reported the error
+	return !strings.Contains(settings, "keyring.enabled = false")
+}
+
+func (p poetry) listSettings(ctx context.Context) (string, error) {
+	return p.sharedQuery(ctx, command{dir: p.Dir, args: []string{"poetry", "config", "--list", "--no-ansi"}})
+}
+
+// Exists searches the source that has the name of the repository. Poetry keeps the two addresses apart.
+//
+// Poetry would search all sources of the project and its default index, which must not learn the name of a private package.
+// So the search runs in an empty project with only that source.
+func (p poetry) Exists(ctx context.Context) (bool, error) {
+	repository, err := p.repository(ctx)
+	if err != nil {
+		return false, err
+	}
+	project := "[tool.poetry]\npackage-mode = false\n"
+	if repository != "" {
+		sources := p.Manifest.All("tool", "poetry", "source")
+		i := slices.IndexFunc(sources, func(v *manifest.Value) bool { return v.Str("name") == repository })
+		if i < 0 {
+			return false, fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, repository)
+		}
+		project += fmt.Sprintf("source = [{name = %q, url = %q, priority = 'primary'}]\n", repository, sources[i].Str("url"))
+	}
+	localSettings, _ := os.ReadFile(p.path(path.Join(p.Dir, "poetry.toml"))) // most projects have none
+	dir, err := temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
+	if err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(dir)
+	table, err := p.query(ctx, command{dir: p.Dir, args: []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name}})
+	for line := range strings.Lines(table) {
+		row := strings.Fields(line) // name, version, source and description
+		if len(row) >= 2 && pypi.CanonPackageName(row[0]) == pypi.CanonPackageName(p.Name) && p.isVersion(row[1]) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+func (p poetry) Upload(ctx context.Context, o Options) error {
+	repository, err := p.repository(ctx)
+	if err != nil {
+		return err
+	}
+	build := func(dir string) command {
+		return command{dir: p.Dir, args: []string{"poetry", "build", "--output", dir}}
+	}
+	return p.buildAndUpload(ctx, o, build, func(file string) command {
+		args := []string{"poetry", "publish", "--no-interaction", "--dist-dir", filepath.Dir(file)}
+		return command{dir: p.Dir, args: append(args, flag("repository", repository)...)}
+	})
+}
+
+// repository returns the only repository in Poetry's settings, or "" if there is none. Poetry has no setting that selects one.
+func (p poetry) repository(ctx context.Context) (string, error) {
+	settings, err := p.listSettings(ctx)
+	if err != nil {
+		return "", err
+	}
+	var names []string
+	for _, match := range regexp.MustCompile(`(?m)^repositories\.(.+)\.url = `).FindAllStringSubmatch(settings, -1) {
+		names = append(names, match[1])
+	}
+	// The list leaves out repositories that only the environment has.
+	variable := regexp.MustCompile(`^POETRY_REPOSITORIES_(\w+)_URL=.`)
+	for _, pair := range p.environ {
+		if match := variable.FindStringSubmatch(pair); match != nil {
+			names = append(names, strings.ReplaceAll(strings.ToLower(match[1]), "_", "-"))
+		}
+	}
+	slices.Sort(names)
+	switch names = slices.Compact(names); len(names) {
+	case 0:
+		return "", nil
+	case 1:
+		return names[0], nil
+	}
+	return "", fmt.Errorf("the settings of Poetry have the repositories %s; remove all but one, or give %s an upload command in tesd.yaml", phrase.List(names), p.Name)
+}

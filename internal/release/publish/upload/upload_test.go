@@ -1,0 +1,225 @@
+package upload_test
+
+import (
+	"errors"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// A fixture is an archive in testdata. Its comment is a script that prepares the workspace in repo. The script
+// user/judge.sh installs the uploaded packages into an empty project and uses them.
+type fixture struct {
+	*testing.T
+	dir       string
+	index     *indextest.Index
+	artifacts []workspace.Artifact // dependencies first
+}
+
+func newFixture(t *testing.T, tool string, index *indextest.Index) *fixture {
+	testenv.Need(t, tool)
+	archive, err := txtar.ParseFile("testdata/" + tool + ".txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fixture{T: t, dir: t.TempDir(), index: index}
+	if err := txtar.Write(archive, f.dir); err != nil {
+		t.Fatal(err)
+	}
+	f.sh("repo", string(archive.Comment))
+	f.artifacts = artifactsOf(t, filepath.Join(f.dir, "repo"))
+	return f
+}
+
+func artifactsOf(t *testing.T, root string) (artifacts []workspace.Artifact) {
+	w, err := workspace.Load(root, workspace.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range w.Packages {
+		artifacts = append(artifacts, p.Artifacts(p.Version)...)
+	}
+	slices.SortFunc(artifacts, func(a, b workspace.Artifact) int { return strings.Compare(a.Dir, b.Dir) })
+	return artifacts
+}
+
+func (f *fixture) sh(dir, script string) string {
+	f.Helper()
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir, cmd.Env = filepath.Join(f.dir, dir), f.index.Environ
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		f.Fatalf("%s: %v\n%s", script, err, output)
+	}
+	return string(output)
+}
+
+func (f *fixture) uploader(a workspace.Artifact, environ []string) upload.Uploader {
+	u, err := upload.Open(filepath.Join(f.dir, "repo"), environ).Uploader(a)
+	if err != nil {
+		f.Fatal(err)
+	}
+	return u
+}
+
+func (f *fixture) upload(u upload.Uploader) error {
+	return u.Upload(f.Context(), upload.Options{Run: runWith(f.index.Environ)})
+}
+
+func (f *fixture) wantExists(u upload.Uploader, want bool) {
+	f.Helper()
+	if got, err := u.Exists(f.Context()); got != want || err != nil {
+		f.Fatalf("Exists() = %v, %v; want %v", got, err, want)
+	}
+}
+
+// TestRealPackageManagers uploads a workspace with each package manager, and installs the result.
+func TestRealPackageManagers(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	for tool, start := range map[string]func(testing.TB) *indextest.Index{
+		"npm": indextest.NPM, "pnpm": indextest.NPM, "yarn": indextest.NPM, "bun": indextest.NPM,
+		"cargo": indextest.Cargo, "uv": indextest.Python, "poetry": indextest.Python,
+	} {
+		t.Run(tool, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, tool, start(t))
+			if err := f.uploader(f.artifacts[0], f.index.LoggedOut).Check(t.Context()); err == nil {
+				t.Error("Check accepts a missing token")
+			}
+			var u upload.Uploader
+			for _, a := range f.artifacts {
+				if u = f.uploader(a, f.index.Environ); u.Tool() != tool {
+					t.Fatalf("%s is uploaded with %s", a.Name, u.Tool())
+				}
+				f.wantExists(u, false)
+				if err := errors.Join(u.Check(t.Context()), f.upload(u)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			f.wantExists(u, true)
+			if err := f.upload(u); !errors.Is(err, upload.ErrExists) {
+				t.Errorf("the second upload gives %v", err)
+			}
+			if got := f.sh("user", ". ./judge.sh"); !strings.Contains(got, "reef with kelp") {
+				t.Errorf("the installed packages print %q", got)
+			}
+
+			next := f.artifacts[0]
+			next.Version = "1.0.1"
+			u = f.uploader(next, f.index.Environ)
+			f.wantExists(u, false)
+			f.index.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+				http.Error(w, "{}", http.StatusUnauthorized)
+				return true
+			})
+			if exists, err := u.Exists(t.Context()); exists || err == nil && tool != "poetry" { // Poetry takes it for an empty index
+				t.Errorf("after status 401, Exists() = %v, %v", exists, err)
+			}
+		})
+	}
+}
+
+// TestCargoIndexThatIsDown guards reruns, which skip the upload of a version that exists.
+func TestCargoIndexThatIsDown(t *testing.T) {
+	f := newFixture(t, "cargo", indextest.Cargo(t))
+	f.index.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
+	if exists, err := f.uploader(f.artifacts[0], f.index.Environ).Exists(t.Context()); exists || err == nil {
+		t.Errorf("Exists() = %v, %v", exists, err)
+	}
+}
+
+func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
+	f := newFixture(t, "uv", indextest.Python(t))
+	u := f.uploader(f.artifacts[0], f.index.Environ)
+	var uploads int
+	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPost {
+			if uploads++; uploads == 2 {
+				http.Error(w, "over quota", http.StatusForbidden)
+				return true
+			}
+		}
+		return false
+	})
+	if err := f.upload(u); err == nil || errors.Is(err, upload.ErrExists) || !strings.Contains(err.Error(), "over quota") {
+		t.Fatalf("the first upload gives %v", err)
+	}
+	if err := f.upload(u); !errors.Is(err, upload.ErrExists) {
+		t.Fatalf("the second upload gives %v", err)
+	}
+	f.sh("user", "uv pip install --target wheel --only-binary kelp kelp; uv pip compile --no-deps --no-binary kelp - <<EOF\nkelp\nEOF")
+}
+
+func TestWorkspaceChoosesItsPackageManager(t *testing.T) {
+	const node, python = `{"name": "a", "version": "1.0.0"}`, "[project]\nname = 'a'\nversion = '1.0.0'\n"
+	for _, c := range []struct {
+		want  string
+		files map[string]string
+	}{
+		{"npm", map[string]string{"package.json": node}},
+		{"npm", map[string]string{"package.json": node, "yarn.lock": "# yarn lockfile v1\n"}},
+		{"yarn", map[string]string{"package.json": node, "yarn.lock": "\n__metadata:\n  version: 8\n"}},
+		{"pnpm", map[string]string{"package.json": node, "pnpm-lock.yaml": ""}},
+		{"bun", map[string]string{"package.json": node, "bun.lockb": ""}},
+		{"pnpm", map[string]string{"package.json": `{"name": "a", "version": "1.0.0", "packageManager": "pnpm@10.0.0"}`, ".yarnrc.yml": ""}},
+		{"npm", map[string]string{"package.json": `{"name": "a", "version": "1.0.0", "packageManager": "yarn@1.22.0"}`}},
+		{"uv", map[string]string{"pyproject.toml": python}},
+		{"poetry", map[string]string{"pyproject.toml": python, "poetry.lock": ""}},
+	} {
+		root := t.TempDir()
+		for name, text := range c.files {
+			writeFile(t, root, name, text)
+		}
+		if got := upload.Open(root, nil).Tool(artifactsOf(t, root)[0]); got != c.want {
+			t.Errorf("%v: got %s, want %s", c.files, got, c.want)
+		}
+	}
+}
+
+func TestTokenVariable(t *testing.T) {
+	const crate, poetry = "[package]\nname = 'a'\nversion = '1.0.0'\n", "[tool.poetry]\nname = 'a'\nversion = '1.0.0'\n"
+	for want, files := range map[string]map[string]string{
+		"CARGO_REGISTRY_TOKEN":            {"Cargo.toml": crate + "publish = ['crates-io']\n"},
+		"CARGO_REGISTRIES_IN_HOUSE_TOKEN": {"Cargo.toml": crate, ".cargo/config.toml": "registry.default = 'in-house'\n"},
+		"POETRY_PYPI_TOKEN_PYPI":          {"pyproject.toml": poetry},
+		"POETRY_PYPI_TOKEN_IN_HOUSE":      {"pyproject.toml": poetry, "poetry.toml": "[repositories.in-house]\nurl = 'u'\n"},
+	} {
+		root := t.TempDir()
+		for name, text := range files {
+			writeFile(t, root, name, text)
+		}
+		if got := upload.Open(root, nil).TokenVariable(artifactsOf(t, root)[0]); got != want {
+			t.Errorf("%v: got %s, want %s", files, got, want)
+		}
+	}
+}
+
+func TestDistTag(t *testing.T) {
+	for _, c := range []struct {
+		version  string
+		backport bool
+		want     string
+	}{
+		{"1.0.0", false, ""},
+		{"1.0.0+build-1", false, ""},
+		{"1.0.1", true, "backport"},
+		{"1.0.0-rc.0", false, "rc"},
+		{"1.0.1-beta.2", true, "beta"},
+		{"1.0.0-0", false, "next"},
+		{"1.0.0-v2.0", false, "next"},
+		{"1.0.0-latest.0", false, "next"},
+	} {
+		if got := upload.DistTag(c.version, c.backport); got != c.want {
+			t.Errorf("DistTag(%q, %v) = %q, want %q", c.version, c.backport, got, c.want)
+		}
+	}
+}

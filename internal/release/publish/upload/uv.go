@@ -1,0 +1,146 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
+)
+
+// What uv says when it cannot resolve a version. It breaks its lines anywhere.
+const (
+	uvRefused    = `could\s+not\s+be\s+queried|401\s+Unauthorized|403\s+Forbidden`
+	uvAbsent     = `not\s+found\s+in\s+the\s+package\s+registry|is\s+no\s+version\s+of|are\s+no\s+versions\s+of`
+	uvUnsuitable = `No\s+solution\s+found` // for any other reason, such as a yanked version
+)
+
+type uv struct{ pythonPackage }
+
+func (uv) Tool() string { return "uv" }
+
+func (uv) tokenVariable() string { return "UV_PUBLISH_TOKEN" }
+
+// Check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.
+func (u uv) Check(context.Context) error {
+	if _, err := u.namedIndex(); err != nil {
+		return err
+	}
+	const (
+		ownVariables      = `^UV_\w*(TOKEN|USERNAME|PASSWORD|KEYRING|CREDENTIALS|CONFIG_FILE|PREVIEW)\w*=.|^UV_.*` + urlWithUser
+		trustedPublishing = `^(\w+_ID_TOKEN\w*|BUILDKITE|CIRCLECI)=.`
+	)
+	if u.mayHaveCredentials(credentialSources{
+		variables: ownVariables + "|" + trustedPublishing,
+		settings:  `keyring-provider|\[\[credential\]\]|publish-url.*` + urlWithUser,
+		files:     []string{path.Join(u.Root, "uv.toml"), path.Join(u.Root, "pyproject.toml")},
+		userFiles: []string{"uv/uv.toml", "uv/credentials/credentials.toml", "uv/data/credentials/credentials.toml"},
+	}) {
+		return nil
+	}
+	return fmt.Errorf("uv has no credentials for the index of %s; set %s", u.Name, u.tokenVariable())
+}
+
+// Exists lets uv resolve the version, outside the workspace so that it finds no local source.
+func (u uv) Exists(ctx context.Context) (bool, error) {
+	index, err := u.lookUpIndex()
+	if err != nil {
+		return false, err
+	}
+	dir, err := temporaryFolder(map[string]string{"wanted.in": u.Name + "==" + u.Version + "\n"})
+	if err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(dir)
+	c := command{dir: u.Dir, args: []string{"uv", "pip", "compile", "wanted.in", "--directory", dir, "--no-deps", "--no-cache", "--universal", "--color=never"}}
+	if index != "" { // in a variable, because the address can contain a password
+		c.args = append(c.args, "--no-config")
+		c.env = []string{"UV_DEFAULT_INDEX=" + index, "UV_INDEX=", "UV_INDEX_URL=", "UV_EXTRA_INDEX_URL="}
+	}
+	_, err = u.query(ctx, c)
+	switch {
+	case failedWith(err, uvRefused):
+		return false, err
+	case failedWith(err, uvAbsent):
+		return false, nil
+	case err == nil, failedWith(err, uvUnsuitable):
+		return true, nil
+	}
+	return false, err
+}
+
+func (u uv) Upload(ctx context.Context, o Options) error {
+	index, err := u.namedIndex()
+	if err != nil {
+		return err
+	}
+	build := func(dir string) command { return command{dir: u.Dir, args: []string{"uv", "build", "--out-dir", dir}} }
+	return u.buildAndUpload(ctx, o, build, func(file string) command {
+		return command{dir: u.Dir, args: append([]string{"uv", "publish", file}, flag("index", index.Str("name"))...)}
+	})
+}
+
+// setting returns the value of a variable, or else of a setting of the workspace.
+func (u uv) setting(variable, key string) string {
+	return cmp.Or(u.getenv(variable), u.workspaceSettings().Str(key))
+}
+
+func (u uv) workspaceSettings() *manifest.Value {
+	return cmp.Or(u.settings(u.Root, "uv.toml"), u.settings(u.Root, "pyproject.toml").Get("tool", "uv"))
+}
+
+// namedIndex returns the entry of [[tool.uv.index]] that receives uploads: the one in UV_PUBLISH_INDEX, or else the only
+// one with a publish-url. It returns nil if there is none, or if the address for uploads is set directly.
+func (u uv) namedIndex() (*manifest.Value, error) {
+	wanted := u.getenv("UV_PUBLISH_INDEX")
+	if wanted == "" && u.setting("UV_PUBLISH_URL", "publish-url") != "" {
+		return nil, nil
+	}
+	var indexes []*manifest.Value
+	for _, index := range u.workspaceSettings().All("index") {
+		if isWanted := wanted == "" || index.Str("name") == wanted; isWanted && index.Str("publish-url") != "" {
+			indexes = append(indexes, index)
+		}
+	}
+	switch len(indexes) {
+	case 0:
+		return nil, nil
+	case 1:
+		return indexes[0], nil
+	}
+	return nil, fmt.Errorf("several indexes of uv have a publish-url; set UV_PUBLISH_INDEX to the one for %s", u.Name)
+}
+
+// lookUpIndex returns the index that lists the uploads, as URL or NAME=URL. It returns "" for uv's default.
+func (u uv) lookUpIndex() (string, error) {
+	if index, err := u.namedIndex(); err != nil {
+		return "", err
+	} else if index != nil {
+		return index.Str("name") + "=" + index.Str("url"), nil
+	}
+	if index := u.setting("UV_PUBLISH_CHECK_URL", "check-url"); index != "" {
+		return index, nil
+	}
+	destination := u.setting("UV_PUBLISH_URL", "publish-url")
+	if destination == "" && u.getenv("UV_PUBLISH_INDEX") == "" {
+		return "", nil
+	}
+	// Any other server would learn the name of a private package, and could have an unrelated one of that name.
+	if index := cmp.Or(u.getenv("UV_DEFAULT_INDEX"), u.setting("UV_INDEX_URL", "index-url")); sameServer(index, destination) {
+		return index, nil
+	}
+	return "", fmt.Errorf("%w; set UV_PUBLISH_CHECK_URL", ErrNoIndex)
+}
+
+func sameServer(a, b string) bool {
+	first, err1 := url.Parse(a)
+	second, err2 := url.Parse(b)
+	if err1 != nil || err2 != nil {
+		return false
+	}
+	return first.Host != "" && strings.EqualFold(first.Host, second.Host)
+}
