@@ -17,9 +17,10 @@ import (
 // A historyTest gets a function that reads the files of one history.
 type historyTest func(t *testing.T, read func(name string) []byte)
 
-// forEachReleasedHistory runs test on the histories of release 8bf4fea (level 5) and of release 7c0d1d6 (level 6).
+// forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6) and
+// 927ed27 (level 7).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
-	for _, level := range []string{"level-5", "level-6"} {
+	for _, level := range []string{"level-5", "level-6", "level-7"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
 	}
 }
