@@ -17,9 +17,10 @@ package fsm
 //	            freezing and deleting registries; the audit log; the backup right; key quotas
 //	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted; details of versions;
 //	            a cascade skips a dependent that has no next version
+//	8  0.4.0    an idempotency key belongs to its registry; replacing the provider of a package needs the right to bump it
 //
 // A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
-const MaxLevel = 7
+const MaxLevel = 8
 
 // The feature levels at which a rule changed. The earlier rules remain for old log entries and mixed clusters.
 const (
@@ -30,6 +31,9 @@ const (
 
 	// ReleaseLevel is the feature level from which the cluster keeps the state of a release; see [ReleaseClaim].
 	ReleaseLevel = 7
+
+	// isolationLevel is the feature level from which idempotency keys and providers are protected from other teams.
+	isolationLevel = 8
 )
 
 // Upgrade raises the feature level. It never lowers it. The leader proposes it when all members
