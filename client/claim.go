@@ -24,6 +24,7 @@ type Claim struct {
 	Basis       uint64 `json:"basis" doc:"The revision from before the caller read what its plan is based on."`
 	Run         string `json:"run" doc:"A random name for the process that holds the lease."`
 	LeaseMillis uint64 `json:"leaseMillis" doc:"How long the lease lasts without a renewal: between a second and a day."`
+	URL         string `json:"url,omitzero" doc:"The CI job of the run. Credentials are removed. Needs feature level 8."`
 }
 
 // A ReserveRequest is the body of a reservation. [Client.StartRun] sends it with a claim.
@@ -36,6 +37,7 @@ type ReserveRequest struct {
 type JoinRequest struct {
 	Run         string `json:"run" doc:"A random name for the process that holds the lease."`
 	LeaseMillis uint64 `json:"leaseMillis" doc:"How long the lease lasts without a renewal: between a second and a day."`
+	URL         string `json:"url,omitzero" doc:"The CI job of the run. Credentials are removed. Needs feature level 8."`
 }
 
 // A RenewRequest renews the lease of a run; see [Run.Confirm].
@@ -66,6 +68,10 @@ type ReleaseState struct {
 	Uploads      []Upload `json:"uploads,omitzero"`
 	SupersededBy uint64   `json:"supersededBy,omitzero" doc:"The reservation that has taken its place on the branch."`
 	Runs         []string `json:"runs,omitzero" doc:"The runs that hold a lease, oldest lease first."`
+
+	Status  ReleaseStatus `json:"status,omitzero" format:"running|failed|overtaken|abandoned|superseded|freed|committed" doc:"A failed release still needs somebody. It is overtaken once each version was recorded or a higher one was released, and abandoned once a person has abandoned it. Older nodes omit the status."`
+	Failure *Failure      `json:"failure,omitzero" doc:"Where a run has failed since the last join. Absent if the job was killed, and after the commit."`
+	URL     string        `json:"url,omitzero" doc:"The CI job of the latest run. Absent after the commit."`
 }
 
 // An Owner is a repository, and the entities that it got in one transaction.

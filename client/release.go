@@ -148,7 +148,8 @@ type ReleaseOptions struct {
 // abandons the reservation and returns a [*ReleaseError].
 //
 // If r.Replayed is true, an earlier run with the same key had the version and may have published it. If that run also
-// committed it, Release returns its response and does not call publish.
+// committed it, Release returns its response and does not call publish. If that run has failed and the registry is frozen,
+// Release fails with [CodeRegistryFrozen].
 func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions, publish func(ctx context.Context, r *ReserveResponse) error) (*BumpResponse, error) {
 	if req.DryRun {
 		return nil, invalid("a release cannot be a dry run; use Reserve")
@@ -164,6 +165,11 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 		if err != nil {
 			return nil, err
 		}
+		if earlier.State == "abandoned" {
+			if err := c.checkNotFrozen(ctx, req); err != nil {
+				return nil, err
+			}
+		}
 		committed = earlier.State == "committed"
 	}
 	var failed error
@@ -176,6 +182,16 @@ func (c *Client) Release(ctx context.Context, req BumpRequest, o ReleaseOptions,
 		return &BumpResponse{Success: true, RegistryID: r.RegistryID, Reserved: r.Reserved, Replayed: true}, nil
 	}
 	return done, err
+}
+
+// checkNotFrozen returns the refusal that a frozen registry has for a new reservation. A repeated key never gets it.
+func (c *Client) checkNotFrozen(ctx context.Context, req BumpRequest) error {
+	req.DryRun = true
+	_, err := c.Reserve(ctx, req)
+	if refused, ok := errors.AsType[*Error](err); ok && refused.Code == CodeRegistryFrozen {
+		return err
+	}
+	return nil
 }
 
 // FinishRelease is the last step of [Client.Release], for callers that reserve on their own with o.Key. It commits r if
@@ -205,24 +221,41 @@ func (c *Client) patient(patience time.Duration) *Client {
 func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, run string, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	end, cancel := c.outlast(ctx)
 	defer cancel()
-	id := ReservationID(r.TransactionID)
 	if failed != nil {
 		e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
 		interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
+		abandon := AbandonRequest{Run: run}
+		if step, ok := errors.AsType[*StepError](failed); ok && run != "" {
+			abandon.Failure = step.failure()
+			abandon.Reason = abandon.Failure.String() // for the history, and for clusters that store no failure
+		}
 		if o.Reuse && !r.Replayed && !interrupted && !errors.Is(failed, ErrMaybePublished) {
-			_, err := c.Abandon(end, r.Reservation, AbandonRequest{Reuse: true, Exclusive: o.Key != "" || run != "", Run: run}, id)
-			e.Reusable = err == nil
+			free := abandon
+			free.Reuse = true
+			free.Exclusive = o.Key != "" || run != ""
+			e.Reusable = c.giveUp(end, r, free) == nil
 		}
 		if !e.Reusable { // also if the key is shared, or the cluster is too old to tell
-			_, e.AbandonErr = c.Abandon(end, r.Reservation, AbandonRequest{Run: run}, id)
+			e.AbandonErr = c.giveUp(end, r, abandon)
 		}
 		return nil, e
 	}
-	done, err := c.patient(o.Patience).Commit(end, r.Reservation, req, id)
+	done, err := c.patient(o.Patience).Commit(end, r.Reservation, req, ReservationID(r.TransactionID))
 	if err != nil {
 		return nil, &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Published: true, Err: err}
 	}
 	return done, nil
+}
+
+// giveUp abandons a reservation, without the failure if the cluster cannot store it.
+func (c *Client) giveUp(ctx context.Context, r *ReserveResponse, req AbandonRequest) error {
+	id := ReservationID(r.TransactionID)
+	_, err := c.Abandon(ctx, r.Reservation, req, id)
+	if rejectsField(err, "failure") {
+		req.Failure = nil
+		_, err = c.Abandon(ctx, r.Reservation, req, id)
+	}
+	return err
 }
 
 // A ReleaseError reports that a release reserved a version but did not commit it. [Client.Commit] can still finish the release,

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,9 +27,10 @@ type Run struct {
 	// Reserved describes the reservation. Replayed is set if the run has joined it.
 	Reserved ReserveResponse
 
-	client *Client
-	lease  JoinRequest
-	stop   func() // returns when the renewals have ended
+	client   *Client
+	lease    JoinRequest
+	stop     func() // returns when the renewals have ended
+	rejoined atomic.Bool
 }
 
 // StartRun reserves the versions of a bump as a release. The claim's Run defaults to a random name, and its LeaseMillis
@@ -39,10 +42,15 @@ func (c *Client) StartRun(ctx context.Context, req BumpRequest, claim Claim) (*R
 	if req.DryRun {
 		return nil, invalid("a run cannot be a dry run; use Reserve")
 	}
-	lease := JoinRequest{claim.Run, claim.LeaseMillis}.withDefaults()
-	claim.Run, claim.LeaseMillis = lease.Run, lease.LeaseMillis
+	lease := JoinRequest{claim.Run, claim.LeaseMillis, claim.URL}.withDefaults()
+	claim.Run = lease.Run
+	claim.LeaseMillis = lease.LeaseMillis
 	replayed := func(r *ReserveResponse) *bool { return &r.Replayed }
 	reserved, err := write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{req, &claim}, false, nil, replayed)
+	if rejectsField(err, "claim.url") {
+		claim.URL = ""
+		reserved, err = write(ctx, c, http.MethodPost, "/reservations", ReserveRequest{req, &claim}, false, nil, replayed)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -53,13 +61,14 @@ func (c *Client) StartRun(ctx context.Context, req BumpRequest, claim Claim) (*R
 }
 
 // JoinRun continues a release that another run has started. The fields of lease have the defaults of [Client.StartRun].
-// It fails with [CodeReservationEnded] if the release was committed, freed or superseded.
+// It fails with [CodeReservationEnded] if the release was committed, freed or superseded, and with
+// [CodeRegistryFrozen] if it has failed and the registry is frozen.
 func (c *Client) JoinRun(ctx context.Context, reservation *Reservation, lease JoinRequest) (*Run, error) {
 	r := &Run{client: c, lease: lease.withDefaults(), Reserved: ReserveResponse{
 		Success: true, Reservation: reservation.Reservation, Revision: reservation.Reservation, Reserved: reservation.Reserved,
 		TransactionID: reservation.TransactionID, Timestamp: reservation.Since, Replayed: true,
 	}}
-	joined, err := r.post(ctx, c, "/join", r.lease)
+	joined, err := r.join(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +78,29 @@ func (c *Client) JoinRun(ctx context.Context, reservation *Reservation, lease Jo
 }
 
 func (lease JoinRequest) withDefaults() JoinRequest {
-	return JoinRequest{cmp.Or(lease.Run, rand.Text()), cmp.Or(lease.LeaseMillis, uint64(DefaultLease.Milliseconds()))}
+	lease.Run = cmp.Or(lease.Run, rand.Text())
+	lease.LeaseMillis = cmp.Or(lease.LeaseMillis, uint64(DefaultLease.Milliseconds()))
+	return lease
+}
+
+// rejectsField reports whether a request was invalid because of a field. A cluster below feature level 8 rejects the URL
+// and the failure of a run. They only inform people, so the run repeats its request without them.
+func rejectsField(err error, path string) bool {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || !errors.Is(e, ErrInvalid) {
+		return false
+	}
+	return slices.ContainsFunc(e.Details, func(d Detail) bool { return d.Path == path || strings.HasPrefix(d.Path, path+".") })
+}
+
+func (r *Run) join(ctx context.Context, c *Client) (*BumpResponse, error) {
+	lease := r.lease
+	joined, err := r.post(ctx, c, "/join", lease)
+	if rejectsField(err, "url") {
+		lease.URL = ""
+		return r.post(ctx, c, "/join", lease)
+	}
+	return joined, err
 }
 
 func (r *Run) post(ctx context.Context, c *Client, route string, req any) (*BumpResponse, error) {
@@ -103,7 +134,8 @@ func (r *Run) startRenewing(ctx context.Context) {
 }
 
 // Confirm renews the lease now. Call it before each step that another release of the branch must not overtake. If the
-// lease has expired, the run joins again. The error has [CodeReservationEnded] if that is no longer possible.
+// lease has expired, the run joins again. The error has [CodeReservationEnded] if that is no longer possible, or
+// [CodeRegistryFrozen].
 //
 // While the cluster is unavailable, it tries for [DefaultPatience].
 func (r *Run) Confirm(ctx context.Context) error {
@@ -113,11 +145,16 @@ func (r *Run) Confirm(ctx context.Context) error {
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeLeaseLost {
 			return err
 		}
-		if _, err := r.post(ctx, patient, "/join", r.lease); err != nil {
+		if _, err := r.join(ctx, patient); err != nil {
 			return err
 		}
+		r.rejoined.Store(true)
 	}
 }
+
+// Rejoined reports whether [Run.Confirm] has had to join again. Another run may have worked on the release meanwhile, and
+// may now be the first.
+func (r *Run) Rejoined() bool { return r.rejoined.Load() }
 
 // IsFirst reports whether this run has the oldest lease on its release. Runs that must not work at the same time can leave
 // the work to the first one.
@@ -130,7 +167,8 @@ func (r *Run) IsFirst(ctx context.Context) (bool, error) {
 }
 
 // Report records progress: the tree before the first upload, and each upload after it has succeeded. It fails with
-// [CodeTreeMismatch] if another run has reported another tree.
+// [CodeTreeMismatch] if another run has reported another tree. From feature level 8 on, an upload is also recorded if
+// the release was superseded or committed meanwhile.
 //
 // It is as patient as [Client.FinishRelease], also if ctx is canceled, because an upload that is not reported is repeated.
 func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
@@ -142,6 +180,8 @@ func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
 
 // Finish ends the run as [Client.FinishRelease] does. If the run has failed, the release stays open for the other runs
 // that have a lease. [ReleaseOptions.Reuse] frees the versions only if no other run has joined and nothing was reported.
+//
+// If failed wraps a [*StepError], the cluster records where the run has failed.
 func (r *Run) Finish(ctx context.Context, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	defer r.stop()
 	return r.client.finishRelease(ctx, &r.Reserved, r.lease.Run, req, o, failed)

@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -77,6 +79,9 @@ func TestRunThatLostItsLeaseContinuesUntilItIsSuperseded(t *testing.T) {
 	b.wantState(paused, "abandoned")
 	b.want(paused.Confirm(t.Context()), "")
 	b.wantState(paused, "open")
+	if !paused.Rejoined() {
+		t.Error("the run does not know that it has lost its lease")
+	}
 
 	b.elapsed.Add(int64(client.DefaultLease))
 	if next := b.mustStart("c2"); next.Reserved.Version() != "1.0.2" || b.reservation(paused).Release.SupersededBy != next.Reserved.Reservation {
@@ -101,6 +106,61 @@ func TestFailedRunLeavesTheReleaseToTheOther(t *testing.T) {
 	_, err = second.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, nil)
 	b.want(err, "")
 	b.wantState(second, "committed")
+}
+
+// exitStatus is the error of a command, with a text that must not reach the cluster.
+type exitStatus int
+
+func (s exitStatus) Error() string { return "the token hunter2 was rejected" }
+func (s exitStatus) ExitCode() int { return int(s) }
+
+func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
+	b := newBranch(t)
+	paused := b.mustStart("c1")
+	b.elapsed.Add(int64(client.DefaultLease))
+	b.wantState(paused, "abandoned")
+	b.mustStart("c2")
+
+	upload := client.Upload{EntityID: "a", Version: "1.0.1", Command: "x"}
+	b.want(paused.Report(t.Context(), client.ProgressRequest{Commit: "r", Tree: "t", Uploads: []client.Upload{upload}}), "")
+	failed := fmt.Errorf("publishing: %w", &client.StepError{Step: "upload", EntityID: "a", Err: exitStatus(3)})
+	paused.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failed)
+
+	v := b.reservation(paused)
+	want := client.Failure{Step: "upload", EntityID: "a", ExitStatus: 3}
+	if v.Status() != client.StatusSuperseded || !v.Release.IsUploaded("a") || v.Release.Failure == nil || *v.Release.Failure != want {
+		t.Errorf("the release is %+v", v.Release)
+	}
+	for e, err := range b.Events(t.Context(), client.HistoryOptions{Receipts: true}) {
+		if b.want(err, ""); strings.Contains(e.Payload, "hunter2") {
+			t.Errorf("the history has the text of the error: %s", e.Payload)
+		}
+	}
+}
+
+func TestFrozenRegistryRepeatsNoFailedRelease(t *testing.T) {
+	b := newBranch(t)
+	failed := b.mustStart("c1")
+	failed.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, errors.New("the upload has failed"))
+	calls := 0
+	releaseWithKey := func() error {
+		req := client.BumpRequest{Scope: client.Minor, EntityID: "a"}
+		_, err := b.Release(t.Context(), req, client.ReleaseOptions{Key: "job"}, func(context.Context, *client.ReserveResponse) error {
+			calls++
+			return errors.New("the upload has failed")
+		})
+		return err
+	}
+	releaseWithKey()
+	_, err := b.Freeze(t.Context(), client.FreezeRequest{})
+	b.want(err, "")
+
+	_, err = b.JoinRun(t.Context(), b.reservation(failed), client.JoinRequest{})
+	b.want(err, client.CodeRegistryFrozen)
+	b.want(releaseWithKey(), client.CodeRegistryFrozen)
+	if calls != 1 {
+		t.Errorf("the function was called %d times, want only the call before the freeze", calls)
+	}
 }
 
 func TestOldestLeaseIsFirst(t *testing.T) {

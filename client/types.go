@@ -196,6 +196,8 @@ type AbandonRequest struct {
 	Reason    string `json:"reason,omitzero" doc:"Free text for the receipt, up to 1 KiB."`
 	Exclusive bool   `json:"exclusive,omitzero" doc:"With reuse: fail with RESERVATION_SHARED if the reservation's idempotency key was ever replayed, another run has joined, or there is progress."`
 	Run       string `json:"run,omitzero" doc:"End only the lease of this run. The release is abandoned if no other run has one."`
+
+	Failure *Failure `json:"failure,omitzero" doc:"With run: where it has failed. Needs feature level 8."`
 }
 
 // A RevertRequest reverts a bump, a batch, a commit, a record or another revert.

@@ -20,7 +20,8 @@
 //	execution    entry.go, machine.go; check.go, authorize.go (with access.go) and keys.go admit a command
 //	planning     plan.go, then target.go, cascade.go and allocate.go
 //	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
-//	releases     release.go has their state, source.go their owners; lease.go and progress.go have their commands
+//	releases     release.go and outcome.go have their state, source.go their owners;
+//	             lease.go and progress.go have their commands
 //	ledger       ledger.go and refs.go store it in packed.go; posting.go and backfill.go write it
 //	details      describe.go is the command; details.go stores and reads them
 //	reading      view.go, past.go, reservation_view.go, timeline.go

@@ -119,29 +119,36 @@ func (l *ledger) grant(r *release, lease Lease) {
 	l.set(leaseKey(r.number, lease.Run), e.buf)
 }
 
-// Join gives one more run a lease on a release. An abandoned release is open again.
+// Join gives one more run a lease on a release. An abandoned release is open again, unless the registry is frozen.
 type Join struct {
 	Reservation uint64
 	Lease       Lease
+	URL         string // of the run's CI job; may be empty
 }
 
 func (Join) kind() Kind                   { return KindJoin }
 func (Join) reach(r *registry) int        { return min(r.entities, typicalReach) }
 func (op Join) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
-func (op Join) check(c *checker)          { op.Lease.check(c, "") }
+
+func (op Join) check(c *checker) {
+	op.Lease.check(c, "")
+	c.text("url", op.URL, MaxText)
+}
 
 func (op Join) encode(e *encoder) {
 	e.uint(op.Reservation)
 	op.Lease.encode(e)
+	encodeURL(e, op.URL)
 }
 
-func decodeJoin(d *decoder) Op { return Join{d.uint(), decodeLease(d)} }
+func decodeJoin(d *decoder) Op { return Join{d.uint(), decodeLease(d), decodeURL(d)} }
 
 func (op Join) appendRequest(dst []byte) []byte {
 	o := openObject(dst)
 	o.uint("leaseMillis", op.Lease.Millis)
 	o.uint("reservation", op.Reservation)
 	o.string("run", op.Lease.Run)
+	o.optional("url", op.URL)
 	return o.close()
 }
 
@@ -150,6 +157,8 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	switch {
 	case refusal != nil:
 		return Result{}, refusal
+	case v.state != Open && d.r.freeze.Frozen && d.m.level >= OutcomeLevel:
+		return Result{}, refuse(CodeRegistryFrozen, "", "", d.r.freeze.Reason)
 	case len(d.r.ledger.runs(v.number)) >= MaxRuns:
 		return Result{}, refuse(CodeTooMany, "", "", "").because("reservation %d already has %d runs", v.number, MaxRuns)
 	case v.state != Open && d.r.holds.open.Len() >= MaxOpen:
@@ -158,6 +167,7 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
 	d.r.ledger.grant(r, op.Lease)
+	d.r.ledger.setOutcome(v.number, Outcome{URL: op.URL})
 	reopened := *v
 	reopened.state, reopened.end, reopened.born = Open, 0, 0
 	d.share(&reopened)
@@ -196,9 +206,10 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 	return Result{Revision: d.r.revision}, nil
 }
 
-// leave ends the lease that an [Abandon] names, if other runs keep the release open. It reports whether the release stays
-// as it is: either other runs have a lease, or the command is an expiry that a renewal has overtaken.
-func (d *draft) leave(op Abandon) (stays bool) {
+// leave ends the lease that an [Abandon] names and stores the outcome, if other runs keep the release open. It reports
+// whether the release keeps its state: either other runs have a lease, or the command is an expiry that a renewal has
+// overtaken.
+func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
 	held, ok := d.r.ledger.lease(op.Reservation, op.Run)
 	if op.Serial != 0 && op.Serial != held.Serial {
 		return true
@@ -208,7 +219,10 @@ func (d *draft) leave(op Abandon) (stays bool) {
 		others--
 	}
 	if others > 0 {
-		d.changeLedger(func(l *ledger) { l.set(leaseKey(op.Reservation, op.Run), nil) })
+		d.changeLedger(func(l *ledger) {
+			l.set(leaseKey(op.Reservation, op.Run), nil)
+			l.setOutcome(op.Reservation, outcome)
+		})
 	}
 	return others > 0
 }

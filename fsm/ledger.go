@@ -41,6 +41,9 @@ const (
 	tableDescribed  = "D" // nothing → revision of the last describe
 	tableDependents = "d" // package name, entity that has required it, ecosystem → ordinal of the package
 	tableProviders  = "u" // package → entity
+
+	// From OutcomeLevel on:
+	tableOutcomes = "x" // reservation → Outcome
 )
 
 func newLedger() *ledger { return &ledger{records: newPackedMap()} }
@@ -87,6 +90,9 @@ func (l *ledger) uses(table string) bool {
 // level returns the lowest feature level that has the tables in use. Every release and every record with a source
 // leaves an owner behind.
 func (l *ledger) level() uint64 {
+	if l.uses(tableOutcomes) {
+		return OutcomeLevel
+	}
 	if l.uses(tableOwners) || l.uses(tableDescribed) {
 		return ReleaseLevel
 	}

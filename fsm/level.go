@@ -17,7 +17,8 @@ package fsm
 //	            freezing and deleting registries; the audit log; the backup right; key quotas
 //	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted; details of versions;
 //	            a cascade skips a dependent that has no next version
-//	8  0.4.0    an idempotency key belongs to its registry; replacing the provider of a package needs the right to bump it
+//	8  0.4.0    an idempotency key belongs to its registry; replacing the provider of a package needs the right to bump it;
+//	            the outcome of a release; late reports of uploads; a frozen registry reopens no release
 //
 // A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
 const MaxLevel = 8
@@ -31,6 +32,9 @@ const (
 
 	// ReleaseLevel is the feature level from which the cluster keeps the state of a release; see [ReleaseClaim].
 	ReleaseLevel = 7
+
+	// OutcomeLevel is the feature level from which the cluster keeps how a release went; see [Outcome].
+	OutcomeLevel = 8
 
 	// isolationLevel is the feature level from which idempotency keys and providers are protected from other teams.
 	isolationLevel = 8

@@ -107,7 +107,7 @@ func requestObject(op fsm.Op) jsonObject {
 		}
 		return o
 	case fsm.Join:
-		return jsonObject{"reservation": op.Reservation, "run": op.Lease.Run, "leaseMillis": op.Lease.Millis}
+		return without(jsonObject{"reservation": op.Reservation, "run": op.Lease.Run, "leaseMillis": op.Lease.Millis, "url": op.URL}, "", "url")
 	case fsm.Describe:
 		return describeObject(op)
 	case fsm.Progress:
@@ -116,6 +116,9 @@ func requestObject(op fsm.Op) jsonObject {
 		return without(jsonObject{"reservation": op.Reservation, "ref": op.Ref, "reason": op.Reason}, "", "ref", "reason")
 	case fsm.Abandon:
 		o := jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason, "exclusive": op.Exclusive, "run": op.Run}
+		if op.Failure != nil {
+			o["failure"] = failureObject(op.Failure)
+		}
 		return without(without(o, "", "reason", "run"), false, "exclusive")
 	case fsm.Freeze, fsm.DeleteRegistry: // they have no receipt
 		return jsonObject{"op": op}
@@ -313,10 +316,12 @@ func modelLevel(op fsm.Op) (level uint64) {
 	case fsm.Reserve:
 		level = 4
 		since(7, op.Claim != nil)
+		since(8, op.Claim != nil && op.Claim.URL != "")
 	case fsm.Abandon:
 		level = 4
 		since(6, op.Exclusive)
 		since(7, op.Run != "")
+		since(8, op.Failure != nil)
 	case fsm.Apply, fsm.AllowAccess, fsm.RevokeAccess, fsm.RotateKey:
 		level = 5
 	case fsm.Freeze, fsm.DeleteRegistry, fsm.Audit:
@@ -324,7 +329,10 @@ func modelLevel(op fsm.Op) (level uint64) {
 	case fsm.Record:
 		level = 6
 		since(7, op.Source != nil)
-	case fsm.Join, fsm.Renew, fsm.Progress, fsm.Describe:
+	case fsm.Join:
+		level = 7
+		since(8, op.URL != "")
+	case fsm.Renew, fsm.Progress, fsm.Describe:
 		level = 7
 	}
 	for _, b := range bumpsOf(op) {

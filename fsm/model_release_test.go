@@ -14,6 +14,7 @@ import (
 // reservations.
 type modelRelease struct {
 	fsm.ReleaseState
+	outcome fsm.Outcome
 	claimed bool
 	serial  uint64
 	leases  map[string]fsm.HeldLease // by run; shared between clones, so it is replaced and never changed
@@ -95,6 +96,7 @@ func (r *modelRegistry) claim(c *fsm.ReleaseClaim, reserved []fsm.Change) modelR
 	var v modelReservation
 	v.claimed, v.Arguments = true, c.Arguments
 	v.Source = fsm.Source{Repository: c.Source.Repository, Branch: c.Source.Branch, Commit: c.Source.Commit, Side: c.Source.Side}
+	v.outcome.URL = c.URL
 	v.grant(c.Lease)
 	return v.modelRelease
 }
@@ -140,11 +142,15 @@ func (r *modelRegistry) resumable(number uint64) (modelReservation, outcome) {
 	return v, outcome{}
 }
 
-func (r *modelRegistry) join(op fsm.Join) outcome {
+func (m *model) join(r *modelRegistry, op fsm.Join) outcome {
 	v, refused := r.resumable(op.Reservation)
 	if refused.Code != "" {
 		return refused
 	}
+	if m.level >= fsm.OutcomeLevel && r.freeze.Frozen && v.state == fsm.Abandoned {
+		return outcome{Code: fsm.CodeRegistryFrozen, Actual: r.freeze.Reason}
+	}
+	v.outcome = fsm.Outcome{URL: op.URL}
 	v.grant(op.Lease)
 	v.state, v.end, v.exclusive = fsm.Open, 0, false
 	r.reservations[op.Reservation] = v
@@ -169,21 +175,37 @@ func (r *modelRegistry) renew(op fsm.Renew) outcome {
 	return outcome{}
 }
 
+// outcomeAfter returns the outcome of a reservation if an abandon takes effect.
+func (m *model) outcomeAfter(v modelReservation, op fsm.Abandon) fsm.Outcome {
+	o := v.outcome
+	switch {
+	case !v.claimed || m.level < fsm.OutcomeLevel:
+	case op.Run == "":
+		o.Dismissed = o.Dismissed || !op.Reuse
+	case op.Failure == nil:
+	case v.leases[op.Run].Serial != 0, o.Failure.Step == "":
+		o.Failure = *op.Failure
+	}
+	return o
+}
+
 // leave ends the lease of a run, and reports whether the release stays as it is.
-func (r *modelRegistry) leave(op fsm.Abandon) bool {
+func (r *modelRegistry) leave(op fsm.Abandon, after fsm.Outcome) bool {
 	v := r.reservations[op.Reservation]
 	if op.Serial != 0 && v.leases[op.Run].Serial != op.Serial {
 		return true
 	}
 	v.leases = maps.Clone(v.leases)
 	delete(v.leases, op.Run)
+	v.outcome = after
 	r.reservations[op.Reservation] = v
 	return len(v.leases) > 0
 }
 
-func (r *modelRegistry) progress(op fsm.Progress) (o outcome) {
+func (m *model) progress(r *modelRegistry, op fsm.Progress) (o outcome) {
 	v, refused := r.resumable(op.Reservation)
-	if refused.Code != "" {
+	late := refused.Code == fsm.CodeReservationEnded && v.state != fsm.Released && len(op.Uploads) > 0 && m.level >= fsm.OutcomeLevel
+	if refused.Code != "" && !late {
 		return refused
 	} else if v.Tree != "" && v.Tree != op.Tree {
 		return outcome{Code: fsm.CodeTreeMismatch}
@@ -214,8 +236,13 @@ func sourceObject(s fsm.Source) jsonObject {
 }
 
 func claimObject(c *fsm.ReleaseClaim) jsonObject {
-	o := jsonObject{"source": sourceObject(c.Source), "arguments": c.Arguments, "basis": c.Basis, "run": c.Lease.Run, "leaseMillis": c.Lease.Millis}
-	return without(o, "", "arguments")
+	o := jsonObject{"source": sourceObject(c.Source), "arguments": c.Arguments, "basis": c.Basis, "run": c.Lease.Run, "leaseMillis": c.Lease.Millis, "url": c.URL}
+	return without(o, "", "arguments", "url")
+}
+
+func failureObject(f *fsm.Failure) jsonObject {
+	o := jsonObject{"step": f.Step, "entityId": f.EntityID, "exitStatus": f.ExitStatus}
+	return without(without(o, "", "entityId"), uint64(0), "exitStatus")
 }
 
 func progressObject(op fsm.Progress) jsonObject {
@@ -249,6 +276,9 @@ func checkReleases(t rapid.TB, want *modelRegistry, view fsm.View, r fsm.Registr
 		if d := diff(&v.ReleaseState, got.Release); err != nil || d != "" {
 			t.Fatalf("release %d: %v; model (-), machine (+):\n%s", number, err, d)
 		}
+		if status := want.status(number); got.Status != status || got.Outcome != v.outcome {
+			t.Fatalf("release %d is %s with %+v, and in the model %s with %+v", number, got.Status, got.Outcome, status, v.outcome)
+		}
 		if (got.State == fsm.Open) != (len(v.leases) > 0) {
 			t.Fatalf("release %d is %v and has %d leases", number, got.State, len(v.leases))
 		}
@@ -259,14 +289,40 @@ func checkReleases(t rapid.TB, want *modelRegistry, view fsm.View, r fsm.Registr
 	checkUnfinished(t, want, r)
 }
 
+// status returns the status of a reservation that has a claim.
+func (r *modelRegistry) status(number uint64) fsm.ReleaseStatus {
+	v := r.reservations[number]
+	outstanding := func(c fsm.Change) bool {
+		overtakes := func(e modelEntry) bool {
+			if e.EntityID != c.EntityID || e.State != fsm.VersionReleased || e.Revision < number {
+				return false
+			}
+			if r.parse(c.EntityID, e.Version).IsPrerelease() && !r.parse(c.EntityID, c.NewVersion).IsPrerelease() {
+				return false
+			}
+			return r.compare(c.EntityID, e.Version, c.NewVersion) > 0
+		}
+		return r.find(c.EntityID, c.NewVersion).State == fsm.VersionAbandoned && !slices.ContainsFunc(r.ledger, overtakes)
+	}
+	switch {
+	case v.state != fsm.Abandoned:
+		return map[fsm.ReservationState]fsm.ReleaseStatus{fsm.Open: "running", fsm.Committed: "committed", fsm.Released: "freed"}[v.state]
+	case v.SupersededBy != 0:
+		return "superseded"
+	case v.outcome.Dismissed:
+		return "abandoned"
+	case slices.ContainsFunc(v.reserved, outstanding):
+		return "failed"
+	}
+	return "overtaken"
+}
+
 // checkUnfinished compares the unfinished reservations, from the start and after the first of them.
 func checkUnfinished(t rapid.TB, model *modelRegistry, r fsm.Registry) {
-	abandoned := func(c fsm.Change) bool { return model.find(c.EntityID, c.NewVersion).State == fsm.VersionAbandoned }
 	var want []uint64
 	for _, number := range slices.Sorted(maps.Keys(model.reservations)) {
 		v := model.reservations[number]
-		resumable := v.state == fsm.Abandoned && v.claimed && v.SupersededBy == 0
-		if v.state == fsm.Open || resumable && slices.ContainsFunc(v.reserved, abandoned) {
+		if v.state == fsm.Open || v.claimed && model.status(number) == fsm.StatusFailed {
 			want = append(want, number)
 		}
 	}
@@ -292,6 +348,23 @@ func (d dice) lease() fsm.Lease {
 	return fsm.Lease{Run: pick(d, "a", "a", "b"), Millis: pick[uint64](d, 1000, 1000, 1000, 5000, 5000, 5000, 5000, 0)}
 }
 
+// outcomes reports whether to use the features of OutcomeLevel.
+func (g releaseDice) outcomes() bool { return g.view.Level() >= fsm.OutcomeLevel || g.rarely(20) }
+
+func (g releaseDice) jobURL() string {
+	if !g.outcomes() {
+		return ""
+	}
+	return pick(g.dice, "", "", "https://ci.example/1", "https://ci.example/2")
+}
+
+func (g releaseDice) failure() *fsm.Failure {
+	if !g.outcomes() {
+		return nil
+	}
+	return pick(g.dice, nil, &fsm.Failure{Step: "build"}, &fsm.Failure{Step: "upload", EntityID: "a", ExitStatus: 1})
+}
+
 // runStep returns a command that a run of a release, or the leader, would send.
 func (g releaseDice) runStep() fsm.Op {
 	d, recent := g.dice, []fsm.Reservation{}
@@ -302,20 +375,22 @@ func (g releaseDice) runStep() fsm.Op {
 	}
 	if len(recent) == 0 || d.rarely(3) {
 		basis := g.r.Revision() - pick(d, 0, 0, g.r.Revision()/4)
-		return fsm.Reserve{Bump: g.bump(), Claim: &fsm.ReleaseClaim{Source: *d.source(g.r), Arguments: pick(d, "", "a=minor"), Basis: basis, Lease: d.lease()}}
+		return fsm.Reserve{Bump: g.bump(), Claim: &fsm.ReleaseClaim{Source: *d.source(g.r), Arguments: pick(d, "", "a=minor"), Basis: basis, Lease: d.lease(), URL: g.jobURL()}}
 	}
 	v := pick(d, recent[max(0, len(recent)-3):]...)
 	number, run := v.Made.Revision, d.lease().Run
-	switch d(9) {
+	switch d(10) {
 	case 0, 1:
-		return fsm.Join{Reservation: number, Lease: d.lease()}
+		return fsm.Join{Reservation: number, Lease: d.lease(), URL: g.jobURL()}
 	case 2:
 		return fsm.Renew{Reservation: number, Run: run}
 	case 3, 4:
 		free := d.rarely(4)
-		return fsm.Abandon{Reservation: number, Run: run, Reuse: free, Exclusive: free, Serial: uint64(d(3))}
+		return fsm.Abandon{Reservation: number, Run: run, Reuse: free, Exclusive: free, Serial: uint64(d(3)), Failure: g.failure()}
 	case 5:
 		return fsm.Commit{Reservation: number}
+	case 6:
+		return fsm.Abandon{Reservation: number, Run: pick(d, "", run, run)}
 	}
 	op := fsm.Progress{Reservation: number, Commit: fmt.Sprint("r", d(2)), Tree: pick(d, "t", "t", "t", "other")}
 	for range d(3) {

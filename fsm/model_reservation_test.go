@@ -126,7 +126,8 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 	if v.state == fsm.Committed {
 		return ended
 	}
-	if v.state == fsm.Released || v.state == fsm.Abandoned && !op.Reuse {
+	after := m.outcomeAfter(v, op)
+	if v.state == fsm.Released || v.state == fsm.Abandoned && !op.Reuse && after == v.outcome {
 		if first, kept := m.past(r, id, v.end); kept {
 			return first
 		} else if v.state == fsm.Released {
@@ -136,9 +137,11 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 	if op.Exclusive && !v.exclusive {
 		return outcome{Code: fsm.CodeReservationShared, Actual: decimal(op.Reservation)}
 	}
-	if op.Run != "" && r.leave(op) {
+	if op.Run != "" && r.leave(op, after) {
 		return outcome{}
 	}
+	v.outcome = after
+	r.reservations[op.Reservation] = v
 	return outcome{Kind: "abandon", Reserved: v.reserved}
 }
 
@@ -214,6 +217,9 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started mode
 	end := func(number uint64, state fsm.ReservationState) {
 		v := r.reservations[number]
 		v.state, v.end, v.born, v.leases = state, o.Revision, m.age, nil
+		if state == fsm.Committed {
+			v.outcome = fsm.Outcome{}
+		}
 		r.reservations[number] = v
 	}
 	switch op := op.(type) {

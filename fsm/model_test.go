@@ -323,11 +323,11 @@ func (m *model) carryOut(r *modelRegistry, id string, op fsm.Op) outcome {
 	case fsm.Describe:
 		return r.describe(op)
 	case fsm.Join:
-		return r.join(op)
+		return m.join(r, op)
 	case fsm.Renew:
 		return r.renew(op)
 	case fsm.Progress:
-		return r.progress(op)
+		return m.progress(r, op)
 	case fsm.Revert:
 		return m.revert(r, id, op)
 	case fsm.Put:

@@ -92,8 +92,21 @@ func (op Progress) resolve(r *registry) (entries []ledgerEntry, _ *Refusal) {
 	return entries, nil
 }
 
+// release returns the release that takes the report. A paused run can finish an upload after its release was superseded
+// or committed, and the package is then in the index either way. Only a freed release has no versions left to mark.
+func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
+	if d.m.level >= OutcomeLevel && len(op.Uploads) > 0 {
+		v, refusal := d.m.reservation(d.r, op.Reservation)
+		r := d.r.ledger.release(op.Reservation)
+		if refusal == nil && r != nil && v.state != Released {
+			return v, r, nil
+		}
+	}
+	return d.resumable(op.Reservation)
+}
+
 func (op Progress) execute(d *draft) (Result, *Refusal) {
-	v, r, refusal := d.resumable(op.Reservation)
+	v, r, refusal := op.release(d)
 	if refusal != nil {
 		return Result{}, refusal
 	}

@@ -12,6 +12,7 @@ type ReleaseClaim struct {
 	Arguments string // tells apart the releases of one commit
 	Basis     uint64 // the revision that the caller's plan is based on
 	Lease     Lease  // of the first run
+	URL       string // of its CI job; may be empty
 }
 
 func (c *ReleaseClaim) check(ch *checker) {
@@ -19,6 +20,7 @@ func (c *ReleaseClaim) check(ch *checker) {
 	ch.text("claim.arguments", c.Arguments, MaxReason)
 	ch.revision("claim.basis", c.Basis)
 	c.Lease.check(ch, "claim.")
+	ch.text("claim.url", c.URL, MaxText)
 }
 
 func (c *ReleaseClaim) encode(e *encoder) {
@@ -26,10 +28,11 @@ func (c *ReleaseClaim) encode(e *encoder) {
 	e.string(c.Arguments)
 	e.uint(c.Basis)
 	c.Lease.encode(e)
+	encodeURL(e, c.URL)
 }
 
 func decodeClaim(d *decoder) *ReleaseClaim {
-	return &ReleaseClaim{decodeSource(d), d.string(), d.uint(), decodeLease(d)}
+	return &ReleaseClaim{decodeSource(d), d.string(), d.uint(), decodeLease(d), decodeURL(d)}
 }
 
 func (c *ReleaseClaim) appendJSON(dst []byte) []byte {
@@ -40,6 +43,7 @@ func (c *ReleaseClaim) appendJSON(dst []byte) []byte {
 	o.string("run", c.Lease.Run)
 	o.name("source")
 	o.dst = c.Source.appendJSON(o.dst)
+	o.optional("url", c.URL)
 	return o.close()
 }
 
@@ -145,6 +149,7 @@ func (d *draft) claim(c *ReleaseClaim) {
 	r := &release{ReleaseState: ReleaseState{Source: c.Source, Arguments: c.Arguments}, number: d.t.Revision}
 	r.Source.Checked, r.Source.TakeOver = 0, false
 	l.grant(r, c.Lease)
+	l.setOutcome(r.number, Outcome{URL: c.URL})
 }
 
 func (d *draft) supersede(v *reservation) {
@@ -172,13 +177,14 @@ func (l *ledger) leaveBranch(r *release, v *reservation) {
 	}
 }
 
-// endRelease ends the leases of a reservation that is about to get another state than Open.
-func (d *draft) endRelease(v *reservation, state ReservationState) {
+// endRelease ends the leases of a reservation that is about to get another state than Open, and stores its outcome.
+func (d *draft) endRelease(v *reservation, state ReservationState, outcome Outcome) {
 	l := d.r.ledger
 	r := l.release(v.number)
 	if r == nil {
 		return
 	}
+	l.setOutcome(v.number, outcome)
 	for _, run := range l.runs(v.number) {
 		l.set(leaseKey(v.number, run), nil)
 	}
@@ -200,6 +206,7 @@ func (l *ledger) forgetRelease(v *reservation) {
 		l.leaveBranch(r, v)
 	}
 	l.set(releaseKey(v.number), nil)
+	l.setOutcome(v.number, Outcome{})
 }
 
 // resumable returns a release that is open, or that is abandoned and can be continued.

@@ -21,6 +21,8 @@ type Commit struct {
 
 // Abandon says that the job of a reservation has failed. Its versions stay allocated, and it can still be committed. With Reuse
 // nothing was published, so the versions can be allocated again.
+//
+// Repeating it returns the first result, unless it changes the [Outcome] of a release.
 type Abandon struct {
 	Reservation uint64
 	Reuse       bool
@@ -32,6 +34,8 @@ type Abandon struct {
 	// Run ends only the lease of this run of a release. The release is abandoned if no other run has a lease.
 	Run    string
 	Serial uint64 // unless 0, the command does nothing if the lease has another one; see [HeldLease.Expiry]
+
+	Failure *Failure // why the run gives up; may be nil
 }
 
 // MaxOpen is how many reservations of a registry can be open.
@@ -98,6 +102,10 @@ func (op Abandon) check(c *checker) {
 	c.text("run", op.Run, MaxRef)
 	c.require(op.Run == "" || op.Reuse == op.Exclusive, "reuse", "needs exclusive if it comes from a run")
 	c.require(op.Run != "" || op.Serial == 0, "run", "is required")
+	if op.Failure != nil {
+		c.require(op.Run != "", "failure", "needs run")
+		op.Failure.check(c)
+	}
 }
 
 func (op Reserve) encode(e *encoder) {
@@ -126,21 +134,39 @@ func decodeCommit(d *decoder) Op { return Commit{d.uint(), d.string(), d.string(
 func (op Abandon) encode(e *encoder) {
 	e.uint(op.Reservation)
 	hasRun := e.since(ReleaseLevel, op.Run != "" || op.Serial != 0)
-	e.flags(op.Reuse, e.since(6, op.Exclusive), hasRun)
+	hasFailure := e.since(OutcomeLevel, op.Failure != nil)
+	e.flags(op.Reuse, e.since(6, op.Exclusive), hasRun, hasFailure)
 	e.string(op.Reason)
 	if hasRun {
 		e.string(op.Run)
 		e.uint(op.Serial)
 	}
+	if hasFailure {
+		op.Failure.encode(e)
+	}
 }
 
 func decodeAbandon(d *decoder) Op {
-	number, flags := d.uint(), d.flags(3)
-	op := Abandon{Reservation: number, Reuse: flags&1 != 0, Exclusive: flags&2 != 0, Reason: d.string()}
-	if flags&4 != 0 {
-		if op.Run, op.Serial = d.string(), d.uint(); op.Run == "" && op.Serial == 0 {
+	const ( // in the order in which encode writes them
+		reuse = 1 << iota
+		exclusive
+		hasRun
+		hasFailure
+	)
+	op := Abandon{Reservation: d.uint()}
+	flags := d.flags(4)
+	op.Reuse = flags&reuse != 0
+	op.Exclusive = flags&exclusive != 0
+	op.Reason = d.string()
+	if flags&hasRun != 0 {
+		op.Run = d.string()
+		op.Serial = d.uint()
+		if op.Run == "" && op.Serial == 0 {
 			d.fail()
 		}
+	}
+	if flags&hasFailure != 0 {
+		op.Failure = new(decodeFailure(d))
 	}
 	return op
 }
@@ -158,6 +184,10 @@ func (op Commit) appendRequest(dst []byte) []byte {
 func (op Abandon) appendRequest(dst []byte) []byte {
 	j := openObject(dst)
 	j.flag("exclusive", op.Exclusive)
+	if op.Failure != nil {
+		j.name("failure")
+		j.dst = op.Failure.appendJSON(j.dst)
+	}
 	j.optional("reason", op.Reason)
 	j.uint("reservation", op.Reservation)
 	j.bool("reuse", op.Reuse)
@@ -217,7 +247,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 			plan.Allocated = append(plan.Allocated, change)
 		}
 	}
-	d.endRelease(v, Committed)
+	d.endRelease(v, Committed, Outcome{})
 	result := d.commitPlan(plan.finish(d.r))
 	d.end(v, Committed)
 	return result, nil
@@ -228,7 +258,8 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	if refusal != nil {
 		return Result{}, refusal
 	}
-	repeated := v.state == Abandoned && !op.Reuse
+	outcome := d.outcomeAfter(op)
+	repeated := v.state == Abandoned && !op.Reuse && outcome == d.r.ledger.outcome(v.number)
 	switch {
 	case op.Run != "" && d.r.ledger.release(v.number) == nil:
 		return Result{}, refuseUnclaimed(v.number)
@@ -239,7 +270,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuse(CodeReservationShared, "", "", v.name())
 	}
-	if op.Run != "" && d.leave(op) {
+	if op.Run != "" && d.leave(op, outcome) {
 		return Result{Revision: d.r.revision}, nil
 	}
 	d.begin()
@@ -251,7 +282,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 			d.free(change)
 		}
 	}
-	d.endRelease(v, state)
+	d.endRelease(v, state, outcome)
 	result := d.commitPlan(&Plan{})
 	d.end(v, state)
 	return result, nil

@@ -40,17 +40,21 @@ type Reservation struct {
 	End   *Transaction // the last commit or abandon; nil if there is none, or if it has left the history
 
 	Release *ReleaseState // nil unless it was made with a [ReleaseClaim]
+	Status  ReleaseStatus // of a release
+	Outcome Outcome       // of a release
 	Uploads []Upload      // of a release, in the order of its versions
 	Runs    []string      // that hold a lease on a release, oldest lease first
 }
 
 // addRelease completes a reservation whose transaction has been read.
-func (r Registry) addRelease(found *Reservation) {
-	release := r.r.ledger.release(found.Made.Revision)
+func (r Registry) addRelease(found *Reservation, v *reservation) {
+	release := r.r.ledger.release(v.number)
 	if release == nil {
 		return
 	}
 	found.Release, found.Runs = &release.ReleaseState, r.r.ledger.runs(release.number)
+	found.Status = r.r.status(v, release)
+	found.Outcome = r.r.ledger.outcome(v.number)
 	for _, c := range found.Made.Reserved {
 		if e := r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
 			found.Uploads = append(found.Uploads, Upload{c.EntityID, c.NewVersion, e.upload})
@@ -58,17 +62,12 @@ func (r Registry) addRelease(found *Reservation) {
 	}
 }
 
-// awaitsRun reports whether a reservation is open, or is a failed release that a run could still finish.
-func (r Registry) awaitsRun(v *reservation) bool {
-	if v.state != Abandoned {
-		return v.state == Open
+// isUnfinished reports whether a reservation is open, or is a failed release.
+func (r Registry) isUnfinished(v *reservation) bool {
+	if release := r.r.ledger.release(v.number); release != nil && r.r.status(v, release) == StatusFailed {
+		return true
 	}
-	if release := r.r.ledger.release(v.number); release == nil || release.SupersededBy != 0 {
-		return false
-	}
-	return slices.ContainsFunc(intact(v.transaction()).Reserved, func(c Change) bool {
-		return r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion).state == VersionAbandoned
-	})
+	return v.state == Open
 }
 
 // OpenReservations returns how many reservations are open, and the number of the oldest.
@@ -87,12 +86,12 @@ type ReservationFilter struct {
 	State    string // see [ReservationState.String]; or [Unfinished]
 }
 
-// Unfinished selects the open reservations, and the abandoned releases that were neither superseded nor recorded.
+// Unfinished selects the open reservations, and the releases with [StatusFailed].
 const Unfinished = "unfinished"
 
 func (f ReservationFilter) selects(r Registry, v *reservation) bool {
 	if f.State == Unfinished {
-		return r.awaitsRun(v)
+		return r.isUnfinished(v)
 	}
 	return f.State == "" || f.State == r.r.holds.stateOf(v).String()
 }
@@ -117,7 +116,7 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 				*found.End, err = reader.transaction(v.end)
 				r.identify(found.End)
 			}
-			if r.addRelease(&found); !yield(found, err) {
+			if r.addRelease(&found, v); !yield(found, err) {
 				return
 			}
 		}
@@ -189,7 +188,7 @@ func (r Registry) Reservation(number uint64) (Reservation, error) {
 	}
 	made, err := r.sealed(v)
 	found := Reservation{State: r.r.holds.stateOf(v), Made: made}
-	r.addRelease(&found)
+	r.addRelease(&found, v)
 	if v.end >= r.r.oldest && err == nil {
 		found.End = new(Transaction)
 		*found.End, err = r.Transaction(v.end)

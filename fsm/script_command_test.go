@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"strconv"
 	"strings"
@@ -38,7 +39,11 @@ func newStage(t *testing.T) *stage {
 //	bump ID=SCOPE|ID=VERSION…                several targets; any bump may have [from VERSION] [once]
 //	record ID VERSION… [and ID VERSION…]… [ref REF]
 //	reserve …                                like bump
-//	commit N [ref REF], abandon N [reuse] [exclusive] end a reservation
+//	reserve … on BRANCH [job URL]            a release, whose first run is "first"
+//	join N RUN [job URL], upload N ID VERSION, tree N
+//	                                         what a run of a release sends
+//	commit N [ref REF], abandon N [reuse] [exclusive] [run RUN [failing STEP [for ID] [exit STATUS]]]
+//	                                         end a reservation
 //	revert N [rest] [reuse]                  takes revision N back
 //	batch, migrate SOURCE                    with an indented line for each bump or entity, without its verb
 //	apply [pruning]                          likewise
@@ -51,6 +56,7 @@ func newStage(t *testing.T) *stage {
 //	                                         a token, which "by NAME" uses from then on
 //	rotate NEW [from OLD], signing-keys      another key signs from then on; shows which signed what
 //	advance DURATION, jump DURATION          time passes, in entries ten minutes apart or at once; jump may go back
+//	backup-level                             the level that a backup has
 //	snapshot-and-restore, show, history [ID] [after N], receipt N, registries, keys,
 //	reservations [all], versions [ID] [ref PREFIX], at REVISION
 //
@@ -73,6 +79,12 @@ func (s *stage) run(lines []string) {
 		if s.machine.View().StateHash() != before {
 			s.print("the state hash is another one")
 		}
+	case "backup-level":
+		var backup bytes.Buffer
+		if _, err := s.machine.View().WriteTo(&backup); err != nil {
+			s.t.Fatal(err)
+		}
+		s.print("a backup has level %d", restore(s.t, backup.Bytes()).View().Level())
 	case "malformed":
 		entry, err := fsm.DecodeEntry(frameEntry(uint64(s.now), []byte{byte(fsm.KindBump)}))
 		if err != nil {
@@ -131,13 +143,25 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 	case "bump":
 		c.Op = s.bump()
 	case "reserve":
-		c.Op = fsm.Reserve{Bump: s.bump()}
+		claim := s.claim(c.Registry)
+		c.Op = fsm.Reserve{Bump: s.bump(), Claim: claim}
+	case "join":
+		url, _ := s.named("job")
+		c.Op = fsm.Join{Reservation: s.number(s.next()), Lease: fsm.Lease{Run: s.next(), Millis: fsm.MinLease}, URL: url}
+	case "tree", "upload":
+		op := fsm.Progress{Reservation: s.number(s.next()), Commit: "release", Tree: "tree"}
+		if verb == "upload" {
+			op.Uploads = []fsm.Upload{{EntityID: s.next(), Version: s.next(), Command: "digest"}}
+		}
+		c.Op = op
 	case "commit":
 		ref, _ := s.named("ref")
 		c.Op = fsm.Commit{Reservation: s.number(s.next()), Ref: ref}
 	case "abandon":
-		reuse := s.has("reuse")
-		c.Op = fsm.Abandon{Reservation: s.number(s.next()), Reuse: reuse, Exclusive: s.has("exclusive")}
+		op := fsm.Abandon{Reuse: s.has("reuse"), Exclusive: s.has("exclusive"), Failure: s.failure()}
+		op.Run, _ = s.named("run")
+		op.Reservation = s.number(s.next())
+		c.Op = op
 	case "record":
 		ref, _ := s.named("ref")
 		var op fsm.Record
@@ -189,6 +213,30 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 		s.t.Fatalf("there is no directive %q", verb)
 	}
 	return c
+}
+
+func (s *stage) claim(registry string) *fsm.ReleaseClaim {
+	branch, ok := s.named("on")
+	if !ok {
+		return nil
+	}
+	url, _ := s.named("job")
+	r, _ := s.machine.View().Registry(registry)
+	source := fsm.Source{Repository: "origin", Branch: branch, Commit: "source"}
+	return &fsm.ReleaseClaim{Source: source, Basis: r.Revision(), Lease: fsm.Lease{Run: "first", Millis: fsm.MinLease}, URL: url}
+}
+
+func (s *stage) failure() *fsm.Failure {
+	step, ok := s.named("failing")
+	if !ok {
+		return nil
+	}
+	f := &fsm.Failure{Step: step}
+	f.EntityID, _ = s.named("for")
+	if status, ok := s.named("exit"); ok {
+		f.ExitStatus = s.number(status)
+	}
+	return f
 }
 
 func (s *stage) grant() fsm.Grant {

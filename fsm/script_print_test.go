@@ -236,5 +236,14 @@ func (s *stage) reservations(r fsm.Registry) {
 			end = fmt.Sprintf(" by revision %d", v.End.Revision)
 		}
 		s.print("  reservation %d: %v%s", v.Made.Revision, v.State, end)
+		if v.Release != nil {
+			s.print("    %s, %d uploaded", v.Status, len(v.Uploads))
+		}
+		if v.Outcome.URL != "" {
+			s.print("    job %s", v.Outcome.URL)
+		}
+		if f := v.Outcome.Failure; f.Step != "" {
+			s.print("    step %s, entity %s, exit status %d", f.Step, orNone(f.EntityID), f.ExitStatus)
+		}
 	}
 }

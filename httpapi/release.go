@@ -10,7 +10,24 @@ import (
 
 func parseJoin(in *input) (fsm.Op, bool) {
 	number, r := parseEnd(in), body[client.JoinRequest](in)
-	return fsm.Join{Reservation: number, Lease: fsm.Lease{Run: r.Run, Millis: r.LeaseMillis}}, false
+	lease := fsm.Lease{Run: r.Run, Millis: r.LeaseMillis}
+	return fsm.Join{Reservation: number, Lease: lease, URL: in.jobURL("url", r.URL)}, false
+}
+
+// jobURL returns the URL of a CI job without its credentials.
+func (in *input) jobURL(path, url string) string {
+	if url != "" {
+		in.needOutcomes(path)
+	}
+	return client.Details{URL: url}.Sanitized().URL
+}
+
+// needOutcomes rejects a field that the cluster cannot store yet. It does so as older nodes do, and not with NOT_READY,
+// because a job should go on without the field instead of waiting for an upgrade.
+func (in *input) needOutcomes(path string) {
+	if in.c.s.node.View().Level() < fsm.OutcomeLevel {
+		in.Add(path, "needs a newer tesd on all nodes")
+	}
 }
 
 func parseRenew(in *input) (fsm.Op, bool) {
@@ -51,7 +68,13 @@ func releaseOf(v *fsm.Reservation) *client.ReleaseState {
 	if r == nil {
 		return nil
 	}
-	state := &client.ReleaseState{Source: client.Source(r.Source), Arguments: r.Arguments, Commit: r.Commit, Tree: r.Tree, SupersededBy: r.SupersededBy, Runs: v.Runs}
+	state := &client.ReleaseState{
+		Source: client.Source(r.Source), Arguments: r.Arguments, Commit: r.Commit, Tree: r.Tree,
+		SupersededBy: r.SupersededBy, Runs: v.Runs, Status: client.ReleaseStatus(v.Status), URL: v.Outcome.URL,
+	}
+	if failure := v.Outcome.Failure; failure != (fsm.Failure{}) {
+		state.Failure = new(client.Failure(failure))
+	}
 	for _, u := range v.Uploads {
 		state.Uploads = append(state.Uploads, client.Upload(u))
 	}

@@ -1,11 +1,15 @@
 package httpapi_test
 
 import (
+	"errors"
 	"fmt"
+	"reflect"
 	"testing"
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/solo"
 )
 
 func TestReservationID(t *testing.T) {
@@ -17,6 +21,47 @@ func TestReservationID(t *testing.T) {
 		h.post("/version/reservations/9/"+verb, "", right).wantFailure(404, client.CodeReservationNotFound)
 		if done := h.post("/version/reservations/2/"+verb, "", right); decodeAs[client.BumpResponse](done).Revision != uint64(3+i) {
 			t.Errorf("%s returned %s", verb, done.body)
+		}
+	}
+}
+
+// TestOutcomeOfRelease also checks that a run works on a cluster that cannot store outcomes yet.
+func TestOutcomeOfRelease(t *testing.T) {
+	for _, c := range []struct {
+		level   uint64
+		url     string
+		failure *client.Failure
+	}{
+		{fsm.ReleaseLevel, "", nil},
+		{fsm.OutcomeLevel, "https://ci.example/2", &client.Failure{Step: "build"}},
+	} {
+		node := newFakeNode(0)
+		node.Node = solo.New(solo.Config{Key: signingKey(), Now: node.tick})
+		node.Apply(fsm.Entry{Commands: []fsm.Command{
+			{Op: fsm.Genesis{ClusterID: clusterID, RegistryID: defaultRegistry, KeyID: client.KeyID(signingKey())}},
+			{Op: fsm.Upgrade{Level: c.level}},
+		}})
+		h := startEmpty(t, node)
+		h.migrate("", example())
+		api, err := client.New([]string{h.url})
+		if err != nil {
+			t.Fatal(err)
+		}
+		fail := func(run *client.Run, err error) *client.Reservation {
+			t.Helper()
+			if err != nil {
+				t.Fatalf("level %d: %v", c.level, err)
+			}
+			failed := &client.StepError{Step: "build", Err: errors.New("a secret")}
+			run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failed)
+			return new(decodeAs[client.Reservation](h.get("/version/reservations/2")))
+		}
+
+		claim := client.Claim{Source: client.Source{Commit: "c"}, URL: "https://ci.example/1"}
+		v := fail(api.StartRun(t.Context(), client.BumpRequest{Scope: client.Minor, EntityID: "global:main"}, claim))
+		v = fail(api.JoinRun(t.Context(), v, client.JoinRequest{URL: "https://job:secret@ci.example/2"}))
+		if v.Release.Status != client.StatusFailed || v.Reason != "build failed" || v.Release.URL != c.url || !reflect.DeepEqual(v.Release.Failure, c.failure) {
+			t.Errorf("level %d: the release has the reason %q and the state %+v", c.level, v.Reason, v.Release)
 		}
 	}
 }

@@ -18,7 +18,10 @@ func parseReserve(in *input) (fsm.Op, bool) {
 	in.limitPlainBump(&r.BumpRequest)
 	op := fsm.Reserve{Bump: wire.Bump(&r.BumpRequest)}
 	if c := r.Claim; c != nil {
-		op.Claim = &fsm.ReleaseClaim{Source: wire.Source(c.Source), Arguments: c.Arguments, Basis: c.Basis, Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}}
+		op.Claim = &fsm.ReleaseClaim{
+			Source: wire.Source(c.Source), Arguments: c.Arguments, Basis: c.Basis,
+			Lease: fsm.Lease{Run: c.Run, Millis: c.LeaseMillis}, URL: in.jobURL("claim.url", c.URL),
+		}
 	}
 	return op, r.DryRun
 }
@@ -48,7 +51,12 @@ func parseCommit(in *input) (fsm.Op, bool) {
 
 func parseAbandon(in *input) (fsm.Op, bool) {
 	number, r := parseEnd(in), body[client.AbandonRequest](in)
-	return fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}, false
+	op := fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}
+	if r.Failure != nil {
+		in.needOutcomes("failure")
+		op.Failure = new(fsm.Failure(*r.Failure))
+	}
+	return op, false
 }
 
 // endReservation serves a commit or an abandon.
@@ -137,7 +145,7 @@ func parseReservations(in *input) (p reservationFilter) {
 	p.limit = cmp.Or(in.limit(), maxPage)
 	p.entityID = in.entityID("entityId", "Only reservations that include this entity.")
 	p.state = cmp.Or(in.choice("state", "open|committed|abandoned|reverted|unfinished|all",
-		"Only reservations in this state. Default: open. The unfinished ones are open, or are failed releases that a run can still finish."), "open")
+		"Only reservations in this state. Default: open. The unfinished ones are open, or are releases with the status failed."), "open")
 	if p.state == "all" {
 		p.state = ""
 	}

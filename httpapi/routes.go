@@ -67,14 +67,16 @@ func routes() []route {
 				"A retry returns the first response.", endErrors},
 		{"POST", "/version/reservations/{n}/abandon", "abandon", fsm.VerbBump, writeRegistry[client.BumpResponse](parseAbandon, (*call).endReservation),
 			"Abandon a reservation. Without reuse, its versions stay allocated and it can still be committed. " +
-				"With reuse, the versions and the idempotency key are free. A retry returns the first response.", endErrors},
+				"With reuse, the versions and the idempotency key are free. " +
+				"Without run, it also takes a failed release off the list of unfinished ones. A retry returns the first response.", endErrors},
 		{"POST", "/version/reservations/{n}/join", "join", fsm.VerbBump, writeRegistry[client.BumpResponse](parseJoin, (*call).continueRelease),
-			"Join a release. The run gets a lease, and an abandoned release is open again. " +
-				"At most 100 runs hold a lease. The transaction has no changes, and lists the versions in reserved.", runErrors},
+			"Join a release. The run gets a lease, and an abandoned release is open again, unless the registry is frozen. " +
+				"At most 100 runs hold a lease. The transaction has no changes, and lists the versions in reserved.", runErrors + " REGISTRY_FROZEN"},
 		{"POST", "/version/reservations/{n}/renew", "renew", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRenew, (*call).continueRelease),
 			"Renew the lease of a run. It creates no transaction, and ignores the idempotency key.", runErrors + " LEASE_LOST"},
 		{"POST", "/version/reservations/{n}/progress", "progress", fsm.VerbBump, writeRegistry[client.BumpResponse](parseProgress, (*call).continueRelease),
 			"Report the progress of a release. The first report fixes its tree. A report with nothing new creates no transaction. " +
+				"Uploads can still be reported after the release was superseded or committed. " +
 				"Reuse never frees the versions that were reported as uploaded.",
 			runErrors + " TREE_MISMATCH"},
 		{"GET", "/version/owners", "owners", fsm.VerbRead, readCluster[client.OwnersResponse]((*call).owners),

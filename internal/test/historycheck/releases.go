@@ -15,7 +15,7 @@ type RunOf struct {
 }
 
 // checkReleases verifies that a release starts only when the previous one of its entities and branch has ended or was
-// abandoned, and that the previous one never continues afterwards.
+// abandoned, and that the previous one never continues afterwards. It may only report an upload.
 func (a *Allocations) checkReleases(history []*fsm.Transaction) (found []error) {
 	open := make(map[uint64]bool)
 	latest := make(map[[2]string]uint64) // by entity and branch
@@ -26,7 +26,8 @@ func (a *Allocations) checkReleases(history []*fsm.Transaction) (found []error) 
 			return nil // checkOwners reports it
 		}
 		number := request.Reservation
-		if next := successors[number]; next != 0 && t.Kind != fsm.KindAbandon {
+		lateUpload := t.Kind == fsm.KindProgress && len(t.Reserved) > 0
+		if next := successors[number]; next != 0 && t.Kind != fsm.KindAbandon && !lateUpload {
 			found = append(found, fmt.Errorf("%s: the %v at revision %d continues release %d after release %d has begun", Serial, t.Kind, t.Revision, number, next))
 		}
 		if t.Kind != fsm.KindProgress {

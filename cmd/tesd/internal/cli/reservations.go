@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // Reserve returns the command that allocates versions without making them current.
@@ -71,7 +71,11 @@ func Commit(a *App) *cobra.Command {
 		Use:   "commit <RESERVATION> [flags]",
 		Short: "Make reserved versions current",
 		Long: `Makes the versions of a reservation current. Entities that have a higher version
-by now keep it. The command is safe to repeat.`,
+by now keep it. The command is safe to repeat.
+
+If the reservation is a release of "tesd publish", the command warns about the
+packages that were not uploaded. Running the job again is usually better,
+because nothing uploads them after the commit.`,
 		Example: `  tesd commit 12 --ref "$(git rev-parse HEAD)"`,
 	}
 	r := a.remoteWrite(c)
@@ -81,9 +85,28 @@ by now keep it. The command is safe to repeat.`,
 		resp, err := c.Commit(ctx, n, req, options...)
 		if err == nil {
 			r.reportSkipped(ctx, c, resp)
+			r.warnOfMissingUploads(ctx, c, n)
 		}
 		return resp, err
 	}, (*Page).moved)
+}
+
+// warnOfMissingUploads names the versions of a committed release that no run has uploaded.
+func (a *App) warnOfMissingUploads(ctx context.Context, c *client.Client, n uint64) {
+	v, err := c.Reservation(ctx, n)
+	if err != nil || v.Release == nil { // a token may commit without the right to read
+		return
+	}
+	var missing []string
+	for _, change := range v.Reserved {
+		if !v.Release.IsUploaded(change.EntityID) {
+			missing = append(missing, change.EntityID+"@"+optional(change.NewVersion))
+		}
+	}
+	if len(missing) > 0 {
+		a.tell("tesd: warning: no upload was reported for %s.\n"+
+			"The commit counts all versions as released, so \"tesd publish\" will tag them but not upload them. Check the package index.\n", phrase.List(missing))
+	}
 }
 
 // reportSkipped explains why versions of a commit did not become current.
@@ -138,6 +161,7 @@ func Abandon(a *App) *cobra.Command {
 		Short: "End the reservation of a failed job",
 		Long: `Ends a reservation whose job has failed. Its versions stay allocated, because
 the job may have published them, and "tesd commit" can still make them current.
+A failed release of "tesd publish" leaves the list of "tesd reservations".
 
 --reuse asserts that nothing was published and that no job with these versions
 is still running. They can then be allocated again, and the reservation can no
@@ -175,11 +199,19 @@ func Reservations(a *App) *cobra.Command {
 		Use:   "reservations [flags]",
 		Short: "List the open reservations and the failed releases",
 		Long: `Lists the reservations that are neither committed nor abandoned, oldest first,
-and the failed runs of "tesd publish" that no later release has superseded.
+and the failed releases of "tesd publish". "tesd show RESERVATION" has the state
+of each package.
 
-"tesd publish" finishes those when it runs again. If the job of any other open
-reservation has died, commit it if the version was published, and abandon it
-otherwise.`,
+"tesd publish" finishes a failed release when it runs again. Otherwise, the
+release leaves the list when it gets one of these states, which --all shows:
+
+  superseded  a later release of its branch has taken its place
+  overtaken   each version was recorded, or a higher one was released since
+  abandoned   somebody has run "tesd abandon"
+  freed       its versions can be allocated again
+
+If the job of any other open reservation has died, commit it if the version was
+published, and abandon it otherwise.`,
 		Example: `  tesd reservations
   tesd reservations -A    # what is running anywhere, and what has failed?
   tesd reservations --all --entity component:booking-service -o json`,
@@ -206,7 +238,8 @@ otherwise.`,
 	})
 }
 
-// reservations writes a table that names one version of each reservation, preferably that of entity.
+// reservations writes a table that names one version of each reservation, preferably that of entity or else the one
+// that has failed.
 func (p *Page) reservations(list []client.Reservation, entity string, withRegistry bool) {
 	header := []string{"REGISTRY", "RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS", "PROGRESS"}
 	first, end := 1, len(header)-1 // of the columns to show
@@ -215,11 +248,12 @@ func (p *Page) reservations(list []client.Reservation, entity string, withRegist
 	}
 	var rows [][]string
 	for _, v := range list {
-		progress := progressText(v)
+		progress := progressText(&v)
 		if progress != "" {
 			end = len(header)
 		}
-		row := []string{v.RegistryID, number(v.Reservation), v.State, p.time(v.Since), v.Actor, changesText(v.Reserved, entity), progress}
+		versions := changesText(v.Reserved, cmp.Or(entity, failedEntity(&v)))
+		row := []string{v.RegistryID, number(v.Reservation), stateText(&v), p.time(v.Since), v.Actor, versions, progress}
 		rows = append(rows, row[first:end])
 	}
 	p.Table(header[first:end], rows, "ACTOR")
@@ -238,18 +272,6 @@ func (r *remote) listReservations(ctx context.Context, c *client.Client, entity,
 		list.Reservations = append(list.Reservations, found)
 	}
 	return list, nil
-}
-
-// progressText says how far an unfinished run of "tesd publish" has got. It returns "" for other reservations.
-func progressText(v client.Reservation) string {
-	unfinished := v.State == "open" || v.State == "abandoned"
-	switch {
-	case v.Release == nil || !unfinished:
-		return ""
-	case v.Release.SupersededBy != 0:
-		return "superseded by " + number(v.Release.SupersededBy)
-	}
-	return fmt.Sprintf("%d of %d uploaded", len(v.Release.Uploads), len(v.Reserved))
 }
 
 // Revert returns the command that reverts a transaction.

@@ -24,6 +24,8 @@ func Show(a *App) *cobra.Command {
 		Long: `Shows one transaction: its actor, time, ref and reason, and each version below
 the one that caused it. For a time, it shows the last transaction until then.
 For a release, it also shows the tagged commit, the notes and the requirements.
+For the reservation of a release that is running or has failed, it shows the
+state of each package, and the step that failed.
 
 ` + pointHelp,
 		Example: `  tesd show @harbor/ui@5.1.0
@@ -46,6 +48,9 @@ type explained struct {
 	Reverted    bool   `json:"reverted,omitzero"`
 
 	Described []string `json:"described,omitzero"` // the versions of a describe, as ENTITY@VERSION
+
+	// Uncommitted is the release that the transaction is a part of, as it is now, unless it was committed.
+	Uncommitted *client.Reservation `json:"uncommitted,omitzero"`
 
 	// These belong to the version that the point names, if it has details.
 	client.Details
@@ -83,20 +88,51 @@ func (r *remote) explainPoint(ctx context.Context, c *client.Client, point strin
 	return e, nil
 }
 
-// described returns the versions that a describe names, which only its receipt has.
-func (r *remote) described(ctx context.Context, c *client.Client, revision uint64) (versions []string, _ error) {
+// requestOf returns the request of a transaction, which only its receipt has.
+func requestOf[T any](ctx context.Context, r *remote, c *client.Client, revision uint64) (T, error) {
+	var payload struct{ Request T }
 	receipt, err := c.Receipt(ctx, revision, r.freshness()...)
 	if err != nil {
-		return nil, err
+		return payload.Request, err
 	}
-	var payload struct{ Request client.DescribeRequest }
 	if err := json.Unmarshal([]byte(receipt.Payload), &payload); err != nil {
-		return nil, fmt.Errorf("reading the receipt of revision %d: %w", revision, err)
+		return payload.Request, fmt.Errorf("reading the receipt of revision %d: %w", revision, err)
 	}
-	for _, v := range payload.Request.Versions {
+	return payload.Request, nil
+}
+
+// described returns the versions that a describe names.
+func (r *remote) described(ctx context.Context, c *client.Client, revision uint64) (versions []string, _ error) {
+	request, err := requestOf[client.DescribeRequest](ctx, r, c, revision)
+	for _, v := range request.Versions {
 		versions = append(versions, v.EntityID+"@"+v.Version)
 	}
-	return versions, nil
+	return versions, err
+}
+
+// uncommittedRelease returns the release that a transaction is a part of, or nil if there is none or it was committed.
+func (r *remote) uncommittedRelease(ctx context.Context, c *client.Client, e client.Event) (*client.Reservation, error) {
+	var number uint64
+	switch e.Kind {
+	case "reserve":
+		number = e.Revision
+	case "join", "progress", "abandon":
+		request, err := requestOf[struct{ Reservation uint64 }](ctx, r, c, e.Revision)
+		if err != nil {
+			return nil, err
+		}
+		number = request.Reservation
+	default:
+		return nil, nil
+	}
+	v, err := c.Reservation(ctx, number, r.freshness()...)
+	if hasCode(err, client.CodeReservationNotFound) { // it has expired
+		return nil, nil
+	}
+	if err != nil || v.Release == nil || v.Status() == client.StatusCommitted {
+		return nil, err
+	}
+	return v, nil
 }
 
 func (r *remote) explainTransaction(ctx context.Context, c *client.Client, point string) (*explained, error) {
@@ -110,6 +146,10 @@ func (r *remote) explainTransaction(ctx context.Context, c *client.Client, point
 	if e.Kind == "describe" {
 		e.Described, err = r.described(ctx, c, e.Revision)
 		return e, err
+	}
+	e.Uncommitted, err = r.uncommittedRelease(ctx, c, e.Event)
+	if err != nil {
+		return nil, err
 	}
 	versions := eventVersions(e.Event)
 	if !slices.Contains([]string{"bump", "batch", "reserve", "commit", "abandon"}, e.Kind) {
@@ -162,6 +202,11 @@ func (p *Page) explained(e *explained) {
 	}
 	if e.Release != "" && (e.Kind == "record" || e.Kind == "apply") {
 		return // the other versions of the transaction were not released with this one
+	}
+	if e.Uncommitted != nil {
+		p.gap()
+		p.uncommitted(e.Uncommitted)
+		return
 	}
 	if versions := eventVersions(e.Event); len(versions) > 0 {
 		p.gap()

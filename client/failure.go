@@ -1,0 +1,88 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// A Failure says where a run of a release has failed. It has no output, because output can contain secrets.
+type Failure struct {
+	Step       string `json:"step" doc:"Such as build or upload: up to 32 characters of a-z, 0-9 and the hyphen."`
+	EntityID   string `json:"entityId,omitzero" doc:"Absent if the step is not about one package."`
+	ExitStatus uint64 `json:"exitStatus,omitzero" doc:"That of the command that has failed, if there is one."`
+}
+
+// String returns a text such as "upload of ui failed with exit status 1".
+func (f Failure) String() string {
+	text := f.Step
+	if f.EntityID != "" {
+		text += " of " + f.EntityID
+	}
+	text += " failed"
+	if f.ExitStatus != 0 {
+		text += fmt.Sprintf(" with exit status %d", f.ExitStatus)
+	}
+	return text
+}
+
+// A StepError adds to an error where it has happened, so that [Run.Finish] can report a [Failure]. The exit status comes
+// from an error in the chain that has the method ExitCode() int, such as [os/exec.ExitError]. The text of the error is
+// never sent.
+type StepError struct {
+	Step     string // see [Failure]
+	EntityID string // may be empty
+	Err      error
+}
+
+// Error returns the text of Err.
+func (e *StepError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e *StepError) Unwrap() error { return e.Err }
+
+func (e *StepError) failure() *Failure {
+	f := &Failure{Step: e.Step, EntityID: e.EntityID}
+	var exit interface{ ExitCode() int }
+	if errors.As(e.Err, &exit) {
+		f.ExitStatus = uint64(max(exit.ExitCode(), 0)) // it is -1 after a signal
+	}
+	return f
+}
+
+// A ReleaseStatus says what became of a release. It tells apart the releases whose reservation has the state "abandoned".
+type ReleaseStatus string
+
+// The statuses of a release. Only running and failed releases are unfinished.
+const (
+	StatusRunning    ReleaseStatus = "running"    // a run holds a lease
+	StatusFailed     ReleaseStatus = "failed"     // its last run has failed or lost its lease, and nothing below applies
+	StatusOvertaken  ReleaseStatus = "overtaken"  // each of its versions was recorded, or a higher one was released
+	StatusAbandoned  ReleaseStatus = "abandoned"  // by a person; its versions stay allocated
+	StatusSuperseded ReleaseStatus = "superseded" // by a later release of its branch
+	StatusFreed      ReleaseStatus = "freed"      // its versions can be allocated again, unless they were uploaded
+	StatusCommitted  ReleaseStatus = "committed"  // even if the commit was reverted later
+)
+
+// Status returns the status of a release, or "" for another reservation. Older nodes send no status. For them, every
+// abandoned release that was not superseded has failed.
+func (r *Reservation) Status() ReleaseStatus {
+	switch {
+	case r.Release == nil:
+		return ""
+	case r.Release.Status != "":
+		return r.Release.Status
+	case r.State == "open":
+		return StatusRunning
+	case r.State != "abandoned":
+		return StatusCommitted
+	case r.Release.SupersededBy != 0:
+		return StatusSuperseded
+	}
+	return StatusFailed
+}
+
+// IsUploaded reports whether a run has reported the upload of the release's version of an entity.
+func (s *ReleaseState) IsUploaded(entityID string) bool {
+	return slices.ContainsFunc(s.Uploads, func(u Upload) bool { return u.EntityID == entityID })
+}

@@ -1,0 +1,165 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+)
+
+// A Failure says where a run of a release has failed. It has no room for output, because output can contain secrets and
+// the history is permanent. The zero value means that no failure was reported.
+type Failure struct {
+	Step       string // such as "build" or "upload"
+	EntityID   string // empty if the step is not about one package
+	ExitStatus uint64 // of the command that has failed; 0 if there is none
+}
+
+// maxStep is the length of the longest name of a step.
+const maxStep = 32
+
+func (f Failure) check(c *checker) {
+	const letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
+	if f.Step == "" || len(f.Step) > maxStep || strings.Trim(f.Step, letters) != "" {
+		c.add("failure.step", "must have 1 to %d characters of a-z 0-9 -", maxStep)
+	}
+	if f.EntityID != "" {
+		c.err("failure.entityId", CheckEntityID(f.EntityID))
+	}
+	if f.ExitStatus > math.MaxUint32 {
+		c.add("failure.exitStatus", "is above %d", uint64(math.MaxUint32))
+	}
+}
+
+func (f Failure) encode(e *encoder) {
+	e.string(f.Step)
+	e.string(f.EntityID)
+	e.uint(f.ExitStatus)
+}
+
+func decodeFailure(d *decoder) Failure { return Failure{d.string(), d.string(), d.uint()} }
+
+func (f Failure) appendJSON(dst []byte) []byte {
+	o := openObject(dst)
+	o.optional("entityId", f.EntityID)
+	if f.ExitStatus != 0 {
+		o.uint("exitStatus", f.ExitStatus)
+	}
+	o.string("step", f.Step)
+	return o.close()
+}
+
+// An Outcome tells people how the latest attempt at a release went. A join starts a new one, and the commit removes it.
+//
+// Outcomes have a table of their own, in which an empty one has no record. So a backup needs [OutcomeLevel] only while a
+// release has an outcome.
+type Outcome struct {
+	URL       string // of the CI job
+	Failure   Failure
+	Dismissed bool // a person has abandoned the release, so it no longer asks for attention
+}
+
+func outcomeKey(number uint64) string {
+	return string(binary.BigEndian.AppendUint64([]byte(tableOutcomes), number))
+}
+
+// outcome returns the zero value for a reservation without one. The ledger may be nil.
+func (l *ledger) outcome(number uint64) Outcome {
+	if l == nil {
+		return Outcome{}
+	}
+	d := decoder{buf: l.records.get(outcomeKey(number))}
+	return Outcome{URL: d.string(), Failure: decodeFailure(&d), Dismissed: d.bool()}
+}
+
+func (l *ledger) setOutcome(number uint64, o Outcome) {
+	if o == (Outcome{}) {
+		l.set(outcomeKey(number), nil)
+		return
+	}
+	e := encoder{}
+	e.string(o.URL)
+	o.Failure.encode(&e)
+	e.bool(o.Dismissed)
+	l.set(outcomeKey(number), e.buf)
+}
+
+// outcomeAfter returns the outcome that a reservation has after an abandon.
+func (d *draft) outcomeAfter(op Abandon) Outcome {
+	l := d.r.ledger
+	if d.m.level < OutcomeLevel || l.release(op.Reservation) == nil {
+		return Outcome{}
+	}
+	o := l.outcome(op.Reservation)
+	if op.Run == "" && !op.Reuse {
+		o.Dismissed = true
+	}
+	// A run that has lost its lease may be older than the run whose failure is stored.
+	_, hasLease := l.lease(op.Reservation, op.Run)
+	if op.Failure != nil && (hasLease || o.Failure == Failure{}) {
+		o.Failure = *op.Failure
+	}
+	return o
+}
+
+// ReleaseStatus says what became of a release. Unlike a [ReservationState], it tells apart the kinds of abandoned ones.
+type ReleaseStatus string
+
+// The statuses of a release, with their names in the API.
+const (
+	StatusRunning    ReleaseStatus = "running"
+	StatusFailed     ReleaseStatus = "failed"     // its last run has failed or lost its lease, and nothing below applies
+	StatusOvertaken  ReleaseStatus = "overtaken"  // each of its versions was recorded, or a higher one was released
+	StatusAbandoned  ReleaseStatus = "abandoned"  // by a person
+	StatusSuperseded ReleaseStatus = "superseded" // by a later release of its branch
+	StatusFreed      ReleaseStatus = "freed"      // abandoned with Reuse
+	StatusCommitted  ReleaseStatus = "committed"
+)
+
+// status derives the status of a release from the state. No command depends on it.
+func (r *registry) status(v *reservation, release *release) ReleaseStatus {
+	switch {
+	case v.state == Open:
+		return StatusRunning
+	case v.state == Committed:
+		return StatusCommitted
+	case v.state == Released:
+		return StatusFreed
+	case release.SupersededBy != 0:
+		return StatusSuperseded
+	case r.ledger.outcome(v.number).Dismissed:
+		return StatusAbandoned
+	}
+	for _, c := range intact(v.transaction()).Reserved {
+		entity := r.slot(c.EntityID)
+		e := r.ledger.find(entity, c.NewVersion)
+		if e.state == VersionAbandoned && !r.ledger.isOvertaken(entity, e) {
+			return StatusFailed
+		}
+	}
+	return StatusOvertaken
+}
+
+// isOvertaken reports whether a higher version was released after a version was reserved. Earlier releases do not count,
+// because every hotfix has higher ones. Nor does a pre-release replace a final version for anybody.
+func (l *ledger) isOvertaken(entity *slot, reserved ledgerEntry) bool {
+	isPrerelease := entity.parse(reserved.text).IsPrerelease()
+	for e := range l.entries(reserved.id+separator, "") { // highest first
+		if e.key <= reserved.key {
+			break
+		}
+		releasedSince := e.state == VersionReleased && e.revision > reserved.reservation
+		if releasedSince && (isPrerelease || !entity.parse(e.text).IsPrerelease()) {
+			return true
+		}
+	}
+	return false
+}
+
+// encodeURL writes the URL of a CI job as the last field of a command, if there is one.
+func encodeURL(e *encoder, url string) {
+	if e.since(OutcomeLevel, url != "") {
+		e.string(url)
+	}
+}
+
+func decodeURL(d *decoder) string { return d.optional(len(d.buf) > 0) }
