@@ -114,8 +114,8 @@ func TestImportsAreRefused(t *testing.T) {
 		{tool + "/plan/intent", module + tool + "/checkout/git", true},
 		{tool + "/plan/changelog", module + "client", true},
 		{"cmd/tesd/internal/cli", module + tool + "/adopt", true},
-		{tool, module + tool + "/adopt", false},
-		{"cmd/tesd/internal/stamp", module + tool, true},
+		{tool + "/publish", module + tool + "/adopt", false},
+		{"cmd/tesd/internal/stamp", module + tool + "/publish", true},
 		{"cmd/tesd/internal/stamp", module + tool + "/plan", false},
 	} {
 		if reason := refuse(c.dir, c.pkg); (reason != "") != c.refused {

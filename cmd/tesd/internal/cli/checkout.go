@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // CheckoutCommands returns the commands that work on a checkout, in the order of the help text.
@@ -25,7 +25,7 @@ func CheckoutCommands(a *App) []*cobra.Command {
 }
 
 // addPlanFlags adds the flags that plan and publish share.
-func addPlanFlags(c *cobra.Command, o *release.Options) {
+func addPlanFlags(c *cobra.Command, o *publish.Options) {
 	c.Flags().StringVar(&o.Preid, "preid", "", "make every version a pre-release with this `name`, such as rc, and keep the changesets")
 	c.Flags().BoolVar(&o.NextFree, "next-free", false, "if another commit has a wanted version, take the next free one instead of failing")
 }
@@ -35,7 +35,7 @@ func addTakeOverFlag(c *cobra.Command, takeOver *bool) {
 }
 
 // checkoutOptions completes o for the checkout in the working directory.
-func (a *App) checkoutOptions(o release.Options, c *client.Client, args []string) release.Options {
+func (a *App) checkoutOptions(o publish.Options, c *client.Client, args []string) publish.Options {
 	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, planArguments(args), time.Now()
 	var said sync.Map // a run that loses a race plans again
 	o.Logf = func(format string, args ...any) {
@@ -81,7 +81,7 @@ func (a *App) prepareCommand(dir, script string) *exec.Cmd {
 	if cmd.Err != nil && runtime.GOOS == "windows" {
 		cmd = exec.Command("cmd", "/c", script)
 	}
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, release.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, publish.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
 	return cmd
 }
 

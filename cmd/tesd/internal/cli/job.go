@@ -14,7 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // A jobSpec is what the command of a release is told about it.
@@ -50,11 +50,11 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 	}
 	cmd.Env = slices.Concat(slices.DeleteFunc(slices.Clone(r.Environ), describesRelease), connection, j.variables(), []string{
 		"TESD_CHANGES=" + changes.Name(),
-		fmt.Sprintf("%s=%d:%s %s", release.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(release.EnclosingVariable)),
+		fmt.Sprintf("%s=%d:%s %s", publish.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(publish.EnclosingVariable)),
 	})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
 	if j.noForgeToken {
-		cmd.Env = release.WithoutForgeToken(cmd.Env)
+		cmd.Env = publish.WithoutForgeToken(cmd.Env)
 	}
 	options := job.Options{Grace: j.grace}
 	if !j.parallel {
@@ -128,7 +128,7 @@ func (r *remote) reservationID(n uint64) string {
 // refuseNested returns an error if this process runs inside a release of one of the entities. A publish hook that calls
 // the release script would otherwise allocate a version at each level of the recursion.
 func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []string) error {
-	for field := range strings.FieldsSeq(r.Getenv(release.EnclosingVariable)) {
+	for field := range strings.FieldsSeq(r.Getenv(publish.EnclosingVariable)) {
 		text, id, _ := strings.Cut(field, ":")
 		n, _ := strconv.ParseUint(text, 10, 64)
 		outer, err := c.VerifyReservation(ctx, n, id)

@@ -5,13 +5,13 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // Plan returns the command that shows what a checkout would release.
 func Plan(a *App) *cobra.Command {
 	var (
-		o              release.Options
+		o              publish.Options
 		write, offline bool
 		explain, check bool
 		since          string
@@ -62,17 +62,17 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 				return err
 			}
 		}
-		var plan *release.Plan
+		var plan *publish.Plan
 		if write {
 			a.Graceful()
-			plan, err = release.Write(ctx, o, func(dir, script string, env []string) error {
+			plan, err = publish.Write(ctx, o, func(dir, script string, env []string) error {
 				if err := a.prepareUnreserved(ctx, dir, script, env); err != nil {
 					return fmt.Errorf("the files are written, but %w", err)
 				}
 				return nil
 			})
 		} else {
-			plan, err = release.Preview(ctx, o)
+			plan, err = publish.Preview(ctx, o)
 		}
 		if err != nil {
 			return checkoutError(err)
@@ -84,11 +84,11 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 	})
 }
 
-func (r *remote) printPlan(p *release.Plan) error {
+func (r *remote) printPlan(p *publish.Plan) error {
 	return r.Print(r.format, p, func(page *Page) { r.writePlan(page, p) })
 }
 
-func (r *remote) writePlan(page *Page, p *release.Plan) {
+func (r *remote) writePlan(page *Page, p *publish.Plan) {
 	if r.format == formatMarkdown || len(p.Releases) == 0 {
 		page.out.WriteString(printable(p.Markdown(), '\n', '\t'))
 		return

@@ -16,13 +16,13 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/release"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // Publish returns the command that releases a checkout.
 func Publish(a *App) *cobra.Command {
-	var o release.Options
+	var o publish.Options
 	c := &cobra.Command{
 		Use:   "publish [PACKAGE=SCOPE...] [flags] [-- COMMAND [ARG...]]",
 		Short: "Release this checkout: versions, changelogs, commit, publish, tags",
@@ -94,10 +94,10 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 }
 
 // planCommandLine returns the "tesd plan" that has the arguments of a "tesd publish", and those of its flags that apply.
-func planCommandLine(a *App, publish *cobra.Command, args []string) string {
+func planCommandLine(a *App, command *cobra.Command, args []string) string {
 	words := append([]string{"tesd", "plan"}, args...)
 	planFlags := Plan(a).Flags()
-	publish.Flags().Visit(func(f *pflag.Flag) {
+	command.Flags().Visit(func(f *pflag.Flag) {
 		if planFlags.Lookup(f.Name) != nil {
 			words = append(words, "--"+f.Name+"="+f.Value.String())
 		}
@@ -113,7 +113,7 @@ func planCommandLine(a *App, publish *cobra.Command, args []string) string {
 const defaultPushWait = 30 * time.Minute
 
 // readDurations completes and checks --wait and --lease.
-func (p *publishJob) readDurations(o *release.Options) (err error) {
+func (p *publishJob) readDurations(o *publish.Options) (err error) {
 	if (o.Push || p.pullRequest) && !p.given("wait") {
 		o.Wait = defaultPushWait
 	}
@@ -134,7 +134,7 @@ func (p *publishJob) readDurations(o *release.Options) (err error) {
 }
 
 // report prints the result of a successful run.
-func (p *publishJob) report(r *release.Result) error {
+func (p *publishJob) report(r *publish.Result) error {
 	released := len(r.Releases) > 0
 	if released {
 		p.tell("tesd: released %s.%s\n", count(len(r.Releases), "package", "packages"), pushAdvice(r))
@@ -152,7 +152,7 @@ func (p *publishJob) report(r *release.Result) error {
 }
 
 // pushAdvice returns a sentence that says how to push what a run has created, or "".
-func pushAdvice(r *release.Result) string {
+func pushAdvice(r *publish.Result) string {
 	switch {
 	case !r.Unpushed:
 		return ""
@@ -213,7 +213,7 @@ func (p *publishJob) steps(root string, releases []*plan.Release) (steps []publi
 	return steps
 }
 
-// Check implements [release.Runner].
+// Check implements [publish.Runner].
 func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Release) error {
 	for _, step := range p.steps(root, releases) {
 		if step.cmd.Err != nil {
@@ -234,7 +234,7 @@ func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Re
 	return p.refuseNested(ctx, p.cluster, ids)
 }
 
-// Prepare implements [release.Runner].
+// Prepare implements [publish.Runner].
 func (p *publishJob) Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error {
 	if reserved == nil {
 		return p.prepareUnreserved(ctx, root, script, env)
@@ -245,7 +245,7 @@ func (p *publishJob) Prepare(ctx context.Context, root, script string, env []str
 	return nil
 }
 
-// Command implements [release.Runner].
+// Command implements [publish.Runner].
 func (p *publishJob) Command(r *plan.Release) string {
 	if len(p.command) == 0 || p.each && r.Private {
 		return ""
@@ -253,8 +253,8 @@ func (p *publishJob) Command(r *plan.Release) string {
 	return fmt.Sprintf("%t %q", p.each, p.command)
 }
 
-// Publish implements [release.Runner].
-func (p *publishJob) Publish(ctx context.Context, u *release.Uploads) error {
+// Publish implements [publish.Runner].
+func (p *publishJob) Publish(ctx context.Context, u *publish.Uploads) error {
 	for _, step := range p.steps(u.Root, u.Releases) {
 		if err := u.Do(ctx, step.releases, func() error { return p.runStep(ctx, step, u.Reserved) }); err != nil {
 			return err

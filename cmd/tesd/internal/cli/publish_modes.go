@@ -14,15 +14,15 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/offline"
 	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // addModeFlags adds the flags with which "tesd publish" finishes a release by itself.
-func (p *publishJob) addModeFlags(c *cobra.Command, o *release.Options) {
+func (p *publishJob) addModeFlags(c *cobra.Command, o *publish.Options) {
 	c.Flags().BoolVar(&o.Upload, "upload", false, "upload each public package with its package manager, instead of running COMMAND")
 	c.Flags().StringVar(&p.build, "build", "", "run the shell command `SCRIPT` in the root before the uploads, on the commit that is released")
 	c.Flags().IntVar(&o.Jobs, "jobs", upload.DefaultJobs, "how many packages are uploaded at a time")
@@ -32,7 +32,7 @@ func (p *publishJob) addModeFlags(c *cobra.Command, o *release.Options) {
 }
 
 // checkModes returns an error if the flags contradict each other.
-func (p *publishJob) checkModes(o release.Options) error {
+func (p *publishJob) checkModes(o publish.Options) error {
 	isSnapshot := p.given("snapshot")
 	switch {
 	case (o.Upload || isSnapshot) && len(p.command) > 0:
@@ -54,10 +54,10 @@ func (p *publishJob) checkModes(o release.Options) error {
 }
 
 // publish releases the checkout in the way that the flags select.
-func (p *publishJob) publish(ctx context.Context, o release.Options) (result *release.Result, err error) {
+func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *publish.Result, err error) {
 	if p.snapshot != "" {
 		p.Graceful()
-		return release.PublishSnapshot(ctx, o, p.snapshot, p)
+		return publish.PublishSnapshot(ctx, o, p.snapshot, p)
 	}
 	if o.Offline {
 		url, stop, err := offline.Start()
@@ -73,12 +73,12 @@ func (p *publishJob) publish(ctx context.Context, o release.Options) (result *re
 	}
 	if o.Client = p.cluster; p.pullRequest {
 		p.Graceful()
-		return release.PublishByPullRequest(ctx, o, p)
+		return publish.PublishByPullRequest(ctx, o, p)
 	}
-	return release.Publish(ctx, o, p)
+	return publish.Publish(ctx, o, p)
 }
 
-// Build implements [release.Runner].
+// Build implements [publish.Runner].
 func (p *publishJob) Build(ctx context.Context, root string, env []string) error {
 	if p.build == "" {
 		return nil
@@ -91,10 +91,10 @@ func (p *publishJob) Build(ctx context.Context, root string, env []string) error
 	return nil
 }
 
-// Run implements [release.Runner].
+// Run implements [publish.Runner].
 func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, reserved *client.ReserveResponse) error {
 	if reserved == nil {
-		cmd.Env = slices.Concat(release.WithoutForgeToken(p.Environ), cmd.Env)
+		cmd.Env = slices.Concat(publish.WithoutForgeToken(p.Environ), cmd.Env)
 		return job.Run(ctx, cmd, job.Options{Grace: p.grace})
 	}
 	spec := p.specOf([]*plan.Release{r}, reserved)
@@ -142,7 +142,7 @@ func (p *publishJob) checkNPMCommand(releases []*plan.Release) error {
 // outputsVariable names a file to which "tesd publish" appends its results, in the format of GitHub's step outputs.
 const outputsVariable = "TESD_OUTPUTS"
 
-func (p *publishJob) writeOutputs(result *release.Result) error {
+func (p *publishJob) writeOutputs(result *publish.Result) error {
 	name := p.Getenv(outputsVariable)
 	if name == "" {
 		return nil

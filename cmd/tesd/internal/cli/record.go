@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/release"
+	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // Record returns the command that adds versions that were released elsewhere to the ledger.
@@ -15,7 +15,7 @@ func Record(a *App) *cobra.Command {
 		req  client.RecordRequest
 		ref  string
 		tags bool
-		o    release.Options
+		o    publish.Options
 	)
 	c := &cobra.Command{
 		Use:   "record <ENTITY | --tags> [VERSION...] [flags]",
@@ -67,9 +67,9 @@ has none. Use it when you start with tesd, and after a restore.`,
 	})
 }
 
-func (r *remote) recordTags(ctx context.Context, o release.Options, dryRun bool) error {
+func (r *remote) recordTags(ctx context.Context, o publish.Options, dryRun bool) error {
 	return show(r, func(c *client.Client) (client.RecordRequest, error) {
-		versions, err := release.RecordTags(ctx, r.checkoutOptions(o, c, nil), dryRun)
+		versions, err := publish.RecordTags(ctx, r.checkoutOptions(o, c, nil), dryRun)
 		return client.RecordRequest{Versions: versions, DryRun: dryRun}, checkoutError(err)
 	}, (*Page).recorded)
 }

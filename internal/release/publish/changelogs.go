@@ -1,0 +1,152 @@
+package publish
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// readChangelog reads the changelog that would have a version of a package. It is empty if there is none.
+func (c *checkout) readChangelog(p *plan.Package, version string) (changelog.Log, error) {
+	if p.Changelog.Path == "" {
+		return changelog.Log{}, nil
+	}
+	name := changelog.Page(p.Changelog.Path, version)
+	text, err := c.readFile(name)
+	return changelog.Parse(name, string(text)).For(p.Changelog.Label), err
+}
+
+// readNotes returns the notes that the changelog of a package lists under some versions.
+func (c *checkout) readNotes(p *plan.Package, versions ...string) (notes []changelog.Note, err error) {
+	logs := make(map[string]changelog.Log)
+	for _, v := range versions {
+		name := changelog.Page(p.Changelog.Path, v)
+		if _, ok := logs[name]; !ok {
+			if logs[name], err = c.readChangelog(p, v); err != nil {
+				return nil, err
+			}
+		}
+		notes = append(notes, logs[name].Notes(v)...)
+	}
+	return notes, nil
+}
+
+// readMarkers returns the versions that the changelogs mark as planned. If a package has its version only in tags, the
+// section that a release commit has added needs no marker.
+func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, error) {
+	marked := make(map[*plan.Package]string)
+	for _, p := range pr.Packages {
+		if !pr.MayBeMarked(p) {
+			continue
+		}
+		// If each release has a page, there can be drafts of higher pages.
+		pages := changelog.Pages(p.Changelog.Path, pr.Workspace.Documents)
+		for _, v := range slices.Backward(append([]version.Version{{}}, pages...)) {
+			log, err := c.readChangelog(p, v.String())
+			if err != nil {
+				return nil, err
+			}
+			marked[p] = log.PlannedOr(func(text string) bool { return p.TagsOnly && !pr.ReleasedOutsideTesd(p, p.Parse(text)) })
+			if marked[p] != "" || p.WasReleased(v.String()) {
+				break
+			}
+		}
+	}
+	return marked, nil
+}
+
+// withChangelogs returns the edits, followed by those that add the entries to the changelogs.
+func (p *Plan) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*plan.Package][]changelog.Entry) ([]workspace.FileEdit, error) {
+	d := &drafts{checkout: p.checkout, names: p.project.Workspace.Documents, files: files, index: make(map[string]int)}
+	for i, f := range files {
+		d.index[f.Path] = i
+	}
+	stale, err := p.readStaleNotes(ctx, d, entries)
+	if err != nil {
+		return nil, err
+	}
+	// The first entry of a shared section decides its heading and link, so private packages come last.
+	for _, private := range []bool{false, true} {
+		for _, pkg := range p.project.Packages {
+			if pkg.Private != private {
+				continue
+			}
+			for _, e := range entries[pkg] {
+				e.Stale = stale[pkg]
+				d.add(pkg.Changelog.Path, pkg.Changelog.Label, e)
+				e.Notes = slices.DeleteFunc(slices.Clone(e.Notes), changelog.Note.IsAboutOthers)
+				d.add(pkg.Changelog.Summary, "", e)
+			}
+		}
+	}
+	added := slices.DeleteFunc(d.files[len(files):], func(e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
+	slices.SortFunc(added, func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) })
+	return d.files[:len(files)+len(added)], d.err
+}
+
+// readStaleNotes returns the notes that were already under "Unreleased" at the last final release of each package. They
+// were forgotten there, and do not describe the next release.
+func (p *Plan) readStaleNotes(ctx context.Context, d *drafts, entries map[*plan.Package][]changelog.Entry) (map[*plan.Package][]string, error) {
+	names := make(map[*plan.Package]string)
+	for pkg := range entries {
+		name := pkg.Changelog.Path
+		tag, tagged := pkg.Tags.Find(p.Bases.Of(pkg).LastFinal())
+		if tagged && name != "" && len(changelog.Parse(name, d.Read(name)).Unreleased()) > 0 {
+			names[pkg] = tag.Commit + ":" + name
+		}
+	}
+	files, err := p.checkout.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
+	stale := make(map[*plan.Package][]string)
+	for pkg, name := range names {
+		stale[pkg] = changelog.Parse(name, string(files[name])).Unreleased()
+	}
+	return stale, err
+}
+
+// drafts implements [changelog.Drafts] for the files of a checkout.
+type drafts struct {
+	checkout *checkout
+	names    []string
+	files    []workspace.FileEdit
+	index    map[string]int // by path
+	err      error          // the first error in reading a file
+}
+
+func (d *drafts) open(name string) *workspace.FileEdit {
+	if _, ok := d.index[name]; !ok {
+		old, err := d.checkout.readFile(name)
+		d.index[name], d.err = len(d.files), cmp.Or(d.err, err)
+		d.files = append(d.files, workspace.FileEdit{Path: name, Old: old, New: old})
+	}
+	return &d.files[d.index[name]]
+}
+
+func (d *drafts) Names() []string         { return d.names }
+func (d *drafts) Read(name string) string { return string(d.open(name).New) }
+func (d *drafts) Write(name, text string) { d.open(name).New = []byte(text) }
+func (d *drafts) Remove(name string)      { d.open(name).New = nil }
+
+// add adds an entry to a changelog, unless the path is empty. It creates a missing file, but no folder.
+func (d *drafts) add(pattern, label string, e changelog.Entry) {
+	if pattern == "" {
+		return
+	}
+	if name := changelog.Page(pattern, e.Version); d.Read(name) == "" {
+		if _, err := os.Stat(filepath.Join(d.checkout.root, path.Dir(name))); err != nil {
+			d.err = cmp.Or(d.err, fmt.Errorf("cannot create the changelog %s: %w", name, err))
+		}
+	}
+	changelog.Add(d, pattern, label, e)
+}

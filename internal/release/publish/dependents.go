@@ -1,0 +1,82 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/ranges"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// warnOfDependents names the dependents in other repositories whose ranges the planned versions would leave.
+func (p *Plan) warnOfDependents(ctx context.Context) {
+	c := p.checkout
+	left, err := p.findLeftBehind(ctx)
+	if hasCode(err, client.CodeNotFound) { // the node is too old to know any
+		return
+	} else if err != nil {
+		c.Logf("cannot look for dependents in other repositories: %v", err)
+		return
+	}
+	for _, r := range p.Releases {
+		if len(left[r]) > 0 {
+			c.Logf("%s leaves the range of %s", r, phrase.List(left[r]))
+		}
+	}
+}
+
+// findLeftBehind describes the dependents that each release would leave behind.
+func (p *Plan) findLeftBehind(ctx context.Context) (map[*plan.Release][]string, error) {
+	releases := make(map[client.Package]*plan.Release)
+	var names []string
+	for _, r := range p.Releases {
+		if r.Backport || !r.Base.Registered { // a backport does not become current, and a new package has no users
+			continue
+		}
+		public := publicNames(r.Base.Package)
+		if public == nil {
+			continue
+		}
+		for _, name := range *public {
+			releases[name], names = r, append(names, name.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, nil
+	}
+	api := p.checkout.Client
+	own, err := api.Registry(ctx, client.RegistryOptions{Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	left := make(map[*plan.Release][]string)
+	for d, err := range api.Dependents(ctx, names) {
+		if err != nil {
+			return nil, err
+		}
+		r := releases[d.Package]
+		isLocal := d.RegistryID == own.RegistryID && p.project.Package(d.EntityID) != nil
+		meansNamesake := d.RegistryID != own.RegistryID && d.Provider != nil && d.Provider.RegistryID == d.RegistryID
+		if r == nil || isLocal || meansNamesake {
+			continue
+		}
+		if leavesRange(r, d.Requirement) {
+			left[r] = append(left[r], fmt.Sprintf("%s@%s (%s, in registry %s)", d.EntityID, d.Version, d.Range, d.RegistryID))
+		}
+	}
+	return left, nil
+}
+
+// leavesRange reports whether a range accepts the old version of a release but not the new one. A pre-release counts as
+// its final version. The requirement of a Go module is only a minimum, which no version leaves.
+func leavesRange(r *plan.Release, required client.Requirement) bool {
+	syntax, known := ranges.Of(required.Ecosystem)
+	if !known || required.Ecosystem == workspace.Go {
+		return false
+	}
+	acceptsNew := syntax.Accepts(required.Range, r.NewVersion) || syntax.Accepts(required.Range, r.New.Final().String())
+	return syntax.Accepts(required.Range, r.Current) && !acceptsNew
+}

@@ -1,0 +1,165 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/tesd/tesd/internal/release/adopt"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// A Proposal is what the tesd.yaml of a checkout lacks.
+type Proposal struct {
+	Root        string
+	Project     *plan.Project    // with the settings
+	Settings    []config.Setting // in the order in which they were found
+	Unconverted []string         // the settings of other release tools that have no equivalent
+	Caveats     []string         // what this clone may hide
+
+	old *config.Config
+}
+
+// Propose infers the settings of a checkout, and checks the existing ones. It needs no cluster, and changes nothing.
+func Propose(ctx context.Context, o Options) (*Proposal, error) {
+	c, err := findCheckout(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	s, err := c.readSnapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &Proposal{Root: c.root, old: c.config}
+	if err := p.checkClone(ctx, c, s); err != nil {
+		return nil, err
+	}
+	// The settings are for the default branch, even if they reach it through a pull request.
+	s.Branch.IsDefault = s.Branch.ContainsDefault
+	if err := p.addListedPackages(ctx, c, s); err != nil {
+		return nil, err
+	}
+	inferred, err := c.infer(ctx, s, p.config())
+	if err = cmp.Or(err, c.reportWorkspace(s.Workspace)); err != nil {
+		return nil, err
+	}
+	p.add(inferred)
+	for _, stage := range []func(*plan.Bases) ([]config.Setting, error){
+		func(bases *plan.Bases) ([]config.Setting, error) {
+			return adopt.Copies(ctx, c.repo, bases, func(p *plan.Package) bool { return !p.Excluded })
+		},
+		func(bases *plan.Bases) (settings []config.Setting, err error) {
+			settings, p.Unconverted, err = adopt.Convert(bases.Project)
+			return settings, err
+		},
+		func(bases *plan.Bases) ([]config.Setting, error) { return adopt.Suggestions(ctx, c.repo, bases) },
+	} {
+		bases, err := p.locate(c, s)
+		if err != nil {
+			return nil, err
+		}
+		settings, err := stage(bases)
+		if err != nil {
+			return nil, err
+		}
+		p.add(settings)
+	}
+	return p, p.check(ctx, c, s)
+}
+
+// checkClone returns an error if the clone lacks the history that the settings are inferred from. If it only may lack a
+// part of that history, checkClone adds a caveat.
+func (p *Proposal) checkClone(ctx context.Context, c *checkout, s *plan.Snapshot) error {
+	const conventions = "the conventions of earlier releases"
+	if c.repo == nil {
+		return nil
+	}
+	if s.History.Shallow {
+		return plan.ShallowError(conventions)
+	}
+	origin, err := c.repo.Origin(ctx)
+	if err != nil {
+		return err
+	}
+	hasTags := len(s.Tags.ByName) > 0
+	if origin.NoTags && !hasTags {
+		return fmt.Errorf(`this clone was made without tags, so it may hide %s; run "git fetch --tags"`, conventions)
+	}
+	if origin.SingleBranch || origin.NoTags {
+		p.Caveats = append(p.Caveats, `this clone does not fetch all tags. Unless you have run "git fetch --tags", do so, and run this command again`)
+	}
+	if hasTags && !s.Branch.ContainsDefault {
+		p.Caveats = append(p.Caveats, "HEAD does not contain the default branch, so settings may be missing. Run this command again on that branch, or set default-branch")
+	}
+	return nil
+}
+
+// config returns the existing settings together with the proposed ones.
+func (p *Proposal) config() *config.Config { return p.old.With(p.Settings...) }
+
+func (p *Proposal) add(settings []config.Setting) {
+	p.Settings = append(p.Settings, p.config().Lacks(settings)...)
+}
+
+func (p *Proposal) locate(c *checkout, s *plan.Snapshot) (_ *plan.Bases, err error) {
+	if p.Project, err = plan.Configure(p.config(), s); err != nil {
+		return nil, err
+	}
+	return c.locate(p.Project, plan.Request{})
+}
+
+// addListedPackages proposes the packages that only release-please's settings make known, because tesd does not read that
+// file with "infer: false".
+func (p *Proposal) addListedPackages(ctx context.Context, c *checkout, s *plan.Snapshot) error {
+	if !c.config.Infers() || s.Workspace.Read("release-please-config.json") == nil {
+		return nil
+	}
+	complete, without := *c.config, *s
+	complete.Infer = new(false)
+	if err := c.readPackages(ctx, &without, &complete); err != nil {
+		return err
+	}
+	p.add(adopt.ListedPackages(s.Workspace, without.Workspace))
+	return nil
+}
+
+// check returns an error if a release could not use the settings.
+func (p *Proposal) check(ctx context.Context, c *checkout, s *plan.Snapshot) error {
+	settings := p.config()
+	if err := c.readPackages(ctx, s, settings); err != nil {
+		return err
+	}
+	if _, err := p.locate(c, s); err != nil {
+		return err
+	}
+	errs := []error{p.Project.CheckTagFormats()}
+	for _, pkg := range p.Project.Packages {
+		for i, rule := range settings.Packages[pkg.ID].Copies {
+			if _, err := s.Workspace.Places(workspace.CopyRule(rule)); err != nil {
+				errs = append(errs, copyError(settings, pkg, i, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// Write adds the settings to tesd.yaml.
+func (p *Proposal) Write() error {
+	if len(p.Settings) == 0 {
+		return nil
+	}
+	old := p.old.Text()
+	if _, err := os.Lstat(filepath.Join(p.Root, config.FileName)); err == nil && p.old.Path == "" {
+		return fmt.Errorf(`%s configures "tesd serve"; give that file another name, and run this command again`, config.FileName)
+	}
+	text, err := p.old.Extend(p.Settings)
+	if err != nil {
+		return err
+	}
+	return workspace.Write(p.Root, []workspace.FileEdit{{Path: config.FileName, Old: old, New: text}})
+}

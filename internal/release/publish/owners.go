@@ -1,0 +1,87 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"slices"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// owners says to which repositories the entities of the registry belong.
+type owners struct {
+	*client.OwnersResponse
+	checkout   *checkout
+	repository string // the URL of this one; empty if it has none
+}
+
+func (c *checkout) readOwners(ctx context.Context) (*owners, error) {
+	origin, err := c.repo.Origin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// The remote comes before the settings, because a new repository may have copied those.
+	o := &owners{checkout: c, repository: cmp.Or(git.WebAddress(origin.URL), c.config.Repository)}
+	if o.repository == "" && filepath.IsAbs(origin.URL) {
+		o.repository = filepath.Clean(origin.URL)
+	}
+	o.OwnersResponse, err = c.Client.Owners(ctx)
+	return o, err
+}
+
+// source returns HEAD as the source of a request for entities that have passed check. It returns nil if the cluster
+// accepts no source.
+func (o *owners) source(pr *plan.Project) *client.Source {
+	if !o.Available || pr.History.Head() == "" {
+		return nil
+	}
+	return &client.Source{
+		Repository: o.repository, Branch: pr.Branch.Name, Commit: pr.History.Head(), Side: !pr.Branch.IsDefault,
+		Checked: o.Revision, TakeOver: o.checkout.TakeOver,
+	}
+}
+
+// check returns an error if one of the packages belongs to another repository.
+func (o *owners) check(ctx context.Context, pr *plan.Project, ids []string) error {
+	if o.checkout.TakeOver {
+		return nil
+	}
+	wanted := make(map[string]bool)
+	for _, id := range ids {
+		wanted[id] = true
+	}
+	for _, owner := range o.Owners {
+		taken := slices.DeleteFunc(slices.Clone(owner.Entities), func(id string) bool { return !wanted[id] })
+		if len(taken) == 0 || o.isThisRepository(ctx, pr, owner) {
+			continue
+		}
+		return plan.Conflictf("in this registry, another repository (%s) has released %s.\n"+
+			"Give this repository a registry of its own, with \"registry: NAME\" in %s. If the packages have moved here, pass --take-over.",
+			cmp.Or(owner.Repository, "the one with commit "+owner.Commit), phrase.List(taken), config.FileName)
+	}
+	return nil
+}
+
+// isThisRepository reports whether the clone has the URL of an owner, or a commit that the owner has recorded.
+func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner client.Owner) bool {
+	if o.repository != "" && o.repository == owner.Repository || pr.History.Contains(owner.Commit) {
+		return true
+	}
+	for _, id := range owner.Entities {
+		p := pr.Package(id)
+		if p == nil {
+			continue
+		}
+		for _, a := range p.Ledger {
+			if a.Revision >= owner.Revision && pr.History.Contains(a.Ref) {
+				return true
+			}
+		}
+	}
+	return o.checkout.repo.Tree(ctx, owner.Commit) != ""
+}

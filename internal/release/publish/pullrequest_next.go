@@ -1,0 +1,138 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/forge"
+)
+
+// treeTrailer names the tree that tesd has written, so that a later run can tell whether a person has changed it.
+const treeTrailer = "Tesd-Tree: "
+
+// skipMarker matches the texts with which a commit message turns off the pipeline that would publish the release.
+var skipMarker = regexp.MustCompile(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
+
+// propose opens, updates or closes the release pull request if HEAD is the tip of the branch. It returns the URL of the
+// pull request that is open afterwards.
+func (p *proposer) propose(ctx context.Context) (url string, err error) {
+	open, err := p.forge.FindPullRequest(ctx, p.branches, forge.Opened)
+	if err != nil {
+		return "", err
+	}
+	if base, err := p.repo.ReadRemote(ctx, p.branches.Base); err != nil {
+		return "", err
+	} else if base.Tip != p.head {
+		p.Logf("HEAD is not the tip of %s at origin, so the release pull request is left to the job of that commit", p.branches.Base)
+		return "", nil
+	}
+	old, err := p.repo.ReadRemote(ctx, p.branches.Head)
+	if err != nil {
+		return "", err
+	}
+	if open != nil && p.isEdited(ctx, old.Tip) {
+		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one: %s", open.URL)
+		return open.URL, nil
+	}
+	next, commit, err := p.commitProposal(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case commit == "" && open == nil:
+		return "", nil
+	case commit == "":
+		p.Logf("closing the release pull request, because there is nothing to release: %s", open.URL)
+		return "", p.forge.ClosePullRequest(ctx, open.Number)
+	}
+	// Another push of the same files would only dismiss the reviews.
+	if isCurrent := p.repo.Tree(ctx, old.Tip) == p.repo.Tree(ctx, commit) && p.repo.Contains(ctx, old.Tip, p.head); !isCurrent {
+		if err := p.repo.ReplaceBranch(ctx, p.branches.Head, old.Tip, commit); err != nil {
+			return "", err
+		}
+	}
+	return p.describeProposal(ctx, open, next)
+}
+
+// isEdited reports whether the tip of the release branch has other files than tesd has written.
+func (p *proposer) isEdited(ctx context.Context, tip string) bool {
+	edited := false
+	if tip != "" {
+		tree := p.repo.Tree(ctx, tip)
+		edited = true // also if the commit cannot be read
+		p.repo.Log(ctx, tip, 1, func(g git.Commit) { edited = !strings.Contains(g.Message, treeTrailer+tree) })
+	}
+	return edited
+}
+
+// commitProposal commits the next release on top of HEAD, and then returns to HEAD. The commit is "" if nothing is due.
+func (p *proposer) commitProposal(ctx context.Context) (next *Plan, commit string, err error) {
+	unlock, err := p.journal.begin(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	defer unlock()
+	if next, err = p.plan(ctx, neverRepeat); err != nil || len(next.Releases) == 0 {
+		return next, "", err
+	}
+	// A pre-release keeps its changesets, which would ask for the next one at once.
+	if last := lastTaggedCommit(next.project); p.Preid != "" && last != nil && last.ID == p.head {
+		return next, "", nil
+	}
+	files, _, err := next.edits(ctx, plan.ForPullRequest)
+	if err = cmp.Or(next.checkBranch(), next.checkFresh(), next.checkInstallable(), next.checkTags(), err, p.requireClean(ctx), p.repo.CheckWritable(ctx)); err != nil {
+		return nil, "", err
+	}
+	back, err := p.repo.Visit(ctx, p.head)
+	if err != nil {
+		return nil, "", err
+	}
+	commit, err = p.commitFiles(ctx, next, files)
+	return next, commit, errors.Join(err, back())
+}
+
+func (p *proposer) commitFiles(ctx context.Context, next *Plan, files []workspace.FileEdit) (commit string, err error) {
+	err = p.journal.transact(ctx, p.head, files, func() (err error) {
+		if p.config.Prepare != "" {
+			if err := p.runner.Prepare(ctx, p.root, p.config.Prepare, next.prepareEnv(), nil); err != nil {
+				return err
+			}
+		}
+		commit, err = p.repo.CommitAll(ctx, p.title(next))
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	return p.repo.Reword(ctx, p.title(next)+"\n\n"+treeTrailer+p.repo.Tree(ctx, commit)) // hooks may have changed the tree
+}
+
+// title returns the subject of the commit, which is also the title of the pull request.
+func (p *proposer) title(next *Plan) string {
+	subject, _, _ := strings.Cut(commitMessage(p.config.CommitMessage, next.Releases, 0), "\n")
+	return strings.TrimSpace(skipMarker.ReplaceAllString(subject, ""))
+}
+
+// describeProposal updates the open pull request, or else opens one. It returns the URL.
+func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest, next *Plan) (url string, err error) {
+	body := "Merge this pull request to release these versions.\n\n" + skipMarker.ReplaceAllString(next.Markdown(), "")
+	verb := "updated"
+	if open != nil {
+		err = p.forge.UpdatePullRequest(ctx, open.Number, p.title(next), body)
+	} else {
+		verb = "opened"
+		open, err = p.forge.CreatePullRequest(ctx, p.branches, p.title(next), body)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; run the command again: %w", p.branches.Head, verb, err)
+	}
+	p.Logf("%s the release pull request for %s: %s", verb, phrase.List(next.Releases), open.URL)
+	return open.URL, nil
+}

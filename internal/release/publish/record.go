@@ -1,0 +1,202 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// recordBatch keeps a request below the cluster's limit of 1 MiB.
+const recordBatch = 2000
+
+// RecordTags records the release tags of all branches that the ledger lacks, and returns their versions. It creates the
+// entities that are missing, and stores the details of the versions that have none.
+func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedVersion, error) {
+	c, err := findRepository(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	owners, err := c.readOwners(ctx)
+	if err != nil {
+		return nil, err
+	}
+	pr, err := c.readProject(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if pr.History.Shallow {
+		return nil, plan.ShallowError("release tags")
+	}
+	others := maps.Clone(pr.Tags.ByName)
+	for _, p := range pr.Packages {
+		for _, tag := range p.Tags {
+			delete(others, tag.Name)
+		}
+	}
+	if len(others) > 0 {
+		c.Logf("skipping tags that are not releases of a package: %s", phrase.List(slices.Sorted(maps.Keys(others))))
+	}
+	all := func(*plan.Package, plan.ReleaseTag) bool { return true }
+	versions := unrecordedTags(pr.Packages, all)
+	if err := owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
+		return versions, err
+	}
+	if err := c.createEntities(ctx, pr.Packages, versions, nil); err != nil {
+		return nil, err
+	}
+	if err := c.record(ctx, versions, owners.source(pr)); err != nil {
+		return nil, err
+	}
+	return versions, c.describeTags(ctx, pr, owners)
+}
+
+// unrecordedTags returns the versions that the ledger lacks, of the tags that count. Those of a package are in order.
+func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.ReleaseTag) bool) []client.RecordedVersion {
+	versions := []client.RecordedVersion{}
+	for _, p := range packages {
+		var previous version.Version
+		for _, tag := range p.Tags {
+			a := p.Ledger.Get(tag.Version)
+			known := a.Is(plan.Released) || a.Is(plan.Reverted) || tag.Version.Compare(previous) == 0
+			if !known && counts(p, tag) {
+				previous = tag.Version
+				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time})
+			}
+		}
+	}
+	return versions
+}
+
+func entitiesOf(versions []client.RecordedVersion) (ids []string) {
+	for _, v := range versions {
+		ids = append(ids, v.EntityID)
+	}
+	return ids
+}
+
+// createEntities creates the entities that recorded versions and releases need. A package without either gets no entity,
+// because its initial version would count as released.
+func (c *checkout) createEntities(ctx context.Context, packages []*plan.Package, recorded []client.RecordedVersion, releases []*plan.Release) error {
+	initial := make(map[string]string)
+	for _, r := range releases {
+		initial[r.EntityID] = startOf(r).String()
+	}
+	for _, v := range slices.Backward(recorded) {
+		initial[v.EntityID] = v.Version
+	}
+	var entities []client.Entity
+	for _, p := range packages {
+		if last := lastReleased(p.Ledger); !p.Registered && !last.IsZero() { // its entity was deleted
+			initial[p.ID] = last.String()
+		}
+		switch {
+		case initial[p.ID] == "":
+		case !p.Registered:
+			entities = append(entities, client.Entity{
+				ID: p.ID, Type: "component", UpdateStrategy: "independent", DisplayName: p.ID, DisplayInUI: true,
+				Scheme: p.Scheme, CurrentVersion: initial[p.ID],
+			})
+		case p.LacksScheme: // the entity is from before schemes
+			e, err := c.Client.Entity(ctx, p.ID)
+			if err != nil {
+				return err
+			}
+			e.Entity.Scheme = p.Scheme
+			entities = append(entities, e.Entity)
+		}
+	}
+	if entities == nil {
+		return nil
+	}
+	_, err := c.Client.Apply(ctx, client.ApplyRequest{Entities: entities})
+	return err
+}
+
+func lastReleased(l plan.Ledger) (last version.Version) {
+	for _, a := range l {
+		if a.Is(plan.Released) {
+			last = version.Max(last, a.Version)
+		}
+	}
+	return last
+}
+
+// record records versions. source is nil if the cluster accepts none.
+func (c *checkout) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
+	for batch := range slices.Chunk(versions, recordBatch) {
+		if _, err := c.Client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// register creates the entities of a new release, and records the tags that the plan has counted. A token may be limited
+// to the packages that it releases.
+func (p *publisher) register(ctx context.Context) error {
+	err := p.registerPackages(ctx, p.project.Packages)
+	if !errors.Is(err, client.ErrNotAllowed) {
+		return err
+	}
+	var released []*plan.Package
+	for _, r := range p.Releases {
+		released = append(released, r.Base.Package)
+	}
+	return p.registerPackages(ctx, released)
+}
+
+func (p *publisher) registerPackages(ctx context.Context, packages []*plan.Package) error {
+	c := p.checkout
+	tagged := unrecordedTags(packages, p.hasCounted)
+	if err := p.owners.check(ctx, p.project, entitiesOf(tagged)); err != nil {
+		return err
+	}
+	if err := c.createEntities(ctx, packages, tagged, p.Releases); err != nil {
+		return err
+	}
+	versions := slices.Clone(tagged)
+	for _, r := range p.Releases { // later runs must count from the same commit, although the evidence changes
+		if past := r.Base.Baseline; past != nil && past.Commit != nil {
+			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
+		}
+	}
+	if err := c.record(ctx, versions, p.owners.source(p.project)); err != nil || len(tagged) == 0 {
+		return err
+	}
+	slices.Reverse(tagged) // the list may be cut, and the latest versions matter most
+	c.Logf("recorded from tags: %s", listVersions(tagged))
+	return nil
+}
+
+// hasCounted reports whether HEAD contains a tag, or the plan counts from its version all the same.
+func (p *Plan) hasCounted(pkg *plan.Package, tag plan.ReleaseTag) bool {
+	return p.project.History.Contains(tag.Commit) || tag.Version.Compare(p.Bases.Of(pkg).Last) == 0
+}
+
+func listVersions(versions []client.RecordedVersion) string {
+	var names []string
+	for _, v := range versions {
+		names = append(names, v.EntityID+"@"+v.Version)
+	}
+	return phrase.List(names)
+}
+
+// startOf returns a version below the new one: the old one, or a placeholder if a first release takes the manifest's version.
+func startOf(r *plan.Release) version.Version {
+	if r.Old.Compare(r.New) < 0 {
+		return r.Old
+	}
+	for _, text := range []string{"0.0.0", "0", "0.dev0", "0.0.0-0"} {
+		if v, err := r.Base.Versioning.Parse(text); err == nil && v.Compare(r.New) < 0 {
+			return v
+		}
+	}
+	return r.Old
+}

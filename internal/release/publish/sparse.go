@@ -1,0 +1,29 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+)
+
+// checkSparse returns an error if a sparse checkout hides files that a plan depends on.
+func (c *checkout) checkSparse(ctx context.Context) error {
+	if c.repo == nil {
+		return nil
+	}
+	hidden, err := c.repo.Hidden(ctx)
+	options := c.config.Workspace()
+	hidden = slices.DeleteFunc(hidden, func(name string) bool {
+		matters := workspace.IsManifest(name) || name == config.FileName || path.Base(path.Dir(name)) == ".changeset"
+		return !matters || options.Excludes(name)
+	})
+	if len(hidden) == 0 {
+		return err
+	}
+	return fmt.Errorf(`this sparse checkout hides %s, so the plan could miss packages or changes; run "git sparse-checkout disable"`, phrase.List(hidden))
+}
