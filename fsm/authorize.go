@@ -54,6 +54,13 @@ func (d *draft) mayFree(id string) bool {
 	return false
 }
 
+// mayBump reports whether the caller has the right to bump an entity.
+func (d *draft) mayBump(id string) bool {
+	bump := *d.c
+	bump.Op = Bump{EntityID: id}
+	return d.m.authorize(&bump) == nil
+}
+
 // grant returns the grant of a caller, which allows a verb for at least some entities of the registry. It is nil
 // for a caller who may do everything.
 func (s *state) grant(who Caller, now int64, verb Verb, registry string) (*Grant, *Refusal) {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -223,8 +224,20 @@ func (op Describe) execute(d *draft) (Result, *Refusal) {
 		}
 		if e := l.find(d.r.slot(v.EntityID), v.Version); e.details.commit == "" {
 			l.describe(e, &v.Details, notes)
+			d.provide(v.EntityID, v.Packages)
 		}
 	}
 	l.setNumber(tableDescribed, d.t.Revision)
 	return d.commit(), nil
+}
+
+// provide makes an entity the provider of packages. From isolationLevel on, it replaces another provider only if the
+// caller may bump that one. Otherwise a token for one entity could decide what the version of any package is.
+func (d *draft) provide(id string, packages []Package) {
+	for _, p := range packages {
+		previous := cmp.Or(d.r.storedProvider(p), d.r.live(p.Name))
+		if d.m.level < isolationLevel || previous == nil || d.mayBump(previous.def.ID) {
+			d.r.ledger.set(tableProviders+p.key(), []byte(id))
+		}
+	}
 }

@@ -69,7 +69,7 @@ func (l *ledger) packageOf(ordinal uint64) Package {
 	return Package{ecosystem, name}
 }
 
-// describe stores the details of an entry that has none, and indexes them.
+// describe stores the details of an entry that has none, and indexes its requirements.
 func (l *ledger) describe(e ledgerEntry, details *Details, notes notesLocation) {
 	var requires, body encoder
 	for _, r := range details.Requires {
@@ -84,7 +84,6 @@ func (l *ledger) describe(e ledgerEntry, details *Details, notes notesLocation) 
 	body.uint(uint64(len(details.Packages)))
 	for _, p := range details.Packages {
 		body.uint(l.intern(p.key()))
-		l.set(tableProviders+p.key(), []byte(e.id))
 	}
 	body.uint(notes.revision)
 	body.uint(notes.index)
@@ -168,12 +167,17 @@ func (r Registry) Provider(p Package) (EntityVersion, bool) {
 	if r.s.level < ReleaseLevel {
 		return EntityVersion{}, false
 	}
-	l := r.r.ledger
-	if s := r.r.live(string(l.records.get(tableProviders + p.key()))); s != nil {
+	if s := r.r.storedProvider(p); s != nil {
 		return EntityVersion{s.def.ID, s.version}, true
 	}
-	if s := r.r.live(p.Name); s != nil && l.find(s, s.version).details.commit == "" {
+	if s := r.r.live(p.Name); s != nil && r.r.ledger.find(s, s.version).details.commit == "" {
 		return EntityVersion{s.def.ID, s.version}, true
 	}
 	return EntityVersion{}, false
+}
+
+// storedProvider returns the entity that details have made the provider of a package. It returns nil if there is none, or
+// if that entity was deleted.
+func (r *registry) storedProvider(p Package) *slot {
+	return r.live(string(r.ledger.records.get(tableProviders + p.key())))
 }

@@ -12,7 +12,8 @@
 //   - Uniqueness. An entity never gets a version twice, unless a caller has freed it with Reuse.
 //   - History. Each transaction has the next revision of its registry and contains the hash of the previous one. All of
 //     them are kept, unless the cluster was bootstrapped with a limit.
-//   - Exactly once. For at least [KeyTTL], a repeated idempotency key returns the first result.
+//   - Exactly once. For at least [KeyTTL], a repeated idempotency key returns the first result. Each registry has
+//     its own keys.
 //
 // # Reading the code
 //

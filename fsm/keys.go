@@ -21,13 +21,50 @@ const (
 	expirePerEntry = 1024
 )
 
-// keyName is the first half of the SHA-256 of an idempotency key.
+// keyName is the first half of the SHA-256 of an idempotency key. From isolationLevel on, the hash includes the registry.
 type keyName [16]byte
 
 func nameOfKey(key string) (n keyName) {
 	h := sha256.Sum256([]byte(key))
 	copy(n[:], h[:])
 	return n
+}
+
+// keyNameFor returns the name under which the key of a command is stored, or will be.
+//
+// Below isolationLevel, all registries share their keys. Such an older key stays in effect for its own registry, so that
+// a request that is repeated across an upgrade is not applied twice.
+func (m *Machine) keyNameFor(c *Command, request [16]byte) keyName {
+	shared := nameOfKey(c.Key)
+	if m.level < isolationLevel || m.keyConcerns(shared, c.Registry, request) {
+		return shared
+	}
+	return nameOfKey(c.Registry + separator + c.Key) // no key contains the separator
+}
+
+// keyConcerns reports whether a key is stored, and was used in the given registry. If that registry did not exist at the
+// time, only the same request shows it.
+func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte) bool {
+	if reservation, ok := m.reservationKeys[name]; ok {
+		return m.names[reservation.registry] == registryID
+	}
+	n, ok := m.keyNumbers[name]
+	if !ok {
+		return false
+	}
+	k := m.keys.at(n)
+	if k.registry == noRegistry {
+		return k.request == request
+	}
+	return m.names[k.registry] == registryID
+}
+
+// noteScopedKey records that the state has a key that older releases would not find. A backup then needs isolationLevel.
+func (m *Machine) noteScopedKey() {
+	if m.level >= isolationLevel && !m.scopedKeys {
+		m.scopedKeys = true
+		m.sum.add(newDigest("tesd scoped keys").sum())
+	}
 }
 
 // keyEntry says for which request a key was used, and what came of it.

@@ -19,6 +19,7 @@ type state struct {
 	registries *btree.Map[string, *registry]
 	names      []string // ids of the registries, by ordinal
 	keys       keyLog
+	scopedKeys bool // a key has been stored under its registry; see [Machine.keyNameFor]
 	access     *access
 	replaced   []ReplacedKey // oldest first
 	auditLog   []AuditEntry
@@ -151,7 +152,8 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	if c.Key == "" || c.Kind() == kindRenew {
 		return m.execute(c, request)
 	}
-	name, hash := nameOfKey(c.Key), c.requestHash(request)
+	hash := c.requestHash(request)
+	name := m.keyNameFor(c, hash)
 	if reservation, ok := m.reservationKeys[name]; ok {
 		return m.replayReserve(reservation, hash)
 	}
@@ -172,9 +174,11 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	switch {
 	case refusal == nil && c.Kind() == KindReserve:
 		m.keepReservationKey(name, hash, c.Registry, result.Revision)
+		m.noteScopedKey()
 	case refusal == nil && result.Replayed: // the reservation or the ledger remembers the result
 	case refusal == nil || refusal.kept():
 		m.keepKey(name, hash, c, &result, refusal)
+		m.noteScopedKey()
 	}
 	return result, refusal
 }

@@ -72,16 +72,20 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 			return
 		}
 		last, m.before, m.after, m.result = s.command, before, machine.View(), outcomeOf(result)
+		var key string
+		if _, leads := s.command.Op.(fsm.Lead); s.command.Key != "" && !leads {
+			key = m.keyName(s.command)
+		}
 		want := m.apply(s.command)
 		if d := diff(want, m.result); d != "" {
 			t.Fatalf("model (-) and machine (+) differ (refusal: %v):\n%s", result.Refusal, d)
 		}
-		if k, known := m.keys[s.command.Key]; !known || want.Code != "" && k.answer.Code == "" {
+		if k, known := m.keys[key]; !known || want.Code != "" && k.answer.Code == "" {
 			// the result depends on the state
-		} else if d := diff(refusals[s.command.Key], result.Refusal); result.Replayed && d != "" {
+		} else if d := diff(refusals[key], result.Refusal); result.Replayed && d != "" {
 			t.Fatalf("the first refusal (-) and the repeated one (+) differ:\n%s", d)
 		} else if reflect.DeepEqual(k.answer, want) { // the key is new
-			refusals[s.command.Key] = result.Refusal
+			refusals[key] = result.Refusal
 		}
 		if moved := len(want.Changes); !result.Replayed && before.Reach(s.command) < moved {
 			t.Fatalf("Reach returns %d, but %d entities changed", before.Reach(s.command), moved)

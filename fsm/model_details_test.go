@@ -42,7 +42,7 @@ func (g releaseDice) describe() (op fsm.Describe) {
 	return op
 }
 
-func (r *modelRegistry) describe(op fsm.Describe) (o outcome) {
+func (r *modelRegistry) describe(op fsm.Describe, mayReplace func(provider string) bool) (o outcome) {
 	for _, v := range op.Versions {
 		if r.last(v.EntityID).ID == "" {
 			return outcome{Code: fsm.CodeEntityNotFound, EntityID: v.EntityID}
@@ -57,7 +57,10 @@ func (r *modelRegistry) describe(op fsm.Describe) (o outcome) {
 		}
 		o.Kind, e.details, e.described = "describe", &v.Details, r.revision()+1
 		for _, p := range v.Packages {
-			r.providers[p] = v.EntityID
+			previous := cmp.Or(r.entities[r.providers[p]].ID, r.entities[p.Name].ID)
+			if previous == "" || mayReplace(previous) {
+				r.providers[p] = v.EntityID
+			}
 		}
 	}
 	return o

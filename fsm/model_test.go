@@ -68,6 +68,8 @@ type modelKey struct {
 	born     int64
 	answer   outcome
 	reserves bool // the key lives as long as its reservation
+
+	registryExisted bool
 }
 
 // outcome is the result of a command.
@@ -200,7 +202,8 @@ func (m *model) apply(c fsm.Command) outcome {
 // executeOnce executes a command with an idempotency key.
 func (m *model) executeOnce(c fsm.Command) outcome {
 	request := modelIdentity(c)
-	if k, ok := m.keys[c.Key]; ok {
+	name := m.keyName(c)
+	if k, ok := m.keys[name]; ok {
 		if k.request != request {
 			return outcome{Code: fsm.CodeKeyReused, EntityID: c.EntityID()}
 		}
@@ -227,9 +230,21 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 	}, answer.Code) ||
 		answer.Code == fsm.CodeInvalidRequest && !put
 	if !answer.Replayed && !forgotten {
-		m.keys[c.Key] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve"}
+		exists := m.registries[c.Registry] != nil || slices.Contains(m.deleted, c.Registry)
+		m.keys[name] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve", exists}
 	}
 	return answer
+}
+
+// keyName returns where keys has the idempotency key of a command. From level 8 on, each registry has its own keys, but an
+// older key stays in effect for the same request and in the same registry.
+func (m *model) keyName(c fsm.Command) string {
+	older, found := m.keys[c.Key]
+	sameRegistry := older.registryExisted && older.registry == c.Registry
+	if m.level < 8 || found && (sameRegistry || older.request == modelIdentity(c)) {
+		return c.Key
+	}
+	return c.Registry + "\n" + c.Key
 }
 
 func (m *model) execute(c fsm.Command) outcome {
@@ -254,7 +269,7 @@ func (m *model) execute(c fsm.Command) outcome {
 	}
 	r = r.clone()
 	r.level, r.now = m.level, m.stamp
-	o := m.carryOut(r, c.Registry, c.Op)
+	o := m.carryOut(r, c)
 	if o.Replayed {
 		return o
 	}
@@ -306,8 +321,9 @@ func (m *model) trim(id string, r *modelRegistry) {
 	r.oldest, r.loose = max(r.oldest, oldest), max(r.loose, loose)
 }
 
-func (m *model) carryOut(r *modelRegistry, id string, op fsm.Op) outcome {
-	switch op := op.(type) {
+func (m *model) carryOut(r *modelRegistry, c fsm.Command) outcome {
+	id := c.Registry
+	switch op := c.Op.(type) {
 	case fsm.Bump:
 		return r.bump(op)
 	case fsm.Batch:
@@ -321,7 +337,11 @@ func (m *model) carryOut(r *modelRegistry, id string, op fsm.Op) outcome {
 	case fsm.Abandon:
 		return m.abandon(r, id, op)
 	case fsm.Describe:
-		return r.describe(op)
+		return r.describe(op, func(entity string) bool {
+			bump := c
+			bump.Op = fsm.Bump{EntityID: entity}
+			return m.level < 8 || m.authorize(bump).Code == ""
+		})
 	case fsm.Join:
 		return m.join(r, op)
 	case fsm.Renew:

@@ -152,6 +152,9 @@ func (s *snapshotReader) head(d *decoder) error {
 	m.keys.oldest = d.uint()
 	m.keys.base = m.keys.oldest
 	m.names = decodeList(d, d.string)
+	if m.level >= isolationLevel && d.bool() {
+		m.noteScopedKey()
+	}
 	return d.err
 }
 
@@ -416,7 +419,11 @@ func (s *snapshotReader) keys(d *decoder) error {
 		if _, twice := m.keyNumbers[k.name]; twice {
 			return errors.New("an idempotency key is duplicated")
 		}
-		if !k.saved.refused() && (uint64(k.registry) >= uint64(len(m.names)) || !m.hasResult(&k)) {
+		hasRegistry := uint64(k.registry) < uint64(len(m.names))
+		if !hasRegistry && k.registry != noRegistry {
+			return errors.New("an idempotency key belongs to an unknown registry")
+		}
+		if !k.saved.refused() && (!hasRegistry || !m.hasResult(&k)) {
 			return errors.New("an idempotency key refers to something that is not there")
 		}
 		if k.saved == nil {

@@ -54,6 +54,9 @@ func (v View) WriteTo(w io.Writer) (int64, error) {
 
 // contentLevel returns the lowest level that can have the content of the state. Levels 2 and 3 added none.
 func (s *state) contentLevel() (level uint64) {
+	if s.scopedKeys {
+		return isolationLevel
+	}
 	if len(s.auditLog) > 0 { // which frozen and deleted registries imply
 		level = LedgerLevel
 	}
@@ -164,6 +167,9 @@ func (s *snapshotWriter) head(st *state) {
 	s.uint(uint64(len(st.names)))
 	for _, name := range st.names {
 		s.string(name)
+	}
+	if st.level >= isolationLevel {
+		s.bool(st.scopedKeys)
 	}
 	s.end(sectionHead)
 }

@@ -178,13 +178,13 @@ func TestIdempotency(t *testing.T) {
 		"other If-Match": {"/version/bump", bump, []string{`If-Match: "2"`}},
 		"no If-Match":    {"/version/bump", bump, nil},
 		"other route":    {"/version/batch", `{"requests":[` + bump + `]}`, nil},
-		"other registry": {"/registries/other/version/bump", bump, []string{`If-Match: "1"`}},
 	} {
 		r := h.post(c.path, c.body, append(c.headers, "Idempotency-Key: k1")...)
 		if e := r.wantFailure(422, client.CodeIdempotencyKeyReused); e.Outcome != client.OutcomeRejected {
 			t.Errorf("%s: outcome is %s", name, e.Outcome)
 		}
 	}
+	h.post("/registries/other/version/bump", bump, "Idempotency-Key: k1").wantFailure(404, client.CodeRegistryNotFound)
 	const refused = `{"scope":"patch","entityId":"late"}`
 	h.post("/version/bump", refused, "Idempotency-Key: k2").wantFailure(404, client.CodeEntityNotFound)
 	r := h.post("/version/bump", refused, "Idempotency-Key: k2")

@@ -113,7 +113,7 @@ func (r *run) configure(cfg *cluster.Config) {
 		cfg.HistoryKeep = 50
 	}
 	if r.o.Upgrade && !r.rollout.Load() {
-		cfg.MaxLevel = fsm.LedgerLevel - r.o.Seed%2 // with and without the backfill
+		cfg.MaxLevel = fsm.LedgerLevel - 1 + r.o.Seed%3 // the level of one of the last three releases
 	}
 	if !r.o.DefaultTiming {
 		cfg.Timing = cluster.Timing{

@@ -6,6 +6,7 @@
 //   - faults.go and faults_*.go: fault injection
 //   - users.go: clients that bump, put, delete and read; reach.go: their transports
 //   - releasers.go and release_requests.go: release jobs
+//   - teams.go: clients that use the same idempotency keys in several registries
 //   - watchers.go and watch_connections.go: watch clients
 //   - history.go: the committed history, replayed from the Raft logs
 //
@@ -48,7 +49,7 @@ type Options struct {
 	// four has no keys.
 	Keyless bool
 
-	// Upgrade starts the nodes at the previous feature level, and upgrades them one by one during the storms.
+	// Upgrade starts the nodes at an earlier feature level, and upgrades them one by one during the storms.
 	Upgrade bool
 
 	Seams Seams // where tests plant bugs
@@ -85,6 +86,7 @@ func Run(t *testing.T, o Options) *Report {
 	users := r.gather()
 	defer users.stop()
 	jobs := r.release()
+	finishTeams := r.startTeams()
 
 	in := &injector{run: r, rng: rand.New(rand.NewPCG(o.Seed, 1))}
 	stormy, calm := context.WithCancel(context.Background())
@@ -100,6 +102,7 @@ func Run(t *testing.T, o Options) *Report {
 	in.repair()
 
 	jobs.stop()
+	finishTeams()
 	users.stop()
 	streams := watchers.finish(users)
 	record := users.record()

@@ -33,20 +33,29 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		first = append(first, send(t, c, 0, i))
 	}
 	load := startBumps(t, c)
+	teams := newTeams(t, c)
+	teams.round(false)
 	restart := func(n *e2e.Node, binary string) {
 		t.Helper()
 		upgradeNode(t, c, n, binary)
 		load.goesOn(c)
+		teams.round(false)
 	}
 	restart(c.Nodes[0], b.current)
 	useCommands(t, c)
 	sharesTags(t, c)
+	leader := c.Leader()
+	c.Kill(leader)
+	teams.round(false)
+	c.Start(leader)
+	c.Ready()
 	restart(c.Nodes[0], b.old)              // until all nodes are upgraded there is a way back
 	certificates(t, b.current, c.Nodes[1:]) // which the other nodes do without
 	for _, n := range c.Nodes {
 		restart(n, b.current)
 	}
 	awaitMaxLevel(t, c)
+	teams.checkUpgraded()
 	if b.level < fsm.MaxLevel {
 		refusesData(t, c, c.Nodes[0], b)
 	}

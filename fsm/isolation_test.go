@@ -1,0 +1,90 @@
+package fsm_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"testing"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// atLevel returns a machine of a feature level, with entities that have version 1.0.0.
+func atLevel(level uint64, ids ...string) *fsm.Machine {
+	m := fsm.New()
+	apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: level}})
+	for _, id := range ids {
+		apply(m, fsm.Command{Registry: defaultRegistry, Op: fsm.Put{Entity: valid(id, "")}})
+	}
+	return m
+}
+
+// TestBackupOfScopedKeys checks that older releases can read a backup until it has a key that they would not find.
+func TestBackupOfScopedKeys(t *testing.T) {
+	bump := func(key string) fsm.Command {
+		return fsm.Command{Registry: defaultRegistry, Key: key, Op: fsm.Bump{EntityID: "a", Scope: fsm.Patch}}
+	}
+	restored := func(m *fsm.Machine) *fsm.Machine {
+		var backup bytes.Buffer
+		if _, err := m.View().WriteTo(&backup); err != nil {
+			t.Fatal(err)
+		}
+		return restore(t, backup.Bytes())
+	}
+	m := atLevel(7, "a")
+	apply(m, bump("old"), fsm.Command{Op: fsm.Upgrade{Level: 8}}, bump("old"), bump(""))
+	if level := restored(m).View().Level(); level > 7 {
+		t.Errorf("a backup with only an older key has level %d", level)
+	}
+	apply(m, bump("new"))
+	m = restored(restored(m))
+	if level := m.View().Level(); level != 8 {
+		t.Errorf("a backup with a new key has level %d, want 8", level)
+	}
+	for _, key := range []string{"old", "new"} {
+		if result := m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{bump(key)}})[0]; !result.Replayed {
+			t.Errorf("the key %q is not replayed after a restore: %+v", key, result)
+		}
+	}
+}
+
+func TestReplacingProvider(t *testing.T) {
+	lib := fsm.Package{Ecosystem: "npm", Name: "lib"}
+	for _, c := range []struct {
+		name      string
+		level     uint64
+		described bool   // the entity lib has details that name the package
+		mayBump   string // a glob
+		want      string
+	}{
+		{"without the right", 8, true, "mine", "lib"},
+		{"without the right for a namesake", 8, false, "mine", "lib"},
+		{"with the right", 8, true, "*", "mine"},
+		{"at an older level", 7, true, "mine", "mine"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := atLevel(c.level, "lib", "mine")
+			describe := func(id string, who fsm.Caller) {
+				v := fsm.Described{EntityID: id, Version: "1.0.0", Details: fsm.Details{Commit: "c", Packages: []fsm.Package{lib}}}
+				command := fsm.Command{Registry: defaultRegistry, Actor: who.Actor, Grant: who.Grant, Op: fsm.Describe{Versions: []fsm.Described{v}}}
+				if result := m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{command}})[0]; result.Transaction == nil {
+					t.Fatalf("describing %s: %v", id, result.Refusal)
+				}
+			}
+			if c.described {
+				describe("lib", fsm.System)
+			}
+			hash := sha256.Sum256([]byte("secret"))
+			grant := fsm.Grant{Name: "ci", Secret: hash, Rules: []fsm.Rule{{Verb: fsm.VerbBump, Entities: c.mayBump}}}
+			apply(m, fsm.Command{Actor: fsm.Anonymous, Op: fsm.AllowAccess{Grant: grant}})
+			ci, ok := m.View().Identify(hash)
+			if !ok {
+				t.Fatal("the token was not created")
+			}
+			describe("mine", ci)
+			r, _ := m.View().Registry(defaultRegistry)
+			if got, _ := r.Provider(lib); got.EntityID != c.want {
+				t.Errorf("the provider is %q, want %q", got.EntityID, c.want)
+			}
+		})
+	}
+}
