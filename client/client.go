@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/tesd/tesd/internal/redact"
 )
 
 const (
@@ -125,6 +127,9 @@ func parseEndpoint(endpoint string) (string, error) {
 			full = "http://" + endpoint
 		}
 	}
+	if clean := redact.URLs(full); clean != full {
+		return "", fmt.Errorf("endpoint %q: must not have credentials; pass a token instead", clean)
+	}
 	u, err := url.Parse(full)
 	switch {
 	case strings.IndexAny(endpoint, `"'`) == 0:
@@ -137,7 +142,7 @@ func parseEndpoint(endpoint string) (string, error) {
 		return "", fmt.Errorf("endpoint %q: names no host", endpoint)
 	case u.Port() != "" && !isPort(u.Port()):
 		return "", fmt.Errorf("endpoint %q: the port is not a number from 1 to 65535", endpoint)
-	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
+	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
 		return "", fmt.Errorf("endpoint %q: has more than host, port and path", endpoint)
 	}
 	return strings.TrimRight(u.String(), "/"), nil

@@ -28,7 +28,7 @@ func TestNewNamesAllFaults(t *testing.T) {
 		{
 			name:      "every endpoint",
 			endpoints: []string{"http:/a", "a:b", "ftp://a", "http://", "http://a/?q=1", "http://u:p@a", "http://a:b", "http://a:70000", `"http://a"`},
-			want:      []string{`"http:/a"`, `"a:b"`, `"ftp://a"`, `"http://"`, `"http://a/?q=1"`, `"http://u:p@a"`, `"http://a:b"`, `"http://a:70000": the port`, "begins with a quote"},
+			want:      []string{`"http:/a"`, `"a:b"`, `"ftp://a"`, `"http://"`, `"http://a/?q=1"`, `"http://a": must not have credentials`, `"http://a:b"`, `"http://a:70000": the port`, "begins with a quote"},
 		},
 		{
 			name:    "with options",

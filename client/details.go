@@ -3,8 +3,9 @@ package client
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/redact"
 )
 
 // MaxNotes is the size of the longest notes that the cluster stores for a version, in bytes.
@@ -44,30 +45,16 @@ func (d Details) Requirements() []Requirement {
 // Sanitized returns the details as the cluster stores them: URLs have no credentials, and notes above [MaxNotes] are cut
 // at a line, with a mark that says so.
 func (d Details) Sanitized() Details {
-	d.Repository, d.URL = withoutCredentials(d.Repository), withoutCredentials(d.URL)
-	d.Notes = cutNotes(withoutCredentials(d.Notes))
+	d.Repository, d.URL = redact.URLs(d.Repository), redact.URLs(d.URL)
+	d.Notes = cutNotes(redact.URLs(d.Notes))
 	if d.Requires != nil {
 		requires := make([]Requirement, len(*d.Requires))
 		for i, r := range *d.Requires {
-			requires[i] = Requirement{r.Package, withoutCredentials(r.Range)}
+			requires[i] = Requirement{r.Package, redact.URLs(r.Range)}
 		}
 		d.Requires = &requires
 	}
 	return d
-}
-
-// withoutCredentials removes the user, the password and the values of parameters such as access_token from each URL in a text.
-func withoutCredentials(text string) string {
-	if !strings.Contains(text, "://") {
-		return text
-	}
-	if strings.Contains(text, "@") {
-		text = regexp.MustCompile(`://[^\s/?#]*@`).ReplaceAllString(text, "://")
-	}
-	if strings.Contains(text, "?") {
-		text = regexp.MustCompile(`(?i)([?&][\w-]*(?:token|secret|password|signature)=)[^\s&#)>"]+`).ReplaceAllString(text, "$1")
-	}
-	return text
 }
 
 func cutNotes(notes string) string {

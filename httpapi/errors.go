@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/oidc"
+	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -213,8 +214,12 @@ func (c *call) errorBody(err error) client.ErrorBody {
 	if info.cluster {
 		scope = "CLUSTER"
 	}
+	var details []client.Detail
+	for _, d := range f.details { // messages quote what the caller has sent
+		details = append(details, client.Detail{Path: d.Path, Message: redact.URLs(d.Message)})
+	}
 	return client.ErrorBody{
-		Code: code, Message: message, Details: f.details, Validation: f.validation, Outcome: outcome, HSL: wire.FailureColour,
+		Code: code, Message: redact.URLs(message), Details: details, Validation: f.validation, Outcome: outcome, HSL: wire.FailureColour,
 		Context: client.ErrorContext{
 			Domain: domain, Scope: scope, Operation: c.operation, EntityID: cmp.Or(f.entityID, c.entityID), RequestID: c.id,
 		},

@@ -28,17 +28,18 @@ var mayImport = map[string][]string{
 	"internal/glob":     {},
 	"internal/signing":  {},
 	"internal/jobtoken": {},
-	"client":            {"internal/jobtoken", "internal/signing"}, // whoever imports it must not get the server, too
+	"internal/redact":   {},
+	"client":            {"internal/jobtoken", "internal/redact", "internal/signing"}, // whoever imports it must not get the server, too
 	"client/clienttest": {"client", "cluster", "fsm", "httpapi", "internal"},
 	"cluster":           {"fsm", "internal", "internal/signing"},
-	"httpapi":           {"client", "cluster", "fsm", "internal", "internal/glob", "internal/signing", "internal/version"},
-	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/signing", "internal/version"},
+	"httpapi":           {"client", "cluster", "fsm", "internal", "internal/glob", "internal/redact", "internal/signing", "internal/version"},
+	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/redact", "internal/signing", "internal/version"},
 	"internal/test":     {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing", "internal/version"}, // no other row has it: the product does without
 	"internal/bench":    {"client", "internal", "internal/test"},                                                     // a module of its own
-	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/release", "internal/release/publish/offline", "internal/version"},
+	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/redact", "internal/release", "internal/release/publish/offline", "internal/version"},
 
 	// The release tool is a client of the registry. The exception is --offline, which runs a registry in the process.
-	"internal/release":                 {"client", "fsm", "internal", "internal/glob", "internal/release/publish/offline", "internal/version"},
+	"internal/release":                 {"client", "fsm", "internal", "internal/glob", "internal/redact", "internal/release/publish/offline", "internal/version"},
 	"internal/release/publish/offline": {"client", "cluster", "fsm", "httpapi", "internal"},
 }
 

@@ -1,0 +1,42 @@
+package redact_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/redact"
+)
+
+func TestURLs(t *testing.T) {
+	for text, want := range map[string]string{
+		"fix: fetch from https://bot:SECRET@h.example/x now":      "fix: fetch from https://h.example/x now",
+		"git+https://SECRET@h.example/x.git#v1":                   "git+https://h.example/x.git#v1",
+		"https://bot:SEC@RET@h.example":                           "https://h.example",
+		`parse "https://bot:SEC/RET@h.example/x": invalid port`:   `parse "https://h.example/x": invalid port`,
+		"https://h.example/y.tgz?sv=1&sig=SECRET&se=2":            "https://h.example/y.tgz?sv=1&sig=&se=2",
+		"[file](https://h.example/z?api_key=SECRET).":             "[file](https://h.example/z?api_key=).",
+		"https://h.example?X-Amz-Credential=SECRET&apiKey=SECRET": "https://h.example?X-Amz-Credential=&apiKey=",
+		"https://h.example/#access_token=SECRET":                  "https://h.example/#access_token=",
+		"http://a:SECRET@one.example,http://b:SECRET@two.example": "http://one.example,http://two.example",
+		"https://h.example/?to=https://a:SECRET@b.example&sig=X":  "https://h.example/?to=https://b.example&sig=",
+		"https://h.example/?token=SECRET\nnext line":              "https://h.example/?token=\nnext line",
+	} {
+		if got := redact.URLs(text); got != want {
+			t.Errorf("URLs(%q) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestURLsKeepsHarmlessText(t *testing.T) {
+	for _, text := range []string{
+		"", "://", "ada@example.com wrote ?token=1",
+		"https://h.example/@scope/name",
+		"https://h.example:4873/@scope/name",
+		"http://[::1]:4873/@scope/name",
+		"https://h.example/issues?author=ada&keyword=a@b#L1",
+		"https://h.example and ada@example.com",
+	} {
+		if got := redact.URLs(text); got != text {
+			t.Errorf("URLs(%q) = %q", text, got)
+		}
+	}
+}
