@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -89,7 +90,8 @@ func (p *point) resolveRelease(r fsm.Registry) (uint64, error) {
 		}
 		return v.Revision, nil
 	}
-	return 0, p.fail(client.CodeRevisionNotFound, "%q has no version %q; list them with: tesd versions %[1]s", p.entityID, wire.Shorten(p.version))
+	return 0, p.fail(client.CodeRevisionNotFound, "%q has no version %q; list them with: tesd versions %s",
+		p.entityID, wire.Shorten(p.version), phrase.ShellQuote(p.entityID))
 }
 
 func (p *point) dropped(r fsm.Registry) error {

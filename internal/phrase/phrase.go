@@ -1,10 +1,11 @@
-// Package phrase builds the parts of messages that list or suggest names.
+// Package phrase builds the parts of messages that list, suggest or quote names.
 package phrase
 
 import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // List returns the first few items, separated by commas, and the number of the remaining ones.
@@ -32,7 +33,7 @@ func AnyOf(texts []string) string {
 // DidYouMean returns a suggestion to append to a message, or "" if no name is close to the typed one.
 func DidYouMean(typed string, names []string) string {
 	lower := strings.ToLower(typed)
-	best, closest := min(2, (len(typed)+1)/3), []string(nil)
+	best, closest := maxTypos(typed), []string(nil)
 	for _, name := range names {
 		other := strings.ToLower(name)
 		d := min(distance(lower, other), distance(lower, other[strings.LastIndexAny(other, ":/")+1:]))
@@ -50,6 +51,42 @@ func DidYouMean(typed string, names []string) string {
 		return ""
 	}
 	return "; did you mean " + AnyOf(closest) + "?"
+}
+
+// Misspelling returns the name of which typed is most likely a misspelling, or "" if there is none. It is stricter than
+// [DidYouMean], which also accepts a part of a name.
+func Misspelling(typed string, names []string) (meant string) {
+	best := maxTypos(typed) + 1
+	for _, name := range names {
+		if d := distance(strings.ToLower(typed), strings.ToLower(name)); d < best {
+			best = d
+			meant = name
+		}
+	}
+	return meant
+}
+
+func maxTypos(typed string) int { return min(2, (len(typed)+1)/3) }
+
+// ShellQuote quotes a word for a POSIX shell, if the word needs it. Use it for each value in a command that users copy.
+func ShellQuote(word string) string {
+	isSpecial := func(r rune) bool {
+		isAlphanumeric := r < unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+		return !isAlphanumeric && !strings.ContainsRune("-_.:/@+,=", r)
+	}
+	if word != "" && !strings.ContainsFunc(word, isSpecial) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// ShellCommand joins words to a command line, and quotes those that need it.
+func ShellCommand(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = ShellQuote(word)
+	}
+	return strings.Join(quoted, " ")
 }
 
 // distance returns how many insertions, deletions, substitutions and transpositions turn a into b.

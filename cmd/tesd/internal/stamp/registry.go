@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -99,8 +100,8 @@ func (s *stamper) checkLowering(ctx context.Context, e *entity, position, old st
 	if err != nil || known {
 		return err
 	}
-	return fmt.Errorf("%s: would lower %s from %s, which the cluster does not know, to %s; run \"tesd record %[2]s %[3]s\", or edit the file",
-		position, e.ID, old, e.version)
+	return fmt.Errorf("%s: would lower %s from %s, which the cluster does not know, to %s; run \"tesd record %s\", or edit the file",
+		position, e.ID, old, e.version, phrase.ShellCommand(e.ID, fmt.Sprint(old)))
 }
 
 // knows reports whether an entity ever had a matching version. The ledger alone is not enough: it forgets versions

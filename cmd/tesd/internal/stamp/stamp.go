@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
@@ -209,7 +210,8 @@ func (s *stamper) applyTags(ctx context.Context, checkout Checkout, versions map
 			delete(versions, p.ID)
 		case p.Ecosystem == workspace.Go && p.Parse(v).Part(0) == 0 && p.Parse(p.Version).Part(0) > 1:
 			// Earlier scans started every module without tags at 0.0.0.
-			s.note("%s: %s is skipped: its module path does not allow version %s; run \"tesd record %[2]s %[4]s\"", p.Position, id, v, p.Version)
+			s.note("%s: %s is skipped: its module path does not allow version %s; run \"tesd record %s\"",
+				p.Position, id, v, phrase.ShellCommand(id, p.Version))
 			delete(versions, p.ID)
 		}
 	}
