@@ -499,6 +499,8 @@ func (call *call) broken(ctx context.Context, endpoint string, start time.Time, 
 	switch {
 	case ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))):
 		message, err = fmt.Sprintf("no response after %v", time.Since(start).Round(time.Millisecond)), context.Cause(ctx)
+	case isRaftPort(err):
+		message = raftPortMessage
 	case errors.Is(err, http.ErrSchemeMismatch):
 		message = "the server does not use TLS; write the endpoint with http://"
 	default:

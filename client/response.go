@@ -3,7 +3,9 @@ package client
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"mime"
@@ -18,6 +20,18 @@ import (
 
 // mark is a header that is in every response of tesd.
 const mark = "Tes-Request-Id"
+
+// The raft port of a node greets a client with a text that starts with raftPortGreeting.
+const (
+	raftPortGreeting = "tesd:"
+	raftPortMessage  = "this is the raft port of a node; the endpoint must be its HTTP port"
+)
+
+// isRaftPort reports whether a TLS handshake has failed because the server is the raft port of a node.
+func isRaftPort(err error) bool {
+	record, ok := errors.AsType[tls.RecordHeaderError](err)
+	return ok && string(record.RecordHeader[:]) == raftPortGreeting
+}
 
 // unzip returns a body as tesd sent it. A proxy may have compressed it without saying so.
 func unzip(body []byte) []byte {
@@ -80,6 +94,8 @@ func (call *call) foreignResponse(endpoint string, resp *http.Response, body []b
 	message := fmt.Sprintf("%s answered, not tesd: status %d without the header %s", kindOf(resp), resp.StatusCode, mark)
 	if text := excerpt(body); resp.StatusCode == http.StatusBadRequest && strings.Contains(text, "HTTPS") { // as Go and nginx respond
 		message = "the server uses TLS; write the endpoint with https://"
+	} else if strings.HasPrefix(text, raftPortGreeting) {
+		message = raftPortMessage
 	} else if text != "" {
 		message += ": " + text
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/cluster/internal/peer"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // Bootstrapping forms one cluster from empty nodes with the same peer list; see decision 0006. A node
@@ -243,7 +244,7 @@ func (b *bootstrapper) consider(id identity, self instance, r probeReply) (_ ide
 
 // addCommand tells the operator how to make a node a member.
 func addCommand(id, address string, replace bool) string {
-	command := fmt.Sprintf("to make it a member, run: tesd node add %s=%s", id, address)
+	command := fmt.Sprintf("to make it a member, run: tesd node add %s", phrase.ShellQuote(id+"="+address))
 	if replace {
 		command += " --replace"
 	}

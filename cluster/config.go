@@ -38,6 +38,7 @@ type Config struct {
 	RaftAddress string // host:port that the other nodes dial
 	RaftListen  string // host:port that the node listens on; default RaftAddress
 	HTTPAddress string // advertised host:port or URL of the HTTP API
+	Version     string // the release of tesd, for the node's status
 
 	// Peers lists the initial voters and must be the same on every node. A node that is not listed waits
 	// to be added. Peers is optional with Join, and once the node is a member.

@@ -20,6 +20,7 @@
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
 //	storage.go, snapshots.go     disk space and snapshots, on top of internal/disk
+//	datadir.go                   noticing that the data directory is gone
 //	status.go, readiness.go      health
 //	calls.go                     RPC messages, carried by internal/peer
 //

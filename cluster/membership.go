@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // The leader changes the membership, one node at a time:
@@ -241,7 +242,8 @@ func (m *membership) add(ctx context.Context, ch changeCall) error {
 	if only := m.servers[0]; len(m.servers) == 1 && nodeIDOf(only.ID) != ch.NodeID {
 		// A single node works with any address in the configuration, but a peer would have to dial it.
 		if self := m.n.cfg; string(only.Address) != self.RaftAddress {
-			return membershipError("node %s has moved from %s; first run: tesd node add %[1]s=%[3]s", self.NodeID, only.Address, self.RaftAddress)
+			return membershipError("node %s has moved from %s; first run: tesd node add %s",
+				self.NodeID, only.Address, phrase.ShellQuote(self.NodeID+"="+self.RaftAddress))
 		}
 		if err := CheckReachable(string(only.Address), ch.Address); err != nil {
 			return membershipError("change the address of node %s first: %v", nodeIDOf(only.ID), err)
@@ -289,7 +291,8 @@ func (m *membership) newServer(ctx context.Context, ch changeCall) (raft.Server,
 	r, err := m.n.probe(ctx, peer.Node{ID: ch.NodeID, Address: ch.Address}, probeCall{})
 	switch {
 	case err != nil:
-		return raft.Server{}, notReady("node %s does not answer at %s: %s", ch.NodeID, ch.Address, probeError(err))
+		return raft.Server{}, notReady("node %s does not answer at %s: %s; check that it runs, and that this is its raft port and not its HTTP port",
+			ch.NodeID, ch.Address, probeError(err))
 	case r.Self.ID != ch.NodeID:
 		return raft.Server{}, membershipError("the node at %s is %s, not %s", ch.Address, r.Self.ID, ch.NodeID)
 	case r.Self.Address != ch.Address:

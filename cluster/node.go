@@ -46,6 +46,7 @@ type Node struct {
 	full            atomic.Bool                // its disk is nearly full
 	compared        atomic.Pointer[Comparison] // never nil
 	diverged        atomic.Bool                // its state differs from its peers'
+	lastCopy        atomic.Bool                // it is the only member, and has lost its data directory
 	snapshotsFailed atomic.Uint64              // since its start
 	unwritten       atomic.Pointer[unwritten]  // the last snapshot that it received; nil if it was written
 	seedError       atomic.Pointer[error]      // why importing the initial registry failed; see seedProblem
@@ -119,6 +120,9 @@ func Open(cfg Config) (*Node, error) {
 
 // Run bootstraps or joins the cluster and serves until ctx is done. It then transfers leadership, closes
 // the storage and returns nil. An error means that the node failed. Run must be called only once.
+//
+// If the only member of a cluster loses its data directory, it has the last copy of the state in its memory. It then serves
+// stale reads until ctx is done, so that a backup can be made.
 func (n *Node) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() {
@@ -132,6 +136,7 @@ func (n *Node) Run(ctx context.Context) error {
 			n.fail(fmt.Errorf("serving the raft port: %w", err))
 		}
 	})
+	group.Go(func() { n.watchDataDir(n.life) })
 	group.Go(func() { n.logReadiness(n.life) })
 	err := n.serve(ctx, &group)
 	n.draining.Store(true)
@@ -140,6 +145,10 @@ func (n *Node) Run(ctx context.Context) error {
 	ended := n.waitForDisk(func() error { group.Wait(); return nil })
 	if close := n.cfg.Storage.Close; close != nil && ended == nil && !n.disk.Busy() {
 		err = errors.Join(err, n.waitForDisk(close))
+	}
+	if n.lastCopy.Load() {
+		n.log.Error("data_lost", "reason", lastCopyProblem)
+		<-ctx.Done()
 	}
 	if failure := n.disk.Err(); failure != nil {
 		return failure // it caused the other errors

@@ -53,6 +53,9 @@ func (n *Node) Feed() *feed.Feed { return n.state.feed }
 // Read returns a view that is as fresh as requested. It works on any node. It returns [ErrNoLeader] if no
 // leader was found in time, and [ErrNotReady] for other failures, including ctx's deadline.
 func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
+	if n.lastCopy.Load() {
+		return n.readLastCopy(o)
+	}
 	if n.draining.Load() {
 		return fsm.View{}, ErrShuttingDown
 	}

@@ -22,6 +22,9 @@ func (n *Node) Ready() []Check {
 	if c == nil {
 		return []Check{{"member", false, n.servingProblem()}}
 	}
+	if n.lastCopy.Load() {
+		return []Check{{"reads", true, ""}, {"storage", false, lastCopyProblem}}
+	}
 	check := func(name string, ok bool, reason string) Check {
 		if ok {
 			reason = ""
@@ -58,6 +61,9 @@ func (n *Node) servingProblem() string {
 			return waiting
 		}
 		return "the node is starting"
+	}
+	if n.lastCopy.Load() {
+		return lastCopyProblem
 	}
 	if n.removed.Load() {
 		return removedProblem

@@ -45,6 +45,7 @@ type Status struct {
 	Warning         string // security warnings, one per line
 	KeyIDs          string // ids of the configured signing keys
 	MaxLevel        uint64 // the node's [fsm.MaxLevel]; 0 in the first release
+	Version         string // of tesd; empty before 0.4.0
 }
 
 // Comparison summarizes a node's divergence checks since startup.
@@ -72,6 +73,7 @@ func (n *Node) Status() Status {
 		AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]), StorageFull: n.full.Load(),
 		SnapshotsFailed: n.snapshotsFailed.Load(), Fault: n.leadingProblem(),
 		Diverged: n.diverged.Load(), Compared: *n.compared.Load(), KeyIDs: n.keyIDs(), MaxLevel: n.cfg.MaxLevel,
+		Version: n.cfg.Version,
 	}
 	if n.cfg.Warning != nil {
 		s.Warning = n.cfg.Warning()
@@ -105,8 +107,10 @@ func (n *Node) Leader() string {
 	return nodeIDOf(leader)
 }
 
-// TakesWrites reports whether the node has disk space and has not diverged. It is cheap.
-func (n *Node) TakesWrites() bool { return !n.full.Load() && !n.diverged.Load() }
+// TakesWrites reports whether the node has its data directory and disk space, and has not diverged. It is cheap.
+func (n *Node) TakesWrites() bool {
+	return !n.full.Load() && !n.diverged.Load() && !n.lastCopy.Load()
+}
 
 // clusterID returns the cluster id, which the identity may have before the log is applied.
 func (n *Node) clusterID(view fsm.View) string {

@@ -10,6 +10,7 @@
 //     removed. No acknowledged data is lost.
 //   - A checksum mismatch stops the node or prevents its start; it never discards data to recover.
 //     It falls back to an older snapshot only if the log covers the gap to the newest.
+//   - A log that was removed or replaced counts as a failure. See [Disk.Lost].
 //   - When the disk is nearly full, package cluster rejects writes and transfers leadership.
 //   - If a local snapshot fails, the node keeps the log and retries.
 package disk
@@ -46,6 +47,9 @@ type Storage struct {
 
 	// Free returns the available space in bytes. Nil means unlimited.
 	Free func() (uint64, error)
+
+	// Lost returns an error if the stores were removed or replaced since they were opened. It may be nil.
+	Lost func() error
 }
 
 // A call is hung after hungTicks watchdog ticks. Counting ticks rather than time keeps a paused process
@@ -121,6 +125,35 @@ func (d *Disk) fail(op operation, cause error) error {
 	d.failed(fmt.Errorf("%w: %s: %s: %w", ErrFailed, d.name, op, cause))
 	return d.Err()
 }
+
+// Lost returns an error if the stores were removed or replaced. Writes would still succeed, but a restart would not find them.
+// It leaves all other errors to the next write.
+func (d *Disk) Lost() (lost error) {
+	if d.storage.Lost == nil {
+		return nil
+	}
+	_ = d.call(operation{what: checking}, func() error {
+		lost = d.storage.Lost()
+		if lost == nil && d.wasRolledBack() {
+			lost = errReplaced
+		}
+		return nil
+	})
+	return lost
+}
+
+// wasRolledBack reports whether the store lacks the end of the log, as when an older copy has overwritten its file.
+func (d *Disk) wasRolledBack() bool {
+	log := d.log()
+	stored, err := d.storage.Log.LastIndex()
+	unchanged := d.log() == log
+	return err == nil && unchanged && stored < log.last
+}
+
+const checking = "checking that the file is in place"
+
+// Abandon fails the disk because of an error from [Disk.Lost].
+func (d *Disk) Abandon(lost error) { d.fail(operation{what: checking}, lost) }
 
 // Busy reports whether any store operation is in flight.
 func (d *Disk) Busy() bool {

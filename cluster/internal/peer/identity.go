@@ -21,6 +21,9 @@ import (
 // identify performs the server handshake. from is the node id in the caller's certificate, if any.
 func (p *Port) identify(conn net.Conn) (_ net.Conn, from string, protocol byte, err error) {
 	protocol, err = readByte(conn)
+	if err == nil && redirectClient(conn, protocol) {
+		return conn, "", 0, errors.New("the caller wants the HTTP port")
+	}
 	if err == nil && protocol == protocolTLS && p.config.Credentials != nil {
 		secured := tls.Server(conn, certs.Server(p.config.Credentials()))
 		if err = secured.Handshake(); err != nil {
@@ -35,6 +38,23 @@ func (p *Port) identify(conn net.Conn) (_ net.Conn, from string, protocol byte, 
 		err = p.checkExpected(conn)
 	}
 	return conn, from, protocol, err
+}
+
+// redirectClient tells an HTTP client that it has the wrong port. It reports whether the first byte of the connection is that
+// of such a client. Package client recognizes both replies.
+func redirectClient(conn net.Conn, first byte) bool {
+	const text = "tesd: this is the raft port of a node, not its HTTP port\n"
+	const tlsHandshake = 0x16
+	switch first {
+	case 'G', 'H', 'O', 'P': // GET, HEAD, OPTIONS, POST and PUT; DELETE starts like protocolCalls
+		fmt.Fprintf(conn, "HTTP/1.1 421 Misdirected Request\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", len(text), text)
+	case tlsHandshake:
+		fmt.Fprint(conn, text)
+	default:
+		return false
+	}
+	io.CopyN(io.Discard, conn, 1<<20) // closing a connection with unread data would reset it, and the reply could get lost
+	return true
 }
 
 // dialCalls opens an RPC connection and makes an empty call, which every release answers. A peer rejects

@@ -62,6 +62,7 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 		return strings.Trim(o.warning()+"\n"+o.security.openWarning(node.View()), "\n")
 	}
 	o.cluster.Storage, o.cluster.Logger = storage, log
+	o.cluster.Version = cli.ReadBuild().Version
 	node, err = cluster.Open(o.cluster)
 	if err != nil {
 		return nil, errors.Join(err, listener.Close(), storage.Close())

@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// A process can write to a deleted file without any error. So a node regularly checks that its log is still in the data
+// directory. Doing that with every write would cost time, and would still miss a deletion right after the write.
+
+const dataDirCheckEvery = time.Second
+
+const lastCopyProblem = "the data directory was removed or replaced, and this node has the last copy of the data in its memory; " +
+	`do not stop it before you have run "tesd backup --stale FILE"`
+
+// watchDataDir fails the disk if the data directory is removed or replaced. It returns then, or when ctx is done.
+func (n *Node) watchDataDir(ctx context.Context) {
+	for ; ctx.Err() == nil; pause(ctx, dataDirCheckEvery) {
+		lost := n.disk.Lost()
+		if lost == nil {
+			continue
+		}
+		c := n.started()
+		isOnlyMember := c != nil && len(c.servers()) == 1
+		n.lastCopy.Store(isOnlyMember && n.state.view().Founded())
+		n.disk.Abandon(lost)
+		return
+	}
+}
+
+// readLastCopy serves a read after the only member has lost its data directory. The state no longer changes.
+func (n *Node) readLastCopy(o ReadOptions) (fsm.View, error) {
+	view := n.state.view()
+	r, exists := view.Registry(o.Registry)
+	hasRevision := o.MinRevision == 0 || exists && r.Revision() >= o.MinRevision
+	if o.Mode != Stale || !hasRevision {
+		return fsm.View{}, notReady("%s", lastCopyProblem)
+	}
+	return view, nil
+}

@@ -1,0 +1,126 @@
+package cluster_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"weak"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+// TestOnlyMemberLosesItsData takes the log away from a node in several ways. The node must refuse writes, and keep its
+// state readable until it is stopped.
+func TestOnlyMemberLosesItsData(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("an open file cannot be removed")
+	}
+	for name, lose := range map[string]func(file string, earlier []byte) error{
+		"directory removed": func(file string, _ []byte) error { return os.RemoveAll(filepath.Dir(file)) },
+		"file replaced": func(file string, earlier []byte) error {
+			return errors.Join(os.WriteFile(file+".new", earlier, 0o600), os.Rename(file+".new", file))
+		},
+		"file overwritten": func(file string, earlier []byte) error {
+			f, err := os.OpenFile(file, os.O_WRONLY, 0)
+			if err != nil {
+				return err
+			}
+			_, err = f.Write(earlier)
+			return errors.Join(err, f.Close())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join(t.TempDir(), "data", "raft.db")
+			n, err := alone(t, filepath.Dir(file), "n1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			ended := make(chan error, 1)
+			go func() { ended <- n.Run(ctx) }()
+			waitFor(t, "the node does not become ready", func() bool { return ready(n) })
+			earlier, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			bump := clustertest.Command(fsm.Bump{EntityID: "api:a", Scope: fsm.Patch})
+			if _, err := n.Propose(ctx, bump); err != nil {
+				t.Fatal(err)
+			}
+			if err := lose(file, earlier); err != nil {
+				t.Fatal(err)
+			}
+
+			waitFor(t, "the node stays ready", func() bool { return !ready(n) })
+			if _, err := n.Propose(ctx, bump); !errors.Is(err, cluster.ErrNotReady) || !strings.Contains(err.Error(), "tesd backup --stale") {
+				t.Errorf("a write: %v", err)
+			}
+			if _, err := n.Read(ctx, cluster.ReadOptions{}); !errors.Is(err, cluster.ErrNotReady) {
+				t.Errorf("a linearizable read: %v", err)
+			}
+			if view, err := n.Read(ctx, cluster.ReadOptions{Mode: cluster.Stale}); err != nil || versionIn(t, view, "api:a") != "1.0.1" {
+				t.Errorf("a stale read lacks the last write: %v", err)
+			}
+			stop()
+			if err := <-ended; !errors.Is(err, cluster.ErrDiskFailed) {
+				t.Errorf("the node ended with %v", err)
+			}
+		})
+	}
+}
+
+// TestResultsAreReleased checks that raft's cache of log entries does not keep their results in memory.
+func TestResultsAreReleased(t *testing.T) {
+	t.Parallel()
+	n, err := alone(t, t.TempDir(), "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	serve(t, n, func() {
+		waitFor(t, "the node does not become ready", func() bool { return ready(n) })
+		var first weak.Pointer[fsm.Entity]
+		for i := range 3 {
+			result, err := n.Propose(t.Context(), clustertest.Command(fsm.Bump{EntityID: "api:a", Scope: fsm.Patch}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if i == 0 {
+				first = weak.Make(&result.Entities[0])
+			}
+		}
+		waitFor(t, "the result of the first bump stays in memory", func() bool {
+			runtime.GC()
+			return first.Value() == nil
+		})
+	})
+}
+
+// TestClientAtRaftPort uses the raft port of a node as an endpoint.
+func TestClientAtRaftPort(t *testing.T) {
+	t.Parallel()
+	var address string
+	n, err := alone(t, t.TempDir(), "n1", func(cfg *cluster.Config) { address = cfg.RaftAddress })
+	if err != nil {
+		t.Fatal(err)
+	}
+	serve(t, n, func() {
+		for _, scheme := range []string{"http://", "https://"} {
+			c, err := client.New([]string{scheme + address})
+			if err == nil {
+				_, err = c.Bump(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "api:a"})
+			}
+			if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "this is the raft port of a node") {
+				t.Errorf("with %s: %v", scheme, err)
+			}
+		}
+	})
+}
