@@ -77,10 +77,15 @@ func TestServe(t *testing.T) {
 	}
 
 	const key = "VERSION_SIGNING_KEY= 00ff\n" // it is used as it is, neither trimmed nor decoded
-	first := start(t, []string{key}, args("data", "127.0.0.1:0")...)
+	others := []string{"TESD_HISTORY_KEPT=9", "TESD_PORT=tcp://127.0.0.1:1", "TESD_RAFT_PORT=1", "TESD_REGISTRY=a", "TESD_TOKEN=t"}
+	first := start(t, append(others, key), args("data", "127.0.0.1:0")...)
 	address := first.log.await(t, `"@message":"serving".*"http":"([^"]+)"`)[1]
 	first.log.await(t, `until the token .*anonymous.* is revoked`)
 	first.log.await(t, `the signing key is short.*"bytes":6`)
+	first.log.await(t, `the variable TESD_HISTORY_KEPT is ignored; did you mean TESD_HISTORY_KEEP\?`)
+	if n := strings.Count(first.log.String(), "is ignored"); n != 1 {
+		t.Errorf("%d variables get a warning, want only the misspelled one:\n%s", n, first.log)
+	}
 	if got := entities(t, address); got != 24 {
 		t.Errorf("the cluster has %d entities, want 24", got)
 	}

@@ -47,6 +47,7 @@ type Node struct {
 	Binary  string   // the command that it runs; empty for that of the cluster
 	Args    []string // of its own, for its serve command
 	Env     []string // added to its environment
+	Stderr  *os.File // gets its log instead of the file that [Cluster.Log] reads; may be nil
 
 	host   *Host
 	ports  *loopback.Ports // nil if it has a host
@@ -145,7 +146,7 @@ func (c *Cluster) StartWith(n *Node, args ...string) {
 	c.t.Helper()
 	cmd := exec.Command(cmp.Or(n.Binary, c.binary), args...)
 	cmd.Env = append(os.Environ(), n.Env...)
-	cmd.Stdout, cmd.Stderr = n.log, n.log
+	cmd.Stdout, cmd.Stderr = n.log, cmp.Or(n.Stderr, n.log)
 	start := (*exec.Cmd).Start
 	if n.host != nil {
 		start = n.host.Start

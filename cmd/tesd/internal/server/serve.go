@@ -14,8 +14,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"runtime/debug"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/armon/go-metrics"
@@ -53,7 +56,7 @@ Non-loopback addresses require TLS or --insecure; "tesd cert" creates the files 
 that is bootstrapped with TLS requires tokens: one node writes the admin token to admin-token in
 its data directory and logs that. Other clusters are open until "tesd token revoke anonymous".
 
-SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
+SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHUP is ignored.`,
 		Example: `  tesd serve --data-dir data --init
   tesd serve --node-id n1 --data-dir /var/lib/tesd --http 127.0.0.1:8001 --raft 127.0.0.1:9001 \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003 --registry-file registry.json
@@ -68,6 +71,7 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
 		o := options{newAdminToken: newAdminToken}
 		all := o.settings()
 		fileErr := resolve(a, all, c.Flags())
+		o.misspelled = all.misspelledVariables(a.Environ)
 		if show {
 			var rows [][]string
 			for _, s := range all {
@@ -80,7 +84,13 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level.`,
 				return err
 			}
 		}
-		if err := errors.Join(fileErr, o.parse(ctx, all, a.Getenv)); err != nil {
+		err := errors.Join(fileErr, o.parse(ctx, all, a.Getenv))
+		if show || err != nil { // there will be no log
+			for _, warning := range o.misspelled {
+				fmt.Fprintf(a.Stderr, "tesd: warning: %s\n", warning)
+			}
+		}
+		if err != nil {
 			errs := strings.Split(err.Error(), "\n")
 			if len(errs) == 1 {
 				return cli.Usagef("%s", errs[0])
@@ -103,6 +113,7 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 	if a.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
+	surviveHangups()
 	return withLog(a.Stderr, o.logJSON, o.logLevel, func(log hclog.Logger) error {
 		defer watchLogLevel(log, o.logLevel)()
 		warnings(log, o)
@@ -131,8 +142,17 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 	})
 }
 
-// warnings logs the insecure parts of a configuration.
+// surviveHangups keeps the process running when its terminal closes, or the reader of its log goes away. Writes to a closed
+// log then fail instead, and the lines are lost.
+func surviveHangups() {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE)
+}
+
+// warnings logs the suspicious and the insecure parts of a configuration.
 func warnings(log hclog.Logger, o options) {
+	for _, warning := range o.misspelled {
+		log.Warn(warning)
+	}
 	if o.security.keepers["http"] == nil {
 		log.Warn("any program that reaches the HTTP port can change the registry, until the token \"anonymous\" is revoked", "http", o.http)
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/httpapi"
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -37,6 +38,7 @@ type options struct {
 	insecure      bool
 	newAdminToken bool
 	security      security
+	misspelled    []string // warnings about environment variables
 }
 
 // A setting of "tesd serve" is the flag --name, the environment variable TESD_NAME, and the key
@@ -141,9 +143,31 @@ func defaultOptions() (o options, err error) {
 	return o, err
 }
 
+const envPrefix = "TESD_"
+
 // envName returns the environment variable of a setting.
 func (s *setting) envName() string {
-	return "TESD_" + strings.ToUpper(strings.ReplaceAll(s.name, "-", "_"))
+	return envPrefix + strings.ToUpper(strings.ReplaceAll(s.name, "-", "_"))
+}
+
+// misspelledVariables returns a warning for each environment variable that is almost the one of a setting. Other names with
+// the prefix are ignored, because clients and Kubernetes use it too.
+func (all settings) misspelledVariables(environ []string) (warnings []string) {
+	var known []string
+	for _, s := range all {
+		known = append(known, strings.TrimPrefix(s.envName(), envPrefix))
+	}
+	for _, pair := range environ {
+		variable, _, _ := strings.Cut(pair, "=")
+		name, hasPrefix := strings.CutPrefix(variable, envPrefix)
+		if !hasPrefix || slices.Contains(known, name) {
+			continue
+		}
+		if meant := phrase.Misspelling(name, known); meant != "" {
+			warnings = append(warnings, fmt.Sprintf("the variable %s is ignored; did you mean %s?", variable, envPrefix+meant))
+		}
+	}
+	return warnings
 }
 
 // textFlag is a flag whose parsing is deferred, so that all errors can be reported together.

@@ -1,0 +1,85 @@
+package e2e_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/e2e"
+)
+
+// TestRemovedDataDirectories removes the data directory of a member, which must exit. It then shrinks the cluster to one
+// node and removes that node's directory too. The node must still serve a complete backup.
+func TestRemovedDataDirectories(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	run := func(args ...string) string {
+		t.Helper()
+		out, code := c.Run(args...)
+		if code != 0 {
+			t.Fatalf("tesd %s exited with %d", strings.Join(args, " "), code)
+		}
+		return out
+	}
+	wantDiskFailure := func(n *e2e.Node, err error) {
+		t.Helper()
+		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 9 || !strings.Contains(c.Log(n), "it was removed") {
+			t.Errorf("%s ended with %v, want exit code 9 and the reason", n.ID, err)
+		}
+	}
+	last, spare, lost := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	if err := os.RemoveAll(lost.DataDir); err != nil {
+		t.Fatal(err)
+	}
+	wantDiskFailure(lost, c.Exited(lost))
+	run("bump", "patch", hot)
+
+	run("node", "remove", lost.ID)
+	run("node", "remove", spare.ID)
+	c.Kill(spare)
+	run("bump", "patch", hot)
+	before := run("backup", filepath.Join(c.Dir(), "before"))
+	if err := os.RemoveAll(last.DataDir); err != nil {
+		t.Fatal(err)
+	}
+	c.Wait("the last node does not say what to do", 10*time.Second, func() bool { return strings.Contains(c.Log(last), "data_lost") })
+	if status, _ := c.Run("status"); !strings.Contains(status, "tesd backup --stale") {
+		t.Errorf("the status does not say what to do:\n%s", status)
+	}
+	_, wantHash, _ := strings.Cut(before, "state hash")
+	if after := run("backup", "--stale", filepath.Join(c.Dir(), "after")); !strings.HasSuffix(after, wantHash) {
+		t.Errorf("the backup has\n%s\nwant\n%s", after, before)
+	}
+	wantDiskFailure(last, c.Stop(last))
+}
+
+// TestHangups closes the pipe that a node logs to, and sends it SIGHUP.
+func TestHangups(t *testing.T) {
+	t.Parallel()
+	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
+	seed(t, c)
+	n := c.Nodes[0]
+	c.Kill(n)
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer writer.Close()
+	n.Stderr = writer
+	c.Start(n)
+	c.Ready()
+	reader.Close()
+	c.Signal(n, syscall.SIGHUP)
+	if _, err := c.Client().Bump(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: hot}); err != nil {
+		t.Error(err)
+	}
+	if err := c.Stop(n); err != nil { // which writes the rest of the log
+		t.Errorf("the node ended with %v", err)
+	}
+}
