@@ -42,7 +42,11 @@ func (c *Client) clusterIDs(ctx context.Context, skip string) []string {
 	var group sync.WaitGroup
 	for i, endpoint := range c.endpoints {
 		if endpoint != skip {
-			group.Go(func() { ids[i] = c.probe(ctx, endpoint).Get("Tes-Cluster") })
+			group.Go(func() {
+				if resp := c.probe(ctx, endpoint, "/livez"); resp != nil {
+					ids[i] = resp.Header.Get("Tes-Cluster")
+				}
+			})
 		}
 	}
 	group.Wait()

@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,9 +17,9 @@ const (
 	probeGrace = 100 * time.Millisecond // how long a probe may take before it counts as slow
 )
 
-// probe returns the headers of an endpoint's /livez, or nil if the request fails.
-func (c *Client) probe(ctx context.Context, endpoint string) http.Header {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/livez", nil)
+// probe returns the response to a GET of an endpoint's route, without its body. It returns nil if the request fails.
+func (c *Client) probe(ctx context.Context, endpoint, route string) *http.Response {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+route, nil)
 	if err != nil {
 		return nil
 	}
@@ -27,7 +29,13 @@ func (c *Client) probe(ctx context.Context, endpoint string) http.Header {
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection can be reused
-	return resp.Header
+	return resp
+}
+
+// isAlive reports whether tesd answers at an endpoint.
+func (c *Client) isAlive(ctx context.Context, endpoint string) bool {
+	resp := c.probe(ctx, endpoint, "/livez")
+	return resp != nil && resp.Header.Get(mark) != ""
 }
 
 // stalled reports whether an endpoint ignores a probe that another one answers. A probe that fails is no stall: a node
@@ -38,7 +46,7 @@ func (c *Client) stalled(ctx context.Context, endpoint string) bool {
 	defer probes.Wait()
 	defer cancel()
 	probes.Go(func() {
-		c.probe(ctx, endpoint)
+		c.isAlive(ctx, endpoint)
 		cancel()
 	})
 	overtaken := make(chan struct{}, len(c.endpoints))
@@ -49,7 +57,7 @@ func (c *Client) stalled(ctx context.Context, endpoint string) bool {
 			}
 			// The margin grows with the other's latency, in case this machine or its link is what is slow.
 			start := time.Now()
-			if c.probe(ctx, other).Get(mark) != "" && pause(ctx, probeGrace+time.Since(start)) == nil {
+			if c.isAlive(ctx, other) && pause(ctx, probeGrace+time.Since(start)) == nil {
 				overtaken <- struct{}{}
 			}
 		})
@@ -92,4 +100,46 @@ func (c *Client) openOrSkip(ctx context.Context, endpoint string, call *call, ab
 		return nil, call.broken(ctx, endpoint, start, ctx.Err(), OutcomeNotApplied)
 	}
 	return c.open(ctx, endpoint, call)
+}
+
+// A quiet watch means either that nothing is being written, or that the node does not learn of it. The node's heartbeat is too
+// slow to tell them apart in time, so a watcher asks /readyz.
+const (
+	quietPeriod  = 3 * time.Second
+	readyTimeout = 4 * time.Second
+)
+
+// probeWhileQuiet probes an endpoint after each quietPeriod in which heard was not set. It returns why the watch should
+// leave the endpoint, or the error of ctx.
+func (c *Client) probeWhileQuiet(ctx context.Context, endpoint string, heard *atomic.Bool) error {
+	ticker := time.NewTicker(quietPeriod)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if heard.Swap(false) {
+			continue
+		}
+		if err := c.checkReady(ctx, endpoint); err != nil {
+			return err
+		}
+	}
+}
+
+// checkReady returns an error if a node does not respond in time, or says that it is not ready. Other results prove nothing,
+// because a proxy may not forward the route.
+func (c *Client) checkReady(ctx context.Context, endpoint string) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	resp := c.probe(ctx, endpoint, "/readyz")
+	switch {
+	case resp == nil:
+		return errors.New("the node does not respond")
+	case resp.StatusCode == http.StatusServiceUnavailable:
+		return errors.New("the node is not ready")
+	}
+	return nil
 }

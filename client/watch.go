@@ -14,6 +14,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -63,7 +65,7 @@ func (e *GapError) Error() string {
 func (e *GapError) Is(target error) bool { return target == ErrGap }
 
 // Watch yields the registry's transactions as they commit: exactly once and in order, even if connections and nodes fail.
-// After a failure it resumes at another endpoint.
+// After a failure it resumes at another endpoint. It also does so within fifteen seconds if its node hangs or has no leader.
 //
 // The sequence ends with the context's error, a [*GapError], a [*VerificationError], or an [*Error] if a node permanently
 // rejects the watch or no endpoint turns out to be tesd. Watch keeps retrying unreachable nodes, and falls back to
@@ -102,6 +104,7 @@ type watcher struct {
 	foreign  int    // endpoints in a row where something other than tesd responded
 
 	patience time.Duration // how long the current connection may be silent
+	heard    atomic.Bool   // a message has come since the last look; see [Client.probeWhileQuiet]
 }
 
 // run uses one connection after the other until something ends the watch.
@@ -146,6 +149,23 @@ func (w *watcher) endpoint() string { return w.c.endpoints[w.at] }
 
 // connect watches with one connection.
 func (w *watcher) connect(ctx context.Context, yield func(Event, error) bool) error {
+	connection, end := context.WithCancelCause(ctx)
+	var prober sync.WaitGroup
+	defer prober.Wait()
+	defer end(nil)
+	endpoint := w.endpoint()
+	prober.Go(func() { end(w.c.probeWhileQuiet(connection, endpoint, &w.heard)) })
+
+	err := w.read(connection, yield)
+	_, isLost := errors.AsType[*lostConnection](err)
+	if isLost && connection.Err() != nil { // the probe has closed the connection, and knows why
+		return w.lost("%w", context.Cause(connection))
+	}
+	return err
+}
+
+// read opens a connection and reads it until it ends.
+func (w *watcher) read(ctx context.Context, yield func(Event, error) bool) error {
 	ws, err := w.dial(ctx)
 	if errors.Is(err, errNoUpgrade) {
 		return w.stream(ctx, yield)
@@ -310,6 +330,7 @@ func (w *watcher) hello(clusterID string, revision uint64) {
 
 // receive does what a message asks for.
 func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
+	w.heard.Store(true)
 	var m message
 	if err := json.Unmarshal(text, &m); err != nil {
 		return w.lost("reading a message: %w", err)
