@@ -69,7 +69,10 @@ type Dependent struct {
 	Version    string `json:"version"`
 	Requirement
 	Accepts  *bool     `json:"accepts,omitzero" doc:"Whether the range accepts the provider's version. Absent if there is no provider, or the range is a URL or the like."`
-	Provider *Provider `json:"provider,omitzero" doc:"The entity that is the required package. Absent if no readable registry has one."`
+	Provider *Provider `json:"provider,omitzero" doc:"The entity that is the required package. Absent if no readable registry has one, or several do."`
+
+	// Providers is a pointer so that the type is comparable.
+	Providers *[]Provider `json:"providers,omitzero" doc:"Present instead of provider if several other registries provide the package."`
 }
 
 // A Provider is the current version of the entity that releases a package.

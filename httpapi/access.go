@@ -27,10 +27,14 @@ const lookups = 4
 // authorize authenticates the caller and checks its permission for a route.
 func (c *call) authorize(r *route) error {
 	c.caller = fsm.Caller{Actor: fsm.Anonymous}
-	if r.verb == open {
+	verb := r.verb
+	if r.operation == "health" && c.registry != c.s.defaultRegistry { // the response would reveal that the registry exists
+		verb = fsm.VerbRead
+	}
+	if verb == open {
 		return nil
 	}
-	if err := c.s.learnGrants(c.r.Context()); err != nil && !r.local() && !(r.verb == fsm.VerbAdmin && r.method != http.MethodGet) {
+	if err := c.s.learnGrants(c.r.Context()); err != nil && !r.local() && !(verb == fsm.VerbAdmin && r.method != http.MethodGet) {
 		return err // the leader decides about changes of an administrator, and local routes serve no registry
 	}
 	if token := tokenOf(c.r); token != "" && c.s.node.View().AccessChanges() > 0 { // else it is for a proxy
@@ -44,8 +48,8 @@ func (c *call) authorize(r *route) error {
 	if !strings.HasPrefix(r.pattern, "/version/") && !strings.HasSuffix(r.pattern, "{registry}") {
 		registry = ""
 	}
-	err := c.may(r.verb, registry)
-	if err != nil && (r.verb == fsm.VerbBump || r.operation == "apply") && c.may(fsm.VerbRead, registry) == nil {
+	err := c.may(verb, registry)
+	if err != nil && (verb == fsm.VerbBump || r.operation == "apply") && c.may(fsm.VerbRead, registry) == nil {
 		return nil // it may be a dry run
 	}
 	if err != nil && r.operation == "access" && failureOf(err).code == client.CodeForbidden {

@@ -99,7 +99,7 @@ func (p *dependentsFilter) resume(name, registryID string) (after string, select
 func (c *call) dependents(registries []fsm.Registry, p dependentsFilter) (*response, error) {
 	var resp client.DependentsResponse
 	var last dependentKey
-	j := judge{registries, make(map[fsm.Package]*client.Provider), make(map[judgement]*bool)}
+	j := judge{registries, make(map[fsm.Package][]client.Provider), make(map[judgement]*bool)}
 	for r, d := range p.search(registries) {
 		key := dependentKey{d.Name, r.ID(), d.EntityID}
 		if len(resp.Dependents) >= p.limit && key != last {
@@ -107,8 +107,12 @@ func (c *call) dependents(registries []fsm.Registry, p dependentsFilter) (*respo
 			break
 		}
 		found := client.Dependent{RegistryID: r.ID(), EntityID: d.EntityID, Version: d.Version, Requirement: wire.Requirement(d.Requirement)}
-		if found.Provider = j.provider(r, d.Package); found.Provider != nil {
+		switch providers := j.providersOf(r, d.Package); {
+		case len(providers) == 1:
+			found.Provider = &providers[0]
 			found.Accepts = j.accepts(judgement{d.Ecosystem, d.Range, found.Provider.Version})
+		case len(providers) > 1:
+			found.Providers = &providers
 		}
 		resp.Dependents, last = append(resp.Dependents, found), key
 	}
@@ -118,33 +122,32 @@ func (c *call) dependents(registries []fsm.Registry, p dependentsFilter) (*respo
 // A judge finds out whether dependents are behind. It remembers its answers, because many ask the same question.
 type judge struct {
 	registries []fsm.Registry
-	providers  map[fsm.Package]*client.Provider
+	providers  map[fsm.Package][]client.Provider
 	verdicts   map[judgement]*bool
 }
 
 type judgement struct{ ecosystem, rangeText, version string }
 
-// provider returns the entity that a dependent in own means by a package, or nil. An entity of the same registry comes
-// first, even if it is private. Among the other registries, the one with the lowest id does.
-func (j *judge) provider(own fsm.Registry, p fsm.Package) *client.Provider {
+// providersOf returns the entities that a dependent in own can mean by a package. An entity of the same registry is the
+// only one, even if it is private. Other registries have no precedence over each other, because any team can claim a name.
+func (j *judge) providersOf(own fsm.Registry, p fsm.Package) []client.Provider {
 	if v, found := own.Provider(p); found {
-		return &client.Provider{RegistryID: own.ID(), EntityID: v.EntityID, Version: v.Version}
+		return []client.Provider{{RegistryID: own.ID(), EntityID: v.EntityID, Version: v.Version}}
 	}
 	if e, found := own.Entity(p.Name); found {
-		return &client.Provider{RegistryID: own.ID(), EntityID: e.ID, Version: e.CurrentVersion}
+		return []client.Provider{{RegistryID: own.ID(), EntityID: e.ID, Version: e.CurrentVersion}}
 	}
-	provider, known := j.providers[p]
+	providers, known := j.providers[p]
 	if known {
-		return provider
+		return providers
 	}
 	for _, r := range j.registries {
 		if v, found := r.Provider(p); found {
-			provider = &client.Provider{RegistryID: r.ID(), EntityID: v.EntityID, Version: v.Version}
-			break
+			providers = append(providers, client.Provider{RegistryID: r.ID(), EntityID: v.EntityID, Version: v.Version})
 		}
 	}
-	j.providers[p] = provider
-	return provider
+	j.providers[p] = providers
+	return providers
 }
 
 // accepts returns nil for a range that it does not understand.

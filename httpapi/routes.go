@@ -134,7 +134,8 @@ func routes() []route {
 		{"GET", "/dependents", "dependents", fsm.VerbRead, readAcross[client.DependentsResponse](parseDependents, (*call).dependents),
 			"List the current versions that require a package. Only those in registries that the caller may read; paginated. " +
 				"The provider is the entity that lists the name in its packages, or has it as its id and has no details. " +
-				"The dependent's own registry comes first, and there the id alone is enough; then the registry with the lowest id. " +
+				"The dependent's own registry comes first, and there the id alone is enough. " +
+				"If several other registries provide the package, providers lists them, and there is no verdict. " +
 				"A requirement of go accepts only the version that it names.", ""},
 		{"POST", "/version/freeze", "freeze", fsm.VerbAdmin, writeRegistry[client.RegistryWriteResponse](parseFreeze, (*call).changeRegistry),
 			"Freeze a registry. It refuses new bumps and reservations; commits, abandons and records still work. " +
@@ -182,7 +183,9 @@ func routes() []route {
 			"Stop trusting an OIDC issuer. Its tokens stop working immediately.", "NOT_FOUND"},
 
 		{"GET", "/version/health", "health", open, readNode[client.Health](noParams, (*call).health),
-			"Get the state of a node. Available even when the node is not ready.", "REGISTRY_NOT_FOUND"},
+			"Get the state of a node. Available even when the node is not ready. " +
+				"For another registry than the default one, the caller needs the permission read.",
+			"REGISTRY_NOT_FOUND UNAUTHENTICATED FORBIDDEN TOO_MANY_REQUESTS NO_LEADER NOT_READY"},
 		{"GET", "/livez", "livez", open, readNode[alive](noParams, (*call).livez),
 			"Check liveness. A node without a leader is still alive.", ""},
 		{"GET", "/readyz", "readyz", open, readNode[alive](parseVerbose, (*call).readyz).sending("text/plain", ""),

@@ -210,6 +210,9 @@ func (d *decoder) value(v reflect.Value) error {
 			return d.object(v)
 		}
 		want = "an object"
+		if list := d.requiredList(v.Type()); list != "" && got == '[' && len(d.path) == 0 {
+			return d.refuse("must be an object, not an array; put the array into the field " + list)
+		}
 	case reflect.Map:
 		if got == '{' {
 			return d.anyObject(v.Addr().Interface().(*map[string]jsontext.Value))
@@ -225,6 +228,16 @@ func (d *decoder) value(v reflect.Value) error {
 		return d.refuse("must be a string, not " + kindName(got) + "; put it in quotes")
 	}
 	return d.refuse("must be " + want + ", not " + kindName(got))
+}
+
+// requiredList returns the name of a struct's first required member that is a list, or "".
+func (d *decoder) requiredList(t reflect.Type) string {
+	for _, m := range d.reader.members(t) {
+		if !m.optional && t.FieldByIndex(m.index).Type.Kind() == reflect.Slice {
+			return m.name
+		}
+	}
+	return ""
 }
 
 func (d *decoder) number(v reflect.Value) error {

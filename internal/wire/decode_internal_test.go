@@ -24,7 +24,7 @@ func TestDecodeFaults(t *testing.T) {
 		{"null within a text", `{"requests":[{"scope":"patch","reason":"null"}]}`, true, nil},
 		{"byte-order mark", "\uFEFF" + `{"requests":[{"scope":"patch"}]}`, true, nil},
 		{"empty", "", false, []fsm.Problem{{Path: "", Message: "is empty"}}},
-		{"array", "[1]", false, []fsm.Problem{{Path: "", Message: "must be an object, not an array"}}},
+		{"array", "[1]", false, []fsm.Problem{{Path: "", Message: "must be an object, not an array; put the array into the field requests"}}},
 		{"cut off within", `{"requests":[{"scope":"pa`, false, []fsm.Problem{{Path: "requests[0].scope", Message: "is not valid JSON: the text ends too early (line 1, column 26)"}}},
 		{"trailing", `{} {}`, false, []fsm.Problem{{Path: "", Message: "is not valid JSON: another value begins here; put all into one array (line 1, column 4)"}}},
 		{"syntax hides the rest", `{"x":1,"requests":[}`, false, []fsm.Problem{{Path: "requests", Message: "is not valid JSON: invalid character '}' at start of value (line 1, column 20)"}}},

@@ -3,11 +3,13 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // Dependents returns the command that lists the users of a package.
@@ -21,7 +23,8 @@ the token may read. "tesd publish" and "tesd record --tags" store what each
 version requires.
 
 ACCEPTS says whether the range accepts the package's current version. It is "-"
-if no registry has the package, or the range is a URL or the like.`,
+if no registry has the package, if several other registries have it, or if the
+range is a URL or the like.`,
 		Example: `  tesd dependents @harbor/ui
   tesd dependents @harbor/ui --behind -o json`,
 	}
@@ -34,21 +37,30 @@ if no registry has the package, or the range is a URL or the like.`,
 		if err := fsm.CheckPackageName(name); err != nil {
 			return Usagef("the name %v", err)
 		}
+		var contested []client.Provider // set if a dependent has no verdict for that reason
 		return show(r, func(c *client.Client) (*client.DependentsResponse, error) {
 			list := &client.DependentsResponse{Dependents: []client.Dependent{}}
 			for d, err := range c.Dependents(ctx, []string{name}, r.freshness()...) {
 				if err != nil {
 					return nil, err
 				}
+				if d.Providers != nil {
+					contested = *d.Providers
+				}
 				if !behind || isBehind(d) {
 					list.Dependents = append(list.Dependents, d)
 				}
+			}
+			if contested != nil {
+				r.tell("%s\n", printable(contestedText(name, contested)))
 			}
 			return list, nil
 		}, func(p *Page, list *client.DependentsResponse) {
 			switch {
 			case len(list.Dependents) > 0:
 				p.dependents(list.Dependents)
+			case behind && contested != nil:
+				p.line("no dependent of %s is known to be behind", name)
 			case behind:
 				p.line("no dependent of %s is behind", name)
 			default:
@@ -56,6 +68,15 @@ if no registry has the package, or the range is a URL or the like.`,
 			}
 		})
 	})
+}
+
+// contestedText explains why the dependents of a package that several registries provide get no verdict.
+func contestedText(name string, providers []client.Provider) string {
+	var texts []string
+	for _, p := range providers {
+		texts = append(texts, fmt.Sprintf("%s (%s)", p.RegistryID, p.Version))
+	}
+	return fmt.Sprintf("Several registries provide %s: %s. Dependents in other registries get no verdict.", name, phrase.List(texts))
 }
 
 func isBehind(d client.Dependent) bool { return d.Accepts != nil && !*d.Accepts }
