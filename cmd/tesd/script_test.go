@@ -30,6 +30,7 @@ import (
 //	tesd ARGS…     runs tesd, which must exit with 0; its input is the file that $STDIN names
 //	exits N ARGS…  runs tesd, which must exit with N
 //	asked          prints the requests that the fake got since the last "asked"
+//	alter FROM TO OLD NEW  copies a file, and replaces the first OLD in it with NEW
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
@@ -84,6 +85,13 @@ func TestScripts(t *testing.T) {
 				want, err := strconv.Atoi(args[0])
 				ts.Check(err)
 				runScript(ts, want, args[1:])
+			},
+			"alter": func(ts *testscript.TestScript, neg bool, args []string) {
+				text := ts.ReadFile(args[0])
+				if !strings.Contains(text, args[2]) {
+					ts.Fatalf("%s does not contain %s", args[0], args[2])
+				}
+				ts.Check(os.WriteFile(ts.MkAbs(args[1]), []byte(strings.Replace(text, args[2], args[3], 1)), 0o600))
 			},
 			"asked": func(ts *testscript.TestScript, neg bool, args []string) {
 				_, err := ts.Stdout().Write([]byte(ts.Value("fake").(*fake).asked()))

@@ -7,6 +7,7 @@
 //	remote.go, connection.go  the flags, credentials and client for a cluster
 //	input.go, targets.go      files and bump arguments
 //	output.go, changes.go     tables and JSON
+//	untrusted.go              text that must not act on a terminal or a CI runner
 //	exit.go                   exit codes and error messages
 package cli
 

@@ -125,7 +125,9 @@ func eventText(e client.Event, wanted string) string {
 	if len(versions) == 0 {
 		return text
 	}
-	switch shown, _ := pick(versions, wanted); {
+	switch shown, more := pick(versions, wanted); {
+	case e.Kind == "record" && optional(shown.OldVersion) == optional(shown.NewVersion): // it was already the current version
+		return shown.EntityID + " " + optional(shown.NewVersion) + " recorded" + more
 	case e.Kind == "reserve" || e.Kind == "join" || e.Kind == "abandon":
 		return "reserved " + text
 	case e.Kind == "progress":

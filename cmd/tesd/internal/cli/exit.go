@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/redact"
 )
 
 // The exit codes.
@@ -111,9 +111,7 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 			message = fmt.Sprintf("--%s %q is %s", invalid.GetFlag().Name, invalid.GetValue(), invalidValue(invalid))
 		} else if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-			var names []string
-			command.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
-			message += phrase.DidYouMean("--"+unknown.GetSpecifiedName(), names)
+			message += suggestFlag(command, unknown.GetSpecifiedName())
 		}
 		err = Usagef("%s", strings.Join(strings.Fields(message), " "))
 	}
@@ -164,11 +162,11 @@ func (a *App) escape(message string) string {
 	return message
 }
 
-// tell writes to standard error. It ignores errors, because there is no other place to report them.
+// tell writes to standard error, without the credentials of URLs. It ignores errors, because there is no other place to report them.
 func (a *App) tell(format string, args ...any) {
 	a.telling.Lock()
 	defer a.telling.Unlock()
-	fmt.Fprintf(a.Stderr, format, args...)
+	fmt.Fprint(a.Stderr, redact.URLs(fmt.Sprintf(format, args...)))
 }
 
 // refusalText formats a failed call with its details and advice.
@@ -236,10 +234,5 @@ func reasonOf(e *client.Error) string {
 	return message
 }
 
-// shellQuote quotes s for a shell, if s needs it.
-func shellQuote(s string) string {
-	if regexp.MustCompile(`^[-\w.:/@+,=]+$`).MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
+// shellQuote is short for [phrase.ShellQuote].
+func shellQuote(word string) string { return phrase.ShellQuote(word) }

@@ -62,7 +62,23 @@ func unknownCommand(c *cobra.Command, args []string) error {
 			}
 		}
 	}
+	lists := map[string]string{"registry": "tesd registries", "node": "tesd status"}
+	if other := lists[c.Name()]; other != "" && (args[0] == "list" || args[0] == "ls") {
+		hint = fmt.Sprintf("; did you mean %q?", other)
+	}
 	return fmt.Errorf("unknown command %q for %q%s", args[0], c.CommandPath(), hint)
+}
+
+// suggestFlag returns a suggestion for an unknown flag, to append to a message, or "".
+func suggestFlag(c *cobra.Command, typed string) string {
+	if output := c.Flags().Lookup("output"); output != nil {
+		if format, ok := output.Value.(*choice); ok && slices.Contains(format.choices, typed) {
+			return "; did you mean -o " + typed + "?"
+		}
+	}
+	var names []string
+	c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	return phrase.DidYouMean("--"+typed, names)
 }
 
 // usage prints the part of a command's help that follows its description.

@@ -147,6 +147,7 @@ func (r *remote) byRevision(ctx context.Context, c *client.Client, entity string
 
 // digest writes transactions for a terminal, with what people look for first. "tesd show" has the rest.
 func (p *Page) digest(events []client.Event, entity string, ledger map[uint64]client.ReleaseInfo) {
+	refHeading := "REF"
 	var rows [][]string
 	for _, e := range events {
 		shown, more := pick(allVersions(eventVersions(e), []client.Change{{}}), entity)
@@ -155,13 +156,17 @@ func (p *Page) digest(events []client.Event, entity string, ledger map[uint64]cl
 			name = ""
 		}
 		v := ledger[e.Revision]
-		ref, reason := cmp.Or(e.Ref, v.Ref), why(cmp.Or(shown.Cause, v.Cause), cmp.Or(e.Reason, v.Reason))
+		if v.Commit != "" {
+			refHeading = "COMMIT"
+		}
+		ref := cmp.Or(v.Commit, e.Ref, v.Ref)
+		reason := why(cmp.Or(shown.Cause, v.Cause), cmp.Or(e.Reason, v.Reason))
 		rows = append(rows, []string{
 			number(e.Revision), p.time(e.Timestamp), e.Kind, name, optional(shown.NewVersion), p.ref(ref), e.Actor, reason,
 		})
 	}
 	if len(rows) > 0 {
-		p.Table([]string{"REV", "TIME", "KIND", "ENTITY", "VERSION", "REF", "ACTOR", "REASON"}, rows, "ACTOR", "REASON")
+		p.Table([]string{"REV", "TIME", "KIND", "ENTITY", "VERSION", refHeading, "ACTOR", "REASON"}, rows, "ACTOR", "REASON")
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	jsonv2 "github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -71,7 +70,7 @@ func (a *App) Print(format string, value any, table func(p *Page)) error {
 	if format == formatJSON {
 		// The result of a batch may have hundreds of megabytes, so it is written while it is encoded.
 		out := bufio.NewWriter(a.Stdout)
-		err := jsonv2.MarshalWrite(out, value, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.WithIndent("  "))
+		err := jsonv2.MarshalWrite(newJSONGuard(out), value, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.WithIndent("  "))
 		out.WriteByte('\n')
 		if err = cmp.Or(out.Flush(), err); err != nil {
 			return fmt.Errorf("writing the output: %w", err)
@@ -116,7 +115,7 @@ func (a *App) write(text []byte) error {
 // encodeJSON returns value as JSON with a newline at the end. Without an indent it is one line.
 func encodeJSON(value any, indent string) ([]byte, error) {
 	var out bytes.Buffer
-	enc := json.NewEncoder(&out)
+	enc := json.NewEncoder(newJSONGuard(&out))
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", indent)
 	if err := enc.Encode(value); err != nil {
@@ -134,7 +133,7 @@ func elements[T any](p *Page, object any, list []T, before int) error {
 		}
 		p.out.Write(text[:bytes.IndexByte(text, '[')+1])
 	}
-	enc := json.NewEncoder(p.out)
+	enc := json.NewEncoder(newJSONGuard(p.out))
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("    ", "  ")
 	for i := range list {
@@ -211,18 +210,6 @@ func (p *Page) ref(ref string) string {
 		return ref[:len(ref)-len(hash)+7]
 	}
 	return ref
-}
-
-// printable replaces characters that could move the cursor of a terminal or disguise other text,
-// except for those in allowed. Registry content is untrusted.
-func printable(s string, allowed ...rune) string {
-	return strings.Map(func(r rune) rune {
-		unsafe := unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
-		if unsafe && !slices.Contains(allowed, r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, s)
 }
 
 func yesNo(b bool) string {

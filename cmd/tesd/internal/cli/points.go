@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,8 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/phrase"
 )
 
@@ -20,7 +23,11 @@ func checkPoints(points ...string) error {
 		_, notDate := time.Parse(time.DateOnly, point)
 		_, notTime := time.Parse(time.RFC3339, point)
 		if point != "" && strings.LastIndexByte(point, '@') < 1 && notRevision != nil && notDate != nil && notTime != nil {
-			return Usagef("%q is not a revision (12), a time (2026-12-01 or 2026-12-01T09:00:00Z) or a release (ENTITY@VERSION)", point)
+			const forms = "a revision (12), a time (2026-12-01 or 2026-12-01T09:00:00Z) or a release (ENTITY@VERSION)"
+			if fsm.CheckEntityID(point) == nil && !unicode.IsDigit(rune(point[0])) {
+				return Usagef("%q is not %s; for an entity, run: tesd get %s", point, forms, shellQuote(point))
+			}
+			return Usagef("%q is not %s", point, forms)
 		}
 	}
 	return nil
@@ -201,8 +208,8 @@ func (p *Page) releaseNotes(d *pointDiff, points []string) {
 			text := why("", v.Reason)
 			if v.Cause != "" { // the reason is listed there
 				text = "because of `" + v.Cause + "`"
-			} else if v.Ref != "" {
-				text += " (" + v.Ref + ")"
+			} else if commit := cmp.Or(v.Commit, v.Ref); commit != "" {
+				text += " (" + commit + ")"
 			}
 			if text != "" {
 				p.line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))

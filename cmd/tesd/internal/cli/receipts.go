@@ -13,11 +13,16 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// verifyHistory checks the whole history of a registry in the cluster. It also returns the id of the last key.
-func (r *remote) verifyHistory(ctx context.Context, v client.Verifier) (whole client.Verified, keyID string, err error) {
+// verifyHistory checks the whole history of a registry in the cluster.
+func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.Verified, err error) {
 	c, err := r.client()
 	if err != nil {
-		return whole, "", err
+		return whole, err
+	}
+	if !v.hasKeys() {
+		if err := r.completeKeysForHistory(ctx, c, v); err != nil {
+			return whole, err
+		}
 	}
 	var first, last *client.HistoryResponse // pages
 	whole, err = v.VerifyEvents(func(yield func(client.Event, error) bool) {
@@ -28,7 +33,8 @@ func (r *remote) verifyHistory(ctx context.Context, v client.Verifier) (whole cl
 			}
 			first, last = cmp.Or(first, page), page
 			for _, e := range page.Events {
-				if keyID = e.KeyID; !yield(e, nil) {
+				v.lastKeyID = e.KeyID
+				if !yield(e, nil) {
 					return
 				}
 			}
@@ -37,15 +43,25 @@ func (r *remote) verifyHistory(ctx context.Context, v client.Verifier) (whole cl
 	wanted := r.registryID()
 	switch {
 	case err != nil:
-		return whole, keyID, err
+		return whole, err
 	case wanted != "" && whole.Receipts > 0 && whole.RegistryID != wanted:
-		return whole, keyID, &client.VerificationError{Revision: whole.First,
+		return whole, &client.VerificationError{Revision: whole.First,
 			Reason: fmt.Sprintf("it belongs to registry %q, not %q", whole.RegistryID, wanted)}
 	case whole.Receipts > 0 && whole.First > max(first.OldestRevision, 1):
-		return whole, keyID, &client.VerificationError{Revision: whole.First - 1,
+		return whole, &client.VerificationError{Revision: whole.First - 1,
 			Reason: fmt.Sprintf("it is missing: the cluster keeps the history from revision %d on", first.OldestRevision)}
 	}
-	return whole, keyID, checkEnd(whole, last.Revision)
+	return whole, checkEnd(whole, last.Revision)
+}
+
+// completeKeysForHistory calls completeKeys for the last receipt of a registry, if it has one.
+func (r *remote) completeKeysForHistory(ctx context.Context, c *client.Client, v *verifier) error {
+	page, err := c.History(ctx, client.HistoryOptions{Last: 1, Receipts: true}, r.freshness()...)
+	if err != nil || len(page.Events) == 0 {
+		return err
+	}
+	last := page.Events[len(page.Events)-1]
+	return r.completeKeys(ctx, c, v, last.Receipt(""))
 }
 
 // checkEnd checks that a history reaches the revision of the registry.
@@ -57,26 +73,41 @@ func checkEnd(done client.Verified, revision uint64) error {
 		Reason: fmt.Sprintf("it is missing: the registry was at revision %d, and the history ends before", revision)}
 }
 
-// verifyFile checks the transactions in a file: as a history without gaps, or each alone.
-func (a *App) verifyFile(v client.Verifier, path string, each bool) (done client.Verified, keyID string, err error) {
-	r, err := readFile(a, path, "receipts", decodeReceipts)
+// verifyFile checks the response or the transactions in a file.
+func (r *remote) verifyFile(ctx context.Context, v *verifier, path string, each bool) (client.Verified, error) {
+	content, err := readFile(r.App, path, "receipts", decodeReceipts)
 	switch {
 	case err != nil:
-		return done, "", err
-	case len(r.events) > 0:
-		keyID = r.events[len(r.events)-1].KeyID
-	case len(r.alone) > 0:
-		keyID = r.alone[len(r.alone)-1].KeyID
+		return client.Verified{}, err
+	case len(content.responses) == 0:
+		r.warnWithoutKeys(v)
+		v.lastKeyID = content.lastKeyID()
+		return content.verify(v.Verifier, path, each)
+	case len(content.responses)+len(content.events)+len(content.alone) > 1:
+		return client.Verified{}, fmt.Errorf("%s: a response must be alone in its file", path)
 	}
+	return r.verifyResponse(ctx, v, content.responses[0])
+}
+
+func (r receipts) lastKeyID() string {
+	switch {
+	case len(r.events) > 0:
+		return r.events[len(r.events)-1].KeyID
+	case len(r.alone) > 0:
+		return r.alone[len(r.alone)-1].KeyID
+	}
+	return ""
+}
+
+// verify checks the transactions of a file offline: as a history without gaps, or each alone.
+func (r receipts) verify(v client.Verifier, path string, each bool) (done client.Verified, err error) {
 	switch {
 	case each:
-		done, err = r.verifyEach(v)
-		return done, keyID, err
+		return r.verifyEach(v)
 	case len(r.alone) == 1 && len(r.events) == 0:
-		done, err = v.VerifyReceipt(r.alone[0])
-		return done, keyID, err
+		return v.VerifyReceipt(r.alone[0])
 	case len(r.alone) > 0:
-		return done, keyID, fmt.Errorf("%s: it has several separate receipts, not a history; --each verifies them individually", path)
+		return done, fmt.Errorf("%s: it has several separate receipts, not a history; --each verifies them individually", path)
 	}
 	done, err = v.VerifyHistory(r.events)
 	if err == nil {
@@ -86,7 +117,7 @@ func (a *App) verifyFile(v client.Verifier, path string, each bool) (done client
 	if n := len(r.events); ok && n > 0 && r.events[n-1].Revision-r.events[0].Revision != uint64(n-1) {
 		failed.Reason += "; if transactions were left out on purpose, --each checks each by itself"
 	}
-	return done, keyID, err
+	return done, err
 }
 
 // receipts is the content of a file that verify checks.
@@ -95,6 +126,8 @@ type receipts struct {
 	alone  []client.Receipt // receipts without the transaction
 	end    uint64           // the revision that the history must reach; 0 if the file does not say
 	oldest uint64           // the oldest revision that was kept, according to the file
+
+	responses []*signedResponse
 }
 
 // checkFrame validates the unsigned metadata of a history.
@@ -109,13 +142,13 @@ func (r receipts) checkFrame(done client.Verified) error {
 // as one value, an array, or one after the other.
 func decodeReceipts(text []byte) (r receipts, err error) {
 	err = registryfile.Decode(text, func(json []byte, f *wire.Faults) { wire.ReadValues(json, f, r.add) }).Err()
-	if err == nil && len(r.events)+len(r.alone) == 0 && r.end == 0 {
+	if err == nil && len(r.events)+len(r.alone)+len(r.responses) == 0 && r.end == 0 {
 		return r, errors.New("it contains no transactions")
 	}
 	return r, err
 }
 
-// add adds a receipt, a transaction, a history, or an array of these. It returns what is wrong with the
+// add adds a response, a receipt, a transaction, a history, or an array of these. It returns what is wrong with the
 // value, or "".
 func (r *receipts) add(value jsontext.Value) (problem string) {
 	if value.Kind() == '[' {
@@ -124,6 +157,11 @@ func (r *receipts) add(value jsontext.Value) (problem string) {
 		for i := 0; i < len(list) && problem == ""; i++ {
 			problem = r.add(list[i])
 		}
+		return problem
+	}
+	if isResponse(value) {
+		resp, problem := decodeResponse(value)
+		r.responses = append(r.responses, resp)
 		return problem
 	}
 	var v struct {

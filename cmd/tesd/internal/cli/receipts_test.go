@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"regexp"
 	"strings"
@@ -35,7 +34,10 @@ func TestEveryByte(t *testing.T) {
 	secret := client.Verifier{Key: srv.SigningKey()}
 	public := client.Verifier{PublicKeys: []ed25519.PublicKey{keys.Keys[0].PublicKey}}
 	verify := func(v client.Verifier, text []byte) error {
-		_, _, err := (&App{Stdin: bytes.NewReader(text)}).verifyFile(v, "-", false)
+		content, err := decodeReceipts(text)
+		if err == nil {
+			_, err = content.verify(v, "-", false)
+		}
 		return err
 	}
 	ofSecret := regexp.MustCompile(`"(signature|keyId)": "[0-9a-f]+"`)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -21,6 +22,9 @@ func suggestID(ctx context.Context, c *client.Client, registry string, e *client
 			if err == nil {
 				ids = append(ids, entity.ID)
 			}
+		}
+		if id, _, isRelease := splitRelease(e.Context.EntityID); isRelease && slices.Contains(ids, id) {
+			return "; for a release, run: tesd show " + shellQuote(e.Context.EntityID)
 		}
 		return cmp.Or(otherRegistry(ctx, c, e.Context.EntityID), phrase.DidYouMean(e.Context.EntityID, ids))
 	case e.Code == client.CodeRegistryNotFound:

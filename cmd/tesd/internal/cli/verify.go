@@ -3,8 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,12 +13,6 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// DefaultKeyEnv is the environment variable with the signing key, unless a flag names another.
-const DefaultKeyEnv = "VERSION_SIGNING_KEY"
-
-// NextKeyEnv is appended to the name of that variable for the next key.
-const NextKeyEnv = "_NEXT"
-
 // Verify returns the command that checks receipts.
 func Verify(a *App) *cobra.Command {
 	var history, each bool
@@ -29,14 +21,21 @@ func Verify(a *App) *cobra.Command {
 		Use:   "verify <FILE | --history> [flags]",
 		Short: "Verify signed receipts",
 		Long: `Verifies that no transaction was altered or removed, and exits with 8 otherwise.
-FILE is the output of "tesd history --receipts -o json", "tesd watch --verify -o
-json" or the API; "-" is standard input.
+FILE is the response to a bump, a receipt, or the output of "tesd history
+--receipts -o json" or "tesd watch --verify -o json"; "-" is standard input.
 
-Without a key, this detects corruption but not forgery. The signing key is read
-from VERSION_SIGNING_KEY and VERSION_SIGNING_KEY_NEXT; --public-key takes a key
-from "tesd key list" instead. Receipts form a hash chain, so the key that signed
-the last one is enough. --seen detects a cluster that was rolled back.`,
-		Example: `  tesd verify --history
+A response lacks the signed text, so tesd fetches its receipt from the cluster,
+and compares the two. Other files are checked offline.
+
+The signing key is read from VERSION_SIGNING_KEY and VERSION_SIGNING_KEY_NEXT.
+--public-key takes a key from "tesd key list" instead. Without a key, a response
+and --history are checked with the public keys that the cluster lists, and other
+files only for corruption.
+
+Receipts form a hash chain, so the key that signed the last one is enough.
+--seen detects a cluster that was rolled back.`,
+		Example: `  tesd bump patch cli:berthsim -o json | tesd verify -
+  tesd verify --history
   tesd history --receipts -o json > history.json && tesd verify history.json
   curl -s http://127.0.0.1:8001/version/receipts/12 | tesd verify - --key-file key
   tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`,
@@ -67,11 +66,10 @@ the last one is enough. --seen detects a cluster that was rolled back.`,
 			}
 		}
 		var done client.Verified
-		var keyID string
 		if history {
-			done, keyID, err = r.verifyHistory(ctx, v)
+			done, err = r.verifyHistory(ctx, v)
 		} else {
-			done, keyID, err = a.verifyFile(v, args[0], each)
+			done, err = r.verifyFile(ctx, v, args[0], each)
 		}
 		failed, found := errors.AsType[*client.VerificationError](err)
 		if err != nil && !found { // nothing could be checked
@@ -84,8 +82,9 @@ the last one is enough. --seen detects a cluster that was rolled back.`,
 		if found {
 			result.FailedRevision, result.Reason = &failed.Revision, failed.Reason
 		}
-		if len(v.Key)+len(v.OtherKeys)+len(v.PublicKeys) > 0 {
-			result.KeyID = keyID
+		if v.hasKeys() {
+			result.KeyID = v.lastKeyID
+			result.TrustedCluster = v.trustsCluster
 		}
 		if err == nil && seen != "" && done.Receipts > 0 {
 			if err := writeSeen(seen, result); err != nil {
@@ -126,53 +125,6 @@ func writeSeen(path string, v verification) error {
 	return nil
 }
 
-// addKeyFlags adds the flags that say where the keys are.
-func (r *remote) addKeyFlags(c *cobra.Command) {
-	c.Flags().StringVar(&r.keyEnv, "signing-key-env", DefaultKeyEnv, "`name` of the environment variable with the signing key")
-	c.Flags().StringVar(&r.keyFile, "key-file", "", "`file` with the signing key")
-	c.Flags().StringArrayVar(&r.publicKeys, "public-key", nil, "a public `key` of the cluster instead of the signing key; repeatable")
-}
-
-// verifier returns a verifier with the keys. If there is none, it warns the user.
-func (r *remote) verifier() (v client.Verifier, err error) {
-	given := 0
-	for _, flag := range []string{"signing-key-env", "key-file", "public-key"} {
-		if r.given(flag) {
-			given++
-		}
-	}
-	switch {
-	case given > 1:
-		return v, Usagef("--signing-key-env, --key-file and --public-key are mutually exclusive")
-	case r.keyFile != "":
-		v.Key, err = r.read(r.keyFile, "signing key")
-		if err == nil && len(v.Key) == 0 {
-			err = fmt.Errorf("reading the signing key: %s is empty", r.keyFile)
-		}
-		return v, err
-	case len(r.publicKeys) > 0:
-		for _, text := range r.publicKeys {
-			key, err := base64.StdEncoding.DecodeString(text)
-			if err != nil || len(key) != ed25519.PublicKeySize {
-				return v, Usagef("--public-key %q is not %d bytes in base64, as \"tesd key list\" shows them", text, ed25519.PublicKeySize)
-			}
-			v.PublicKeys = append(v.PublicKeys, key)
-		}
-		return v, nil
-	}
-	v.Key = []byte(r.Getenv(r.keyEnv))
-	if next := r.Getenv(r.keyEnv + NextKeyEnv); next != "" {
-		v.OtherKeys = [][]byte{[]byte(next)}
-	}
-	if len(v.Key)+len(v.OtherKeys) > 0 {
-		return v, nil
-	} else if r.given("signing-key-env") { // the user expects that signatures are checked
-		return v, Usagef("--signing-key-env names %s, which is not set", r.keyEnv)
-	}
-	r.tell("No signing key is given: only hashes and the chain are checked, not the signatures. Set %s, or use --key-file.\n", r.keyEnv)
-	return v, nil
-}
-
 // verification is the result of verify as JSON.
 type verification struct {
 	Verified   bool   `json:"verified"`
@@ -186,6 +138,8 @@ type verification struct {
 	Complete   bool   `json:"complete"`
 	Signatures bool   `json:"signatures"` // were checked
 	KeyID      string `json:"keyId,omitempty"`
+
+	TrustedCluster bool `json:"trustedCluster,omitempty"` // for its public keys
 
 	FailedRevision *uint64 `json:"failedRevision,omitempty"`
 	Reason         string  `json:"reason,omitempty"`
@@ -215,6 +169,9 @@ func (p *Page) verification(v verification) {
 	signatures := "NOT CHECKED, for want of a key"
 	if v.Signatures {
 		signatures = "made with key " + v.KeyID
+		if v.TrustedCluster {
+			signatures += ", which the cluster lists"
+		}
 	}
 	p.facts("verified", count(v.Receipts, "transaction", "transactions"), "registry", v.RegistryID, "cluster", v.ClusterID,
 		"revisions", revisions, "head", cmp.Or(v.Head, "-"), "signatures", signatures)

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -160,16 +161,28 @@ func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.Releas
 	return parseConstraint("--range", within, scheme)
 }
 
+// releases writes the versions of one registry. People look for the tagged commit, so on a terminal it replaces the ref.
+// Scripts rely on the ref and on the order of the columns, so they get both.
 func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
-	refHeading := "REF"
+	hasCommits := slices.ContainsFunc(list, func(v client.ReleaseInfo) bool { return v.Commit != "" })
+	replacesRef := hasCommits && p.isTerminal()
+	addsColumn := hasCommits && !p.isTerminal()
+
+	header := []string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", "REF", "ACTOR"}
+	if replacesRef {
+		header[slices.Index(header, "REF")] = "COMMIT"
+	}
+	if addsColumn {
+		header = append(header, "COMMIT")
+	}
 	var rows [][]string
 	for _, v := range list {
 		when := "-" // unknown for a version from before the retained history
 		if t := releaseTime(v); !t.IsZero() {
 			when = p.time(t.UnixMilli())
 		}
-		if p.isTerminal() && v.Commit != "" { // people look for the tagged commit, and scripts rely on the ref
-			refHeading, v.Ref = "COMMIT", v.Commit
+		if replacesRef {
+			v.Ref = cmp.Or(v.Commit, v.Ref)
 		}
 		if p.isTerminal() && o.EntityID != "" {
 			v.EntityID = ""
@@ -177,9 +190,13 @@ func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 		if p.isTerminal() && o.State == "" {
 			v.State = ""
 		}
-		rows = append(rows, []string{v.EntityID, v.Version, v.State, number(v.Revision), when, p.ref(v.Ref), cmp.Or(v.Actor, "-"), summary(v)})
+		row := []string{v.EntityID, v.Version, v.State, number(v.Revision), when, p.ref(v.Ref), cmp.Or(v.Actor, "-")}
+		if addsColumn {
+			row = append(row, p.ref(v.Commit))
+		}
+		rows = append(rows, append(row, summary(v)))
 	}
-	p.Table([]string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", refHeading, "ACTOR", "REASON"}, rows, "ACTOR", "REASON", "REVISION")
+	p.Table(append(header, "REASON"), rows, "ACTOR", "REASON", "REVISION")
 }
 
 func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions) {

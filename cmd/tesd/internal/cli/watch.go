@@ -80,7 +80,8 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 			if err != nil {
 				return err
 			}
-			o.Verifier = &v
+			r.warnWithoutKeys(v)
+			o.Verifier = &v.Verifier
 		}
 		return r.watch(ctx, o)
 	})

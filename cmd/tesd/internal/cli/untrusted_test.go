@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+)
+
+func TestPrintableEscapesRunnerCommands(t *testing.T) {
+	for text, want := range map[string]string{
+		"::set-output name=a::b":          `\::set-output name=a::b`,
+		"one\n \t::error::two\n":          "one\n \t\\::error::two\n",
+		"\u200b::error::x":                "\u200b\\::error::x",
+		"a\r::error::x":                   "a\ufffd::error::x",
+		"fix: ##[error]x":                 `fix: ##\[error]x`,
+		"###vso[task.complete] ##a[":      `###vso\[task.complete] ##a\[`,
+		"##teamcity[buildStop]":           `##teamcity\[buildStop]`,
+		"std::vec, ## [1.0], #a[1], #a#[": "std::vec, ## [1.0], #a[1], #a#[",
+	} {
+		got := printable(text, '\n', '\t')
+		if again := printable(got, '\n', '\t'); got != want || again != want {
+			t.Errorf("printable(%q) = %q, and then %q; want %q", text, got, again, want)
+		}
+	}
+}
+
+// TestJSONGuard writes one byte at a time, because an encoder can split its output anywhere.
+func TestJSONGuard(t *testing.T) {
+	const value = "### Fixes\n##[error] ##vso[x]"
+	encoded, _ := json.Marshal([]string{value})
+	var out bytes.Buffer
+	guard := newJSONGuard(&out)
+	for _, c := range encoded {
+		guard.Write([]byte{c})
+	}
+	var decoded []string
+	if err := json.Unmarshal(out.Bytes(), &decoded); err != nil || decoded[0] != value {
+		t.Errorf("%s decodes to %q, %v", &out, decoded, err)
+	}
+	if strings.Count(out.String(), "[") != 1 {
+		t.Errorf("%s still has a command", &out)
+	}
+}
