@@ -69,7 +69,7 @@ func TestWrongArguments(t *testing.T) {
 		}
 		switch c.Name() {
 		case "release":
-			refuse("put -- before the command: tesd release minor x -- make all", "minor", "x", "make", "all")
+			refuse("put -- before the command: tesd release minor x -- make 'a b'", "minor", "x", "make", "a b")
 			refuse("-- <COMMAND> is missing", "minor", "x", "--")
 		case "plan", "publish":
 			refuse("PACKAGE=SCOPE is empty", "x", "x", "")

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // Release returns the command that reserves versions, runs a command to publish them, and commits them.
@@ -96,7 +97,7 @@ pipeline id plus ENTITY.`,
 		case len(bump) < n:
 			return fmt.Errorf("%s is missing", []string{"<SCOPE>", "<ENTITY>"}[len(bump)])
 		case len(bump) > n && c.ArgsLenAtDash() < 0:
-			return fmt.Errorf("put -- before the command: tesd release %s -- %s", strings.Join(args[:n], " "), strings.Join(args[n:], " "))
+			return fmt.Errorf("put -- before the command: tesd release %s -- %s", phrase.ShellCommand(args[:n]...), phrase.ShellCommand(args[n:]...))
 		case len(bump) > n:
 			return fmt.Errorf("unexpected argument %q", bump[n])
 		case len(command) == 0 && !r.req.DryRun:
