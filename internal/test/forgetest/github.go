@@ -57,5 +57,11 @@ func GitHub(t testing.TB) *StandIn {
 		f := fields(r)
 		reply(w, http.StatusOK, describe(s.edit(r, f["title"], f["body"], f["state"] == "closed")))
 	})
+	// The stand-in has no repository, so the caller merges and names the commit.
+	mux.HandleFunc("PUT "+repo+"/pulls/{number}/merge", func(w http.ResponseWriter, r *http.Request) {
+		number := s.edit(r, "", "", true)
+		s.pulls[number-1].MergeCommit = fields(r)["merge_commit_sha"]
+		reply(w, http.StatusOK, describe(number))
+	})
 	return s
 }
