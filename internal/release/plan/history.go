@@ -28,6 +28,7 @@ func (c *Commit) Follows(other *Commit) bool { return c.position <= other.positi
 // A History has the commits that HEAD contains. The zero value is that of a directory without git.
 type History struct {
 	Commits []*Commit // children before their parents
+	Traces  []Trace   // of the release commits among them, in the same order
 	Shallow bool
 
 	byID    map[string]*Commit

@@ -126,7 +126,7 @@ func (pr *Project) TagsElsewhere(p *Package) (tags []ReleaseTag) {
 		if tag.Version.IsPrerelease() {
 			continue
 		}
-		if pr.History.Contains(tag.Commit) || p.Ledger.Get(tag.Version).HasReservation() {
+		if pr.History.Contains(tag.Commit) || p.Ledger.Get(tag.Version).IsByTesd() {
 			break
 		}
 		tags = append(tags, tag)
@@ -240,7 +240,7 @@ func (l *locator) isUnpublished(v version.Version) bool {
 func (l *locator) findPending() {
 	b := l.b
 	// The old tags of a package that no longer gets any do not show that its version was raised.
-	tagsAreOutdated := b.Untagged && b.Tags != nil && !b.Ledger.Get(b.Last).HasReservation()
+	tagsAreOutdated := b.Untagged && b.Tags != nil && !b.Ledger.Get(b.Last).IsByTesd()
 	released := !b.Last.IsZero() && !tagsAreOutdated
 	if released || b.Last.Compare(b.Declared) >= 0 {
 		b.Standing.Released = b.Last.String()

@@ -158,7 +158,7 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 		advice := `Run "git pull --tags" to get that release`
 		if tag, ok := p.Tags.Find(v); ok {
 			advice = "This branch lacks the commit of its tag. Merge " + tag.Name
-		} else if !a.HasReservation() {
+		} else if !a.IsByTesd() {
 			advice = a.revertAdvice()
 		}
 		return false, Conflictf("%s@%s is already released (%s).\n%s, or %s.", p, v, origin, advice, nextFree)
@@ -166,6 +166,9 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 		return false, Conflictf("%s@%s is reserved by another release (%s).\nWait for it and pull; run \"tesd abandon %d\" if its job has died; or %s.",
 			p, v, origin, a.Reservation, nextFree)
 	case Abandoned:
+		if a.OnlyInGit {
+			return true, Conflictf("%s@%s was used up by a failed release (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
+		}
 		return true, Conflictf("%s@%s was used up by a failed release (%s).\nIf the package index has none of its versions, run \"tesd abandon %d --reuse\"; otherwise %s.",
 			p, v, origin, a.Reservation, nextFree)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
-// A Plan says what a checkout releases.
+// A Plan says what a checkout releases. It does not change after it is made.
 type Plan struct {
 	Releases []*Release `json:"releases"` // dependencies first
 	Warnings Warnings   `json:"-"`
@@ -23,6 +23,40 @@ type Plan struct {
 	unpushedNotes map[*PastRelease][]changelog.Note
 	verdicts      map[*entry][]*verdict
 	uninstallable []error
+}
+
+// Nothing returns the plan that releases nothing.
+func Nothing() *Plan { return &Plan{Releases: []*Release{}} }
+
+// With returns a copy of the plan that has other releases.
+func (p Plan) With(releases []*Release) *Plan {
+	p.Releases = append([]*Release{}, releases...)
+	return &p
+}
+
+// Only returns a copy of the plan that has only the releases for which keep returns true.
+func (p *Plan) Only(keep func(*Release) bool) *Plan {
+	return p.With(slices.DeleteFunc(slices.Clone(p.Releases), func(r *Release) bool { return !keep(r) }))
+}
+
+// Names returns each release as "ID@VERSION".
+func (p *Plan) Names() (names []string) {
+	for _, r := range p.Releases {
+		names = append(names, r.String())
+	}
+	return names
+}
+
+// CommonVersion returns the new version if all releases have the same, and otherwise "".
+func (p *Plan) CommonVersion() string {
+	if len(p.Releases) == 0 {
+		return ""
+	}
+	first := p.Releases[0].NewVersion
+	if slices.ContainsFunc(p.Releases, func(r *Release) bool { return r.NewVersion != first }) {
+		return ""
+	}
+	return first
 }
 
 // A planner builds a [Plan].
@@ -157,7 +191,7 @@ func (p *Plan) CheckFresh() error {
 
 func (p *Plan) staleError(r *Release) error {
 	highest := r.Base.HighestFinal()
-	if a := r.Base.Ledger.Get(highest); a != nil && !a.HasReservation() && !r.Base.Tags.Has(highest) {
+	if a := r.Base.Ledger.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
 		return Conflictf("%s is below the released version %s (%s).\n%s, or pass --next-free to count from %[2]s.", r, highest, a.origin(), a.revertAdvice())
 	}
 	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+

@@ -125,7 +125,19 @@ func (pr *Project) Whole() []*Package {
 
 // ReleasedOutsideTesd reports whether tesd had no part in a version: it neither reserved nor wrote it.
 func (pr *Project) ReleasedOutsideTesd(p *Package, v version.Version) bool {
-	return !p.Ledger.Get(v).HasReservation() && pr.History.ReleaseCommit(p, v) == nil
+	return !p.Ledger.Get(v).IsByTesd() && pr.History.ReleaseCommit(p, v) == nil
+}
+
+// LastTaggedCommit returns the latest commit of HEAD that has a release tag, or nil.
+func (pr *Project) LastTaggedCommit() (last *Commit) {
+	for _, p := range pr.Packages {
+		for _, tag := range p.Tags {
+			if commit := pr.History.Get(tag.Commit); commit != nil && (last == nil || commit.Follows(last)) {
+				last = commit
+			}
+		}
+	}
+	return last
 }
 
 // unknownPackage explains that no package has a name.
@@ -164,5 +176,5 @@ func (p *Package) HighestFinal() (top version.Version) {
 
 // isRelease reports whether an allocation is a release. A recorded version is not if the settings ignore its tag.
 func (p *Package) isRelease(a *Allocation) bool {
-	return a.Is(Released) && (a.HasReservation() || !p.IgnoredTags.Has(a.Version))
+	return a.Is(Released) && (a.IsByTesd() || !p.IgnoredTags.Has(a.Version))
 }

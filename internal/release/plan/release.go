@@ -46,8 +46,14 @@ func (r *Release) Tag() string {
 // WasPending reports whether the files already had a version that awaited its release.
 func (r *Release) WasPending() bool { return !r.Base.pending.IsZero() }
 
-// CompareWithRegistry sets Current and Backport from a snapshot, which can be newer than that of the plan.
-func (r *Release) CompareWithRegistry(s *Snapshot) {
+// AsOf returns a copy of the release whose Current and Backport come from a snapshot that is newer than the plan.
+func (r Release) AsOf(s *Snapshot) *Release {
+	r.compareWithRegistry(s)
+	return &r
+}
+
+// compareWithRegistry sets Current and Backport.
+func (r *Release) compareWithRegistry(s *Snapshot) {
 	now := *r.Base.Package
 	now.Ledger = s.Ledgers[now.ID]
 	r.Current, r.Backport = r.OldVersion, r.New.Compare(now.HighestFinal()) < 0
@@ -68,7 +74,7 @@ func (p *planner) describe(b *Base) *Release {
 		r.Why = "first release"
 	}
 	r.OldVersion, r.NewVersion = r.Old.String(), r.New.String()
-	r.CompareWithRegistry(p.Snapshot)
+	r.compareWithRegistry(p.Snapshot)
 	p.addOwnNotes(r)
 	p.addDependencyNotes(r, m)
 	if b.neverReleased() && len(changelog.SortNotes(r.Entry)) == 0 {

@@ -27,6 +27,8 @@ type Snapshot struct {
 // A Branch describes what HEAD is on.
 type Branch struct {
 	Name            string // empty if unknown
+	Detached        bool   // HEAD is not on a local branch
+	Fetched         string // the tip at the remote when it was last fetched; empty if unknown
 	Default         string // the name of the default branch; empty if unknown
 	IsDefault       bool
 	ContainsDefault bool // it is the default branch or starts from its tip, as the branch of a pull request does
@@ -50,7 +52,8 @@ func (s *Snapshot) SchemeOf(p *workspace.Package) (version.Scheme, error) {
 	return scheme, nil
 }
 
-// A Ledger has the versions that the cluster has allocated to an entity, by their [version.Version.Key].
+// A Ledger has the versions that the cluster has allocated to an entity, by their [version.Version.Key]. It also has
+// those that only a [Trace] shows.
 type Ledger map[string]*Allocation
 
 // Get returns the allocation of a version, or nil if the version is free.
@@ -78,6 +81,7 @@ type Allocation struct {
 	Described   bool      // the cluster has its details
 	Uploaded    bool      // its release has reported the upload
 	Unrecorded  bool      // it counts as released because of that upload, although its release has failed
+	OnlyInGit   bool      // it comes from a [Trace], and the cluster does not know it
 }
 
 // Is reports whether the version is allocated and has a state.
@@ -86,8 +90,23 @@ func (a *Allocation) Is(state string) bool { return a != nil && a.State == state
 // HasReservation reports whether the version was allocated by a reservation.
 func (a *Allocation) HasReservation() bool { return a != nil && a.Reservation != 0 }
 
+// IsByTesd reports whether a reservation or a [Trace] shows that tesd has chosen the version. Otherwise it was bumped or
+// recorded.
+func (a *Allocation) IsByTesd() bool { return a.HasReservation() || a.command() != "" }
+
+// IsInCluster reports whether the cluster has allocated the version.
+func (a *Allocation) IsInCluster() bool { return a != nil && !a.OnlyInGit }
+
+// IsRecorded reports whether the cluster has the version as released without a reservation.
+func (a *Allocation) IsRecorded() bool {
+	return a.IsInCluster() && a.Is(Released) && !a.HasReservation()
+}
+
 // origin says where an allocation comes from.
 func (a *Allocation) origin() string {
+	if a.OnlyInGit {
+		return "commit " + cmp.Or(a.Ref, "unknown")
+	}
 	origin := fmt.Sprintf("revision %d", a.Revision)
 	if a.HasReservation() {
 		origin = fmt.Sprintf("reservation %d", a.Reservation)

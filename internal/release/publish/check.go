@@ -8,110 +8,113 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// check computes the edits, and checks everything that can be checked without a reservation.
-func (p *publisher) check(ctx context.Context) (err error) {
-	c := p.checkout
-	if len(p.Releases) > 0 && p.source == p.project.History.Head() && !p.byPullRequest {
-		if p.files, p.needsCommit, err = p.edits(ctx, plan.ForCommit); err != nil {
+// work is what a run will do to the work tree.
+type work struct {
+	edits        checkout.Edits       // for the release commit
+	placeholders []workspace.FileEdit // for the time of the uploads
+	leftovers    []string             // the untracked files that are set aside meanwhile
+}
+
+// check computes the work, and checks everything that can be checked without a reservation.
+func (a *attempt) check(ctx context.Context) (err error) {
+	c, d := a.checkout, a.decision
+	if a.work.edits, err = a.delivery.edits(ctx, d, a.planner.now); err != nil {
+		return err
+	}
+	// The command of an earlier run may have left files behind. They do no harm unless they would be committed.
+	acceptsLeftovers := d.state != stateNew && !a.work.edits.Needed
+	a.work.leftovers, err = c.RequireCleanExcept(ctx, func(change git.Change) bool { return acceptsLeftovers && d.isLeftover(change) })
+	if err != nil {
+		return err
+	}
+	if len(d.Releases) == 0 {
+		return a.delivery.check(ctx)
+	}
+	err = cmp.Or(d.checkMerged(ctx, c.Repo), d.checkBranch(), d.checkInstallable(), d.checkNotOvertaken(ctx, c.Repo), d.checkTags(), c.Repo.CheckWritable(ctx))
+	if err != nil {
+		return err
+	}
+	if hasUploads(a.uploader, d.Plan) {
+		if a.work.placeholders, err = checkout.PlaceholderEdits(d.Plan); err != nil {
 			return err
 		}
 	}
-	if err := p.checkClean(ctx); err != nil || len(p.Releases) == 0 {
+	if err := a.uploader.Check(ctx, c.Root, d.Releases); err != nil {
 		return err
 	}
-	err = cmp.Or(p.checkMerged(ctx), p.checkBranch(), p.checkFresh(), p.checkInstallable(), p.checkNotOvertaken(ctx), p.checkTags(), c.repo.CheckWritable(ctx))
-	if err != nil {
+	if err := a.delivery.check(ctx); err != nil || d.state.isOver() {
 		return err
 	}
-	if _, err := p.placeholderEdits(); err != nil {
-		return err
-	}
-	return p.runner.Check(ctx, c.root, p.Releases)
+	return a.checkIndexes(ctx)
 }
 
-// checkClean returns an error if the work tree has uncommitted changes. The command of an earlier run may have left
-// untracked files behind, so a rerun that makes no commit accepts those, and sets them aside while it uploads.
-func (p *publisher) checkClean(ctx context.Context) error {
-	changes, err := p.checkout.repo.Status(ctx)
-	if err != nil {
+// checkIndexes returns an error if an upload is certain to fail, or if somebody else has uploaded a planned version.
+func (a *attempt) checkIndexes(ctx context.Context) error {
+	d := a.decision
+	existing, err := a.uploader.checkIndexes(ctx, d)
+	if err != nil || len(existing) == 0 {
 		return err
 	}
-	var dirty []string
-	acceptsUntracked := p.rerun != nil && !p.needsCommit
-	for _, change := range changes {
-		if acceptsUntracked && change.Untracked && !p.project.Changesets.Contains(change.Path) {
-			p.untracked = append(p.untracked, change.Path)
-		} else {
-			dirty = append(dirty, change.Path)
-		}
+	if a.ledger.hasChanged(ctx) {
+		return errPlanAgain // a concurrent run of this release may have uploaded them
 	}
-	return dirtyError(dirty)
-}
-
-// requireClean returns an error if the work tree has any uncommitted change.
-func (c *checkout) requireClean(ctx context.Context) error {
-	changes, err := c.repo.Status(ctx)
-	var dirty []string
-	for _, change := range changes {
-		dirty = append(dirty, change.Path)
-	}
-	return cmp.Or(err, dirtyError(dirty))
-}
-
-func dirtyError(paths []string) error {
-	if paths == nil {
-		return nil
-	}
-	return fmt.Errorf("the work tree is not clean; commit, ignore or remove these uncommitted changes: %s", phrase.List(paths))
+	first := existing[0]
+	tag := d.project.Package(first.ID).TagFormat.Tag(first.Version)
+	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
+		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
+		"If that commit is unknown, %s.",
+		phrase.List(existing), phrase.ShellQuote(tag), a.ledger.howToSkip(first.ID, first.Version))
 }
 
 // checkMerged returns an error if the job of a pull request would publish a final version of code that is not merged.
-func (p *publisher) checkMerged(ctx context.Context) error {
-	repo := p.checkout.repo
+func (d *decision) checkMerged(ctx context.Context, repo *git.Repo) error {
 	target := cmp.Or(repo.Getenv("GITHUB_BASE_REF"), repo.Getenv("CI_MERGE_REQUEST_TARGET_BRANCH_NAME"), repo.Getenv("CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME"))
-	i := slices.IndexFunc(p.Releases, func(r *plan.Release) bool { return !r.New.IsPrerelease() })
-	if target == "" || i < 0 || repo.OriginContains(ctx, target, p.source) {
+	i := slices.IndexFunc(d.Releases, func(r *plan.Release) bool { return !r.New.IsPrerelease() })
+	if target == "" || i < 0 || repo.OriginContains(ctx, target, d.source()) {
 		return nil
 	}
 	return plan.Conflictf("this is the job of a pull request, and %s does not contain its commit, so it cannot publish the final version %s.\n"+
-		"Pass --snapshot or --preid, or publish from %[1]s after the merge.", target, p.Releases[i])
+		"Pass --snapshot or --preid, or publish from %[1]s after the merge.", target, d.Releases[i])
 }
 
 // checkNotOvertaken returns an error if the plan would supersede the failed release of a later commit. The cluster cannot
 // tell which of two commits is the later one.
-func (p *publisher) checkNotOvertaken(ctx context.Context) error {
-	if p.rerun != nil {
-		return nil
-	}
-	c, own := p.checkout, p.checkout.latestRun(p.project, p.command)
-	for _, other := range p.unfinishedReleases() {
-		source := other.Release.Source
-		if !p.overlaps(other) || p.project.History.Contains(source.Commit) {
+func (d *decision) checkNotOvertaken(ctx context.Context, repo *git.Repo) error {
+	history := &d.project.History
+	own := latestOf(history, d.arguments.Command, d.releases)
+	replacedOwn := own != nil && own.status == statusSuperseded
+	for _, other := range d.rivals() {
+		if !other.overlaps(d.Plan) || history.Contains(other.source) {
 			continue
 		}
-		replacedOwn := own != nil && own.isSuperseded()
-		if replacedOwn || c.repo.OriginContains(ctx, source.Branch, source.Commit) {
-			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (reservation %d).\nPull it, and run the command there.",
-				source.Branch, source.Commit, other.Reservation)
+		if replacedOwn || repo.OriginContains(ctx, other.branch, other.source) {
+			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (%s).\nPull it, and run the command there.",
+				other.branch, other.source, other)
 		}
 	}
 	return nil
 }
 
-// checkTags returns an error if git would refuse a tag.
-func (p *Plan) checkTags() error {
-	tags, folders := p.project.Tags.ByName, make(map[string]string)
+// checkTags returns an error if git would refuse a tag of a new release.
+func (d *decision) checkTags() error {
+	if d.state != stateNew {
+		return nil
+	}
+	tags, folders := d.project.Tags.ByName, make(map[string]string)
 	for name := range tags {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
 			folders[dir] = name
 		}
 	}
-	for _, r := range p.Releases {
+	for _, r := range d.Releases {
 		name := r.Tag()
-		if name == "" || p.rerun != nil {
+		if name == "" {
 			continue
 		}
 		if !plan.ValidTag(name) {

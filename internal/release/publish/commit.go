@@ -3,189 +3,182 @@ package publish
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
-	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/version"
 )
 
-// commit makes HEAD the release commit.
-func (p *publisher) commit(ctx context.Context) error {
-	state := p.earlierState()
-	commit, err := p.existingCommit(ctx, state)
+// makeCommit makes HEAD the commit that is released.
+func (a *attempt) makeCommit(ctx context.Context) error {
+	d := a.decision
+	existing, err := a.existingCommit(ctx)
 	switch {
 	case err != nil:
 		return err
-	case commit != "":
-		err = p.moveTo(ctx, commit)
-	case p.needsCommit:
-		err = p.buildCommit(ctx)
+	case existing != "":
+		err = a.moveTo(ctx, existing)
+	case a.work.edits.Needed:
+		err = a.buildCommit(ctx)
 	default:
-		p.useCommit(ctx, p.project.History.Head())
+		a.commit = d.head()
 	}
-	if err != nil {
+	if err != nil || d.state == stateNew {
 		return err
 	}
-	return p.checkTree(ctx, state)
+	return a.checkTree(ctx, d.earlier.commit, d.earlier.tree)
 }
 
 // existingCommit returns the release commit that another run has made, or "" if the clone has none to prefer to its own.
-func (p *publisher) existingCommit(ctx context.Context, state *client.ReleaseState) (string, error) {
-	if p.rerun == nil {
+func (a *attempt) existingCommit(ctx context.Context) (string, error) {
+	d := a.decision
+	if d.state == stateNew {
 		return "", nil
 	}
-	if p.remote != nil {
-		if err := p.readRemote(ctx); err != nil { // the cluster was read later than the remote
-			return "", err
-		}
-		if commit, err := p.pushedCommit(ctx, p.reserved.Reservation); commit != "" || err != nil {
-			return commit, err
-		}
+	if commit, err := a.delivery.findCommit(ctx, d); commit != "" || err != nil {
+		return commit, err
 	}
-	if p.project.History.Head() != p.source {
+	if d.head() != d.source() { // HEAD is the release commit
 		return "", nil
 	}
-	for _, r := range p.Releases { // the tags may have been pushed without the branch
-		if tag, ok := p.project.Tags.ByName[r.Tag()]; ok {
-			return p.findReleaseCommit(ctx, tag.Commit, p.reserved.Reservation)
+	for _, r := range d.Releases { // the tags may have been pushed without the branch
+		if tag, ok := d.project.Tags.ByName[r.Tag()]; ok {
+			return findReleaseCommit(ctx, a.checkout, d.source(), tag.Commit, d.earlier.names())
 		}
 	}
-	if state.Commit != "" && p.checkout.repo.Tree(ctx, state.Commit) == state.Tree {
-		return state.Commit, nil
+	if commit := d.earlier.commit; commit != "" && a.checkout.Repo.Tree(ctx, commit) != "" {
+		return commit, nil
 	}
 	return "", nil
 }
 
-// findReleaseCommit returns the release commit of a reservation among the commits from the source up to tip, or "".
-func (p *publisher) findReleaseCommit(ctx context.Context, tip string, reservation uint64) (commit string, err error) {
-	err = p.checkout.repo.Log(ctx, p.source+".."+tip, -1, func(g git.Commit) {
-		if n, _ := parseCommitMessage(g.Message); p.checkout.isReservation(n, reservation) && slices.Equal(g.Parents, []string{p.source}) {
-			commit = g.ID
+// findReleaseCommit returns the commit on top of source that has written the given versions, if tip contains one.
+func findReleaseCommit(ctx context.Context, c *checkout.Checkout, source, tip string, versions []string) (string, error) {
+	traces, err := c.ReleasesOnTop(ctx, source, tip)
+	for _, t := range traces {
+		if t.Lists(versions) {
+			return t.Commit, err
 		}
-	})
-	return commit, err
+	}
+	return "", err
 }
 
 // moveTo checks out the release commit of another run.
-func (p *publisher) moveTo(ctx context.Context, commit string) error {
-	if head := p.project.History.Head(); head != p.source && head != commit {
-		p.checkout.Logf("replacing the release commit %.7s with %.7s, which another run has pushed", head, commit)
+func (a *attempt) moveTo(ctx context.Context, commit string) error {
+	if head := a.decision.head(); head != a.decision.source() && head != commit {
+		a.checkout.Logf("replacing the release commit %.7s with %.7s, which another run has pushed", head, commit)
 	}
-	if err := p.checkout.repo.MoveTo(ctx, commit); err != nil {
-		return err
-	}
-	p.useCommit(ctx, commit)
-	return nil
-}
-
-func (p *publisher) useCommit(ctx context.Context, commit string) {
-	p.releaseCommit, p.tree = commit, p.checkout.repo.Tree(context.WithoutCancel(ctx), commit)
+	a.commit = commit
+	return a.checkout.Repo.MoveTo(ctx, commit)
 }
 
 // dropCommit takes back a release commit that this run has made, but cannot release.
-func (p *publisher) dropCommit(ctx context.Context) error {
-	return p.checkout.repo.MoveTo(context.WithoutCancel(ctx), p.project.History.Head())
+func (a *attempt) dropCommit(ctx context.Context) error {
+	return a.checkout.Repo.MoveTo(context.WithoutCancel(ctx), a.decision.head())
 }
 
 // buildCommit writes the files, runs prepare, and commits. Changelogs and the commit have the date of the reservation, so
 // that all runs of a release create the same objects.
-func (p *publisher) buildCommit(ctx context.Context) (err error) {
-	c, reserved := p.checkout, time.UnixMilli(p.reserved.Timestamp)
-	if reserved.UTC().Format(time.DateOnly) != c.Now.UTC().Format(time.DateOnly) {
-		c.Now = reserved
-		if p.files, _, err = p.edits(ctx, plan.ForCommit); err != nil {
+func (a *attempt) buildCommit(ctx context.Context) (err error) {
+	c, d, r := a.checkout, a.decision, a.reservation
+	edits := a.work.edits
+	if r.date().UTC().Format(time.DateOnly) != a.planner.now.UTC().Format(time.DateOnly) {
+		if edits, err = a.delivery.edits(ctx, d, r.date()); err != nil {
 			return err
 		}
 	}
-	message := commitMessage(c.config.CommitMessage, p.Releases, p.reserved.Reservation)
-	if c.Offline {
-		message += commandTrailer + string(p.command) + "\n"
+	prepare := func(script string, env []string) error {
+		return inStep("prepare", "", a.uploader.Prepare(ctx, c.Root, script, env, &r.response))
 	}
-	var commit string
-	err = p.journal.transact(ctx, p.source, p.files, func() (err error) {
-		if err := p.prepare(ctx); err != nil {
-			return err
-		}
-		commit, err = c.repo.At(reserved).CommitAll(ctx, message)
+	err = a.journal().Commit(ctx, d.source(), edits, prepare, func() (err error) {
+		a.commit, err = c.Repo.At(r.date()).CommitAll(ctx, c.CommitMessage(d.Plan, r.number()))
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	p.useCommit(ctx, commit)
-	return p.listOtherFiles(ctx)
+	return listOtherFiles(ctx, c, edits, git.Commit{ID: a.commit, Parents: []string{d.source()}})
 }
 
-// prepare runs the script of the settings, and checks that the manifests still have the new versions.
-func (p *publisher) prepare(ctx context.Context) error {
-	c := p.checkout
-	if c.config.Prepare == "" {
-		return nil
-	}
-	if err := p.runner.Prepare(ctx, c.root, c.config.Prepare, p.prepareEnv(), p.reserved); err != nil {
-		return err
-	}
-	prepared, err := c.readWorkspace(p.project.Config, p.project.Entities)
-	if err != nil {
-		return fmt.Errorf("after prepare of %s: %w", config.FileName, err)
-	}
-	found := make(map[string]string)
-	for _, pkg := range prepared.Packages {
-		found[pkg.ID] = pkg.Version
-	}
-	for _, r := range p.Releases {
-		text, ok := found[r.EntityID]
-		if ok && !r.Base.TagsOnly && version.Adopt(r.Base.Versioning, text).Compare(r.New) != 0 {
-			return fmt.Errorf("prepare of %s has changed the version in %s from %s to %s", config.FileName, r.Base.Manifest, r.NewVersion, text)
-		}
-	}
-	return nil
+func (a *attempt) journal() checkout.Journal {
+	return a.checkout.Journal().For(a.reservation.response.TransactionID)
 }
 
-// listOtherFiles names the files of the new commit that prepare, a hook or a person has changed.
-func (p *publisher) listOtherFiles(ctx context.Context) error {
+// listOtherFiles names the files of a new commit that prepare, a hook or a person has changed.
+func listOtherFiles(ctx context.Context, c *checkout.Checkout, edits checkout.Edits, commit git.Commit) error {
 	own := make(map[string]bool)
-	for _, f := range p.files {
+	for _, f := range edits.Files {
 		own[f.Path] = true
 	}
 	var others []string
-	err := p.checkout.repo.ChangedFiles(ctx, []git.Commit{{ID: p.releaseCommit, Parents: []string{p.source}}}, func(_, path string) {
+	err := c.Repo.ChangedFiles(ctx, []git.Commit{commit}, func(_, path string) {
 		if !own[path] {
 			others = append(others, path)
 		}
 	})
 	if others != nil {
-		p.checkout.Logf("the release commit also has changes that tesd did not write: %s", phrase.List(others))
+		c.Logf("the release commit also has changes that tesd did not write: %s", phrase.List(others))
 	}
 	return err
 }
 
-// fixTree makes the tree of the release commit the only one that the release can upload.
-func (p *publisher) fixTree(ctx context.Context) error {
-	p.keepsVersions = true
-	err := p.report(ctx, nil)
-	if !hasCode(err, client.CodeTreeMismatch) && !p.released.Load() {
-		return err
+// sendCommit delivers the release commit. If another run of the release was faster, this run continues with that commit.
+func (a *attempt) sendCommit(ctx context.Context) error {
+	sent, err := a.delivery.sendCommit(ctx, a.decision, a.reservation, a.commit)
+	if err != nil {
+		return errors.Join(err, a.dropCommit(ctx))
 	}
-	state, readErr := p.state(ctx)
-	if readErr != nil {
-		return readErr
+	if sent != a.commit {
+		return a.moveTo(ctx, sent)
 	}
-	return p.checkTree(ctx, state)
+	return nil
 }
 
-// checkTree returns an error if the release already has another tree than that of this run's commit.
-func (p *publisher) checkTree(ctx context.Context, state *client.ReleaseState) error {
-	if state.Tree == "" || state.Tree == p.tree {
+// progress returns the report that says from which commit and tree this run uploads.
+func (a *attempt) progress(ctx context.Context) client.ProgressRequest {
+	return client.ProgressRequest{Commit: a.commit, Tree: a.checkout.Repo.Tree(context.WithoutCancel(ctx), a.commit)}
+}
+
+// fixTree makes the tree of the release commit the only one that the release can upload.
+func (a *attempt) fixTree(ctx context.Context) error {
+	r := a.reservation
+	r.keepsVersions = true
+	err := r.report(ctx, a.progress(ctx))
+	if !hasCode(err, client.CodeTreeMismatch) && !r.committed.Load() {
+		return err
+	}
+	fixed, err := r.progress(ctx)
+	if err != nil {
+		return err
+	}
+	return a.checkTree(ctx, fixed.Commit, fixed.Tree)
+}
+
+// checkTree returns an error if another run has fixed a commit whose tree differs from that of this run's commit.
+func (a *attempt) checkTree(ctx context.Context, commit, tree string) error {
+	if tree == "" || tree == a.progress(ctx).Tree {
 		return nil
 	}
-	return errors.Join(&endedError{plan.Conflictf("reservation %d is published from commit %.7s, but this run has built other files, probably in prepare.\n"+
+	return errors.Join(&finalError{plan.Conflictf("reservation %d is published from commit %.7s, but this run has built other files, probably in prepare.\n"+
 		"Run the command in a clone that has that commit, or add a commit to release the next versions. With --push, every rerun finds the commit.",
-		p.reserved.Reservation, state.Commit)}, p.dropCommit(ctx))
+		a.reservation.number(), commit)}, a.dropCommit(ctx))
+}
+
+// mark leaves a trace of the release in git. A remote may refuse refs that it does not know, so a failure is a warning.
+func (a *attempt) mark(ctx context.Context) error {
+	d, r := a.decision, a.reservation
+	if r.committed.Load() {
+		return nil
+	}
+	trace := plan.Trace{
+		Commit: a.commit, Source: d.source(), Command: d.arguments.Command,
+		Reservation: r.number(), Time: r.date().Unix(), Versions: d.Names(),
+	}
+	if err := a.delivery.sendMark(ctx, trace); err != nil {
+		a.checkout.Logf("a rerun in another clone will not know that this run has started to upload: %v", err)
+	}
+	return ctx.Err()
 }

@@ -12,24 +12,23 @@ import (
 )
 
 // warnOfDependents names the dependents in other repositories whose ranges the planned versions would leave.
-func (p *Plan) warnOfDependents(ctx context.Context) {
-	c := p.checkout
-	left, err := p.findLeftBehind(ctx)
+func warnOfDependents(ctx context.Context, o Options, p *decision) {
+	left, err := findLeftBehind(ctx, o.Client, p)
 	if hasCode(err, client.CodeNotFound) { // the node is too old to know any
 		return
 	} else if err != nil {
-		c.Logf("cannot look for dependents in other repositories: %v", err)
+		o.Logf("cannot look for dependents in other repositories: %v", err)
 		return
 	}
 	for _, r := range p.Releases {
 		if len(left[r]) > 0 {
-			c.Logf("%s leaves the range of %s", r, phrase.List(left[r]))
+			o.Logf("%s leaves the range of %s", r, phrase.List(left[r]))
 		}
 	}
 }
 
 // findLeftBehind describes the dependents that each release would leave behind.
-func (p *Plan) findLeftBehind(ctx context.Context) (map[*plan.Release][]string, error) {
+func findLeftBehind(ctx context.Context, api *client.Client, p *decision) (map[*plan.Release][]string, error) {
 	releases := make(map[client.Package]*plan.Release)
 	var names []string
 	for _, r := range p.Releases {
@@ -47,7 +46,6 @@ func (p *Plan) findLeftBehind(ctx context.Context) (map[*plan.Release][]string, 
 	if len(names) == 0 {
 		return nil, nil
 	}
-	api := p.checkout.Client
 	own, err := api.Registry(ctx, client.RegistryOptions{Limit: 1})
 	if err != nil {
 		return nil, err

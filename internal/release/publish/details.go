@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -34,15 +35,15 @@ const maxPastCommits = 100
 
 // findUndescribed returns the wanted versions that are released, lack details and have a tag, newest first. created has
 // the tags that are newer than the project. For a package without tags, the release commit is enough.
-func (c *checkout) findUndescribed(ctx context.Context, pr *plan.Project, created []taggedRelease, wanted func(a *plan.Allocation, isCurrent bool) bool) (found []undescribedVersion, err error) {
+func (l *clusterLedger) findUndescribed(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion, wanted func(a *plan.Allocation, isCurrent bool) bool) (found []undescribedVersion, err error) {
 	now := &plan.Snapshot{Workspace: pr.Workspace}
-	if now.Entities, err = c.readEntities(ctx); err != nil {
+	if now.Entities, err = l.Entities(ctx); err != nil {
 		return nil, err
 	}
-	if now.Ledgers, err = c.readLedgers(ctx, now); err != nil {
+	if now.Ledgers, err = l.Ledgers(ctx, now); err != nil {
 		return nil, err
 	}
-	newTags := make(map[string]taggedRelease)
+	newTags := make(map[string]checkout.TaggedVersion)
 	for _, t := range created {
 		newTags[t.Package.ID+"@"+t.Version] = t
 	}
@@ -80,16 +81,16 @@ func (c *checkout) findUndescribed(ctx context.Context, pr *plan.Project, create
 }
 
 // describe stores the details of versions, in requests of bounded size. The versions of a commit should be adjacent.
-func (c *checkout) describe(ctx context.Context, pr *plan.Project, versions []undescribedVersion) error {
+func (l *clusterLedger) describe(ctx context.Context, pr *plan.Project, versions []undescribedVersion) error {
 	if len(versions) == 0 {
 		return nil
 	}
-	origin, err := c.repo.Origin(ctx)
+	origin, err := l.checkout.Repo.Origin(ctx)
 	if err != nil {
 		return err
 	}
 	repository := cmp.Or(pr.Config.Repository, git.WebAddress(origin.URL))
-	reader := newDetailsReader(c, pr)
+	reader := newDetailsReader(l.checkout, pr)
 	for some := range slices.Chunk(versions, fsm.MaxDescribed) {
 		notes, err := reader.notes(ctx, some)
 		if err != nil {
@@ -102,10 +103,10 @@ func (c *checkout) describe(ctx context.Context, pr *plan.Project, versions []un
 			if err != nil {
 				return err
 			}
-			described = append(described, c.fit(client.DescribedVersion{EntityID: v.pkg.ID, Version: v.version, Details: details}, requires))
+			described = append(described, l.fit(client.DescribedVersion{EntityID: v.pkg.ID, Version: v.version, Details: details}, requires))
 		}
 		for _, batch := range splitBySize(described) {
-			if _, err := c.Client.Describe(ctx, client.DescribeRequest{Versions: batch}); err != nil {
+			if _, err := l.client.Describe(ctx, client.DescribeRequest{Versions: batch}); err != nil {
 				return err
 			}
 		}
@@ -128,7 +129,7 @@ func publicNames(p *plan.Package) *[]client.Package {
 }
 
 // fit adds the requirements to a version, and leaves out whatever the cluster would refuse.
-func (c *checkout) fit(v client.DescribedVersion, requirements []workspace.Requirement) client.DescribedVersion {
+func (l *clusterLedger) fit(v client.DescribedVersion, requirements []workspace.Requirement) client.DescribedVersion {
 	for _, text := range []*string{&v.Tag, &v.Repository, &v.URL} {
 		if !fitsText(*text) {
 			*text = ""
@@ -148,7 +149,7 @@ func (c *checkout) fit(v client.DescribedVersion, requirements []workspace.Requi
 		kept = kept[:len(kept)/2]
 	}
 	if lost := len(requirements) - len(kept); lost > 0 {
-		c.Logf("the details of %s@%s lack %d of its requirements, which exceed the limits of the cluster", v.EntityID, v.Version, lost)
+		l.checkout.Logf("the details of %s@%s lack %d of its requirements, which exceed the limits of the cluster", v.EntityID, v.Version, lost)
 	}
 	v.Details = v.Sanitized()
 	return v

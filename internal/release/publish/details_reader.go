@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
@@ -15,24 +16,17 @@ import (
 
 // A detailsReader reads the notes and the requirements of released versions from the repository.
 type detailsReader struct {
-	*checkout
-	writers map[changelogSection]int // how many packages write to each
+	*checkout.Checkout
+	writers map[checkout.Section]int // how many packages write to each
 
 	commit   string // whose manifests were read last
 	declared map[workspace.Name][]workspace.Requirement
 }
 
-// A changelogSection is a changelog as one package sees it. The members of a group can share one.
-type changelogSection struct{ path, label string }
-
-func sectionOf(p *plan.Package) changelogSection {
-	return changelogSection{p.Changelog.Path, p.Changelog.Label}
-}
-
-func newDetailsReader(c *checkout, pr *plan.Project) *detailsReader {
-	r := &detailsReader{checkout: c, writers: make(map[changelogSection]int)}
+func newDetailsReader(c *checkout.Checkout, pr *plan.Project) *detailsReader {
+	r := &detailsReader{Checkout: c, writers: make(map[checkout.Section]int)}
 	for _, p := range pr.Packages {
-		r.writers[sectionOf(p)]++
+		r.writers[checkout.SectionOf(p)]++
 	}
 	return r
 }
@@ -51,11 +45,11 @@ func (r *detailsReader) notes(ctx context.Context, versions []undescribedVersion
 			objects, tags = append(objects, v.taggedChangelog()), append(tags, v.tag)
 		}
 	}
-	logs, err := r.repo.Blobs(ctx, objects)
+	logs, err := r.Repo.Blobs(ctx, objects)
 	if err != nil {
 		return nil, err
 	}
-	bodies, err := r.repo.TagBodies(ctx, tags)
+	bodies, err := r.Repo.TagBodies(ctx, tags)
 	for i, v := range versions {
 		if notes[i] == "" && v.pkg.Changelog.Path != "" {
 			log := changelog.Parse(v.taggedChangelog(), string(logs[v.taggedChangelog()]))
@@ -74,11 +68,11 @@ func (v undescribedVersion) taggedChangelog() string {
 // currentNotes prefers the changelog in the work tree, which people may have edited, to the plan, unless the changelog
 // mixes the notes of several packages or may lack late ones.
 func (r *detailsReader) currentNotes(v undescribedVersion) ([]changelog.Note, error) {
-	isShared := r.writers[sectionOf(v.pkg)] > 1
+	isShared := r.writers[checkout.SectionOf(v.pkg)] > 1
 	if (isShared || v.hasLateNotes) && len(v.entry) > 0 {
 		return v.entry, nil
 	}
-	log, err := r.readChangelog(v.pkg, v.version)
+	log, err := r.ReadChangelog(v.pkg, v.version)
 	if notes := log.Notes(v.version); notes != nil {
 		return notes, err
 	}
@@ -105,7 +99,7 @@ func (r *detailsReader) requirements(ctx context.Context, v undescribedVersion) 
 
 // readManifests copies the manifests of a commit into a temporary directory, and returns their requirements.
 func (r *detailsReader) readManifests(ctx context.Context, commit string) (map[workspace.Name][]workspace.Requirement, error) {
-	files, err := r.repo.FilesAt(ctx, commit, workspace.DeclaresRequirements)
+	files, err := r.Repo.FilesAt(ctx, commit, workspace.DeclaresRequirements)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +121,7 @@ func (r *detailsReader) readManifests(ctx context.Context, commit string) (map[w
 			return nil, err
 		}
 	}
-	w, err := workspace.Load(dir, workspace.Options{Exclude: r.config.Workspace().Exclude})
+	w, err := workspace.Load(dir, workspace.Options{Exclude: r.Config.Workspace().Exclude})
 	if err != nil {
 		return nil, err
 	}

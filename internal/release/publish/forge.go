@@ -3,23 +3,22 @@ package publish
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
-	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 )
 
 // openForge returns the forge that hosts origin, once it has accepted the token. The error can be [forge.ErrUnavailable].
-func (c *checkout) openForge(ctx context.Context) (forge.Forge, error) {
-	origin, err := c.repo.Origin(ctx)
+func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
+	origin, err := c.Repo.Origin(ctx)
 	if err != nil {
 		return nil, err
 	}
-	f, err := forge.Open(forge.Options{Remote: origin.URL, Repository: c.config.Repository, Kind: c.config.Forge, Getenv: c.repo.Getenv, Logf: c.Logf})
+	f, err := forge.Open(forge.Options{Remote: origin.URL, Repository: c.Config.Repository, Kind: c.Config.Forge, Getenv: c.Repo.Getenv, Logf: c.Logf})
 	if err != nil {
 		return nil, err
 	}
@@ -29,73 +28,22 @@ func (c *checkout) openForge(ctx context.Context) (forge.Forge, error) {
 	return f, nil
 }
 
-func (c *checkout) wantsForgeReleases() bool {
-	return c.Push && (c.config.ForgeReleases == nil || *c.config.ForgeReleases)
+func (p *pushDelivery) wantsPages() bool {
+	setting := p.checkout.Config.ForgeReleases
+	return setting == nil || *setting
 }
 
-// checkForge finds the forge for the releases. A repository that has none can still be pushed.
-func (p *publisher) checkForge(ctx context.Context) (err error) {
-	c := p.checkout
-	if p.forge != nil || !c.wantsForgeReleases() {
+// createPages creates the releases that the forge lacks for the tags of one commit. The remote must have the tags, because
+// a forge would create them on its default branch.
+func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVersion) error {
+	if p.forge == nil || !p.wantsPages() || len(tags) == 0 {
 		return nil
 	}
-	if p.forge, err = c.openForge(ctx); errors.Is(err, forge.ErrUnavailable) {
-		c.Logf("creating no releases on a forge, because %v", err)
-		return nil
-	}
-	return err
-}
-
-// catchUpOnForge creates the missing releases of the commit that was tagged last, and of the tags that catchUp has pushed.
-// Each run does that before it reserves, so no earlier release can be missing.
-func (p *publisher) catchUpOnForge(ctx context.Context) error {
-	var commits []string
-	if last := lastTaggedCommit(p.project); last != nil {
-		commits = append(commits, last.ID)
-	}
-	for _, t := range p.tagged {
-		commits = append(commits, t.Commit)
-	}
-	for i, commit := range commits {
-		if slices.Index(commits, commit) < i {
-			continue
-		}
-		if err := p.createForgeReleases(ctx, commit); err != nil {
-			return fmt.Errorf("creating the releases of commit %.7s on the forge: %w", commit, err)
-		}
-	}
-	return nil
-}
-
-// releaseOnForge creates the releases of the release commit.
-func (p *publisher) releaseOnForge(ctx context.Context) error {
-	if err := p.createForgeReleases(ctx, p.releaseCommit); err != nil {
-		return fmt.Errorf("the versions are released and pushed, but the forge lacks their releases; run the command again: %w", err)
-	}
-	return nil
-}
-
-// lastTaggedCommit returns the latest commit of HEAD that has a release tag, or nil.
-func lastTaggedCommit(pr *plan.Project) (last *plan.Commit) {
-	for _, pkg := range pr.Packages {
-		for _, tag := range pkg.Tags {
-			if commit := pr.History.Get(tag.Commit); commit != nil && (last == nil || commit.Follows(last)) {
-				last = commit
-			}
-		}
-	}
-	return last
-}
-
-func (p *publisher) createForgeReleases(ctx context.Context, commit string) error {
-	if p.forge == nil || !p.checkout.wantsForgeReleases() {
-		return nil
-	}
-	messages, err := p.checkout.repo.TagMessages(ctx, commit)
+	messages, err := p.checkout.Repo.TagMessages(ctx, tags[0].Commit)
 	if err != nil {
 		return err
 	}
-	for _, group := range p.pushedGroups(commit, messages) {
+	for _, group := range groupTags(tags) {
 		r := forgeRelease(group, messages)
 		if exists, err := p.forge.HasRelease(ctx, r.Tag); err != nil {
 			return err
@@ -110,30 +58,28 @@ func (p *publisher) createForgeReleases(ctx context.Context, commit string) erro
 	return nil
 }
 
-// pushedGroups returns the versions that tesd has tagged at a commit, with one list for each group of packages. It leaves
-// out the tags that the remote lacks, because a forge would create them on its default branch.
-func (p *publisher) pushedGroups(commit string, messages map[string]git.TagMessage) (groups [][]taggedRelease) {
-	all := slices.Concat(p.tagged, p.ownTags(commit, messages))
-	all = slices.DeleteFunc(all, func(t taggedRelease) bool { return t.Commit != commit || p.remote.Tags[t.Tag] != commit })
-	// The release of a group belongs to the tag of the member that is closest to the root.
-	slices.SortFunc(all, func(a, b taggedRelease) int {
+// groupTags returns one list of tags for each group of packages. The first tag of a list gets the page of the group, and
+// is that of the member that is closest to the root.
+func groupTags(tags []checkout.TaggedVersion) (groups [][]checkout.TaggedVersion) {
+	sorted := slices.SortedFunc(slices.Values(tags), func(a, b checkout.TaggedVersion) int {
 		return cmp.Or(len(a.Package.Dir)-len(b.Package.Dir), strings.Compare(a.Tag, b.Tag))
 	})
-	for _, t := range slices.CompactFunc(all, func(a, b taggedRelease) bool { return a.Tag == b.Tag }) {
-		peers := p.project.Package(t.Package.ID).Peers
-		i := slices.IndexFunc(groups, func(g []taggedRelease) bool {
-			return p.project.Package(g[0].Package.ID).Peers == peers && !peers.Linked && g[0].Version == t.Version
+	for _, t := range slices.CompactFunc(sorted, func(a, b checkout.TaggedVersion) bool { return a.Tag == b.Tag }) {
+		peers := t.Package.Peers
+		i := slices.IndexFunc(groups, func(g []checkout.TaggedVersion) bool {
+			return g[0].Package.Peers == peers && !peers.Linked && g[0].Version == t.Version
 		})
-		if i < 0 {
-			i, groups = len(groups), append(groups, nil)
+		if i >= 0 {
+			groups[i] = append(groups[i], t)
+		} else {
+			groups = append(groups, []checkout.TaggedVersion{t})
 		}
-		groups[i] = append(groups[i], t)
 	}
 	return groups
 }
 
 // forgeRelease describes the release of a group with the notes in its tags, which are the same for all runs.
-func forgeRelease(group []taggedRelease, messages map[string]git.TagMessage) forge.Release {
+func forgeRelease(group []checkout.TaggedVersion, messages map[string]git.TagMessage) forge.Release {
 	first := group[0]
 	v := first.Package.Parse(first.Version)
 	r := forge.Release{

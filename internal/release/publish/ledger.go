@@ -1,188 +1,232 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"maps"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/version"
 )
 
-// fewRequests is up to how many ledgers or reservations are read one by one. The registry may have far more of them than
-// the checkout needs.
-const fewRequests = 16
+// A ledger decides who gets a version, and remembers what git cannot. It is a [clusterLedger], an [olderLedger] or an
+// [offlineLedger].
+type ledger interface {
+	records
 
-// States of a reservation. The others are named like those of a [plan.Allocation].
-const (
-	stateOpen      = "open"
-	stateCommitted = "committed"
-)
+	// begin starts an attempt. A reservation is refused if a release of its packages has changed since.
+	begin(ctx context.Context) error
 
-// readEntities returns the entities of the registry by id. It returns nil without a cluster or a registry.
-func (c *checkout) readEntities(ctx context.Context) (map[string]plan.Entity, error) {
-	if c.Client == nil {
-		return nil, nil
-	}
-	entities := make(map[string]plan.Entity)
-	for e, err := range c.Client.Entities(ctx, client.RegistryOptions{}) {
-		if hasCode(err, client.CodeRegistryNotFound) {
-			return nil, nil
-		} else if err != nil {
-			return nil, err
-		}
-		entities[e.ID] = newEntity(e)
-	}
-	return entities, nil
+	// checkOwners returns an error if one of the packages belongs to another repository.
+	checkOwners(ctx context.Context, pr *plan.Project, ids []string) error
+
+	// isOpen asks whether a release that was running still is.
+	isOpen(ctx context.Context, r *knownRelease) (bool, error)
+
+	// hasChanged reports whether the registry has changed since begin.
+	hasChanged(ctx context.Context) bool
+
+	// howToSkip says how the user can get past a version that somebody else has uploaded.
+	howToSkip(id, version string) string
+
+	// recordUploads marks the versions that earlier releases have uploaded before they failed as released.
+	recordUploads(ctx context.Context, s *situation) error
+
+	// reserve returns the reservation for a new or continued release, and restore that of a release that is over.
+	reserve(ctx context.Context, d *decision) (*reservation, error)
+	restore(d *decision) *reservation
+
+	// storeDetails stores the details of the run's own versions, and those that earlier ones lack. created has the tags that
+	// are newer than the decision. The versions are released by now, so a failure is only a warning.
+	storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion)
 }
 
-// readEntity is readEntities for one entity, which must exist.
-func (c *checkout) readEntity(ctx context.Context, id string) (map[string]plan.Entity, error) {
-	resp, err := c.Client.Entity(ctx, id)
+// openLedger chooses the ledger of a run.
+func openLedger(ctx context.Context, c *checkout.Checkout, o Options) (ledger, error) {
+	l, err := newClusterLedger(ctx, c, o)
+	switch {
+	case err != nil:
+		return nil, err
+	case o.Offline:
+		return offlineLedger{temporary: l}, nil
+	case !l.owners.Available:
+		return &olderLedger{clusterLedger: l}, nil
+	}
+	return l, nil
+}
+
+// A clusterLedger is the ledger of a cluster that keeps the state of a release.
+type clusterLedger struct {
+	*registry
+	checkout *checkout.Checkout
+	owners   *owners // as of begin
+	lease    time.Duration
+	now      time.Time
+	jobURL   string // of the CI job; empty if unknown
+}
+
+func newClusterLedger(ctx context.Context, c *checkout.Checkout, o Options) (*clusterLedger, error) {
+	owners, err := newOwners(ctx, c, o.TakeOver)
 	if err != nil {
 		return nil, err
 	}
-	return map[string]plan.Entity{id: newEntity(resp.Entity)}, nil
+	l := &clusterLedger{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(o.Environ)}
+	return l, l.begin(ctx)
 }
 
-func newEntity(e client.Entity) plan.Entity {
-	entity := plan.Entity{Scheme: e.Scheme, CurrentVersion: e.CurrentVersion}
-	if e.Group != nil {
-		entity.Group = *e.Group
-	}
-	return entity
+// begin reads the owners, because their revision must be from before everything that the plan is based on.
+func (l *clusterLedger) begin(ctx context.Context) (err error) {
+	l.owners.OwnersResponse, err = l.client.Owners(ctx)
+	return err
 }
 
-// readLedgers returns the allocated versions of the packages of a snapshot, by id.
-func (c *checkout) readLedgers(ctx context.Context, s *plan.Snapshot) (map[string]plan.Ledger, error) {
-	if s.Entities == nil {
-		return nil, nil
-	}
-	ledgers, schemes := make(map[string]plan.Ledger), make(map[string]version.Scheme)
-	var queries []string
-	for _, p := range s.Workspace.Packages {
-		scheme, err := s.SchemeOf(p)
-		if err != nil {
-			return nil, err
-		}
-		ledgers[p.ID], schemes[p.ID], queries = make(plan.Ledger), scheme, append(queries, p.ID)
-	}
-	if len(queries) > fewRequests {
-		queries = []string{""}
-	}
-	for _, id := range queries {
-		for info, err := range c.Client.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all"}) {
-			if hasCode(err, client.CodeEntityNotFound) {
-				break
-			} else if err != nil {
-				return nil, err
-			}
-			if scheme := schemes[info.EntityID]; scheme != nil {
-				a := newAllocation(info, scheme)
-				ledgers[info.EntityID][a.Version.Key()] = a
-			}
-		}
-	}
-	return ledgers, nil
+func (l *clusterLedger) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
+	return l.owners.check(ctx, pr, ids)
 }
 
-// newAllocation counts a version that a failed release has uploaded as released, even before a later run records it.
-func newAllocation(info client.ReleaseInfo, scheme version.Scheme) *plan.Allocation {
-	a := &plan.Allocation{
-		Version: version.Adopt(scheme, info.Version), State: info.State, Ref: info.Ref, Actor: info.Actor,
-		Revision: info.Revision, Reservation: info.Reservation, Uploaded: info.Uploaded, Described: info.Commit != "",
-	}
-	a.Time, _ = time.Parse(time.RFC3339, info.ReleaseTimestamp) // zero if unknown
-	if a.Uploaded && a.Is(plan.Abandoned) {
-		a.State, a.Unrecorded = plan.Released, true
-	}
-	return a
+func (l *clusterLedger) isOpen(ctx context.Context, r *knownRelease) (bool, error) {
+	now, err := l.client.Reservation(ctx, r.number())
+	return err == nil && now.State == reservationOpen, err
 }
 
-func hasCode(err error, code client.Code) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Code == code
+func (l *clusterLedger) hasChanged(ctx context.Context) bool {
+	now, err := l.client.Owners(ctx)
+	return err == nil && now.Revision != l.owners.Revision
 }
 
-// addSources gives the allocations that can affect the plan the source and the command of their reservations.
-func (c *checkout) addSources(ctx context.Context, pr *plan.Project) error {
-	wanted := make(map[uint64][]*plan.Allocation)
-	for _, p := range pr.Packages {
-		for _, a := range recentAllocations(pr, p) {
-			wanted[a.Reservation] = append(wanted[a.Reservation], a)
-		}
-	}
-	if err := c.readReservations(ctx, slices.Sorted(maps.Keys(wanted))); err != nil {
-		return err
-	}
-	for number, allocations := range wanted {
-		r, err := c.reservation(ctx, number)
-		if err != nil {
-			return err
-		}
-		if r.Release == nil {
-			if err := c.addLegacyCommand(ctx, r, allocations); err != nil {
-				return err
-			}
-			continue
-		}
-		for _, a := range allocations {
-			a.Ref, a.Branch, a.Command = r.Release.Source.Commit, r.Release.Source.Branch, plan.Command(r.Release.Arguments)
-		}
-	}
-	return nil
+func (l *clusterLedger) howToSkip(id, version string) string {
+	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
 }
 
-// recentAllocations returns the reserved versions of a package, except those that are tagged and below the last final
-// release of this branch.
-func recentAllocations(pr *plan.Project, p *plan.Package) (recent []*plan.Allocation) {
-	var last version.Version
-	for _, tag := range p.Tags {
-		if pr.History.Contains(tag.Commit) && !tag.Version.IsPrerelease() {
-			last = tag.Version
-		}
+func (l *clusterLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
+	if d.earlier != nil && d.earlier.reservation != nil {
+		return l.join(ctx, d)
 	}
-	for _, a := range p.Ledger {
-		lacksTag := a.Is(plan.Released) && !p.Tags.Has(a.Version)
-		if a.HasReservation() && a.Ref != "" && (lacksTag || a.Version.Compare(last) >= 0) {
-			recent = append(recent, a)
-		}
-	}
-	return recent
-}
-
-// readReservations forgets the reservations of an earlier plan. If there are many numbers, which must be sorted, it reads
-// their reservations page by page.
-func (c *checkout) readReservations(ctx context.Context, numbers []uint64) error {
-	c.reservations = make(map[uint64]*client.Reservation)
-	if len(numbers) <= fewRequests {
-		return nil
-	}
-	for r, err := range c.Client.Reservations(ctx, client.ReservationOptions{After: numbers[0] - 1, State: "all"}) {
-		if err != nil {
-			return err
-		}
-		if _, ok := slices.BinarySearch(numbers, r.Reservation); ok {
-			c.reservations[r.Reservation] = &r
-		}
-	}
-	return nil
-}
-
-// reservation reads a reservation once for each plan. If it has expired with the history, only its number is set.
-func (c *checkout) reservation(ctx context.Context, number uint64) (*client.Reservation, error) {
-	if r := c.reservations[number]; r != nil {
-		return r, nil
-	}
-	r, err := c.Client.Reservation(ctx, number)
-	if errors.Is(err, client.ErrNotFound) {
-		r = &client.Reservation{Reservation: number}
-	} else if err != nil {
+	isRerun, err := l.prepareStart(ctx, d)
+	if err != nil {
 		return nil, err
 	}
-	c.reservations[number] = r
+	return l.start(ctx, d, isRerun)
+}
+
+// prepareStart registers the packages for a new reservation, and reports whether an earlier run has had its versions. If
+// that run has freed them, only the list of reservations still shows it.
+func (l *clusterLedger) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
+	if err := l.register(ctx, d); err != nil || d.mayHaveUploaded() {
+		return true, err
+	}
+	for r, err := range l.client.Reservations(ctx, client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}) {
+		if err != nil {
+			return false, err
+		}
+		command := r.Reason
+		if r.Release != nil {
+			command = r.Release.Arguments
+		}
+		if r.Ref == d.source() && command == string(d.arguments.Command) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// start makes a new reservation. A release that only git shows gets one too when a run continues it.
+func (l *clusterLedger) start(ctx context.Context, d *decision, isRerun bool) (*reservation, error) {
+	source := l.owners.source(d.project)
+	if source == nil {
+		return nil, errors.New("the branch has no commit to release")
+	}
+	source.Commit = d.source()
+	claim := client.Claim{
+		Source: *source, Arguments: string(d.arguments.Command), Basis: l.owners.Revision,
+		LeaseMillis: uint64(l.lease.Milliseconds()),
+	}
+	run, err := l.client.StartRun(ctx, d.bump(), claim)
+	if err != nil {
+		return nil, err
+	}
+	r := l.hold(d, run, run.Reserved)
+	r.response.Replayed = isRerun
 	return r, nil
+}
+
+// join continues the reservation of another run.
+func (l *clusterLedger) join(ctx context.Context, d *decision) (*reservation, error) {
+	if d.earlier.isLegacy() {
+		return l.joinLegacy(ctx, d)
+	}
+	run, err := l.client.JoinRun(ctx, d.earlier.reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds())})
+	if err != nil {
+		l.refused[d.earlier.number()] = hasCode(err, client.CodeReservationEnded)
+		return nil, err
+	}
+	return l.hold(d, run, run.Reserved), nil
+}
+
+// hold returns a reservation in which the run has a lease.
+func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
+	if response.Replayed {
+		l.checkout.Logf("continuing reservation %d, which has %s", response.Reservation, phrase.List(d.Releases))
+	} else {
+		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
+	}
+	response.Reserved = d.changes()
+	_, hasClaim := lease.(*client.Run)
+	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
+}
+
+func (l *clusterLedger) restore(d *decision) *reservation {
+	earlier := d.earlier
+	outcome := "is already released"
+	if d.state == stateSuperseded {
+		outcome = "was superseded after some of its uploads"
+	}
+	l.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
+	r := &reservation{registry: l.registry, logf: l.checkout.Logf, response: client.ReserveResponse{
+		Reservation: earlier.number(), Timestamp: cmp.Or(earlier.time, l.now).UnixMilli(), Reserved: d.changes(), Replayed: true,
+	}}
+	if earlier.reservation != nil {
+		r.response.TransactionID = earlier.reservation.TransactionID
+		r.hasClaim = !earlier.isLegacy()
+	}
+	r.committed.Store(true)
+	return r
+}
+
+// lostRace reports whether the cluster has refused a request because of a change that the plan did not know.
+func lostRace(err error) bool {
+	codes := []client.Code{
+		client.CodeVersionTaken, client.CodeBranchBusy, client.CodePlanOutdated, client.CodeOtherRepository,
+		client.CodeReservationEnded, client.CodeReverted, client.CodeIdempotencyKeyReused,
+	}
+	return slices.ContainsFunc(codes, func(code client.Code) bool { return hasCode(err, code) })
+}
+
+// bump returns the request that reserves the plan. It leaves out what was recorded of a release that only git shows.
+func (d *decision) bump() client.BumpRequest {
+	var targets []client.Target
+	for _, r := range d.releasesByID() {
+		if !r.Base.Ledger.Get(r.New).IsRecorded() {
+			targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: startOf(r).String()})
+		}
+	}
+	return client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: d.source()}
+}
+
+func (d *decision) releasesByID() []*plan.Release {
+	return slices.SortedFunc(slices.Values(d.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
+}
+
+// changes returns the releases as the command sees them: dependencies first, and with the old versions of this branch.
+func (d *decision) changes() (changes []client.Change) {
+	for _, r := range d.Releases {
+		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
+	}
+	return changes
 }

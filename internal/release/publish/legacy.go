@@ -2,99 +2,99 @@ package publish
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
 // This file handles legacy reservations, which have no claim: those of an older tesd, and those on a cluster below
 // feature level 7. They have neither leases nor progress. Their ref is the source commit, and their reason the command.
 
-// isLegacy reports whether the reservation of the run has no claim.
-func (p *publisher) isLegacy() bool {
-	if p.rerun != nil {
-		return p.rerun.Release == nil
-	}
-	return !p.owners.Available
+// An olderLedger is the ledger of a cluster below feature level 7.
+type olderLedger struct {
+	*clusterLedger
+	wasRefused bool // the cluster would repeat that refusal for the same idempotency key
 }
 
-// addLegacyCommand gives the allocations of a reservation its command, if "tesd publish" has made it.
-func (c *checkout) addLegacyCommand(ctx context.Context, r *client.Reservation, allocations []*plan.Allocation) error {
-	command, _, _ := strings.Cut(r.Reason, summarySeparator)
+func (*olderLedger) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
+
+func (l *olderLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
+	if d.earlier != nil && d.earlier.reservation != nil {
+		return l.join(ctx, d)
+	}
+	isRerun, err := l.prepareStart(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	l.checkout.Logf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
+	req, key, err := l.legacyRequest(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	if l.wasRefused {
+		key = ""
+	}
+	l.wasRefused = true // if the run comes here again
+	response, err := l.client.Reserve(ctx, req, client.IdempotencyKey(key))
+	if err != nil {
+		return nil, err
+	}
+	if response.Replayed {
+		return nil, errPlanAgain // and find that run in the ledger
+	}
+	r := l.hold(d, legacyLease{l.client, *response, key}, *response)
+	r.response.Replayed = isRerun
+	return r, nil
+}
+
+// legacyCommand returns the command of a legacy reservation, or "" unless "tesd publish" has made it.
+func (g *registry) legacyCommand(ctx context.Context, r *knownRelease) (plan.Command, error) {
+	command, _, _ := strings.Cut(r.reservation.Reason, summarySeparator)
 	if !isPublish(command) { // whoever has ended the reservation may have given another reason
-		page, err := c.Client.History(ctx, client.HistoryOptions{After: r.Reservation - 1, Limit: 1, All: true})
+		page, err := g.client.History(ctx, client.HistoryOptions{After: r.number() - 1, Limit: 1, All: true})
 		switch {
-		case hasCode(err, client.CodeRevisionCompacted) && allocations[0].Is(plan.Released):
-			command = string(plan.BareCommand) // the guess that releases nothing twice
+		case hasCode(err, client.CodeRevisionCompacted) && r.status == statusCommitted:
+			return plan.BareCommand, nil // the guess that releases nothing twice
 		case hasCode(err, client.CodeRevisionCompacted):
 		case err != nil:
-			return err
+			return "", err
 		case len(page.Events) > 0:
 			command = page.Events[0].Reason
 		}
 	}
-	if isPublish(command) {
-		for _, a := range allocations {
-			a.Command = plan.Command(command)
-		}
+	if !isPublish(command) {
+		return "", nil
 	}
-	return nil
+	return plan.Command(command), nil
 }
 
 func isPublish(reason string) bool { return strings.HasPrefix(reason, string(plan.BareCommand)) }
 
-// isAmendedLegacy reports whether head is the release commit of an unfinished run, but lacks the date of the reservation.
-// It may then have other content than was published so far.
-func (r *run) isAmendedLegacy(head *plan.Commit) bool {
-	return !r.released && r.source != head.ID && head.Time != r.Since/1000
-}
-
 // legacyRequest returns the request that reserves the plan, and the idempotency key that all its runs derive.
-func (p *publisher) legacyRequest(ctx context.Context) (req client.BumpRequest, key string, err error) {
-	registry, err := p.checkout.Client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
+func (g *registry) legacyRequest(ctx context.Context, d *decision) (req client.BumpRequest, key string, err error) {
+	registry, err := g.client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
 	if err != nil {
 		return req, "", err
 	}
-	req = p.bump()
-	req.Reason = string(p.command)
-	return req, "publish-" + digest(fmt.Appendln(nil, registry.RegistryID, p.source, p.command, p.releasesByID())), nil
-}
-
-// startLegacy makes a legacy reservation. repeated says whether an earlier run of this commit has failed.
-func (p *publisher) startLegacy(ctx context.Context, repeated bool) error {
-	c := p.checkout
-	c.Logf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
-	req, key, err := p.legacyRequest(ctx)
-	if err != nil {
-		return err
-	}
-	if p.attempts > 1 { // the cluster repeats a refusal for the same key
-		key = ""
-	}
-	reserved, err := c.Client.Reserve(ctx, req, client.IdempotencyKey(key))
-	if err != nil {
-		return err
-	}
-	if reserved.Replayed {
-		return errPlanAgain // and find that run in the ledger
-	}
-	p.take(legacyHold{c.Client, *reserved, key}, *reserved)
-	p.reserved.Replayed = repeated
-	return nil
+	req = d.bump()
+	req.Reason = string(d.arguments.Command)
+	identity := fmt.Appendln(nil, registry.RegistryID, d.source(), d.arguments.Command, d.releasesByID())
+	return req, fmt.Sprintf("publish-%x", sha256.Sum256(identity)), nil
 }
 
 // joinLegacy repeats the request of the first run exactly, even if another release has changed the old versions since.
 // Only that tells the cluster that the first run must no longer free the versions.
-func (p *publisher) joinLegacy(ctx context.Context) error {
-	c := p.checkout
-	req, key, err := p.legacyRequest(ctx)
+func (l *clusterLedger) joinLegacy(ctx context.Context, d *decision) (*reservation, error) {
+	req, key, err := l.legacyRequest(ctx, d)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	from := make(map[string]*string)
-	for _, change := range p.rerun.Reserved {
+	for _, change := range d.earlier.reservation.Reserved {
 		from[change.EntityID] = change.OldVersion
 	}
 	for i, target := range *req.Targets {
@@ -102,29 +102,27 @@ func (p *publisher) joinLegacy(ctx context.Context) error {
 			(*req.Targets)[i].From = *old
 		}
 	}
-	number := p.rerun.number()
-	if reserved, err := c.Client.Reserve(ctx, req, client.IdempotencyKey(key)); err == nil {
-		number = reserved.Reservation // a new one if the first run has just freed the versions
+	number := d.earlier.number()
+	if response, err := l.client.Reserve(ctx, req, client.IdempotencyKey(key)); err == nil {
+		number = response.Reservation // a new one if the first run has just freed the versions
 	} else if !lostRace(err) {
-		return err
+		return nil, err
 	}
-	r, err := c.Client.Reservation(ctx, number)
+	r, err := l.client.Reservation(ctx, number)
 	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case r.State == plan.Reverted:
-		return errPlanAgain
-	case r.State == stateCommitted:
-		p.restore(r)
-		return nil
+		return nil, errPlanAgain
+	case r.State == reservationCommitted:
+		return l.restore(d), nil
 	}
-	reserved := client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: r.Reserved, Replayed: true}
-	p.take(legacyHold{c.Client, reserved, ""}, reserved)
-	return nil
+	response := client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: r.Reserved, Replayed: true}
+	return l.hold(d, legacyLease{l.client, response, ""}, response), nil
 }
 
-// A legacyHold is the [hold] of a legacy reservation.
-type legacyHold struct {
+// A legacyLease stands in for the [lease] that a legacy reservation lacks.
+type legacyLease struct {
 	client   *client.Client
 	reserved client.ReserveResponse
 
@@ -133,10 +131,12 @@ type legacyHold struct {
 	key string
 }
 
-func (legacyHold) Confirm(context.Context) error                        { return nil }
-func (legacyHold) Report(context.Context, client.ProgressRequest) error { return nil }
+func (legacyLease) Confirm(context.Context) error                        { return nil }
+func (legacyLease) IsFirst(context.Context) (bool, error)                { return true, nil }
+func (legacyLease) Report(context.Context, client.ProgressRequest) error { return nil }
 
-func (h legacyHold) Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error) {
-	o.Key, o.Reuse = h.key, o.Reuse && h.key != ""
-	return h.client.FinishRelease(ctx, &h.reserved, req, o, failed)
+func (l legacyLease) Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error) {
+	o.Key = l.key
+	o.Reuse = o.Reuse && l.key != ""
+	return l.client.FinishRelease(ctx, &l.reserved, req, o, failed)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -16,22 +17,23 @@ import (
 // owners says to which repositories the entities of the registry belong.
 type owners struct {
 	*client.OwnersResponse
-	checkout   *checkout
+	checkout   *checkout.Checkout
 	repository string // the URL of this one; empty if it has none
+	takeOver   bool
 }
 
-func (c *checkout) readOwners(ctx context.Context) (*owners, error) {
-	origin, err := c.repo.Origin(ctx)
+// newOwners returns owners that are not read yet.
+func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owners, error) {
+	origin, err := c.Repo.Origin(ctx)
 	if err != nil {
 		return nil, err
 	}
 	// The remote comes before the settings, because a new repository may have copied those.
-	o := &owners{checkout: c, repository: cmp.Or(git.WebAddress(origin.URL), c.config.Repository)}
+	o := &owners{checkout: c, takeOver: takeOver, repository: cmp.Or(git.WebAddress(origin.URL), c.Config.Repository)}
 	if o.repository == "" && filepath.IsAbs(origin.URL) {
 		o.repository = filepath.Clean(origin.URL)
 	}
-	o.OwnersResponse, err = c.Client.Owners(ctx)
-	return o, err
+	return o, nil
 }
 
 // source returns HEAD as the source of a request for entities that have passed check. It returns nil if the cluster
@@ -42,13 +44,13 @@ func (o *owners) source(pr *plan.Project) *client.Source {
 	}
 	return &client.Source{
 		Repository: o.repository, Branch: pr.Branch.Name, Commit: pr.History.Head(), Side: !pr.Branch.IsDefault,
-		Checked: o.Revision, TakeOver: o.checkout.TakeOver,
+		Checked: o.Revision, TakeOver: o.takeOver,
 	}
 }
 
 // check returns an error if one of the packages belongs to another repository.
 func (o *owners) check(ctx context.Context, pr *plan.Project, ids []string) error {
-	if o.checkout.TakeOver {
+	if o.takeOver {
 		return nil
 	}
 	wanted := make(map[string]bool)
@@ -83,5 +85,5 @@ func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner c
 			}
 		}
 	}
-	return o.checkout.repo.Tree(ctx, owner.Commit) != ""
+	return o.checkout.Repo.Tree(ctx, owner.Commit) != ""
 }

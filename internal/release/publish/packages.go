@@ -2,14 +2,11 @@ package publish
 
 import (
 	"context"
-	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/forge"
@@ -22,11 +19,26 @@ func WithoutForgeToken(environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(pair string) bool { return strings.HasPrefix(pair, forge.TokenVariable+"=") })
 }
 
-// uploadOf describes the upload of a version of a package.
-func (c *checkout) uploadOf(p *plan.Package, version string) *upload.Package {
-	u := &upload.Package{ID: p.ID, Version: version, Dir: p.Dir}
-	if script := c.config.Packages[p.ID].Upload; script == "" {
-		u.Artifacts = p.Artifacts(version)
+// packageManagers is the [uploader] for [Options.Upload]. The embedded runner starts the processes.
+type packageManagers struct {
+	Runner
+	checkout *checkout.Checkout
+	environ  []string
+	jobs     int
+
+	batch *upload.Batch // set by checkIndexes
+}
+
+func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *packageManagers {
+	return &packageManagers{Runner: runner, checkout: c, environ: WithoutForgeToken(o.Environ), jobs: o.Jobs}
+}
+
+// uploadOf describes the upload of a release.
+func (m *packageManagers) uploadOf(r *plan.Release) *upload.Package {
+	p := r.Base.Package
+	u := &upload.Package{ID: p.ID, Version: r.NewVersion, Dir: p.Dir}
+	if script := m.checkout.Config.Packages[p.ID].Upload; script == "" {
+		u.Artifacts = p.Artifacts(r.NewVersion)
 	} else if script != config.Off {
 		u.Script = script
 	}
@@ -36,19 +48,29 @@ func (c *checkout) uploadOf(p *plan.Package, version string) *upload.Package {
 	return u
 }
 
-func (c *checkout) newBatch(packages []*upload.Package) (*upload.Batch, error) {
-	return upload.Open(c.root, WithoutForgeToken(c.Environ)).NewBatch(packages, c.Jobs, c.Logf)
+// newBatch returns the batch for packages, unless one of their uploads is certain to fail.
+func (m *packageManagers) newBatch(ctx context.Context, packages []*upload.Package) (*upload.Batch, error) {
+	batch, err := upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
+	if err != nil {
+		return nil, err
+	}
+	return batch, batch.Check(ctx)
 }
 
-// packageManagers is the [Runner] for [Options.Upload]. The embedded runner starts the processes.
-type packageManagers struct {
-	Runner
-	checkout *checkout
+func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) (_ []*upload.Package, err error) {
+	var packages []*upload.Package
+	for _, r := range d.Releases {
+		packages = append(packages, m.uploadOf(r))
+	}
+	if m.batch, err = m.newBatch(ctx, packages); err != nil || d.mayHaveUploaded() {
+		return nil, err
+	}
+	return m.batch.Existing(ctx)
 }
 
 // Command implements [Runner].
-func (m packageManagers) Command(r *plan.Release) string {
-	u := m.checkout.uploadOf(r.Base.Package, r.NewVersion)
+func (m *packageManagers) Command(r *plan.Release) string {
+	u := m.uploadOf(r)
 	if u.Script == "" && u.Artifacts == nil {
 		return ""
 	}
@@ -56,9 +78,8 @@ func (m packageManagers) Command(r *plan.Release) string {
 }
 
 // Publish implements [Runner].
-func (m packageManagers) Publish(ctx context.Context, u *Uploads) error {
-	p := u.publisher
-	if err := p.awaitTurn(ctx); err != nil {
+func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
+	if err := u.reservation.awaitTurn(ctx); err != nil {
 		return err
 	}
 	releases := make(map[string]*plan.Release)
@@ -68,12 +89,12 @@ func (m packageManagers) Publish(ctx context.Context, u *Uploads) error {
 	// If the cluster fails, nothing more is started, but the running uploads go on.
 	starting, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	return p.batch.Each(starting, func(pkg *upload.Package) error {
-		r := releases[pkg.ID]
+	return m.batch.Each(starting, func(pkg *upload.Package) error {
 		var failed error
-		err := u.Do(ctx, []*plan.Release{r}, func() error {
-			failed = p.batch.Upload(ctx, pkg, upload.Options{
-				Rerun: p.mayHaveUploaded(), Backport: r.Backport, Uncommitted: u.uncommitted,
+		err := u.Do(ctx, []*plan.Release{releases[pkg.ID]}, func(current []*plan.Release) error {
+			r := current[0]
+			failed = m.batch.Upload(ctx, pkg, upload.Options{
+				Rerun: u.decision.mayHaveUploaded(), Backport: r.Backport, Uncommitted: u.uncommitted,
 				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved) },
 			})
 			return failed
@@ -83,61 +104,4 @@ func (m packageManagers) Publish(ctx context.Context, u *Uploads) error {
 		}
 		return err
 	})
-}
-
-// mayHaveUploaded reports whether an earlier run of this release may have uploaded a version.
-func (p *publisher) mayHaveUploaded() bool { return p.rerun != nil || p.marked }
-
-// checkIndexes returns an error if a package manager cannot upload, or if somebody else has uploaded a planned version.
-func (p *publisher) checkIndexes(ctx context.Context) (err error) {
-	c := p.checkout
-	if !c.Upload || len(p.Releases) == 0 || p.onlyRestores() {
-		return nil
-	}
-	var packages []*upload.Package
-	for _, r := range p.Releases {
-		packages = append(packages, c.uploadOf(r.Base.Package, r.NewVersion))
-	}
-	if p.batch, err = c.newBatch(packages); err != nil {
-		return err
-	}
-	if err := p.batch.Check(ctx); err != nil || p.mayHaveUploaded() {
-		return err
-	}
-	existing, err := p.batch.Existing(ctx)
-	if err != nil || len(existing) == 0 {
-		return err
-	}
-	if owners, err := c.Client.Owners(ctx); err == nil && owners.Revision != p.owners.Revision {
-		return errPlanAgain // a concurrent run of this release may have uploaded them
-	}
-	first := existing[0]
-	otherwise := fmt.Sprintf(`run "tesd record %s %s", and pass --next-free`, first.ID, first.Version)
-	if c.Offline {
-		otherwise = fmt.Sprintf("ask for a higher version with %s=VERSION", first.ID)
-	}
-	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
-		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
-		"If that commit is unknown, %s.",
-		phrase.List(existing), p.project.Package(first.ID).TagFormat.Tag(first.Version), otherwise)
-}
-
-// awaitTurn waits while another run of the release has an older lease, so that only one of them uploads.
-func (p *publisher) awaitTurn(ctx context.Context) error {
-	run, hasLease := p.hold.(*client.Run)
-	for pause := minPoll; hasLease; pause = min(2*pause, maxPoll) {
-		if first, err := run.IsFirst(ctx); first || err != nil {
-			return err
-		}
-		if err := p.confirm(ctx); err != nil || p.released.Load() {
-			return err
-		}
-		p.checkout.Logf("waiting for the run that is uploading reservation %d; if that job has died, its lease will expire", p.reserved.Reservation)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
-		}
-	}
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/publish"
 )
 
@@ -40,7 +41,7 @@ func TestRecordedPlans(t *testing.T) {
 				t.Fatal(err)
 			}
 			args := []string{recorded.Seed + "=" + recorded.Type}
-			plan, err := publish.Preview(t.Context(), publish.Options{Dir: dir, Args: args, Logf: func(string, ...any) {}})
+			plan, err := publish.Preview(t.Context(), publish.Options{Options: checkout.Options{Dir: dir, Logf: func(string, ...any) {}}, Args: args})
 			if err != nil {
 				t.Fatal(err)
 			}

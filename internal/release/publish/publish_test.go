@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 )
@@ -55,7 +56,7 @@ func TestRerunOnAnotherDayCreatesTheSameCommit(t *testing.T) {
 		git(first, args...)
 	}
 
-	o := publish.Options{Dir: first, Environ: env, Client: clienttest.New(t).Client(), Now: time.Now(), Logf: t.Logf, Args: []string{"minor"}}
+	o := publish.Options{Options: checkout.Options{Dir: first, Environ: env, Logf: t.Logf}, Client: clienttest.New(t).Client(), Now: time.Now(), Args: []string{"minor"}}
 	failure := errors.New("the upload failed")
 	if _, err := publish.Publish(t.Context(), o, command{err: failure}); !errors.Is(err, failure) {
 		t.Fatalf("the first run ended with %v, want %v", err, failure)

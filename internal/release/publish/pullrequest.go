@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 )
@@ -17,9 +18,11 @@ const releaseBranchPrefix = "tesd/release/"
 
 // A proposer is a job that releases through pull requests.
 type proposer struct {
-	*checkout
+	*checkout.Checkout
+	options  Options
+	ledger   ledger
 	runner   Runner
-	journal  journal
+	branch   git.Branch
 	forge    forge.Forge
 	branches forge.Branches
 	head     string
@@ -28,13 +31,8 @@ type proposer struct {
 // PublishByPullRequest publishes the release pull request that was merged last, unless that is done. Then it opens, updates
 // or closes the next one. It commits nothing to the current branch.
 func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Result, error) {
-	o.Push = true
-	c, err := findRepository(ctx, o)
+	p, err := newProposer(ctx, o, runner)
 	if err != nil {
-		return nil, err
-	}
-	p := &proposer{checkout: c, runner: runner, journal: journal{repo: c.repo, logf: c.Logf}}
-	if err := p.connect(ctx); err != nil {
 		return nil, err
 	}
 	merge, err := p.unpublishedMerge(ctx)
@@ -59,31 +57,35 @@ func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Resul
 	return result, err
 }
 
-// connect finds the branch and the forge.
-func (p *proposer) connect(ctx context.Context) error {
-	unlock, err := p.journal.begin(ctx)
+// newProposer finds the branch, the forge and the ledger.
+func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, error) {
+	c, err := checkout.OpenRepository(ctx, o.Options)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	unlock, err := c.Journal().Begin(ctx)
+	if err != nil {
+		return nil, err
 	}
 	defer unlock()
-	if p.head, err = p.repo.Resolve(ctx, "HEAD"); err != nil {
-		return err
+	p := &proposer{Checkout: c, options: o, runner: runner}
+	if p.head, p.branch, err = findBranch(ctx, c, "--pull-request"); err != nil {
+		return nil, err
 	}
-	branch, err := p.repo.Branch(ctx, p.head, p.config.DefaultBranch)
-	switch {
-	case err != nil:
-		return err
-	case branch.Name == "":
-		return errors.New(`--pull-request needs a branch, but HEAD is detached and the CI system names none; run "git switch -C BRANCH" first`)
-	case strings.HasPrefix(branch.Name, releaseBranchPrefix):
-		return plan.Conflictf("%s is the branch of a release pull request; run the command on the branch that it targets", branch.Name)
+	if strings.HasPrefix(p.branch.Name, releaseBranchPrefix) {
+		return nil, plan.Conflictf("%s is the branch of a release pull request; run the command on the branch that it targets", p.branch.Name)
 	}
-	p.branches = forge.Branches{Head: releaseBranchPrefix + branch.Name, Base: branch.Name}
-	if p.forge, err = p.openForge(ctx); errors.Is(err, forge.ErrUnavailable) {
-		return fmt.Errorf("--pull-request needs a forge, but %w", err)
+	p.branches = forge.Branches{Head: releaseBranchPrefix + p.branch.Name, Base: p.branch.Name}
+	if p.forge, err = openForge(ctx, c); errors.Is(err, forge.ErrUnavailable) {
+		return nil, fmt.Errorf("--pull-request needs a forge, but %w", err)
+	} else if err != nil {
+		return nil, err
 	}
-	return err
+	p.ledger, err = openLedger(ctx, c, o)
+	return p, err
 }
+
+func (p *proposer) planner() planner { return newPlanner(p.Checkout, p.options, p.ledger) }
 
 // unpublishedMerge returns the commit that has merged the last release pull request, if HEAD contains that commit and its
 // release is not done. Otherwise it returns "".
@@ -92,13 +94,15 @@ func (p *proposer) unpublishedMerge(ctx context.Context) (string, error) {
 	if err != nil || merged == nil {
 		return "", err
 	}
-	if _, err := p.repo.ReadRemote(ctx, p.branches.Base); err != nil { // another job may have pushed the tags
-		return "", err
-	}
-	pr, err := p.readProject(ctx)
+	remote, err := p.Repo.ReadRemote(ctx, p.branches.Base) // another job may have pushed the tags
 	if err != nil {
 		return "", err
 	}
+	s, err := p.planner().readProject(ctx, remote)
+	if err != nil {
+		return "", err
+	}
+	pr := s.project
 	merge := pr.History.Get(merged.Commit)
 	switch {
 	case merge == nil && pr.History.Shallow:
@@ -111,14 +115,14 @@ func (p *proposer) unpublishedMerge(ctx context.Context) (string, error) {
 
 // isPublished reports whether the release of a merge has ended, or a later commit has been released.
 func isPublished(pr *plan.Project, merge *plan.Commit) bool {
-	last := lastTaggedCommit(pr)
+	last := pr.LastTaggedCommit()
 	if last != nil && last != merge && last.Follows(merge) {
 		return true
 	}
 	released := last == merge
 	for _, pkg := range pr.Packages {
 		for _, a := range pkg.Ledger {
-			if a.Ref != merge.ID || !a.HasReservation() {
+			if a.Ref != merge.ID || !a.IsByTesd() {
 				continue
 			}
 			// Only the plan of the merge has the late notes for a missing tag.
@@ -136,44 +140,19 @@ func isPublished(pr *plan.Project, merge *plan.Commit) bool {
 func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, err error) {
 	if merge != "" && merge != p.head {
 		p.Logf("checking out commit %.7s, which has merged the release pull request; ignored files stay as they are, so build with --build", merge)
-		back, visitErr := p.repo.Visit(ctx, merge)
+		back, visitErr := p.Repo.Visit(ctx, merge)
 		if visitErr != nil {
 			return nil, visitErr
 		}
 		defer func() { err = errors.Join(err, back()) }()
 	}
-	o := p.Options
+	o := p.options
 	o.Args = nil
-	c, err := findRepository(ctx, o) // with the settings of that commit
+	c, err := checkout.OpenRepository(ctx, o.Options) // with the settings of that commit
 	if err != nil {
 		return nil, err
 	}
-	c.repo = c.repo.OnBranch(p.branches.Base)
-	j := newJob(c, p.runner)
-	j.forge, j.byPullRequest, j.merged = p.forge, true, merge != ""
-	return j.publish(ctx, c)
-}
-
-// solveMerged plans the release of a merged pull request: the versions that the files have, and no others.
-func (p *publisher) solveMerged(ctx context.Context) error {
-	if !p.merged {
-		p.rerun, p.finished = nil, false
-		return nil
-	}
-	if err := p.solve(ctx); err != nil {
-		return err
-	}
-	p.Releases = slices.DeleteFunc(p.Releases, func(r *plan.Release) bool {
-		hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
-		return !r.WasPending() && !hasNoFile
-	})
-	for _, r := range p.Releases {
-		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
-			p.checkout.Logf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
-				r.EntityID, r.Base.Declared, r.NewVersion)
-			p.Releases = []*plan.Release{}
-			break
-		}
-	}
-	return nil
+	c.Repo = c.Repo.OnBranch(p.branches.Base)
+	push := &pushDelivery{localDelivery: localDelivery{c}, branch: p.branch, forge: p.forge}
+	return newRun(c, o, p.ledger, mergedDelivery{pushDelivery: push, isDue: merge != ""}, p.runner).publish(ctx)
 }

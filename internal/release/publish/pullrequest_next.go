@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
-	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 )
@@ -28,13 +28,13 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if base, err := p.repo.ReadRemote(ctx, p.branches.Base); err != nil {
+	if base, err := p.Repo.ReadRemote(ctx, p.branches.Base); err != nil {
 		return "", err
 	} else if base.Tip != p.head {
 		p.Logf("HEAD is not the tip of %s at origin, so the release pull request is left to the job of that commit", p.branches.Base)
 		return "", nil
 	}
-	old, err := p.repo.ReadRemote(ctx, p.branches.Head)
+	old, err := p.Repo.ReadRemote(ctx, p.branches.Head)
 	if err != nil {
 		return "", err
 	}
@@ -53,8 +53,8 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 		return "", p.forge.ClosePullRequest(ctx, open.Number)
 	}
 	// Another push of the same files would only dismiss the reviews.
-	if isCurrent := p.repo.Tree(ctx, old.Tip) == p.repo.Tree(ctx, commit) && p.repo.Contains(ctx, old.Tip, p.head); !isCurrent {
-		if err := p.repo.ReplaceBranch(ctx, p.branches.Head, old.Tip, commit); err != nil {
+	if isCurrent := p.Repo.Tree(ctx, old.Tip) == p.Repo.Tree(ctx, commit) && p.Repo.Contains(ctx, old.Tip, p.head); !isCurrent {
+		if err := p.Repo.ReplaceBranch(ctx, p.branches.Head, old.Tip, commit); err != nil {
 			return "", err
 		}
 	}
@@ -65,63 +65,57 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 func (p *proposer) isEdited(ctx context.Context, tip string) bool {
 	edited := false
 	if tip != "" {
-		tree := p.repo.Tree(ctx, tip)
+		tree := p.Repo.Tree(ctx, tip)
 		edited = true // also if the commit cannot be read
-		p.repo.Log(ctx, tip, 1, func(g git.Commit) { edited = !strings.Contains(g.Message, treeTrailer+tree) })
+		p.Repo.Log(ctx, tip, 1, func(g git.Commit) { edited = !strings.Contains(g.Message, treeTrailer+tree) })
 	}
 	return edited
 }
 
 // commitProposal commits the next release on top of HEAD, and then returns to HEAD. The commit is "" if nothing is due.
-func (p *proposer) commitProposal(ctx context.Context) (next *Plan, commit string, err error) {
-	unlock, err := p.journal.begin(ctx)
+func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit string, err error) {
+	unlock, err := p.Journal().Begin(ctx)
 	if err != nil {
 		return nil, "", err
 	}
 	defer unlock()
-	if next, err = p.plan(ctx, neverRepeat); err != nil || len(next.Releases) == 0 {
+	if next, err = p.planner().decideAnew(ctx, nil); err != nil || len(next.Releases) == 0 {
 		return next, "", err
 	}
 	// A pre-release keeps its changesets, which would ask for the next one at once.
-	if last := lastTaggedCommit(next.project); p.Preid != "" && last != nil && last.ID == p.head {
+	if last := next.project.LastTaggedCommit(); p.options.Preid != "" && last != nil && last.ID == p.head {
 		return next, "", nil
 	}
-	files, _, err := next.edits(ctx, plan.ForPullRequest)
-	if err = cmp.Or(next.checkBranch(), next.checkFresh(), next.checkInstallable(), next.checkTags(), err, p.requireClean(ctx), p.repo.CheckWritable(ctx)); err != nil {
+	edits, err := p.Edits(ctx, next.Plan, plan.ForPullRequest, p.options.Now)
+	if err = cmp.Or(next.checkBranch(), next.checkFresh(), next.checkInstallable(), next.checkTags(), err, p.RequireClean(ctx), p.Repo.CheckWritable(ctx)); err != nil {
 		return nil, "", err
 	}
-	back, err := p.repo.Visit(ctx, p.head)
+	back, err := p.Repo.Visit(ctx, p.head)
 	if err != nil {
 		return nil, "", err
 	}
-	commit, err = p.commitFiles(ctx, next, files)
+	commit, err = p.commitFiles(ctx, next, edits)
 	return next, commit, errors.Join(err, back())
 }
 
-func (p *proposer) commitFiles(ctx context.Context, next *Plan, files []workspace.FileEdit) (commit string, err error) {
-	err = p.journal.transact(ctx, p.head, files, func() (err error) {
-		if p.config.Prepare != "" {
-			if err := p.runner.Prepare(ctx, p.root, p.config.Prepare, next.prepareEnv(), nil); err != nil {
-				return err
-			}
-		}
-		commit, err = p.repo.CommitAll(ctx, p.title(next))
+func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checkout.Edits) (commit string, err error) {
+	err = p.Journal().Commit(ctx, p.head, edits, prepareWith(ctx, p.runner, p.Root, nil), func() (err error) {
+		commit, err = p.Repo.CommitAll(ctx, p.title(next))
 		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	return p.repo.Reword(ctx, p.title(next)+"\n\n"+treeTrailer+p.repo.Tree(ctx, commit)) // hooks may have changed the tree
+	return p.Repo.Reword(ctx, p.title(next)+"\n\n"+treeTrailer+p.Repo.Tree(ctx, commit)) // hooks may have changed the tree
 }
 
 // title returns the subject of the commit, which is also the title of the pull request.
-func (p *proposer) title(next *Plan) string {
-	subject, _, _ := strings.Cut(commitMessage(p.config.CommitMessage, next.Releases, 0), "\n")
-	return strings.TrimSpace(skipMarker.ReplaceAllString(subject, ""))
+func (p *proposer) title(next *decision) string {
+	return strings.TrimSpace(skipMarker.ReplaceAllString(p.CommitSubject(next.Plan), ""))
 }
 
 // describeProposal updates the open pull request, or else opens one. It returns the URL.
-func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest, next *Plan) (url string, err error) {
+func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest, next *decision) (url string, err error) {
 	body := "Merge this pull request to release these versions.\n\n" + skipMarker.ReplaceAllString(next.Markdown(), "")
 	verb := "updated"
 	if open != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -19,18 +20,19 @@ const recordBatch = 2000
 // RecordTags records the release tags of all branches that the ledger lacks, and returns their versions. It creates the
 // entities that are missing, and stores the details of the versions that have none.
 func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedVersion, error) {
-	c, err := findRepository(ctx, o)
+	c, err := checkout.OpenRepository(ctx, o.Options)
 	if err != nil {
 		return nil, err
 	}
-	owners, err := c.readOwners(ctx)
+	l, err := newClusterLedger(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
-	pr, err := c.readProject(ctx)
+	s, err := newPlanner(c, o, l).readProject(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
+	pr := s.project
 	if pr.History.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}
@@ -45,16 +47,16 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	}
 	all := func(*plan.Package, plan.ReleaseTag) bool { return true }
 	versions := unrecordedTags(pr.Packages, all)
-	if err := owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
+	if err := l.owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
 		return versions, err
 	}
-	if err := c.createEntities(ctx, pr.Packages, versions, nil); err != nil {
+	if err := l.createEntities(ctx, pr.Packages, versions, nil); err != nil {
 		return nil, err
 	}
-	if err := c.record(ctx, versions, owners.source(pr)); err != nil {
+	if err := l.record(ctx, versions, l.owners.source(pr)); err != nil {
 		return nil, err
 	}
-	return versions, c.describeTags(ctx, pr, owners)
+	return versions, l.describeTags(ctx, pr)
 }
 
 // unrecordedTags returns the versions that the ledger lacks, of the tags that count. Those of a package are in order.
@@ -64,7 +66,7 @@ func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.Re
 		var previous version.Version
 		for _, tag := range p.Tags {
 			a := p.Ledger.Get(tag.Version)
-			known := a.Is(plan.Released) || a.Is(plan.Reverted) || tag.Version.Compare(previous) == 0
+			known := a.IsInCluster() && a.Is(plan.Released) || a.Is(plan.Reverted) || tag.Version.Compare(previous) == 0
 			if !known && counts(p, tag) {
 				previous = tag.Version
 				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time})
@@ -83,7 +85,7 @@ func entitiesOf(versions []client.RecordedVersion) (ids []string) {
 
 // createEntities creates the entities that recorded versions and releases need. A package without either gets no entity,
 // because its initial version would count as released.
-func (c *checkout) createEntities(ctx context.Context, packages []*plan.Package, recorded []client.RecordedVersion, releases []*plan.Release) error {
+func (g *registry) createEntities(ctx context.Context, packages []*plan.Package, recorded []client.RecordedVersion, releases []*plan.Release) error {
 	initial := make(map[string]string)
 	for _, r := range releases {
 		initial[r.EntityID] = startOf(r).String()
@@ -104,7 +106,7 @@ func (c *checkout) createEntities(ctx context.Context, packages []*plan.Package,
 				Scheme: p.Scheme, CurrentVersion: initial[p.ID],
 			})
 		case p.LacksScheme: // the entity is from before schemes
-			e, err := c.Client.Entity(ctx, p.ID)
+			e, err := g.client.Entity(ctx, p.ID)
 			if err != nil {
 				return err
 			}
@@ -115,13 +117,13 @@ func (c *checkout) createEntities(ctx context.Context, packages []*plan.Package,
 	if entities == nil {
 		return nil
 	}
-	_, err := c.Client.Apply(ctx, client.ApplyRequest{Entities: entities})
+	_, err := g.client.Apply(ctx, client.ApplyRequest{Entities: entities})
 	return err
 }
 
 func lastReleased(l plan.Ledger) (last version.Version) {
 	for _, a := range l {
-		if a.Is(plan.Released) {
+		if a.IsInCluster() && a.Is(plan.Released) {
 			last = version.Max(last, a.Version)
 		}
 	}
@@ -129,9 +131,9 @@ func lastReleased(l plan.Ledger) (last version.Version) {
 }
 
 // record records versions. source is nil if the cluster accepts none.
-func (c *checkout) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
+func (g *registry) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
 	for batch := range slices.Chunk(versions, recordBatch) {
-		if _, err := c.Client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
+		if _, err := g.client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
 			return err
 		}
 	}
@@ -140,44 +142,51 @@ func (c *checkout) record(ctx context.Context, versions []client.RecordedVersion
 
 // register creates the entities of a new release, and records the tags that the plan has counted. A token may be limited
 // to the packages that it releases.
-func (p *publisher) register(ctx context.Context) error {
-	err := p.registerPackages(ctx, p.project.Packages)
+func (l *clusterLedger) register(ctx context.Context, d *decision) error {
+	err := l.registerPackages(ctx, d, d.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
 	}
 	var released []*plan.Package
-	for _, r := range p.Releases {
+	for _, r := range d.Releases {
 		released = append(released, r.Base.Package)
 	}
-	return p.registerPackages(ctx, released)
+	return l.registerPackages(ctx, d, released)
 }
 
-func (p *publisher) registerPackages(ctx context.Context, packages []*plan.Package) error {
-	c := p.checkout
-	tagged := unrecordedTags(packages, p.hasCounted)
-	if err := p.owners.check(ctx, p.project, entitiesOf(tagged)); err != nil {
+func (l *clusterLedger) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
+	tagged := unrecordedTags(packages, d.hasCounted)
+	if err := l.owners.check(ctx, d.project, entitiesOf(tagged)); err != nil {
 		return err
 	}
-	if err := c.createEntities(ctx, packages, tagged, p.Releases); err != nil {
+	if err := l.createEntities(ctx, packages, tagged, d.Releases); err != nil {
 		return err
 	}
 	versions := slices.Clone(tagged)
-	for _, r := range p.Releases { // later runs must count from the same commit, although the evidence changes
+	for _, r := range d.Releases { // later runs must count from the same commit, although the evidence changes
 		if past := r.Base.Baseline; past != nil && past.Commit != nil {
 			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
 		}
 	}
-	if err := c.record(ctx, versions, p.owners.source(p.project)); err != nil || len(tagged) == 0 {
+	if err := l.record(ctx, versions, l.owners.source(d.project)); err != nil || len(tagged) == 0 {
 		return err
 	}
 	slices.Reverse(tagged) // the list may be cut, and the latest versions matter most
-	c.Logf("recorded from tags: %s", listVersions(tagged))
+	l.checkout.Logf("recorded from tags: %s", listVersions(tagged))
 	return nil
 }
 
-// hasCounted reports whether HEAD contains a tag, or the plan counts from its version all the same.
-func (p *Plan) hasCounted(pkg *plan.Package, tag plan.ReleaseTag) bool {
-	return p.project.History.Contains(tag.Commit) || tag.Version.Compare(p.Bases.Of(pkg).Last) == 0
+// hasCounted reports whether HEAD contains the tag of an earlier release, or the plan counts from its version all the same.
+func (d *decision) hasCounted(p *plan.Package, tag plan.ReleaseTag) bool {
+	if d.plans(p, tag) {
+		return false
+	}
+	return d.project.History.Contains(tag.Commit) || tag.Version.Compare(d.Bases.Of(p).Last) == 0
+}
+
+// plans reports whether a tag belongs to the release that the run continues, because only some of its tags were pushed.
+func (d *decision) plans(p *plan.Package, tag plan.ReleaseTag) bool {
+	return d.earlier != nil && d.earlier.versions[p].Compare(tag.Version) == 0
 }
 
 func listVersions(versions []client.RecordedVersion) string {

@@ -10,9 +10,39 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
-	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
+
+// An uploader is the [Runner] of a run: the user's command, or the [packageManagers].
+type uploader interface {
+	Runner
+
+	// checkIndexes returns an error if an upload is certain to fail. It also returns the planned versions that somebody
+	// else has uploaded.
+	checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error)
+}
+
+// newUploader chooses the uploader of a run.
+func newUploader(c *checkout.Checkout, o Options, runner Runner) uploader {
+	if o.Upload {
+		return newPackageManagers(c, o, runner)
+	}
+	return userCommand{runner}
+}
+
+// A userCommand is an uploader whose index tesd does not know.
+type userCommand struct{ Runner }
+
+func (userCommand) checkIndexes(context.Context, *decision) ([]*upload.Package, error) {
+	return nil, nil
+}
+
+// hasUploads reports whether any release of a plan has a command.
+func hasUploads(runner Runner, p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Releases, func(r *plan.Release) bool { return runner.Command(r) != "" })
+}
 
 // Uploads is what a [Runner] has to upload.
 type Uploads struct {
@@ -20,161 +50,139 @@ type Uploads struct {
 	Releases []*plan.Release // dependencies first
 	Reserved *client.ReserveResponse
 
-	publisher   *publisher
-	earlier     map[string]string // the digests of the commands that earlier runs have reported, by package
-	uncommitted bool              // the manifests have versions that the release commit lacks
+	decision    *decision
+	reservation *reservation
+	runner      Runner
+	progress    client.ProgressRequest // without uploads
+	uncommitted bool                   // the manifests have versions that the release commit lacks
 }
 
 // upload lets the runner publish the release commit, from a work tree that has nothing else.
-func (p *publisher) upload(ctx context.Context) error {
-	defer p.unlock()
-	if p.released.Load() {
+func (a *attempt) upload(ctx context.Context) error {
+	defer a.unlock()
+	if a.reservation.committed.Load() {
 		return nil
 	}
-	u := &Uploads{Root: p.checkout.root, Releases: p.Releases, Reserved: p.reserved, publisher: p, earlier: commandsOf(p.earlierState())}
-	if p.untracked != nil {
-		p.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(p.untracked))
+	if a.work.leftovers != nil {
+		a.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(a.work.leftovers))
 	}
-	err := p.journal.setAside(p.untracked)
+	err := a.journal().SetAside(a.work.leftovers)
 	if err == nil {
-		err = p.buildAndPublish(ctx, u)
+		err = a.buildAndPublish(ctx)
 	}
-	return errors.Join(err, p.journal.putBack())
+	return errors.Join(err, a.journal().PutBack())
 }
 
 // buildAndPublish calls the runner. Meanwhile, the manifests that keep a placeholder have their real versions.
-func (p *publisher) buildAndPublish(ctx context.Context, u *Uploads) error {
+func (a *attempt) buildAndPublish(ctx context.Context) error {
+	u := &Uploads{
+		Root: a.checkout.Root, Releases: a.decision.Releases, Reserved: &a.reservation.response,
+		decision: a.decision, reservation: a.reservation, runner: a.uploader,
+		progress: a.progress(ctx), uncommitted: len(a.work.placeholders) > 0,
+	}
 	publish := func() error {
-		if err := p.runner.Build(ctx, u.Root, p.prepareEnv()); err != nil {
-			return err
+		if err := a.uploader.Build(ctx, u.Root, checkout.ScriptEnv(a.decision.Plan)); err != nil {
+			return inStep("build", "", err)
 		}
-		return p.runner.Publish(ctx, u)
+		return a.uploader.Publish(ctx, u)
 	}
-	files, err := p.placeholderEdits()
-	if err != nil {
-		return err
-	}
-	if len(files) == 0 {
-		p.unlock() // the command may call tesd
+	if !u.uncommitted {
+		a.unlock() // the command may call tesd
 		return publish()
 	}
 	// The work tree stays locked, because another run would undo the edits.
-	u.uncommitted = true
-	return p.journal.overlay(ctx, p.releaseCommit, files, publish)
-}
-
-// hasUploads reports whether any of the releases has a command.
-func (p *publisher) hasUploads() bool {
-	return slices.ContainsFunc(p.Releases, func(r *plan.Release) bool { return p.runner.Command(r) != "" })
-}
-
-func commandsOf(state *client.ReleaseState) map[string]string {
-	commands := make(map[string]string)
-	for _, upload := range state.Uploads {
-		commands[upload.EntityID] = upload.Command
-	}
-	return commands
+	return a.journal().Overlay(ctx, a.commit, a.work.placeholders, publish)
 }
 
 // Do calls upload, which must upload the given releases, and reports its success to the cluster. It skips the call if the
 // same command has uploaded all of them, or if they were recorded as released. Just before the call, it confirms the
-// lease and updates the fields Current and Backport.
+// lease. upload gets copies of the releases whose fields Current and Backport are up to date.
 //
 // Do is safe for concurrent use with different releases.
-func (u *Uploads) Do(ctx context.Context, releases []*plan.Release, upload func() error) error {
-	p := u.publisher
-	if p.hasUploaded(u.earlier, releases) {
-		p.checkout.Logf("skipping %s, which an earlier run has uploaded", phrase.List(releases))
+func (u *Uploads) Do(ctx context.Context, releases []*plan.Release, upload func([]*plan.Release) error) error {
+	r := u.reservation
+	if earlier := u.decision.earlier; earlier != nil && u.hasUploaded(earlier.uploads, releases) {
+		r.logf("skipping %s, which an earlier run has uploaded", phrase.List(releases))
 		return nil
 	}
-	if err := p.confirm(ctx); err != nil || p.released.Load() {
+	if err := r.confirm(ctx); err != nil || r.committed.Load() {
 		return err
 	}
-	if p.refresh(ctx, releases) {
-		p.checkout.Logf("skipping %s, which is already published", phrase.List(releases))
+	current, published := u.refresh(ctx, releases)
+	if published {
+		r.logf("skipping %s, which is already published", phrase.List(releases))
 		return nil
 	}
-	if err := upload(); err != nil {
+	if err := upload(current); err != nil && len(releases) == 1 {
+		return inStep("upload", releases[0].EntityID, err)
+	} else if err != nil {
 		return err
 	}
-	var uploads []client.Upload
-	for _, r := range releases {
-		uploads = append(uploads, client.Upload{EntityID: r.EntityID, Version: r.NewVersion, Command: p.commandDigest(r)})
+	progress := u.progress
+	for _, release := range releases {
+		if release.Base.Ledger.Get(release.New).IsRecorded() { // the reservation lacks it
+			continue
+		}
+		progress.Uploads = append(progress.Uploads, client.Upload{EntityID: release.EntityID, Version: release.NewVersion, Command: r.digest(u.runner.Command(release))})
 	}
-	return p.report(ctx, uploads)
+	return r.report(ctx, progress)
 }
 
-// commandDigest hides the command of a release, which can contain secrets. The salt is the id of the reservation.
-func (p *publisher) commandDigest(r *plan.Release) string {
-	mac := hmac.New(sha256.New, []byte(p.reserved.TransactionID))
-	mac.Write([]byte(p.runner.Command(r)))
+// digest hides a command, which can contain secrets. The salt is the id of the reservation.
+func (r *reservation) digest(command string) string {
+	mac := hmac.New(sha256.New, []byte(r.response.TransactionID))
+	mac.Write([]byte(command))
 	return fmt.Sprintf("%x", mac.Sum(nil))
 }
 
-// hasUploaded reports whether the commands of this run have uploaded all the releases.
-func (p *publisher) hasUploaded(commands map[string]string, releases []*plan.Release) bool {
-	return !slices.ContainsFunc(releases, func(r *plan.Release) bool { return commands[r.EntityID] != p.commandDigest(r) })
+// hasUploaded reports whether the commands of this run are those that have uploaded all the releases.
+func (u *Uploads) hasUploaded(uploads map[string]string, releases []*plan.Release) bool {
+	return !slices.ContainsFunc(releases, func(r *plan.Release) bool { return uploads[r.EntityID] != u.reservation.digest(u.runner.Command(r)) })
 }
 
-// refresh takes note of what other runs have done to the packages since the plan, and reports whether the releases are
-// published by now. If the cluster is unavailable, the plan's view stays.
-func (p *publisher) refresh(ctx context.Context, releases []*plan.Release) (published bool) {
-	now, err := p.readAgain(ctx, releases)
+// refresh returns releases as the cluster sees them now, and reports whether other runs have published all of them since
+// the plan. If the cluster is unavailable, the plan's view stays.
+func (u *Uploads) refresh(ctx context.Context, releases []*plan.Release) (current []*plan.Release, published bool) {
+	now, err := u.reservation.registry.readAgain(ctx, releases)
 	if err != nil {
-		return false
+		return releases, false
 	}
 	recorded, uploaded := true, true
 	for _, r := range releases {
-		r.CompareWithRegistry(now)
+		current = append(current, r.AsOf(now))
 		a := now.Ledgers[r.EntityID].Get(r.New)
-		recorded, uploaded = recorded && a.Is(plan.Released), uploaded && a != nil && a.Uploaded
+		recorded = recorded && a.Is(plan.Released)
+		uploaded = uploaded && a != nil && a.Uploaded
 	}
 	if recorded || !uploaded {
-		return recorded
+		return current, recorded
 	}
-	state, err := p.state(ctx)
-	return err == nil && p.hasUploaded(commandsOf(state), releases)
-}
-
-// readAgain returns a snapshot with the entities and the ledgers of the releases.
-func (p *publisher) readAgain(ctx context.Context, releases []*plan.Release) (now *plan.Snapshot, err error) {
-	c := p.checkout
-	now = &plan.Snapshot{Workspace: &workspace.Workspace{}}
-	for _, r := range releases {
-		now.Workspace.Packages = append(now.Workspace.Packages, r.Base.Package.Package)
-	}
-	if len(releases) > 1 {
-		now.Entities, err = c.readEntities(ctx)
-	} else {
-		now.Entities, err = c.readEntity(ctx, releases[0].EntityID)
-	}
-	if err != nil {
-		return nil, err
-	}
-	now.Ledgers, err = c.readLedgers(ctx, now)
-	return now, err
+	progress, err := u.reservation.progress(ctx)
+	return current, err == nil && u.hasUploaded(uploadsOf(progress), releases)
 }
 
 // checkCommand returns an error if another run has committed the release without running this run's command. The user
 // would otherwise believe that the command has published the packages.
-func (p *publisher) checkCommand(ctx context.Context) error {
-	if !p.released.Load() || p.isLegacy() || p.checkout.Offline {
+func (a *attempt) checkCommand(ctx context.Context) error {
+	r := a.reservation
+	if !r.committed.Load() || !r.hasClaim {
 		return nil
 	}
-	r, err := p.checkout.Client.Reservation(ctx, p.reserved.Reservation)
+	now, err := r.registry.client.Reservation(ctx, r.number())
 	if err != nil {
 		return err
 	}
-	commands := commandsOf(r.Release)
-	for _, own := range p.Releases {
+	uploads := uploadsOf(now.Release)
+	for _, own := range a.decision.released().Releases {
+		command := a.uploader.Command(own)
 		// A package without a report was recorded by a person, unless no command has run at all.
-		reported, ok := commands[own.EntityID]
-		wasRecorded := !ok && len(commands) > 0
-		if p.runner.Command(own) == "" || reported == p.commandDigest(own) || wasRecorded {
+		reported, ok := uploads[own.EntityID]
+		wasRecorded := !ok && len(uploads) > 0
+		if command == "" || reported == r.digest(command) || wasRecorded {
 			continue
 		}
 		return plan.Conflictf("%s was published with another command (%s). Its commit and tags are restored, but this command did not run.\n"+
-			"If the packages are missing from their index, upload them from this commit without tesd, or release a new version.", own, describe(r))
+			"If the packages are missing from their index, upload them from this commit without tesd, or release a new version.", own, originOf(now))
 	}
 	return nil
 }

@@ -115,7 +115,9 @@ func TestImportsAreRefused(t *testing.T) {
 		{tool + "/plan/intent", module + tool + "/checkout/git", true},
 		{tool + "/plan/changelog", module + "client", true},
 		{"cmd/tesd/internal/cli", module + tool + "/adopt", true},
-		{tool + "/publish", module + tool + "/adopt", false},
+		{tool + "/publish", module + tool + "/adopt", true},
+		{tool + "/checkout", module + tool + "/adopt", false},
+		{tool + "/checkout", module + "client", true},
 		{"cmd/tesd/internal/stamp", module + tool + "/publish", true},
 		{"cmd/tesd/internal/stamp", module + tool + "/plan", false},
 	} {

@@ -17,9 +17,11 @@ func refuseLayer(dir, pkg string) string {
 	switch {
 	case doesIO && within(dir, tool+"/plan"):
 		return "a plan is a function of its arguments"
-	case pkg == module+tool+"/adopt" && dir != tool+"/publish":
-		return "only the release tool may infer settings"
-	case pkg == module+tool+"/publish" && dir == "cmd/tesd/internal/stamp":
+	case pkg == module+tool+"/adopt" && dir != tool+"/checkout":
+		return "settings are inferred only where a checkout is read"
+	case within(dir, tool+"/checkout") && (pkg == module+"client" || within(pkg, module+tool+"/publish")):
+		return "a checkout sees the cluster only as a Registry"
+	case (pkg == module+tool+"/checkout" || pkg == module+tool+"/publish") && dir == "cmd/tesd/internal/stamp":
 		return "scan and stamp get groups and tags from plan"
 	}
 	return ""

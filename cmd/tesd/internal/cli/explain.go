@@ -8,15 +8,15 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
-	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // printExplainedPlan prints a plan, followed by what each change means for it.
-func (r *remote) printExplainedPlan(p *publish.Plan) error {
+func (r *remote) printExplainedPlan(p *plan.Plan) error {
 	result := struct {
-		*publish.Plan
+		*plan.Plan
 		Changes []plan.Explanation `json:"changes"`
 	}{p, p.Explain()}
 	return r.Print(r.format, result, func(page *Page) {
@@ -46,8 +46,8 @@ func (r *remote) printExplainedPlan(p *publish.Plan) error {
 }
 
 // checkCoverage prints which packages have changed since a ref, and fails unless each change is described.
-func (r *remote) checkCoverage(ctx context.Context, o publish.Options, since string) error {
-	coverage, err := publish.CheckCoverage(ctx, o, since)
+func (r *remote) checkCoverage(ctx context.Context, o checkout.Options, since string) error {
+	coverage, err := checkout.CheckCoverage(ctx, o, since)
 	if err != nil {
 		return checkoutError(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/pipeline"
 	"github.com/tesd/tesd/internal/release/publish"
@@ -49,7 +50,7 @@ secrets that the pipeline needs.`,
 		if schema {
 			return a.Print("json", config.Schema(), nil)
 		}
-		proposal, err := publish.Propose(ctx, a.checkoutOptions(publish.Options{}, nil, nil))
+		proposal, err := checkout.Propose(ctx, a.checkoutOptions(publish.Options{}, nil, nil).Options)
 		if err != nil {
 			return checkoutError(err)
 		}
@@ -67,7 +68,7 @@ secrets that the pipeline needs.`,
 }
 
 // checkSettings returns an error that lists the settings which tesd.yaml lacks. Weak ones do not count.
-func (a *App) checkSettings(p *publish.Proposal) error {
+func (a *App) checkSettings(p *checkout.Proposal) error {
 	missing := listSettings(p.Settings, false)
 	if missing == "" {
 		return a.write([]byte(config.FileName + " covers this checkout.\n"))
@@ -75,7 +76,7 @@ func (a *App) checkSettings(p *publish.Proposal) error {
 	return fmt.Errorf("%s lacks these settings:\n%sRun \"tesd init\" to add them. To decline one, comment it out afterwards", config.FileName, missing)
 }
 
-func describeProposal(p *publish.Proposal) string {
+func describeProposal(p *checkout.Proposal) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Found %s: %s\n", count(len(p.Project.Packages), "package", "packages"), phrase.List(p.Project.Packages))
 	if len(p.Settings) == 0 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/publish"
 )
 
@@ -50,7 +51,7 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 	}
 	cmd.Env = slices.Concat(slices.DeleteFunc(slices.Clone(r.Environ), describesRelease), connection, j.variables(), []string{
 		"TESD_CHANGES=" + changes.Name(),
-		fmt.Sprintf("%s=%d:%s %s", publish.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(publish.EnclosingVariable)),
+		fmt.Sprintf("%s=%d:%s %s", checkout.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(checkout.EnclosingVariable)),
 	})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
 	if j.noForgeToken {
@@ -128,7 +129,7 @@ func (r *remote) reservationID(n uint64) string {
 // refuseNested returns an error if this process runs inside a release of one of the entities. A publish hook that calls
 // the release script would otherwise allocate a version at each level of the recursion.
 func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []string) error {
-	for field := range strings.FieldsSeq(r.Getenv(publish.EnclosingVariable)) {
+	for field := range strings.FieldsSeq(r.Getenv(checkout.EnclosingVariable)) {
 		text, id, _ := strings.Cut(field, ":")
 		n, _ := strconv.ParseUint(text, 10, 64)
 		outer, err := c.VerifyReservation(ctx, n, id)

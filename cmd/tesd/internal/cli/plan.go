@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 )
 
@@ -55,40 +56,37 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 		case check && (write || explain || len(args) > 0):
 			return Usagef("--check takes no arguments, and cannot be combined with --write or --explain")
 		case check:
-			return r.checkCoverage(ctx, a.checkoutOptions(o, nil, nil), since)
+			return r.checkCoverage(ctx, a.checkoutOptions(o, nil, nil).Options, since)
 		}
 		if o = a.checkoutOptions(o, nil, args); !offline {
 			if o.Client, err = r.client(); err != nil {
 				return err
 			}
 		}
-		var plan *publish.Plan
+		var planned *plan.Plan
 		if write {
 			a.Graceful()
-			plan, err = publish.Write(ctx, o, func(dir, script string, env []string) error {
-				if err := a.prepareUnreserved(ctx, dir, script, env); err != nil {
-					return fmt.Errorf("the files are written, but %w", err)
-				}
-				return nil
+			planned, err = publish.Write(ctx, o, func(dir, script string, env []string) error {
+				return a.prepareUnreserved(ctx, dir, script, env)
 			})
 		} else {
-			plan, err = publish.Preview(ctx, o)
+			planned, err = publish.Preview(ctx, o)
 		}
 		if err != nil {
 			return checkoutError(err)
 		}
 		if explain {
-			return r.printExplainedPlan(plan)
+			return r.printExplainedPlan(planned)
 		}
-		return r.printPlan(plan)
+		return r.printPlan(planned)
 	})
 }
 
-func (r *remote) printPlan(p *publish.Plan) error {
+func (r *remote) printPlan(p *plan.Plan) error {
 	return r.Print(r.format, p, func(page *Page) { r.writePlan(page, p) })
 }
 
-func (r *remote) writePlan(page *Page, p *publish.Plan) {
+func (r *remote) writePlan(page *Page, p *plan.Plan) {
 	if r.format == formatMarkdown || len(p.Releases) == 0 {
 		page.out.WriteString(printable(p.Markdown(), '\n', '\t'))
 		return

@@ -156,8 +156,8 @@ func pushAdvice(r *publish.Result) string {
 	switch {
 	case !r.Unpushed:
 		return ""
-	case r.Detached:
-		return " HEAD is detached, so run: git push --follow-tags origin HEAD:refs/heads/" + cmp.Or(r.Branch, "BRANCH")
+	case r.Branch.Detached:
+		return " HEAD is detached, so run: git push --follow-tags origin HEAD:refs/heads/" + cmp.Or(r.Branch.Name, "BRANCH")
 	}
 	return " Now run: git push --follow-tags"
 }
@@ -256,7 +256,8 @@ func (p *publishJob) Command(r *plan.Release) string {
 // Publish implements [publish.Runner].
 func (p *publishJob) Publish(ctx context.Context, u *publish.Uploads) error {
 	for _, step := range p.steps(u.Root, u.Releases) {
-		if err := u.Do(ctx, step.releases, func() error { return p.runStep(ctx, step, u.Reserved) }); err != nil {
+		run := func(current []*plan.Release) error { return p.runStep(ctx, publishStep{step.cmd, current}, u.Reserved) }
+		if err := u.Do(ctx, step.releases, run); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ type Branch struct {
 	Name      string // empty if HEAD is detached, and nothing says from which branch
 	IsDefault bool
 	Detached  bool
+	Fetched   string // the tip of the branch at the remote when it was last fetched; empty if unknown
 
 	Default     string   // the name of the default branch; empty if the clone has no branch that could be it
 	DefaultTips []string // the commits of the default branch, here and at origin
@@ -59,6 +60,7 @@ func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, er
 			b.Name = defaults[i]
 		}
 	}
+	b.Fetched = tips[originRefs+b.Name]
 	if b.IsDefault = slices.Contains(defaults, b.Name); b.IsDefault {
 		b.Default = b.Name
 	}

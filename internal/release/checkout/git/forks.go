@@ -3,7 +3,6 @@ package git
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -17,7 +16,7 @@ type Fork struct {
 func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, error) {
 	branches, originals := make(map[string]Commit), make(map[string][]authorship)
 	trees, byTree := make(map[string]string), make(map[string]string)
-	err := r.revList(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "%T %at %s", func(c Commit) {
+	err := r.revList(ctx, strings.Join(commits, "\n")+"\n^HEAD\n", "%T %s", func(c Commit) {
 		a, tree := parseAuthorship(c)
 		branches[c.ID], trees[c.ID], originals[a.subject] = c, tree, nil
 	}, "--stdin")
@@ -25,7 +24,7 @@ func (r *Repo) Forks(ctx context.Context, commits []string) (map[string]Fork, er
 		return nil, err
 	}
 	age := make(map[string]int)
-	err = r.revList(ctx, "", "%T %at %s", func(c Commit) {
+	err = r.revList(ctx, "", "%T %s", func(c Commit) {
 		a, tree := parseAuthorship(c)
 		age[c.ID], byTree[tree] = len(age), c.ID
 		if list, ok := originals[a.subject]; ok {
@@ -61,12 +60,11 @@ type authorship struct {
 	squashed    bool // it had such a number
 }
 
-// parseAuthorship parses a commit in the format "%T %at %s", and also returns its tree.
+// parseAuthorship parses a commit in the format "%T %s", and also returns its tree.
 func parseAuthorship(c Commit) (a authorship, tree string) {
-	tree, rest, _ := strings.Cut(c.Message, " ")
-	seconds, subject, _ := strings.Cut(rest, " ")
+	tree, subject, _ := strings.Cut(c.Message, " ")
 	a.id = c.ID
-	a.time, _ = strconv.ParseInt(seconds, 10, 64)
+	a.time = c.Authored.Unix()
 	a.subject, _, a.squashed = strings.Cut(subject, " (#")
 	return a, tree
 }

@@ -1,23 +1,45 @@
 package git
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"strings"
+)
 
 // markRefs starts the names of marks. They are neither branches nor tags, so forges do not list them and start no jobs.
 const markRefs = "refs/tesd/started/"
 
-// Mark marks a commit in this clone, and with push also at origin.
-func (r *Repo) Mark(ctx context.Context, commit string, push bool) error {
-	if _, err := r.run(ctx, "", "update-ref", markRefs+commit, commit); err != nil || !push {
-		return err
-	}
-	return r.push(ctx, markRefs+commit)
+// A Mark is a ref that is named after a commit. It points to a tag object, so that it can have a message.
+type Mark struct {
+	Object  string
+	Message string // empty if the ref points to the commit itself
 }
 
-// IsMarked reports whether [Repo.Mark] has marked a commit in this clone, or with askOrigin at origin.
-func (r *Repo) IsMarked(ctx context.Context, commit string, askOrigin bool) (bool, error) {
-	found, err := r.Resolve(ctx, markRefs+commit)
-	if err == nil && found == "" && askOrigin {
-		found, err = r.run(ctx, "", "ls-remote", "origin", markRefs+commit)
+// Marks returns the marks of this clone by their commits.
+func (r *Repo) Marks(ctx context.Context) (map[string]Mark, error) {
+	const format = "--format=%(refname:strip=3) %(objectname) %(if)%(object)%(then)%(contents)%(end)%00"
+	marks := make(map[string]Mark)
+	return marks, r.records(ctx, "", []string{"for-each-ref", format, markRefs}, func(record string) {
+		fields := strings.SplitN(strings.TrimPrefix(record, "\n"), " ", 3)
+		marks[fields[0]] = Mark{Object: fields[1], Message: fields[2]}
+	})
+}
+
+// Mark creates or replaces the mark of a commit in this clone.
+func (r *Repo) Mark(ctx context.Context, commit, message string) error {
+	tagger, err := r.run(ctx, "", "var", "GIT_COMMITTER_IDENT")
+	if err != nil {
+		return err
 	}
-	return found != "", err
+	object, err := r.run(ctx, fmt.Sprintf("object %s\ntype commit\ntag started\ntagger %s\n\n%s", commit, tagger, message), "mktag")
+	if err != nil {
+		return err
+	}
+	_, err = r.run(ctx, "", "update-ref", markRefs+commit, object)
+	return err
+}
+
+// PushMark copies the mark of a commit to the remote.
+func (r *Repo) PushMark(ctx context.Context, commit string) error {
+	return r.push(ctx, "+"+markRefs+commit)
 }

@@ -16,10 +16,11 @@ import (
 
 // A Commit is one commit of the history.
 type Commit struct {
-	ID      string
-	Parents []string
-	Time    time.Time // of the committer
-	Message string
+	ID       string
+	Parents  []string
+	Time     time.Time // of the committer
+	Authored time.Time
+	Message  string
 }
 
 // Log visits the commits that rev contains, children before their parents, and at most limit of them unless that is
@@ -30,14 +31,21 @@ func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit
 
 // revList visits the commits that args select, with messages in the given format.
 func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Commit), args ...string) error {
-	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=%ct " + format + "%x00"}, args...)
+	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=%ct %at " + format + "%x00"}, args...)
 	return r.records(ctx, stdin, args, func(record string) {
 		header, message, _ := strings.Cut(strings.TrimPrefix(record, "\n"), "\n")
 		ids := strings.Fields(strings.Clone(header)) // "commit", the commit, its parents
-		digits, message, _ := strings.Cut(message, " ")
-		seconds, _ := strconv.ParseInt(digits, 10, 64)
-		visit(Commit{ids[1], ids[2:], time.Unix(seconds, 0), message})
+		committed, message := cutTime(message)
+		authored, message := cutTime(message)
+		visit(Commit{ID: ids[1], Parents: ids[2:], Time: committed, Authored: authored, Message: message})
 	})
+}
+
+// cutTime splits a text into the Unix time in its first word and the rest.
+func cutTime(text string) (t time.Time, rest string) {
+	digits, rest, _ := strings.Cut(text, " ")
+	seconds, _ := strconv.ParseInt(digits, 10, 64)
+	return time.Unix(seconds, 0), rest
 }
 
 // UnmergedTags returns the tags that the default branch of origin does not contain. It returns none if that is unknown.

@@ -17,18 +17,30 @@ type Remote struct {
 	Tags map[string]string // the commits, by name
 }
 
-// ReadRemote lists a branch and the tags of origin, and fetches what the clone lacks of them. It changes no local tag.
+// Lacks reports whether the remote lacks a tag. A remote that was not read, which is nil, lacks none.
+func (r *Remote) Lacks(tag string) bool { return r != nil && r.Tags[tag] == "" }
+
+// HasChangedSince reports whether the branch or the number of tags differs from an earlier reading. Both can be nil.
+func (r *Remote) HasChangedSince(old *Remote) bool {
+	return r != nil && (r.Tip != old.Tip || len(r.Tags) != len(old.Tags))
+}
+
+// ReadRemote lists a branch, the tags and the marks of origin, and fetches what the clone lacks of them. It changes no
+// local tag.
 func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 	head := "refs/heads/" + branch
-	out, err := r.run(ctx, "", "ls-remote", "origin", head, "refs/tags/*")
+	out, err := r.run(ctx, "", "ls-remote", "origin", head, "refs/tags/*", markRefs+"*")
 	if err != nil {
 		return nil, err
 	}
 	remote := &Remote{Tags: make(map[string]string)}
+	marks := make(map[string]string) // the objects, by commit
 	for line := range strings.Lines(out) {
 		id, ref, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		if name, ok := strings.CutPrefix(ref, "refs/tags/"); ok {
 			remote.Tags[strings.TrimSuffix(name, "^{}")] = id // the commit of an annotated tag follows the tag
+		} else if commit, ok := strings.CutPrefix(ref, markRefs); ok && !strings.HasSuffix(commit, "^{}") {
+			marks[commit] = id
 		} else if ref == head {
 			remote.Tip = id
 		}
@@ -41,6 +53,17 @@ func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 	for name := range remote.Tags {
 		if _, ok := local[name]; !ok {
 			fmt.Fprintf(&refspecs, "refs/tags/%s:refs/tags/%[1]s\n", name)
+		}
+	}
+	if len(marks) > 0 {
+		known, err := r.Marks(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for commit, object := range marks {
+			if known[commit].Object != object {
+				fmt.Fprintf(&refspecs, "+%s:%[1]s\n", markRefs+commit)
+			}
 		}
 	}
 	if remote.Tip != "" && r.Tree(ctx, remote.Tip) == "" {

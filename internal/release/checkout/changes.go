@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 )
 
 // readChanges reads what has happened since the bases. Each field of [plan.Changes] says what it needs.
-func (c *checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes plan.Changes, err error) {
+func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes plan.Changes, err error) {
 	if bases.Changesets == nil {
 		err = c.readCommits(ctx, bases, &changes)
 	} else if bases.NeedChangesets() {
@@ -26,7 +26,7 @@ func (c *checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if err != nil {
 		return changes, err
 	}
-	if changes.Old, err = c.repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
+	if changes.Old, err = c.Repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
 		return changes, err
 	}
 	changes.Superseded, changes.Published = make(map[*plan.Package][]changelog.Note), make(map[*plan.Package][]changelog.Note)
@@ -57,9 +57,9 @@ func (c *checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 }
 
 // readCommits takes the steps that [plan.Work] lists.
-func (c *checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *plan.Changes) error {
-	if c.repo == nil && !bases.NamePackages() {
-		return plan.Usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s=minor", c.root, bases.Packages[0])
+func (c *Checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *plan.Changes) error {
+	if c.Repo == nil && !bases.NamePackages() {
+		return plan.Usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s=minor", c.Root, bases.Packages[0])
 	}
 	forks, err := c.readForks(ctx, bases.StrayCommits())
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *
 	if err != nil {
 		return err
 	}
-	old, err := c.repo.Blobs(ctx, work.Layout.SharedVersions(files))
+	old, err := c.Repo.Blobs(ctx, work.Layout.SharedVersions(files))
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (c *checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *
 		return err
 	}
 	diffs := work.Comparisons()
-	prints, err := c.repo.Fingerprints(ctx, gitDiffs(diffs))
+	prints, err := c.Repo.Fingerprints(ctx, gitDiffs(diffs))
 	if err != nil {
 		return err
 	}
@@ -93,11 +93,11 @@ func (c *checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *
 }
 
 // readForks relates commits on other branches to HEAD.
-func (c *checkout) readForks(ctx context.Context, commits []string) (map[string]plan.Fork, error) {
+func (c *Checkout) readForks(ctx context.Context, commits []string) (map[string]plan.Fork, error) {
 	if commits == nil {
 		return nil, nil
 	}
-	found, err := c.repo.Forks(ctx, commits)
+	found, err := c.Repo.Forks(ctx, commits)
 	forks := make(map[string]plan.Fork, len(found))
 	for id, fork := range found {
 		forks[id] = plan.Fork(fork)
@@ -114,7 +114,7 @@ func gitDiffs(diffs []plan.Diff) []git.Diff {
 }
 
 // readFiles reads the files of diffs. That is most of the work of a plan, so two processes of git share it.
-func (c *checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffOptions) (map[plan.Diff][]plan.FileChange, error) {
+func (c *Checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffOptions) (map[plan.Diff][]plan.FileChange, error) {
 	var (
 		files = make(map[plan.Diff][]plan.FileChange, len(diffs))
 		mu    sync.Mutex
@@ -126,13 +126,13 @@ func (c *checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffO
 		files[plan.Diff(d)] = append(files[plan.Diff(d)], plan.FileChange{Path: f.Path, Status: f.Status, OldPath: f.OldPath})
 	}
 	for _, half := range [][]plan.Diff{diffs[:len(diffs)/2], diffs[len(diffs)/2:]} {
-		g.Go(func() error { return c.repo.Files(ctx, gitDiffs(half), o, add) })
+		g.Go(func() error { return c.Repo.Files(ctx, gitDiffs(half), o, add) })
 	}
 	return files, g.Wait()
 }
 
 // readChangesets reads the changesets, and the commits that added and deleted files with their names.
-func (c *checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
+func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
 	folder := bases.Changesets.Dir
 	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil || changes.Changesets == nil {
 		return err
@@ -144,7 +144,7 @@ func (c *checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 		}
 	}
 	changes.Lives = make(map[string][]plan.Event)
-	err = c.repo.Files(ctx, diffs, git.DiffOptions{Dir: folder}, func(d git.Diff, f git.FileChange) {
+	err = c.Repo.Files(ctx, diffs, git.DiffOptions{Dir: folder}, func(d git.Diff, f git.FileChange) {
 		if f.Status == plan.Added || f.Status == plan.Deleted {
 			changes.Lives[f.Path] = append(changes.Lives[f.Path], plan.Event{Commit: bases.History.Get(d.To), Deleted: f.Status == plan.Deleted})
 		}
@@ -156,8 +156,8 @@ func (c *checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 }
 
 // readChangesetFolder returns the changesets in a folder, and the number of its other files.
-func (c *checkout) readChangesetFolder(folder string) (sets []*intent.Changeset, others int, err error) {
-	if _, err := os.Stat(filepath.Join(c.root, folder, "pre.json")); err == nil {
+func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset, others int, err error) {
+	if _, err := os.Stat(filepath.Join(c.Root, folder, "pre.json")); err == nil {
 		return nil, 0, fmt.Errorf("%s/pre.json:1: tesd has no pre mode; delete this file, and use --preid for pre-releases", folder)
 	}
 	for _, dir := range []string{folder, folder + "/pre"} { // where pre mode keeps those of its pre-releases
@@ -184,7 +184,7 @@ func (c *checkout) readChangesetFolder(folder string) (sets []*intent.Changeset,
 }
 
 // readNews reads the news fragments of a package.
-func (c *checkout) readNews(settings *intent.Towncrier) (plan.News, error) {
+func (c *Checkout) readNews(settings *intent.Towncrier) (plan.News, error) {
 	news := plan.News{Settings: settings}
 	for i, dir := range settings.Dirs {
 		if slices.Contains(settings.Dirs[:i], dir) {

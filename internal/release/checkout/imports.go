@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"context"
@@ -10,13 +10,13 @@ import (
 )
 
 // readImports reads what each merge of unrelated history brought along.
-func (c *checkout) readImports(ctx context.Context, imports []*plan.Import) error {
+func (c *Checkout) readImports(ctx context.Context, imports []*plan.Import) error {
 	var diffs []git.Diff
 	for _, imp := range imports {
 		diffs = append(diffs, git.Diff{From: imp.Own, To: imp.Foreign}, git.Diff{From: imp.Own, To: imp.Merge})
 	}
 	files := make(map[git.Diff][]git.FileChange)
-	err := c.repo.Files(ctx, diffs, git.DiffOptions{}, func(d git.Diff, f git.FileChange) {
+	err := c.Repo.Files(ctx, diffs, git.DiffOptions{}, func(d git.Diff, f git.FileChange) {
 		if f.Status != plan.Deleted || workspace.IsManifest(f.Path) {
 			files[d] = append(files[d], f)
 		}
@@ -34,7 +34,7 @@ func (c *checkout) readImports(ctx context.Context, imports []*plan.Import) erro
 			}
 		}
 	}
-	blobs, err := c.repo.Blobs(ctx, names)
+	blobs, err := c.Repo.Blobs(ctx, names)
 	for _, imp := range imports {
 		for name := range imp.Manifests {
 			imp.Manifests[name] = blobs[imp.Foreign+":"+name]

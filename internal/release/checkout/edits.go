@@ -1,9 +1,10 @@
-package publish
+package checkout
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/tesd/tesd/internal/release/adopt"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
@@ -12,31 +13,52 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// edits returns the files that the plan changes. needed is false if the checkout can be published without them, as after
-// the merge of a pull request that raised the versions.
-func (p *Plan) edits(ctx context.Context, target plan.Target) (files []workspace.FileEdit, needed bool, err error) {
-	actions, err := p.Actions(target, p.checkout.Now)
+// Edits are the files that a plan changes.
+type Edits struct {
+	Plan  *plan.Plan
+	Files []workspace.FileEdit
+
+	// Needed is false if the checkout can be published without the files, as after the merge of a pull request that has
+	// raised the versions.
+	Needed bool
+}
+
+// An editor computes the edits of one plan.
+type editor struct {
+	*plan.Plan
+	checkout *Checkout
+	project  *plan.Project
+}
+
+// Edits computes the files that a plan changes. date is that of the new entries in the changelogs.
+func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, date time.Time) (Edits, error) {
+	edits := Edits{Plan: p}
+	actions, err := p.Actions(target, date)
 	if err != nil {
-		return nil, false, err
+		return edits, err
 	}
-	if p.checkout.warn(actions.Warnings); len(actions.Versions) == 0 && len(actions.Entries) == 0 {
-		return nil, false, nil
+	c.Warn(actions.Warnings)
+	if len(actions.Versions) == 0 && len(actions.Entries) == 0 {
+		return edits, nil
 	}
-	if files, err = p.versionEdits(ctx, actions); err != nil {
-		return nil, false, err
+	e := editor{Plan: p, checkout: c, project: p.Bases.Project}
+	files, err := e.versionEdits(ctx, actions)
+	if err != nil {
+		return edits, err
 	}
-	needed = actions.Changed || len(files) > 0
+	edits.Needed = actions.Changed || len(files) > 0
 	if target == plan.ForPullRequest {
-		if err := p.addLateNotes(ctx, actions.Entries); err != nil {
-			return nil, false, err
+		if err := e.addLateNotes(ctx, actions.Entries); err != nil {
+			return edits, err
 		}
 	}
-	files, err = p.withChangelogs(ctx, append(files, actions.Removed...), actions.Entries)
-	return append(files, actions.Restored...), needed, err
+	files, err = e.withChangelogs(ctx, append(files, actions.Removed...), actions.Entries)
+	edits.Files = append(files, actions.Restored...)
+	return edits, err
 }
 
 // versionEdits returns the edits of versions, their copies, ranges and lock files.
-func (p *Plan) versionEdits(ctx context.Context, actions *plan.Actions) ([]workspace.FileEdit, error) {
+func (p editor) versionEdits(ctx context.Context, actions *plan.Actions) ([]workspace.FileEdit, error) {
 	c, settings := p.checkout, p.project.Config
 	for _, b := range p.Bases.List { // the workspace knows nothing of tags
 		b.Version, b.Released = b.Standing.Version, b.Standing.Released
@@ -49,20 +71,20 @@ func (p *Plan) versionEdits(ctx context.Context, actions *plan.Actions) ([]works
 	if err != nil {
 		return nil, err
 	}
-	if c.warn(edits.Warnings); settings.Prepare == "" {
-		c.warn(edits.Notes)
+	if c.Warn(edits.Warnings); settings.Prepare == "" {
+		c.Warn(edits.Notes)
 	}
 	return edits.Files, nil
 }
 
 // findCopies returns the replacements for the copies of the versions that move.
-func (p *Plan) findCopies(ctx context.Context, next map[*plan.Package]version.Version) ([]workspace.Copy, error) {
+func (p editor) findCopies(ctx context.Context, next map[*plan.Package]version.Version) ([]workspace.Copy, error) {
 	c, settings := p.checkout, p.project.Config
 	if len(next) == 0 {
 		return nil, nil
 	}
 	if settings.Infers() {
-		inferred, err := adopt.Copies(ctx, c.repo, p.Bases, func(pkg *plan.Package) bool { return !next[pkg].IsZero() })
+		inferred, err := adopt.Copies(ctx, c.Repo, p.Bases, func(pkg *plan.Package) bool { return !next[pkg].IsZero() })
 		if err != nil {
 			return nil, err
 		}

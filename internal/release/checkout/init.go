@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"cmp"
@@ -27,15 +27,15 @@ type Proposal struct {
 
 // Propose infers the settings of a checkout, and checks the existing ones. It needs no cluster, and changes nothing.
 func Propose(ctx context.Context, o Options) (*Proposal, error) {
-	c, err := findCheckout(ctx, o)
+	c, err := Open(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.readSnapshot(ctx)
+	s, err := c.readSnapshot(ctx, NoRegistry{})
 	if err != nil {
 		return nil, err
 	}
-	p := &Proposal{Root: c.root, old: c.config}
+	p := &Proposal{Root: c.Root, old: c.Config}
 	if err := p.checkClone(ctx, c, s); err != nil {
 		return nil, err
 	}
@@ -44,20 +44,20 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 	if err := p.addListedPackages(ctx, c, s); err != nil {
 		return nil, err
 	}
-	inferred, err := c.infer(ctx, s, p.config())
+	inferred, err := c.infer(ctx, NoRegistry{}, s, p.config(), nil)
 	if err = cmp.Or(err, c.reportWorkspace(s.Workspace)); err != nil {
 		return nil, err
 	}
 	p.add(inferred)
 	for _, stage := range []func(*plan.Bases) ([]config.Setting, error){
 		func(bases *plan.Bases) ([]config.Setting, error) {
-			return adopt.Copies(ctx, c.repo, bases, func(p *plan.Package) bool { return !p.Excluded })
+			return adopt.Copies(ctx, c.Repo, bases, func(p *plan.Package) bool { return !p.Excluded })
 		},
 		func(bases *plan.Bases) (settings []config.Setting, err error) {
 			settings, p.Unconverted, err = adopt.Convert(bases.Project)
 			return settings, err
 		},
-		func(bases *plan.Bases) ([]config.Setting, error) { return adopt.Suggestions(ctx, c.repo, bases) },
+		func(bases *plan.Bases) ([]config.Setting, error) { return adopt.Suggestions(ctx, c.Repo, bases) },
 	} {
 		bases, err := p.locate(c, s)
 		if err != nil {
@@ -74,15 +74,15 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 
 // checkClone returns an error if the clone lacks the history that the settings are inferred from. If it only may lack a
 // part of that history, checkClone adds a caveat.
-func (p *Proposal) checkClone(ctx context.Context, c *checkout, s *plan.Snapshot) error {
+func (p *Proposal) checkClone(ctx context.Context, c *Checkout, s *plan.Snapshot) error {
 	const conventions = "the conventions of earlier releases"
-	if c.repo == nil {
+	if c.Repo == nil {
 		return nil
 	}
 	if s.History.Shallow {
 		return plan.ShallowError(conventions)
 	}
-	origin, err := c.repo.Origin(ctx)
+	origin, err := c.Repo.Origin(ctx)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (p *Proposal) add(settings []config.Setting) {
 	p.Settings = append(p.Settings, p.config().Lacks(settings)...)
 }
 
-func (p *Proposal) locate(c *checkout, s *plan.Snapshot) (_ *plan.Bases, err error) {
+func (p *Proposal) locate(c *Checkout, s *plan.Snapshot) (_ *plan.Bases, err error) {
 	if p.Project, err = plan.Configure(p.config(), s); err != nil {
 		return nil, err
 	}
@@ -115,13 +115,13 @@ func (p *Proposal) locate(c *checkout, s *plan.Snapshot) (_ *plan.Bases, err err
 
 // addListedPackages proposes the packages that only release-please's settings make known, because tesd does not read that
 // file with "infer: false".
-func (p *Proposal) addListedPackages(ctx context.Context, c *checkout, s *plan.Snapshot) error {
-	if !c.config.Infers() || s.Workspace.Read("release-please-config.json") == nil {
+func (p *Proposal) addListedPackages(ctx context.Context, c *Checkout, s *plan.Snapshot) error {
+	if !c.Config.Infers() || s.Workspace.Read("release-please-config.json") == nil {
 		return nil
 	}
-	complete, without := *c.config, *s
+	complete, without := *c.Config, *s
 	complete.Infer = new(false)
-	if err := c.readPackages(ctx, &without, &complete); err != nil {
+	if err := c.readPackages(ctx, NoRegistry{}, &without, &complete); err != nil {
 		return err
 	}
 	p.add(adopt.ListedPackages(s.Workspace, without.Workspace))
@@ -129,9 +129,9 @@ func (p *Proposal) addListedPackages(ctx context.Context, c *checkout, s *plan.S
 }
 
 // check returns an error if a release could not use the settings.
-func (p *Proposal) check(ctx context.Context, c *checkout, s *plan.Snapshot) error {
+func (p *Proposal) check(ctx context.Context, c *Checkout, s *plan.Snapshot) error {
 	settings := p.config()
-	if err := c.readPackages(ctx, s, settings); err != nil {
+	if err := c.readPackages(ctx, NoRegistry{}, s, settings); err != nil {
 		return err
 	}
 	if _, err := p.locate(c, s); err != nil {

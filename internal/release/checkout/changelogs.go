@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"bytes"
@@ -18,8 +18,14 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// readChangelog reads the changelog that would have a version of a package. It is empty if there is none.
-func (c *checkout) readChangelog(p *plan.Package, version string) (changelog.Log, error) {
+// A Section is a changelog as one package sees it. The members of a group can share one.
+type Section struct{ path, label string }
+
+// SectionOf returns the section to which a package writes.
+func SectionOf(p *plan.Package) Section { return Section{p.Changelog.Path, p.Changelog.Label} }
+
+// ReadChangelog reads the changelog that would have a version of a package. It is empty if there is none.
+func (c *Checkout) ReadChangelog(p *plan.Package, version string) (changelog.Log, error) {
 	if p.Changelog.Path == "" {
 		return changelog.Log{}, nil
 	}
@@ -29,12 +35,12 @@ func (c *checkout) readChangelog(p *plan.Package, version string) (changelog.Log
 }
 
 // readNotes returns the notes that the changelog of a package lists under some versions.
-func (c *checkout) readNotes(p *plan.Package, versions ...string) (notes []changelog.Note, err error) {
+func (c *Checkout) readNotes(p *plan.Package, versions ...string) (notes []changelog.Note, err error) {
 	logs := make(map[string]changelog.Log)
 	for _, v := range versions {
 		name := changelog.Page(p.Changelog.Path, v)
 		if _, ok := logs[name]; !ok {
-			if logs[name], err = c.readChangelog(p, v); err != nil {
+			if logs[name], err = c.ReadChangelog(p, v); err != nil {
 				return nil, err
 			}
 		}
@@ -45,7 +51,7 @@ func (c *checkout) readNotes(p *plan.Package, versions ...string) (notes []chang
 
 // readMarkers returns the versions that the changelogs mark as planned. If a package has its version only in tags, the
 // section that a release commit has added needs no marker.
-func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, error) {
+func (c *Checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, error) {
 	marked := make(map[*plan.Package]string)
 	for _, p := range pr.Packages {
 		if !pr.MayBeMarked(p) {
@@ -54,7 +60,7 @@ func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, erro
 		// If each release has a page, there can be drafts of higher pages.
 		pages := changelog.Pages(p.Changelog.Path, pr.Workspace.Documents)
 		for _, v := range slices.Backward(append([]version.Version{{}}, pages...)) {
-			log, err := c.readChangelog(p, v.String())
+			log, err := c.ReadChangelog(p, v.String())
 			if err != nil {
 				return nil, err
 			}
@@ -68,7 +74,7 @@ func (c *checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, erro
 }
 
 // withChangelogs returns the edits, followed by those that add the entries to the changelogs.
-func (p *Plan) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*plan.Package][]changelog.Entry) ([]workspace.FileEdit, error) {
+func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*plan.Package][]changelog.Entry) ([]workspace.FileEdit, error) {
 	d := &drafts{checkout: p.checkout, names: p.project.Workspace.Documents, files: files, index: make(map[string]int)}
 	for i, f := range files {
 		d.index[f.Path] = i
@@ -98,7 +104,7 @@ func (p *Plan) withChangelogs(ctx context.Context, files []workspace.FileEdit, e
 
 // readStaleNotes returns the notes that were already under "Unreleased" at the last final release of each package. They
 // were forgotten there, and do not describe the next release.
-func (p *Plan) readStaleNotes(ctx context.Context, d *drafts, entries map[*plan.Package][]changelog.Entry) (map[*plan.Package][]string, error) {
+func (p editor) readStaleNotes(ctx context.Context, d *drafts, entries map[*plan.Package][]changelog.Entry) (map[*plan.Package][]string, error) {
 	names := make(map[*plan.Package]string)
 	for pkg := range entries {
 		name := pkg.Changelog.Path
@@ -107,7 +113,7 @@ func (p *Plan) readStaleNotes(ctx context.Context, d *drafts, entries map[*plan.
 			names[pkg] = tag.Commit + ":" + name
 		}
 	}
-	files, err := p.checkout.repo.Blobs(ctx, slices.Collect(maps.Values(names)))
+	files, err := p.checkout.Repo.Blobs(ctx, slices.Collect(maps.Values(names)))
 	stale := make(map[*plan.Package][]string)
 	for pkg, name := range names {
 		stale[pkg] = changelog.Parse(name, string(files[name])).Unreleased()
@@ -117,7 +123,7 @@ func (p *Plan) readStaleNotes(ctx context.Context, d *drafts, entries map[*plan.
 
 // drafts implements [changelog.Drafts] for the files of a checkout.
 type drafts struct {
-	checkout *checkout
+	checkout *Checkout
 	names    []string
 	files    []workspace.FileEdit
 	index    map[string]int // by path
@@ -144,7 +150,7 @@ func (d *drafts) add(pattern, label string, e changelog.Entry) {
 		return
 	}
 	if name := changelog.Page(pattern, e.Version); d.Read(name) == "" {
-		if _, err := os.Stat(filepath.Join(d.checkout.root, path.Dir(name))); err != nil {
+		if _, err := os.Stat(filepath.Join(d.checkout.Root, path.Dir(name))); err != nil {
 			d.err = cmp.Or(d.err, fmt.Errorf("cannot create the changelog %s: %w", name, err))
 		}
 	}

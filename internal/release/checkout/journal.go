@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"bytes"
@@ -23,15 +23,22 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// A journal records the uncommitted edits of a run, so that this run or the next can undo them and nothing else.
+// A Journal records the uncommitted edits of a run, so that this run or the next can undo them and nothing else.
 //
 // The files that tesd writes are known by their content. Those that prepare and git hooks write are known by their
 // modification time, which lies between that of the journal and that of a heartbeat.
-type journal struct {
-	repo *git.Repo
-	logf func(format string, args ...any)
+type Journal struct {
+	checkout    *Checkout
+	reservation string // the id of the reservation that the run holds, if any
+}
 
-	release string // the id of the reservation that the run holds, if any
+// Journal returns the journal of the work tree.
+func (c *Checkout) Journal() Journal { return Journal{checkout: c} }
+
+// For returns the journal of a run that holds the reservation with an id.
+func (j Journal) For(reservation string) Journal {
+	j.reservation = reservation
+	return j
 }
 
 // EnclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
@@ -57,12 +64,12 @@ type journalRecord struct {
 	Release string `json:"release,omitempty"` // the id of the reservation
 }
 
-func (j journal) path(name string) string { return filepath.Join(j.repo.GitDir, "tesd", name) }
+func (j Journal) path(name string) string { return filepath.Join(j.checkout.Repo.GitDir, "tesd", name) }
 
 func digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
-// lock waits until no other run edits the work tree. unlock can be called more than once.
-func (j journal) lock() (unlock func(), err error) {
+// Lock waits until no other run edits the work tree. unlock can be called more than once.
+func (j Journal) Lock() (unlock func(), err error) {
 	if err := os.MkdirAll(j.path(""), 0o777); err != nil {
 		return nil, err
 	}
@@ -72,16 +79,16 @@ func (j journal) lock() (unlock func(), err error) {
 	return sync.OnceFunc(unlock), nil
 }
 
-// begin is lock for the start of a run: it also undoes the edits of a run that was killed.
-func (j journal) begin(ctx context.Context) (unlock func(), err error) {
+// Begin is [Journal.Lock] for the start of a run: it also undoes the edits of a run that was killed.
+func (j Journal) Begin(ctx context.Context) (unlock func(), err error) {
 	if j.isNested() {
 		return nil, plan.Conflictf("this command runs inside the release of this checkout, so nothing was reserved; " +
 			"check whether a publish hook calls the release script again")
 	}
-	if unlock, err = j.lock(); err != nil {
+	if unlock, err = j.Lock(); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(j.recover(ctx), j.putBack()); err != nil {
+	if err := errors.Join(j.recover(ctx), j.PutBack()); err != nil {
 		unlock()
 		return nil, fmt.Errorf("undoing the edits of an earlier run: %w", err)
 	}
@@ -90,36 +97,42 @@ func (j journal) begin(ctx context.Context) (unlock func(), err error) {
 
 // isNested reports whether this process runs inside the release that is editing the work tree. That release keeps the lock
 // until this process has ended.
-func (j journal) isNested() bool {
+func (j Journal) isNested() bool {
 	var record journalRecord
 	text, _ := os.ReadFile(j.path(journalEdits)) // usually missing
 	if json.Unmarshal(text, &record) != nil || record.Release == "" {
 		return false
 	}
-	return strings.Contains(j.repo.Getenv(EnclosingVariable), record.Release)
+	return strings.Contains(j.checkout.Repo.Getenv(EnclosingVariable), record.Release)
 }
 
-// transact writes files and calls commit. If either fails, it restores the work tree of source, which must have been clean.
-func (j journal) transact(ctx context.Context, source string, files []workspace.FileEdit, commit func() error) error {
-	return j.edit(ctx, source, files, commit, true)
+// Commit applies edits and calls commit. If either fails, it restores the work tree of source, which must have been clean.
+func (j Journal) Commit(ctx context.Context, source string, e Edits, prepare Prepare, commit func() error) error {
+	undo, err := j.apply(ctx, source, e, prepare, commit)
+	if err != nil {
+		return errors.Join(err, undo())
+	}
+	return j.clear()
 }
 
-// borrow is like transact, but restores the work tree also if use succeeds.
-func (j journal) borrow(ctx context.Context, source string, files []workspace.FileEdit, use func() error) error {
-	return j.edit(ctx, source, files, use, false)
+// Borrow is like [Journal.Commit], but restores the work tree also if use succeeds.
+func (j Journal) Borrow(ctx context.Context, source string, e Edits, prepare Prepare, use func() error) error {
+	undo, err := j.apply(ctx, source, e, prepare, use)
+	return errors.Join(err, undo())
 }
 
-// overlay writes files, calls use, and restores those files. Unlike borrow, it keeps whatever else use has written.
-func (j journal) overlay(ctx context.Context, source string, files []workspace.FileEdit, use func() error) error {
+// Overlay writes files, calls use, and restores those files. Unlike [Journal.Borrow], it runs no prepare, and it
+// keeps whatever else use has written.
+func (j Journal) Overlay(ctx context.Context, source string, files []workspace.FileEdit, use func() error) error {
 	record, err := j.announce(source, files)
 	if err != nil {
 		return err
 	}
-	if err = workspace.Write(j.repo.Root, files); err == nil {
+	if err = workspace.Write(j.checkout.Repo.Root, files); err == nil {
 		err = use()
 	}
 	ctx = context.WithoutCancel(ctx)
-	changes, statusErr := j.repo.Status(ctx)
+	changes, statusErr := j.checkout.Repo.Status(ctx)
 	if statusErr != nil {
 		return errors.Join(err, statusErr)
 	}
@@ -128,8 +141,8 @@ func (j journal) overlay(ctx context.Context, source string, files []workspace.F
 }
 
 // announce records edits before they are made.
-func (j journal) announce(source string, files []workspace.FileEdit) (journalRecord, error) {
-	record := journalRecord{source, make(map[string]string), j.release}
+func (j Journal) announce(source string, files []workspace.FileEdit) (journalRecord, error) {
+	record := journalRecord{source, make(map[string]string), j.reservation}
 	for _, f := range files {
 		record.Files[f.Path] = digest(f.New)
 	}
@@ -140,26 +153,27 @@ func (j journal) announce(source string, files []workspace.FileEdit) (journalRec
 	return record, os.WriteFile(j.path(journalEdits), text, 0o666)
 }
 
-func (j journal) edit(ctx context.Context, source string, files []workspace.FileEdit, use func() error, commits bool) error {
-	record, err := j.announce(source, files)
+// apply records edits, applies them, and calls use. The function undo restores the work tree, also after an error.
+func (j Journal) apply(ctx context.Context, source string, e Edits, prepare Prepare, use func() error) (undo func() error, err error) {
+	record, err := j.announce(source, e.Files)
 	if err != nil {
-		return err
+		return j.clear, err
 	}
-	err = workspace.Write(j.repo.Root, files)
-	prepared := err == nil // otherwise, any other change is a person's
-	if prepared {
-		stop := j.beat()
+	written := false // until then, any other change is a person's
+	stop := func() {}
+	err = j.checkout.apply(e, prepare, func() {
+		written = true
+		stop = j.beat()
+	})
+	if err == nil {
 		err = use()
-		stop()
 	}
-	if err != nil || !commits {
-		return errors.Join(err, j.undo(context.WithoutCancel(ctx), record, func(string) bool { return prepared }))
-	}
-	return j.clear()
+	stop()
+	return func() error { return j.undo(context.WithoutCancel(ctx), record, func(string) bool { return written }) }, err
 }
 
 // beat touches the heartbeat until stop is called.
-func (j journal) beat() (stop func()) {
+func (j Journal) beat() (stop func()) {
 	// A write uses the clock of the file system. If it fails, the next run undoes less and reports a dirty tree.
 	touch := func() { os.WriteFile(j.path(journalHeartbeat), nil, 0o666) }
 	touch()
@@ -178,13 +192,13 @@ func (j journal) beat() (stop func()) {
 }
 
 // recover undoes the edits of a run that was killed.
-func (j journal) recover(ctx context.Context) error {
+func (j Journal) recover(ctx context.Context) error {
 	began, err := os.Stat(j.path(journalEdits))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	text, readErr := os.ReadFile(j.path(journalEdits))
-	head, headErr := j.repo.Resolve(ctx, "HEAD")
+	head, headErr := j.checkout.Repo.Resolve(ctx, "HEAD")
 	if err := errors.Join(err, readErr, headErr); err != nil {
 		return err
 	}
@@ -195,7 +209,7 @@ func (j journal) recover(ctx context.Context) error {
 	alive, err := os.Stat(j.path(journalHeartbeat))
 	neverPrepared := err != nil
 	return j.undo(ctx, record, func(name string) bool {
-		info, err := os.Lstat(filepath.Join(j.repo.Root, name))
+		info, err := os.Lstat(filepath.Join(j.checkout.Repo.Root, name))
 		if err != nil || neverPrepared || info.ModTime().Before(began.ModTime()) {
 			return false
 		}
@@ -205,8 +219,8 @@ func (j journal) recover(ctx context.Context) error {
 }
 
 // undo discards the recorded edits, and the changes for which prepared returns true.
-func (j journal) undo(ctx context.Context, record journalRecord, prepared func(path string) bool) error {
-	changes, err := j.repo.Status(ctx)
+func (j Journal) undo(ctx context.Context, record journalRecord, prepared func(path string) bool) error {
+	changes, err := j.checkout.Repo.Status(ctx)
 	if err != nil {
 		return err
 	}
@@ -214,13 +228,13 @@ func (j journal) undo(ctx context.Context, record journalRecord, prepared func(p
 }
 
 // discard is undo for the given changes.
-func (j journal) discard(ctx context.Context, record journalRecord, changes []git.Change, prepared func(path string) bool) error {
+func (j Journal) discard(ctx context.Context, record journalRecord, changes []git.Change, prepared func(path string) bool) error {
 	var (
 		own         []git.Change
 		saved, kept []string
 	)
 	for _, c := range changes {
-		content, _ := os.ReadFile(filepath.Join(j.repo.Root, c.Path)) // nil if deleted, as in a FileEdit
+		content, _ := os.ReadFile(filepath.Join(j.checkout.Repo.Root, c.Path)) // nil if deleted, as in a FileEdit
 		if record.Files[c.Path] != digest(content) && !strings.HasSuffix(c.Path, workspace.TempSuffix) {
 			if !prepared(c.Path) {
 				kept = append(kept, c.Path)
@@ -233,21 +247,21 @@ func (j journal) discard(ctx context.Context, record journalRecord, changes []gi
 		}
 		own = append(own, c)
 	}
-	if err := j.repo.Discard(ctx, own); err != nil {
+	if err := j.checkout.Repo.Discard(ctx, own); err != nil {
 		return err
 	}
 	if saved != nil {
-		j.logf("undid the changes of the unfinished release to %s; copies are in %s", phrase.List(saved), j.path(journalDiscarded))
+		j.checkout.Logf("undid the changes of the unfinished release to %s; copies are in %s", phrase.List(saved), j.path(journalDiscarded))
 	}
 	if kept != nil {
-		j.logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
+		j.checkout.Logf("undid an unfinished release, but kept %s, which you may have changed. To keep its versions, retry on the same commit", phrase.List(kept))
 	}
 	return j.clear()
 }
 
 // keepCopy saves the content of a file among the discarded ones. It adds a number to the name rather than overwrite a
 // different copy.
-func (j journal) keepCopy(name string, content []byte) error {
+func (j Journal) keepCopy(name string, content []byte) error {
 	first := j.path(path.Join(journalDiscarded, name))
 	if err := os.MkdirAll(filepath.Dir(first), 0o777); err != nil {
 		return err
@@ -264,18 +278,18 @@ func (j journal) keepCopy(name string, content []byte) error {
 	}
 }
 
-// setAside moves untracked files out of the work tree until putBack is called, by this run or the next.
-func (j journal) setAside(names []string) error {
+// SetAside moves untracked files out of the work tree until [Journal.PutBack] is called, by this run or the next.
+func (j Journal) SetAside(names []string) error {
 	for _, name := range names {
-		if err := move(filepath.Join(j.repo.Root, name), j.path(path.Join(journalAside, name))); err != nil {
+		if err := move(filepath.Join(j.checkout.Repo.Root, name), j.path(path.Join(journalAside, name))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// putBack undoes setAside. If a file was created again meanwhile, the old one joins the discarded files.
-func (j journal) putBack() error {
+// PutBack undoes [Journal.SetAside]. If a file was created again meanwhile, the old one joins the discarded files.
+func (j Journal) PutBack() error {
 	aside := j.path(journalAside)
 	if _, err := os.Stat(aside); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -285,7 +299,7 @@ func (j journal) putBack() error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		from, to := filepath.Join(aside, name), filepath.Join(j.repo.Root, name)
+		from, to := filepath.Join(aside, name), filepath.Join(j.checkout.Repo.Root, name)
 		if _, err := os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
 			return move(from, to)
 		}
@@ -297,7 +311,7 @@ func (j journal) putBack() error {
 		return err
 	}
 	if replaced != nil {
-		j.logf("the command has written %s again; the old files are in %s", phrase.List(replaced), j.path(journalDiscarded))
+		j.checkout.Logf("the command has written %s again; the old files are in %s", phrase.List(replaced), j.path(journalDiscarded))
 	}
 	return os.RemoveAll(aside)
 }
@@ -309,6 +323,6 @@ func move(from, to string) error {
 	return os.Rename(from, to)
 }
 
-func (j journal) clear() error {
+func (j Journal) clear() error {
 	return errors.Join(os.RemoveAll(j.path(journalHeartbeat)), os.RemoveAll(j.path(journalEdits)))
 }

@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 // CheckCoverage finds the packages that have changed since the merge base of HEAD and a branch, and says which of them
 // lack a changeset or a conventional commit. It includes uncommitted changesets, and needs no cluster.
 func CheckCoverage(ctx context.Context, o Options, since string) (*plan.Coverage, error) {
-	c, err := findRepository(ctx, o)
+	c, err := OpenRepository(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -20,7 +20,7 @@ func CheckCoverage(ctx context.Context, o Options, since string) (*plan.Coverage
 	if err != nil {
 		return nil, err
 	}
-	pr, err := c.readProject(ctx)
+	pr, err := c.ReadProject(ctx, NoRegistry{}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -33,25 +33,25 @@ func CheckCoverage(ctx context.Context, o Options, since string) (*plan.Coverage
 			return nil, err
 		}
 	}
-	if r.Old, err = c.repo.Blobs(ctx, r.OldFiles()); err != nil {
+	if r.Old, err = c.Repo.Blobs(ctx, r.OldFiles()); err != nil {
 		return nil, err
 	}
 	return r.Check()
 }
 
 // mergeBases returns the newest common ancestors of HEAD and the commit with a name.
-func (c *checkout) mergeBases(ctx context.Context, name string) ([]string, error) {
-	commit, err := c.repo.Resolve(ctx, name)
+func (c *Checkout) mergeBases(ctx context.Context, name string) ([]string, error) {
+	commit, err := c.Repo.Resolve(ctx, name)
 	if err != nil {
 		return nil, err
 	} else if commit == "" {
 		return nil, plan.Usagef("--since: this clone has no commit %q; fetch it, or name another branch", name)
 	}
-	bases, err := c.repo.MergeBases(ctx, commit)
+	bases, err := c.Repo.MergeBases(ctx, commit)
 	if !errors.Is(err, git.ErrNoMergeBase) {
 		return bases, err
 	}
-	if boundary, _ := c.repo.Shallow(); boundary != nil {
+	if boundary, _ := c.Repo.Shallow(); boundary != nil {
 		return nil, plan.ShallowError("where HEAD forked from " + name)
 	}
 	return nil, fmt.Errorf("--since: HEAD and %s have %w", name, err)

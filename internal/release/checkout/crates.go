@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"context"
@@ -18,7 +18,7 @@ var (
 
 // findInstallLines returns the requirements in the documentation of crates that accept the last version but not the next.
 // Readers who copied them would get the old crate.
-func (p *Plan) findInstallLines(ctx context.Context, next map[*plan.Package]version.Version) (copies []workspace.Copy, err error) {
+func (p editor) findInstallLines(ctx context.Context, next map[*plan.Package]version.Version) (copies []workspace.Copy, err error) {
 	crates := make(map[string]*plan.Base)
 	for pkg, v := range next {
 		b := p.Bases.Of(pkg)
@@ -27,10 +27,10 @@ func (p *Plan) findInstallLines(ctx context.Context, next map[*plan.Package]vers
 			crates[pkg.Name] = b
 		}
 	}
-	if len(crates) == 0 || p.checkout.repo == nil {
+	if len(crates) == 0 || p.checkout.Repo == nil {
 		return nil, nil
 	}
-	err = p.checkout.repo.Grep(ctx, `= *"\^?[0-9]`, []string{"*.md", "*.rs"}, func(name string, number int, line string) {
+	err = p.checkout.Repo.Grep(ctx, `= *"\^?[0-9]`, []string{"*.md", "*.rs"}, func(name string, number int, line string) {
 		line = strings.TrimPrefix(line, "\ufeff")
 		at := crateRequirement.FindStringSubmatchIndex(line)
 		if at == nil || !isCurrentDocumentation(name, line) {

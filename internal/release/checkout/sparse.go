@@ -1,4 +1,4 @@
-package publish
+package checkout
 
 import (
 	"context"
@@ -12,12 +12,12 @@ import (
 )
 
 // checkSparse returns an error if a sparse checkout hides files that a plan depends on.
-func (c *checkout) checkSparse(ctx context.Context) error {
-	if c.repo == nil {
+func (c *Checkout) checkSparse(ctx context.Context) error {
+	if c.Repo == nil {
 		return nil
 	}
-	hidden, err := c.repo.Hidden(ctx)
-	options := c.config.Workspace()
+	hidden, err := c.Repo.Hidden(ctx)
+	options := c.Config.Workspace()
 	hidden = slices.DeleteFunc(hidden, func(name string) bool {
 		matters := workspace.IsManifest(name) || name == config.FileName || path.Base(path.Dir(name)) == ".changeset"
 		return !matters || options.Excludes(name)

@@ -1,0 +1,39 @@
+package checkout
+
+import (
+	"context"
+
+	"github.com/tesd/tesd/internal/release/adopt"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// MakePlan takes the steps of package plan, and reads what each of them asks for.
+func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
+	bases, err := c.locate(pr, r)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := c.readChanges(ctx, bases)
+	if err != nil {
+		return nil, err
+	}
+	p, err := plan.Make(bases, changes)
+	if err != nil || !c.Config.Infers() || r.Pinned != nil {
+		return p, err
+	}
+	if err := adopt.CheckDepth(p); err != nil {
+		return nil, err
+	}
+	if changes.Announced, err = adopt.Announcements(ctx, c.Repo, p); err != nil || len(changes.Announced) == 0 {
+		return p, err
+	}
+	return plan.Make(bases, changes)
+}
+
+func (c *Checkout) locate(pr *plan.Project, r plan.Request) (*plan.Bases, error) {
+	marked, err := c.readMarkers(pr)
+	if err != nil {
+		return nil, err
+	}
+	return plan.Locate(pr, r, marked)
+}

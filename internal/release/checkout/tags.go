@@ -1,0 +1,80 @@
+package checkout
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
+)
+
+// A TaggedVersion is a released version with its tag.
+type TaggedVersion struct {
+	Package     *plan.Package
+	Version     string
+	Tag, Commit string
+
+	// Notes are those of the plan, if there is one. They count only if the changelog has none, or if HasLateNotes is set.
+	Notes        []changelog.Note
+	HasLateNotes bool
+}
+
+// changelogName names the changelog in the tagged commit, as [git.Repo.Blobs] does.
+func (t TaggedVersion) changelogName() string {
+	return t.Commit + ":" + changelog.Page(t.Package.Changelog.Path, t.Version)
+}
+
+// notesIn returns the notes of the version in its changelog, which files must have under changelogName.
+func (t TaggedVersion) notesIn(files map[string][]byte) []changelog.Note {
+	settings := t.Package.Changelog
+	if settings.Path == "" {
+		return nil
+	}
+	return changelog.Parse(changelog.Page(settings.Path, t.Version), string(files[t.changelogName()])).For(settings.Label).Notes(t.Version)
+}
+
+// readTaggedChangelogs returns the files for [TaggedVersion.notesIn].
+func (c *Checkout) readTaggedChangelogs(ctx context.Context, versions []TaggedVersion) (map[string][]byte, error) {
+	var names []string
+	for _, t := range versions {
+		names = append(names, t.changelogName())
+	}
+	return c.Repo.Blobs(ctx, names)
+}
+
+// OwnTags returns the tags of a commit that "tesd publish" has made.
+func OwnTags(pr *plan.Project, commit string) (own []TaggedVersion) {
+	for _, pkg := range pr.Packages {
+		for _, tag := range pkg.Tags {
+			if tag.Commit == commit && pkg.Ledger.Get(tag.Version).IsByTesd() {
+				own = append(own, TaggedVersion{Package: pkg, Version: tag.Version.String(), Tag: tag.Name, Commit: commit})
+			}
+		}
+	}
+	return own
+}
+
+// CreateTags tags versions of one commit. The tags have the given date and the notes of the changelogs in that commit,
+// so that all runs of a release create the same objects.
+func (c *Checkout) CreateTags(ctx context.Context, versions []TaggedVersion, date time.Time) error {
+	if len(versions) == 0 {
+		return nil
+	}
+	files, err := c.readTaggedChangelogs(ctx, versions)
+	if err != nil {
+		return err
+	}
+	notes := make(map[string][]changelog.Note) // the members of a group may share a tag
+	for _, t := range versions {
+		list := t.notesIn(files)
+		if prefersPlan := t.HasLateNotes && t.Notes != nil; prefersPlan || list == nil {
+			list = t.Notes
+		}
+		notes[t.Tag] = append(notes[t.Tag], list...)
+	}
+	messages := make(map[string]string)
+	for name, list := range notes {
+		messages[name] = name + "\n" + changelog.Markdown(list)
+	}
+	return c.Repo.At(date).CreateTags(ctx, versions[0].Commit, messages)
+}

@@ -1,0 +1,228 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// A situation is what a command finds in the checkout and the ledger. It does not change after it is read.
+type situation struct {
+	project   *plan.Project
+	arguments plan.Arguments
+	releases  []*knownRelease // those that can affect the plan, oldest first
+
+	state   state
+	earlier *knownRelease // the release that the run repeats; nil for stateNew
+
+	// hasOldMark is set if tesd 0.3 has started to upload HEAD. Its marks do not say which versions.
+	hasOldMark bool
+}
+
+func (s *situation) head() string { return s.project.History.Head() }
+
+// source returns the commit from which the release is planned. It is the parent of HEAD if HEAD is the release commit.
+func (s *situation) source() string {
+	if s.earlier != nil {
+		return s.earlier.source
+	}
+	return s.head()
+}
+
+// asNew returns the situation of a command that never repeats an earlier run.
+func (s situation) asNew() *situation {
+	s.state = stateNew
+	s.earlier = nil
+	return &s
+}
+
+// mayHaveUploaded reports whether an earlier run may have uploaded a version of this release.
+func (s *situation) mayHaveUploaded() bool { return s.state != stateNew || s.hasOldMark }
+
+// A decision is the plan for a situation. It does not change either.
+type decision struct {
+	*situation
+	*plan.Plan
+
+	// hasLateNotes is set if the plan can have notes that the changelogs lack, because a merge is published as it is.
+	hasLateNotes bool
+}
+
+// released returns the part of the plan that gets tags. A later release has taken over what a superseded one has not uploaded.
+func (d *decision) released() *plan.Plan {
+	return d.Only(func(r *plan.Release) bool { return d.state != stateSuperseded || d.earlier.uploads[r.EntityID] != "" })
+}
+
+// checkFresh returns an error if the default branch would release a version below the highest one.
+func (d *decision) checkFresh() error {
+	if d.state.isOver() {
+		return nil
+	}
+	return d.CheckFresh()
+}
+
+// checkBranch returns an error if the settings do not allow this branch to publish the plan.
+func (d *decision) checkBranch() error {
+	if d.state.isOver() {
+		return nil
+	}
+	return d.CheckBranch()
+}
+
+// checkInstallable returns an error if users could not install a release. A rerun is past that point.
+func (d *decision) checkInstallable() error {
+	if d.state != stateNew {
+		return nil
+	}
+	return d.CheckInstallable()
+}
+
+// A planner reads a checkout and plans its release. All commands go through it, so that they agree.
+type planner struct {
+	checkout *checkout.Checkout
+	records  records
+
+	args     []string
+	preid    string
+	nextFree bool
+	now      time.Time
+}
+
+func newPlanner(c *checkout.Checkout, o Options, r records) planner {
+	return planner{checkout: c, records: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, now: o.Now}
+}
+
+// readProject reads the checkout and the cluster, and adds the releases that only git shows. If remote is nil, the remote
+// branch counts as it was last fetched.
+func (p planner) readProject(ctx context.Context, remote *git.Remote) (*situation, error) {
+	pr, err := p.checkout.ReadProject(ctx, p.records, p.args)
+	if err != nil {
+		return nil, err
+	}
+	reserved, err := p.records.releases(ctx, pr)
+	if err != nil {
+		return nil, err
+	}
+	tip := pr.Branch.Fetched
+	if remote != nil {
+		tip = remote.Tip
+	}
+	traces, err := p.checkout.ReadTraces(ctx, pr, tip)
+	if err != nil {
+		return nil, err
+	}
+	traced, err := addTraces(pr, traces, func(t plan.Trace) (string, error) { return p.records.stateOf(ctx, t) })
+	if err != nil {
+		return nil, err
+	}
+	isOldMark := func(t plan.Trace) bool { return t.Commit == pr.History.Head() && t.Versions == nil }
+	return &situation{project: pr, releases: slices.Concat(traced, reserved), hasOldMark: slices.ContainsFunc(traces, isOldMark)}, nil
+}
+
+// read is readProject for a command that plans: it also parses the arguments, and classifies the run.
+func (p planner) read(ctx context.Context, remote *git.Remote) (*situation, error) {
+	s, err := p.readProject(ctx, remote)
+	if err != nil {
+		return nil, err
+	}
+	if s.arguments, err = s.project.ParseArguments(p.args, p.preid); err != nil {
+		return nil, err
+	}
+	if p.checkout.Config.Infers() {
+		p.checkout.Logf(`the settings are inferred anew on each run; run "tesd init" to write them to %s`, config.FileName)
+	}
+	if s.head() != "" {
+		s.state, s.earlier = classify(s.project, p.checkout.Repo.Tree(ctx, s.head()), s.arguments.Command, s.releases)
+	}
+	return s, nil
+}
+
+// decide makes the plan. A rerun gets the versions of the release that it repeats.
+func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
+	if s.state == stateFinished {
+		p.checkout.Logf("this commit is already released (%s)", s.earlier)
+		return &decision{situation: s, Plan: plan.Nothing()}, nil
+	}
+	request := plan.Request{Arguments: s.arguments, NextFree: p.nextFree, Now: p.now}
+	if s.earlier != nil {
+		request.Pinned = s.earlier.versions
+	}
+	made, err := p.checkout.MakePlan(ctx, s.project, request)
+	if err != nil {
+		return nil, err
+	}
+	p.checkout.Warn(made.Warnings)
+	warnOfMissingTags(ctx, p.checkout, s)
+	return &decision{situation: s, Plan: made}, nil
+}
+
+// decideAnew plans the next release, whatever earlier runs have done with HEAD.
+func (p planner) decideAnew(ctx context.Context, remote *git.Remote) (*decision, error) {
+	s, err := p.read(ctx, remote)
+	if err != nil {
+		return nil, err
+	}
+	return p.decide(ctx, s.asNew())
+}
+
+// Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.
+func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
+	c, err := checkout.Open(ctx, o.Options)
+	if err != nil {
+		return nil, err
+	}
+	p := newPlanner(c, o, openRecords(o.Client))
+	s, err := p.read(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	if s.state != stateNew { // uncommitted changes will be part of another commit, and so of another release
+		changes, err := c.Repo.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(changes, func(change git.Change) bool { return !s.isLeftover(change) }) {
+			s = s.asNew()
+		}
+	}
+	d, err := p.decide(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(d.checkFresh(), d.checkInstallable()); err != nil {
+		c.Logf("%v", err)
+	}
+	warnOfDependents(ctx, o, d)
+	return d.released(), nil
+}
+
+// isLeftover reports whether a change can be a file that the command of an earlier run has left behind.
+func (s *situation) isLeftover(change git.Change) bool {
+	return change.Untracked && !s.project.Changesets.Contains(change.Path)
+}
+
+// Write writes the plan into the work tree for a pull request, and calls prepare with the command of tesd.yaml if any
+// file changed. It reserves nothing.
+func Write(ctx context.Context, o Options, prepare func(dir, script string, env []string) error) (*plan.Plan, error) {
+	c, err := checkout.Open(ctx, o.Options)
+	if err != nil {
+		return nil, err
+	}
+	d, err := newPlanner(c, o, openRecords(o.Client)).decideAnew(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	warnOfDependents(ctx, o, d)
+	edits, err := c.Edits(ctx, d.Plan, plan.ForPullRequest, o.Now)
+	if err = cmp.Or(d.checkFresh(), d.checkInstallable(), err); err != nil || len(edits.Files) == 0 {
+		return d.Plan, err
+	}
+	return d.Plan, c.Write(edits, func(script string, env []string) error { return prepare(c.Root, script, env) })
+}

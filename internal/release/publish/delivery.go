@@ -1,0 +1,73 @@
+package publish
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// A delivery is the way in which a release reaches the remote repository. It is a [localDelivery], a [pushDelivery] or a
+// [mergedDelivery].
+type delivery interface {
+	// fetch brings the clone up to date with the remote, and returns what the remote has. It can return nil.
+	fetch(ctx context.Context) (*git.Remote, error)
+
+	// decide returns what the run releases. Its error is [errDone] if that is up to the job of another commit.
+	decide(ctx context.Context, p planner, s *situation) (*decision, error)
+
+	// edits returns the files of the release commit. date is that of the new entries in the changelogs.
+	edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error)
+
+	// check returns an error if the delivery is certain to fail.
+	check(ctx context.Context) error
+
+	// findCommit returns the commit that an earlier run of the release has delivered, or "".
+	findCommit(ctx context.Context, d *decision) (string, error)
+
+	// sendCommit delivers a release commit, and returns the one to release. That differs if another run was faster. r is
+	// nil for a finished release.
+	sendCommit(ctx context.Context, d *decision, r *reservation, commit string) (string, error)
+
+	// sendMark tells later runs that the uploads of a release start.
+	sendMark(ctx context.Context, t plan.Trace) error
+
+	// sendTags delivers the tags of one commit.
+	sendTags(ctx context.Context, tags []checkout.TaggedVersion) error
+}
+
+// A localDelivery leaves the commit and the tags in the clone, for the user to push.
+type localDelivery struct{ checkout *checkout.Checkout }
+
+func (localDelivery) fetch(context.Context) (*git.Remote, error)            { return nil, nil }
+func (localDelivery) check(context.Context) error                           { return nil }
+func (localDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
+
+func (localDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
+	return p.decide(ctx, s)
+}
+
+func (l localDelivery) edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error) {
+	if len(d.Releases) == 0 || d.head() != d.source() { // in the second case, HEAD is the release commit
+		return checkout.Edits{}, nil
+	}
+	return l.checkout.Edits(ctx, d.Plan, plan.ForCommit, date)
+}
+
+func (localDelivery) sendCommit(_ context.Context, _ *decision, _ *reservation, commit string) (string, error) {
+	return commit, nil
+}
+
+// sendMark marks only a release that has no commit of its own. Whoever resets an unpushed release commit wants it gone.
+func (l localDelivery) sendMark(ctx context.Context, t plan.Trace) error {
+	if t.Commit != t.Source {
+		return nil
+	}
+	return l.checkout.Mark(ctx, t)
+}
+
+func (localDelivery) sendTags(context.Context, []checkout.TaggedVersion) error {
+	return nil
+}

@@ -1,0 +1,44 @@
+// Package publish carries out a plan, so that a run can be killed at any point and repeated in any clone.
+//
+// A release is identified by its source commit and its arguments. Each process that works on it is a run. Every run takes
+// the same steps (run.go). Three choices are made before the first step, and no step knows their outcome:
+//
+//	ledger    who gets a version: a cluster (ledger.go), an older cluster (legacy.go), or nobody else (offline.go)
+//	delivery  how git gets the release: by hand (delivery.go), by a push (push.go), or by a merged pull request (merged.go)
+//	uploader  who uploads: the user's command (uploads.go), or the package managers (packages.go)
+//
+// All commands read a checkout in the same way (decision.go). Earlier releases come from the reservations of the cluster
+// (registry_releases.go). For versions that no reservation has, they come from their traces in git (traces.go). From these,
+// [classify] finds the state of the run (state.go):
+//
+//	the last release of HEAD with these arguments    the run is    it plans       uploads        tags
+//
+//	none, freed, or HEAD was amended since           new           next versions  all            all
+//	running or failed                                continued     the same       the rest       all
+//	committed, but HEAD lacks its commit or tags     restoring     the same       nothing        all
+//	superseded, and an upload lacks its tag          superseded    the same       nothing        the uploads
+//	committed and tagged                             finished      nothing        nothing        nothing
+//
+// A release moves between the rows like this:
+//
+//	         reserve            all is uploaded              tag
+//	none ─────────────▶ running ───────────────▶ committed ───────▶ committed and tagged
+//	                     │   ▲
+//	 its last run fails, │   │ a rerun joins
+//	 or loses its lease  ▼   │
+//	   freed ◀────────── failed ───────────────▶ superseded
+//	      no command has seen        a later commit reserves
+//	      the versions               one of its packages
+//
+// These invariants hold wherever a run is killed:
+//
+//   - A command runs only on the tree that the cluster has for the release.
+//   - A version is freed only if no command has seen it.
+//   - A tag is created only for a released version, names the tree that was uploaded, and never moves.
+//   - Only the edits of a run are ever discarded.
+//
+// The other commands reuse the parts: pullrequest.go finds the merge to publish, pullrequest_next.go writes the next pull
+// request, snapshot.go uploads without a release, and record.go records tags.
+//
+// docs/decisions/0028-a-release-in-the-cluster.md has the reasons, and the cluster's side.
+package publish

@@ -1,0 +1,48 @@
+package publish
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// A mergedDelivery publishes the merge of a release pull request as it is. It commits nothing, and pushes only tags.
+type mergedDelivery struct {
+	*pushDelivery
+	isDue bool // HEAD is a merge that is not published yet; otherwise the run only catches up with earlier releases
+}
+
+// decide plans the versions that the files have, and no others.
+func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
+	if !m.isDue {
+		return &decision{situation: s.asNew(), Plan: plan.Nothing()}, nil
+	}
+	d, err := p.decide(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	merged := d.Only(func(r *plan.Release) bool {
+		hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
+		return r.WasPending() || hasNoFile
+	})
+	for _, r := range merged.Releases {
+		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
+			m.checkout.Logf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
+				r.EntityID, r.Base.Declared, r.NewVersion)
+			return &decision{situation: s, Plan: plan.Nothing()}, nil
+		}
+	}
+	return &decision{situation: s, Plan: merged, hasLateNotes: s.project.Changesets == nil}, nil
+}
+
+func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edits, error) {
+	return checkout.Edits{}, nil
+}
+
+func (mergedDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
+
+func (mergedDelivery) sendCommit(_ context.Context, _ *decision, _ *reservation, commit string) (string, error) {
+	return commit, nil
+}

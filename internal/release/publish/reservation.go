@@ -1,0 +1,148 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// slowCommit is how long a run tries to commit its reservation before it says so.
+const slowCommit = 5 * time.Second
+
+// A lease is the part of one run in a reservation: a [*client.Run], or a [legacyLease].
+type lease interface {
+	Confirm(ctx context.Context) error
+	IsFirst(ctx context.Context) (bool, error)
+	Report(ctx context.Context, req client.ProgressRequest) error
+	Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error)
+}
+
+// A reservation has the versions of a run. Its methods are safe for concurrent uploads.
+type reservation struct {
+	registry *registry
+	logf     func(format string, args ...any)
+	response client.ReserveResponse
+	hasClaim bool // the cluster keeps its tree and its uploads
+
+	lease         lease // nil if the release was over before this run, and after finish
+	keepsVersions bool  // somebody may have seen the versions, so a failure no longer frees them
+
+	// committed is set if another run has committed the reservation, before this one or meanwhile. This run then uploads
+	// nothing more, and goes on to the tags.
+	committed atomic.Bool
+}
+
+func (r *reservation) number() uint64 { return r.response.Reservation }
+
+// date returns that of the changelogs, the commit and the tags, so that all runs of a release create the same objects.
+func (r *reservation) date() time.Time { return time.UnixMilli(r.response.Timestamp) }
+
+// progress reads what the runs have reported by now. It is empty without a claim.
+func (r *reservation) progress(ctx context.Context) (*client.ReleaseState, error) {
+	if !r.hasClaim {
+		return &client.ReleaseState{}, nil
+	}
+	now, err := r.registry.client.VerifyReservation(ctx, r.number(), r.response.TransactionID)
+	if err != nil {
+		return nil, err
+	}
+	return now.Release, nil
+}
+
+// confirm renews the lease, so that no other release of the branch can start before the next step ends.
+func (r *reservation) confirm(ctx context.Context) error {
+	if r.committed.Load() {
+		return nil
+	}
+	return r.unlessCommitted(ctx, r.lease.Confirm(ctx))
+}
+
+// awaitTurn waits while another run of the release has an older lease, so that only one of them uploads.
+func (r *reservation) awaitTurn(ctx context.Context) error {
+	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
+		if err := r.confirm(ctx); err != nil || r.committed.Load() {
+			return err
+		}
+		if first, err := r.lease.IsFirst(ctx); first || err != nil {
+			return err
+		}
+		r.logf("waiting for the run that is uploading reservation %d; if that job has died, its lease will expire", r.number())
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		}
+	}
+}
+
+// report tells the cluster the tree of the release, and uploads if there are any.
+func (r *reservation) report(ctx context.Context, progress client.ProgressRequest) error {
+	if r.committed.Load() {
+		return nil
+	}
+	return r.unlessCommitted(ctx, r.lease.Report(ctx, progress))
+}
+
+// unlessCommitted returns the error of a request about the reservation, unless a concurrent run has committed it.
+func (r *reservation) unlessCommitted(ctx context.Context, err error) error {
+	if !hasCode(err, client.CodeReservationEnded) {
+		return err
+	}
+	now, readErr := r.registry.client.Reservation(ctx, r.number())
+	switch {
+	case readErr != nil:
+		return err
+	case now.State == reservationCommitted:
+		r.committed.Store(true)
+		r.logf("a concurrent run has released reservation %d", r.number())
+		return nil
+	case now.Release != nil && now.Release.SupersededBy != 0:
+		return &finalError{plan.Conflictf("this run has lost its lease, and reservation %d has superseded reservation %d.\n"+
+			"That release includes what this one has not finished.", now.Release.SupersededBy, r.number())}
+	}
+	return &finalError{plan.Conflictf("somebody has freed the versions of reservation %d. Record those that are published, and run the command again.", r.number())}
+}
+
+// A finalError says why a rerun would not help. It reaches the user without the usual advice to retry.
+type finalError struct{ error }
+
+func (e *finalError) Unwrap() error { return e.error }
+
+// finish commits the reservation.
+func (r *reservation) finish(ctx context.Context, d *decision) error {
+	lease := r.lease
+	if lease == nil {
+		return nil
+	}
+	r.lease = nil
+	defer time.AfterFunc(slowCommit, func() {
+		r.logf("the cluster has not committed reservation %d yet; trying for %v", r.number(), client.DefaultPatience)
+	}).Stop()
+	_, err := lease.Finish(ctx, client.CommitRequest{Ref: d.source(), Reason: d.summary()}, client.ReleaseOptions{}, nil)
+	return r.unlessCommitted(ctx, err)
+}
+
+// giveUp ends the run's part in the reservation after a step has failed, and returns the error for the user.
+func (r *reservation) giveUp(ctx context.Context, step string, failed error) error {
+	if r.lease == nil {
+		return failed
+	}
+	_, err := r.lease.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !r.keepsVersions}, inStep(step, "", failed))
+	if _, ok := errors.AsType[*finalError](failed); ok {
+		return failed
+	}
+	return err
+}
+
+// inStep adds what the record of a failed release says about an error, unless the error has that already. id is that of
+// the package that has failed, or "".
+func inStep(step, id string, err error) error {
+	if _, ok := errors.AsType[*client.StepError](err); ok || err == nil {
+		return err
+	}
+	return &client.StepError{Step: step, EntityID: id, Err: err}
+}

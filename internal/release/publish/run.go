@@ -1,0 +1,170 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// steps lists what a run does. A run can be killed between any two steps, and the next run then takes all of them again.
+// What a step does for a rerun depends on the [state], which read finds.
+func (a *attempt) steps() []step {
+	return []step{
+		// These steps write nothing to the cluster or the remote.
+		{"lock", a.lock},       // lock the work tree, and undo the edits of a run that was killed
+		{"read", a.read},       // read the remote, the checkout and the ledger, and classify the run
+		{"plan", a.decide},     // plan; wait while another commit of the branch releases the same packages
+		{"check", a.check},     // refuse mistakes before they cost a version
+		{"tag", a.catchUp},     // record, tag and push what earlier releases have uploaded
+		{"reserve", a.reserve}, // stop if there is nothing to release; otherwise reserve or join, and hold a lease
+
+		// If one of these steps fails, the run gives up its lease. Before fixTree, that frees versions that no other run has.
+		{"commit", a.makeCommit}, // write the files and make the release commit, or find that of another run
+		{"push", a.sendCommit},   // let the remote decide which commit is released
+		{"report", a.fixTree},    // tell the cluster from which tree all uploads come
+		{"push", a.mark},         // tell git that the uploads start
+		{"upload", a.upload},     // build and upload; confirm the lease before each upload, and report the upload afterwards
+		{"report", a.finish},     // commit the reservation
+
+		// The versions are released. If one of these steps fails, any later run makes up for it.
+		{"tag", a.tag},
+		{"report", a.storeDetails}, // store the tagged commit, the notes and the requirements; this step never fails
+		{"push", a.sendTags},       // push the tags, and create their pages on the forge
+		{"check", a.checkCommand},  // fail if another command than this one has published the release
+	}
+}
+
+// A step is a part of an attempt. The record of a failed release has its name.
+type step struct {
+	name string
+	take func(context.Context) error
+}
+
+// A step returns one of these errors to leave the list.
+var (
+	errDone      = errors.New("nothing is left for this run to release")
+	errPlanAgain = errors.New("other jobs keep changing the releases of these packages; try again")
+)
+
+// maxAttempts limits how often in a row a run plans again because another one was faster.
+const maxAttempts = 20
+
+// A run is one process that works on a release. Its modes are chosen before the first step, and hidden behind the ledger,
+// the delivery and the uploader.
+type run struct {
+	checkout *checkout.Checkout
+	planner  planner
+	ledger   ledger
+	delivery delivery
+	uploader uploader
+	deadline time.Time // of waiting for other releases
+
+	attempts int                      // since the start or the last wait
+	tagged   []checkout.TaggedVersion // the tags that the attempts have created
+}
+
+func newRun(c *checkout.Checkout, o Options, l ledger, d delivery, runner Runner) *run {
+	return &run{
+		checkout: c,
+		planner:  newPlanner(c, o, l),
+		ledger:   l,
+		delivery: d,
+		uploader: newUploader(c, o, runner),
+		deadline: time.Now().Add(o.Wait),
+	}
+}
+
+// An attempt is one pass through the steps. Each field is set by the step that its comment names.
+type attempt struct {
+	*run
+
+	unlock      func()       // lock
+	remote      *git.Remote  // read; nil if the delivery has no remote
+	situation   *situation   // read
+	decision    *decision    // decide
+	work        work         // check
+	reservation *reservation // reserve
+	commit      string       // makeCommit; sendCommit replaces it if another run was faster
+}
+
+// publish takes the steps, again and again while other runs are faster.
+func (r *run) publish(ctx context.Context) (*Result, error) {
+	for {
+		a := &attempt{run: r, unlock: func() {}}
+		r.attempts++
+		switch err := a.takeSteps(ctx); {
+		case err == nil:
+			return a.result(a.decision.released()), nil
+		case errors.Is(err, errDone):
+			return a.result(plan.Nothing()), nil
+		case !errors.Is(err, errPlanAgain), r.attempts == maxAttempts:
+			return nil, err
+		}
+	}
+}
+
+func (a *attempt) takeSteps(ctx context.Context) error {
+	defer func() { a.unlock() }()
+	for _, step := range a.steps() {
+		err := step.take(ctx)
+		if err != nil && a.reservation != nil {
+			return a.reservation.giveUp(ctx, step.name, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *attempt) result(released *plan.Plan) *Result {
+	created := len(released.Releases) > 0 || len(a.tagged) > 0
+	return &Result{Plan: released, Branch: a.situation.project.Branch, Unpushed: created && a.remote == nil}
+}
+
+func (a *attempt) lock(ctx context.Context) error {
+	unlock, err := a.checkout.Journal().Begin(ctx)
+	if err == nil {
+		a.unlock = unlock
+	}
+	return err
+}
+
+func (a *attempt) read(ctx context.Context) (err error) {
+	if a.remote, err = a.delivery.fetch(ctx); err != nil {
+		return err
+	}
+	if err := a.ledger.begin(ctx); err != nil {
+		return err
+	}
+	a.situation, err = a.planner.read(ctx, a.remote)
+	return err
+}
+
+// reserve reserves the versions of the plan, or joins the run that has.
+func (a *attempt) reserve(ctx context.Context) (err error) {
+	d := a.decision
+	switch {
+	case len(d.Releases) == 0:
+		a.ledger.storeDetails(ctx, d, nil, a.tagged)
+		return errDone
+	case d.state.isOver():
+		a.reservation = a.ledger.restore(d)
+	default:
+		a.reservation, err = a.ledger.reserve(ctx, d)
+	}
+	if lostRace(err) {
+		return errors.Join(errPlanAgain, err)
+	}
+	return err
+}
+
+func (a *attempt) finish(ctx context.Context) error { return a.reservation.finish(ctx, a.decision) }
+
+func (a *attempt) storeDetails(ctx context.Context) error {
+	a.ledger.storeDetails(ctx, a.decision, a.ownVersions(), a.tagged)
+	return nil
+}

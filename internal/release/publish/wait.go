@@ -1,0 +1,133 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// The pause between two looks at a release that a run waits for doubles from minPoll up to maxPoll.
+const (
+	minPoll = 50 * time.Millisecond
+	maxPoll = time.Second
+)
+
+// decide plans the release. If a running release of the branch is in the way, it waits for that release to end.
+func (a *attempt) decide(ctx context.Context) error {
+	s := a.situation
+	d, err := a.delivery.decide(ctx, a.planner, s)
+	if err == nil {
+		err = d.checkFresh()
+	}
+	if _, isFinal := errors.AsType[*finalError](err); isFinal {
+		return err
+	}
+	if _, ok := errors.AsType[*plan.ConflictError](err); ok {
+		return a.resolve(ctx, err)
+	} else if err != nil {
+		return err
+	}
+	var ids []string
+	for _, r := range d.Releases {
+		ids = append(ids, r.EntityID)
+	}
+	if err := a.ledger.checkOwners(ctx, s.project, ids); err != nil {
+		return err
+	}
+	for _, other := range s.rivals() {
+		if other.status == statusRunning && other.overlaps(d.Plan) {
+			return a.await(ctx, other)
+		}
+	}
+	a.decision = d
+	return nil
+}
+
+// resolve looks for the cause of a conflict in the plan, which can be any package. It returns [errPlanAgain] if that cause
+// has gone away.
+func (a *attempt) resolve(ctx context.Context, conflict error) error {
+	s := a.situation
+	var ids []string
+	for _, p := range s.project.Packages {
+		ids = append(ids, p.ID)
+	}
+	if err := a.ledger.checkOwners(ctx, s.project, ids); err != nil {
+		return err
+	}
+	for _, other := range s.rivals() {
+		if other.status == statusRunning {
+			return a.await(ctx, other)
+		}
+	}
+	if now, err := a.delivery.fetch(ctx); err == nil && now.HasChangedSince(a.remote) {
+		return errPlanAgain
+	}
+	return conflict
+}
+
+// rivals returns the releases of other runs on this branch that are running, or that have failed and were not superseded.
+// A run that repeats a release does not care about them.
+func (s *situation) rivals() (found []*knownRelease) {
+	branch := s.project.Branch.Name
+	if branch == "" || s.state != stateNew {
+		return nil
+	}
+	for _, r := range s.releases {
+		if r.branch == branch && r.status != statusCommitted && r.status != statusSuperseded {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+// await returns [errPlanAgain] when a release is no longer running, or a conflict at the deadline.
+func (a *attempt) await(ctx context.Context, other *knownRelease) error {
+	a.unlock() // the other run may be in this work tree
+	versions, origin := listChanges(other.reservation.Reserved), originOf(other.reservation)
+	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
+		open, err := a.ledger.isOpen(ctx, other)
+		left := time.Until(a.deadline)
+		switch {
+		case errors.Is(err, client.ErrUnavailable) && left > 0:
+		case err != nil:
+			return err
+		case !open:
+			return errPlanAgain
+		case left <= 0:
+			return plan.Conflictf("%s is reserved by another release of %s (%s).\n"+
+				"Wait for it with --wait DURATION, or pull when it has ended. If its job has died, it ends when its lease expires, or with \"tesd abandon %d\".",
+				versions, other.branch, origin, other.number())
+		}
+		if pause == minPoll {
+			a.checkout.Logf("waiting for the release of %s (%s)", versions, origin)
+		}
+		a.attempts = 0
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(min(pause, left)):
+		}
+	}
+}
+
+func listChanges(changes []client.Change) string {
+	var names []string
+	for _, change := range changes {
+		names = append(names, change.EntityID+"@"+*change.NewVersion)
+	}
+	return phrase.List(names)
+}
+
+// originOf says where a release comes from.
+func originOf(r *client.Reservation) string {
+	text := fmt.Sprintf("reservation %d, commit %.7s", r.Reservation, r.Release.Source.Commit)
+	if r.Actor != "" {
+		text += ", by " + r.Actor
+	}
+	return text
+}
