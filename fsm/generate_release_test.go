@@ -48,7 +48,7 @@ func (g releaseDice) op() fsm.Op {
 		return fsm.Put{Entity: g.definition()}
 	case n >= 26 && g.releases():
 		return g.describe()
-	case n >= 20 && g.releases():
+	case (n >= 20 || frozen(g.view, g.r.ID())) && g.releases():
 		return g.runStep()
 	case n < 3:
 		return pick[fsm.Op](d, fsm.Delete{EntityID: g.existing().ID}, g.apply())

@@ -18,7 +18,8 @@ package fsm
 //	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted; details of versions;
 //	            a cascade skips a dependent that has no next version
 //	8  0.4.0    an idempotency key belongs to its registry; replacing the provider of a package needs the right to bump it;
-//	            the outcome of a release; late reports of uploads; a frozen registry reopens no release
+//	            the outcome of a release; late reports of uploads; a frozen registry reopens no release;
+//	            a release does not expire through its own commit or abandon
 //
 // A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
 const MaxLevel = 8

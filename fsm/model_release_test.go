@@ -379,6 +379,9 @@ func (g releaseDice) runStep() fsm.Op {
 	}
 	v := pick(d, recent[max(0, len(recent)-3):]...)
 	number, run := v.Made.Revision, d.lease().Run
+	if v.State == fsm.Abandoned && d.rarely(6) {
+		return fsm.Freeze{Frozen: true}
+	}
 	switch d(10) {
 	case 0, 1:
 		return fsm.Join{Reservation: number, Lease: d.lease(), URL: g.jobURL()}

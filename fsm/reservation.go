@@ -248,9 +248,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 		}
 	}
 	d.endRelease(v, Committed, Outcome{})
-	result := d.commitPlan(plan.finish(d.r))
-	d.end(v, Committed)
-	return result, nil
+	return d.commitEnd(v, Committed, plan.finish(d.r)), nil
 }
 
 func (op Abandon) execute(d *draft) (Result, *Refusal) {
@@ -283,9 +281,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 		}
 	}
 	d.endRelease(v, state, outcome)
-	result := d.commitPlan(&Plan{})
-	d.end(v, state)
-	return result, nil
+	return d.commitEnd(v, state, &Plan{}), nil
 }
 
 // reservation returns a reservation, unless its commit was reverted.
@@ -310,6 +306,20 @@ func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
 	return Result{Revision: v.end, Transaction: &t, Entities: r.entitiesAfter(t.Changes), Replayed: true}, nil
 }
 
+// commitEnd completes the transaction of a commit or an abandon.
+//
+// A new transaction trims the history, which can expire an old abandoned reservation together with its release. So the
+// reservation gets its new end first. Below [OutcomeLevel] it gets it afterwards, and then returns without its release.
+func (d *draft) commitEnd(v *reservation, state ReservationState, plan *Plan) Result {
+	if d.m.level >= OutcomeLevel {
+		d.end(v, state)
+		return d.commitPlan(plan)
+	}
+	result := d.commitPlan(plan)
+	d.end(v, state)
+	return result
+}
+
 // end notes the last commit or abandon of a reservation.
 func (d *draft) end(v *reservation, state ReservationState) {
 	ended := *v
@@ -318,7 +328,7 @@ func (d *draft) end(v *reservation, state ReservationState) {
 	if ended.final() && d.m.cluster.HistoryKeep == 0 {
 		ended.data = nil // the history has it
 	}
-	if ended.key != (keyName{}) { // the commit may have expired an old abandoned reservation
+	if ended.key != (keyName{}) { // it may just have expired; see commitEnd
 		d.m.reservationKeys[ended.key] = reservationName{d.r.ordinal, v.number}
 	}
 	if state == Released {
