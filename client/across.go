@@ -12,17 +12,58 @@ import (
 // The methods in this file cover all registries that the caller may read, whichever one the client has selected. They do
 // not accept [MinRevision]. Each sequence fetches pages as needed, and ends after the first error.
 
+// An EntityMatch is an entity that a search of all registries has found.
+type EntityMatch struct {
+	RegistryID     string `json:"registryId"`
+	ID             string `json:"id"`
+	DisplayName    string `json:"displayName"`
+	Type           string `json:"type" format:"entityType"`
+	CurrentVersion string `json:"currentVersion"`
+	Description    string `json:"description,omitzero"`
+}
+
+// An AllEntitiesResponse is one page of a search of all registries.
+type AllEntitiesResponse struct {
+	Entities []EntityMatch `json:"entities" doc:"First those whose name, id or last part of the id is the text, then those whose id or name contains it, then the rest. Each part is sorted by registry and id."`
+	Next     string        `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
+}
+
+// AllEntitiesOptions select the entities that [Client.AllEntities] returns.
+type AllEntitiesOptions struct {
+	Query string // whose id, name or description contains this text, ignoring case
+	Limit int    // at most this many, unless 0
+}
+
+// AllEntities iterates over the entities that o selects, best matches first. Older nodes respond with [CodeNotFound].
+func (c *Client) AllEntities(ctx context.Context, o AllEntitiesOptions, options ...ReadOption) iter.Seq2[EntityMatch, error] {
+	fetch := func(after string, limit int) (*AllEntitiesResponse, error) {
+		q := url.Values{}
+		set(q, "q", o.Query)
+		set(q, "after", after)
+		set(q, "limit", limit)
+		return read[AllEntitiesResponse](ctx, c, "/entities", q, options)
+	}
+	contents := func(r *AllEntitiesResponse) ([]EntityMatch, string) { return r.Entities, r.Next }
+	return items(pages("", o.Limit, fetch, contents), contents)
+}
+
 // AllReleasesOptions select the versions that [Client.AllReleases] returns.
 type AllReleasesOptions struct {
 	ReleasesOptions
 	Since       time.Time // from this time on, unless zero
 	SkipInitial bool      // without the versions of which nothing is known but that an entity was created with them
+
+	// Older nodes refuse these two as invalid.
+	Registry string // in this registry, unless empty
+	Scheme   string // of entities with one of these schemes, separated by commas: semver, counter, numeric, pep440, calver
 }
 
 // AllReleases iterates over the versions that o selects, newest first. It omits those whose time is unknown.
 func (c *Client) AllReleases(ctx context.Context, o AllReleasesOptions, options ...ReadOption) iter.Seq2[ReleaseInfo, error] {
 	fetch := func(after string, limit int) (*ReleasesResponse, error) {
 		q := o.query(after, limit)
+		set(q, "registry", o.Registry)
+		set(q, "scheme", o.Scheme)
 		if !o.Since.IsZero() {
 			q.Set("since", o.Since.UTC().Format(time.RFC3339Nano))
 		}

@@ -484,6 +484,8 @@ type NodeStatus struct {
 	Ready        *bool   `json:"ready" doc:"As reported by /readyz. Null for nodes of the first release."`
 	Problem      string  `json:"problem,omitzero" doc:"What is wrong with the node, and how to fix it."`
 	Warning      string  `json:"warning,omitzero" doc:"Unsafe conditions of a working node, one per line."`
+	Version      string  `json:"version,omitzero" doc:"The node's release of tesd. Absent for older nodes."`
+	MaxLevel     uint64  `json:"maxLevel,omitzero" doc:"The highest feature level that the node's release supports."`
 }
 
 // A TokenRequest creates a token. The cluster knows only the hash of its secret.

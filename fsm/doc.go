@@ -25,7 +25,7 @@
 //	             lease.go and progress.go have their commands
 //	ledger       ledger.go and refs.go store it in packed.go; posting.go and backfill.go write it
 //	details      describe.go is the command; details.go stores and reads them
-//	reading      view.go, past.go, reservation_view.go, timeline.go
+//	reading      view.go, past.go, reservation_view.go, timeline.go, step.go
 //	persistence  snapshot.go, restore.go, codec.go
 //
 // One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They

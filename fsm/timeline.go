@@ -15,7 +15,36 @@ import (
 // Keys are only added. The ledger has the last word, so a timeline also serves earlier states of its registry.
 type Timeline struct {
 	revision uint64    // up to which it is complete
-	keys     packedMap // timeKey → nothing
+	keys     packedMap // lane, timeKey → nothing
+	lanes    []lane    // those that have keys
+}
+
+// A lane is the part of a timeline with the versions of one scheme in one state. A query reads only the lanes that it
+// selects, so that it finds ten releases among a million build numbers without looking at those.
+type lane struct {
+	scheme string // see [SchemeFamilies]
+	state  VersionState
+}
+
+func (r *registry) laneOf(e *ledgerEntry) lane { return lane{r.slot(e.id).schemeFamily(), e.state} }
+
+func (l lane) prefix() string { return l.scheme + separator + string(rune(l.state)) }
+
+// SchemeFamilies returns the names of the schemes, with "calver" for all calendar formats.
+func SchemeFamilies() []string { return []string{"semver", "counter", "numeric", "pep440", "calver"} }
+
+func (s *slot) schemeFamily() string {
+	family, _, _ := strings.Cut(s.scheme.String(), ":")
+	return family
+}
+
+// keyOf returns the key of an entry, and notes its lane.
+func (t *Timeline) keyOf(r *registry, e *ledgerEntry) string {
+	l := r.laneOf(e)
+	if !slices.Contains(t.lanes, l) {
+		t.lanes = append(slices.Clip(t.lanes), l)
+	}
+	return l.prefix() + timeKey(e.timestamp, e.id, e.text)
 }
 
 // A Position is the place of a version among those of all registries: newest first, and then by the other fields.
@@ -51,34 +80,48 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 	case t.revision == 0 || t.revision+1 < r.r.oldest:
 		return r.timeline(VersionFilter{}), nil
 	}
-	next, reader := Timeline{r.r.revision, t.keys.clone()}, r.reader()
+	next := Timeline{r.r.revision, t.keys.clone(), t.lanes}
+	reader := r.reader()
 	for revision := t.revision + 1; revision <= next.revision; revision++ {
 		tx, err := reader.transaction(revision)
 		if err != nil {
 			return t, err
 		}
-		for _, c := range tx.Versions() {
-			if c.NewVersion == "" {
-				continue
-			}
-			if e := r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion); e.timestamp != 0 {
-				next.keys.swap(timeKey(e.timestamp, e.id, e.text), []byte{})
+		for _, e := range r.r.touchedBy(&tx) {
+			if e.timestamp != 0 {
+				next.keys.swap(next.keyOf(r.r, &e), []byte{})
 			}
 		}
 	}
 	return next, nil
 }
 
+// touchedBy returns the entries to which a transaction may have given another time or lane.
+func (r *registry) touchedBy(tx *Transaction) (entries []ledgerEntry) {
+	if tx.Kind == KindRevert { // it also changes the state of versions that it does not list
+		return slices.Collect(r.search(VersionFilter{}))
+	}
+	for _, c := range tx.Versions() {
+		switch {
+		case tx.Kind == KindPut || tx.Kind == KindApply: // which can change the scheme
+			entries = slices.AppendSeq(entries, r.search(VersionFilter{EntityID: c.EntityID}))
+		case c.NewVersion != "":
+			entries = append(entries, r.ledger.find(r.slot(c.EntityID), c.NewVersion))
+		}
+	}
+	return entries
+}
+
 // timeline builds a timeline with the versions that the indexes of the ledger find for a filter.
 func (r Registry) timeline(f VersionFilter) Timeline {
+	t := Timeline{revision: r.r.revision, keys: newPackedMap()}
 	var keys []string
 	for e := range r.r.search(f) {
 		if e.timestamp != 0 {
-			keys = append(keys, timeKey(e.timestamp, e.id, e.text))
+			keys = append(keys, t.keyOf(r.r, &e))
 		}
 	}
 	slices.Sort(keys)
-	t := Timeline{r.r.revision, newPackedMap()}
 	for _, key := range slices.Backward(keys) { // a packedMap grows fastest at its front
 		t.keys.swap(key, []byte{})
 	}
@@ -91,11 +134,8 @@ type TimedRegistry struct {
 	Timeline Timeline
 }
 
-// next returns the first position of the registry after p, if there is one.
-func (t *TimedRegistry) next(p Position) (Position, bool) {
-	if t.Timeline.revision == 0 {
-		return Position{}, false
-	}
+// next returns the first position in a lane after p, if there is one.
+func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 	start := timePrefix(p.Timestamp)
 	switch id := t.Registry.r.id; {
 	case id == p.RegistryID:
@@ -103,7 +143,7 @@ func (t *TimedRegistry) next(p Position) (Position, bool) {
 	case id < p.RegistryID:
 		start = timePrefix(p.Timestamp - 1)
 	}
-	for key := range t.Timeline.keys.scan("", start) {
+	for key := range t.Timeline.keys.scan(l.prefix(), start) {
 		id, version, _ := strings.Cut(key[timePrefixSize:], separator)
 		timestamp := math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:timePrefixSize])))
 		return Position{timestamp, t.Registry.r.id, id, version}, true
@@ -114,9 +154,16 @@ func (t *TimedRegistry) next(p Position) (Position, bool) {
 // A NewestFilter selects versions of several registries. Zero fields match everything.
 type NewestFilter struct {
 	VersionFilter           // without its After
+	Schemes       []string  // any of these [SchemeFamilies], which the entity has now
 	Since         int64     // Unix milliseconds, inclusive
 	SkipInitial   bool      // see [VersionInfo.Initial]
 	After         *Position // of the last result of the previous page
+}
+
+func (f *NewestFilter) selectsLane(l lane) bool {
+	otherState := f.State != 0 && l.state != f.State
+	otherScheme := len(f.Schemes) > 0 && !slices.Contains(f.Schemes, l.scheme)
+	return !otherState && !otherScheme
 }
 
 func (f *NewestFilter) selects(r *registry, e *ledgerEntry) bool {
@@ -134,9 +181,10 @@ func (v *RegistryVersion) Position() Position {
 	return Position{v.Timestamp, v.RegistryID, v.EntityID, v.Version}
 }
 
-// A timelineCursor is the next version of one registry.
+// A timelineCursor is the next version in one lane of a registry.
 type timelineCursor struct {
 	TimedRegistry
+	lane      lane
 	at        Position
 	annotator annotator
 }
@@ -147,7 +195,7 @@ func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersio
 		var queue []*timelineCursor // sorted, so that the newest version is last
 		enqueue := func(c *timelineCursor) {
 			var found bool
-			if c.at, found = c.next(c.at); found && c.at.Timestamp >= f.Since {
+			if c.at, found = c.next(c.lane, c.at); found && c.at.Timestamp >= f.Since {
 				i, _ := slices.BinarySearchFunc(queue, c, func(a, b *timelineCursor) int { return b.at.compare(a.at) })
 				queue = slices.Insert(queue, i, c)
 			}
@@ -157,7 +205,11 @@ func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersio
 			if f.EntityID != "" || f.Ref != "" { // the ledger has better indexes for these
 				t.Timeline = t.Registry.timeline(f.VersionFilter)
 			}
-			enqueue(&timelineCursor{t, start, annotator{Registry: t.Registry}})
+			for _, l := range t.Timeline.lanes {
+				if f.selectsLane(l) {
+					enqueue(&timelineCursor{t, l, start, annotator{Registry: t.Registry}})
+				}
+			}
 		}
 		for len(queue) > 0 {
 			c := queue[len(queue)-1]
@@ -173,7 +225,7 @@ func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersio
 	}
 }
 
-// entry returns the version at the cursor, unless the ledger has removed it or given it another time.
+// entry returns the version at the cursor, unless the ledger has removed it or given it another time or lane.
 func (c *timelineCursor) entry() (ledgerEntry, bool) {
 	r := c.Registry.r
 	s := r.slot(c.at.EntityID)
@@ -181,5 +233,5 @@ func (c *timelineCursor) entry() (ledgerEntry, bool) {
 		return ledgerEntry{}, false
 	}
 	e := r.ledger.find(s, c.at.Version)
-	return e, e.state != 0 && e.text == c.at.Version && e.timestamp == c.at.Timestamp
+	return e, e.text == c.at.Version && e.timestamp == c.at.Timestamp && r.laneOf(&e) == c.lane
 }

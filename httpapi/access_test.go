@@ -47,6 +47,7 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"access":          {"GET", "/version/access", ""},
 	"record":          {"POST", "/version/record", `{"versions":[{"entityId":"component:shop","version":"0.1.0"}]}`},
 	"describe":        {"POST", "/version/describe", `{"versions":[{"entityId":"component:shop","version":"1.2.3","commit":"c"}]}`},
+	"allEntities":     {"GET", "/entities?q=a", ""},
 	"allReleases":     {"GET", "/releases", ""},
 	"allReservations": {"GET", "/reservations", ""},
 	"dependents":      {"GET", "/dependents?name=a", ""},
@@ -85,7 +86,7 @@ var routeRequests = map[string]struct{ method, path, body string }{
 var verbs = map[string][]string{
 	"bump":   {"bump", "batch", "revert", "reserve", "commit", "abandon", "record", "join", "renew", "progress", "describe"},
 	"write":  {"migrate", "apply", "put", "delete"},
-	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "owners", "access", "keys", "watch", "events", "registries", "allReleases", "allReservations", "dependents", "cluster", "metrics"},
+	"read":   {"reservations", "reservation", "registry", "entity", "history", "receipt", "releases", "at", "owners", "access", "keys", "watch", "events", "registries", "allEntities", "allReleases", "allReservations", "dependents", "cluster", "metrics"},
 	"admin":  {"addNode", "removeNode", "transfer", "rotateKey", "tokens", "createToken", "revokeToken", "trusts", "addTrust", "removeTrust", "freeze", "unfreeze", "deleteRegistry", "audit"},
 	"backup": {"backup"},
 	"":       {"health", "livez", "readyz", "openapi", "page", "pageFile"},

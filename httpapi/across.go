@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -101,7 +102,8 @@ func (t *timelines) update(newest fsm.View, registries []fsm.Registry) ([]fsm.Ti
 
 type newestFilter struct {
 	fsm.NewestFilter
-	limit int
+	registryID string // "" for all
+	limit      int
 }
 
 // newestPage is the default size of a page of the newest versions, of which most callers want only a few.
@@ -109,6 +111,8 @@ const newestPage = 100
 
 func parseAllReleases(in *input) (p newestFilter) {
 	p.VersionFilter = parseVersionFilter(in)
+	p.registryID = in.checked("registry", "name", "Only versions in this registry. One that does not exist, or that the caller may not read, has none.", fsm.CheckRegistryID)
+	p.Schemes = in.schemes()
 	if text, given := in.param("since", "string", "Only versions from this time on: a date, which means its start in UTC, or RFC 3339."); given {
 		since, ok := wire.ParseTime(text)
 		if !ok {
@@ -126,7 +130,27 @@ func parseAllReleases(in *input) (p newestFilter) {
 	return p
 }
 
+// schemes returns the names in the parameter scheme.
+func (in *input) schemes() []string {
+	known := strings.Join(fsm.SchemeFamilies(), ", ")
+	list, given := in.param("scheme", "string", "Only versions of entities with one of these schemes, separated by commas: "+known+".")
+	if !given {
+		return nil
+	}
+	names := strings.Split(list, ",")
+	for _, name := range names {
+		if !slices.Contains(fsm.SchemeFamilies(), name) {
+			in.Add("?scheme", "%q is not one of %s", wire.Shorten(name), known)
+			return nil
+		}
+	}
+	return names
+}
+
 func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response, error) {
+	if p.registryID != "" {
+		registries = slices.DeleteFunc(registries, func(r fsm.Registry) bool { return r.ID() != p.registryID })
+	}
 	timed, err := c.s.timelines.update(c.s.node.View(), registries)
 	if err != nil {
 		return nil, err
@@ -144,8 +168,19 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 		}
 		info := page.add(&v.VersionInfo)
 		info.RegistryID, info.Initial, last = v.RegistryID, v.Initial, v.Position()
+		own, _ := slices.BinarySearchFunc(registries, v.RegistryID, func(r fsm.Registry, id string) int { return strings.Compare(r.ID(), id) })
+		addStep(info, registries[own].StepTo(&v.VersionInfo))
 	}
 	return jsonResponse(page.ReleasesResponse)
+}
+
+func addStep(info *client.ReleaseInfo, step fsm.VersionStep) {
+	info.Scheme = step.Scheme
+	info.Prerelease = step.Prerelease
+	if step.Previous != "" {
+		info.PreviousVersion = step.Previous
+		info.Step = step.Scope.String()
+	}
 }
 
 type allReservationsFilter struct {

@@ -27,6 +27,11 @@ func BenchmarkAcross(b *testing.B) {
 		{"releases", "/releases"},
 		{"old releases", fmt.Sprintf("/releases?after=%d,r0,a,1", middle)},
 		{"releases with details", "/releases?details=true"},
+		{"releases of one registry", "/releases?registry=r7"},
+		{"releases of a rare scheme", "/releases?scheme=counter"},
+		{"releases in a rare state", "/releases?state=reverted"},
+		{"search", "/entities?q=package-3&limit=20"},
+		{"search without a match", "/entities?q=nothing"},
 		{"dependents", "/dependents?name=@r7/package-3&limit=100"},
 		{"many dependents", "/dependents?name=library-1&limit=100"},
 	} {

@@ -70,6 +70,7 @@ func startWithRepositories(t *testing.T) *harness {
 func readPages(h *harness, path string, headers ...string) (lines []string, bodies string) {
 	h.t.Helper()
 	type page struct {
+		Entities     []client.EntityMatch `json:"entities"`
 		Releases     []client.ReleaseInfo `json:"releases"`
 		Reservations []client.Reservation `json:"reservations"`
 		Dependents   []client.Dependent   `json:"dependents"`
@@ -81,6 +82,9 @@ func readPages(h *harness, path string, headers ...string) (lines []string, bodi
 			h.t.Fatalf("%s: status %d: %s", path, r.status, r.body)
 		}
 		p := decodeAs[page](r)
+		for _, e := range p.Entities {
+			lines = append(lines, e.RegistryID+" "+e.ID+"@"+e.CurrentVersion)
+		}
 		for _, v := range p.Releases {
 			lines = append(lines, v.RegistryID+" "+v.EntityID+"@"+v.Version)
 		}
@@ -118,6 +122,7 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 	wantPages(h, map[string]string{
 		"/releases?since=2020-12-04":              "hidden vault@7.1.0, apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0",
 		"/releases?entityId=ui":                   "libs ui@2.0.0, libs ui@1.0.0",
+		"/releases?registry=libs":                 "libs charts@1.0.0, libs ui@2.0.0, libs ui@1.0.0",
 		"/releases?ref=c0ffee02":                  "hidden vault@7.0.0",
 		"/releases?ref=shop@1.0.0":                "apps shop@1.0.0",
 		"/releases?state=reserved&entityId=shop":  "apps shop@1.1.1",
@@ -143,10 +148,67 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 
 	for _, path := range []string{
 		"/releases?since=yesterday", "/releases?after=x", "/releases?after=0,a,b,c", "/releases?version=1.0.0",
+		"/releases?registry=", "/releases?scheme=", "/releases?scheme=semver,builds", "/entities?after=x", "/entities?limit=0",
 		"/reservations?after=apps", "/dependents", "/dependents?name=", "/dependents?name=a%20b", "/dependents?name=a" + strings.Repeat(",a", 100),
 	} {
 		h.get(path).wantFailure(400, client.CodeInvalidRequest)
 	}
+}
+
+func TestEntitySearch(t *testing.T) {
+	h := startEmpty(t, newFakeNode(0))
+	for _, e := range []struct{ registry, id, name, description string }{
+		{"a", "guide", "Manual", ""}, {"a", "shop", "Shop", "Uses the UI kit"}, {"b", "@acme/ui", "Kit", ""}, {"b", "other", "Other", ""},
+		{"c", "build", "Build", ""}, {"c", "front", "UI", ""},
+	} {
+		entity := client.Entity{ID: e.id, DisplayName: e.name, Description: e.description, CurrentVersion: "1.0.0", Type: "component", UpdateStrategy: "independent"}
+		if _, err := h.clientOf(e.registry).Put(t.Context(), entity); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantPages(h, map[string]string{
+		"/entities?q=Ui":      "b @acme/ui@1.0.0, c front@1.0.0, a guide@1.0.0, c build@1.0.0, a shop@1.0.0",
+		"/entities?q=nothing": "",
+	})
+	var found []string
+	for e, err := range h.clientOf("").AllEntities(t.Context(), client.AllEntitiesOptions{Query: "kit", Limit: 5}) {
+		found = append(found, fmt.Sprint(e.RegistryID, " ", e.DisplayName, " ", err))
+	}
+	if got, want := strings.Join(found, ", "), "b Kit <nil>, a Shop <nil>"; got != want {
+		t.Errorf("the client found %q, want %q", got, want)
+	}
+}
+
+// TestReleasesByScheme checks the filter scheme, also after a change of scheme, and the step that led to each version.
+func TestReleasesByScheme(t *testing.T) {
+	h := startEmpty(t, newFakeNode(0))
+	for day, version := range []string{"1.4.0", "2.0.0-rc.0", "2.0.0", "1.4.1", "2.1.0"} {
+		h.publish("libs", day+1, "npm", "ui@"+version)
+	}
+	h.publish("apps", 6, "npm", "build@1.0.41")
+	h.publish("apps", 7, "npm", "build@1.0.42")
+	want := func(o client.AllReleasesOptions, want ...string) {
+		t.Helper()
+		var got []string
+		for v, err := range h.clientOf("").AllReleases(t.Context(), o) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, fmt.Sprint(v.Scheme, " ", v.PreviousVersion, ">", v.Version, " ", v.Step, " ", v.Prerelease))
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%+v (-want +got):\n%s", o, diff)
+		}
+	}
+	want(client.AllReleasesOptions{Scheme: "numeric"})
+	numeric := client.Entity{ID: "build", DisplayName: "build", Scheme: "numeric", Type: "component", UpdateStrategy: "independent"}
+	if _, err := h.clientOf("apps").Put(t.Context(), numeric); err != nil {
+		t.Fatal(err)
+	}
+	want(client.AllReleasesOptions{Scheme: "numeric,calver"}, "numeric 1.0.41>1.0.42 patch false", "numeric >1.0.41  false")
+	want(client.AllReleasesOptions{Scheme: "numeric", Registry: "libs"})
+	want(client.AllReleasesOptions{Scheme: "semver"}, "semver 2.0.0>2.1.0 minor false", "semver 1.4.0>1.4.1 patch false",
+		"semver 2.0.0-rc.0>2.0.0 major false", "semver 1.4.0>2.0.0-rc.0 major true", "semver >1.4.0  false")
 }
 
 // TestQueriesHideOtherRegistries checks that nothing of an unreadable registry is sent, not even in a cursor or a verdict.
@@ -157,6 +219,9 @@ func TestQueriesHideOtherRegistries(t *testing.T) {
 	sent := wantPages(h, map[string]string{
 		"/releases?details=true":                "apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0, libs ui@1.0.0, apps shop@1.0.0",
 		"/releases?entityId=vault":              "",
+		"/releases?registry=hidden":             "",
+		"/entities?q=":                          "apps shop@1.1.0, libs charts@1.0.0, libs ui@2.0.0",
+		"/entities?q=vault":                     "",
 		"/releases?ref=c0ffee02":                "",
 		"/reservations?":                        "apps 1.1.1, libs 2.0.1, libs 2.0.2",
 		"/dependents?name=ui":                   "apps shop@1.1.0 ^1.0.0 false, libs charts@1.0.0 ^2.0.0 true, libs charts@1.0.0 github:acme/ui unknown",
@@ -169,7 +234,10 @@ func TestQueriesHideOtherRegistries(t *testing.T) {
 		}
 	}
 	// A made-up cursor does not tell whether its registry exists.
-	for _, path := range []string{"/releases?after=1607083200000,%s,a,1", "/reservations?after=%s,1", "/dependents?name=ui&after=ui,%s,a"} {
+	for _, path := range []string{
+		"/releases?after=1607083200000,%s,a,1", "/releases?registry=%s", "/entities?after=2,%s,a", "/reservations?after=%s,1",
+		"/dependents?name=ui&after=ui,%s,a",
+	} {
 		if a, b := h.get(fmt.Sprintf(path, "hidden"), bearer("team")), h.get(fmt.Sprintf(path, "hollow"), bearer("team")); a.status != 200 || a.body != b.body {
 			t.Errorf("%s: status %d, and the responses are\n%s\n%s", path, a.status, a.body, b.body)
 		}

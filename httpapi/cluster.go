@@ -28,6 +28,8 @@ func (s *Server) describeCluster(ctx context.Context) (*response, error) {
 			node.HTTPAddress, node.Role, node.StateHash = &st.HTTPAddress, &role, &st.StateHash
 			node.CommitIndex, node.AppliedIndex, node.Ready = &st.CommitIndex, &st.AppliedIndex, &ready
 			node.Warning = st.Warning
+			node.Version = st.Version
+			node.MaxLevel = st.MaxLevel
 		}
 		resp.Nodes = append(resp.Nodes, node)
 	}

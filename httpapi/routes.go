@@ -126,6 +126,8 @@ func routes() []route {
 
 		{"GET", "/registries", "registries", fsm.VerbRead, readCluster[client.RegistriesResponse]((*call).registries),
 			"List registries. Only those that the caller may read, sorted by id.", ""},
+		{"GET", "/entities", "allEntities", fsm.VerbRead, readAcross[client.AllEntitiesResponse](parseEntitySearch, (*call).allEntities),
+			"Search the entities of all registries. Only those that the caller may read; best matches first, paginated.", ""},
 		{"GET", "/releases", "allReleases", fsm.VerbRead, readAcross[client.ReleasesResponse](parseAllReleases, (*call).allReleases),
 			"List the versions of all registries. Only those that the caller may read; newest first, paginated. " +
 				"Versions without a known time are omitted.", ""},

@@ -1,0 +1,99 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+)
+
+// A rank says how well an entity matches the text of a search. The lowest is the best.
+type rank int64
+
+const (
+	noMatch         rank = iota
+	rankWholeName        // the text is the id, its last part or the name: "ui" for @harbor/ui
+	rankPartOfName       // the id or the name contains the text
+	rankDescription      // only the description does
+)
+
+// A matchKey orders the results of a search.
+type matchKey struct {
+	rank                 rank
+	registryID, entityID string
+}
+
+func (k matchKey) compare(other matchKey) int {
+	return cmp.Or(cmp.Compare(k.rank, other.rank), strings.Compare(k.registryID, other.registryID), strings.Compare(k.entityID, other.entityID))
+}
+
+type entitySearch struct {
+	text  string // in lower case
+	after matchKey
+	limit int
+}
+
+// searchPage is the default size of a page of a search.
+const searchPage = 100
+
+func parseEntitySearch(in *input) (p entitySearch) {
+	text, _ := in.param("q", "string", "Only entities whose id, name or description contains this text, ignoring case.")
+	p.text = strings.ToLower(text)
+	if after := in.cursor(3); after != nil {
+		p.after = matchKey{rank(in.cursorNumber(after[0])), after[1], after[2]}
+	}
+	p.limit = cmp.Or(in.pageSize("limit", "The page size. Default: 100."), searchPage)
+	return p
+}
+
+func (p *entitySearch) rank(e *fsm.Entity) rank {
+	id, name := strings.ToLower(e.ID), strings.ToLower(e.DisplayName)
+	lastPart := id[strings.LastIndexAny(id, "/:")+1:]
+	switch {
+	case p.text == id || p.text == lastPart || p.text == name:
+		return rankWholeName
+	case strings.Contains(id, p.text) || strings.Contains(name, p.text):
+		return rankPartOfName
+	case strings.Contains(strings.ToLower(e.Description), p.text):
+		return rankDescription
+	}
+	return noMatch
+}
+
+func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response, error) {
+	type match struct {
+		key    matchKey
+		entity client.EntityMatch
+	}
+	// The entities come in the order of the results within a rank, so each rank needs at most a page and one more.
+	var byRank [rankDescription + 1][]match
+	for _, r := range registries {
+		if err := c.r.Context().Err(); err != nil {
+			return nil, fmt.Errorf("searching the entities: %w", err)
+		}
+		for e := range r.Entities("") {
+			key := matchKey{p.rank(&e), r.ID(), e.ID}
+			if key.rank == noMatch || len(byRank[key.rank]) > p.limit || key.compare(p.after) <= 0 {
+				continue
+			}
+			byRank[key.rank] = append(byRank[key.rank], match{key, client.EntityMatch{
+				RegistryID: r.ID(), ID: e.ID, DisplayName: e.DisplayName, Type: string(e.Type), CurrentVersion: e.CurrentVersion,
+				Description: e.Description,
+			}})
+		}
+	}
+	var resp client.AllEntitiesResponse
+	matches := slices.Concat(byRank[:]...)
+	if len(matches) > p.limit {
+		matches = matches[:p.limit]
+		last := matches[p.limit-1].key
+		resp.Next = fmt.Sprintf("%d,%s,%s", last.rank, last.registryID, last.entityID)
+	}
+	for _, m := range matches {
+		resp.Entities = append(resp.Entities, m.entity)
+	}
+	return jsonResponse(resp)
+}
