@@ -4,12 +4,16 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 )
+
+// exampleRun holds the leases of the unfinished releases.
+const exampleRun = "example"
 
 // An exampleRelease is one run of "tesd publish" in an example repository.
 type exampleRelease struct {
@@ -28,13 +32,18 @@ func exampleReleases() []exampleRelease {
 	const (
 		tokens, components = "@seaway/tokens", "@seaway/components"
 		api, portal, kiosk = "@seaway/api-client", "@seaway/portal", "@seaway/kiosk"
+		types, mocks       = "@seaway/api-types", "@seaway/api-mocks"
 	)
 	return []exampleRelease{
 		{"design", 220, []exampleVersion{
 			{tokens, "1.4.0", "### Features\n\n- Add spacing tokens for dense tables", ""},
 			{components, "2.7.0", "### Features\n\n- **table:** add the `dense` variant", tokens + " ^1.4.0 react ^19.0.0"},
 		}},
-		{"sdk", 170, []exampleVersion{{api, "3.1.0", "### Features\n\n- Subscribe to the position of a vessel", "zod ^4.1.0"}}},
+		{"sdk", 170, []exampleVersion{
+			{types, "1.2.0", "### Features\n\n- Describe the position of a vessel", ""},
+			{api, "3.1.0", "### Features\n\n- Subscribe to the position of a vessel", types + " ^1.2.0 zod ^4.1.0"},
+			{mocks, "0.4.2", "### Updated Dependencies\n\n- `" + api + "` 3.1.0", api + " ~3.1.0"},
+		}},
 		{"apps", 146, []exampleVersion{
 			{portal, "5.2.0", "### Features\n\n- Show vessels on the map as they move", components + " ^2.7.0 " + api + " ^3.1.0 react ^19.0.0"},
 			{kiosk, "1.8.3", "### Bug Fixes\n\n- Keep the screen awake during check-in", components + " ^2.7.0 " + api + " ~3.1.0 react ^19.0.0"},
@@ -43,7 +52,7 @@ func exampleReleases() []exampleRelease {
 			{tokens, "2.0.0", "### Breaking Changes\n\n- Name colors after their purpose: `blue-600` is now `accent`\n\n### Features\n\n- Add a dark theme", ""},
 			{components, "3.0.0", "### Breaking Changes\n\n- **button:** replace `primary` with `variant`\n\n### Features\n\n- Follow the system's color scheme", tokens + " ^2.0.0 react ^19.0.0"},
 		}},
-		{"sdk", 27, []exampleVersion{{api, "3.1.1", "### Bug Fixes\n\n- Reconnect after a subscription times out", "zod ^4.1.0"}}},
+		{"sdk", 27, []exampleVersion{{api, "3.1.1", "### Bug Fixes\n\n- Reconnect after a subscription times out", types + " ^1.2.0 zod ^4.1.0"}}},
 		{"apps", 3, []exampleVersion{
 			{portal, "5.3.0", "### Features\n\n- Add a dark theme\n- Export bookings as CSV", components + " ^3.0.0 " + api + " ^3.1.1 react ^19.0.0"},
 		}},
@@ -74,7 +83,8 @@ func (w *exampleWriter) propose(ctx context.Context, repository string, op fsm.O
 	return result.Revision
 }
 
-// addExamples adds registries that show what "tesd publish" leaves behind, including a running and a failed release.
+// addExamples adds registries that show what "tesd publish" leaves behind, including a running and a failed release,
+// and one with a cascade and build numbers.
 func addExamples(ctx context.Context, node *cluster.Node) error {
 	w := &exampleWriter{node: node}
 	revisions := make(map[string]uint64)
@@ -83,8 +93,12 @@ func addExamples(ctx context.Context, node *cluster.Node) error {
 	}
 	running := exampleRelease{repository: "design", versions: []exampleVersion{{name: "@seaway/tokens", version: "2.1.0"}, {name: "@seaway/components", version: "3.1.0"}}}
 	w.start(ctx, running, revisions["design"], 1)
-	failed := exampleRelease{repository: "sdk", versions: []exampleVersion{{name: "@seaway/api-client", version: "3.2.0"}}}
-	w.propose(ctx, "sdk", fsm.Abandon{Reservation: w.start(ctx, failed, revisions["sdk"], 0)})
+	failed := exampleRelease{repository: "sdk", versions: []exampleVersion{
+		{name: "@seaway/api-types", version: "1.3.0"}, {name: "@seaway/api-client", version: "3.2.0"}, {name: "@seaway/api-mocks", version: "0.4.3"},
+	}}
+	failure := &fsm.Failure{Step: "upload", EntityID: "@seaway/api-client", ExitStatus: 1}
+	w.propose(ctx, "sdk", fsm.Abandon{Reservation: w.start(ctx, failed, revisions["sdk"], 1), Run: exampleRun, Failure: failure})
+	w.addMobile(ctx)
 	return w.err
 }
 
@@ -121,8 +135,60 @@ func (w *exampleWriter) start(ctx context.Context, r exampleRelease, basis uint6
 		uploads = append(uploads, fsm.Upload{EntityID: v.name, Version: v.version, Command: "example"})
 	}
 	source := r.source()
-	claim := &fsm.ReleaseClaim{Source: source, Basis: basis, Lease: fsm.Lease{Run: "example", Millis: uint64((24 * time.Hour).Milliseconds())}}
+	claim := &fsm.ReleaseClaim{
+		Source: source, Basis: basis, URL: "https://ci.example/runs/" + r.repository + "-latest",
+		Lease: fsm.Lease{Run: exampleRun, Millis: uint64((24 * time.Hour).Milliseconds())},
+	}
 	number := w.propose(ctx, r.repository, fsm.Reserve{Bump: fsm.Bump{Targets: &targets, Ref: source.Commit}, Claim: claim})
 	w.propose(ctx, r.repository, fsm.Progress{Reservation: number, Commit: source.Commit, Tree: source.Commit, Uploads: uploads[:uploaded]})
 	return number
+}
+
+// exampleMobile returns entities that move together in all three ways: as children, as a group and as dependents.
+func exampleMobile() []fsm.Entity {
+	apps := new("apps")
+	on := func(ids ...string) (dependencies []fsm.Dependency) {
+		for _, id := range ids {
+			dependencies = append(dependencies, fsm.Dependency{ID: id, From: "patch"})
+		}
+		return dependencies
+	}
+	entities := []fsm.Entity{
+		{ID: "sync-protocol", CurrentVersion: "2.3.0"},
+		{ID: "sync-server", CurrentVersion: "2.3.4", ParentVersionID: "sync-protocol"},
+		{ID: "sync-client", CurrentVersion: "2.3.1", ParentVersionID: "sync-protocol"},
+		{ID: "sync-guide", CurrentVersion: "1.6.0", ParentVersionID: "sync-protocol", UpdateStrategy: fsm.Independent},
+		{ID: "helm-chart", CurrentVersion: "0.12.0", DependsOn: on("sync-server")},
+		{ID: "map-tiles", CurrentVersion: "0.8.2"},
+		{ID: "ios-app", CurrentVersion: "7.1.0", Group: apps, DependsOn: on("map-tiles", "sync-client")},
+		{ID: "android-app", CurrentVersion: "7.1.0", Group: apps, DependsOn: on("map-tiles", "sync-client")},
+		{ID: "watch-app", CurrentVersion: "3.0.2", ParentVersionID: "ios-app"},
+		{ID: "build", CurrentVersion: "4000", Scheme: "counter"},
+	}
+	for i := range entities {
+		e := &entities[i]
+		e.DisplayName = e.ID
+		e.Type = fsm.TypeComponent
+		e.DisplayInUI = true
+		if e.ParentVersionID == "" {
+			e.UpdateStrategy = fsm.Independent
+		} else if e.UpdateStrategy == "" {
+			e.UpdateStrategy = fsm.LinkedToParent
+		}
+	}
+	return entities
+}
+
+// addMobile adds a registry that is versioned with bumps: a day of builds, a cascade and a pre-release.
+func (w *exampleWriter) addMobile(ctx context.Context) {
+	w.propose(ctx, "mobile", fsm.Apply{Entities: exampleMobile()})
+	var builds fsm.Record
+	start := time.Now().Add(-48 * time.Hour)
+	for i := 1; i <= 120; i++ {
+		releasedAt := start.Add(time.Duration(i) * 10 * time.Minute).UnixMilli()
+		builds.Versions = append(builds.Versions, fsm.Recorded{EntityID: "build", Version: strconv.Itoa(4000 + i), ReleasedAt: releasedAt})
+	}
+	w.propose(ctx, "mobile", builds)
+	w.propose(ctx, "mobile", fsm.Bump{EntityID: "sync-guide", Scope: fsm.Preminor, Preid: "beta", Reason: "Draft the chapter on conflicts"})
+	w.propose(ctx, "mobile", fsm.Bump{EntityID: "map-tiles", Scope: fsm.Minor, Cascade: true, Reason: "Add nautical charts"})
 }
