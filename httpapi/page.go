@@ -38,7 +38,7 @@ func (s *Server) page(c *call) (*response, error) {
 	}
 	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " +
 		"frame-ancestors 'none'; connect-src 'self'"
-	if name == "index.html" {
+	if name == "index.html" || name == "push-worker.js" { // a worker has a policy of its own
 		nodes := strings.Join(s.originsOfNodes(c.r.Context()), " ")
 		policy += " " + nodes
 		body = bytes.Replace(body, []byte("{nodes}"), []byte(html.EscapeString(nodes)), 1)

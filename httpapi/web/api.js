@@ -2,14 +2,19 @@
 
 /** An error response from the cluster. */
 export class APIError extends Error {
-  /** @param {{code: string, message: string, outcome: string}} error */
+  /** @param {{code: string, message: string, outcome: string, details?: {message: string}[]}} error */
   constructor(error) {
-    super(error.message.replace(/^\?\w+: /, '')) // the names of query parameters mean nothing on the page
+    super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
+    /** Whether the node runs an older release, which lacks a query parameter. */
+    this.unknownParameter = (error.details ?? []).some(({ message }) => message.includes('is not a known parameter'))
   }
 }
+
+/** Turns the message of an error into a sentence. @param {string} text */
+const sentence = (text) => text.replace(/^(?!tesd )[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replace(/[^.?!]$/, '$&.')
 
 /** Waits before a retry: 0.5 s, doubling with each consecutive failure up to 16 s. @param {number} failures */
 export const backoff = (failures) => new Promise((resolve) => setTimeout(resolve, 500 * 2 ** Math.min(failures, 5)))
@@ -20,7 +25,7 @@ export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)
 /** Returns a query string without the empty parameters. @param {Record<string, any>} parameters */
 export function queryString(parameters) {
   const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value)).toString()
-  return query && `?${query.replace(/%(3A|2F|40)/g, decodeURIComponent)}`
+  return query && `?${query.replace(/%(3A|2F|40|2C)/g, decodeURIComponent)}`
 }
 
 class API {
@@ -40,6 +45,8 @@ class API {
   #asking
   /** Whether the user dismissed the token prompt. */
   declined = false
+  /** Whether reads accept what one node knows, because the cluster has no leader. */
+  stale = false
 
   /** Returns the path of a route in the selected registry. @param {string} route */
   path(route) {
@@ -68,12 +75,12 @@ class API {
       const node = this.nodes[0]
       try {
         const headers = { ...options.headers, ...this.#authorization() }
-        const response = await fetch(node + path, { signal: AbortSignal.timeout(5000), ...options, headers })
+        const response = await fetch(node + (options.method ? path : this.#withConsistency(path)), { signal: AbortSignal.timeout(5000), ...options, headers })
         // Retrying after a 504 is safe, because every write has an idempotency key.
         if (response.headers.has('Tes-Request-Id') && response.status < 503) return response
         if (response.headers.has('Tes-Request-Id')) problem = new APIError((await response.json()).error)
-      } catch (error) {
-        if (options.signal?.aborted) throw error
+      } catch {
+        // The next node gets the request.
       }
       if (this.nodes[0] === node) this.nodes.push(/** @type {string} */ (this.nodes.shift()))
     }
@@ -114,25 +121,11 @@ class API {
     return token ? { Authorization: `Bearer ${token}` } : {}
   }
 
-  /**
-   * Yields the messages of an event stream until it ends.
-   * @param {string} path @param {AbortSignal} signal
-   */
-  async *events(path, signal) {
-    const response = await this.send(path, { signal, headers: { Accept: 'text/event-stream' } })
-    if (!response.ok || !response.body) throw new APIError((await response.json()).error)
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-    let text = ''
-    for (;;) {
-      const { done, value } = await reader.read()
-      if (done) return
-      const blocks = (text + value).split('\n\n')
-      text = /** @type {string} */ (blocks.pop())
-      for (const block of blocks) {
-        const data = block.split('\n').find((line) => line.startsWith('data: '))
-        if (data) yield JSON.parse(data.slice(6))
-      }
-    }
+  /** @param {string} path of a read */
+  #withConsistency(path) {
+    const local = path === '/cluster' || path === '/version/health' || path.includes('consistency=')
+    if (!this.stale || local) return path
+    return `${path}${path.includes('?') ? '&' : '?'}consistency=stale`
   }
 }
 

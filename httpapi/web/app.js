@@ -1,35 +1,53 @@
-// The application shell: routing, the registry menu and the token prompt.
+// The application shell: routing, the tabs, the registry menu and the token prompt.
 
 import { api, newKey } from './api.js'
+import { all, choice } from './choice.js'
 import { el, href, patch, updateTimes } from './dom.js'
 import { store } from './store.js'
 import { Bump } from './bump.js'
 import { EntityView } from './entity.js'
+import { GraphView } from './graph.js'
 import { History } from './history.js'
 import { Nodes } from './nodes.js'
 import { Overview } from './overview.js'
 import { Compare, Snapshot } from './points.js'
+import { Registries } from './registries.js'
 import { Registry } from './registry.js'
+import { ReleaseView } from './release.js'
 import { Reservations } from './reservations.js'
 import { TransactionView } from './transaction.js'
 import { VersionView } from './version.js'
+import './health.js'
+import './search.js'
 
 /** @typedef {import('./view.js').View<any>} View */
 
-/** The views by route, and the tab that each belongs to. @type {Record<string, {view: new () => View, tab: string}>} */
+/** The titles of the tabs, by the route that each opens. @type {Record<string, string>} */
+const tabs = { releases: 'Releases', registry: 'Entities', graph: 'Graph', history: 'History', nodes: 'Cluster' }
+
+/**
+ * The views by route, and the tab that each belongs to. unnamed is the registry of a URL that names none: the default one,
+ * unless it says otherwise. A view that needs one registry shows a list of them instead of all.
+ * @type {Record<string, {view: new () => View, tab: string, unnamed?: string, showsAll?: boolean}>}
+ */
 const routes = {
-  releases: { view: Overview, tab: 'Releases' },
-  registry: { view: Registry, tab: 'Registry' },
-  entity: { view: EntityView, tab: 'Registry' },
-  version: { view: VersionView, tab: 'Registry' },
-  at: { view: Snapshot, tab: 'Registry' },
-  history: { view: History, tab: 'History' },
-  transaction: { view: TransactionView, tab: 'History' },
-  compare: { view: Compare, tab: 'Compare' },
-  bump: { view: Bump, tab: 'Bump' },
-  reservations: { view: Reservations, tab: 'Reservations' },
-  nodes: { view: Nodes, tab: 'Nodes' },
+  releases: { view: Overview, tab: 'releases', unnamed: all, showsAll: true },
+  reservations: { view: Reservations, tab: 'releases', unnamed: all, showsAll: true },
+  release: { view: ReleaseView, tab: 'releases' },
+  registry: { view: Registry, tab: 'registry' },
+  entity: { view: EntityView, tab: 'registry' },
+  version: { view: VersionView, tab: 'registry' },
+  at: { view: Snapshot, tab: 'registry' },
+  bump: { view: Bump, tab: 'registry' },
+  graph: { view: GraphView, tab: 'graph', showsAll: true },
+  history: { view: History, tab: 'history' },
+  transaction: { view: TransactionView, tab: 'history' },
+  compare: { view: Compare, tab: 'history' },
+  nodes: { view: Nodes, tab: 'nodes', unnamed: all, showsAll: true },
 }
+
+/** A URL with one of these parameters is about one thing in a registry, so following it chooses no registry. */
+const subjects = ['entity', 'reservation', 'revision', 'point', 'ref', 'from']
 
 /**
  * The most recent entries of the browser's history. Each keeps its view, so that Back restores the content, the scroll
@@ -40,6 +58,7 @@ const visits = new Map()
 const maxVisits = 20
 let current = ''
 let route = ''
+let showsOneRegistry = false
 
 /** @template {HTMLElement} T @param {string} selector */
 const find = (selector) => /** @type {T} */ (document.querySelector(selector))
@@ -54,42 +73,52 @@ function navigate() {
   const home = query.registry || query.entity ? 'registry' : 'releases'
   route = Object.hasOwn(routes, path) ? path : home
   if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
-  store.open(query.registry ?? '')
+  const { view, tab, unnamed = '', showsAll } = routes[route]
+  query.registry ||= unnamed
+  showsOneRegistry = query.registry !== all
+  store.open(showsOneRegistry ? query.registry : '')
 
-  current = history.state ?? newKey()
-  history.replaceState(current, '')
-  const visit = visits.get(current) ?? { view: new routes[route].view(), scroll: 0 }
+  const keepsChoice = previous && subjects.some((name) => query[name])
+  choice.value = history.state?.choice ?? (keepsChoice ? choice.value : query.registry)
+  current = history.state?.key ?? newKey()
+  history.replaceState({ key: current, choice: choice.value }, '')
+  const visit = visits.get(current) ?? { view: showsOneRegistry || showsAll ? new view() : new Registries(), scroll: 0 }
   visits.set(current, visit)
   if (visits.size > maxVisits) visits.delete([...visits.keys()][0])
 
-  const { tab } = routes[route]
-  document.title = [query.entity ?? query.point ?? query.revision, route === 'version' && query.version, tab, 'tesd'].filter(Boolean).join(' · ')
-  patch(find('nav'), [...new Set(Object.values(routes).map((r) => r.tab))].map((name) =>
-    el('a', { href: href(name.toLowerCase()), 'aria-current': name === tab && 'page' }, name)))
-  find('nav [aria-current]').scrollIntoView({ block: 'nearest', inline: 'nearest' }) // a phone shows only some tabs
-  showRegistries()
+  const subject = query.entity ?? query.point ?? query.revision ?? query.reservation
+  document.title = [subject, route === 'version' && query.version, tabs[tab], 'tesd'].filter(Boolean).join(' · ')
+  showShell()
   Object.assign(visit.view, { route, query })
-  find('main').replaceChildren(visit.view)
+  find('#view').replaceChildren(visit.view)
   scrollTo(0, visit.scroll)
   visit.focus?.focus({ preventScroll: true })
   if (previous && document.activeElement === document.body) find('main').focus({ preventScroll: true })
 }
 
-/** Offers the other registries, if there are any, and shows a banner while this one is frozen. */
-function showRegistries() {
+/** Shows what surrounds a view: the tabs, the menu, the registry that the view is about, and whether that is frozen. */
+function showShell() {
+  const { tab } = routes[route]
+  patch(find('h1'), el('a', { href: choice.href('releases') }, 'tesd'))
+  patch(find('nav'), Object.entries(tabs).map(([name, title]) => el('a', { href: choice.href(name), 'aria-current': name === tab && 'page' }, title)))
+
+  const readable = store.registries.map((r) => r.registryId)
+  const offered = new Set([all, ...readable, choice.id || all])
   const menu = /** @type {HTMLSelectElement} */ (find('#registries'))
-  patch(menu, el('option', { value: '' }, 'All registries'), store.registries.map(({ registryId }) => el('option', { value: registryId }, registryId)))
-  const open = api.registry || store.registryId
-  const selected = route === 'releases' ? '' : open
-  menu.hidden = store.registries.every((r) => r.registryId === open)
-  if (menu.value !== selected) menu.value = selected
-  const { frozen, frozenReason = '' } = store.registries.find((r) => r.registryId === selected) ?? {}
+  patch(menu, Array.from(offered, (id) => el('option', { value: id }, id === all ? 'All registries' : id)))
+  menu.hidden = offered.size <= 2
+  if (menu.value !== choice.id) menu.value = choice.id
+
+  const shown = showsOneRegistry && tab !== 'nodes' ? api.registry || store.homeId : ''
+  patch(find('#where'), shown && el('a', { href: href('registry', { registry: shown }) }, shown))
+  const { frozen, frozenReason = '' } = store.registries.find((r) => r.registryId === shown) ?? {}
   find('#frozen').hidden = !frozen
   patch(find('#frozen'), frozen ? [el('strong', {}, 'This registry is frozen and refuses new releases. '), el('bdi', {}, frozenReason)] : [])
 }
+
 find('#registries').addEventListener('change', (event) => {
   const registry = /** @type {HTMLSelectElement} */ (event.target).value
-  location.hash = registry ? href('registry', { registry }) : href('releases')
+  location.hash = href(routes[route].tab, { registry })
 })
 
 api.askToken = (problem) => new Promise((resolve) => {
@@ -103,14 +132,7 @@ api.askToken = (problem) => new Promise((resolve) => {
 
 history.scrollRestoration = 'manual'
 addEventListener('hashchange', navigate)
-addEventListener('keydown', (event) => {
-  const typing = /** @type {HTMLElement} */ (event.target).closest?.('input, select, dialog')
-  const search = /** @type {HTMLInputElement | null} */ (document.querySelector('input[type=search]'))
-  if (event.key !== '/' || typing || event.ctrlKey || event.metaKey || !search) return
-  event.preventDefault()
-  search.focus()
-})
-store.addEventListener('change', showRegistries)
+store.addEventListener('change', showShell)
 setInterval(() => document.hidden || updateTimes(), 10_000)
 navigate()
 store.run()

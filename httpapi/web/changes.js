@@ -36,7 +36,8 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
   return all.map((c) => {
     const row = { ...c, cause: c.cause ?? implied(c.entityId) }
     if (pending || current.has(`${c.entityId} ${c.newVersion}`)) return row
-    return { ...row, note: 'not current', oldVersion: kind === 'record' ? null : c.oldVersion } // a record has no base version
+    if (kind === 'record') return { ...row, note: 'recorded', oldVersion: null } // a record has no base version
+    return { ...row, note: 'not current' }
   })
 }
 

@@ -8,8 +8,14 @@ import { api, queryString } from './api.js'
  * @param {T} tagName @param {Record<string, any>} [attributes] @param {...any} children
  * @returns {HTMLElementTagNameMap[T]}
  */
-export function el(tagName, attributes = {}, ...children) {
-  const element = document.createElement(tagName)
+export const el = (tagName, attributes = {}, ...children) => fill(document.createElement(tagName), attributes, children)
+
+/** Creates an element of a picture, as el does. @param {string} tagName @param {Record<string, any>} [attributes] @param {...any} children */
+export const svg = (tagName, attributes = {}, ...children) =>
+  fill(/** @type {SVGElement} */ (document.createElementNS('http://www.w3.org/2000/svg', tagName)), attributes, children)
+
+/** @template {Element} T @param {T} element @param {Record<string, any>} attributes @param {any[]} children */
+function fill(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === 'function') Object.assign(element, { [name]: value })
     else if (value !== undefined && value !== false) element.setAttribute(name, value === true ? '' : reveal(String(value)))
@@ -19,7 +25,7 @@ export function el(tagName, attributes = {}, ...children) {
 }
 
 /** Converts children to nodes, dropping those whose condition was false. @param {any[]} children */
-const present = (children) => children.flat(4).filter((child) => child !== undefined && child !== null && child !== false && child !== '')
+const present = (children) => children.flat(Infinity).filter((child) => child !== undefined && child !== null && child !== false && child !== '')
   .map((child) => (child instanceof Node ? child : new Text(reveal(String(child)))))
 
 /**
@@ -93,21 +99,33 @@ export function entityLink(id, name = id) {
 export const refLink = (ref, registry = api.registry) =>
   ref && el('a', { class: 'ref', href: href('history', { registry, ref }), title: ref }, ref.replace(/([0-9a-f]{8})[0-9a-f]{32,}$/, '$1'))
 
+/** Reports whether an untrusted address is an absolute http or https URL. @param {string | null | undefined} address */
+export const isWebAddress = (address) => ['http:', 'https:'].includes(URL.parse(address ?? '')?.protocol ?? '')
+
 /**
  * Returns a link to an untrusted address, or plain text unless that is an absolute http or https URL.
  * @param {string | null | undefined} address @param {...any} children
  */
 export function externalLink(address, ...children) {
-  const url = URL.parse(address ?? '')
-  if (url?.protocol !== 'http:' && url?.protocol !== 'https:') return el('span', {}, children)
+  if (!isWebAddress(address)) return el('span', {}, children)
+  const url = new URL(address ?? '')
   return el('a', { class: 'link', href: url.href, rel: 'noopener noreferrer nofollow', title: url.href }, children)
 }
 
-/** Returns a small label such as "reverted". @param {string | false | undefined} text */
-export const tag = (text) => text && el('span', { class: 'tag' }, text)
+/** Returns a small label such as "reverted". @param {string | false | undefined} text @param {string} [tone] good, bad, warn or busy */
+export const tag = (text, tone = '') => text && el('span', { class: `tag ${tone}`.trim() }, text)
 
-/** @param {number} count */
-export const entities = (count) => (count === 1 ? '1 entity' : `${count.toLocaleString('en')} entities`)
+/** Returns a number with its noun, such as "2 builds". @param {number} n @param {string} one */
+export const count = (n, one, many = `${one}s`) => `${n.toLocaleString('en')} ${n === 1 ? one : many}`
+
+/** @param {number} n */
+export const entities = (n) => count(n, 'entity', 'entities')
+
+/** Cuts a text for a picture. It keeps the end, where ids differ most. @param {string} text @param {number} length */
+export function shorten(text, length) {
+  const characters = Array.from(reveal(text))
+  return characters.length > length ? `…${characters.slice(1 - length).join('')}` : characters.join('')
+}
 
 /** Formats a duration. @param {number} milliseconds */
 export function duration(milliseconds) {

@@ -79,6 +79,7 @@ export class EntityView extends View {
       el('div', { class: 'title' }, el('h2', {}, store.name(id)), el('span', { class: 'current' }, entity?.currentVersion),
         el('div', { class: 'actions' },
           entity && this.#mayBump(entity) && el('a', { class: 'button main', href: href('bump', { entity: id }) }, 'Bump'),
+          entity && el('a', { class: 'button', href: href('graph', { entity: id }) }, 'Graph'),
           el('a', { class: 'button', href: href('history', { entity: id }) }, 'History'))),
       el('p', { class: 'summary quiet' }, id !== store.name(id) && el('span', {}, id),
         entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && 'not in the registry'),
@@ -96,7 +97,8 @@ export class EntityView extends View {
 
   /** @param {Entity} [entity] */
   #table(entity) {
-    if (!this.data) return undefined
+    const schemeKnown = entity || store.complete
+    if (!this.data || !schemeKnown) return undefined
     const { releases, next, below } = this.data
     const released = [...releases, ...below].filter((r) => r.state === 'released')
     // The next lower version may be a hotfix that came later.
@@ -140,11 +142,11 @@ export class EntityView extends View {
       ...dependents.map((d) => () => dependentBox(d)),
       ...known(store.index.dependents.get(entity.id) ?? []).map((e) => () => box(e, edge(e, entity, 'child')))]
     const behind = dependents.filter(isBehind).length
-    const group = entity.group ? store.index.list.filter((e) => e.group === entity.group && e !== entity) : []
+    const group = store.index.groups.get(entity.group)?.filter((e) => e !== entity) ?? []
     return [
       list('upstream', 'Depends on', upstream),
       upstream.length + downstream.length > 0 ? el('div', { class: 'box self' }, box(entity))
-        : el('p', { class: 'quiet' }, this.data ? 'No dependencies or dependents.' : 'Loading…'),
+        : el('p', { class: 'quiet' }, this.data && store.complete ? 'No dependencies or dependents.' : 'Loading…'),
       list('downstream', behind > 0 ? `Dependents, ${behind} behind` : 'Dependents', downstream),
       list('peers', 'Shares its version with', group.map((e) => () => box(e))),
     ]

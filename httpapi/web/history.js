@@ -24,9 +24,12 @@ function listed(t, entity) {
   return relevant.slice(0, maxLines)
 }
 
+/** Details are added to versions that were released from a commit. @param {Transaction} t */
+const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.kind === 'bump' && Boolean(t.request.ref))
+
 /** Returns the recent versions with details of the entities that rows list. @param {Transaction[]} transactions @param {string} [entity] @returns {Promise<Release[]>} */
 export async function describedIn(transactions, entity) {
-  const ids = new Set(transactions.filter((t) => t.kind === 'commit').flatMap((t) => listed(t, entity).map((c) => c.entityId)))
+  const ids = new Set(transactions.filter(mayHaveDetails).flatMap((t) => listed(t, entity).map((c) => c.entityId)))
   const pages = await Promise.all([...ids].slice(0, maxDescribed).map((entityId) => api.get('releases', { entityId, details: true, limit: pageSize })))
   return pages.flatMap((page) => page.releases).filter((r) => r.commit)
 }
@@ -49,15 +52,16 @@ export function historyRows(transactions, described, entity) {
 /** @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string} [entity] the only one to list */
 function row(t, described, entity) {
   const link = href('transaction', { revision: t.revision })
+  const unfinished = t.state && href('release', { reservation: reservationOf(t) })
   const all = versionsOf(t, t.request)
   const shown = listed(t, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
   // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
-  const first = t.kind === 'commit' && shown[0]?.details
+  const first = shown[0]?.details
   const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
-      el('p', { class: 'summary' }, el('a', { class: 'kind', href: link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
+      el('p', { class: 'summary' }, el('a', { class: 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
         reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('p', { class: 'change' },
         el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
@@ -123,7 +127,8 @@ export class History extends View {
   render() {
     const { entity, ref, page } = this.query
     patch(this.#title, el('h2', {}, 'History', entity && [' of ', el('a', { href: href('entity', { entity }) }, store.name(entity))]),
-      entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'))
+      entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'),
+      !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
     const { transactions = [], described = [], releases = [], next } = this.data

@@ -58,5 +58,6 @@ export function firstNote(notes) {
   const items = tokens.filter((token) => token.type === 'list_item_open' && token.level === 1).length
   const firstIsItem = first !== undefined && first.level > 1
   const more = firstIsItem ? items - 1 : items
-  return first && el('span', { class: 'note' }, el('bdi', {}, leaf(first)), more > 0 && el('span', { class: 'quiet' }, ` and ${more} more`))
+  const onlyNames = tokens[0]?.type === 'heading_open' && tokens[1].content === 'Updated Dependencies' // its items are not sentences
+  return first && el('span', { class: 'note' }, onlyNames && 'Updated ', el('bdi', {}, leaf(first)), more > 0 && el('span', { class: 'quiet' }, ` and ${more} more`))
 }

@@ -1,98 +1,92 @@
-// The health of the cluster: a summary in the header, and a view with the details.
+// The cluster: a picture of its nodes, and what to do if one is not well.
 
 import { api } from './api.js'
-import { columns, duration, el, href, patch } from './dom.js'
-import { store } from './store.js'
+import { count, el, patch, shorten, svg, tag } from './dom.js'
+import { diagnose, stateOf, unhealthy } from './health.js'
+import { leads, store } from './store.js'
 import { View } from './view.js'
 
 /** @typedef {import('./store.js').Member} Member */
 
-/** A follower remembers its leader for a while, so only the leader's own word counts. @param {Member} node */
-const leads = (node) => node.reachable && node.role === 'leader'
+/** @param {Member} node */
+const roleOf = (node) => (!node.reachable ? 'down' : node.voter ? node.role : 'learner')
+
+/** Says how many entries of the log a node has yet to apply. @param {Member} node */
+function lagOf(node) {
+  if (!node.reachable) return 'unreachable'
+  const newest = Math.max(...store.nodes.map((other) => other.commitIndex ?? 0))
+  const lag = Math.max(0, newest - (node.appliedIndex ?? 0))
+  return lag === 0 ? 'up to date' : `${lag.toLocaleString('en')} behind`
+}
+
+/** Returns the release that a node runs, as far as it tells. @param {Member} node */
+const releaseOf = ({ version, maxLevel }) => [version && `tesd ${version}`, maxLevel && `feature level ${maxLevel}`].filter(Boolean).join(', ')
+
+/** Draws the nodes in a ring, where each keeps its place. The log flows from the leader to the others. @param {Member[]} nodes */
+function picture(nodes) {
+  const radius = 48 // of a node
+  const ring = nodes.length === 1 ? 0 : Math.max(140, nodes.length * 28)
+  const places = nodes.map((node, i) => {
+    const angle = (2 * Math.PI * i) / nodes.length
+    return { node, x: Math.round(ring * Math.sin(angle)), y: Math.round(-ring * Math.cos(angle)) }
+  })
+  const leader = places.find(({ node }) => leads(node))
+  const links = places.map(({ node, x, y }) => leader && node !== leader.node && svg('g', { class: node.reachable ? 'flow' : 'flow down' },
+    svg('line', { x1: leader.x, y1: leader.y, x2: x, y2: y }),
+    svg('text', { x: (leader.x + x) / 2, y: (leader.y + y) / 2 + 4 }, lagOf(node))))
+  const circles = places.map(({ node, x, y }) =>
+    svg('g', { class: `member ${roleOf(node)} ${unhealthy(node) ? 'unwell' : ''}`, transform: `translate(${x} ${y})` },
+      svg('circle', { r: radius }),
+      svg('text', { class: 'id', y: -2 }, shorten(node.id, 9)),
+      svg('text', { y: 17 }, roleOf(node))))
+  const margin = radius + 12
+  const halfWidth = Math.max(140, ring) + margin
+  const bottom = Math.max(...places.map(({ y }) => y)) + margin
+  const viewBox = `${-halfWidth} ${-ring - margin} ${2 * halfWidth} ${ring + margin + bottom}`
+  return svg('svg', { class: 'ring', viewBox, role: 'img', 'aria-label': nodes.map((node) => `${node.id}: ${roleOf(node)}`).join(', ') }, links, circles)
+}
 
 /** @param {Member} node */
-const stateOf = (node) => (!node.reachable ? 'down' : node.ready === false ? 'not ready' : 'ready')
+const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
+  el('div', { class: 'summary' }, el('strong', {}, node.id), node.reachable && el('span', {}, roleOf(node)), tag(stateOf(node), unhealthy(node) ? 'bad' : 'good')),
+  el('small', {}, [node.httpAddress ?? node.address, node.reachable && lagOf(node), releaseOf(node)].filter(Boolean).join(' · ')),
+  node.warning && el('small', { class: 'warn' }, node.warning),
+  node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, 'Reload the page to let it fail over to this node.'))
 
-/** @param {Member} node */
-const unhealthy = (node) => Boolean(node.problem) || stateOf(node) !== 'ready'
-
-/** @param {Member[]} nodes @param {Intl.ListFormatType} [type] */
-const names = (nodes, type = 'conjunction') => new Intl.ListFormat('en', { type }).format(nodes.map((node) => node.id))
-
-/** Explains why there is no leader, by the rules of "tesd status". @param {Member[]} voters */
-function explainNoLeader(voters) {
-  const up = voters.filter((node) => node.reachable)
-  const down = voters.filter((node) => !node.reachable && !node.problem)
-  const missing = Math.floor(voters.length / 2) + 1 - up.length
-  if (missing <= 0) return `No leader, although ${names(up)} can be reached. If this lasts, check the network between the nodes.`
-  const summary = `No quorum: ${up.length > 0 ? `only ${names(up)}` : 'no voter'} can be reached.`
-  if (missing > down.length) return `${summary} Start the others with their data, or restore a backup if it is lost.`
-  if (missing === down.length) return `${summary} Start ${names(down)}.`
-  return `${summary} Start ${missing === 1 ? names(down, 'disjunction') : `${missing} of ${names(down)}`}.`
+/** Says what the cluster can do now. */
+function outlook() {
+  const voters = store.nodes.filter((node) => node.voter)
+  const spare = voters.filter((node) => node.reachable).length - Math.floor(voters.length / 2) - 1
+  const frozen = store.registries.filter((r) => r.frozen).map((r) => r.registryId)
+  const writable = store.nodes.some((node) => leads(node) && node.ready !== false)
+  return [
+    writable && `The cluster accepts writes, ${spare > 0 ? `and can lose ${count(spare, 'node')}` : 'but cannot lose a node'}. `,
+    frozen.length > 0 && `These registries are frozen and refuse new releases: ${frozen.join(', ')}.`,
+  ]
 }
-
-/** Returns what is wrong and what to do about it, the most urgent first. */
-function diagnose() {
-  const { nodes, problem } = store
-  const leaderless = nodes.length > 0 && !nodes.some(leads)
-  const problems = []
-  if (leaderless) problems.push(explainNoLeader(nodes.filter((node) => node.voter)))
-  else if (problem) problems.push(`${problem.replace(/\.$/, '')}. Retrying.`)
-  for (const node of nodes.filter(unhealthy)) {
-    if (node.problem) problems.push(`${node.id}: ${node.problem}`)
-    else if (leaderless) continue // already explained
-    else if (node.reachable) problems.push(`${node.id} is not ready.`)
-    else if (node.voter) problems.push(`${node.id} is unreachable. Start it before another node fails.`)
-    else problems.push(`${node.id} is unreachable and not yet a voter. Start it, or run: tesd node remove ${node.id}`)
-  }
-  return problems
-}
-
-/** The nodes, the most urgent problem, and the age of the data. It is always visible. */
-export class Status extends HTMLElement {
-  connectedCallback() {
-    store.addEventListener('change', () => this.#render())
-    this.#render()
-  }
-
-  #render() {
-    const { nodes, currentAt, access } = store
-    const age = Date.now() - currentAt
-    const stale = currentAt > 0 && age > 15_000 // a check has failed
-    const token = sessionStorage.getItem('token')
-    const [notice] = diagnose()
-    patch(this,
-      el('a', { href: href('nodes'), hidden: nodes.length === 0 }, nodes.map((node) =>
-        el('span', { class: unhealthy(node) ? 'node bad' : 'node' }, node.id, leads(node) && ' leader'))),
-      el('span', { class: stale && 'bad' }, currentAt > 0 && `as of ${new Date(currentAt).toLocaleTimeString()}`, stale && `, ${duration(age)} ago`),
-      (token || api.declined || (access?.actor && !access.allow.includes('admin'))) &&
-        el('button', { type: 'button', onclick: () => store.signIn() }, token ? 'Change token' : 'Sign in'),
-      notice && el('p', { role: 'status' }, notice))
-  }
-}
-customElements.define('tes-status', Status)
 
 /** @extends {View<void>} */
 export class Nodes extends View {
+  connectedCallback() {
+    store.watchNodes(true)
+    super.connectedCallback()
+  }
+
+  disconnectedCallback() {
+    store.watchNodes(false)
+    super.disconnectedCallback()
+  }
+
   render() {
-    const { nodes } = store
-    const newest = Math.max(...nodes.map((node) => node.commitIndex ?? 0))
+    const { nodes, cluster } = store
     const problems = diagnose()
-    const frozen = store.registries.filter((r) => r.frozen).map((r) => r.registryId)
-    const healthy = frozen.length > 0 ? `All nodes are ready. These registries are frozen and refuse new releases: ${frozen.join(', ')}.`
-      : 'The cluster accepts writes, and all nodes are ready.'
-    patch(this, el('div', { class: 'title' }, el('h2', {}, 'Nodes')),
-      problems.map((text) => el('p', { class: 'bad' }, text)),
-      problems.length === 0 && el('p', {}, nodes.length > 0 ? healthy : 'Loading…'),
-      nodes.length > 0 && el('table', {}, columns('Name', 'Role', 'Lag', 'Address', 'State'),
-        el('tbody', {}, nodes.map((node) => el('tr', {},
-          el('th', { scope: 'row' }, node.id),
-          el('td', { class: 'role' }, node.voter ? node.role : 'learner'),
-          el('td', { class: 'lag' }, node.reachable && newest - (node.appliedIndex ?? 0)),
-          el('td', { class: 'address' }, node.httpAddress ?? node.address),
-          el('td', { class: unhealthy(node) && 'bad' }, stateOf(node),
-            node.warning && el('small', {}, node.warning),
-            node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, 'Reload the page to let it fail over to this node.')))))))
+    const inBanner = store.leaderless || store.problem ? 1 : 0
+    patch(this,
+      el('div', { class: 'title' }, el('h2', {}, 'Cluster'),
+        nodes.length > 0 && el('small', {}, `Term ${cluster.term}`, Boolean(cluster.level) && ` · feature level ${cluster.level}`)),
+      el('div', { class: 'lead', role: 'status' }, el('p', {}, nodes.length + problems.length === 0 ? 'Loading…' : outlook()),
+        problems.slice(inBanner).map((text) => el('p', { class: 'bad' }, text))),
+      nodes.length > 0 && el('div', { class: 'cluster' }, picture(nodes), el('ul', { class: 'cards' }, nodes.map(card))))
   }
 }
 customElements.define('tes-nodes', Nodes)

@@ -1,62 +1,107 @@
-// All registries at a glance: the releases that are running or have failed, and the latest ones.
+// The start page: the releases that are running or have failed, and the feed of finished ones.
 
-import { api, queryString } from './api.js'
-import { el, href, patch, refLink, tag, utc, when } from './dom.js'
+import { all } from './choice.js'
+import { count, el, href, patch, refLink, tag, utc } from './dom.js'
+import { causesFirst, isBreaking, readFeed } from './feed.js'
 import { summaryOf, versionHref } from './releases.js'
-import { commitLink, progress } from './source.js'
+import { readUnfinished, unfinishedCards } from './reservations.js'
+import { commitLink } from './source.js'
 import { View } from './view.js'
 
-/** @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string}} Release */
-/** @typedef {import('./reservations.js').Reservation & {registryId: string}} Reservation */
-/** @typedef {{releases: Release[], next?: string, unfinished: Reservation[], moreUnfinished: boolean}} Data */
+/** @typedef {import('./feed.js').Release} Release */
+/** @typedef {import('./feed.js').Entry} Entry */
+/** @typedef {{feed: import('./feed.js').Feed, unfinished: import('./reservations.js').Page}} Data */
 
-const maxUnfinished = 50
-const maxVersions = 6 // in a row
+const maxUnfinished = 4 // cards
+const maxVersions = 6 // of a release that is not expanded, not counting the breaking ones
+const kinds = { '': 'All', versions: 'Versions', builds: 'Build numbers' }
 
 /** @extends {View<Data>} */
 export class Overview extends View {
-  #unfinished = el('section', { 'aria-label': 'Running and failed' })
+  #unfinished = el('section', { class: 'unfinished', 'aria-label': 'Running and failed', hidden: true })
+  #kinds = el('div', { class: 'choice', role: 'group', 'aria-label': 'Kind' })
   #latest = el('div')
+  /** The keys of the releases that show all their versions. @type {Set<string>} */
+  #expanded = new Set()
 
   constructor() {
     super()
     const since = this.input('since', { placeholder: 'Since YYYY-MM-DD', 'aria-label': 'Since' }, 'onchange')
     this.append(this.#unfinished,
       el('section', { 'aria-label': 'Latest releases' },
-        el('div', { class: 'title' }, el('h2', {}, 'Latest releases'), el('div', { class: 'actions' }, since)), this.status, this.#latest))
+        el('div', { class: 'title' }, el('h2', {}, 'Latest releases'), el('div', { class: 'actions' }, this.#kinds, since)), this.status, this.#latest))
   }
 
   get across() {
-    return true
+    return this.query.registry === all
   }
 
   async load() {
-    const { since, page } = this.query
-    const [latest, unfinished] = await Promise.all([
-      api.json('/releases' + queryString({ since, after: page, details: true, initial: 'false' })),
-      api.json('/reservations' + queryString({ limit: maxUnfinished })),
-    ])
-    return { ...latest, unfinished: unfinished.reservations, moreUnfinished: Boolean(unfinished.next) }
+    const registry = this.across ? '' : this.query.registry
+    const [feed, unfinished] = await Promise.all([readFeed({ ...this.query, registry }), readUnfinished(registry)])
+    return { feed, unfinished }
   }
 
   render() {
+    patch(this.#kinds, Object.entries(kinds).map(([kind, title]) =>
+      el('button', { 'aria-pressed': String(kind === (this.query.kind ?? '')), onclick: () => this.set({ kind, page: '' }) }, title)))
     if (!this.dirty()) return
-    const { releases = [], next, unfinished = [], moreUnfinished } = this.data ?? {}
-    const { since, page } = this.query
-    this.#unfinished.hidden = unfinished.length === 0
-    patch(this.#unfinished, el('div', { class: 'title' }, el('h2', {}, 'Running and failed')),
-      el('ol', { class: 'feed' }, unfinished.toSorted((a, b) => b.since - a.since).map(unfinishedRow)),
-      moreUnfinished && el('p', { class: 'quiet' }, 'There are more; ', el('code', {}, 'tesd reservations -A'), ' lists them all.'))
+    if (this.data) this.#renderUnfinished(this.data.unfinished)
+    this.#renderFeed()
+  }
 
-    const none = since || page ? 'No releases in this period.' : ['Nothing has been released yet. In a checkout, run ', el('code', {}, 'tesd publish'), '.']
-    const days = Map.groupBy(releases, (r) => r.releaseTimestamp.slice(0, 10))
+  /** @param {import('./reservations.js').Page} page */
+  #renderUnfinished({ reservations, next }) {
+    const more = Boolean(next) || reservations.length > maxUnfinished
+    this.#unfinished.hidden = reservations.length === 0
+    patch(this.#unfinished,
+      el('div', { class: 'title' }, el('h2', {}, 'Running and failed'),
+        more && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('reservations', { registry: this.query.registry }) }, 'Show all'))),
+      unfinishedCards(reservations, maxUnfinished))
+  }
+
+  #renderFeed() {
+    if (!this.data) return patch(this.#latest)
+    const { entries, next, moreBuilds, olderNode } = this.data.feed
+    const days = Map.groupBy(entries, (entry) => entry.time.slice(0, 10))
     patch(this.#latest,
-      this.data && releases.length === 0 && el('p', { class: 'empty' }, none),
+      olderNode && el('p', { class: 'notice' }, 'This node runs an older release of tesd. It cannot filter by kind, fold build numbers or tell old versions.'),
+      moreBuilds && el('p', { class: 'notice' }, 'Only the latest build numbers of this period are listed. ',
+        el('a', { class: 'link', href: this.href({ kind: 'builds' }) }, 'Show all build numbers')),
+      entries.length === 0 && el('p', { class: 'empty' }, this.#whyEmpty(this.data.feed)),
       Array.from(days, ([day, list]) => [
         el('h3', { class: 'day', id: `day-${day}` }, dayTitle(day)),
-        el('ol', { class: 'feed', id: `releases-${day}` }, Array.from(Map.groupBy(list, releaseKey), ([key, versions]) => releaseRow(key, versions)))]),
-      el('div', { class: 'actions pager' }, page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'Newest'),
+        el('ol', { class: 'feed', id: `releases-${day}` }, list.map((entry) => (entry.builds ? buildsRow(entry) : this.#releaseRow(entry))))]),
+      el('div', { class: 'actions pager' }, this.query.page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'Newest'),
         next && el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')))
+  }
+
+  /** @param {import('./feed.js').Feed} feed */
+  #whyEmpty({ next, olderNode }) {
+    const { since, page, kind } = this.query
+    if (olderNode && kind) return ''
+    if (next) return 'The newest releases are in other registries. There may be older ones in this one.'
+    if (since || page) return 'No releases in this period.'
+    if (kind === 'builds') return 'No build numbers. They are the versions of entities with the scheme counter.'
+    return [kind ? 'No versions have' : 'Nothing has', ' been released yet. In a checkout, run ', el('code', {}, 'tesd publish'), '.']
+  }
+
+  /** @param {Entry} entry */
+  #releaseRow({ key, versions }) {
+    const ordered = causesFirst(versions)
+    const short = ordered.filter(({ release }, i) => i < maxVersions || isBreaking(release)).slice(0, 2 * maxVersions)
+    const shown = this.#expanded.has(key) ? ordered : short
+    const breaking = (/** @type {typeof ordered} */ lines) => lines.filter(({ release }) => isBreaking(release)).length
+    const hiddenBreaking = breaking(ordered) - breaking(shown)
+    const expand = () => {
+      this.#expanded.add(key)
+      this.#renderFeed()
+    }
+    const first = ordered[0].release
+    return row(`release-${key}`, breaking(ordered) > 0 ? 'breaking' : '', first, [
+      shown.map(({ release, follows }) => versionLine(release, follows)),
+      shown.length < ordered.length && el('button', { class: 'more', onclick: expand },
+        `Show ${ordered.length - shown.length} more`, hiddenBreaking > 0 && `, ${hiddenBreaking} of them breaking`)])
   }
 }
 customElements.define('tes-overview', Overview)
@@ -64,43 +109,31 @@ customElements.define('tes-overview', Overview)
 /** @param {string} day */
 const dayTitle = (day) => new Date(day).toLocaleDateString('en', { weekday: 'long', year: 'numeric', month: 'long', day: 'numeric', timeZone: 'UTC' })
 
-/** Identifies the versions that were released together. One transaction can record those of many dates. @param {Release} r */
-const releaseKey = (r) => `${r.registryId}-${r.revision}-${r.releaseTimestamp}`
+/** @param {string} id @param {string} kind @param {Release} first @param {any} content */
+const row = (id, kind, first, content) => el('li', { id, class: kind },
+  el('div', { class: 'where' }, el('a', { class: 'kind', href: href('releases', { registry: first.registryId }) }, first.registryId),
+    el('small', {}, utc(first.releaseTimestamp).slice(11), ' ', commitLink(first) || refLink(first.ref, first.registryId))),
+  el('div', { class: 'what' }, content))
 
-/** @param {string} registry */
-const registryLink = (registry) => el('a', { class: 'kind', href: href('registry', { registry }) }, registry)
+/** @param {Release} r */
+const entityName = (r) => el('a', { class: 'name', href: href('entity', { registry: r.registryId, entity: r.entityId }) }, r.entityId)
 
-/** @param {number} count of all versions @param {string} link */
-const more = (count, link) => count > maxVersions && el('a', { class: 'quiet', href: link }, `and ${count - maxVersions} more`)
+/** @param {string | undefined} old @param {Release} r */
+const step = (old, r) => [old && el('span', { class: 'old' }, `${old} → `), el('a', { class: 'version', href: versionHref(r) }, r.version)]
 
-/** @param {string} key @param {Release[]} versions */
-function releaseRow(key, versions) {
-  const [first] = versions
-  const registry = first.registryId
-  const named = versions.toSorted((a, b) => Number(Boolean(a.cause)) - Number(Boolean(b.cause)))
-  return el('li', { id: `release-${key}` },
-    el('div', { class: 'where' }, registryLink(registry), el('small', {}, utc(first.releaseTimestamp).slice(11))),
-    el('div', { class: 'what' },
-      named.slice(0, maxVersions).map((r) => el('div', { class: 'released' },
-        el('span', { class: 'name' }, el('a', { href: href('entity', { registry, entity: r.entityId }) }, r.entityId), ' ',
-          el('a', { class: 'version', href: versionHref(r) }, r.version)),
-        el('div', {}, summaryOf(r)))),
-      more(versions.length, href('transaction', { registry, revision: first.revision }))),
-    el('div', { class: 'proof' }, commitLink(first) || refLink(first.ref, registry)))
-}
+/** @param {Release} r @param {boolean} follows whether it depends on another version of its release */
+const versionLine = (r, follows) => el('div', { class: follows ? 'released follows' : 'released' },
+  entityName(r),
+  el('span', { class: 'step' }, step(r.previousVersion, r)),
+  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ',
+    summaryOf(r.cause ? { ...r, reason: undefined } : r))) // the line of its cause has the reason
 
-/** @param {Reservation} r */
-function unfinishedRow(r) {
-  const registry = r.registryId
-  const uploaded = new Set(r.release?.uploads?.map((upload) => upload.entityId))
-  return el('li', { id: `reservation-${registry}-${r.reservation}` },
-    el('div', { class: 'where' }, registryLink(registry), el('small', {}, when(r.since), ' by ', r.actor)),
-    el('div', { class: 'what' },
-      r.reserved.slice(0, maxVersions).map((c) => el('div', { class: 'reserved' },
-        el('a', { href: href('entity', { registry, entity: c.entityId }) }, c.entityId), ' ',
-        el('span', { class: 'version' }, c.newVersion), ' ', tag(uploaded.has(c.entityId) && 'uploaded'))),
-      more(r.reserved.length, href('transaction', { registry, revision: r.reservation }))),
-    el('div', { class: 'proof' }, progress(r),
-      el('small', {}, el('a', { href: href('reservations', { registry }) }, `reservation ${r.reservation}`),
-        r.release && [' · ', r.release.source.branch && [el('bdi', {}, r.release.source.branch), ' '], commitLink(r.release.source)])))
+/** @param {Entry} entry */
+function buildsRow({ key, versions }) {
+  const newest = versions[0]
+  const oldest = versions[versions.length - 1]
+  return row(`builds-${key}`, 'builds', newest, el('div', { class: 'released' },
+    entityName(newest),
+    el('span', { class: 'step' }, step(oldest.previousVersion, newest)),
+    el('div', { class: 'why' }, count(versions.length, 'build'), versions.length > 1 && ` since ${utc(oldest.releaseTimestamp)}`)))
 }

@@ -3,6 +3,7 @@
 import { api, APIError } from './api.js'
 import { parts } from './changes.js'
 import { el } from './dom.js'
+import { statusOf } from './progress.js'
 import { verify } from './verify.js'
 
 /** @typedef {import('./store.js').Change} Change */
@@ -20,6 +21,7 @@ import { verify } from './verify.js'
  * @property {Change[]} [reserved]
  * @property {string} problem why it is not verified, or ""
  * @property {string} [state] of the reservation, if the transaction opened or abandoned one
+ * @property {string} [status] of the same; see statusOf
  */
 
 /** @type {Record<string, string>} */
@@ -30,7 +32,9 @@ const titles = {
 }
 
 /** @param {Transaction} t */
-export function titleOf({ kind, request, changes, allocated }) {
+export function titleOf({ kind, request, changes, allocated, status = '' }) {
+  const failed = request.failure || ['failed', 'superseded', 'overtaken'].includes(status)
+  if (kind === 'abandon' && failed) return 'Failed release'
   const hotfix = (kind === 'bump' || kind === 'commit') && allocated && changes.length === 0 && parts(request).some((part) => part.from)
   return hotfix ? 'Hotfix' : titles[kind] ?? kind
 }
@@ -62,7 +66,11 @@ export async function transactionsOf(receipts) {
   await Promise.all(transactions.map(async (t) => {
     const number = reservationOf(t)
     if (!number) return
-    if (t.kind !== 'commit') t.state = committed.has(number) ? 'committed' : (await api.get(`reservations/${number}`).catch(expired))?.state
+    if (t.kind !== 'commit') {
+      const reservation = committed.has(number) ? { state: 'committed' } : await api.get(`reservations/${number}`).catch(expired)
+      t.state = reservation?.state
+      t.status = reservation && statusOf(reservation)
+    }
     const reserve = byRevision.get(number) ?? await api.get(`receipts/${number}`).then(async (r) => (await parse([r]))[0], expired)
     if (!reserve) return
     t.request = { ...reserve.request, ...t.request }

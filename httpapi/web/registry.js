@@ -15,6 +15,7 @@ export class Registry extends View {
    * @type {{index?: unknown, query?: unknown, hidden: number, groups: {type: string, title: string, entities: Entity[]}[]}}
    */
   #found = { hidden: 0, groups: [] }
+  #title = el('div', { class: 'title' })
   #filters = el('div', { class: 'choice', role: 'group', 'aria-label': 'Filter' })
   /** A string is a heading. @type {List<Entity | string>} */
   #list = new List('Entities', ['Name', 'Version', 'Parent', 'Dependents', 'Changed'], (item) => this.#summary(item), (summary) => this.#row(summary))
@@ -22,7 +23,7 @@ export class Registry extends View {
 
   constructor() {
     super()
-    const search = this.input('q', { type: 'search', placeholder: 'Search by name or id', 'aria-label': 'Search', 'aria-keyshortcuts': '/' })
+    const search = this.input('q', { type: 'search', placeholder: 'Filter by name or id', 'aria-label': 'Filter by name or id' })
     search.addEventListener('keydown', (event) => event.key === 'ArrowDown' && this.#list.enter())
     const point = el('input', { id: 'point', placeholder: `As of ${pointHint}`, 'aria-label': 'As of' })
     point.addEventListener('keydown', (event) => {
@@ -30,7 +31,7 @@ export class Registry extends View {
       location.hash = href('at', { point: point.value.trim() })
       point.value = ''
     })
-    this.append(el('div', { class: 'tools' }, search, point, this.#filters), this.#count, this.#list)
+    this.append(this.#title, el('div', { class: 'tools' }, search, point, this.#filters), this.#count, this.#list)
   }
 
   /** Searches again if the query or the names have changed. */
@@ -63,14 +64,18 @@ export class Registry extends View {
     const shown = groups.slice(1).filter((group) => group.entities.length > 0 && (!type || group.type === type))
     const toggle = () => this.set({ hidden: this.query.hidden ? '' : 'true' })
     const mixed = groups.length > 2 || type !== '' // a single type needs neither filters nor a heading
+    const hiding = this.query.hidden ? 'Hide them' : 'Show them'
+    patch(this.#title, el('h2', {}, 'Entities'),
+      hidden > 0 && el('small', { id: 'hidden' }, `${hidden.toLocaleString('en')} ${hidden === 1 ? 'is' : 'are'} marked as hidden. `,
+        el('button', { class: 'more', onclick: toggle }, hiding)),
+      el('div', { class: 'actions' }, el('a', { class: 'button', href: href('bump') }, 'Bump')))
     patch(this.#filters, mixed && groups.map((group) =>
       el('button', { 'aria-pressed': String(group.type === type), onclick: () => this.set({ type: group.type }) },
-        group.title, el('span', {}, group.entities.length))),
-    hidden > 0 && el('button', { id: 'hidden', 'aria-pressed': String(Boolean(this.query.hidden)), onclick: toggle }, 'Show hidden', el('span', {}, hidden)))
+        group.title, el('span', {}, group.entities.length))))
     this.#count.className = shown.length > 0 ? 'unseen' : 'empty'
     patch(this.#count, shown.length > 0 ? entities(shown.reduce((sum, group) => sum + group.entities.length, 0))
       : !store.complete ? store.problem || 'Loading…'
-        : store.entities.size > 0 ? 'Nothing matches.'
+        : store.entities.size > 0 ? ['Nothing ', hidden > 0 ? 'but hidden entities ' : '', 'matches in this registry. The search at the top covers all registries.']
           : ['This registry is empty. To fill it from a checkout, run ', el('code', {}, 'tesd scan | tesd apply -')])
     if (this.dirty()) {
       this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))

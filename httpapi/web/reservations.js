@@ -1,105 +1,70 @@
 // The open reservations and the failed releases: versions that are allocated but not yet released.
 
-import { api, newKey } from './api.js'
-import { copyButtons } from './command.js'
-import { columns, el, entities, href, patch, refLink, when } from './dom.js'
-import { progress } from './source.js'
-import { store } from './store.js'
+import { api, queryString } from './api.js'
+import { all } from './choice.js'
+import { el, href, patch, when } from './dom.js'
+import { failureText, packagesOf, statusOf, statusTag } from './progress.js'
 import { View } from './view.js'
 
-/**
- * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number,
- *   reserved: import('./store.js').Change[], state: string,
- *   release?: {source: {repository?: string, branch?: string, commit: string}, uploads?: {entityId: string}[]}}} Reservation
- */
+/** @typedef {import('./progress.js').Reservation & {registryId: string}} Reservation */
+/** @typedef {{reservations: Reservation[], next?: string | number}} Page */
 
 const limit = 100
+const maxNames = 3 // on a card
 
-/** @typedef {{reservations: Reservation[], next?: number}} Data */
+/** @param {string} [registry] defaults to all; else it must be the open one @param {string} [after] @returns {Promise<Page>} */
+export async function readUnfinished(registry, after) {
+  if (!registry) return api.json('/reservations' + queryString({ limit, after }))
+  const { reservations, next } = await api.get('reservations', { state: 'unfinished', limit, after })
+  return { reservations: reservations.map((/** @type {Reservation} */ r) => ({ ...r, registryId: registry })), next }
+}
 
-/** @extends {View<Data>} */
+/** Returns a card for each reservation: the failed ones first, and then the newest. @param {Reservation[]} reservations */
+export function unfinishedCards(reservations, max = limit) {
+  const failed = (/** @type {Reservation} */ r) => Number(statusOf(r) === 'failed')
+  const sorted = reservations.toSorted((a, b) => failed(b) - failed(a) || b.since - a.since)
+  return el('ul', { class: 'cards' }, sorted.slice(0, max).map(card))
+}
+
+/** @param {Reservation} r */
+function card(r) {
+  const packages = packagesOf(r)
+  const failedFirst = packages.toSorted((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'))
+  const names = failedFirst.slice(0, maxNames).map((p) => `${p.entityId} ${p.newVersion}`).join(', ')
+  const uploaded = packages.filter((p) => p.state === 'uploaded').length
+  const status = statusOf(r)
+  return el('li', { id: `reservation-${r.registryId}-${r.reservation}` },
+    el('a', { class: `card ${status}`, href: href('release', { registry: r.registryId, reservation: r.reservation }) },
+      el('div', { class: 'summary' }, statusTag(r), el('strong', { class: 'kind' }, r.registryId), el('small', {}, when(r.endedAt ?? r.since))),
+      el('p', {}, names, packages.length > maxNames && ` and ${packages.length - maxNames} more`),
+      r.release && el('div', { class: 'progress' }, el('progress', { max: packages.length, value: uploaded, 'aria-label': 'Uploaded packages' }),
+        el('small', {}, `${uploaded} of ${packages.length} uploaded`)),
+      el('small', {}, status === 'failed' ? failureText(r) : [`Started by ${r.actor}. `, el('bdi', {}, r.reason)])))
+}
+
+/** @extends {View<Page>} */
 export class Reservations extends View {
-  #dialog = el('dialog', { 'aria-labelledby': 'end-title' })
   #list = el('div')
 
   constructor() {
     super()
-    this.append(el('div', { class: 'title' }, el('h2', {}, 'Open reservations and failed releases')), this.status, this.#list, this.#dialog)
+    this.append(el('div', { class: 'title' }, el('h2', {}, 'Running and failed')), this.status, this.#list)
   }
 
-  disconnectedCallback() {
-    super.disconnectedCallback()
-    this.#dialog.close()
+  get across() {
+    return this.query.registry === all
   }
 
   load() {
-    return api.get('reservations', { state: 'unfinished', limit, after: this.query.page })
+    return readUnfinished(this.across ? '' : this.query.registry, this.query.page)
   }
 
   render() {
     if (!this.data) return
     const { reservations, next } = this.data
-    const none = ['None. ', el('code', {}, 'tesd release'), ' holds a reservation while it publishes.']
     patch(this.#list,
-      reservations.length === 0 ? el('p', { class: 'empty' }, none)
-        : el('table', {}, columns('Name', 'Version', 'Since', 'Reason', 'Links'), el('tbody', {}, reservations.map((r) => this.#row(r)))),
-      next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'Newer')))
-  }
-
-  /** @param {Reservation} r */
-  #row(r) {
-    const [first, ...rest] = r.reserved
-    return el('tr', { id: `reservation-${r.reservation}` },
-      el('th', { scope: 'row' }, el('a', { href: href('transaction', { revision: r.reservation }) }, first.displayName),
-        el('small', {}, `reservation ${r.reservation}`, rest.length > 0 && `, with ${rest.length} more`)),
-      el('td', { class: 'version' }, first.newVersion),
-      el('td', { class: 'since' }, when(r.since), el('small', {}, r.actor)),
-      el('td', { class: 'reason' }, r.release ? progress(r) : r.reason, el('small', {}, refLink(r.ref))),
-      el('td', { class: 'end' }, this.#waysToEnd(r)))
-  }
-
-  /** Only "tesd publish" commits its releases, because it also uploads what is missing and creates the tags. @param {Reservation} r */
-  #waysToEnd(r) {
-    if (r.state !== 'open') return el('small', {}, 'To finish it, run ', el('code', {}, 'tesd publish'), ' again.')
-    return store.mayBump([r.reserved[0].entityId]) && el('div', { class: 'actions' },
-      !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
-      el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'))
-  }
-
-  /** Asks for confirmation, and then ends a reservation. @param {Reservation} r @param {'commit' | 'abandon'} verb */
-  #confirm(r, verb) {
-    const commits = verb === 'commit'
-    const label = commits ? 'Commit' : 'Abandon'
-    const [first] = r.reserved
-    const route = `reservations/${r.reservation}/${verb}`
-    const reuse = el('input', { type: 'checkbox', id: 'reuse', onchange: () => show() })
-    const problem = el('p', { class: 'bad', role: 'status' })
-    const actions = el('div', { class: 'actions' })
-    const flags = () => (reuse.checked ? { reuse: true } : {})
-    /** A restored cluster can assign this number to another reservation. @type {Record<string, string>} */
-    const identity = r.transactionId ? { 'Tes-Reservation-Id': r.transactionId } : {}
-    const send = async () => {
-      try {
-        await api.json(api.path(route), flags(), { 'Idempotency-Key': newKey(), ...identity })
-        this.#dialog.close()
-        this.closest('main')?.focus() // the button that opened the dialog disappears with its row
-      } catch (error) {
-        patch(problem, /** @type {Error} */ (error).message)
-      }
-    }
-    const show = () => patch(actions,
-      el('button', { type: 'button', class: 'main', onclick: send }, label),
-      copyButtons({ route, body: flags(), args: [verb, String(r.reservation)], flags: flags() }, identity),
-      el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
-    show()
-    this.#dialog.replaceChildren(
-      el('h2', { id: 'end-title' }, `${label} `, el('bdi', {}, first.displayName), ` ${first.newVersion}?`),
-      el('p', {}, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.'
-        : 'Abandon a release that has failed. Its versions stay allocated, and it can still be committed.',
-        r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`),
-      commits ? '' : el('label', { class: 'check' }, reuse, 'Nothing was published: allow the versions to be reused'),
-      problem, actions)
-    this.#dialog.showModal()
+      reservations.length === 0 ? el('p', { class: 'empty' }, 'No release is running, and none has failed.') : unfinishedCards(reservations),
+      next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'More')))
   }
 }
 customElements.define('tes-reservations', Reservations)

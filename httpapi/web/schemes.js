@@ -20,6 +20,6 @@ export const hasLines = (entity) => scopesOf(entity).includes('patch') || Boolea
 export function lineOf(version, entity) {
   const [, major, minor, more] = /^v?((?:\d+!)?\d+)(?:\.(\d+)(\.\d)?)?/.exec(version) ?? []
   if (!major) return ''
-  if (more || scopesOf(entity) === semver) return `${major}.${minor ?? 0}.x`
+  if (more || (entity && scopesOf(entity) === semver)) return `${major}.${minor ?? 0}.x`
   return minor ? `${major}.x` : ''
 }

@@ -1,4 +1,4 @@
-// Where a version comes from: its repository and commit, and how far its release has got.
+// Where a version comes from: its repository and commit.
 
 import { api } from './api.js'
 import { el, externalLink } from './dom.js'
@@ -25,14 +25,3 @@ export const ownerText = ({ repository }) =>
 /** Returns a commit, linked to its page at the forge if the repository has a web address. @param {{commit?: string, repository?: string}} source */
 export const commitLink = ({ commit, repository }, length = 8) => commit && el('span', { class: 'commit', title: commit },
   externalLink(repository && `${repository.replace(/(\.git)?\/?$/, '')}/commit/${encodeURIComponent(commit)}`, commit.slice(0, length)))
-
-/** Says whether a reservation is running or has failed, and how much is uploaded. @param {import('./reservations.js').Reservation} r */
-export function progress({ state, release, reserved }) {
-  if (!release) return el('span', { class: 'tag' }, 'reserved')
-  const uploaded = release.uploads?.length ?? 0
-  const failed = state !== 'open'
-  return el('div', { class: failed ? 'progress failed' : 'progress' },
-    el('span', { class: 'tag' }, failed ? 'failed' : 'running'),
-    el('progress', { max: reserved.length, value: uploaded, 'aria-label': 'Uploaded packages' }),
-    el('small', {}, `${uploaded} of ${reserved.length} uploaded`))
-}

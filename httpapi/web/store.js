@@ -1,6 +1,8 @@
-// The page's copy of the registry. It loads the entities once and then follows the event stream.
+// The page's copy of the registry. It loads the entities once and then applies each transaction, whether it was
+// pushed or found by polling.
 
 import { api, APIError, backoff } from './api.js'
+import { Pushes } from './push.js'
 
 /**
  * @typedef {{id: string, type: string, displayName: string, currentVersion: string, description?: string, displayInUi: boolean,
@@ -8,7 +10,8 @@ import { api, APIError, backoff } from './api.js'
  * @typedef {{entityId: string, displayName: string, oldVersion: string | null, newVersion: string | null, cause?: string}} Change
  * @typedef {{revision: number, kind: string, timestamp: number, actor: string, reason?: string, changes: Change[]}} Update
  * @typedef {{id: string, address: string, httpAddress?: string, voter: boolean, role?: string, reachable: boolean,
- *   commitIndex?: number, appliedIndex?: number, ready?: boolean, problem?: string, warning?: string}} Member
+ *   commitIndex?: number, appliedIndex?: number, ready?: boolean, problem?: string, warning?: string,
+ *   version?: string, maxLevel?: number}} Member
  */
 
 /** Entity types in display order. @type {Record<string, string>} */
@@ -16,7 +19,12 @@ export const types = {
   global: 'Global', component: 'Components', 'api-scope': 'APIs', 'cli-tool': 'Command-line tools', documentation: 'Documents',
 }
 
-const checkEvery = 10_000 // milliseconds
+const pollEvery = 2000 // milliseconds between two requests for the revisions of all registries
+const checkEvery = 10_000 // milliseconds between two checks of a healthy cluster
+const maxCatchUp = 200 // transactions; reading all entities again is faster than more
+
+/** A follower remembers its leader for a while, so only the leader's own word counts. @param {Member} node */
+export const leads = (node) => node.reachable && node.role === 'leader'
 
 /** Dispatches "change" events, at most five times a second. */
 class Store extends EventTarget {
@@ -27,12 +35,16 @@ class Store extends EventTarget {
   /** The entities whose entry in #changed is known to be the latest. @type {Set<string>} */
   #certain = new Set()
   revision = 0
+  /** The revision from which on the page has seen no new details of a version. */
+  described = 0
   registryId = ''
   /** Whether all entities have been read. */
   complete = false
   /** The cluster's members, or none while no node responds. @type {Member[]} */
   nodes = []
-  /** @type {{registryId: string, revision: number, frozen?: boolean, frozenReason?: string}[]} */
+  /** @type {{clusterId?: string, term?: number, level?: number}} */
+  cluster = {}
+  /** @type {{registryId: string, revision: number, entities: number, frozen?: boolean, frozenReason?: string}[]} */
   registries = []
   /** Who the caller is, and the caller's rights in this registry. @type {{actor: string, allow: string[]} | undefined} */
   access
@@ -40,13 +52,25 @@ class Store extends EventTarget {
   currentAt = 0
   problem = ''
   #check = { revision: 0, at: 0 }
-  /** Cancels the event stream when the page switches registry or node. */
+  #checkedAt = 0
+  #greetedAt = 0
+  #watchesNodes = false
+  /** The checks that are under way. @type {Set<string>} */
+  #checking = new Set()
+  /** Ends when the page switches registry or token. */
   #session = new AbortController()
-  #node = ''
-  #clusterId = ''
+  #pushes = new Pushes((push) => this.#receive(push))
+  /** Transactions that were pushed and are not yet applied. @type {Update[]} */
+  #pushed = []
+  /** The highest revision that the registry is known to have. */
+  #latest = 0
+  /** Makes #follow look for work. @type {(value?: unknown) => void} */
+  #wake = () => {}
 
   /** The registry to show if the URL names none; "" is the default one. */
   #home = ''
+  /** Its id, or "" until that is known. */
+  homeId = ''
   /** The token for which #home was picked. @type {string | null | undefined} */
   #homeToken
   /** The registry that the URL names, or "". */
@@ -62,7 +86,9 @@ class Store extends EventTarget {
     this.#index = undefined
     this.#wanted.clear()
     this.complete = false
-    this.currentAt = this.revision = 0
+    this.currentAt = this.revision = this.#latest = 0
+    this.#pushed = []
+    this.problem = ''
     this.access = undefined
     this.#session.abort()
   }
@@ -80,6 +106,22 @@ class Store extends EventTarget {
     return patterns.length > 0 && [...ids, ...members].every((id) => patterns.some((pattern) => pattern.test(id)))
   }
 
+  /** Whether nodes respond, but none of them leads. */
+  get leaderless() {
+    return this.nodes.length > 0 && !this.nodes.some(leads)
+  }
+
+  /** Waits until all entities have been read. */
+  async whenComplete() {
+    while (!this.complete) await new Promise((resolve) => this.addEventListener('change', resolve, { once: true }))
+  }
+
+  /** Makes the store check the nodes as often as the revisions, or stop that. @param {boolean} closely */
+  watchNodes(closely) {
+    this.#watchesNodes = closely
+    if (closely) this.check()
+  }
+
   /** Returns an entity's display name, or its id if it no longer exists. @param {string} id */
   name(id) {
     return this.entities.get(id)?.displayName ?? id
@@ -87,13 +129,12 @@ class Store extends EventTarget {
 
   /** Keeps the data current for as long as the page is open. */
   async run() {
-    setInterval(() => document.hidden || this.check(), checkEvery)
+    setInterval(() => document.hidden || this.#poll(), pollEvery)
     document.addEventListener('visibilitychange', () => document.hidden || this.check())
     for (let failures = 0; ;) {
       await this.#findHome().catch(() => {}) // the requests below report the problem
-      this.check() // a stream ends when its node goes down
+      this.check()
       this.#session = new AbortController()
-      this.#node = ''
       const { signal } = this.#session
       const started = Date.now()
       try {
@@ -116,6 +157,7 @@ class Store extends EventTarget {
     this.registries = registries
     const readable = this.registries.map((r) => r.registryId)
     this.#home = readable.includes(health.registryId) ? '' : readable[0] ?? ''
+    this.homeId = this.#home || health.registryId
     this.open(this.#named)
     this.#announce()
   }
@@ -140,7 +182,8 @@ class Store extends EventTarget {
           this.#index = undefined
           this.dispatchEvent(new Event('change'))
         }
-        revision ||= page.revision // the event stream replays changes made after the first page
+        revision ||= page.revision // #follow applies the changes made after the first page
+        this.#latest = page.revision
         this.registryId = page.registryId
         if (!page.next) break
         after = page.next
@@ -150,33 +193,47 @@ class Store extends EventTarget {
     this.#index = undefined
     this.#changed = new Map()
     this.#certain = new Set()
-    this.#clusterId = ''
-    this.revision = revision
-    this.currentAt = at
+    this.revision = this.described = revision
+    if (!api.stale) this.currentAt = at
     this.complete = true
     this.problem = ''
     this.#announce()
   }
 
-  /** @param {AbortSignal} signal */
+  /** @param {import('./push-worker.js').Push} push */
+  #receive(push) {
+    if (push.type === 'opened') this.#start('revision', () => this.#checkRevision()) // for what happened before
+    if (push.type === 'closed' && !document.hidden) this.check() // a stream ends when its node goes down
+    if (push.type === 'event' && this.#pushed.length < maxCatchUp) this.#pushed.push(push.event)
+    this.#wake()
+  }
+
+  /** Applies transactions in order, until the entities must be read again. @param {AbortSignal} signal */
   async #follow(signal) {
-    this.#node = api.nodes[0]
-    const cluster = this.#clusterId && `&cluster=${this.#clusterId}`
-    for await (const message of api.events(api.path(`events?since=${this.revision}${cluster}`), signal)) {
-      if (message.type === 'hello') {
-        this.#clusterId = message.clusterId
-        this.problem = ''
-        this.#announce()
-      }
-      if (message.type === 'event') await this.#apply(message)
-      if (message.type === 'error' && message.status !== 410) throw new APIError(message.error)
-      if (message.type === 'error') this.complete = false // the history no longer has what comes next
-      if (!this.complete) return
+    signal.addEventListener('abort', () => this.#wake())
+    this.#pushes.follow()
+    while (this.complete && !signal.aborted) {
+      const pushed = this.#pushed.shift()
+      if (pushed?.revision === this.revision + 1) await this.#apply(pushed, signal)
+      else if (pushed) this.#latest = Math.max(this.#latest, pushed.revision)
+      else if (this.revision < this.#latest) await this.#catchUp(signal)
+      else await new Promise((resolve) => { this.#wake = resolve })
     }
   }
 
-  /** @param {Update} transaction */
-  async #apply(transaction) {
+  /** Reads the transactions that were not pushed. @param {AbortSignal} signal */
+  async #catchUp(signal) {
+    this.#latest = 0
+    const page = await api.get('history', { after: this.revision, limit: maxCatchUp }).catch((error) => {
+      if (!(error instanceof APIError && error.rejected)) throw error // else the history no longer has what comes next
+    })
+    signal.throwIfAborted()
+    if (!page || page.next) this.complete = false
+    else for (const transaction of page.events) await this.#apply(transaction, signal)
+  }
+
+  /** @param {Update} transaction @param {AbortSignal} signal */
+  async #apply(transaction, signal) {
     const edited = []
     for (const { entityId, oldVersion, newVersion } of transaction.changes) {
       const entity = this.entities.get(entityId)
@@ -187,21 +244,22 @@ class Store extends EventTarget {
     }
     this.#note(transaction)
     if (edited.length > 50) this.complete = false
-    else for (const id of edited) await this.#read(id)
+    else for (const id of edited) await this.#read(id, signal)
+    if (transaction.kind === 'describe') this.described = transaction.revision
     this.revision = transaction.revision
     if (this.revision >= this.#check.revision) this.currentAt = Math.max(this.currentAt, this.#check.at)
     this.#announce()
   }
 
-  /** Reads an entity that is new or was edited. @param {string} id */
-  async #read(id) {
-    try {
-      this.entities.set(id, (await api.get(`entities/${id}`)).entity)
-      this.#index = undefined
-    } catch (error) {
-      if (/** @type {APIError} */ (error).code !== 'ENTITY_NOT_FOUND') throw error
-      this.#remove(id)
-    }
+  /** Reads an entity that is new or was edited. @param {string} id @param {AbortSignal} signal */
+  async #read(id, signal) {
+    const found = await api.get(`entities/${id}`).catch((error) => {
+      if (error.code !== 'ENTITY_NOT_FOUND') throw error
+    })
+    signal.throwIfAborted()
+    if (found) this.entities.set(id, found.entity)
+    else this.entities.delete(id)
+    this.#index = undefined
   }
 
   /** @param {string} id */
@@ -250,28 +308,53 @@ class Store extends EventTarget {
 
   /** Refreshes the state of the cluster. The requests are independent: a node reports on its peers even without a quorum. */
   check() {
-    for (const done of [this.#checkNodes(), this.#checkAccess(), this.#checkRevision()]) {
-      done.catch((error) => this.#fail(error)).then(() => this.#announce())
-    }
+    this.#checkedAt = Date.now()
+    this.#start('nodes', () => this.#checkNodes())
+    this.#start('access', () => this.#checkAccess())
+    this.#start('revision', () => this.#checkRevision())
   }
 
-  #polling = false
-  /** Refreshes the revisions of all registries, unless the last request is still under way. */
-  async pollRegistries() {
-    if (this.#polling || this.problem) return
-    this.#polling = true
-    await this.#checkRevision().catch((error) => this.#fail(error))
-    this.#polling = false
+  #poll() {
+    const closely = this.#watchesNodes || this.leaderless || this.nodes.length === 0
+    if (Date.now() - this.#checkedAt >= checkEvery) return this.check()
+    if (api.declined) return
+    if (closely) this.#start('nodes', () => this.#checkNodes())
+    this.#start('revision', () => this.#checkRevision())
+  }
+
+  /** Starts a check, unless the same one is still under way. @param {string} name @param {() => Promise<void>} check */
+  async #start(name, check) {
+    const { registry } = api
+    const key = JSON.stringify([name, registry, sessionStorage.getItem('token')])
+    if (this.#checking.has(key)) return
+    this.#checking.add(key)
+    try {
+      await check()
+    } catch (error) {
+      if (registry === api.registry) this.#fail(error)
+      if (name === 'revision') this.#start('nodes', () => this.#checkNodes()) // they may explain why
+    }
+    this.#checking.delete(key)
     this.#announce()
   }
 
   async #checkNodes() {
-    try {
-      this.nodes = (await api.json('/cluster')).nodes
-      api.greet()
-    } catch (error) {
+    const { nodes, ...cluster } = await api.json('/cluster').catch((error) => {
       this.nodes = []
       throw error
+    })
+    const restored = this.cluster.clusterId && this.cluster.clusterId !== cluster.clusterId
+    if (restored) { // its revisions mean something else now
+      this.complete = false
+      this.#pushed = []
+      this.#session.abort()
+    }
+    this.nodes = nodes
+    this.cluster = cluster
+    api.stale = this.leaderless
+    if (Date.now() - this.#greetedAt >= checkEvery / 2) {
+      this.#greetedAt = Date.now()
+      api.greet()
     }
   }
 
@@ -292,11 +375,13 @@ class Store extends EventTarget {
     if (registry === api.registry && this.complete) {
       const revision = this.registries.find((r) => r.registryId === this.registryId)?.revision ?? 0
       if (registry && revision === 0) throw new Error(`The registry ${registry} no longer exists.`)
-      this.#check = { revision, at }
-      if (this.revision >= revision) this.currentAt = at
+      if (!api.stale) this.#check = { revision, at }
+      if (this.revision >= revision) this.currentAt = Math.max(this.currentAt, this.#check.at)
       this.problem = ''
+      this.#latest = Math.max(this.#latest, revision)
+      this.#wake()
+      this.#pushes.follow() // the page may have failed over to another node
     }
-    if (this.#node && this.#node !== api.nodes[0]) this.#session.abort() // that node did not respond
   }
 
   /** @param {unknown} error */
@@ -304,11 +389,11 @@ class Store extends EventTarget {
     this.problem = /** @type {Error} */ (error).message
   }
 
-  /** @type {{list: Entity[], names: string[], dependents: Map<string, string[]>} | undefined} */
+  /** @type {{list: Entity[], names: string[], dependents: Map<string, string[]>, groups: Map<string | undefined, Entity[]>} | undefined} */
   #index
   /**
-   * The entities sorted by id, their search keys, and each one's children and dependents. The object is replaced
-   * whenever any of these change.
+   * The entities sorted by id, their search keys, each one's children and dependents, and the members of each group.
+   * The object is replaced whenever any of these change.
    */
   get index() {
     if (this.#index) return this.#index
@@ -325,7 +410,8 @@ class Store extends EventTarget {
       add(parentVersionId, id)
       for (const on of dependsOn) if (on.id !== parentVersionId) add(on.id, id)
     }
-    this.#index = { list, names: list.map((e) => `${e.displayName} ${e.id}`.toLowerCase()), dependents }
+    const groups = Map.groupBy(list.filter((e) => e.group), (e) => e.group)
+    this.#index = { list, names: list.map((e) => `${e.displayName} ${e.id}`.toLowerCase()), dependents, groups }
     return this.#index
   }
 

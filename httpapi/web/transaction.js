@@ -4,7 +4,8 @@ import { api } from './api.js'
 import { byCause, changeList, named, parts, versionsOf } from './changes.js'
 import { el, field, href, patch, tag, utc, when } from './dom.js'
 import { Preview } from './preview.js'
-import { proof, titleOf, transactionsOf, valuesOf } from './receipts.js'
+import { proof, reservationOf, titleOf, transactionsOf, valuesOf } from './receipts.js'
+import { commitLink } from './source.js'
 import { store } from './store.js'
 import { View } from './view.js'
 
@@ -22,7 +23,7 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || part.ve
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
-/** @typedef {{t: Transaction, reverted: boolean}} Data */
+/** @typedef {{t: Transaction, reverted: boolean, first?: import('./releases.js').Release}} Data first is the first version that it released */
 
 /** @extends {View<Data>} */
 export class TransactionView extends View {
@@ -49,9 +50,10 @@ export class TransactionView extends View {
     const t = known ?? (await transactionsOf([await api.get(`receipts/${encodeURIComponent(this.query.revision ?? 'last')}`)]))[0]
     const [first] = t.allocated ?? t.changes
     if (!first || !['bump', 'batch', 'commit', 'record'].includes(t.kind)) return { t, reverted: false }
-    const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
+    const filter = { entityId: first.entityId, version: first.newVersion, state: 'all', details: true }
     const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
-    return { t, reverted: ledger?.releases.length > 0 }
+    const [version] = ledger?.releases ?? []
+    return { t, reverted: version?.state === 'reverted', first: version }
   }
 
   render() {
@@ -68,8 +70,9 @@ export class TransactionView extends View {
       this.render()
       if (!reverting) this.#reason.focus()
     }
-    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, tag(this.data?.reverted ? 'reverted' : t.state)),
+    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, tag(this.data?.reverted ? 'reverted' : t.status)),
       el('div', { class: 'actions' },
+        t.status && el('a', { class: 'button', href: href('release', { reservation: reservationOf(t) }) }, 'Show the release'),
         el('a', { class: 'button', href: href('at', { point: revision }) }, 'Snapshot'),
         el('a', { class: 'button', href: href('compare', { from: revision }) }, 'Compare with now'),
         (revertible || reverting) && el('button', { id: 'revert', 'aria-expanded': String(reverting), onclick: toggle }, reverting ? 'Close' : 'Revert…')))
@@ -86,9 +89,11 @@ export class TransactionView extends View {
       values.length > maxFacts && el('dd', { class: 'quiet' }, `and ${values.length - maxFacts} more`)]
     const link = (/** @type {number | undefined} */ revision) =>
       (revision ? [el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`)] : [])
+    const tagged = t.kind !== 'record' && commitLink(this.data?.first ?? {}, 12) // a record has versions of many commits
     return [
       fact('Reason', valuesOf(t, 'reason')),
       fact('Request', requested(t)),
+      fact('Commit', tagged ? [tagged] : []),
       fact('Ref', valuesOf(t, 'ref').map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
       fact('Details of', t.kind === 'describe' ? described(t) : []),
       fact('Actor', [t.actor]),

@@ -4,8 +4,6 @@ import { api, APIError, backoff } from './api.js'
 import { el, href, patch } from './dom.js'
 import { store } from './store.js'
 
-const pollEvery = 2000 // milliseconds
-
 /**
  * A View shows one route. Its state lives in the URL, so every view can be shared as a link. Subclasses implement
  * render, and load if they need more than the store has.
@@ -25,7 +23,6 @@ export class View extends HTMLElement {
   #rendered = []
   #loading = false
   #failures = 0
-  #poll = 0
   /** Cuts the wait between two loads short. @type {(value?: unknown) => void} */
   #wake = () => {}
 
@@ -41,20 +38,18 @@ export class View extends HTMLElement {
     return true
   }
 
-  /** Whether transactions of other registries can, too. There is no stream of those, so the view polls their revisions. */
+  /** Whether transactions of other registries can, too. */
   get across() {
     return false
   }
 
   connectedCallback() {
-    if (this.across) this.#poll = setInterval(() => document.hidden || store.pollRegistries(), pollEvery)
     store.addEventListener('change', this.#update)
     for (const input of this.querySelectorAll('input')) if (input.name) input.value = this.query[input.name] ?? ''
     this.#update()
   }
 
   disconnectedCallback() {
-    clearInterval(this.#poll)
     store.removeEventListener('change', this.#update)
   }
 
@@ -73,12 +68,15 @@ export class View extends HTMLElement {
     return href(this.route, { ...this.query, ...parameters })
   }
 
-  /** Changes URL parameters without adding an entry to the browser's history. @param {Record<string, string>} parameters */
-  set(parameters) {
+  /**
+   * Changes URL parameters without adding an entry to the browser's history.
+   * @param {Record<string, string>} parameters @param {{keepData?: boolean}} [options] keepData leaves the data on screen while more loads
+   */
+  set(parameters, { keepData = false } = {}) {
     if (!this.isConnected) return // removing an edited input fires its change event
     this.query = { ...this.query, ...parameters }
     history.replaceState(history.state, '', this.href({}))
-    this.data = undefined
+    if (!keepData) this.data = undefined
     this.#loaded = ''
     this.#failures = 0
     this.#wake()
@@ -99,7 +97,7 @@ export class View extends HTMLElement {
 
   #inputs() {
     const others = this.across && store.registries.map((r) => r.revision)
-    return JSON.stringify([this.query, api.registry, sessionStorage.getItem('token'), this.live && store.revision, others])
+    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), this.live && store.revision, others])
   }
 
   /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */

@@ -16,6 +16,7 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -77,7 +78,7 @@ func (p tab) do(actions ...chromedp.Action[chromedp.Void]) {
 
 // helpers are in scope for all scripts. text joins the visible text of the matching elements with " | ".
 const helpers = `const $ = (s) => document.querySelector(s), $$ = (s) => [...document.querySelectorAll(s)].filter((e) => e.checkVisibility()),
-	text = (s) => $$(s).map((e) => e.innerText.replace(/\s+/g, " ").trim()).join(" | ");`
+	text = (s) => $$(s).map((e) => (e.innerText ?? e.textContent).replace(/\s+/g, " ").trim()).join(" | ");`
 
 // eval returns the value of a JavaScript expression as a string.
 func (p tab) eval(format string, args ...any) string {
@@ -116,6 +117,33 @@ func (p tab) wantPart(selector, text string) {
 func (p tab) click(selector, label string) {
 	p.t.Helper()
 	p.until(`$$(%q).some((e) => e.textContent.startsWith(%q) && (e.focus(), e.click(), true))`, selector+" :is(a, button, label)", label)
+}
+
+// press sends keys to the focused element.
+func (p tab) press(keys ...string) {
+	p.t.Helper()
+	p.do(chromedp.KeyEvent(strings.Join(keys, "")))
+}
+
+// search moves to the search box with its key, and types a text.
+func (p tab) search(text string) {
+	p.t.Helper()
+	p.press("/")
+	p.until(`document.activeElement === $("#search")`)
+	p.press(kb.Backspace, text) // chromedp types the slash although the page has prevented that
+}
+
+// choose selects a registry in the menu.
+func (p tab) choose(registry string) {
+	p.t.Helper()
+	p.until(`[...$("#registries").options].some((o) => o.value === %q)`, registry)
+	p.eval(`Object.assign($("#registries"), {value: %q}).dispatchEvent(new Event("change"))`, registry)
+}
+
+// clickVertex clicks the box of an entity in the graph.
+func (p tab) clickVertex(name string) {
+	p.t.Helper()
+	p.until(`$$(".vertex .name").some((e) => e.textContent === %q && e.dispatchEvent(new MouseEvent("click", {bubbles: true})))`, name)
 }
 
 // fill replaces the text of an input and presses Enter.

@@ -1,7 +1,7 @@
 package e2e_test
 
 import (
-	"fmt"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
 	"github.com/tesd/tesd/internal/test/testenv"
@@ -66,29 +67,61 @@ func TestPageOfAllRepositories(t *testing.T) {
 		{Package: client.Package{Ecosystem: "npm", Name: "icons"}, Range: "^1.0.0"},
 	}})
 	p := newTab(t, browser, c.Nodes[0].URL)
-	p.want(".released .name", "shop 1.0.0", "ui 1.0.0")
+	p.want(".released .name", "shop", "ui")
 
 	t.Log("new, running and failed releases appear")
 	libs.publish("ui", "2.0.0", client.Details{Notes: "### Features\n\n- Add a **dark** theme\n  - Also for print\n- Drop `blue`", URL: "https://ci.example/7"})
 	owners, err := apps.api.Owners(t.Context())
 	apps.must(owners, err)
-	claim := client.Claim{Source: apps.source(), Basis: owners.Revision}
+	claim := client.Claim{Source: apps.source(), Basis: owners.Revision, URL: "https://ci.example/8"}
 	run, err := apps.api.StartRun(t.Context(), client.BumpRequest{EntityID: "shop", Scope: client.Minor}, claim)
 	apps.must(run, err)
-	p.want(".progress", "running 0 of 1 uploaded")
+	p.want(".card :is(.tag, .progress)", "running", "0 of 1 uploaded")
 	p.want(".note", "Add a dark theme and 1 more", "Start")
-	c.Run("abandon", fmt.Sprint(owners.Revision+1), "--registry", "apps")
-	p.want(".progress", "failed 0 of 1 uploaded")
+	failure := &client.StepError{Step: "upload", EntityID: "shop", Err: errors.New("refused")}
+	if _, err := run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failure); !errors.Is(err, failure) {
+		t.Fatal(err)
+	}
+	p.want(".card :is(.tag, .progress)", "failed", "0 of 1 uploaded")
 	p.checkAccessibility()
 
-	t.Log("a failed release says how to finish it, and no width hides its progress or overflows the window")
-	p.click(".proof", "reservation")
-	p.want("td.end", "To finish it, run tesd publish again.")
+	t.Log("why did it fail? One click shows the step, the package, the job and the next action, at any width")
+	p.click(".unfinished", "failed")
+	p.want(".happened", "The step upload failed for shop.")
+	p.wantPart(".next", "run the job again")
+	p.until(`$(".verdict a").href === "https://ci.example/8"`)
+	p.checkAccessibility()
 	for _, width := range []int64{375, 860, 1280} {
 		p.do(chromedp.EmulateViewport(width, 800))
-		p.want(".progress", "failed 0 of 1 uploaded")
+		p.want(".packages tbody tr", "shop 1.0.0 → 1.1.0 failed")
 		p.until(`innerWidth === %d && document.documentElement.scrollWidth <= innerWidth`, width)
 	}
+
+	t.Log("the chosen registry changes only in the menu")
+	p.click("nav", "Releases")
+	p.want(".feed .kind", "libs", "apps", "libs")
+	p.choose("libs")
+	p.want(".feed .kind, .card", "libs", "libs")
+
+	t.Log("where is my package? The search finds it in another registry")
+	p.search("sho" + kb.Enter)
+	p.want("#where, main h2", "apps", "shop")
+	p.do(chromedp.Reload())
+	p.want("#where, main h2", "apps", "shop")
+	p.click("nav", "Releases")
+	p.want(".feed .kind, .card", "libs", "libs")
+	p.choose("*")
+
+	t.Log("who is behind?")
+	p.click("nav", "Graph")
+	p.want(".vertex.behind .name, .edge.behind text", "^1.0.0", "shop")
+	p.clickVertex("ui")
+	p.wantPart(".bar", "ui reaches 1 package in this graph, and 1 is behind.")
+	p.checkAccessibility()
+	p.click("main", "Continue in libs")
+	p.want("#where", "libs")
+	p.click("main", "List")
+	p.want(".edges tbody tr", "ui 2.0.0", "shop in apps 1.0.0 ui requires ^1.0.0 behind")
 	p.click("nav", "Releases")
 
 	t.Log("one click leads to the notes, and one more to the dependents")
@@ -98,7 +131,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.checkAccessibility()
 	p.click("main", "Versions and dependents")
 	p.want(".downstream", "Dependents, 1 behind shop 1.0.0 in apps ^1.0.0 behind")
-	p.want(".title .actions", "History")
+	p.want(".title .actions", "Graph History")
 	p.wantPart(".owner", "Belongs to git.example/libs.")
 	p.checkAccessibility()
 	p.click(".downstream", "shop")
@@ -125,6 +158,11 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.eval(`location.hash = "#/entity?registry=libs&entity=icons"`)
 	p.want(".downstream", "Dependents shop 1.0.0 in apps ^1.0.0")
 
+	t.Log("a package that several registries provide gets no verdict")
+	newPublisher(t, c, "fork").publish("ui", "9.0.0", client.Details{})
+	p.eval(`location.hash = "#/entity?registry=fork&entity=ui"`)
+	p.want(".downstream", "Dependents shop 1.0.0 in apps provided by several registries ^1.0.0")
+
 	checkUntrustedNotes(p, libs)
 
 	t.Log("a token for one registry sees that one, without an error")
@@ -133,10 +171,16 @@ func TestPageOfAllRepositories(t *testing.T) {
 	c.Run("token", "revoke", "anonymous")
 	p = newTab(t, browser, c.Nodes[0].URL)
 	p.fill("#token input", strings.TrimSpace(token))
-	p.want(".where .kind", "apps", "apps")
-	p.click("nav", "Registry")
+	p.want("main .kind", "apps", "apps")
+	p.click("nav", "Entities")
 	p.want("tbody th", "shop")
-	p.want(".bad, tes-status p")
+	p.search("ui")
+	p.want(".popup", "No entity matches in any registry that you may read.")
+	p.press(kb.Escape)
+	p.click("nav", "Graph")
+	p.want(".vertex .name", "shop")
+	p.want(".bad, #trouble p")
+	p.until(`!document.body.innerHTML.includes("libs")`)
 }
 
 // checkUntrustedNotes shows a version whose details try to add elements, to load something and to link to other schemes.

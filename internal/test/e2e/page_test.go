@@ -45,22 +45,22 @@ func TestPage(t *testing.T) {
 	second.want("td.version", "1.0.2")
 	second.click("nav", "History")
 	second.want(".verified", "verified", "verified", "verified")
-	second.click("nav", "Nodes")
+	second.click("nav", "Cluster")
 	second.wantPart("main", "n2 is unreachable. Start it before another node fails.")
 
-	const recheck = `document.dispatchEvent(new Event("visibilitychange"))` // as when the user returns to the tab
+	second.want("#health", "2 of 3 nodes")
+
 	leader, survivor := c.Leader(), c.Nodes[0]
 	if leader == survivor {
 		survivor = c.Nodes[2]
 	}
+	second.want(".member.leader .id", leader.ID)
 	c.Kill(leader)
-	second.eval(recheck)
-	second.wantPart("main", "No quorum: only "+survivor.ID+" can be reached. Start n")
-	second.want(".node", "n1", "n2", "n3") // none is the leader
-	second.until(`$$("td.bad").filter((e) => e.textContent === "down").length === 2`)
+	second.wantPart("#trouble", "No quorum: only "+survivor.ID+" can be reached. Start n")
+	second.until(`$$(".member.down").length === 2 && !$(".member.leader")`)
 	c.Kill(survivor)
-	second.eval(recheck)
-	second.want("main", "Nodes The cluster is unreachable. Retrying.")
+	second.eval(`document.dispatchEvent(new Event("visibilitychange"))`) // as when the user returns to the tab
+	second.want("#trouble", "The cluster is unreachable. Retrying.")
 }
 
 // TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
@@ -83,6 +83,10 @@ func TestPageViews(t *testing.T) {
 		{"schemes", site.followsSchemes},
 		{"past", site.answersQuestionsAboutThePast},
 		{"paging", site.pages},
+		{"feed", site.foldsBuildNumbers},
+		{"graph", site.drawsALargeGraph},
+		{"loading", site.claimsNothingWhileLoading},
+		{"older-node", site.admitsWhatAnOlderNodeCannotDo},
 		{"revert", site.reverts},
 		{"freeze", site.showsAFreeze},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
@@ -224,6 +228,9 @@ func (s site) backsOff() {
 	requests := map[string][]time.Time{}
 	p := s.open("history?entity=nope", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		route := path.Base(r.URL.Path)
+		if route == "history" && !r.URL.Query().Has("entityId") {
+			route = "transactions that were not pushed"
+		}
 		mu.Lock()
 		requests[route] = append(requests[route], time.Now())
 		fail := (route == "events" || route == "reservations") && len(requests[route]) < 3
@@ -238,8 +245,8 @@ func (s site) backsOff() {
 	p.wantPart("main .bad", "nope")
 	s.apply(client.Entity{ID: "nope"})
 	p.want(".change", "nope 1.0.0")
-	p.click("nav", "Reservations")
-	p.wantPart("main", "None.")
+	s.visit(p, "reservations")
+	p.wantPart("main", "No release is running")
 	mu.Lock()
 	defer mu.Unlock()
 	for _, route := range []string{"history", "events", "reservations"} {
@@ -276,7 +283,10 @@ func (s site) isolatesText() {
 	p := s.open("history", nil)
 	p.want(".summary bdi", "שלום", "<b>fix<U+202E>")
 	p.until(`$$(".summary bdi").every((e) => e.getBoundingClientRect().right <= e.nextSibling.getBoundingClientRect().left)`)
-	for _, view := range []string{"registry", "entity?entity=odd", "transaction?revision=3", "bump?entity=odd", "reservations", "compare?from=1", "at"} {
+	for _, view := range []string{
+		"registry", "entity?entity=odd", "transaction?revision=3",
+		"bump?entity=odd", "release?reservation=4", "compare?from=1", "at", "graph?entity=odd", "graph?as=list",
+	} {
 		s.visit(p, view)
 		p.wantPart("main", "name<U+2069><U+202E>")
 		p.until(`!/\p{Bidi_Control}/u.test(document.body.innerHTML)`)
@@ -293,7 +303,8 @@ func (s site) keepsScrollAndFocus() {
 	s.must(s.api.Put(s.t.Context(), client.Entity{ID: "internal", DisplayName: "Internal", Type: "global", CurrentVersion: "1.0.0", UpdateStrategy: "independent"}))
 	p := s.open("registry", nil)
 	p.want("main [role=status]", "94 entities")
-	p.click("main", "Show hidden")
+	p.wantPart("main", "1 is marked as hidden.")
+	p.click("main", "Show them")
 	p.want("main [role=status]", "95 entities")
 
 	p.do(chromedp.EmulateViewport(375, 700))
@@ -314,15 +325,17 @@ func (s site) showsEachReleaseOnce() {
 	s.tesd("reserve", "patch", "cli")
 	p := s.open("history", nil)
 	p.want(".kind", "Reservation", "Reservation", "Apply")
-	p.click("nav", "Reservations")
-	p.click("#reservation-2", "Commit")
+	p.click("#revision-2", "Reservation")
+	p.click("main", "Commit")
 	p.click("dialog[open]", "Commit")
-	p.want("td.version", "1.0.1")
-	p.click("#reservation-3", "Abandon")
+	p.want(".state .tag", "released", "released", "released")
+	p.click("nav", "Releases")
+	p.click(".unfinished", "reserved")
+	p.click("main", "Abandon")
 	p.click("dialog[open]", "Abandon")
-	p.wantPart("main", "None.")
+	p.want(".title .tag", "abandoned")
 	p.until(`document.activeElement === $("main")`)
-	p.eval("history.back()")
+	p.click("nav", "History")
 	p.want(".summary", "Abandoned release", "Release dark mode abc123", "Apply")
 	p.want("#revision-4 .change", "Platform 1.0.0 → 1.1.0", "@harbor/ui 1.0.0 → 1.1.0 because of Platform", "charts 1.0.0 → 1.1.0 because of @harbor/ui")
 	p.checkAccessibility()
@@ -360,7 +373,7 @@ func (s site) followsSchemes() {
 	p.wantPart("main", "Done: Command Line 0.9.3 is released.")
 	s.wantVersion("cli", "1.0.0")
 	s.visit(p, "history?entity=cli&since=1")
-	p.want(".what", "Hotfix Command Line 0.9.2 → 0.9.3 not current", "Recorded Command Line 0.9.2 not current")
+	p.want(".what", "Hotfix Command Line 0.9.2 → 0.9.3 not current", "Recorded Command Line 0.9.2 recorded")
 	s.visit(p, "history?ref=0l&since=2020-02-03&until=2020-02-03")
 	p.click("main", "Snapshot")
 	p.wantPart("main", "When cli@0.9.2 was added, the current version was 1.0.0.")
@@ -401,7 +414,7 @@ func (s site) answersQuestionsAboutThePast() {
 	p.want(".summary bdi", "contrast", "new flags")
 	p.checkAccessibility()
 
-	p.click("nav", "Registry")
+	p.click("nav", "Entities")
 	p.until(`$$("td.changed time").length === 4`)
 	p.fill("#point", "1")
 	p.want("tes-snapshot td.version", "1.0.0", "1.0.0", "1.0.0", "1.0.0")
@@ -476,12 +489,14 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.wantPart("main", "Preview only")
 	p.want("tes-preview button", "Copy as tesd", "Copy as curl")
 	s.visit(p, "entity?entity=cli")
-	p.want(".title .actions", "History")
+	p.want(".title .actions", "Graph History")
 	s.visit(p, "transaction?revision=2")
 	p.want(".title .actions", "Snapshot Compare with now")
-	p.click("nav", "Reservations")
-	p.want("td.end", "", "")
+	s.visit(p, "release?reservation=4")
+	p.want(".verdict :is(h3, button)", "What to do")
 	p.click("header", "Sign in")
 	p.fill("#token input", strings.TrimSpace(token))
-	p.want("td.end", "", "Commit Abandon")
+	p.want(".verdict button", "Commit", "Abandon")
+	s.visit(p, "release?reservation=3")
+	p.want(".packages tbody th, .verdict button", "Command Line cli")
 }

@@ -1,0 +1,122 @@
+// Reads a page of the feed of releases, and arranges it: versions that were released together form one entry, and so do
+// the build numbers between two of those.
+
+import { api, APIError, queryString } from './api.js'
+
+/**
+ * @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string, scheme?: string,
+ *   previousVersion?: string, step?: string, prerelease?: boolean}} Release
+ * @typedef {{registry?: string, kind?: string, since?: string, page?: string}} Filter kind is "versions" or "builds"
+ * @typedef {{key: string, time: string, builds: boolean, versions: Release[]}} Entry
+ * @typedef {object} Feed
+ * @property {Entry[]} entries newest first
+ * @property {string} [next] the next page
+ * @property {boolean} [moreBuilds] whether the period of the page has older build numbers than those that it lists
+ * @property {boolean} [olderNode] whether the node can neither filter nor tell schemes and previous versions
+ */
+
+const versionSchemes = 'semver,numeric,pep440,calver'
+const buildSchemes = 'counter'
+const pageSize = 100
+const maxPageSize = 1000
+
+/** @param {Record<string, any>} parameters @returns {Promise<{releases: Release[], next?: string}>} */
+const read = (parameters) => api.json('/releases' + queryString({ initial: 'false', ...parameters }))
+
+/** Identifies the versions that were released together. One transaction can record those of many dates. @param {Release} r */
+const releaseKey = (r) => `${r.registryId}-${r.revision}-${r.releaseTimestamp}`
+
+/** Returns the value of after for the page that follows a version. @param {Release} r */
+const cursor = (r) => [Date.parse(r.releaseTimestamp), r.registryId, r.entityId, r.version].join(',')
+
+/** Reads a page that does not end within a release, unless that release fills the largest page. @param {Record<string, any>} parameters */
+async function readWholeReleases(parameters) {
+  for (const limit of [pageSize, maxPageSize]) {
+    const page = await read({ ...parameters, details: true, limit })
+    const last = page.releases.at(-1)
+    if (!page.next || !last) return page
+    const releases = page.releases.slice(0, page.releases.findIndex((r) => releaseKey(r) === releaseKey(last)))
+    if (releases.length > 0) return { releases, next: cursor(releases[releases.length - 1]) }
+    if (limit === maxPageSize) return page
+  }
+  return { releases: [] }
+}
+
+/** @param {Filter} filter @returns {Promise<Feed>} */
+export async function readFeed(filter) {
+  try {
+    return await readFiltered(filter)
+  } catch (error) {
+    if (!(error instanceof APIError && error.unknownParameter)) throw error
+  }
+  if (filter.kind) return { entries: [], olderNode: true }
+  const { releases, next } = await readWholeReleases({ since: filter.since, after: filter.page })
+  return { entries: entriesOf(releases.filter((r) => !filter.registry || r.registryId === filter.registry)), next, olderNode: true }
+}
+
+/** Build numbers are read separately, so that any number of them leaves room for a page of releases. @param {Filter} filter @returns {Promise<Feed>} */
+async function readFiltered({ registry, kind, since, page: after }) {
+  if (kind === 'builds') {
+    const { releases, next } = await read({ registry, since, after, scheme: buildSchemes, limit: maxPageSize })
+    return { entries: entriesOf(releases), next }
+  }
+  const { releases, next } = await readWholeReleases({ registry, since, after, scheme: versionSchemes })
+  if (kind === 'versions') return { entries: entriesOf(releases), next }
+  const start = next ? releases[releases.length - 1].releaseTimestamp : since
+  const builds = await read({ registry, since: start, after, scheme: buildSchemes, limit: maxPageSize })
+  const merged = [...releases, ...builds.releases].sort((a, b) => Date.parse(b.releaseTimestamp) - Date.parse(a.releaseTimestamp))
+  return { entries: entriesOf(merged), next, moreBuilds: Boolean(builds.next) }
+}
+
+/** @param {Release[]} releases newest first @returns {Entry[]} */
+function entriesOf(releases) {
+  /** @type {Map<string, Entry>} */
+  const entries = new Map()
+  /** The entries for the build numbers of each entity since the last release. @type {Map<string, Entry>} */
+  const runs = new Map()
+  for (const r of releases) {
+    const builds = r.scheme === buildSchemes
+    const counter = `${r.registryId}-${r.entityId}`
+    const key = builds ? `${counter}-${r.version}` : releaseKey(r)
+    const entry = (builds ? runs.get(counter) : entries.get(key)) ?? { key, time: r.releaseTimestamp, builds, versions: [] }
+    entry.versions.push(r)
+    entries.set(entry.key, entry)
+    if (builds) runs.set(counter, entry)
+    else runs.clear()
+  }
+  return [...entries.values()]
+}
+
+/** Reports whether a version has a new major number, or notes that announce a breaking change, as those of 0.x do. @param {Release} r */
+export function isBreaking({ step, previousVersion, notes = '' }) {
+  const first = previousVersion === '0.0.0' // the placeholder of a package that has not been released
+  return (step === 'major' && !first) || /^#+ (Breaking|Major) Changes\s*$/im.test(notes)
+}
+
+/**
+ * Orders the versions of a release so that each follows its causes. The cluster stores the cause of a cascade. For a release
+ * of "tesd publish", the causes are the packages that the version requires. Otherwise the largest step comes first.
+ * @param {Release[]} versions @returns {{release: Release, follows: boolean}[]}
+ */
+export function causesFirst(versions) {
+  const weight = (/** @type {Release} */ r) => (isBreaking(r) ? 2 : Number(r.step === 'minor'))
+  const byId = new Map(versions.map((r) => [r.entityId, r]))
+  const byPackage = new Map(versions.flatMap((r) => (r.packages ?? []).map((p) => [`${p.ecosystem} ${p.name}`, r])))
+  /** @param {Release} r */
+  const causesOf = (r) => [byId.get(r.cause ?? ''), ...(r.requires ?? []).map((p) => byPackage.get(`${p.ecosystem} ${p.name}`))]
+    .flatMap((cause) => (cause && cause !== r ? [cause] : []))
+  const sorted = versions.toSorted((a, b) => weight(b) - weight(a))
+  const causes = new Map(sorted.map((r) => [r, causesOf(r)]))
+  const effects = Map.groupBy(sorted.flatMap((r) => causesOf(r).map((cause) => ({ cause, effect: r }))), ({ cause }) => cause)
+  /** @type {Set<Release>} */
+  const ordered = new Set()
+  /** Adds a version, and then those that have waited only for it. @param {Release} r */
+  const add = (r) => {
+    if (ordered.has(r)) return
+    ordered.add(r)
+    for (const { effect } of effects.get(r) ?? []) if (causes.get(effect)?.every((cause) => ordered.has(cause))) add(effect)
+  }
+  const roots = new Set(sorted.filter((r) => causes.get(r)?.length === 0))
+  for (const r of [...roots, ...sorted]) add(r) // all of them, so that a cycle hides none
+  return Array.from(ordered, (release, i) => ({ release, follows: i > 0 && !roots.has(release) }))
+}

@@ -1,0 +1,229 @@
+// What moves with what: the graph of a registry with a preview of a bump, or that of the packages of all registries.
+
+import { api } from './api.js'
+import { all } from './choice.js'
+import { columns, count, el, entities, href, patch, svg, tag } from './dom.js'
+import { Drawing } from './drawing.js'
+import { keyOf, maxWhole, Network, readRecentUses, splitKey, Uses } from './network.js'
+import { registryCards } from './registries.js'
+import { scopesOf } from './schemes.js'
+import { store } from './store.js'
+import { View } from './view.js'
+
+/** @typedef {import('./network.js').Graph} Graph */
+/** @typedef {import('./network.js').Vertex} Vertex */
+/** @typedef {{network: Network, drawable: boolean}} Data */
+/** @typedef {{request: string, revision: number, changes?: import('./store.js').Change[], problem?: string}} DryRun */
+
+/** What each kind of edge means, in the legend and in the list. */
+const kinds = {
+  linked: { legend: 'child moves with its parent', list: 'parent' },
+  independent: { legend: 'child moves on its own', list: 'parent, not linked' },
+  depends: { legend: 'gets a patch', list: 'dependency' },
+  requires: { legend: 'is required by', list: 'requires' },
+  ambiguous: { legend: 'may be required by: several registries provide the package', list: 'or its namesake in another registry, requires' },
+}
+
+/** @extends {View<Data>} */
+export class GraphView extends View {
+  #title = el('div', { class: 'title' })
+  #starts = el('datalist', { id: 'starts' })
+  #start = el('input', { id: 'start', list: 'starts', placeholder: 'Start at another entity', 'aria-label': 'Start at', autocomplete: 'off' })
+  #bar = el('section', { class: 'bar', 'aria-label': 'Selection' })
+  #canvas = el('div')
+  #below = el('div')
+  /** @type {Drawing | undefined} */
+  #drawing
+  #uses = new Uses()
+  /** The latest dry run that has ended. @type {DryRun | undefined} */
+  #dryRun
+  #previewing = false
+
+  constructor() {
+    super()
+    this.#start.oninput = () => this.#suggest()
+    this.#start.onchange = () => {
+      const entity = this.#start.value.trim()
+      if (!store.entities.has(entity)) return
+      this.#start.value = ''
+      this.set({ entity, in: '', open: '' })
+    }
+    this.append(this.#title, this.status, this.#bar, this.#canvas, this.#below, this.#starts)
+  }
+
+  get across() {
+    return true // a package can be used in any registry
+  }
+
+  get #ofAll() {
+    return this.query.registry === all
+  }
+
+  get #whole() {
+    return this.#ofAll || store.entities.size <= maxWhole
+  }
+
+  /** The key of the selected entity, if there is one. */
+  get #selected() {
+    return this.query.entity ? keyOf(this.query.in || store.registryId, this.query.entity) : undefined
+  }
+
+  /** The keys whose neighbours are drawn. A large graph starts at the selected entity, or else where most can move. */
+  get #expanded() {
+    if (this.query.open) return this.query.open.split(',')
+    if (this.#whole) return []
+    const { list, dependents } = store.index
+    const followers = (/** @type {{id: string}} */ { id }) => dependents.get(id)?.length ?? 0
+    return [this.#selected ?? keyOf(store.registryId, list.reduce((most, e) => (followers(e) > followers(most) ? e : most)).id)]
+  }
+
+  async load() {
+    const [network, library] = await Promise.all([this.#loadNetwork(), import('./layout.js').catch(() => {})])
+    if (library) this.#drawing ??= this.#canvas.appendChild(new Drawing(library.place, (vertex) => this.#select(vertex)))
+    return { network, drawable: Boolean(library) }
+  }
+
+  async #loadNetwork() {
+    if (this.#ofAll) return new Network('', await readRecentUses())
+    await store.whenComplete()
+    const { registryId } = store
+    const own = this.#expanded.map(splitKey).filter((entity) => entity.registryId === registryId)
+    const ids = new Set((this.#whole ? store.index.list : own).map((entity) => entity.id))
+    return new Network(registryId, await this.#uses.read([...ids]))
+  }
+
+  /** Selects an entity and draws more of its neighbours. If there is nothing to add, a second click clears the selection. @param {Vertex} vertex */
+  #select({ key, id, registryId, own, undrawn }) {
+    const expanded = this.#expanded
+    const expands = undrawn > 0 || (!this.#whole && !expanded.includes(key))
+    const clears = key === this.#selected && !expands
+    const open = (expands ? [...expanded, key] : expanded).join(',')
+    this.set({ entity: clears ? '' : id, in: clears || own ? '' : registryId, open }, { keepData: true })
+  }
+
+  #suggest() {
+    const text = this.#start.value.toLowerCase()
+    const { list, names } = store.index
+    patch(this.#starts, list.filter((_, i) => names[i].includes(text)).slice(0, 30).map((e) => el('option', { value: e.id }, e.displayName)))
+  }
+
+  render() {
+    const graph = this.data?.network.select(this.#whole, this.#expanded)
+    const asList = this.query.as === 'list' || this.data?.drawable === false
+    const toggle = (/** @type {string} */ as, /** @type {string} */ title) =>
+      el('button', { 'aria-pressed': String(asList === (as === 'list')), onclick: () => this.set({ as }, { keepData: true }) }, title)
+    patch(this.#title, el('h2', {}, this.#ofAll ? 'Who uses what' : 'What moves with what'),
+      el('div', { class: 'actions' }, graph && !this.#whole && this.#start,
+        el('div', { id: 'as', class: 'choice', role: 'group', 'aria-label': 'Show as' }, toggle('', 'Graph'), toggle('list', 'List'))))
+    const filled = graph !== undefined && graph.vertices.length > 0
+    this.#bar.hidden = !filled
+    this.#canvas.hidden = !filled || asList
+    const others = this.#ofAll && graph && [el('h3', { class: 'day' }, 'The graph of one registry also has its parents and groups'), registryCards('graph')]
+    if (!filled) return patch(this.#below, graph && el('p', { class: 'empty' }, this.#whyEmpty()), others)
+
+    const selected = graph.vertices.find(({ key }) => key === this.#selected)
+    const { reached, content } = selected ? this.#explain(selected, graph) : { reached: undefined, content: this.#introduce(graph) }
+    patch(this.#bar, content)
+    if (!asList) this.#drawing?.show(graph, { selected: selected?.key, reached })
+    patch(this.#below,
+      this.data?.drawable === false && el('p', { class: 'notice' }, 'The node that served this page did not send the code for drawing. Reload the page to try again.'),
+      asList ? table(graph, reached, (vertex) => this.#select(vertex)) : legend(graph), others)
+  }
+
+  #whyEmpty() {
+    if (this.#ofAll) return 'None of the latest releases is a package that another one uses.'
+    return store.entities.size === 0 ? 'This registry is empty.' : 'The registry has no such entity.'
+  }
+
+  /** Says what the graph shows while nothing is selected. @param {Graph} graph */
+  #introduce({ vertices, edges }) {
+    const behind = new Set(edges.filter((edge) => edge.behind).map((edge) => edge.to)).size
+    const part = `${vertices.filter((vertex) => vertex.own).length} of ${entities(store.entities.size)}. Select one to add its neighbors and preview its bump.`
+    const hint = this.#whole ? 'Select an entity to see what its bump would move.' : part
+    return el('p', {}, this.#ofAll ? 'The packages that were released last, and those that use them. Select one to follow it.' : hint,
+      behind > 0 && el('span', { class: 'bad' }, ` ${count(behind, 'package is', 'packages are')} behind.`))
+  }
+
+  /** Returns what a change of an entity reaches, and the content of the bar. @param {Vertex} vertex @param {Graph} graph */
+  #explain(vertex, graph) {
+    const target = { registry: vertex.registryId, entity: vertex.id }
+    const name = el('a', { class: 'kind link', href: href('entity', target) }, el('bdi', {}, vertex.name))
+    const followsRanges = !vertex.own || this.#uses.isPackage(vertex.id)
+    if (!followsRanges) return this.#explainBump(vertex, name)
+    const reached = new Map([[vertex.key, {}]])
+    for (const key of reached.keys()) for (const edge of graph.edges) if (edge.from === key && edge.kind !== 'independent') reached.set(edge.to, {})
+    const behind = graph.edges.filter((edge) => edge.from === vertex.key && edge.behind).length
+    const users = reached.size > 1 ? ` reaches ${count(reached.size - 1, 'package')} in this graph` : ' has no users in this graph'
+    return {
+      reached,
+      content: [
+        el('p', { role: 'status' }, name, users, behind > 0 && [', and ', el('span', { class: 'bad' }, `${behind} ${behind === 1 ? 'is' : 'are'} behind`)], '.',
+          vertex.own && el('small', {}, 'In its checkout, ', el('code', {}, 'tesd plan'), ' says which of them its next release moves. Other repositories update by themselves.')),
+        !vertex.own && el('a', { class: 'button', href: href('graph', target) }, `Continue in ${vertex.registryId}`),
+      ],
+    }
+  }
+
+  /** @param {Vertex} vertex @param {HTMLElement} name */
+  #explainBump(vertex, name) {
+    const scopes = scopesOf(store.entities.get(vertex.id)).filter((scope) => ['patch', 'minor', 'major', 'next'].includes(scope))
+    const scope = [this.query.scope, 'minor'].find((wanted) => scopes.includes(wanted ?? '')) ?? scopes[0]
+    const { changes, problem } = this.#preview({ entityId: vertex.id, scope }) ?? {}
+    const outcome = changes ? [` would move ${entities(changes.length)}.`] : problem ? [': ', el('span', { class: 'bad' }, problem)] : '…'
+    return {
+      reached: changes && new Map(changes.map((c) => [keyOf(vertex.registryId, c.entityId), { version: c.newVersion ?? undefined }])),
+      content: [
+        el('p', { role: 'status' }, scope === 'next' ? 'A bump of ' : `A ${scope} bump of `, name, outcome, el('small', {}, 'This is a preview. Nothing has changed.')),
+        scopes.length > 1 && el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' }, scopes.map((other) =>
+          el('button', { 'aria-pressed': String(other === scope), onclick: () => this.set({ scope: other }, { keepData: true }) }, other))),
+        el('a', { class: 'button', href: href('bump', { entity: vertex.id, scope }) }, store.mayBump([vertex.id]) ? 'Bump…' : 'List all'),
+      ],
+    }
+  }
+
+  /** Returns the latest dry run of a bump, and starts another if that is missing or outdated. @param {{entityId: string, scope: string}} bump */
+  #preview(bump) {
+    const request = JSON.stringify(bump)
+    const { revision } = store
+    const known = this.#dryRun?.request === request ? this.#dryRun : undefined
+    if (known?.revision === revision || this.#previewing) return known
+    this.#previewing = true
+    api.json(api.path('bump'), { ...bump, dryRun: true })
+      .then((plan) => ({ changes: plan.allocated ?? plan.changes }), (error) => ({ problem: error.message }))
+      .then((result) => {
+        this.#dryRun = { request, revision, ...result }
+        this.#previewing = false
+        if (this.isConnected) this.render()
+      })
+    return known
+  }
+}
+customElements.define('tes-graph', GraphView)
+
+/** Explains the kinds of edges that a graph has. @param {Graph} graph */
+function legend({ vertices, edges }) {
+  const sample = (/** @type {string} */ classes, /** @type {string} */ text) =>
+    el('li', {}, svg('svg', { viewBox: '0 0 28 8', class: `edge ${classes}`, 'aria-hidden': 'true' }, svg('path', { d: 'M0 4H28' })), text)
+  return el('ul', { class: 'legend' },
+    Object.entries(kinds).map(([kind, texts]) => edges.some((edge) => edge.kind === kind && !edge.behind) && sample(kind, texts.legend)),
+    edges.some((edge) => edge.behind) && sample('behind', 'the range does not accept the current version'),
+    vertices.some((vertex) => vertex.group) && el('li', {}, 'A group shares one version'),
+    edges.length === 0 && el('li', {}, 'None of these entities depends on another one'))
+}
+
+/** Returns the content of a graph as a table. @param {Graph} graph @param {import('./drawing.js').Highlight['reached']} reached @param {(vertex: Vertex) => void} select */
+function table({ vertices, edges }, reached, select) {
+  const names = new Map(vertices.map(({ key, name }) => [key, name]))
+  const edgesTo = Map.groupBy(edges, (edge) => edge.to)
+  const line = (/** @type {import('./network.js').Edge} */ edge) => el('div', {}, el('bdi', {}, names.get(edge.from)), ' ',
+    el('span', { class: 'quiet' }, kinds[edge.kind].list, edge.range && ` ${edge.range}`), ' ', tag(edge.behind && 'behind', 'bad'))
+  return el('table', { class: 'edges' }, columns('Name', 'Version', 'Follows'), el('tbody', {}, vertices.map((vertex) => {
+    const next = reached?.get(vertex.key)?.version
+    return el('tr', { id: `row:${vertex.key}`, class: reached?.has(vertex.key) && 'reached' },
+      el('th', { scope: 'row' }, el('button', { class: 'more', onclick: () => select(vertex) }, el('bdi', {}, vertex.name)),
+        el('small', {}, [!vertex.own && `in ${vertex.registryId}`, vertex.group && `group ${vertex.group}`,
+          vertex.undrawn > 0 && `${vertex.undrawn} more neighbors`].filter(Boolean).join(', '))),
+      el('td', {}, vertex.version, next && el('span', { class: 'version' }, ` → ${next}`)),
+      el('td', {}, edgesTo.get(vertex.key)?.map(line)))
+  })))
+}
