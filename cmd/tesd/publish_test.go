@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,7 +46,7 @@ echo "job ${PWD##*/} $TESD_VERSION rerun=$TESD_RERUN backport=$TESD_BACKPORT"
 
 // TestPublish runs the scripts in testdata/publish with real git repositories and a node of their own. Their commands are:
 //
-//	tesd ARGS…                    runs tesd, which must succeed
+//	tesd ARGS…                    runs tesd, which must succeed; in a long run, each publish must match its plan
 //	exits N ARGS…                 runs tesd, which must exit with N
 //	plans 'ID@VERSION…' ARGS…     checks the result of tesd plan
 //	git ARGS…                     runs git
@@ -76,12 +78,7 @@ func runCheckoutScripts(t *testing.T, dir string) {
 		Dir:           dir,
 		Cmds:          commands,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
-		Condition: func(name string) (bool, error) {
-			if name != "long" {
-				return false, fmt.Errorf("unknown condition %q", name)
-			}
-			return testenv.Long(), nil
-		},
+		Condition:     isLong,
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, gitEnviron()...)
 			e.Setenv("TESD_ENDPOINTS", clienttest.New(e.T().(testing.TB)).URL)
@@ -96,6 +93,14 @@ func runCheckoutScripts(t *testing.T, dir string) {
 	})
 }
 
+// isLong is the condition [long] of a script.
+func isLong(name string) (bool, error) {
+	if name != "long" {
+		return false, fmt.Errorf("unknown condition %q", name)
+	}
+	return testenv.Long(), nil
+}
+
 type checkoutScript struct{ *testscript.TestScript }
 
 func (s checkoutScript) git(args ...string) { s.Check(s.Exec("git", args...)) }
@@ -104,7 +109,81 @@ func (s checkoutScript) tesd(args ...string) {
 	if os.Getenv("TESD_TEST_INIT") != "" {
 		s.compareWithInit(args)
 	}
+	if testenv.Long() && args[0] == "publish" {
+		s.publishAsPlanned(args)
+		return
+	}
 	s.Check(s.Exec(commandName, args...))
+}
+
+// publishAsPlanned runs "tesd publish", and checks that it releases what "tesd plan" has predicted.
+func (s checkoutScript) publishAsPlanned(args []string) {
+	planArgs, isPredictable := planOf(args)
+	if !isPredictable {
+		s.Check(s.Exec(commandName, args...))
+		return
+	}
+	planErr := s.Exec(commandName, planArgs...)
+	planned := s.ReadFile("stdout")
+	if s.Getenv("TESD_OUTPUTS") == "" {
+		s.Setenv("TESD_OUTPUTS", s.inWork(".outputs"))
+		defer s.Setenv("TESD_OUTPUTS", "")
+	}
+	s.Check(s.Exec(commandName, args...))
+	said := s.ReadFile("stderr")
+	// In these cases, publish has had another remote or work tree than the plan.
+	if regexp.MustCompile("has moved on|undid").MatchString(said) {
+		return
+	}
+	if planErr != nil {
+		s.Fatalf("publish has succeeded, but %v has failed: %v", planArgs, planErr)
+	}
+
+	// The outputs end with the run's own versions.
+	outputs := regexp.MustCompile(`(?m)^releases=(.*)$`).FindAllStringSubmatch(s.ReadFile(s.Getenv("TESD_OUTPUTS")), -1)
+	var reported []struct{ Name, Version string }
+	s.Check(json.Unmarshal([]byte(outputs[len(outputs)-1][1]), &reported))
+	count := 0
+	for _, m := range regexp.MustCompile(`(?m)^tesd: released (\d+) package`).FindAllStringSubmatch(said, -1) {
+		count, _ = strconv.Atoi(m[1]) // the last one, because COMMAND may call tesd
+	}
+	var released []string
+	for _, r := range reported[len(reported)-count:] {
+		released = append(released, r.Name+"@"+r.Version)
+	}
+	if want := s.versionsIn(planned); !slices.Equal(released, want) {
+		s.Fatalf("publish has released %v, but the plan had %v", released, want)
+	}
+}
+
+// planOf returns the arguments of the "tesd plan" that predicts a "tesd publish". No plan predicts a snapshot, which
+// pull request was merged, or how a running release will end.
+func planOf(publish []string) (args []string, isPredictable bool) {
+	args = []string{"plan", "-o", "json"}
+	for i := 1; i < len(publish) && publish[i] != "--"; i++ {
+		switch arg := publish[i]; arg {
+		case "--snapshot", "--pull-request", "--wait":
+			return nil, false
+		case "--push", "--upload", "--each", "--take-over":
+		case "--build", "--lease", "--jobs", "--kill-after", "-o":
+			i++
+		default:
+			args = append(args, arg)
+		}
+	}
+	return args, true
+}
+
+// versionsIn returns each release of a plan in JSON as "ID@VERSION".
+func (s checkoutScript) versionsIn(text string) (versions []string) {
+	var plan struct {
+		Releases []struct{ EntityID, NewVersion string }
+	}
+	s.Check(json.Unmarshal([]byte(text), &plan))
+	for _, r := range plan.Releases {
+		versions = append(versions, r.EntityID+"@"+r.NewVersion)
+	}
+	return versions
 }
 
 func (s checkoutScript) exits(args ...string) {
@@ -116,15 +195,7 @@ func (s checkoutScript) exits(args ...string) {
 
 func (s checkoutScript) plans(args ...string) {
 	s.tesd(append([]string{"plan", "-o", "json"}, args[1:]...)...)
-	var plan struct {
-		Releases []struct{ EntityID, NewVersion string }
-	}
-	s.Check(json.Unmarshal([]byte(s.ReadFile("stdout")), &plan))
-	var got []string
-	for _, r := range plan.Releases {
-		got = append(got, r.EntityID+"@"+r.NewVersion)
-	}
-	if strings.Join(got, " ") != args[0] {
+	if got := s.versionsIn(s.ReadFile("stdout")); strings.Join(got, " ") != args[0] {
 		s.Fatalf("the plan has %v", got)
 	}
 }

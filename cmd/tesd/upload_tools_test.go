@@ -46,7 +46,7 @@ func (p *project) sh(script string, texts ...string) {
 // script that prepares the workspace.
 func (p *project) unpack(tool string) (prepare string) {
 	testenv.Need(p.tb, tool)
-	archive, err := txtar.ParseFile("internal/upload/testdata/" + tool + ".txtar")
+	archive, err := txtar.ParseFile("../../internal/release/publish/upload/testdata/" + tool + ".txtar")
 	if err == nil {
 		err = txtar.Write(archive, p.dir)
 	}
@@ -90,7 +90,6 @@ func TestProtectedBranchOnGitea(t *testing.T) {
 	p.env = append(p.env, "TESD_FORGE_TOKEN="+gitea.Token, "ORIGIN="+gitea.CreateRepository(t, "sea"))
 	p.sh(p.unpack("npm") + `echo 'forge: gitea' > tesd.yaml; git add -A; git commit -qm 'chore: name the forge'
 		git remote add origin $ORIGIN; git push -q origin main`)
-	gitea.AwaitFirstPush(t, "sea")
 	gitea.Call(t, http.MethodPost, "/repos/ada/sea/branch_protections", `{"rule_name": "main"}`)
 	p.sh("cd repo; tesd publish --upload --pull-request; tesd publish --upload --pull-request", "/ada/sea/pulls/1")
 	gitea.Merge(t, "sea", 1, "squash")

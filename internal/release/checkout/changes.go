@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
@@ -59,7 +60,7 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 // readCommits takes the steps that [plan.Work] lists.
 func (c *Checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *plan.Changes) error {
 	if c.Repo == nil && !bases.NamePackages() {
-		return plan.Usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s=minor", c.Root, bases.Packages[0])
+		return plan.Usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s", c.Root, phrase.ShellQuote(bases.Packages[0].ID+"=minor"))
 	}
 	forks, err := c.readForks(ctx, bases.StrayCommits())
 	if err != nil {

@@ -14,16 +14,19 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
 )
 
 // Options say which checkout to open.
 type Options struct {
 	Dir     string                           // any directory of the checkout
 	Environ []string                         // for git
+	Remote  string                           // the name of a remote of git; empty for origin
 	Logf    func(format string, args ...any) // must be safe for concurrent use
 }
 
@@ -62,7 +65,31 @@ func Open(ctx context.Context, o Options) (*Checkout, error) {
 	if _, err := os.Stat(filepath.Join(c.Root, "tesd.yml")); err == nil && c.Config.Path == "" {
 		return nil, fmt.Errorf("tesd.yml: rename the file to %s", config.FileName)
 	}
+	if o.Remote != "" {
+		return c, c.chooseRemote(ctx, o.Remote)
+	}
 	return c, nil
+}
+
+func (c *Checkout) chooseRemote(ctx context.Context, name string) error {
+	if c.Repo == nil {
+		return fmt.Errorf("%s: %w", c.Root, git.ErrNoRepository)
+	}
+	c.Repo = c.Repo.WithRemote(name)
+	remote, err := c.Repo.Origin(ctx)
+	if err == nil && (remote.URL == "" || strings.HasPrefix(name, "-")) {
+		return plan.Usagef(`--remote: this clone has no remote %q; "git remote" lists their names`, name)
+	}
+	return err
+}
+
+// Branch returns the branch of HEAD.
+func (c *Checkout) Branch(ctx context.Context) (git.Branch, error) {
+	head, err := c.Repo.Resolve(ctx, "HEAD")
+	if err != nil {
+		return git.Branch{}, err
+	}
+	return c.Repo.Branch(ctx, head, c.Config.DefaultBranch)
 }
 
 // OpenRepository is [Open] for the commands that need git.

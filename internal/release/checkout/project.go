@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/adopt"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
@@ -148,7 +149,7 @@ func (c *Checkout) readHistory(ctx context.Context, s *plan.Snapshot) error {
 		trace, isRelease := traceOf(g)
 		commit := &plan.Commit{ID: g.ID, Parents: g.Parents, Time: g.Time.Unix(), Reservation: trace.Reservation}
 		if !isRelease || !isOnlyRelease(g.Message) {
-			commit.Intent = rules.Parse(g.Message, len(g.Parents))
+			commit.Intent = rules.Parse(redact.URLs(g.Message), len(g.Parents))
 		}
 		h.Add(commit, trace.Versions...)
 		if isRelease {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
@@ -74,7 +75,7 @@ func (c *Checkout) CreateTags(ctx context.Context, versions []TaggedVersion, dat
 	}
 	messages := make(map[string]string)
 	for name, list := range notes {
-		messages[name] = name + "\n" + changelog.Markdown(list)
+		messages[name] = name + "\n" + redact.URLs(changelog.Markdown(list))
 	}
 	return c.Repo.At(date).CreateTags(ctx, versions[0].Commit, messages)
 }

@@ -1,14 +1,17 @@
 package checkout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
 
 // A mark is the ref refs/tesd/started/COMMIT. It is the trace of a release that has no commit of its own, and it outlives
@@ -27,6 +30,12 @@ func traceOf(g git.Commit) (t plan.Trace, ok bool) {
 		t.Source = g.Parents[0]
 	}
 	return t, true
+}
+
+// IsReleaseCommit reports whether "tesd publish" has made a commit.
+func IsReleaseCommit(g git.Commit) bool {
+	_, ok := traceOf(g)
+	return ok && isOnlyRelease(g.Message)
 }
 
 // parseMark returns the traces in the message of a mark. A mark of tesd 0.3 has no message, and gives a trace without versions.
@@ -78,7 +87,43 @@ func (c *Checkout) ReadTraces(ctx context.Context, pr *plan.Project, tip string)
 	for _, commit := range slices.Sorted(maps.Keys(marks)) {
 		traces = append(traces, parseMark(commit, marks[commit].Message)...)
 	}
+	for _, p := range pr.Packages {
+		name := p.ID + "@" + p.Version
+		isKnown := p.Ledger.Get(p.Parse(p.Version)) != nil
+		if !p.Untagged || isKnown || slices.ContainsFunc(traces, func(t plan.Trace) bool { return slices.Contains(t.Versions, name) }) {
+			continue
+		}
+		commit, err := c.firstTaggedWith(ctx, pr, p)
+		if err != nil {
+			return nil, err
+		}
+		if commit != nil {
+			traces = append(traces, plan.TraceAt(commit, p))
+		}
+	}
 	return traces, nil
+}
+
+// firstTaggedWith returns the first tagged commit whose changelog marks the current version of a package as planned, or nil.
+// A release takes all planned versions along. So that commit has released a package without tags, even if the clone lacks
+// its mark.
+func (c *Checkout) firstTaggedWith(ctx context.Context, pr *plan.Project, p *plan.Package) (_ *plan.Commit, err error) {
+	isPlannedIn := func(log changelog.Log) bool { return log.PlannedOr(func(string) bool { return false }) == p.Version }
+	if log, err := c.ReadChangelog(p, p.Version); err != nil || !isPlannedIn(log) {
+		return nil, err
+	}
+	page := changelog.Page(p.Changelog.Path, p.Version)
+	tagged := pr.TaggedCommits()
+	count := sort.Search(len(tagged), func(i int) bool {
+		name := tagged[i].ID + ":" + page
+		files, readErr := c.Repo.Blobs(ctx, []string{name})
+		err = cmp.Or(err, readErr)
+		return !isPlannedIn(changelog.Parse(page, string(files[name])).For(p.Changelog.Label))
+	})
+	if count == 0 {
+		return nil, err
+	}
+	return tagged[count-1], err
 }
 
 // ReleasesOnTop returns the traces of the release commits that tip contains, and whose parent is source.

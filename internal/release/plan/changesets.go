@@ -27,7 +27,8 @@ func (bs *Bases) NeedChangesets() bool {
 	return !bs.NamePackages() || slices.ContainsFunc(bs.List, func(b *Base) bool { return b.unpushed() != nil })
 }
 
-// oldChangesets names the changesets as they were at the sources of unpushed releases, and before their deletions.
+// oldChangesets names the changesets as they were at the last pre-releases, at the sources of unpushed releases, and
+// before their deletions.
 func (bs *Bases) oldChangesets(c *Changes) (names []string) {
 	for _, s := range c.Changesets {
 		for _, e := range c.Lives[s.Path] {
@@ -36,6 +37,9 @@ func (bs *Bases) oldChangesets(c *Changes) (names []string) {
 			}
 		}
 		for b := range bs.levelsOf(s) {
+			if candidate := bs.lastCandidate(b); candidate != nil {
+				names = append(names, candidate.ID+":"+s.Path)
+			}
 			for _, r := range b.unpushed() {
 				if r.consumedChangesets() {
 					names = append(names, r.Commit.ID+":"+s.Path)
@@ -101,6 +105,9 @@ func (p *planner) addChangeset(s *changeset) {
 			s.reasons[b], restored = "restored, but already released in "+r.Version.String(), true
 		} else {
 			p.intents[b] = append(p.intents[b], i)
+			if level != intent.None && !p.candidateHas(s, b) {
+				p.changedSinceCandidate[b] = true
+			}
 		}
 	}
 	p.changesets = append(p.changesets, s)

@@ -276,4 +276,9 @@ func (l *locator) findOrigin() {
 	if b.failed || b.candidate && b.pending.IsZero() {
 		b.from, b.floor = orElse(b.LastFinal(), b.Last), b.from.Final()
 	}
+	for _, a := range b.Ledger { // the index has these versions, so a lower one would look like a backport
+		if a.Orphaned && !a.Version.IsPrerelease() {
+			b.floor = version.Max(b.floor, a.Version)
+		}
+	}
 }

@@ -155,6 +155,9 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 	origin := a.origin()
 	switch a.State {
 	case Released:
+		if a.Orphaned {
+			return true, Conflictf("%s@%s was uploaded by a failed release (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
+		}
 		advice := `Run "git pull --tags" to get that release`
 		if tag, ok := p.Tags.Find(v); ok {
 			advice = "This branch lacks the commit of its tag. Merge " + tag.Name

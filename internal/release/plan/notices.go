@@ -100,7 +100,7 @@ func (p *planner) suggestFirstRelease() {
 	var arguments []string
 	for _, b := range p.List {
 		if !b.Excluded && !b.Private {
-			arguments = append(arguments, b.ID+"="+version.Max(b.Declared.Final(), b.Parse("0.0.1")).String())
+			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+version.Max(b.Declared.Final(), b.Parse("0.0.1")).String()))
 		}
 	}
 	if len(arguments) > shown {

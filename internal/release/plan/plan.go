@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -63,17 +64,18 @@ func (p *Plan) CommonVersion() string {
 type planner struct {
 	*Bases
 	*Plan
-	intents map[*Base][]intent.Intent // newest first
-	moves   map[*Base]*move
-	held    map[*Base]bool // the packages that cannot get the version that their commits ask for
-	links   changelog.Links
-	merges  func() merges
+	intents               map[*Base][]intent.Intent // newest first
+	moves                 map[*Base]*move
+	held                  map[*Base]bool // the packages that cannot get the version that their commits ask for
+	changedSinceCandidate map[*Base]bool // see [planner.unchangedCandidates]
+	links                 changelog.Links
+	merges                func() merges
 }
 
 // Make returns the plan for the changes since the bases.
 func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p := &planner{
-		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool),
+		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool), changedSinceCandidate: make(map[*Base]bool),
 		links: changelog.NewLinks(bases.Config.Repository, bases.Config.Forge), merges: sync.OnceValue(bases.History.merges),
 		Plan: &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
 	}
@@ -96,6 +98,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfCommits()
 	p.warnOfPins()
 	p.warnOfTags()
+	p.warnOfUnknownUploads()
 	p.suggestFirstRelease()
 	return p.Plan, nil
 }
@@ -141,9 +144,12 @@ func (p *planner) addAnnounced() {
 // solve decides the moves. Unlike an argument or a changeset, a commit cannot be corrected. So a package that cannot get
 // the version that its commits ask for is held back with its group, as long as anything else moves.
 func (p *planner) solve() (err error) {
+	unchanged := p.unchangedCandidates()
+	intents := maps.Clone(p.intents)
+	maps.DeleteFunc(intents, func(b *Base, _ []intent.Intent) bool { return unchanged[b] })
 	var reasons []error
 	for {
-		p.moves, err = solve(p.Bases, p.intents, p.held, p.changes.Old)
+		p.moves, err = solve(p.Bases, intents, p.held, p.changes.Old)
 		unfit, ok := errors.AsType[*unfitError](err)
 		if !ok || p.Changesets != nil || p.NamePackages() {
 			break

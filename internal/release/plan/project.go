@@ -140,6 +140,17 @@ func (pr *Project) LastTaggedCommit() (last *Commit) {
 	return last
 }
 
+// TaggedCommits returns the commits of HEAD that have a release tag, newest first.
+func (pr *Project) TaggedCommits() []*Commit {
+	tagged := make(map[string]bool)
+	for _, p := range pr.Packages {
+		for _, tag := range p.Tags {
+			tagged[tag.Commit] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(pr.History.Commits), func(c *Commit) bool { return !tagged[c.ID] })
+}
+
 // unknownPackage explains that no package has a name.
 func (pr *Project) unknownPackage(name string) string {
 	if slices.Contains(pr.Workspace.Skipped, name) {

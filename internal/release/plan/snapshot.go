@@ -82,6 +82,7 @@ type Allocation struct {
 	Uploaded    bool      // its release has reported the upload
 	Unrecorded  bool      // it counts as released because of that upload, although its release has failed
 	OnlyInGit   bool      // it comes from a [Trace], and the cluster does not know it
+	Orphaned    bool      // a failed release of this branch has uploaded it, from a commit that the branch has lost
 }
 
 // Is reports whether the version is allocated and has a state.

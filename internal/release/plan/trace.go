@@ -1,6 +1,10 @@
 package plan
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/tesd/tesd/internal/phrase"
+)
 
 // A Trace is what git shows of a release: its release commit, or an entry in the mark of a commit. Marks store it as JSON.
 type Trace struct {
@@ -20,4 +24,33 @@ func (t Trace) IsSameRelease(other Trace) bool {
 // Lists reports whether the trace has exactly the given versions, in any order.
 func (t Trace) Lists(versions []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(t.Versions)), slices.Sorted(slices.Values(versions)))
+}
+
+// TraceAt returns the trace of a release that has published the version in the files of a package from a commit, as it is.
+func TraceAt(c *Commit, p *Package) Trace {
+	t := Trace{Commit: c.ID, Source: c.ID, Command: BareCommand, Time: c.Time, Versions: []string{p.ID + "@" + p.Version}}
+	if p.Parse(p.Version).IsPrerelease() {
+		t.Command += " --preid" // its name is unknown, so no run repeats this command
+	}
+	return t
+}
+
+// warnOfUnknownUploads names the versions of the failed releases that the plan skips, if only git shows them.
+func (p *planner) warnOfUnknownUploads() {
+	if p.Pinned != nil {
+		return
+	}
+	var names []string
+	for _, r := range p.Releases {
+		for _, a := range r.Base.Ledger {
+			isSkipped := a.Version.Compare(r.Base.Last) > 0 && !r.Base.Untagged
+			if isSkipped && a.OnlyInGit && a.Is(Abandoned) {
+				names = append(names, r.EntityID+"@"+a.Version.String())
+			}
+		}
+	}
+	if names != nil {
+		slices.Sort(names)
+		p.Warnings.add("a failed release may have uploaded %s, but git cannot tell. If the index has such a version, tag the commit that it came from", phrase.List(names))
+	}
 }

@@ -15,16 +15,13 @@ import (
 )
 
 // catchUp finishes the earlier releases of this branch, as far as they were uploaded. For a run in [stateFinished], those
-// include its own.
+// include its own. Only a failure to finish that one is an error, so that an old release never blocks a new one.
 func (a *attempt) catchUp(ctx context.Context) error {
 	d := a.decision
 	if err := a.ledger.recordUploads(ctx, d.situation); err != nil {
 		return err
 	}
-	created, err := createMissingTags(ctx, a.checkout, d.situation, a.remote)
-	if err != nil {
-		return err
-	}
+	created := createMissingTags(ctx, a.checkout, d.situation, a.remote)
 	a.tagged = append(a.tagged, created...)
 	if d.state == stateFinished {
 		if _, err := a.delivery.sendCommit(ctx, d, nil, d.head()); err != nil {
@@ -32,19 +29,50 @@ func (a *attempt) catchUp(ctx context.Context) error {
 		}
 	}
 	for _, tags := range d.tagsToSend(created, a.remote) {
-		if err := a.delivery.sendTags(ctx, tags); err != nil {
+		first := tags[0]
+		switch changed, err := a.delivery.sendTags(ctx, tags); {
+		case err != nil && (d.repeats(first.Package, first.Package.Parse(first.Version)) || ctx.Err() != nil):
 			return err
+		case err != nil:
+			a.checkout.Logf("the earlier release at commit %.7s stays incomplete: %v", first.Commit, err)
+		case changed, slices.ContainsFunc(created, func(t checkout.TaggedVersion) bool { return t.Commit == first.Commit }):
+			a.completed = append(a.completed, d.versionsOf(tags)...)
 		}
 	}
 	return nil
 }
 
-// isEarlierRelease reports whether another run has released a version from a commit that HEAD contains.
+// versionsOf returns the versions of the tags of one commit, and those of the packages without tags that were released
+// with them.
+func (s *situation) versionsOf(tags []checkout.TaggedVersion) (versions []Version) {
+	for _, t := range tags {
+		versions = append(versions, Version{t.Package.ID, t.Version})
+	}
+	for _, r := range s.releases {
+		if r.commit != tags[0].Commit {
+			continue
+		}
+		for _, p := range s.project.Packages {
+			if v, ok := r.versions[p]; ok && p.Untagged && p.Ledger.Get(v).Is(plan.Released) {
+				versions = append(versions, Version{p.ID, v.String()})
+			}
+		}
+	}
+	return versions
+}
+
+// repeats reports whether a version of a package belongs to the release that the run repeats.
+func (s *situation) repeats(p *plan.Package, v version.Version) bool {
+	return s.earlier != nil && s.earlier.versions[p].Compare(v) == 0
+}
+
+// isEarlierRelease reports whether another run has released a version from a commit that this branch has or had.
 func (s *situation) isEarlierRelease(p *plan.Package, a *plan.Allocation) bool {
-	if !a.Is(plan.Released) || !a.IsByTesd() || !s.project.History.Contains(a.Ref) {
+	if !a.Is(plan.Released) || !a.IsByTesd() {
 		return false
 	}
-	return s.state == stateNew || s.state == stateFinished || s.earlier.versions[p].Compare(a.Version) != 0
+	isOfBranch := a.Orphaned || s.project.History.Contains(a.Ref)
+	return isOfBranch && (s.state == stateFinished || !s.repeats(p, a.Version))
 }
 
 func (l *clusterLedger) recordUploads(ctx context.Context, s *situation) error {
@@ -92,13 +120,14 @@ func (s *situation) untaggedVersions(r *knownRelease) (missing []checkout.Tagged
 }
 
 // isTagDue reports whether a missing tag should be created. One that is missing below the last tag of its package was
-// probably deleted on purpose.
+// probably deleted on purpose, unless no run has seen its upload yet.
 func (s *situation) isTagDue(t checkout.TaggedVersion, remote *git.Remote) bool {
-	return t.Package.Parse(t.Version).Compare(s.lastTag(t.Package, remote)) > 0
+	v := t.Package.Parse(t.Version)
+	return t.Package.Ledger.Get(v).Unrecorded || v.Compare(s.lastTag(t.Package, remote)) > 0
 }
 
 // createMissingTags tags the versions of earlier releases, if the clone has a commit with the tree that was uploaded.
-func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, remote *git.Remote) (created []checkout.TaggedVersion, err error) {
+func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, remote *git.Remote) (created []checkout.TaggedVersion) {
 	for _, r := range s.releases {
 		due := slices.DeleteFunc(s.untaggedVersions(r), func(t checkout.TaggedVersion) bool {
 			_, nameTaken := s.project.Tags.ByName[t.Tag]
@@ -117,22 +146,28 @@ func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, 
 			names = append(names, due[i].Tag)
 		}
 		if err := c.CreateTags(ctx, due, r.time); err != nil {
-			return nil, err
+			c.Logf("cannot create the missing tags of %s: %v", r, err)
+			continue
 		}
 		c.Logf("created the missing tags of %s: %s", r, phrase.List(slices.Compact(names)))
 		created = append(created, due...)
 	}
-	return created, nil
+	return created
 }
 
 // uploadedCommit returns a commit that has the tree of a release, or "". It prefers the release commit on this branch,
-// which can come from another run than the one that the cluster knows.
+// which can come from another run than the one that the cluster knows. If the branch has lost the source, it takes only
+// a commit of the branch, because a tag would bring back what somebody has removed.
 func uploadedCommit(ctx context.Context, repo *git.Repo, pr *plan.Project, r *knownRelease) string {
 	if r.tree == "" {
 		return ""
 	}
 	if written := r.commitIn(&pr.History); written != nil && repo.Tree(ctx, written.ID) == r.tree {
 		return written.ID
+	}
+	if !pr.History.Contains(r.source) {
+		commit, _ := repo.CommitWithTree(ctx, r.tree) // after an error, the versions are named in a warning
+		return commit
 	}
 	if repo.Tree(ctx, r.commit) == r.tree {
 		return r.commit
@@ -150,58 +185,88 @@ func (r *knownRelease) commitIn(h *plan.History) *plan.Commit {
 	return nil
 }
 
-// tagsToSend returns the tags of earlier releases that the remote or the forge may lack, with one list for each commit.
-// These are the tags that were just created, those that were never pushed, and those of the last release. Each run sends
-// them before it reserves, so the page of an older release cannot be missing.
+// tagsToSend returns the tags of the earlier releases that the remote or the forge may not have completely, with one list
+// for each commit. These are the last release, and those with a tag that was just created or never pushed.
 func (s *situation) tagsToSend(created []checkout.TaggedVersion, remote *git.Remote) (lists [][]checkout.TaggedVersion) {
-	var all []checkout.TaggedVersion
-	if last := s.project.LastTaggedCommit(); last != nil {
-		all = slices.DeleteFunc(checkout.OwnTags(s.project, last.ID), func(t checkout.TaggedVersion) bool { return remote.Lacks(t.Tag) })
+	var commits []string
+	for _, t := range created {
+		commits = append(commits, t.Commit)
 	}
+	unpushed := make(map[string]bool)
 	for _, p := range s.project.Packages {
 		last := s.lastTag(p, remote)
 		for _, tag := range p.Tags {
-			isUnpushed := remote.Lacks(tag.Name) && tag.Version.Compare(last) > 0
-			if isUnpushed && !p.Untagged && s.isEarlierRelease(p, p.Ledger.Get(tag.Version)) {
-				all = append(all, checkout.TaggedVersion{Package: p, Version: tag.Version.String(), Tag: tag.Name, Commit: tag.Commit})
+			isDue := remote.Lacks(tag.Name) && tag.Version.Compare(last) > 0
+			if isDue && !p.Untagged && s.isEarlierRelease(p, p.Ledger.Get(tag.Version)) {
+				unpushed[tag.Name] = true
+				commits = append(commits, tag.Commit)
 			}
 		}
 	}
-	for _, t := range append(all, created...) {
-		if i := slices.IndexFunc(lists, func(list []checkout.TaggedVersion) bool { return list[0].Commit == t.Commit }); i >= 0 {
-			lists[i] = append(lists[i], t)
-		} else {
-			lists = append(lists, []checkout.TaggedVersion{t})
+	if last := s.project.LastTaggedCommit(); last != nil {
+		commits = append(commits, last.ID)
+	}
+	for i, commit := range commits {
+		if slices.Index(commits, commit) < i {
+			continue
+		}
+		tags := slices.DeleteFunc(slices.Concat(checkout.OwnTags(s.project, commit), created), func(t checkout.TaggedVersion) bool {
+			_, existed := s.project.Tags.ByName[t.Tag]
+			isLeftOut := existed && remote.Lacks(t.Tag) && !unpushed[t.Tag]
+			isSentLater := s.state != stateFinished && s.repeats(t.Package, t.Package.Parse(t.Version))
+			return t.Commit != commit || isLeftOut || isSentLater
+		})
+		if len(tags) > 0 {
+			lists = append(lists, tags)
 		}
 	}
 	return lists
 }
 
-// warnOfMissingTags names the earlier releases that lack tags, unless catchUp can create those.
+// warnOfMissingTags names the versions of earlier releases that lack tags, unless catchUp can create those.
 func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) {
-	if s.project.History.Shallow {
+	history := &s.project.History
+	if history.Shallow {
 		return
 	}
 	for _, r := range s.releases {
 		missing := s.untaggedVersions(r)
-		canCreate := missing != nil && uploadedCommit(ctx, c.Repo, s.project, r) != ""
-		missing = slices.DeleteFunc(missing, func(t checkout.TaggedVersion) bool {
-			v := t.Package.Parse(t.Version)
-			if t.Package.IgnoredTags.Has(v) {
-				return true
-			}
-			if s.isTagDue(t, nil) {
-				return canCreate
-			}
-			return v.IsPrerelease() // people delete those
-		})
-		if len(missing) == 0 || r.command == "" {
+		if missing == nil || r.command == "" {
 			continue
 		}
+		canCreate := uploadedCommit(ctx, c.Repo, s.project, r) != ""
+		var names []string
+		for _, t := range missing {
+			if s.deservesWarning(t, canCreate) {
+				names = append(names, t.Package.ID+"@"+t.Version)
+			}
+		}
 		commit := r.source
-		if written := r.commitIn(&s.project.History); written != nil && slices.Equal(written.Parents, []string{r.source}) {
+		if written := r.commitIn(history); written != nil && slices.Equal(written.Parents, []string{r.source}) {
 			commit = written.ID // it was not rebased
 		}
-		c.Logf(`tags of the release at commit %.7s are missing. Fetch them, or repeat its "tesd publish" there and push them`, commit)
+		switch {
+		case names == nil:
+		case history.Contains(r.source):
+			c.Logf(`tags of the release at commit %.7s are missing (%s). Fetch them, or repeat its "tesd publish" there and push them`, commit, phrase.List(names))
+		default:
+			c.Logf("a failed release has uploaded %s from commit %.7s, which %s no longer has. No commit of the branch has the same files, so there is no tag",
+				phrase.List(names), r.commit, r.branch)
+		}
 	}
+}
+
+// deservesWarning reports whether the user should hear of a missing tag. canCreate says whether the clone has its commit.
+func (s *situation) deservesWarning(t checkout.TaggedVersion, canCreate bool) bool {
+	v := t.Package.Parse(t.Version)
+	a := t.Package.Ledger.Get(v)
+	switch {
+	case t.Package.IgnoredTags.Has(v):
+		return false
+	case a.Orphaned && !a.Unrecorded: // the run that has recorded it has warned, and nothing can be done
+		return false
+	case s.isTagDue(t, nil):
+		return !canCreate
+	}
+	return !v.IsPrerelease() // people delete those
 }

@@ -94,10 +94,16 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 		return inStep("prepare", "", a.uploader.Prepare(ctx, c.Root, script, env, &r.response))
 	}
 	err = a.journal().Commit(ctx, d.source(), edits, prepare, func() (err error) {
+		if len(edits.Files) == 0 {
+			if changes, err := c.Repo.Status(ctx); err != nil || len(changes) == 0 { // prepare has changed nothing either
+				a.commit = d.source()
+				return err
+			}
+		}
 		a.commit, err = c.Repo.At(r.date()).CommitAll(ctx, c.CommitMessage(d.Plan, r.number()))
 		return err
 	})
-	if err != nil {
+	if err != nil || a.commit == d.source() {
 		return err
 	}
 	return listOtherFiles(ctx, c, edits, git.Commit{ID: a.commit, Parents: []string{d.source()}})
@@ -170,7 +176,9 @@ func (a *attempt) checkTree(ctx context.Context, commit, tree string) error {
 // mark leaves a trace of the release in git. A remote may refuse refs that it does not know, so a failure is a warning.
 func (a *attempt) mark(ctx context.Context) error {
 	d, r := a.decision, a.reservation
-	if r.committed.Load() {
+	// A release commit is trace enough unless an index gets the versions.
+	needsMark := a.commit == d.source() || hasUploads(a.uploader, d.Plan)
+	if r.committed.Load() || !needsMark {
 		return nil
 	}
 	trace := plan.Trace{
@@ -178,7 +186,7 @@ func (a *attempt) mark(ctx context.Context) error {
 		Reservation: r.number(), Time: r.date().Unix(), Versions: d.Names(),
 	}
 	if err := a.delivery.sendMark(ctx, trace); err != nil {
-		a.checkout.Logf("a rerun in another clone will not know that this run has started to upload: %v", err)
+		a.checkout.Logf("the mark of this release is not pushed, so a job without the cluster may not know that its versions are used: %v", err)
 	}
 	return ctx.Err()
 }

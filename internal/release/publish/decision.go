@@ -36,6 +36,11 @@ func (s *situation) source() string {
 	return s.head()
 }
 
+// releasesSource reports whether an earlier run has found that the release needs no commit of its own.
+func (s *situation) releasesSource() bool {
+	return s.earlier != nil && s.earlier.commit == s.earlier.source
+}
+
 // asNew returns the situation of a command that never repeats an earlier run.
 func (s situation) asNew() *situation {
 	s.state = stateNew
@@ -114,6 +119,7 @@ func (p planner) readProject(ctx context.Context, remote *git.Remote) (*situatio
 	if remote != nil {
 		tip = remote.Tip
 	}
+	p.findOrphans(ctx, pr, reserved, tip, remote != nil)
 	traces, err := p.checkout.ReadTraces(ctx, pr, tip)
 	if err != nil {
 		return nil, err
@@ -124,6 +130,31 @@ func (p planner) readProject(ctx context.Context, remote *git.Remote) (*situatio
 	}
 	isOldMark := func(t plan.Trace) bool { return t.Commit == pr.History.Head() && t.Versions == nil }
 	return &situation{project: pr, releases: slices.Concat(traced, reserved), hasOldMark: slices.ContainsFunc(traces, isOldMark)}, nil
+}
+
+// findOrphans marks the uploads of the failed releases whose source has left the branch, because of a force-push. tip is
+// that of the remote branch.
+func (p planner) findOrphans(ctx context.Context, pr *plan.Project, releases []*knownRelease, tip string, tipIsCurrent bool) {
+	history := &pr.History
+	if tip == "" || history.Head() == "" || history.Shallow {
+		return
+	}
+	for _, r := range releases {
+		hasFailedHere := r.branch == pr.Branch.Name && r.status != statusRunning && r.status != statusCommitted
+		if !hasFailedHere || len(r.uploads) == 0 || history.Contains(r.source) {
+			continue
+		}
+		// A clone that has not fetched since the release started lacks its source too.
+		mayBeStale := !tipIsCurrent && history.Get(history.Head()).Time < r.time.Unix()
+		if mayBeStale || p.checkout.Repo.Contains(ctx, tip, r.source) {
+			continue
+		}
+		for pkg, v := range r.versions {
+			if a := pkg.Ledger.Get(v); a.Is(plan.Released) {
+				a.Orphaned = true
+			}
+		}
+	}
 }
 
 // read is readProject for a command that plans: it also parses the arguments, and classifies the run.
@@ -172,14 +203,29 @@ func (p planner) decideAnew(ctx context.Context, remote *git.Remote) (*decision,
 	return p.decide(ctx, s.asNew())
 }
 
+// openToPlan opens a checkout for a command that only plans. Such a command uses the network for git only if the options
+// name a remote. It then fetches the tags and the marks as a run with [Options.Push] does.
+func openToPlan(ctx context.Context, o Options) (*checkout.Checkout, *git.Remote, error) {
+	c, err := checkout.Open(ctx, o.Options)
+	if err != nil || o.Remote == "" {
+		return c, nil, err
+	}
+	branch, err := c.Branch(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	remote, err := (&remoteBranch{repo: c.Repo, name: branch.Name}).fetch(ctx)
+	return c, remote, err
+}
+
 // Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.
 func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
-	c, err := checkout.Open(ctx, o.Options)
+	c, remote, err := openToPlan(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	p := newPlanner(c, o, openRecords(o.Client))
-	s, err := p.read(ctx, nil)
+	s, err := p.read(ctx, remote)
 	if err != nil {
 		return nil, err
 	}
@@ -211,11 +257,11 @@ func (s *situation) isLeftover(change git.Change) bool {
 // Write writes the plan into the work tree for a pull request, and calls prepare with the command of tesd.yaml if any
 // file changed. It reserves nothing.
 func Write(ctx context.Context, o Options, prepare func(dir, script string, env []string) error) (*plan.Plan, error) {
-	c, err := checkout.Open(ctx, o.Options)
+	c, remote, err := openToPlan(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	d, err := newPlanner(c, o, openRecords(o.Client)).decideAnew(ctx, nil)
+	d, err := newPlanner(c, o, openRecords(o.Client)).decideAnew(ctx, remote)
 	if err != nil {
 		return nil, err
 	}

@@ -34,8 +34,8 @@ type delivery interface {
 	// sendMark tells later runs that the uploads of a release start.
 	sendMark(ctx context.Context, t plan.Trace) error
 
-	// sendTags delivers the tags of one commit.
-	sendTags(ctx context.Context, tags []checkout.TaggedVersion) error
+	// sendTags delivers the tags of one commit, and reports whether the remote or the forge lacked any of them.
+	sendTags(ctx context.Context, tags []checkout.TaggedVersion) (changed bool, err error)
 }
 
 // A localDelivery leaves the commit and the tags in the clone, for the user to push.
@@ -50,7 +50,8 @@ func (localDelivery) decide(ctx context.Context, p planner, s *situation) (*deci
 }
 
 func (l localDelivery) edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error) {
-	if len(d.Releases) == 0 || d.head() != d.source() { // in the second case, HEAD is the release commit
+	headIsReleaseCommit := d.head() != d.source() || d.releasesSource()
+	if len(d.Releases) == 0 || headIsReleaseCommit {
 		return checkout.Edits{}, nil
 	}
 	return l.checkout.Edits(ctx, d.Plan, plan.ForCommit, date)
@@ -68,6 +69,6 @@ func (l localDelivery) sendMark(ctx context.Context, t plan.Trace) error {
 	return l.checkout.Mark(ctx, t)
 }
 
-func (localDelivery) sendTags(context.Context, []checkout.TaggedVersion) error {
-	return nil
+func (localDelivery) sendTags(context.Context, []checkout.TaggedVersion) (bool, error) {
+	return false, nil
 }

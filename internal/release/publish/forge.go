@@ -3,6 +3,7 @@ package publish
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/release/publish/forge"
 )
 
-// openForge returns the forge that hosts origin, once it has accepted the token. The error can be [forge.ErrUnavailable].
+// openForge returns the forge that hosts the remote, once it has accepted the token. The error can be [forge.ErrUnavailable].
 func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
 	origin, err := c.Repo.Origin(ctx)
 	if err != nil {
@@ -28,6 +29,9 @@ func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
 	return f, nil
 }
 
+// maxRefusals is after how many failed pages of one release the forge is not asked for the others.
+const maxRefusals = 3
+
 func (p *pushDelivery) wantsPages() bool {
 	setting := p.checkout.Config.ForgeReleases
 	return setting == nil || *setting
@@ -35,27 +39,32 @@ func (p *pushDelivery) wantsPages() bool {
 
 // createPages creates the releases that the forge lacks for the tags of one commit. The remote must have the tags, because
 // a forge would create them on its default branch.
-func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVersion) error {
+func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVersion) (created bool, err error) {
 	if p.forge == nil || !p.wantsPages() || len(tags) == 0 {
-		return nil
+		return false, nil
 	}
 	messages, err := p.checkout.Repo.TagMessages(ctx, tags[0].Commit)
 	if err != nil {
-		return err
+		return false, err
 	}
+	var refusals []error
 	for _, group := range groupTags(tags) {
 		r := forgeRelease(group, messages)
-		if exists, err := p.forge.HasRelease(ctx, r.Tag); err != nil {
-			return err
-		} else if exists {
-			continue
+		exists, err := p.forge.HasRelease(ctx, r.Tag)
+		if err == nil && !exists {
+			err = p.forge.CreateRelease(ctx, r)
 		}
-		if err := p.forge.CreateRelease(ctx, r); err != nil {
-			return err
+		if err != nil {
+			refusals = append(refusals, fmt.Errorf("%s is released and pushed, but the forge lacks its release; run the command again: %w", r.Tag, err))
+		} else if !exists {
+			created = true
+			p.checkout.Logf("created the release %s on the forge", r.Tag)
 		}
-		p.checkout.Logf("created the release %s on the forge", r.Tag)
+		if len(refusals) == maxRefusals {
+			break
+		}
 	}
-	return nil
+	return created, errors.Join(refusals...)
 }
 
 // groupTags returns one list of tags for each group of packages. The first tag of a list gets the page of the group, and

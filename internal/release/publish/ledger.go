@@ -145,7 +145,7 @@ func (l *clusterLedger) start(ctx context.Context, d *decision, isRerun bool) (*
 	source.Commit = d.source()
 	claim := client.Claim{
 		Source: *source, Arguments: string(d.arguments.Command), Basis: l.owners.Revision,
-		LeaseMillis: uint64(l.lease.Milliseconds()),
+		LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL,
 	}
 	run, err := l.client.StartRun(ctx, d.bump(), claim)
 	if err != nil {
@@ -161,7 +161,7 @@ func (l *clusterLedger) join(ctx context.Context, d *decision) (*reservation, er
 	if d.earlier.isLegacy() {
 		return l.joinLegacy(ctx, d)
 	}
-	run, err := l.client.JoinRun(ctx, d.earlier.reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds())})
+	run, err := l.client.JoinRun(ctx, d.earlier.reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL})
 	if err != nil {
 		l.refused[d.earlier.number()] = hasCode(err, client.CodeReservationEnded)
 		return nil, err

@@ -132,6 +132,7 @@ type legacyLease struct {
 }
 
 func (legacyLease) Confirm(context.Context) error                        { return nil }
+func (legacyLease) Rejoined() bool                                       { return false }
 func (legacyLease) IsFirst(context.Context) (bool, error)                { return true, nil }
 func (legacyLease) Report(context.Context, client.ProgressRequest) error { return nil }
 

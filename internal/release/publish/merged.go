@@ -17,7 +17,10 @@ type mergedDelivery struct {
 // decide plans the versions that the files have, and no others.
 func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
 	if !m.isDue {
-		return &decision{situation: s.asNew(), Plan: plan.Nothing()}, nil
+		if s.state != stateFinished {
+			s = s.asNew()
+		}
+		return &decision{situation: s, Plan: plan.Nothing()}, nil
 	}
 	d, err := p.decide(ctx, s)
 	if err != nil {
@@ -43,6 +46,10 @@ func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edi
 
 func (mergedDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
 
-func (mergedDelivery) sendCommit(_ context.Context, _ *decision, _ *reservation, commit string) (string, error) {
-	return commit, nil
+// sendCommit only checks that the remote branch still has the merge.
+func (m mergedDelivery) sendCommit(ctx context.Context, _ *decision, _ *reservation, commit string) (string, error) {
+	if _, err := m.fetch(ctx); err != nil {
+		return "", err
+	}
+	return commit, m.branch.checkNotLost(ctx, false)
 }

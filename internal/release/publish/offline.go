@@ -37,7 +37,7 @@ func (offlineLedger) releases(_ context.Context, pr *plan.Project) ([]*knownRele
 
 // reserve gives the temporary registry the tags of all branches, so that a hotfix learns the current version.
 func (l offlineLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	tagged := unrecordedTags(d.project.Packages, func(p *plan.Package, tag plan.ReleaseTag) bool { return !d.plans(p, tag) })
+	tagged := unrecordedTags(d.project.Packages, func(p *plan.Package, tag plan.ReleaseTag) bool { return !d.repeats(p, tag.Version) })
 	if err := l.temporary.createEntities(ctx, d.project.Packages, tagged, d.Releases); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
@@ -30,8 +31,8 @@ func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owner
 	}
 	// The remote comes before the settings, because a new repository may have copied those.
 	o := &owners{checkout: c, takeOver: takeOver, repository: cmp.Or(git.WebAddress(origin.URL), c.Config.Repository)}
-	if o.repository == "" && filepath.IsAbs(origin.URL) {
-		o.repository = filepath.Clean(origin.URL)
+	if path := strings.TrimPrefix(origin.URL, "file://"); o.repository == "" && filepath.IsAbs(path) {
+		o.repository = filepath.Clean(path)
 	}
 	return o, nil
 }

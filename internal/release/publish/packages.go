@@ -79,9 +79,6 @@ func (m *packageManagers) Command(r *plan.Release) string {
 
 // Publish implements [Runner].
 func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
-	if err := u.reservation.awaitTurn(ctx); err != nil {
-		return err
-	}
 	releases := make(map[string]*plan.Release)
 	for _, r := range u.Releases {
 		releases[r.EntityID] = r
@@ -91,11 +88,11 @@ func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
 	defer stop(nil)
 	return m.batch.Each(starting, func(pkg *upload.Package) error {
 		var failed error
-		err := u.Do(ctx, []*plan.Release{releases[pkg.ID]}, func(current []*plan.Release) error {
+		err := u.do(ctx, []*plan.Release{releases[pkg.ID]}, u.reservation.awaitTurn, func(current []*plan.Release) error {
 			r := current[0]
 			failed = m.batch.Upload(ctx, pkg, upload.Options{
-				Rerun: u.decision.mayHaveUploaded(), Backport: r.Backport, Uncommitted: u.uncommitted,
-				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved) },
+				Rerun: u.decision.mayHaveUploaded() || u.reservation.lease.Rejoined(), Backport: r.Backport, Uncommitted: u.uncommitted,
+				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved()) },
 			})
 			return failed
 		})

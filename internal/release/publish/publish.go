@@ -62,10 +62,26 @@ func prepareWith(ctx context.Context, runner Runner, root string, reserved *clie
 // A Result is what a run has done.
 type Result struct {
 	*plan.Plan
-	Branch   plan.Branch
-	Unpushed bool // the user has to push the commit or the tags
+	Completed []Version // of earlier releases, whose last tag or page this run has created
+	Branch    plan.Branch
+	Unpushed  bool // the user has to push the commit or the tags
 
 	PullRequest string // the URL of the open release pull request
+}
+
+// A Version is a released version of a package.
+type Version struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+}
+
+// Versions returns all that the run has completed: the versions of earlier releases, and then its own.
+func (r *Result) Versions() []Version {
+	versions := append([]Version{}, r.Completed...)
+	for _, own := range r.Releases {
+		versions = append(versions, Version{own.EntityID, own.NewVersion})
+	}
+	return versions
 }
 
 // Publish releases a checkout. If it fails while it holds a reservation, the error is a [*client.ReleaseError].
@@ -76,7 +92,7 @@ func Publish(ctx context.Context, o Options, runner Runner) (*Result, error) {
 	}
 	var d delivery = localDelivery{c}
 	if o.Push {
-		_, branch, err := findBranch(ctx, c, "--push")
+		branch, err := findRemoteBranch(ctx, c, o, "--push")
 		if err != nil {
 			return nil, err
 		}

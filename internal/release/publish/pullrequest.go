@@ -22,30 +22,24 @@ type proposer struct {
 	options  Options
 	ledger   ledger
 	runner   Runner
-	branch   git.Branch
+	branch   *remoteBranch
 	forge    forge.Forge
 	branches forge.Branches
 	head     string
 }
 
 // PublishByPullRequest publishes the release pull request that was merged last, unless that is done. Then it opens, updates
-// or closes the next one. It commits nothing to the current branch.
+// or closes the next one. It commits nothing to the current branch. If only the next pull request fails, it returns
+// both a result and an error.
 func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Result, error) {
 	p, err := newProposer(ctx, o, runner)
 	if err != nil {
 		return nil, err
 	}
-	merge, err := p.unpublishedMerge(ctx)
-	if err != nil {
-		return nil, err
-	}
-	result, err := p.publishMerge(ctx, merge)
-	if err != nil {
-		// If the release cannot succeed, only a pull request with the later commits can replace it.
-		if hasLaterCommits := merge != "" && merge != p.head; hasLaterCommits && ctx.Err() == nil {
-			_, next := p.propose(ctx)
-			return nil, errors.Join(err, next)
-		}
+	result, err := p.publishMerged(ctx)
+	if errors.Is(err, errDone) {
+		return &Result{Plan: plan.Nothing()}, nil
+	} else if err != nil {
 		return nil, err
 	}
 	if len(result.Releases) > 0 && len(o.Args) > 0 {
@@ -55,6 +49,36 @@ func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Resul
 		p.Logf("released %s, but the next pull request has failed", phrase.List(result.Releases))
 	}
 	return result, err
+}
+
+// publishMerged publishes the last merge of a release pull request, which can be an earlier commit than HEAD.
+func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
+	merged, err := p.forge.FindPullRequest(ctx, p.branches, forge.Merged)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := p.branch.fetch(ctx); err != nil { // another job may have pushed the tags
+		return nil, err
+	}
+	if err := p.branch.checkNotLost(ctx, len(p.options.Args) > 0); err != nil {
+		return nil, err
+	}
+	merge, err := p.unpublishedMerge(ctx, merged)
+	if err != nil {
+		return nil, err
+	}
+	result, err := p.publishMerge(ctx, merge)
+	hasLaterCommits := merge != "" && merge != p.head
+	if err == nil || !hasLaterCommits || ctx.Err() != nil {
+		return result, err
+	}
+	if unsent, ok := errors.AsType[*unsentError](err); ok && unsent.state != stateNew {
+		p.Logf("the earlier release at commit %.7s stays incomplete: %v", merge, err)
+		return &Result{Plan: plan.Nothing()}, nil
+	}
+	// If the release cannot succeed, only a pull request with the later commits can replace it.
+	_, next := p.propose(ctx)
+	return nil, errors.Join(err, next)
 }
 
 // newProposer finds the branch, the forge and the ledger.
@@ -69,13 +93,16 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 	}
 	defer unlock()
 	p := &proposer{Checkout: c, options: o, runner: runner}
-	if p.head, p.branch, err = findBranch(ctx, c, "--pull-request"); err != nil {
+	if p.head, err = c.Repo.Resolve(ctx, "HEAD"); err != nil {
 		return nil, err
 	}
-	if strings.HasPrefix(p.branch.Name, releaseBranchPrefix) {
-		return nil, plan.Conflictf("%s is the branch of a release pull request; run the command on the branch that it targets", p.branch.Name)
+	if p.branch, err = findRemoteBranch(ctx, c, o, "--pull-request"); err != nil {
+		return nil, err
 	}
-	p.branches = forge.Branches{Head: releaseBranchPrefix + p.branch.Name, Base: p.branch.Name}
+	if strings.HasPrefix(p.branch.name, releaseBranchPrefix) {
+		return nil, plan.Conflictf("%s is the branch of a release pull request; run the command on the branch that it targets", p.branch.name)
+	}
+	p.branches = forge.Branches{Head: releaseBranchPrefix + p.branch.name, Base: p.branch.name}
 	if p.forge, err = openForge(ctx, c); errors.Is(err, forge.ErrUnavailable) {
 		return nil, fmt.Errorf("--pull-request needs a forge, but %w", err)
 	} else if err != nil {
@@ -87,30 +114,42 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 
 func (p *proposer) planner() planner { return newPlanner(p.Checkout, p.options, p.ledger) }
 
-// unpublishedMerge returns the commit that has merged the last release pull request, if HEAD contains that commit and its
+// unpublishedMerge returns the commit that has merged a release pull request, if HEAD contains that commit and its
 // release is not done. Otherwise it returns "".
-func (p *proposer) unpublishedMerge(ctx context.Context) (string, error) {
-	merged, err := p.forge.FindPullRequest(ctx, p.branches, forge.Merged)
-	if err != nil || merged == nil {
-		return "", err
+func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullRequest) (string, error) {
+	if merged == nil {
+		return "", nil
 	}
-	remote, err := p.Repo.ReadRemote(ctx, p.branches.Base) // another job may have pushed the tags
+	s, err := p.planner().readProject(ctx, p.branch.remote)
 	if err != nil {
 		return "", err
 	}
-	s, err := p.planner().readProject(ctx, remote)
-	if err != nil {
-		return "", err
-	}
-	pr := s.project
-	merge := pr.History.Get(merged.Commit)
-	switch {
-	case merge == nil && pr.History.Shallow:
+	history := &s.project.History
+	merge := history.Get(merged.Commit)
+	if merge == nil && history.Shallow {
 		return "", plan.ShallowError("the merge of the last release pull request")
-	case merge == nil, isPublished(pr, merge):
+	}
+	if merge == nil && !p.branch.contains(ctx, merged.Commit) {
+		merge = history.Get(p.rebasedMerge(ctx, merged.Commit))
+	}
+	if merge == nil || isPublished(s.project, merge) {
 		return "", nil
 	}
 	return merge.ID, nil
+}
+
+// rebasedMerge returns the commit of HEAD that stands for a merge which the branch lacks, or "". If GitLab rebases a merge
+// request while it merges, it still names the old commit. If that commit is gone, the last one that tesd has proposed counts.
+func (p *proposer) rebasedMerge(ctx context.Context, commit string) (found string) {
+	if copied, ok := p.Repo.CopyInHead(ctx, commit); ok {
+		return copied
+	}
+	p.Repo.Log(ctx, "HEAD", -1, func(g git.Commit) { // the project has just read this log
+		if found == "" && strings.Contains(g.Message, treeTrailer) {
+			found = g.ID
+		}
+	})
+	return found
 }
 
 // isPublished reports whether the release of a merge has ended, or a later commit has been released.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
@@ -18,9 +17,6 @@ import (
 // treeTrailer names the tree that tesd has written, so that a later run can tell whether a person has changed it.
 const treeTrailer = "Tesd-Tree: "
 
-// skipMarker matches the texts with which a commit message turns off the pipeline that would publish the release.
-var skipMarker = regexp.MustCompile(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
-
 // propose opens, updates or closes the release pull request if HEAD is the tip of the branch. It returns the URL of the
 // pull request that is open afterwards.
 func (p *proposer) propose(ctx context.Context) (url string, err error) {
@@ -28,10 +24,14 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if base, err := p.Repo.ReadRemote(ctx, p.branches.Base); err != nil {
+	if base, err := p.branch.fetch(ctx); err != nil {
 		return "", err
 	} else if base.Tip != p.head {
-		p.Logf("HEAD is not the tip of %s at origin, so the release pull request is left to the job of that commit", p.branches.Base)
+		behind := fmt.Sprintf("HEAD is not the tip of %s at %s, so the release pull request is left to the job of that commit", p.branches.Base, p.Repo.RemoteName())
+		if err := p.branch.checkTipStartsJob(ctx, behind); err != nil {
+			return "", err
+		}
+		p.Logf("%s", behind)
 		return "", nil
 	}
 	old, err := p.Repo.ReadRemote(ctx, p.branches.Head)
@@ -79,12 +79,8 @@ func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit s
 		return nil, "", err
 	}
 	defer unlock()
-	if next, err = p.planner().decideAnew(ctx, nil); err != nil || len(next.Releases) == 0 {
+	if next, err = p.planner().decideAnew(ctx, p.branch.remote); err != nil || len(next.Releases) == 0 {
 		return next, "", err
-	}
-	// A pre-release keeps its changesets, which would ask for the next one at once.
-	if last := next.project.LastTaggedCommit(); p.options.Preid != "" && last != nil && last.ID == p.head {
-		return next, "", nil
 	}
 	edits, err := p.Edits(ctx, next.Plan, plan.ForPullRequest, p.options.Now)
 	if err = cmp.Or(next.checkBranch(), next.checkFresh(), next.checkInstallable(), next.checkTags(), err, p.RequireClean(ctx), p.Repo.CheckWritable(ctx)); err != nil {

@@ -178,15 +178,10 @@ func (l *clusterLedger) registerPackages(ctx context.Context, d *decision, packa
 
 // hasCounted reports whether HEAD contains the tag of an earlier release, or the plan counts from its version all the same.
 func (d *decision) hasCounted(p *plan.Package, tag plan.ReleaseTag) bool {
-	if d.plans(p, tag) {
+	if d.repeats(p, tag.Version) { // only some tags of the run's own release were pushed
 		return false
 	}
 	return d.project.History.Contains(tag.Commit) || tag.Version.Compare(d.Bases.Of(p).Last) == 0
-}
-
-// plans reports whether a tag belongs to the release that the run continues, because only some of its tags were pushed.
-func (d *decision) plans(p *plan.Package, tag plan.ReleaseTag) bool {
-	return d.earlier != nil && d.earlier.versions[p].Compare(tag.Version) == 0
 }
 
 func listVersions(versions []client.RecordedVersion) string {

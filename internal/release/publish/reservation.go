@@ -16,6 +16,7 @@ const slowCommit = 5 * time.Second
 // A lease is the part of one run in a reservation: a [*client.Run], or a [legacyLease].
 type lease interface {
 	Confirm(ctx context.Context) error
+	Rejoined() bool
 	IsFirst(ctx context.Context) (bool, error)
 	Report(ctx context.Context, req client.ProgressRequest) error
 	Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error)
@@ -61,7 +62,8 @@ func (r *reservation) confirm(ctx context.Context) error {
 	return r.unlessCommitted(ctx, r.lease.Confirm(ctx))
 }
 
-// awaitTurn waits while another run of the release has an older lease, so that only one of them uploads.
+// awaitTurn waits while another run of the release has an older lease, so that only one of them uploads. A run whose
+// lease has expired is last in line when it joins again.
 func (r *reservation) awaitTurn(ctx context.Context) error {
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
 		if err := r.confirm(ctx); err != nil || r.committed.Load() {
@@ -79,9 +81,10 @@ func (r *reservation) awaitTurn(ctx context.Context) error {
 	}
 }
 
-// report tells the cluster the tree of the release, and uploads if there are any.
+// report tells the cluster the tree of the release, and uploads if there are any. An upload is reported even if the release
+// has ended meanwhile, because the index has the package either way.
 func (r *reservation) report(ctx context.Context, progress client.ProgressRequest) error {
-	if r.committed.Load() {
+	if r.committed.Load() && progress.Uploads == nil {
 		return nil
 	}
 	return r.unlessCommitted(ctx, r.lease.Report(ctx, progress))

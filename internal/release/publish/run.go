@@ -63,8 +63,9 @@ type run struct {
 	uploader uploader
 	deadline time.Time // of waiting for other releases
 
-	attempts int                      // since the start or the last wait
-	tagged   []checkout.TaggedVersion // the tags that the attempts have created
+	attempts  int                      // since the start or the last wait
+	tagged    []checkout.TaggedVersion // the tags that the attempts have created
+	completed []Version                // of the earlier releases that the attempts have completed
 }
 
 func newRun(c *checkout.Checkout, o Options, l ledger, d delivery, runner Runner) *run {
@@ -122,7 +123,7 @@ func (a *attempt) takeSteps(ctx context.Context) error {
 
 func (a *attempt) result(released *plan.Plan) *Result {
 	created := len(released.Releases) > 0 || len(a.tagged) > 0
-	return &Result{Plan: released, Branch: a.situation.project.Branch, Unpushed: created && a.remote == nil}
+	return &Result{Plan: released, Completed: a.completed, Branch: a.situation.project.Branch, Unpushed: created && a.remote == nil}
 }
 
 func (a *attempt) lock(ctx context.Context) error {

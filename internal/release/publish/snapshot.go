@@ -42,7 +42,10 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 		return nil, err
 	}
 	prepare := prepareWith(ctx, runner, c.Root, nil)
-	return &Result{Plan: p}, c.Journal().Borrow(ctx, d.head(), edits, prepare, func() error { return m.uploadSnapshot(ctx, p, name) })
+	if err := c.Journal().Borrow(ctx, d.head(), edits, prepare, func() error { return m.uploadSnapshot(ctx, p, name) }); err != nil {
+		return nil, err
+	}
+	return &Result{Plan: p}, nil
 }
 
 // asSnapshot returns a plan that gives one version to those npm packages of p that are uploaded.

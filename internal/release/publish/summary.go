@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
 
@@ -55,6 +56,6 @@ func (d *decision) summary() string {
 // headline returns the start of a note, without the characters for which the cluster would refuse a reason.
 func headline(note string) string {
 	line, _, _ := strings.Cut(note, "\n")
-	words := strings.FieldsFunc(changelog.PlainText(line), func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
+	words := strings.FieldsFunc(changelog.PlainText(redact.URLs(line)), func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
 	return fmt.Sprintf("%.100s", strings.Join(words, " "))
 }

@@ -39,5 +39,16 @@ func (a *attempt) tag(ctx context.Context) error {
 }
 
 func (a *attempt) sendTags(ctx context.Context) error {
-	return a.delivery.sendTags(ctx, a.ownTags())
+	if _, err := a.delivery.sendTags(ctx, a.ownTags()); err != nil {
+		return &unsentError{error: err, state: a.decision.state}
+	}
+	return nil
 }
+
+// An unsentError reports that a release is complete except for a tag or a page that was refused.
+type unsentError struct {
+	error
+	state state // of the run
+}
+
+func (e *unsentError) Unwrap() error { return e.error }

@@ -48,13 +48,20 @@ func hasUploads(runner Runner, p *plan.Plan) bool {
 type Uploads struct {
 	Root     string          // of the checkout, whose HEAD is the release commit
 	Releases []*plan.Release // dependencies first
-	Reserved *client.ReserveResponse
 
 	decision    *decision
 	reservation *reservation
 	runner      Runner
 	progress    client.ProgressRequest // without uploads
 	uncommitted bool                   // the manifests have versions that the release commit lacks
+}
+
+// Reserved describes the reservation for a command. Replayed is also set if this run has lost its lease for a while,
+// because another run may have uploaded meanwhile.
+func (u *Uploads) Reserved() *client.ReserveResponse {
+	response := u.reservation.response
+	response.Replayed = response.Replayed || u.reservation.lease.Rejoined()
+	return &response
 }
 
 // upload lets the runner publish the release commit, from a work tree that has nothing else.
@@ -76,7 +83,7 @@ func (a *attempt) upload(ctx context.Context) error {
 // buildAndPublish calls the runner. Meanwhile, the manifests that keep a placeholder have their real versions.
 func (a *attempt) buildAndPublish(ctx context.Context) error {
 	u := &Uploads{
-		Root: a.checkout.Root, Releases: a.decision.Releases, Reserved: &a.reservation.response,
+		Root: a.checkout.Root, Releases: a.decision.Releases,
 		decision: a.decision, reservation: a.reservation, runner: a.uploader,
 		progress: a.progress(ctx), uncommitted: len(a.work.placeholders) > 0,
 	}
@@ -100,12 +107,17 @@ func (a *attempt) buildAndPublish(ctx context.Context) error {
 //
 // Do is safe for concurrent use with different releases.
 func (u *Uploads) Do(ctx context.Context, releases []*plan.Release, upload func([]*plan.Release) error) error {
+	return u.do(ctx, releases, u.reservation.confirm, upload)
+}
+
+// do is [Uploads.Do] with another way to confirm the lease.
+func (u *Uploads) do(ctx context.Context, releases []*plan.Release, confirm func(context.Context) error, upload func([]*plan.Release) error) error {
 	r := u.reservation
 	if earlier := u.decision.earlier; earlier != nil && u.hasUploaded(earlier.uploads, releases) {
 		r.logf("skipping %s, which an earlier run has uploaded", phrase.List(releases))
 		return nil
 	}
-	if err := r.confirm(ctx); err != nil || r.committed.Load() {
+	if err := confirm(ctx); err != nil || r.committed.Load() {
 		return err
 	}
 	current, published := u.refresh(ctx, releases)

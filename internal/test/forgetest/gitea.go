@@ -91,13 +91,6 @@ func (g *Gitea) CreateRepository(t testing.TB, name string) string {
 	return strings.Replace(g.URL, "://", "://ada:"+g.Token+"@", 1) + "/ada/" + name + ".git"
 }
 
-// AwaitFirstPush returns once Gitea has processed the first push to a repository. Until then, it has no pull requests.
-func (g *Gitea) AwaitFirstPush(t testing.TB, repository string) {
-	for poll := time.Tick(100 * time.Millisecond); strings.Contains(g.Call(t, http.MethodGet, "/repos/ada/"+repository, ""), `"empty":true`); {
-		<-poll
-	}
-}
-
 // Merge merges a pull request in a style such as "merge", "squash" or "rebase", and deletes its branch.
 func (g *Gitea) Merge(t testing.TB, repository string, number int, style string) {
 	t.Helper()

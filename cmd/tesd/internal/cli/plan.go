@@ -46,6 +46,7 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&write, "write", false, "write versions, ranges and changelogs, remove the changesets, and run prepare; do not commit")
 	c.Flags().BoolVar(&offline, "offline", false, "do not ask the cluster which versions are allocated")
+	c.Flags().StringVar(&o.Remote, "remote", "", "first fetch the tags and the marks of releases from the remote with this `name`, as publish --push does")
 	c.Flags().BoolVar(&explain, "explain", false, "also list each commit or changeset, with its scope or the reason why it does not count")
 	c.Flags().BoolVar(&check, "check", false, "instead of planning, check that the changes since --since are described; needs no cluster")
 	c.Flags().StringVar(&since, "since", "", "the `ref` that a pull request targets, such as origin/main")

@@ -16,6 +16,8 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 )
@@ -58,7 +60,8 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&p.each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
-	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit to origin before COMMAND runs, and the tags afterwards")
+	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit before COMMAND runs, and the tags afterwards")
+	c.Flags().StringVar(&o.Remote, "remote", "", "the `name` of the remote for --push and --pull-request (default origin)")
 	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait while another commit of the branch releases the same packages (default 30m with --push or --pull-request)")
 	c.Flags().DurationVar(&o.Lease, "lease", client.DefaultLease, "how long after this job dies its release counts as abandoned ($TESD_LEASE)")
 	addTakeOverFlag(c, &o.TakeOver)
@@ -78,13 +81,13 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 			return err
 		}
 		published, err := p.publish(ctx, a.checkoutOptions(o, nil, args))
+		if published != nil { // even if the next pull request has failed
+			err = errors.Join(err, p.writeOutputs(published))
+		}
 		if err != nil {
 			return p.explain(err)
 		}
-		if err := p.writeOutputs(published); err != nil {
-			return err
-		}
-		return p.report(published)
+		return p.report(published, o.Remote)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
 		before, _ := splitAtDash(c, args)
@@ -134,11 +137,11 @@ func (p *publishJob) readDurations(o *publish.Options) (err error) {
 }
 
 // report prints the result of a successful run.
-func (p *publishJob) report(r *publish.Result) error {
+func (p *publishJob) report(r *publish.Result, remote string) error {
 	released := len(r.Releases) > 0
 	if released {
-		p.tell("tesd: released %s.%s\n", count(len(r.Releases), "package", "packages"), pushAdvice(r))
-	} else if advice := pushAdvice(r); advice != "" {
+		p.tell("tesd: released %s.%s\n", count(len(r.Releases), "package", "packages"), pushAdvice(r, remote))
+	} else if advice := pushAdvice(r, remote); advice != "" {
 		p.tell("tesd: created the tags of an earlier release.%s\n", advice)
 	}
 	switch {
@@ -152,12 +155,14 @@ func (p *publishJob) report(r *publish.Result) error {
 }
 
 // pushAdvice returns a sentence that says how to push what a run has created, or "".
-func pushAdvice(r *publish.Result) string {
+func pushAdvice(r *publish.Result, remote string) string {
 	switch {
 	case !r.Unpushed:
 		return ""
 	case r.Branch.Detached:
-		return " HEAD is detached, so run: git push --follow-tags origin HEAD:refs/heads/" + cmp.Or(r.Branch.Name, "BRANCH")
+		return " HEAD is detached, so run: " + phrase.ShellCommand("git", "push", "--follow-tags", cmp.Or(remote, git.DefaultRemote), "HEAD:refs/heads/"+cmp.Or(r.Branch.Name, "BRANCH"))
+	case remote != "":
+		return " Now run: " + phrase.ShellCommand("git", "push", "--follow-tags", remote, "HEAD")
 	}
 	return " Now run: git push --follow-tags"
 }
@@ -256,7 +261,9 @@ func (p *publishJob) Command(r *plan.Release) string {
 // Publish implements [publish.Runner].
 func (p *publishJob) Publish(ctx context.Context, u *publish.Uploads) error {
 	for _, step := range p.steps(u.Root, u.Releases) {
-		run := func(current []*plan.Release) error { return p.runStep(ctx, publishStep{step.cmd, current}, u.Reserved) }
+		run := func(current []*plan.Release) error {
+			return p.runStep(ctx, publishStep{step.cmd, current}, u.Reserved())
+		}
 		if err := u.Do(ctx, step.releases, run); err != nil {
 			return err
 		}
@@ -289,11 +296,24 @@ func (p *publishJob) runStep(ctx context.Context, step publishStep, reserved *cl
 	return nil
 }
 
+// exitCodeOf returns the exit code for a failed release. It passes on that of the program that has failed, except for a
+// 2 from a package manager or a script, which would read as a mistake in the usage of tesd. uv exits with 2 for any error.
+func (p *publishJob) exitCodeOf(err error) int {
+	code := jobExitCode(err)
+	_, isJob := errors.AsType[*job.Error](err)
+	step, _ := errors.AsType[*client.StepError](err)
+	isCommand := len(p.command) > 0 && step != nil && step.Step == "upload"
+	if isJob && !isCommand && code == ExitUsage {
+		return ExitFailed
+	}
+	return code
+}
+
 // explain adds what became of the versions to an error, and how to go on.
 func (p *publishJob) explain(err error) error {
 	e, ok := errors.AsType[*client.ReleaseError](err)
 	if _, failed := errors.AsType[*job.Error](err); !ok && failed {
-		return &jobError{codeError{jobExitCode(err), err.Error()}}
+		return &jobError{codeError{p.exitCodeOf(err), err.Error()}}
 	} else if !ok {
 		return checkoutError(err)
 	}
@@ -312,5 +332,5 @@ func (p *publishJob) explain(err error) error {
 	case hasCode(e.AbandonErr, client.CodeReservationEnded):
 		advice = "A concurrent run has released these versions. Run the command again to get its tags."
 	}
-	return &jobError{codeError{jobExitCode(checkoutError(e.Err)), fmt.Sprintf("%v\n%s", e.Err, advice)}}
+	return &jobError{codeError{p.exitCodeOf(checkoutError(e.Err)), fmt.Sprintf("%v\n%s", e.Err, advice)}}
 }

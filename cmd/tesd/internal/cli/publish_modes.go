@@ -147,25 +147,30 @@ func (p *publishJob) writeOutputs(result *publish.Result) error {
 	if name == "" {
 		return nil
 	}
-	type released struct {
-		Name    string `json:"name"`
-		Version string `json:"version"`
-	}
-	list := []released{}
-	for _, r := range result.Releases {
-		list = append(list, released{r.EntityID, r.NewVersion})
-	}
+	list := result.Versions()
 	releases, err := json.Marshal(list)
 	if err != nil {
 		return err
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 	if err == nil {
-		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, result.CommonVersion(), printable(result.PullRequest))
+		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, outputVersion(result), printable(result.PullRequest))
 		err = errors.Join(err, f.Close())
 	}
 	if err != nil {
 		return fmt.Errorf("the release is done, but %s cannot be written: %w", outputsVariable, err)
 	}
 	return nil
+}
+
+// outputVersion returns the version that all packages of the run's own release have, or else all that it has completed.
+func outputVersion(result *publish.Result) string {
+	if len(result.Releases) > 0 || len(result.Completed) == 0 {
+		return result.CommonVersion()
+	}
+	first := result.Completed[0].Version
+	if slices.ContainsFunc(result.Completed, func(v publish.Version) bool { return v.Version != first }) {
+		return ""
+	}
+	return first
 }

@@ -4,43 +4,53 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 )
-
-const originRefs = "refs/remotes/origin/"
 
 // A Branch describes what HEAD is on.
 type Branch struct {
 	Name      string // empty if HEAD is detached, and nothing says from which branch
 	IsDefault bool
 	Detached  bool
-	Fetched   string // the tip of the branch at the remote when it was last fetched; empty if unknown
+
+	// Each of these is empty if it is unknown.
+	Upstream  string // the remote that the branch tracks
+	Fetched   string // the tip of the branch at the remote when it was last fetched
+	Triggered string // the tip for which the CI system has started this job
 
 	Default     string   // the name of the default branch; empty if the clone has no branch that could be it
-	DefaultTips []string // the commits of the default branch, here and at origin
+	DefaultTips []string // the commits of the default branch, here and at the remote
 }
 
 // Branch returns the branch of head, which is the commit of HEAD. If defaultName is empty, the default branch is the one
-// that GitLab CI or origin/HEAD names, or else main, master or trunk.
+// that GitLab CI or the remote's HEAD names, or else main, master or trunk.
 func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, error) {
-	out, err := r.run(ctx, "", "for-each-ref", "--format=%(refname):%(objectname):%(symref):%(HEAD)", "refs/heads", originRefs)
+	const format = "--format=%(refname):%(objectname):%(symref):%(HEAD):%(upstream:remotename)"
+	originRefs := r.trackingRefs()
+	out, err := r.run(ctx, "", "for-each-ref", format, "refs/heads", originRefs)
 	if err != nil {
 		return Branch{}, err
 	}
-	b := Branch{Detached: true, Name: cmp.Or(r.detachedFrom, r.Getenv("CI_COMMIT_BRANCH")), Default: cmp.Or(defaultName, r.Getenv("CI_DEFAULT_BRANCH"))}
-	if name, ok := strings.CutPrefix(r.Getenv("GITHUB_REF"), "refs/heads/"); ok {
-		b.Name = cmp.Or(b.Name, name)
-	}
+	ciBranch, ciCommit := r.branchOfJob()
+	b := Branch{Detached: true, Name: cmp.Or(r.detachedFrom, ciBranch), Default: cmp.Or(defaultName, r.Getenv("CI_DEFAULT_BRANCH"))}
 	tips := make(map[string]string)
 	for line := range strings.Lines(out) {
-		field := strings.Split(strings.TrimSpace(line), ":")
+		field := strings.SplitN(strings.TrimSpace(line), ":", 5)
 		tips[field[0]] = field[1]
 		if field[3] == "*" {
-			b.Name, b.Detached = strings.TrimPrefix(field[0], "refs/heads/"), false
+			b.Name = strings.TrimPrefix(field[0], "refs/heads/")
+			b.Detached = false
+			if field[4] != "." { // that is another local branch
+				b.Upstream = field[4]
+			}
 		} else if field[0] == originRefs+"HEAD" {
 			b.Default = cmp.Or(b.Default, strings.TrimPrefix(field[2], originRefs))
 		}
+	}
+	if b.Name == ciBranch && r.remote == DefaultRemote {
+		b.Triggered = ciCommit
 	}
 	defaults := []string{"main", "master", "trunk"}
 	if b.Default != "" {
@@ -67,7 +77,18 @@ func (r *Repo) Branch(ctx context.Context, head, defaultName string) (Branch, er
 	return b, nil
 }
 
-// isDetachedFrom reports whether head is the tip of a branch of origin. An older commit counts too, as in a CI job that
+// branchOfJob returns the branch and the commit for which a CI system has started this job, or empty strings.
+func (r *Repo) branchOfJob() (branch, commit string) {
+	if name := r.Getenv("CI_COMMIT_BRANCH"); name != "" {
+		return name, r.Getenv("CI_COMMIT_SHA")
+	}
+	if name, ok := strings.CutPrefix(r.Getenv("GITHUB_REF"), "refs/heads/"); ok {
+		return name, r.Getenv("GITHUB_SHA")
+	}
+	return "", ""
+}
+
+// isDetachedFrom reports whether head is the tip of a branch of the remote. An older commit counts too, as in a CI job that
 // was overtaken, unless another branch or a tag names that commit.
 func (r *Repo) isDetachedFrom(ctx context.Context, head, branch, tip string) (bool, error) {
 	if tip == head {
@@ -81,23 +102,24 @@ func (r *Repo) isDetachedFrom(ctx context.Context, head, branch, tip string) (bo
 	return names == "" || names == "refs/heads/"+branch, err
 }
 
-// An Origin is how a clone is connected to the remote "origin".
+// An Origin is how a clone is connected to its remote.
 type Origin struct {
 	URL          string // as configured, so it can contain credentials; empty without that remote
 	SingleBranch bool   // git fetches only some branches
 	NoTags       bool   // git fetches no tags
 }
 
-// Origin returns the settings of the remote "origin".
+// Origin returns the settings of the remote.
 func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
 	someBranches, allBranches := false, false
-	err = r.records(ctx, "", []string{"config", "-z", "--get-regexp", `^remote\.origin\.`}, func(record string) {
+	section := "remote." + r.remote + "."
+	err = r.records(ctx, "", []string{"config", "-z", "--get-regexp", "^" + regexp.QuoteMeta(section)}, func(record string) {
 		switch key, value, _ := strings.Cut(record, "\n"); key {
-		case "remote.origin.url":
+		case section + "url":
 			o.URL = cmp.Or(o.URL, value)
-		case "remote.origin.fetch":
+		case section + "fetch":
 			someBranches, allBranches = true, allBranches || strings.Contains(value, "*:")
-		case "remote.origin.tagopt":
+		case section + "tagopt":
 			o.NoTags = value == "--no-tags"
 		}
 	})

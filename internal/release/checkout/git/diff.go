@@ -169,7 +169,7 @@ func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
 
 // MergeBases returns the newest common ancestors of HEAD and a commit. Usually there is one.
 func (r *Repo) MergeBases(ctx context.Context, commit string) ([]string, error) {
-	out, err := r.run(ctx, "", "merge-base", "--all", "HEAD", commit)
+	out, err := r.run(ctx, "", "merge-base", "--all", "--end-of-options", "HEAD", commit)
 	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 {
 		return nil, ErrNoMergeBase
 	}

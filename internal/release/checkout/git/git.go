@@ -30,6 +30,7 @@ type Repo struct {
 
 	shallowFile  string
 	env          []string
+	remote       string // its name
 	detachedFrom string // see OnBranch
 }
 
@@ -50,7 +51,7 @@ func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
 	if !filepath.IsAbs(paths[2]) {
 		paths[2] = filepath.Join(dir, paths[2])
 	}
-	return &Repo{Root: filepath.Clean(paths[0]), GitDir: paths[1], shallowFile: paths[2], env: env}, nil
+	return &Repo{Root: filepath.Clean(paths[0]), GitDir: paths[1], shallowFile: paths[2], env: env, remote: DefaultRemote}, nil
 }
 
 // with returns the repository with more variables in the environment of git.

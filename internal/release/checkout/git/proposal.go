@@ -38,7 +38,8 @@ func (r *Repo) Reword(ctx context.Context, message string) (string, error) {
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
-// ReplaceBranch sets a branch of origin to a commit, unless the branch is no longer at old. For a new branch, old is empty.
+// ReplaceBranch sets a branch of the remote to a commit, unless the branch is no longer at old. For a new branch, old is
+// empty. If commit contains old, this is an ordinary fast-forward.
 func (r *Repo) ReplaceBranch(ctx context.Context, branch, old, commit string) error {
 	ref := "refs/heads/" + branch
 	return r.push(ctx, "--force-with-lease="+ref+":"+old, commit+":"+ref)

@@ -48,9 +48,9 @@ func cutTime(text string) (t time.Time, rest string) {
 	return time.Unix(seconds, 0), rest
 }
 
-// UnmergedTags returns the tags that the default branch of origin does not contain. It returns none if that is unknown.
+// UnmergedTags returns the tags that the default branch of the remote does not contain. It returns none if that is unknown.
 func (r *Repo) UnmergedTags(ctx context.Context) []string {
-	out, _ := r.run(ctx, "", "for-each-ref", "--format=%(refname:strip=2)", "--no-merged=refs/remotes/origin/HEAD", "refs/tags")
+	out, _ := r.run(ctx, "", "for-each-ref", "--format=%(refname:strip=2)", "--no-merged="+r.trackingRefs()+"HEAD", "refs/tags")
 	return strings.Fields(out)
 }
 

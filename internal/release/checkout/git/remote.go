@@ -11,7 +11,22 @@ import (
 // tagsPerPush keeps the command line of a push short enough for every system.
 const tagsPerPush = 200
 
-// A Remote is what the remote "origin" had when it was read.
+// DefaultRemote is the name of the remote, unless [Repo.WithRemote] chooses another.
+const DefaultRemote = "origin"
+
+// WithRemote returns the repository with another remote for all that it fetches and pushes.
+func (r Repo) WithRemote(name string) *Repo {
+	r.remote = name
+	return &r
+}
+
+// RemoteName returns the name of the remote.
+func (r *Repo) RemoteName() string { return r.remote }
+
+// trackingRefs returns the start of the refs that have the branches of the remote.
+func (r *Repo) trackingRefs() string { return "refs/remotes/" + r.remote + "/" }
+
+// A Remote is what the remote had when it was read.
 type Remote struct {
 	Tip  string            // of one branch; empty if the remote lacks that branch
 	Tags map[string]string // the commits, by name
@@ -25,11 +40,11 @@ func (r *Remote) HasChangedSince(old *Remote) bool {
 	return r != nil && (r.Tip != old.Tip || len(r.Tags) != len(old.Tags))
 }
 
-// ReadRemote lists a branch, the tags and the marks of origin, and fetches what the clone lacks of them. It changes no
+// ReadRemote lists a branch, the tags and the marks of the remote, and fetches what the clone lacks of them. It changes no
 // local tag.
 func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 	head := "refs/heads/" + branch
-	out, err := r.run(ctx, "", "ls-remote", "origin", head, "refs/tags/*", markRefs+"*")
+	out, err := r.run(ctx, "", "ls-remote", r.remote, head, "refs/tags/*", markRefs+"*")
 	if err != nil {
 		return nil, err
 	}
@@ -67,10 +82,10 @@ func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 		}
 	}
 	if remote.Tip != "" && r.Tree(ctx, remote.Tip) == "" {
-		fmt.Fprintf(&refspecs, "+%s:%s%s\n", head, originRefs, branch)
+		fmt.Fprintf(&refspecs, "+%s:%s%s\n", head, r.trackingRefs(), branch)
 	}
 	if refspecs.Len() > 0 {
-		_, err = r.run(ctx, refspecs.String(), "fetch", "--quiet", "--no-tags", "--no-prune", "--no-recurse-submodules", "--stdin", "origin")
+		_, err = r.run(ctx, refspecs.String(), "fetch", "--quiet", "--no-tags", "--no-prune", "--no-recurse-submodules", "--stdin", r.remote)
 	}
 	return remote, err
 }
@@ -81,23 +96,28 @@ func (r *Repo) Tree(ctx context.Context, commit string) string {
 	return tree
 }
 
+// CommitWithTree returns the oldest commit of HEAD that has a tree, or "".
+func (r *Repo) CommitWithTree(ctx context.Context, tree string) (commit string, err error) {
+	err = r.revList(ctx, "", "%T", func(c Commit) {
+		if c.Message == tree {
+			commit = c.ID
+		}
+	}, "HEAD", "--")
+	return commit, err
+}
+
 // Contains reports whether commit is tip or one of its ancestors. It is not if the clone lacks either.
 func (r *Repo) Contains(ctx context.Context, tip, commit string) bool {
 	_, err := r.run(ctx, "", "merge-base", "--is-ancestor", "--end-of-options", commit, tip)
 	return err == nil
 }
 
-// OriginContains reports whether a branch of origin contained a commit when it was last fetched.
+// OriginContains reports whether a branch of the remote contained a commit when it was last fetched.
 func (r *Repo) OriginContains(ctx context.Context, branch, commit string) bool {
-	return r.Contains(ctx, originRefs+branch, commit)
+	return r.Contains(ctx, r.trackingRefs()+branch, commit)
 }
 
-// PushBranch fast-forwards a branch of origin to a commit.
-func (r *Repo) PushBranch(ctx context.Context, branch, commit string) error {
-	return r.push(ctx, commit+":refs/heads/"+branch)
-}
-
-// PushTags pushes tags to origin. It moves none that exists there.
+// PushTags pushes tags to the remote. It moves none that exists there.
 func (r *Repo) PushTags(ctx context.Context, names []string) (err error) {
 	for batch := range slices.Chunk(names, tagsPerPush) {
 		var refs []string
@@ -110,6 +130,6 @@ func (r *Repo) PushTags(ctx context.Context, names []string) (err error) {
 }
 
 func (r *Repo) push(ctx context.Context, refspecs ...string) error {
-	_, err := r.run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", "origin"}, refspecs...)...)
+	_, err := r.run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", r.remote}, refspecs...)...)
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
@@ -54,7 +55,7 @@ func (golang) updateLock(e *editor, _ string, members []*member) {
 		hasLocal := slices.ContainsFunc(m.requires, func(d *Dependency) bool { return d.dir != "" })
 		for _, d := range m.requires {
 			if v := e.moved[d.to]; v != "" && d.remote && (d.Kind != Dev || hasLocal) && m.pkg != nil && !m.private {
-				note := d.at.Errorf("no replace directive makes this requirement local; after the push, run \"go get %s@v%s\"", d.name, v)
+				note := d.at.Errorf("no replace directive makes this requirement local; after the push, run \"go get %s\"", phrase.ShellQuote(d.name+"@v"+v))
 				e.result.Notes = append(e.result.Notes, note.Error())
 			}
 		}

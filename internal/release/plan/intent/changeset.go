@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/yamlfile"
 	"go.yaml.in/yaml/v4"
@@ -131,7 +132,7 @@ func ParseChangeset(name string, content []byte) *Changeset {
 		return s
 	}
 	start++
-	s.Summary = strings.TrimSpace(changelog.Printable(strings.Join(lines[start+length+1:], "\n")))
+	s.Summary = redact.URLs(strings.TrimSpace(changelog.Printable(strings.Join(lines[start+length+1:], "\n"))))
 	s.readFrontMatter(strings.Join(lines[start:start+length], "\n"), start)
 	return s
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
@@ -113,7 +114,7 @@ func (t *Towncrier) Notes(fragments []Fragment) (notes []changelog.Note) {
 	for _, kind := range t.types {
 		for _, f := range fragments {
 			if issue, ok := t.issueOf(path.Base(f.Path), kind); ok {
-				notes = append(notes, kind.note(normalize(string(f.Content)), t.reference(issue)))
+				notes = append(notes, kind.note(redact.URLs(normalize(string(f.Content))), t.reference(issue)))
 			}
 		}
 	}

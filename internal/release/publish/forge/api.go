@@ -147,7 +147,7 @@ func (a *api) refusal(resp *http.Response, text []byte) error {
 	case resp.StatusCode == http.StatusUnauthorized:
 		message += "; the token is not valid"
 	case resp.StatusCode/100 == 3:
-		message += `; the token is never sent across a redirect, so update the remote "origin" if the repository has moved`
+		message += `; the token is never sent across a redirect, so update the remote if the repository has moved`
 	}
 	return &statusError{resp.StatusCode, message}
 }

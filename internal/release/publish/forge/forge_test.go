@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"unicode/utf8"
 
@@ -131,5 +132,21 @@ func TestFailuresOfTheServer(t *testing.T) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})
+	}
+}
+
+func TestGiteaIsGivenTimeAfterTheFirstPush(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requests.Add(1) == 1 {
+			http.NotFound(w, r)
+			return
+		}
+		io.WriteString(w, "[]")
+	}))
+	defer server.Close()
+	found, err := open(t, forge.Gitea, server.URL, forgetest.Token).FindPullRequest(t.Context(), forge.Branches{Head: "next", Base: "main"}, forge.Merged)
+	if found != nil || err != nil {
+		t.Errorf("FindPullRequest() = %v, %v", found, err)
 	}
 }

@@ -43,6 +43,9 @@ type Error struct {
 
 func (e *Error) Error() string { return e.message }
 
+// ExitCode returns Code, as [exec.ExitError] does.
+func (e *Error) ExitCode() int { return e.Code }
+
 // Run starts cmd and waits for it. If it does not succeed, the error is an [*Error].
 //
 // SIGINT, SIGTERM, SIGHUP and SIGQUIT cancel the command unless they are ignored, as under nohup. So does the end of ctx.

@@ -1,0 +1,130 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// skipMarker matches the texts with which a commit message turns off the pipeline that would publish the release.
+var skipMarker = regexp.MustCompile(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
+
+// A remoteBranch is the branch of HEAD at the remote. It decides what is released.
+type remoteBranch struct {
+	repo *git.Repo
+	logf func(format string, args ...any)
+	name string
+
+	remote *git.Remote // as of the last fetch
+	seen   []string    // the tips that the branch is known to have had
+}
+
+// findRemoteBranch finds the branch of HEAD, without asking the remote yet. flag is the one that needs a branch.
+func findRemoteBranch(ctx context.Context, c *checkout.Checkout, o Options, flag string) (*remoteBranch, error) {
+	b, err := c.Branch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if b.Name == "" {
+		return nil, fmt.Errorf(`%s needs a branch, but HEAD is detached and the CI system names none; run "git switch -C BRANCH" first`, flag)
+	}
+	if o.Remote == "" && b.Upstream != "" && b.Upstream != git.DefaultRemote {
+		c.Logf("%s tracks the remote %s, but the release goes to %s; to change that, pass --remote %s",
+			b.Name, b.Upstream, git.DefaultRemote, phrase.ShellQuote(b.Upstream))
+	}
+	return &remoteBranch{repo: c.Repo, logf: c.Logf, name: b.Name, seen: []string{b.Fetched, b.Triggered}}, nil
+}
+
+func (b *remoteBranch) fetch(ctx context.Context) (*git.Remote, error) {
+	remote, err := b.repo.ReadRemote(ctx, b.name)
+	if err != nil {
+		return nil, fmt.Errorf("reading the remote %q: %w", b.repo.RemoteName(), err)
+	}
+	b.remote = remote
+	if !slices.Contains(b.seen, remote.Tip) {
+		b.seen = append(b.seen, remote.Tip)
+	}
+	return remote, nil
+}
+
+// contains reports whether the branch has a commit.
+func (b *remoteBranch) contains(ctx context.Context, commit string) bool {
+	tip := b.remote.Tip
+	return tip == commit || tip != "" && b.repo.Contains(ctx, tip, commit)
+}
+
+// leadsTo reports whether a commit can be pushed without force.
+func (b *remoteBranch) leadsTo(ctx context.Context, commit string) bool {
+	tip := b.remote.Tip
+	return tip == "" || tip == commit || b.repo.Contains(ctx, commit, tip)
+}
+
+// push fast-forwards the branch to a commit, unless the branch has changed since the last fetch.
+func (b *remoteBranch) push(ctx context.Context, commit string) error {
+	return b.repo.ReplaceBranch(ctx, b.name, b.remote.Tip, commit)
+}
+
+// lostCommit returns a commit of HEAD that the branch once had, and that a force-push or a deletion has removed. It
+// returns "" if there is none. A push would bring such a commit back.
+func (b *remoteBranch) lostCommit(ctx context.Context) string {
+	for _, old := range b.seen {
+		if old == "" || old == b.remote.Tip {
+			continue
+		}
+		shared, _ := b.repo.MergeBases(ctx, old) // none if the clone lacks that commit
+		if i := slices.IndexFunc(shared, func(commit string) bool { return !b.contains(ctx, commit) }); i >= 0 {
+			return shared[i]
+		}
+	}
+	return ""
+}
+
+// checkNotLost returns the error with which a run ends if the branch has lost one of its commits.
+func (b *remoteBranch) checkNotLost(ctx context.Context, namesPackages bool) error {
+	lost := b.lostCommit(ctx)
+	switch {
+	case lost == "":
+		return nil
+	case !b.leadsTo(ctx, lost): // the branch was rewritten, and its new tip has a job of its own
+		return b.leaveToTip(ctx, namesPackages)
+	}
+	return &finalError{plan.Conflictf("%s no longer has commit %.7s at %s, because the branch was reset or deleted, so this run has pushed and uploaded nothing.\n"+
+		"To release that commit all the same, push it first.", b.name, lost, b.repo.RemoteName())}
+}
+
+// leaveToTip returns the error with which a run ends if the branch has moved on. That is [errDone] if the job of the tip
+// will release the changes. That job does not know this run's arguments.
+func (b *remoteBranch) leaveToTip(ctx context.Context, namesPackages bool) error {
+	moved := fmt.Sprintf("%s has moved on to commit %.7s at %s, so this run has uploaded nothing", b.name, b.remote.Tip, b.repo.RemoteName())
+	if namesPackages {
+		return &finalError{plan.Conflictf("%s.\nPull, and run the command again.", moved)}
+	}
+	if err := b.checkTipStartsJob(ctx, moved); err != nil {
+		return &finalError{err}
+	}
+	b.logf("%s; the job of that commit will release its changes", moved)
+	return &finalError{errDone}
+}
+
+// checkTipStartsJob returns an error, which starts with a summary, if the message of the tip turns off the pipeline. A release
+// commit may do that, because the job that has pushed it has taken all earlier changes.
+func (b *remoteBranch) checkTipStartsJob(ctx context.Context, summary string) error {
+	if b.remote.Tip == "" {
+		return nil
+	}
+	var tip git.Commit
+	if err := b.repo.Log(ctx, b.remote.Tip, 1, func(g git.Commit) { tip = g }); err != nil {
+		return err
+	}
+	marker := skipMarker.FindStringSubmatch(tip.Message)
+	if marker == nil || checkout.IsReleaseCommit(tip) {
+		return nil
+	}
+	return plan.Conflictf("%s.\nThat commit says %s, so no job will start for it. Start the pipeline of %s by hand, or push another commit.", summary, marker[1], b.name)
+}
