@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/fsm"
@@ -111,18 +112,25 @@ func (n *Node) firstProblem() string {
 
 // logReadiness logs readiness changes until ctx is done.
 func (n *Node) logReadiness(ctx context.Context) {
-	logged := ""
+	logged, wasReady := "", false
 	for pause(ctx, time.Second); ctx.Err() == nil && !n.draining.Load(); pause(ctx, time.Second) {
-		switch problem := n.Status().Problem; {
-		case problem == logged:
-		case problem == "":
-			n.log.Info("ready")
-			logged = problem
-		default:
-			n.log.Warn("not_ready", "reason", problem)
-			logged = problem
+		switch status := n.Status(); {
+		case status.Ready() && !wasReady:
+			n.log.Info("ready", "url", n.url())
+			logged, wasReady = "", true
+		case status.Problem != "" && status.Problem != logged:
+			n.log.Warn("not_ready", "reason", status.Problem)
+			logged, wasReady = status.Problem, false
 		}
 	}
+}
+
+// url returns the URL of the node's HTTP API.
+func (n *Node) url() string {
+	if address := n.cfg.HTTPAddress; address == "" || strings.Contains(address, "://") {
+		return address
+	}
+	return "http://" + n.cfg.HTTPAddress
 }
 
 const (
