@@ -34,18 +34,23 @@ var exampleRegistry []byte
 func commands(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "tesd",
-		Short: "A replicated version registry",
-		Long: `tesd allocates version numbers from a replicated registry. A bump moves an
-entity and everything linked to it in one signed transaction.
+		Short: "The one place that hands out version numbers",
+		Long: `tesd hands out version numbers. It keeps them in a registry on a three-node Raft
+cluster, so no two jobs get the same one. A bump moves an entity and everything
+linked to it in one signed transaction. "tesd publish" releases a repository
+with these numbers.
 
-To try it, run "tesd dev". To run a cluster, start "tesd serve" on three
-machines. The other commands call any node in --endpoints.`,
-		Annotations: map[string]string{"exit codes": `  0 success, 1 failure, 2 usage error, 3 not found, 4 conflict, 5 unavailable,
+To try it, run "tesd dev". The other commands call any node in TESD_ENDPOINTS,
+by default those of "tesd dev".`,
+		Annotations: map[string]string{
+			cli.Explained: "dev serve status bump get list watch verify init plan publish release",
+			"exit codes": `  0 success, 1 failure, 2 usage error, 3 not found, 4 conflict, 5 unavailable,
   6 not allowed, 7 outcome unknown, 8 verification failed, 9 disk failure,
-  10 the node has diverged`},
+  10 the node has diverged`,
+		},
 		Example: `  tesd dev
-  tesd bump patch component:booking-service --dry-run
-  tesd history --last 10`,
+  tesd bump minor component:booking-service
+  tesd publish --upload --push`,
 		Version: cli.ReadBuild().Version,
 	}
 	group := func(title string, commands ...*cobra.Command) {
@@ -59,56 +64,61 @@ machines. The other commands call any node in --endpoints.`,
 		c.PersistentPreRun = func(*cobra.Command, []string) { a.Graceful() }
 		return c
 	}
-	group("Everyday commands:",
+	group("Run a cluster:",
+		graceful(server.Dev(a, exampleRegistry)),
+		graceful(server.Serve(a)),
+		cli.Status(a),
+		cli.Node(a),
+		cli.Key(a),
+		cli.Cert(a),
+		cli.Backup(a),
+		graceful(cli.Restore(a)),
+	)
+	group("Bump and read versions:",
 		cli.Bump(a),
-		graceful(cli.Release(a)),
 		cli.Get(a),
 		cli.List(a),
-		cli.Versions(a),
+		cli.Batch(a),
 		cli.Revert(a),
+		cli.Record(a),
 	)
-	group("Working in a checkout:", cli.CheckoutCommands(a)...)
-	group("History:",
+	group("Follow the history:",
+		cli.Watch(a),
+		cli.Verify(a),
 		cli.History(a),
+		cli.Versions(a),
 		cli.Show(a),
 		cli.Dependents(a),
 		cli.Diff(a),
-		cli.Watch(a),
-		cli.Verify(a),
 	)
-	group("Releasing step by step:",
+	group("Release:",
+		cli.Init(a),
+		cli.Plan(a),
+		cli.Publish(a),
+		graceful(cli.Release(a)),
 		cli.Reserve(a),
 		cli.Commit(a),
 		cli.Abandon(a),
 		cli.Reservations(a),
 	)
-	group("Managing a registry:",
+	group("Manage registries:",
 		cli.Apply(a),
-		cli.Batch(a),
 		cli.Put(a),
 		cli.Delete(a),
 		cli.Migrate(a),
 		cli.Export(a),
 		cli.Validate(a),
+		cli.Scan(a),
+		cli.Stamp(a),
 		cli.Registries(a),
 		cli.Registry(a),
 	)
-	group("Access:",
+	group("Manage access:",
 		cli.Login(a),
 		cli.Logout(a),
 		cli.Token(a),
 		cli.Trust(a),
 		cli.Audit(a),
-	)
-	group("Running a cluster:",
-		graceful(server.Serve(a)),
-		graceful(server.Dev(a, exampleRegistry)),
-		cli.Status(a),
-		cli.Node(a),
-		cli.Key(a),
-		cli.Backup(a),
-		graceful(cli.Restore(a)),
-		cli.Cert(a),
 	)
 	root.AddCommand(cli.Version(a), cli.Completion(a))
 	return root

@@ -19,11 +19,6 @@ import (
 	"github.com/tesd/tesd/internal/release/publish"
 )
 
-// CheckoutCommands returns the commands that work on a checkout, in the order of the help text.
-func CheckoutCommands(a *App) []*cobra.Command {
-	return []*cobra.Command{Init(a), Plan(a), Publish(a), Record(a), Scan(a), Stamp(a)}
-}
-
 // addPlanFlags adds the flags that plan and publish share.
 func addPlanFlags(c *cobra.Command, o *publish.Options) {
 	c.Flags().StringVar(&o.Preid, "preid", "", "make every version a pre-release with this `name`, such as rc, and keep the changesets")

@@ -14,6 +14,10 @@ import (
 // connectionFlag is the annotation of the flags that all client commands share.
 const connectionFlag = "connection"
 
+// Explained is an annotation of a command with many subcommands. It names those that get a line in its help, in their
+// order and separated by spaces. The help lists the others only by name.
+const Explained = "explained"
+
 // setUpHelp installs the help command, the usage text, and suggestions for mistyped commands and flags.
 func (a *App) setUpHelp(root *cobra.Command) {
 	root.SetUsageFunc(a.usage)
@@ -94,18 +98,12 @@ func (a *App) usage(c *cobra.Command) error {
 	}
 	c.Printf("Usage:\n  %s\n", use)
 	section("Examples:", c.Example)
-	lists := make(map[string]string) // by group
-	for _, sub := range c.Commands() {
-		if !sub.Hidden {
-			lists[sub.GroupID] += fmt.Sprintf("  %-*s  %s\n", sub.NamePadding(), sub.Name(), sub.Short)
-		}
-	}
 	ungrouped := "Commands:"
 	for _, group := range c.Groups() {
-		section(group.Title, lists[group.ID])
+		section(group.Title, listCommands(c, group.ID))
 		ungrouped = "Other commands:"
 	}
-	section(ungrouped, lists[""])
+	section(ungrouped, listCommands(c, ""))
 	var own, shared pflag.FlagSet
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if _, ok := f.Annotations[connectionFlag]; ok {
@@ -122,6 +120,36 @@ func (a *App) usage(c *cobra.Command) error {
 		c.Printf("\nRun \"%s <COMMAND> --help\" for more about a command.\n", c.CommandPath())
 	}
 	return nil
+}
+
+// listCommands returns the lines of a command's help that list one group of its subcommands.
+func listCommands(c *cobra.Command, group string) string {
+	var members []*cobra.Command
+	for _, sub := range c.Commands() {
+		if sub.GroupID == group && !sub.Hidden {
+			members = append(members, sub)
+		}
+	}
+	explained := strings.Fields(c.Annotations[Explained])
+	position := func(sub *cobra.Command) int { return slices.Index(explained, sub.Name()) }
+	slices.SortStableFunc(members, func(a, b *cobra.Command) int { return position(a) - position(b) })
+
+	var lines strings.Builder
+	var others []string
+	for _, sub := range members {
+		if len(explained) == 0 || position(sub) >= 0 {
+			fmt.Fprintf(&lines, "  %-8s  %s\n", sub.Name(), sub.Short)
+		} else {
+			others = append(others, sub.Name())
+		}
+	}
+	if len(others) == 0 {
+		return lines.String()
+	}
+	if lines.Len() > 0 {
+		others[0] = "Also: " + others[0]
+	}
+	return lines.String() + "  " + strings.Join(others, ", ") + "\n"
 }
 
 // hideFlags leaves flags out of a command's help.

@@ -40,10 +40,11 @@ func Dev(a *cli.App, example []byte) *cobra.Command {
 		Use:   "dev [flags]",
 		Short: "Run three nodes in one process, to try tesd",
 		Long: `Runs a cluster of three nodes until you press Ctrl-C. Its default registry has example
-entities, and three more have the releases of example repositories. Only this machine can reach
+entities, and the others have the releases of example repositories. Only this machine can reach
 it. Its data is temporary, unless you give --data-dir.
 
-The nodes share one process. To see what happens when one of them dies, use "tesd serve".
+The nodes share one process. To see what happens when one of them dies, run
+"go tool goreman start" in a clone of tesd, and follow docs/cluster-tour.md.
 If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
 		Example: `  tesd dev
   tesd dev --port-base 18001 --data-dir ./data`,
@@ -224,6 +225,8 @@ func devText(members []*member, dataDir string) string {
 	}
 	return fmt.Sprintf(`A cluster of three nodes is ready:
   %[1]s
+
+Open any of them in a browser. All their data is an example.
 
 Try, in another terminal:
 %[2]s  tesd bump minor component:booking-service --dry-run
