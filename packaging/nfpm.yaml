@@ -19,6 +19,10 @@ contents:
   - {src: packaging/tesd.service, dst: /lib/systemd/system/tesd.service}
   - {src: packaging/tesd-backup.service, dst: /lib/systemd/system/tesd-backup.service}
   - {src: packaging/tesd-backup.timer, dst: /lib/systemd/system/tesd-backup.timer}
+  - {src: "man/*.1.gz", dst: /usr/share/man/man1/}
+  - {src: completions/tesd.bash, dst: /usr/share/bash-completion/completions/tesd}
+  - {src: completions/tesd.zsh, dst: /usr/share/zsh/vendor-completions/_tesd}
+  - {src: completions/tesd.fish, dst: /usr/share/fish/vendor_completions.d/tesd.fish}
   - {src: copyright, dst: /usr/share/doc/tesd/copyright}
   - {src: "*.md", dst: /usr/share/doc/tesd/}
   - {src: "docs/*.md", dst: /usr/share/doc/tesd/docs/}
