@@ -1,11 +1,11 @@
 // Package client bumps and reads versions in a tesd cluster, and verifies offline what the cluster has signed.
 // Its types are those of the HTTP API; the command line uses them too.
 //
-//	c, err := client.New([]string{"http://10.0.0.1:8001", "http://10.0.0.2:8001", "http://10.0.0.3:8001"})
+//	c, err := client.New([]string{"http://127.0.0.1:8001", "http://127.0.0.1:8002", "http://127.0.0.1:8003"})
 //	if err != nil {
 //		return err
 //	}
-//	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "component:checkout"})
+//	resp, err := c.BumpEntity(ctx, client.BumpRequest{Scope: client.Minor, EntityID: "@harbor/ui"})
 //	switch {
 //	case errors.Is(err, client.ErrUnknownOutcome):
 //		// It may have been applied: repeat it with client.IdempotencyKey and the key in the *client.Error.
@@ -17,7 +17,7 @@
 //	}
 //
 // The methods of a [Client] are named after the routes that they call. Package clienttest has a server for the
-// tests of programs that use this package.
+// tests of programs that use this package. docs/go-client.md in the repository is a guide with complete programs.
 //
 // # Endpoints
 //
@@ -65,7 +65,8 @@
 // lost. A dry run is not a write.
 //
 // A random key protects one call. If a write must happen once however often a process starts, derive the key from
-// the job. The cluster refuses the same key with another request: [CodeIdempotencyKeyReused].
+// the job. The cluster refuses the same key with another request to that registry:
+// [CodeIdempotencyKeyReused].
 //
 // [Error.Outcome] reports whether a failed write was applied. [OutcomeRejected] and [OutcomeNotApplied] are certain.
 // After [OutcomeUnknown], send the write again with [Error.IdempotencyKey], from any process: the response tells
@@ -81,6 +82,11 @@
 // and its [*ReleaseError] names the reservation to commit manually. [Client.Reserve], [Client.Commit] and
 // [Client.Abandon] are the individual steps. [Client.Revert] undoes a bump. [Client.Releases] and [Client.At] query past
 // versions.
+//
+// # Watching
+//
+// [Client.Watch] yields each transaction once and in order. It resumes at another endpoint if its node fails, hangs or has no
+// leader.
 //
 // # Consistency
 //

@@ -182,8 +182,13 @@ func (s *transcript) String() string {
 // await waits until the text matches pattern, and returns the match and its groups.
 func (s *transcript) await(t *testing.T, pattern string) []string {
 	t.Helper()
+	return s.awaitWithin(t, pattern, 30*time.Second)
+}
+
+func (s *transcript) awaitWithin(t *testing.T, pattern string, limit time.Duration) []string {
+	t.Helper()
 	expr := regexp.MustCompile(pattern)
-	deadline := time.After(30 * time.Second)
+	deadline := time.After(limit)
 	for {
 		s.mu.Lock()
 		found, changed := expr.FindStringSubmatch(s.text.String()), s.changed

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -38,23 +39,67 @@ func TestTutorial(t *testing.T) {
 // TestSessionsWithExampleData runs the console sessions of the pages that start from "tesd dev".
 func TestSessionsWithExampleData(t *testing.T) {
 	t.Parallel()
-	session := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)*)")
-	for _, page := range []string{"README.md", "docs/releases.md", "docs/linked-versions.md"} {
-		t.Run(page, func(t *testing.T) {
+	for _, path := range []string{"README.md", "docs/releases.md", "docs/linked-versions.md"} {
+		t.Run(path, func(t *testing.T) {
 			t.Parallel()
+			testenv.Need(t, "curl", "jq")
 			r := newRunner(t)
 			r.env = append(r.env, "TESD_FORCE_TTY=100")
-			steps := session.FindAllStringSubmatch(r.source(page), -1)
-			if len(steps) == 0 {
-				t.Fatal("the page has no commands")
-			}
-			for _, step := range steps {
-				if out, _ := r.shell(step[1]).CombinedOutput(); !matchesPage(step[2], out) {
-					t.Errorf("%s printed\n%swant\n%s", step[1], out, step[2])
-				}
+			page := r.page(path)
+			r.follow(page)
+			if path == "README.md" {
+				r.want(r.shell("tesd verify response.json"), 0, "verified")
+				r.checkGoExample(page)
 			}
 		})
 	}
+}
+
+// page returns a page of the manual, with the addresses of the runner's nodes instead of the default ones.
+func (r *runner) page(path string) string {
+	text := r.source(path)
+	for i, url := range strings.Split(strings.TrimPrefix(r.env[0], "TESD_ENDPOINTS="), ",") {
+		text = strings.ReplaceAll(text, fmt.Sprint("http://127.0.0.1:", 8001+i), url)
+	}
+	return text
+}
+
+// follow runs each command in the console blocks of a page, and compares its output.
+func (r *runner) follow(page string) {
+	commands, outputs := session(page)
+	if len(commands) == 0 {
+		r.t.Fatal("the page has no commands")
+	}
+	for i, command := range commands {
+		if out, _ := r.shell(command).CombinedOutput(); !matchesPage(outputs[i], out) {
+			r.t.Errorf("%sprinted\n%swant\n%s", command, out, outputs[i])
+		}
+	}
+}
+
+// session returns the commands in the console blocks of a page, and the output of each. A command continues on the lines
+// that are indented by four spaces.
+func session(page string) (commands, outputs []string) {
+	for line := range strings.Lines(strings.Join(codeBlocks(page, "console"), "")) {
+		last := len(commands) - 1
+		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			commands = append(commands, command)
+			outputs = append(outputs, "")
+		} else if strings.HasPrefix(line, "    ") && outputs[last] == "" {
+			commands[last] += line
+		} else {
+			outputs[last] += line
+		}
+	}
+	return commands, outputs
+}
+
+// codeBlocks returns the code blocks of a page that are in a language.
+func codeBlocks(page, language string) (blocks []string) {
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		blocks = append(blocks, m[1])
+	}
+	return blocks
 }
 
 // matchesPage reports whether output is what a page shows. An ellipsis at the end of a line stands for any lines, and

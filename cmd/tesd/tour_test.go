@@ -1,0 +1,94 @@
+//go:build unix
+
+package main
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/internal/test/loopback"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// TestTour follows the tour of the cluster with the real goreman. A copy of the Procfile has free ports, and keeps its files
+// in a temporary directory.
+func TestTour(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "bash", "curl", "jq", "node")
+	t.Parallel()
+	ports, err := loopback.Claim(7)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(ports.Release)
+	r := &runner{t: t, dir: t.TempDir()}
+	moved := []string{"data/", r.dir + "/data/", "bin/n", r.dir + "/bin/n"}
+	for i, port := range []string{"8001", "8002", "8003", "9001", "9002", "9003"} {
+		moved = append(moved, "127.0.0.1:"+port, ports.Addresses[i])
+	}
+	relocate := strings.NewReplacer(moved...).Replace
+	_, controlPort, _ := net.SplitHostPort(ports.Addresses[6])
+	r.env = []string{
+		"TESD_ENDPOINTS=" + strings.Join(ports.Addresses[:3], ","), "GOREMAN_RPC_PORT=" + controlPort,
+		"PATH=" + r.dir + ":" + os.Getenv("PATH"), "TESD_FORCE_TTY=120", "GORACE=atexit_sleep_ms=0",
+		"NODE_PATH=/usr/share/nodejs", "NODE_NO_WARNINGS=1",
+	}
+	r.program("tesd", "exec "+commandName+` "$@"`)
+	r.write("Procfile", relocate(r.source("Procfile")))
+
+	log := startGoreman(t, r)
+	for _, address := range ports.Addresses[:3] {
+		log.awaitWithin(t, `\[INFO\]  tesd: ready: url=http://`+address, 5*time.Minute) // it may have to build everything
+	}
+
+	tour := relocate(r.source("docs/cluster-tour.md"))
+	commands, want := session(tour)
+	shell := r.shell(strings.Join(commands, ""))
+	shell.Dir = "../.."
+	out, err := shell.CombinedOutput()
+	if err != nil || !matchesPage(essence(strings.Join(want, "")), []byte(essence(string(out)))) {
+		t.Errorf("the tour printed (%v)\n%s\nwant\n%s\ngoreman printed\n%s", err, out, strings.Join(want, ""), log)
+	}
+
+	r.write("watch.js", "globalThis.WebSocket ??= require('ws')\n"+codeBlocks(tour, "js")[0])
+	out, err = r.shell("node --experimental-websocket watch.js 2> /dev/null || node watch.js").Output()
+	if want := codeBlocks(tour, "json")[0] + "…\n"; err != nil || !matchesPage(want, out) {
+		t.Errorf("the WebSocket client printed (%v)\n%s\nwant\n%s", err, out, want)
+	}
+}
+
+// startGoreman runs the Procfile in the directory of a runner until the test ends.
+func startGoreman(t *testing.T, r *runner) *transcript {
+	path, err := exec.Command("go", "tool", "-n", "goreman").Output() // so that the signal reaches goreman itself
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := newTranscript()
+	goreman := exec.Command(strings.TrimSpace(string(path)), "-f", filepath.Join(r.dir, "Procfile"), "start")
+	goreman.Dir, goreman.Env = "../..", slices.Concat(os.Environ(), r.env)
+	goreman.Stdout, goreman.Stderr = log, log
+	if err := goreman.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		goreman.Process.Signal(syscall.SIGINT)
+		if err := goreman.Wait(); err != nil {
+			t.Errorf("goreman ended with %v", err)
+		}
+	})
+	return log
+}
+
+// essence removes what depends on the machine from the output of commands: the width of columns, and notes about slow calls.
+func essence(output string) string {
+	output = regexp.MustCompile(`(?m)^Waiting for .*\n`).ReplaceAllString(output, "")
+	return regexp.MustCompile(` +`).ReplaceAllString(output, " ")
+}
