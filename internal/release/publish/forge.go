@@ -19,7 +19,10 @@ func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := forge.Open(forge.Options{Remote: origin.URL, Repository: c.Config.Repository, Kind: c.Config.Forge, Getenv: c.Repo.Getenv, Logf: c.Logf})
+	f, err := forge.Open(forge.Options{
+Remote: origin.URL, RemoteName: c.Repo.RemoteName(), Repository: c.Config.Repository, Kind: c.Config.Forge,
+Getenv: c.Repo.Getenv, Logf: c.Logf,
+})
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ func (unavailableError) Is(target error) bool { return target == ErrUnavailable 
 // Options describe a repository.
 type Options struct {
 	Remote     string // the URL of the remote, in any form that git accepts
+	RemoteName string // for messages; empty for origin
 	Repository string // its web address, if known; it supplies the scheme and the port for a remote that uses SSH
 	Kind       string // empty if the CI environment or the address tells
 	Getenv     func(string) string
@@ -37,7 +38,7 @@ type Options struct {
 func Open(o Options) (Forge, error) {
 	remote, ok := parseRemote(o.Remote)
 	if !ok {
-		return nil, unavailableError("the remote is not on a forge")
+		return nil, unavailableError(fmt.Sprintf("the remote %q is not on a forge", cmp.Or(o.RemoteName, "origin")))
 	}
 	ci := currentCI(o.Getenv)
 	if !remote.isOn(ci.server) {
