@@ -34,7 +34,7 @@ type inference struct {
 
 // Conventions returns the settings for tags, groups, changelogs, baselines and internal packages that the given settings
 // lack. A package that one of the arguments of a run names is never left out.
-func Conventions(ctx context.Context, repo *git.Repo, given *config.Config, s *plan.Snapshot, args []string) ([]config.Setting, error) {
+func Conventions(ctx context.Context, repo *git.Repo, given *config.Config, s *plan.Facts, args []string) ([]config.Setting, error) {
 	pr, err := plan.Configure(given, s)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (in *inference) propose(settings ...config.Setting) (err error) {
 	settings = in.Config.Lacks(settings)
 	in.settings = append(in.settings, settings...)
 	if slices.ContainsFunc(settings, func(s config.Setting) bool { return !s.Weak }) {
-		in.Project, err = plan.Configure(in.Config.With(settings...), in.Snapshot)
+		in.Project, err = plan.Configure(in.Config.With(settings...), in.Facts)
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func (f fact[V]) state(in *inference) error {
 	var best []config.Setting
 	fewest := len(f.exceptions(in.Project)) + 1 // a default that changes nothing still makes the file explicit
 	for _, candidate := range in.Config.Lacks(f.defaults) {
-		if pr, err := plan.Configure(in.Config.With(candidate), in.Snapshot); err == nil && len(f.exceptions(pr)) < fewest {
+		if pr, err := plan.Configure(in.Config.With(candidate), in.Facts); err == nil && len(f.exceptions(pr)) < fewest {
 			best, fewest = []config.Setting{candidate}, len(f.exceptions(pr))
 		}
 	}

@@ -163,7 +163,7 @@ func (c *converter) addTogether(batch ...convertedSetting) {
 	for _, s := range batch {
 		settings = append(settings, s.Setting)
 	}
-	pr, err := plan.Configure(c.config.With(settings...), c.project.Snapshot)
+	pr, err := plan.Configure(c.config.With(settings...), c.project.Facts)
 	if err == nil && c.project.CheckTagFormats() == nil {
 		err = pr.CheckTagFormats()
 	}

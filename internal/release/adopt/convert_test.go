@@ -86,7 +86,7 @@ func projectToConvert(t *testing.T, files map[string]string, tags []string) *pla
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &plan.Snapshot{}
+	s := &plan.Facts{}
 	if s.Workspace, err = workspace.Load(dir, c.Workspace()); err != nil {
 		t.Fatal(err)
 	}

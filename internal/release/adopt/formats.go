@@ -149,7 +149,7 @@ func (in *inference) stateOldTags(want map[string]plan.ReleaseTags) error {
 
 // addsOnly reports whether a setting gives no package more tags than it should have.
 func (in *inference) addsOnly(s config.Setting, want map[string]plan.ReleaseTags) bool {
-	pr, err := plan.Configure(in.Config.With(s), in.Snapshot)
+	pr, err := plan.Configure(in.Config.With(s), in.Facts)
 	return err == nil && !slices.ContainsFunc(pr.Packages, func(p *plan.Package) bool {
 		return slices.ContainsFunc(p.Tags, func(t plan.ReleaseTag) bool { return !want[p.ID].Has(t.Version) })
 	})

@@ -16,7 +16,7 @@ const activeYears = 2
 
 // Packages returns the folders of the manifests that no workspace declares, but that have recent release tags. The caller
 // must read the workspace again with these settings.
-func Packages(s *plan.Snapshot) (settings []config.Setting) {
+func Packages(s *plan.Facts) (settings []config.Setting) {
 	if len(s.Workspace.Undeclared) == 0 || s.ChangesetFolder.Dir != "" {
 		return nil
 	}

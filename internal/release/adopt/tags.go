@@ -75,7 +75,7 @@ func (in *inference) inferTags(ctx context.Context) (err error) {
 		tags[p.ID] = p.Tags
 	}
 	anyTagged := slices.ContainsFunc(s.free, hasTags)
-	if in.Project, err = plan.Configure(in.Config, in.Snapshot); err != nil {
+	if in.Project, err = plan.Configure(in.Config, in.Facts); err != nil {
 		return err
 	}
 	if err := in.propose(s.groups...); err != nil {

@@ -31,7 +31,7 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.readSnapshot(ctx, NoRegistry{})
+	s, err := c.readFacts(ctx, NoRegistry{})
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 
 // checkClone returns an error if the clone lacks the history that the settings are inferred from. If it only may lack a
 // part of that history, checkClone adds a caveat.
-func (p *Proposal) checkClone(ctx context.Context, c *Checkout, s *plan.Snapshot) error {
+func (p *Proposal) checkClone(ctx context.Context, c *Checkout, s *plan.Facts) error {
 	const conventions = "the conventions of earlier releases"
 	if c.Repo == nil {
 		return nil
@@ -106,7 +106,7 @@ func (p *Proposal) add(settings []config.Setting) {
 	p.Settings = append(p.Settings, p.config().Lacks(settings)...)
 }
 
-func (p *Proposal) locate(c *Checkout, s *plan.Snapshot) (_ *plan.Bases, err error) {
+func (p *Proposal) locate(c *Checkout, s *plan.Facts) (_ *plan.Bases, err error) {
 	if p.Project, err = plan.Configure(p.config(), s); err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (p *Proposal) locate(c *Checkout, s *plan.Snapshot) (_ *plan.Bases, err err
 
 // addListedPackages proposes the packages that only release-please's settings make known, because tesd does not read that
 // file with "infer: false".
-func (p *Proposal) addListedPackages(ctx context.Context, c *Checkout, s *plan.Snapshot) error {
+func (p *Proposal) addListedPackages(ctx context.Context, c *Checkout, s *plan.Facts) error {
 	if !c.Config.Infers() || s.Workspace.Read("release-please-config.json") == nil {
 		return nil
 	}
@@ -129,7 +129,7 @@ func (p *Proposal) addListedPackages(ctx context.Context, c *Checkout, s *plan.S
 }
 
 // check returns an error if a release could not use the settings.
-func (p *Proposal) check(ctx context.Context, c *Checkout, s *plan.Snapshot) error {
+func (p *Proposal) check(ctx context.Context, c *Checkout, s *plan.Facts) error {
 	settings := p.config()
 	if err := c.readPackages(ctx, NoRegistry{}, s, settings); err != nil {
 		return err

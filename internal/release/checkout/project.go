@@ -21,8 +21,8 @@ type Registry interface {
 	// Entities returns the entities by id. It returns nil if the registry does not exist.
 	Entities(ctx context.Context) (map[string]plan.Entity, error)
 
-	// Ledgers returns the allocated versions of the packages of a snapshot, by id.
-	Ledgers(ctx context.Context, s *plan.Snapshot) (map[string]plan.Ledger, error)
+	// Ledgers returns the allocated versions of the packages of a workspace, by id.
+	Ledgers(ctx context.Context, s *plan.Facts) (map[string]plan.Ledger, error)
 }
 
 // NoRegistry is the [Registry] without a cluster.
@@ -32,14 +32,14 @@ type NoRegistry struct{}
 func (NoRegistry) Entities(context.Context) (map[string]plan.Entity, error) { return nil, nil }
 
 // Ledgers implements [Registry].
-func (NoRegistry) Ledgers(context.Context, *plan.Snapshot) (map[string]plan.Ledger, error) {
+func (NoRegistry) Ledgers(context.Context, *plan.Facts) (map[string]plan.Ledger, error) {
 	return nil, nil
 }
 
 // ReadProject reads the checkout and the registry, and applies the settings. Unless these say "infer: false", it first
 // completes them from the history and from args, the arguments of the command.
 func (c *Checkout) ReadProject(ctx context.Context, registry Registry, args []string) (*plan.Project, error) {
-	s, err := c.readSnapshot(ctx, registry)
+	s, err := c.readFacts(ctx, registry)
 	if err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func (c *Checkout) ReadProject(ctx context.Context, registry Registry, args []st
 	return pr, nil
 }
 
-// infer returns what the history adds to the given settings. If it finds more packages, it adds them to the snapshot.
-func (c *Checkout) infer(ctx context.Context, registry Registry, s *plan.Snapshot, given *config.Config, args []string) ([]config.Setting, error) {
+// infer returns what the history adds to the given settings. If it finds more packages, it adds them to the facts.
+func (c *Checkout) infer(ctx context.Context, registry Registry, s *plan.Facts, given *config.Config, args []string) ([]config.Setting, error) {
 	packages := given.Lacks(adopt.Packages(s))
 	settings := given.With(packages...)
 	if packages != nil {
@@ -81,13 +81,13 @@ func (c *Checkout) infer(ctx context.Context, registry Registry, s *plan.Snapsho
 	return append(packages, conventions...), err
 }
 
-// readSnapshot reads the packages, git and the cluster.
-func (c *Checkout) readSnapshot(ctx context.Context, registry Registry) (*plan.Snapshot, error) {
+// readFacts reads the packages, git and the cluster.
+func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Facts, error) {
 	if err := c.checkSparse(ctx); err != nil {
 		return nil, err
 	}
 	var (
-		s = new(plan.Snapshot)
+		s = new(plan.Facts)
 		g errgroup.Group
 	)
 	g.Go(func() (err error) {
@@ -104,7 +104,7 @@ func (c *Checkout) readSnapshot(ctx context.Context, registry Registry) (*plan.S
 }
 
 // readPackages reads the packages that the settings describe, and their ledgers.
-func (c *Checkout) readPackages(ctx context.Context, registry Registry, s *plan.Snapshot, settings *config.Config) (err error) {
+func (c *Checkout) readPackages(ctx context.Context, registry Registry, s *plan.Facts, settings *config.Config) (err error) {
 	if s.Workspace, err = c.readWorkspace(settings, s.Entities); err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (c *Checkout) readWorkspace(settings *config.Config, entities map[string]pl
 }
 
 // readTags reads the tags, and whether the clone may lack some that matter.
-func (c *Checkout) readTags(ctx context.Context, s *plan.Snapshot) error {
+func (c *Checkout) readTags(ctx context.Context, s *plan.Facts) error {
 	found, err := c.Repo.Tags(ctx)
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (c *Checkout) readTags(ctx context.Context, s *plan.Snapshot) error {
 }
 
 // readHistory reads the commits that HEAD contains, and its branch.
-func (c *Checkout) readHistory(ctx context.Context, s *plan.Snapshot) error {
+func (c *Checkout) readHistory(ctx context.Context, s *plan.Facts) error {
 	h, rules := &s.History, intent.NewCommitRules(c.Config)
 	err := c.Repo.Log(ctx, "HEAD", -1, func(g git.Commit) {
 		trace, isRelease := traceOf(g)

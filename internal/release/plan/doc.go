@@ -1,6 +1,6 @@
 // Package plan decides which packages a checkout releases, and with which versions and notes.
 //
-// A plan is a function of the settings, a [Snapshot] of the checkout and the cluster, a [Request], and the [Changes]
+// A plan is a function of the settings, the [Facts] of the checkout and the cluster, a [Request], and the [Changes]
 // since the last releases. The package does no I/O and guesses nothing. It never looks at the date of a commit or a tag.
 //
 // Reading every change of a long history would be slow, so the function comes in three steps. The result of each step

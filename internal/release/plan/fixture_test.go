@@ -72,7 +72,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	snapshot := &plan.Snapshot{Clone: s.clone, Branch: plan.Branch{Name: cmp.Or(s.branch, "main"), IsDefault: s.branch == "", ContainsDefault: s.branch == ""}}
+	snapshot := &plan.Facts{Clone: s.clone, Branch: plan.Branch{Name: cmp.Or(s.branch, "main"), IsDefault: s.branch == "", ContainsDefault: s.branch == ""}}
 	if snapshot.Workspace, err = workspace.Load(s.write(t), c.Workspace()); err != nil {
 		return nil, err
 	}
@@ -135,7 +135,7 @@ func (s scenario) write(t *testing.T) string {
 }
 
 // addHistory adds the commits and tags to a snapshot, and returns the files of each commit.
-func (s scenario) addHistory(snapshot *plan.Snapshot, rules *intent.CommitRules) map[string][]string {
+func (s scenario) addHistory(snapshot *plan.Facts, rules *intent.CommitRules) map[string][]string {
 	files, tags := make(map[string][]string), make(map[string]plan.Tag)
 	commits := []*plan.Commit{{ID: "0000000", Truncated: s.shallow}}
 	for _, line := range s.history {
@@ -160,7 +160,7 @@ func (s scenario) addHistory(snapshot *plan.Snapshot, rules *intent.CommitRules)
 	return files
 }
 
-func (s scenario) addLedgers(snapshot *plan.Snapshot) {
+func (s scenario) addLedgers(snapshot *plan.Facts) {
 	snapshot.Ledgers = make(map[string]plan.Ledger)
 	for _, line := range s.ledger {
 		words := strings.Fields(line)

@@ -15,9 +15,9 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A Project is a snapshot to whose packages the settings are applied.
+// A Project has the facts of a checkout, and its packages with their settings.
 type Project struct {
-	*Snapshot
+	*Facts
 	Config     *config.Config
 	Changesets *intent.ChangesetSettings // nil if commits decide
 	Packages   []*Package                // sorted by id
@@ -50,9 +50,9 @@ type Package struct {
 
 func (p *Package) String() string { return p.ID }
 
-// Configure applies the settings to a snapshot.
-func Configure(c *config.Config, s *Snapshot) (*Project, error) {
-	pr := &Project{Snapshot: s, Config: c, byID: make(map[string]*Package, len(s.Workspace.Packages)), imported: make(map[*Import]map[*Package]string)}
+// Configure applies the settings to the facts of a checkout.
+func Configure(c *config.Config, s *Facts) (*Project, error) {
+	pr := &Project{Facts: s, Config: c, byID: make(map[string]*Package, len(s.Workspace.Packages)), imported: make(map[*Import]map[*Package]string)}
 	if folder := s.ChangesetFolder; c.Intents == config.FromChangesets || c.Intents == "" && folder.Dir != "" {
 		var err error
 		if pr.Changesets, err = intent.ParseChangesetSettings(cmp.Or(folder.Dir, ".changeset"), folder.Config); err != nil {

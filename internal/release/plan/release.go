@@ -46,14 +46,14 @@ func (r *Release) Tag() string {
 // WasPending reports whether the files already had a version that awaited its release.
 func (r *Release) WasPending() bool { return !r.Base.pending.IsZero() }
 
-// AsOf returns a copy of the release whose Current and Backport come from a snapshot that is newer than the plan.
-func (r Release) AsOf(s *Snapshot) *Release {
+// AsOf returns a copy of the release whose Current and Backport come from facts that are newer than the plan.
+func (r Release) AsOf(s *Facts) *Release {
 	r.compareWithRegistry(s)
 	return &r
 }
 
 // compareWithRegistry sets Current and Backport.
-func (r *Release) compareWithRegistry(s *Snapshot) {
+func (r *Release) compareWithRegistry(s *Facts) {
 	now := *r.Base.Package
 	now.Ledger = s.Ledgers[now.ID]
 	r.Current, r.Backport = r.OldVersion, r.New.Compare(now.HighestFinal()) < 0
@@ -74,7 +74,7 @@ func (p *planner) describe(b *Base) *Release {
 		r.Why = "first release"
 	}
 	r.OldVersion, r.NewVersion = r.Old.String(), r.New.String()
-	r.compareWithRegistry(p.Snapshot)
+	r.compareWithRegistry(p.Facts)
 	p.addOwnNotes(r)
 	p.addDependencyNotes(r, m)
 	if b.neverReleased() && len(changelog.SortNotes(r.Entry)) == 0 {

@@ -36,7 +36,7 @@ const maxPastCommits = 100
 // findUndescribed returns the wanted versions that are released, lack details and have a tag, newest first. created has
 // the tags that are newer than the project. For a package without tags, the release commit is enough.
 func (l *clusterLedger) findUndescribed(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion, wanted func(a *plan.Allocation, isCurrent bool) bool) (found []undescribedVersion, err error) {
-	now := &plan.Snapshot{Workspace: pr.Workspace}
+	now := &plan.Facts{Workspace: pr.Workspace}
 	if now.Entities, err = l.Entities(ctx); err != nil {
 		return nil, err
 	}

@@ -20,9 +20,9 @@ func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
 		return nil, err
 	}
 	f, err := forge.Open(forge.Options{
-Remote: origin.URL, RemoteName: c.Repo.RemoteName(), Repository: c.Config.Repository, Kind: c.Config.Forge,
-Getenv: c.Repo.Getenv, Logf: c.Logf,
-})
+		Remote: origin.URL, RemoteName: c.Repo.RemoteName(), Repository: c.Config.Repository, Kind: c.Config.Forge,
+		Getenv: c.Repo.Getenv, Logf: c.Logf,
+	})
 	if err != nil {
 		return nil, err
 	}

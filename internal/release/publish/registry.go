@@ -92,9 +92,9 @@ func newEntity(e client.Entity) plan.Entity {
 	return entity
 }
 
-// readAgain returns a snapshot with the entities and the ledgers of some releases.
-func (g *registry) readAgain(ctx context.Context, releases []*plan.Release) (now *plan.Snapshot, err error) {
-	now = &plan.Snapshot{Workspace: &workspace.Workspace{}}
+// readAgain returns the current entities and the ledgers of some releases.
+func (g *registry) readAgain(ctx context.Context, releases []*plan.Release) (now *plan.Facts, err error) {
+	now = &plan.Facts{Workspace: &workspace.Workspace{}}
 	for _, r := range releases {
 		now.Workspace.Packages = append(now.Workspace.Packages, r.Base.Package.Package)
 	}
@@ -111,7 +111,7 @@ func (g *registry) readAgain(ctx context.Context, releases []*plan.Release) (now
 }
 
 // Ledgers implements [checkout.Registry].
-func (g *registry) Ledgers(ctx context.Context, s *plan.Snapshot) (map[string]plan.Ledger, error) {
+func (g *registry) Ledgers(ctx context.Context, s *plan.Facts) (map[string]plan.Ledger, error) {
 	if s.Entities == nil {
 		return nil, nil
 	}

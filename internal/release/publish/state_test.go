@@ -50,7 +50,7 @@ func TestClassify(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			next := version.Adopt(version.SemVer{}, "1.1.0")
 			pkg := &plan.Package{Package: &workspace.Package{ID: "a", Version: "1.0.0"}, Versioning: version.SemVer{}}
-			pr := &plan.Project{Snapshot: &plan.Snapshot{}}
+			pr := &plan.Project{Facts: &plan.Facts{}}
 			headTree, date := "tree", int64(reservedAt)
 			if c.amended {
 				headTree, date = "other tree", reservedAt+1

@@ -23,7 +23,7 @@ func configure(c *config.Config, w *workspace.Workspace, tags plan.TagIndex) (*p
 	if err != nil {
 		return nil, err
 	}
-	return plan.Configure(c, &plan.Snapshot{Workspace: w, ChangesetFolder: folder, Tags: tags})
+	return plan.Configure(c, &plan.Facts{Workspace: w, ChangesetFolder: folder, Tags: tags})
 }
 
 // readTags returns the tagged versions, in ascending order, of the packages that have none in their files. Tags of all

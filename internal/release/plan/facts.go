@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A Snapshot is what the files, git and the cluster say about a checkout.
-type Snapshot struct {
+// Facts are what the files, git and the cluster say about a checkout.
+type Facts struct {
 	Workspace       *workspace.Workspace
 	ChangesetFolder workspace.ChangesetFolder
 
@@ -44,7 +44,7 @@ type Clone struct {
 type Entity struct{ Scheme, Group, CurrentVersion string }
 
 // SchemeOf returns the version scheme of a package: its own, or else that of its entity.
-func (s *Snapshot) SchemeOf(p *workspace.Package) (version.Scheme, error) {
+func (s *Facts) SchemeOf(p *workspace.Package) (version.Scheme, error) {
 	scheme, err := version.ParseScheme(cmp.Or(p.Scheme, s.Entities[p.ID].Scheme))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.ID, err)
