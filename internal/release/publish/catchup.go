@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
@@ -109,13 +110,13 @@ func (s *situation) lastTag(p *plan.Package, remote *git.Remote) (last version.V
 
 // untaggedVersions returns the released versions of an earlier release that lack their tags, sorted by package.
 func (s *situation) untaggedVersions(r *knownRelease) (missing []checkout.TaggedVersion) {
-	for _, p := range s.project.Packages {
-		v, ok := r.versions[p]
-		if !ok || p.Untagged || p.Tags.Has(v) || !s.isEarlierRelease(p, p.Ledger.Get(v)) {
+	for p, v := range r.versions {
+		if p.Untagged || p.Tags.Has(v) || !s.isEarlierRelease(p, p.Ledger.Get(v)) {
 			continue
 		}
 		missing = append(missing, checkout.TaggedVersion{Package: p, Version: v.String(), Tag: p.TagFormat.Tag(v.String())})
 	}
+	slices.SortFunc(missing, func(a, b checkout.TaggedVersion) int { return strings.Compare(a.Package.ID, b.Package.ID) })
 	return missing
 }
 

@@ -24,6 +24,9 @@ func (l *clusterLedger) storeDetails(ctx context.Context, d *decision, own, crea
 func (l *clusterLedger) describeOwn(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
 	url := l.jobURL
 	if d.state.isOver() { // another run has published the versions
+		if d.earlier.reservation == nil { // and the cluster may not know them
+			return nil
+		}
 		url = ""
 	}
 	var versions []undescribedVersion

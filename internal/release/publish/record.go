@@ -192,9 +192,12 @@ func listVersions(versions []client.RecordedVersion) string {
 	return phrase.List(names)
 }
 
-// startOf returns a version below the new one: the old one, or a placeholder if a first release takes the manifest's version.
+// startOf returns a version below the new one, with which an entity can start. That is the old one, or a placeholder if a
+// first release takes the manifest's version or follows a release that has failed without the cluster.
 func startOf(r *plan.Release) version.Version {
-	if r.Old.Compare(r.New) < 0 {
+	old := r.Base.Ledger.Get(r.Old)
+	hasFailedOffline := old.Is(plan.Abandoned) && old.OnlyInGit
+	if r.Old.Compare(r.New) < 0 && !hasFailedOffline {
 		return r.Old
 	}
 	for _, text := range []string{"0.0.0", "0", "0.dev0", "0.0.0-0"} {
