@@ -153,7 +153,7 @@ func (l *locator) addLedger() {
 			l.add(&PastRelease{Version: v, Commit: cmp.Or(source, written)})
 		case order < 0 && !leadsToDeclared:
 			// A release from another branch counts only if this branch has no final tag to count from.
-			counts := source != nil || taggedFinal.IsZero()
+			counts := source != nil || taggedFinal.IsZero() && !l.isPlaceholder(a)
 			if counts && !v.IsPrerelease() && v.Compare(older.Version) > 0 {
 				older = PastRelease{Version: v, Commit: source}
 			}
@@ -167,6 +167,21 @@ func (l *locator) addLedger() {
 	if older.Commit != nil || older.Version.Compare(b.LastFinal()) > 0 {
 		l.add(&older)
 	}
+}
+
+// isPlaceholder reports whether an allocation is only the 0.0.0 with which the first release of a package has created its
+// entity, on a branch that is ahead of this one.
+func (l *locator) isPlaceholder(a *Allocation) bool {
+	v := a.Version
+	if a.Ref != "" || v.Part(0)+v.Part(1)+v.Part(2) > 0 || l.b.Ledger.Get(l.b.Declared) != nil {
+		return false
+	}
+	for _, other := range l.b.Ledger {
+		if other.IsByTesd() && other.Version.Compare(l.b.Declared) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // branchedBefore reports whether HEAD is a maintenance branch that starts at the tag of the version tagged, while a later
