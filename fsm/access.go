@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
 )
 
 // Verb names a group of requests that a caller may be allowed to make.
@@ -162,56 +165,56 @@ func (t *Trust) check(c *checker) {
 
 func (RevokeAccess) check(*checker) {}
 
-func (o AllowAccess) encode(e *encoder) {
+func (o AllowAccess) encode(e *codec.Encoder) {
 	o.Grant.encode(e)
 }
 
-func decodeAllowAccess(d *decoder) Op { return AllowAccess{decodeGrant(d)} }
+func decodeAllowAccess(d *codec.Decoder) Op { return AllowAccess{decodeGrant(d)} }
 
-func (o RevokeAccess) encode(e *encoder) {
-	e.string(o.Name)
-	e.bool(o.Trust)
+func (o RevokeAccess) encode(e *codec.Encoder) {
+	e.String(o.Name)
+	e.Bool(o.Trust)
 }
 
-func decodeRevokeAccess(d *decoder) Op { return RevokeAccess{d.string(), d.bool()} }
+func decodeRevokeAccess(d *codec.Decoder) Op { return RevokeAccess{d.String(), d.Bool()} }
 
 func (AllowAccess) appendRequest(dst []byte) []byte  { return dst }
 func (RevokeAccess) appendRequest(dst []byte) []byte { return dst }
 
-func (g *Grant) encode(e *encoder) {
-	e.string(g.Name)
-	e.uint(uint64(len(g.Rules)))
+func (g *Grant) encode(e *codec.Encoder) {
+	e.String(g.Name)
+	e.Uint(uint64(len(g.Rules)))
 	for _, rule := range g.Rules {
-		e.since(6, rule.Verb == VerbBackup)
-		e.string(string(rule.Verb))
-		e.string(rule.Entities)
+		e.Since(6, rule.Verb == VerbBackup)
+		e.String(string(rule.Verb))
+		e.String(rule.Entities)
 	}
-	e.string(g.Registries)
-	e.uint(uint64(g.Expires))
-	e.fixed(g.Secret[:])
-	e.uint(g.Number)
-	e.uint(uint64(g.Created))
-	e.string(g.CreatedBy)
-	e.bool(g.Trust != nil)
+	e.String(g.Registries)
+	e.Uint(uint64(g.Expires))
+	e.Fixed(g.Secret[:])
+	e.Uint(g.Number)
+	e.Uint(uint64(g.Created))
+	e.String(g.CreatedBy)
+	e.Bool(g.Trust != nil)
 	if t := g.Trust; t != nil {
-		e.string(t.Issuer)
-		e.string(t.Audience)
-		e.uint(uint64(len(t.Claims)))
+		e.String(t.Issuer)
+		e.String(t.Audience)
+		e.Uint(uint64(len(t.Claims)))
 		for _, claim := range t.Claims {
-			e.string(claim.Name)
-			e.string(claim.Glob)
+			e.String(claim.Name)
+			e.String(claim.Glob)
 		}
 	}
 }
 
-func decodeGrant(d *decoder) Grant {
-	g := Grant{Name: d.string()}
-	g.Rules = decodeList(d, func() Rule { return Rule{Verb(d.string()), d.string()} })
-	g.Registries, g.Expires, g.Secret = d.string(), int64(d.uint()), d.hash()
-	g.Number, g.Created, g.CreatedBy = d.uint(), int64(d.uint()), d.string()
-	if d.bool() {
-		g.Trust = &Trust{Issuer: d.string(), Audience: d.string()}
-		g.Trust.Claims = decodeList(d, func() Claim { return Claim{d.string(), d.string()} })
+func decodeGrant(d *codec.Decoder) Grant {
+	g := Grant{Name: d.String()}
+	g.Rules = codec.List(d, func() Rule { return Rule{Verb(d.String()), d.String()} })
+	g.Registries, g.Expires, g.Secret = d.String(), int64(d.Uint()), d.Hash()
+	g.Number, g.Created, g.CreatedBy = d.Uint(), int64(d.Uint()), d.String()
+	if d.Bool() {
+		g.Trust = &Trust{Issuer: d.String(), Audience: d.String()}
+		g.Trust.Claims = codec.List(d, func() Claim { return Claim{d.String(), d.String()} })
 	}
 	return g
 }
@@ -220,9 +223,9 @@ func decodeGrant(d *decoder) Grant {
 func (g *Grant) sameAs(other *Grant) bool {
 	bytes := func(g Grant) string {
 		g.Number, g.Created, g.CreatedBy = 0, 0, ""
-		e := encoder{}
+		e := codec.Encoder{}
 		g.encode(&e)
-		return string(e.buf)
+		return string(e.Buf)
 	}
 	return bytes(*g) == bytes(*other)
 }
@@ -237,15 +240,15 @@ type access struct {
 
 func newAccess(changes uint64, grants []*Grant) *access {
 	a := &access{changes: changes, grants: grants, secrets: make(map[Hash]*Grant)}
-	e := encoder{}
-	e.uint(changes)
+	e := codec.Encoder{}
+	e.Uint(changes)
 	for _, g := range grants {
 		g.encode(&e)
 		if g.Secret != (Hash{}) {
 			a.secrets[g.Secret] = g
 		}
 	}
-	a.sum = newDigest("tesd access").bytes(e.buf).sum()
+	a.sum = digest.New("tesd access").Bytes(e.Buf).Hash()
 	return a
 }
 
@@ -328,10 +331,10 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 
 func (m *Machine) setAccess(a *access) {
 	if m.access != nil {
-		m.sum.sub(m.access.sum)
+		m.sum.Sub(m.access.sum)
 	}
 	m.access = a
-	m.sum.add(a.sum)
+	m.sum.Add(a.sum)
 }
 
 // Identify returns the caller whose token has this SHA-256.

@@ -3,6 +3,10 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/revisions"
 )
 
 // Apply makes a registry match a list of entities. Versions of entities that exist stay, whatever the list says. With
@@ -16,20 +20,20 @@ func (Apply) kind() Kind { return KindApply }
 
 func (op Apply) check(c *checker) { checkEntities(c, op.Entities) }
 
-func (op Apply) encode(e *encoder) {
-	e.bool(op.Prune)
+func (op Apply) encode(e *codec.Encoder) {
+	e.Bool(op.Prune)
 	encodeEntities(e, op.Entities)
 }
 
-func decodeApply(d *decoder) Op { return Apply{Prune: d.bool(), Entities: decodeEntities(d)} }
+func decodeApply(d *codec.Decoder) Op { return Apply{Prune: d.Bool(), Entities: decodeEntities(d)} }
 
 // appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
 func (op Apply) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.uint("count", uint64(len(op.Entities)))
-	o.bool("prune", op.Prune)
-	o.string("sha256", hashEntities(op.Entities))
-	return o.close()
+	o := canonical.Open(dst)
+	o.Uint("count", uint64(len(op.Entities)))
+	o.Bool("prune", op.Prune)
+	o.String("sha256", hashEntities(op.Entities))
+	return o.Close()
 }
 
 // named returns the entities of the list, and those that the command deletes.
@@ -84,7 +88,7 @@ func (r *registry) planApply(level uint64, op *Apply) (*applied, *Refusal) {
 		e := r.inherit(op.Entities[i])
 		old, known := r.slots.Get(e.ID)
 		exists := known && !old.gone
-		next := newSlot(r.id, &e, revisions{})
+		next := newSlot(r.id, &e, revisions.List{})
 		switch {
 		case exists:
 			e.CurrentVersion, next.revs = old.version, old.revs

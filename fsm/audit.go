@@ -1,6 +1,11 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
+)
 
 // Audit adds an entry to the audit log, for a change outside the state machine such as a new member. The machine
 // itself logs changes to tokens, trusts, signing keys and registries.
@@ -33,13 +38,13 @@ func (op Audit) check(c *checker) {
 	c.text("detail", op.Detail, MaxText)
 }
 
-func (op Audit) encode(e *encoder) {
-	e.string(op.Action)
-	e.string(op.Subject)
-	e.string(op.Detail)
+func (op Audit) encode(e *codec.Encoder) {
+	e.String(op.Action)
+	e.String(op.Subject)
+	e.String(op.Detail)
 }
 
-func decodeAudit(d *decoder) Op { return Audit{d.string(), d.string(), d.string()} }
+func decodeAudit(d *codec.Decoder) Op { return Audit{d.String(), d.String(), d.String()} }
 
 func (op Audit) administer(m *Machine, c *Command) *Refusal {
 	m.audit(c, op)
@@ -58,15 +63,15 @@ func (m *Machine) audit(c *Command, what Audit) {
 }
 
 func (m *Machine) appendAudit(entry AuditEntry) {
-	m.sum.add(entry.hash())
+	m.sum.Add(entry.hash())
 	if m.auditLog = append(m.auditLog, entry); len(m.auditLog) > MaxAudit {
-		m.sum.sub(m.auditLog[0].hash())
+		m.sum.Sub(m.auditLog[0].hash())
 		m.auditLog = m.auditLog[1:]
 	}
 }
 
 func (a AuditEntry) hash() Hash {
-	return newDigest("tesd audit").uint(a.Number).uint(uint64(a.Timestamp)).string(a.Actor).string(a.Action).string(a.Subject).string(a.Detail).sum()
+	return digest.New("tesd audit").Uint(a.Number).Uint(uint64(a.Timestamp)).String(a.Actor).String(a.Action).String(a.Subject).String(a.Detail).Hash()
 }
 
 // audit describes the creation of a grant.

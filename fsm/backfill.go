@@ -118,14 +118,14 @@ func (p posting) setHorizons() {
 
 // setHorizon keeps the first horizon of an entity.
 func (l *ledger) setHorizon(s *slot, text string) {
-	if key := tableHorizons + s.def.ID; l.records.get(key) == nil {
+	if key := tableHorizons + s.def.ID; l.records.Get(key) == nil {
 		l.set(key, []byte(text))
 	}
 }
 
 // horizon returns the version below which the ledger may lack versions of an entity. It is zero if none are missing.
 func (l *ledger) horizon(s *slot) version.Version {
-	if text := l.records.get(tableHorizons + s.def.ID); text != nil {
+	if text := l.records.Get(tableHorizons + s.def.ID); text != nil {
 		return s.parse(string(text))
 	}
 	return version.Version{}

@@ -1,6 +1,11 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
 
 // Bump increments the version of one entity, of several targets, or, if it names neither, of all entities.
 type Bump struct {
@@ -73,57 +78,57 @@ func (b Batch) check(c *checker) {
 	})
 }
 
-func (b Bump) encode(e *encoder) {
-	e.byte(byte(b.Scope))
-	e.since(4, b.Scope > Patch)
-	e.since(6, b.Scope == Next || b.From != "" || b.Once || b.Targets != nil)
-	more := e.since(4, b.Preid != "" || b.Version != "" || b.Ref != "")
-	e.flags(b.Cascade, more, b.From != "", b.Once, b.Targets != nil)
-	e.string(b.EntityID)
-	e.string(b.ExpectedVersion)
-	e.string(b.Reason)
+func (b Bump) encode(e *codec.Encoder) {
+	e.Byte(byte(b.Scope))
+	e.Since(4, b.Scope > Patch)
+	e.Since(6, b.Scope == Next || b.From != "" || b.Once || b.Targets != nil)
+	more := e.Since(4, b.Preid != "" || b.Version != "" || b.Ref != "")
+	e.Flags(b.Cascade, more, b.From != "", b.Once, b.Targets != nil)
+	e.String(b.EntityID)
+	e.String(b.ExpectedVersion)
+	e.String(b.Reason)
 	if more {
-		e.string(b.Preid)
-		e.string(b.Version)
-		e.string(b.Ref)
+		e.String(b.Preid)
+		e.String(b.Version)
+		e.String(b.Ref)
 	}
 	if b.From != "" {
-		e.string(b.From)
+		e.String(b.From)
 	}
 	if b.Targets != nil {
-		e.uint(uint64(len(*b.Targets)))
+		e.Uint(uint64(len(*b.Targets)))
 		for _, t := range *b.Targets {
-			e.string(t.EntityID)
-			e.byte(byte(t.Scope))
-			e.string(t.Version)
-			e.string(t.Preid)
-			e.string(t.From)
+			e.String(t.EntityID)
+			e.Byte(byte(t.Scope))
+			e.String(t.Version)
+			e.String(t.Preid)
+			e.String(t.From)
 		}
 	}
 }
 
-func decodeBump(d *decoder) Op {
-	scope, flags := Scope(d.byte()), d.flags(5)
-	b := Bump{Scope: scope, Cascade: flags&1 != 0, Once: flags&8 != 0, EntityID: d.string(), ExpectedVersion: d.string(), Reason: d.string()}
+func decodeBump(d *codec.Decoder) Op {
+	scope, flags := Scope(d.Byte()), d.Flags(5)
+	b := Bump{Scope: scope, Cascade: flags&1 != 0, Once: flags&8 != 0, EntityID: d.String(), ExpectedVersion: d.String(), Reason: d.String()}
 	if flags&2 != 0 {
-		b.Preid, b.Version, b.Ref = d.string(), d.string(), d.string()
+		b.Preid, b.Version, b.Ref = d.String(), d.String(), d.String()
 	}
-	b.From = d.optional(flags&4 != 0)
+	b.From = d.Optional(flags&4 != 0)
 	if flags&16 != 0 {
-		b.Targets = new(decodeList(d, func() Target { return Target{d.string(), Scope(d.byte()), d.string(), d.string(), d.string()} }))
+		b.Targets = new(codec.List(d, func() Target { return Target{d.String(), Scope(d.Byte()), d.String(), d.String(), d.String()} }))
 	}
 	return b
 }
 
-func (b Batch) encode(e *encoder) {
-	e.uint(uint64(len(b.Requests)))
+func (b Batch) encode(e *codec.Encoder) {
+	e.Uint(uint64(len(b.Requests)))
 	for _, r := range b.Requests {
 		r.encode(e)
 	}
 }
 
-func decodeBatch(d *decoder) Op {
-	batch := Batch{Requests: make([]Bump, d.countTo(MaxBatch))}
+func decodeBatch(d *codec.Decoder) Op {
+	batch := Batch{Requests: make([]Bump, d.CountTo(MaxBatch))}
 	for i := range batch.Requests {
 		batch.Requests[i] = decodeBump(d).(Bump)
 	}
@@ -134,38 +139,38 @@ func (b Bump) appendRequest(dst []byte) []byte { return b.appendJSON(dst, true, 
 
 // appendJSON appends the bump as canonical JSON. In a batch it has no dryRun field. Only a reservation has a claim.
 func (b Bump) appendJSON(dst []byte, alone bool, claim *ReleaseClaim) []byte {
-	o := openObject(dst)
-	o.bool("cascade", b.Cascade)
+	o := canonical.Open(dst)
+	o.Bool("cascade", b.Cascade)
 	if claim != nil {
-		o.name("claim")
-		o.dst = claim.appendJSON(o.dst)
+		o.Name("claim")
+		o.Dst = claim.appendJSON(o.Dst)
 	}
 	if alone {
-		o.bool("dryRun", false)
+		o.Bool("dryRun", false)
 	}
-	o.optional("entityId", b.EntityID)
-	o.optional("expectedVersion", b.ExpectedVersion)
-	o.optional("from", b.From)
-	o.flag("once", b.Once)
-	o.optional("preid", b.Preid)
-	o.optional("reason", b.Reason)
-	o.optional("ref", b.Ref)
+	o.Optional("entityId", b.EntityID)
+	o.Optional("expectedVersion", b.ExpectedVersion)
+	o.Optional("from", b.From)
+	o.Flag("once", b.Once)
+	o.Optional("preid", b.Preid)
+	o.Optional("reason", b.Reason)
+	o.Optional("ref", b.Ref)
 	if b.Targets != nil {
-		o.name("targets")
-		o.dst = appendArray(o.dst, len(*b.Targets), func(dst []byte, i int) []byte { return (*b.Targets)[i].appendJSON(dst) })
+		o.Name("targets")
+		o.Dst = canonical.AppendArray(o.Dst, len(*b.Targets), func(dst []byte, i int) []byte { return (*b.Targets)[i].appendJSON(dst) })
 	} else if b.Version == "" {
-		o.string("scope", b.Scope.String())
+		o.String("scope", b.Scope.String())
 	}
-	o.optional("version", b.Version)
-	return o.close()
+	o.Optional("version", b.Version)
+	return o.Close()
 }
 
 func (b Batch) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.bool("dryRun", false)
-	o.name("requests")
-	o.dst = appendArray(o.dst, len(b.Requests), func(dst []byte, i int) []byte { return b.Requests[i].appendJSON(dst, false, nil) })
-	return o.close()
+	o := canonical.Open(dst)
+	o.Bool("dryRun", false)
+	o.Name("requests")
+	o.Dst = canonical.AppendArray(o.Dst, len(b.Requests), func(dst []byte, i int) []byte { return b.Requests[i].appendJSON(dst, false, nil) })
+	return o.Close()
 }
 
 func (b Bump) execute(d *draft) (Result, *Refusal)  { return d.bump(b.plan(d.view())) }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -71,8 +72,8 @@ func (c *checker) name(path, s string) {
 
 // revision checks a revision that goes into a receipt whether or not the registry has it.
 func (c *checker) revision(path string, n uint64) {
-	if n > maxJSONInteger {
-		c.add(path, "is above %d, the largest integer that a receipt can contain", uint64(maxJSONInteger))
+	if n > canonical.MaxInteger {
+		c.add(path, "is above %d, the largest integer that a receipt can contain", uint64(canonical.MaxInteger))
 	}
 }
 

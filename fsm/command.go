@@ -2,6 +2,9 @@ package fsm
 
 import (
 	"fmt"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
 )
 
 // Command is one request to the registry: who asks, under which conditions, and for what.
@@ -23,7 +26,7 @@ func (c *Command) Caller() Caller { return Caller{Actor: c.Actor, Grant: c.Grant
 type Op interface {
 	kind() Kind
 	check(c *checker) // reports validation errors that need no state
-	encode(e *encoder)
+	encode(e *codec.Encoder)
 
 	// appendRequest appends the request as canonical JSON, with defaults filled in. Receipts contain
 	// these bytes, and an idempotency key is compared by their hash. So leave out a field that a later
@@ -74,23 +77,23 @@ func (c *Command) checkAt(level uint64) []Problem {
 }
 
 // EncodeCommand appends the command in the binary form that the log contains and nodes send each other.
-func EncodeCommand(dst []byte, c Command) []byte { return c.encode(dst).buf }
+func EncodeCommand(dst []byte, c Command) []byte { return c.encode(dst).Buf }
 
-func (c *Command) encode(dst []byte) encoder {
-	e := encoder{buf: dst, level: c.Kind().spec().level}
+func (c *Command) encode(dst []byte) codec.Encoder {
+	e := codec.Encoder{Buf: dst, Level: c.Kind().spec().level}
 	if dst == nil {
-		e.buf = make([]byte, 0, 64+len(c.Registry)+len(c.Actor)+len(c.Key)) // enough for most bumps
+		e.Buf = make([]byte, 0, 64+len(c.Registry)+len(c.Actor)+len(c.Key)) // enough for most bumps
 	}
-	e.byte(byte(c.Kind()))
-	e.string(c.Registry)
-	e.string(c.Actor)
-	e.string(c.Key)
-	e.flags(c.IfMatch != nil, e.since(5, c.Grant != 0))
+	e.Byte(byte(c.Kind()))
+	e.String(c.Registry)
+	e.String(c.Actor)
+	e.String(c.Key)
+	e.Flags(c.IfMatch != nil, e.Since(5, c.Grant != 0))
 	if c.IfMatch != nil {
-		e.uint(*c.IfMatch)
+		e.Uint(*c.IfMatch)
 	}
 	if c.Grant != 0 {
-		e.uint(c.Grant)
+		e.Uint(c.Grant)
 	}
 	c.Op.encode(&e)
 	return e
@@ -99,19 +102,19 @@ func (c *Command) encode(dst []byte) encoder {
 // DecodeCommand reads what [EncodeCommand] wrote. It returns [ErrNewerFormat] for a command that this
 // build does not know.
 func DecodeCommand(b []byte) (Command, error) {
-	d := decoder{buf: b}
-	kind := Kind(d.byte())
+	d := codec.Decoder{Buf: b}
+	kind := Kind(d.Byte())
 	if kind == KindBump { // the state keeps strings of other commands, which would keep the whole text
-		d.text = string(b)
+		d.Text = string(b)
 	}
-	c := Command{Registry: d.string(), Actor: d.string(), Key: d.string()}
-	flags := d.flags(2)
+	c := Command{Registry: d.String(), Actor: d.String(), Key: d.String()}
+	flags := d.Flags(2)
 	if flags&1 != 0 {
-		revision := d.uint()
+		revision := d.Uint()
 		c.IfMatch = &revision
 	}
 	if flags&2 != 0 {
-		c.Grant = d.uint()
+		c.Grant = d.Uint()
 	}
 	if decode := kind.spec().decode; decode != nil {
 		c.Op = decode(&d)
@@ -121,7 +124,7 @@ func DecodeCommand(b []byte) (Command, error) {
 	if op, ok := c.Op.(Upgrade); ok && op.Level > MaxLevel {
 		return Command{}, fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", op.Level, MaxLevel, ErrNewerFormat)
 	}
-	if err := d.finish(); err != nil {
+	if err := d.Finish(); err != nil {
 		return Command{}, fmt.Errorf("decoding a %v command: %w", kind, err)
 	}
 	return c, nil
@@ -130,12 +133,12 @@ func DecodeCommand(b []byte) (Command, error) {
 // requestHash returns a hash of what the command asks for. Two commands with the same idempotency key
 // must have the same. request is the result of appendRequest.
 func (c *Command) requestHash(request []byte) (hash [16]byte) {
-	d := newDigest("tesd request").uint(uint64(c.Kind())).string(c.Registry).bool(c.IfMatch != nil)
+	d := digest.New("tesd request").Uint(uint64(c.Kind())).String(c.Registry).Bool(c.IfMatch != nil)
 	if c.IfMatch != nil {
-		d = d.uint(*c.IfMatch)
+		d = d.Uint(*c.IfMatch)
 	}
 	put, ok := c.Op.(Put)
-	sum := d.bool(ok && put.CreateOnly).bytes(request).sum()
+	sum := d.Bool(ok && put.CreateOnly).Bytes(request).Hash()
 	copy(hash[:], sum[:])
 	return hash
 }

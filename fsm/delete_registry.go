@@ -1,15 +1,17 @@
 package fsm
 
+import "github.com/tesd/tesd/fsm/internal/codec"
+
 // DeleteRegistry removes a registry with its history. A tombstone keeps its id, and so its versions, from being reused.
 type DeleteRegistry struct{}
 
 func (DeleteRegistry) kind() Kind                      { return kindDeleteRegistry }
 func (DeleteRegistry) check(*checker)                  {}
-func (DeleteRegistry) encode(*encoder)                 {}
+func (DeleteRegistry) encode(*codec.Encoder)           {}
 func (DeleteRegistry) appendRequest(dst []byte) []byte { return dst }
 func (DeleteRegistry) reach(r *registry) int           { return r.slots.Len() }
 
-func decodeDeleteRegistry(*decoder) Op { return DeleteRegistry{} }
+func decodeDeleteRegistry(*codec.Decoder) Op { return DeleteRegistry{} }
 
 func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 	m, r := d.m, d.r
@@ -17,19 +19,19 @@ func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refuseShape([]Problem{{"", "the default registry cannot be deleted"}})
 	}
 	for _, s := range r.slots.Values() {
-		m.sum.sub(s.sum)
+		m.sum.Sub(s.sum)
 	}
 	for v := range r.holds.after(0) {
-		m.sum.sub(v.hash(r.id))
+		m.sum.Sub(v.hash(r.id))
 		delete(m.reservationKeys, v.key)
 	}
 	if h := r.holds; h != nil {
 		h.runs.Scan(func(key string, last uint64) bool {
-			m.sum.sub(parseRun(key, last).hash(r.id))
+			m.sum.Sub(parseRun(key, last).hash(r.id))
 			return true
 		})
 		h.reverts.Scan(func(revision uint64, mark revertMark) bool {
-			m.sum.sub(mark.hash(r.id, revision))
+			m.sum.Sub(mark.hash(r.id, revision))
 			return true
 		})
 	}

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Limits of a [Describe]. They bound the time for which one transaction delays other writes.
@@ -120,72 +123,72 @@ func (p Package) check(c *checker) {
 	c.err("name", CheckPackageName(p.Name))
 }
 
-func (op Describe) encode(e *encoder) {
-	e.uint(uint64(len(op.Versions)))
+func (op Describe) encode(e *codec.Encoder) {
+	e.Uint(uint64(len(op.Versions)))
 	for _, v := range op.Versions {
 		for _, text := range []string{v.EntityID, v.Version, v.Commit, v.Tag, v.Repository, v.URL, v.Notes} {
-			e.string(text)
+			e.String(text)
 		}
-		e.uint(uint64(len(v.Packages)))
+		e.Uint(uint64(len(v.Packages)))
 		for _, p := range v.Packages {
-			e.string(p.Ecosystem)
-			e.string(p.Name)
+			e.String(p.Ecosystem)
+			e.String(p.Name)
 		}
-		e.uint(uint64(len(v.Requires)))
+		e.Uint(uint64(len(v.Requires)))
 		for _, r := range v.Requires {
-			e.string(r.Ecosystem)
-			e.string(r.Name)
-			e.string(r.Range)
+			e.String(r.Ecosystem)
+			e.String(r.Name)
+			e.String(r.Range)
 		}
 	}
 }
 
-func decodeDescribe(d *decoder) Op {
-	decodePackage := func() Package { return Package{d.string(), d.string()} }
-	return Describe{decodeList(d, func() Described {
-		return Described{d.string(), d.string(), Details{
-			Commit: d.string(), Tag: d.string(), Repository: d.string(), URL: d.string(), Notes: d.string(),
-			Packages: decodeList(d, decodePackage),
-			Requires: decodeList(d, func() Requirement { return Requirement{decodePackage(), d.string()} }),
+func decodeDescribe(d *codec.Decoder) Op {
+	decodePackage := func() Package { return Package{d.String(), d.String()} }
+	return Describe{codec.List(d, func() Described {
+		return Described{d.String(), d.String(), Details{
+			Commit: d.String(), Tag: d.String(), Repository: d.String(), URL: d.String(), Notes: d.String(),
+			Packages: codec.List(d, decodePackage),
+			Requires: codec.List(d, func() Requirement { return Requirement{decodePackage(), d.String()} }),
 		}}
 	})}
 }
 
 func (op Describe) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.name("versions")
-	o.dst = appendArray(o.dst, len(op.Versions), func(dst []byte, i int) []byte { return op.Versions[i].appendJSON(dst) })
-	return o.close()
+	o := canonical.Open(dst)
+	o.Name("versions")
+	o.Dst = canonical.AppendArray(o.Dst, len(op.Versions), func(dst []byte, i int) []byte { return op.Versions[i].appendJSON(dst) })
+	return o.Close()
 }
 
 func (v *Described) appendJSON(dst []byte) []byte {
-	openPackage := func(dst []byte, p Package) *object {
-		o := openObject(dst)
-		o.string("ecosystem", p.Ecosystem)
-		o.string("name", p.Name)
+	openPackage := func(dst []byte, p Package) *canonical.Object {
+		o := canonical.Open(dst)
+		o.String("ecosystem", p.Ecosystem)
+		o.String("name", p.Name)
 		return &o
 	}
-	o := openObject(dst)
-	o.string("commit", v.Commit)
-	o.string("entityId", v.EntityID)
-	o.optional("notes", v.Notes)
+	o := canonical.Open(dst)
+	o.String("commit", v.Commit)
+	o.String("entityId", v.EntityID)
+	o.Optional("notes", v.Notes)
 	if len(v.Packages) > 0 {
-		o.name("packages")
-		o.dst = appendArray(o.dst, len(v.Packages), func(dst []byte, i int) []byte { return openPackage(dst, v.Packages[i]).close() })
+		o.Name("packages")
+		o.Dst = canonical.AppendArray(o.Dst, len(v.Packages), func(dst []byte, i int) []byte { return openPackage(dst, v.Packages[i]).Close() })
 	}
-	o.optional("repository", v.Repository)
+	o.Optional("repository", v.Repository)
 	if len(v.Requires) > 0 {
-		o.name("requires")
-		o.dst = appendArray(o.dst, len(v.Requires), func(dst []byte, i int) []byte {
+		o.Name("requires")
+		o.Dst = canonical.AppendArray(o.Dst, len(v.Requires), func(dst []byte, i int) []byte {
 			requirement := openPackage(dst, v.Requires[i].Package)
-			requirement.string("range", v.Requires[i].Range)
-			return requirement.close()
+			requirement.String("range", v.Requires[i].Range)
+			return requirement.Close()
 		})
 	}
-	o.optional("tag", v.Tag)
-	o.optional("url", v.URL)
-	o.string("version", v.Version)
-	return o.close()
+	o.Optional("tag", v.Tag)
+	o.Optional("url", v.URL)
+	o.String("version", v.Version)
+	return o.Close()
 }
 
 // resolve refuses versions that have not been released, and reports whether one of the others lacks details.

@@ -7,6 +7,8 @@ import (
 	"iter"
 	"strconv"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // storedDetails are the details as a ledger entry holds them. The zero value means that a version has none.
@@ -15,17 +17,17 @@ type storedDetails struct {
 	rest        []byte // the encoding of a detailsBody, which most readers of the ledger do not need
 }
 
-func (s *storedDetails) encode(e *encoder) {
-	e.string(s.commit)
-	e.string(s.tag)
-	e.bytes(s.rest)
+func (s *storedDetails) encode(e *codec.Encoder) {
+	e.String(s.commit)
+	e.String(s.tag)
+	e.Bytes(s.rest)
 }
 
-func decodeStoredDetails(d *decoder, present bool) storedDetails {
+func decodeStoredDetails(d *codec.Decoder, present bool) storedDetails {
 	if !present {
 		return storedDetails{}
 	}
-	return storedDetails{d.string(), d.string(), d.bytes()}
+	return storedDetails{d.String(), d.String(), d.Bytes()}
 }
 
 // A detailsBody holds the details that only some queries need. Packages are stored as ordinals, because all versions of
@@ -44,17 +46,17 @@ type notesLocation struct {
 }
 
 func (s *storedDetails) body() detailsBody {
-	d := decoder{buf: s.rest}
-	return detailsBody{d.bytes(), decodeList(&d, d.uint), notesLocation{d.uint(), d.uint()}, d.string(), d.string()}
+	d := codec.Decoder{Buf: s.rest}
+	return detailsBody{d.Bytes(), codec.List(&d, d.Uint), notesLocation{d.Uint(), d.Uint()}, d.String(), d.String()}
 }
 
 // requirements iterates over the ordinals of the required packages, and their ranges.
 func (s *storedDetails) requirements() iter.Seq2[uint64, []byte] {
 	return func(yield func(uint64, []byte) bool) {
-		body := decoder{buf: s.rest}
-		pairs := decoder{buf: body.bytes()}
-		for len(pairs.buf) > 0 {
-			if !yield(pairs.uint(), pairs.bytes()) {
+		body := codec.Decoder{Buf: s.rest}
+		pairs := codec.Decoder{Buf: body.Bytes()}
+		for len(pairs.Buf) > 0 {
+			if !yield(pairs.Uint(), pairs.Bytes()) {
 				return
 			}
 		}
@@ -71,25 +73,25 @@ func (l *ledger) packageOf(ordinal uint64) Package {
 
 // describe stores the details of an entry that has none, and indexes its requirements.
 func (l *ledger) describe(e ledgerEntry, details *Details, notes notesLocation) {
-	var requires, body encoder
+	var requires, body codec.Encoder
 	for _, r := range details.Requires {
 		ordinal := l.intern(r.key())
-		requires.uint(ordinal)
-		requires.string(r.Range)
+		requires.Uint(ordinal)
+		requires.String(r.Range)
 		if key := tableDependents + r.Name + separator + e.id + separator + r.Ecosystem; l.number(key) == 0 {
 			l.setNumber(key, ordinal)
 		}
 	}
-	body.bytes(requires.buf)
-	body.uint(uint64(len(details.Packages)))
+	body.Bytes(requires.Buf)
+	body.Uint(uint64(len(details.Packages)))
 	for _, p := range details.Packages {
-		body.uint(l.intern(p.key()))
+		body.Uint(l.intern(p.key()))
 	}
-	body.uint(notes.revision)
-	body.uint(notes.index)
-	body.string(details.Repository)
-	body.string(details.URL)
-	e.details = storedDetails{details.Commit, details.Tag, body.buf}
+	body.Uint(notes.revision)
+	body.Uint(notes.index)
+	body.String(details.Repository)
+	body.String(details.URL)
+	e.details = storedDetails{details.Commit, details.Tag, body.Buf}
 	l.put(e)
 }
 
@@ -144,7 +146,7 @@ func (r Registry) Dependents(name, from string) iter.Seq[Dependent] {
 			return
 		}
 		// The index lists every entity that has ever required the package, so that a bump need not update it.
-		for key, value := range r.r.ledger.records.scan(tableDependents+name+separator, from) {
+		for key, value := range r.r.ledger.records.Scan(tableDependents+name+separator, from) {
 			id, ecosystem, _ := strings.Cut(key, separator)
 			s := r.r.live(id)
 			if s == nil {
@@ -179,5 +181,5 @@ func (r Registry) Provider(p Package) (EntityVersion, bool) {
 // storedProvider returns the entity that details have made the provider of a package. It returns nil if there is none, or
 // if that entity was deleted.
 func (r *registry) storedProvider(p Package) *slot {
-	return r.live(string(r.ledger.records.get(tableProviders + p.key())))
+	return r.live(string(r.ledger.records.Get(tableProviders + p.key())))
 }

@@ -23,10 +23,21 @@
 //	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
 //	releases     release.go and outcome.go have their state, source.go their owners;
 //	             lease.go and progress.go have their commands
-//	ledger       ledger.go and refs.go store it in packed.go; posting.go and backfill.go write it
+//	ledger       ledger.go and refs.go store it; posting.go and backfill.go write it
 //	details      describe.go is the command; details.go stores and reads them
 //	reading      view.go, past.go, reservation_view.go, timeline.go, step.go
-//	persistence  snapshot.go, restore.go, codec.go
+//	persistence  snapshot.go, restore.go
+//
+// The packages below internal store bytes, and know nothing of commands:
+//
+//	codec      the binary format of entries and snapshots
+//	canonical  the JSON that is signed
+//	digest     the state hash
+//	tree       the ordered map for entities and reservations
+//	packed     the compact ordered map for the ledger
+//	blocks     the compressed history
+//	revisions  the revisions of one entity
+//	keylog     the idempotency keys, by age
 //
 // One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They
 // share memory: maps are copy-on-write B-trees, and histories are append-only.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -138,140 +140,140 @@ func (r *registry) inherit(e Entity) Entity {
 
 // AppendJSON appends the entity as canonical JSON (RFC 8785), absent fields left out.
 func (e *Entity) AppendJSON(dst []byte) []byte {
-	o := openObject(dst)
-	o.optional("apiEndpointPrefix", e.APIEndpointPrefix)
-	o.optional("cliCommandName", e.CLICommandName)
-	o.optional("currentVersion", e.CurrentVersion)
+	o := canonical.Open(dst)
+	o.Optional("apiEndpointPrefix", e.APIEndpointPrefix)
+	o.Optional("cliCommandName", e.CLICommandName)
+	o.Optional("currentVersion", e.CurrentVersion)
 	if len(e.DependsOn) > 0 {
-		o.name("dependsOn")
-		o.dst = appendArray(o.dst, len(e.DependsOn), func(dst []byte, i int) []byte {
-			d := openObject(dst)
-			d.string("from", e.DependsOn[i].From)
-			d.string("id", e.DependsOn[i].ID)
-			return d.close()
+		o.Name("dependsOn")
+		o.Dst = canonical.AppendArray(o.Dst, len(e.DependsOn), func(dst []byte, i int) []byte {
+			d := canonical.Open(dst)
+			d.String("from", e.DependsOn[i].From)
+			d.String("id", e.DependsOn[i].ID)
+			return d.Close()
 		})
 	}
-	o.optional("description", e.Description)
-	o.bool("displayInUi", e.DisplayInUI)
-	o.string("displayName", e.DisplayName)
-	o.name("files")
-	o.dst = appendArray(o.dst, len(e.Files), func(dst []byte, i int) []byte { return e.Files[i].appendJSON(dst) })
+	o.Optional("description", e.Description)
+	o.Bool("displayInUi", e.DisplayInUI)
+	o.String("displayName", e.DisplayName)
+	o.Name("files")
+	o.Dst = canonical.AppendArray(o.Dst, len(e.Files), func(dst []byte, i int) []byte { return e.Files[i].appendJSON(dst) })
 	if e.Group != nil {
-		o.string("group", *e.Group)
+		o.String("group", *e.Group)
 	}
-	o.string("id", e.ID)
-	o.optional("parentVersionId", e.ParentVersionID)
-	o.optional("scheme", e.Scheme)
-	o.string("type", string(e.Type))
-	o.string("updateStrategy", string(e.UpdateStrategy))
-	return o.close()
+	o.String("id", e.ID)
+	o.Optional("parentVersionId", e.ParentVersionID)
+	o.Optional("scheme", e.Scheme)
+	o.String("type", string(e.Type))
+	o.String("updateStrategy", string(e.UpdateStrategy))
+	return o.Close()
 }
 
 func (f *File) appendJSON(dst []byte) []byte {
-	o := openObject(dst)
-	o.optional("defaultVersion", f.DefaultVersion)
-	o.string("description", f.Description)
-	o.optional("from", f.From)
-	o.string("path", f.Path)
-	o.string("pattern", f.Pattern)
-	o.string("replacement", f.Replacement)
-	o.flag("required", f.Required)
-	return o.close()
+	o := canonical.Open(dst)
+	o.Optional("defaultVersion", f.DefaultVersion)
+	o.String("description", f.Description)
+	o.Optional("from", f.From)
+	o.String("path", f.Path)
+	o.String("pattern", f.Pattern)
+	o.String("replacement", f.Replacement)
+	o.Flag("required", f.Required)
+	return o.Close()
 }
 
-func (x *Entity) encode(e *encoder) {
-	e.string(x.ID)
-	e.string(string(x.Type))
-	e.string(x.CurrentVersion)
-	e.string(string(x.UpdateStrategy))
-	e.string(x.ParentVersionID)
+func (x *Entity) encode(e *codec.Encoder) {
+	e.String(x.ID)
+	e.String(string(x.Type))
+	e.String(x.CurrentVersion)
+	e.String(string(x.UpdateStrategy))
+	e.String(x.ParentVersionID)
 	// Files above the limit of the first release follow in a list of their own. So a log in which it refused a longer list
 	// keeps its meaning.
-	more := e.since(5, len(x.Files) > MaxFiles)
-	e.flags(x.DisplayInUI, e.since(5, len(x.DependsOn) > 0), more, e.since(6, x.Scheme != ""), e.since(6, x.Group != nil))
-	e.string(x.DisplayName)
-	e.string(x.Description)
-	e.string(x.APIEndpointPrefix)
-	e.string(x.CLICommandName)
+	more := e.Since(5, len(x.Files) > MaxFiles)
+	e.Flags(x.DisplayInUI, e.Since(5, len(x.DependsOn) > 0), more, e.Since(6, x.Scheme != ""), e.Since(6, x.Group != nil))
+	e.String(x.DisplayName)
+	e.String(x.Description)
+	e.String(x.APIEndpointPrefix)
+	e.String(x.CLICommandName)
 	first := min(len(x.Files), MaxFiles)
 	encodeFiles(e, x.Files[:first])
 	if more {
 		encodeFiles(e, x.Files[first:])
 	}
 	if len(x.DependsOn) > 0 {
-		e.uint(uint64(len(x.DependsOn)))
+		e.Uint(uint64(len(x.DependsOn)))
 		for _, d := range x.DependsOn {
-			e.string(d.ID)
-			e.string(d.From)
+			e.String(d.ID)
+			e.String(d.From)
 		}
 	}
 	if x.Scheme != "" {
-		e.string(x.Scheme)
+		e.String(x.Scheme)
 	}
 	if x.Group != nil {
-		e.string(*x.Group)
+		e.String(*x.Group)
 	}
 }
 
-func encodeFiles(e *encoder, files []File) {
-	e.uint(uint64(len(files)))
+func encodeFiles(e *codec.Encoder, files []File) {
+	e.Uint(uint64(len(files)))
 	for i := range files {
 		f := &files[i]
-		e.string(f.Path)
-		e.string(f.Pattern)
-		e.string(f.Replacement)
-		e.string(f.Description)
-		e.string(f.DefaultVersion)
-		if e.flags(f.Required, e.since(5, f.From != "")); f.From != "" {
-			e.string(f.From)
+		e.String(f.Path)
+		e.String(f.Pattern)
+		e.String(f.Replacement)
+		e.String(f.Description)
+		e.String(f.DefaultVersion)
+		if e.Flags(f.Required, e.Since(5, f.From != "")); f.From != "" {
+			e.String(f.From)
 		}
 	}
 }
 
-func decodeEntity(d *decoder) Entity {
+func decodeEntity(d *codec.Decoder) Entity {
 	x := Entity{
-		ID: d.string(), Type: EntityType(d.string()), CurrentVersion: d.string(), UpdateStrategy: Strategy(d.string()),
-		ParentVersionID: d.string(),
+		ID: d.String(), Type: EntityType(d.String()), CurrentVersion: d.String(), UpdateStrategy: Strategy(d.String()),
+		ParentVersionID: d.String(),
 	}
-	flags := d.flags(5)
+	flags := d.Flags(5)
 	x.DisplayInUI = flags&1 != 0
-	x.DisplayName, x.Description, x.APIEndpointPrefix, x.CLICommandName = d.string(), d.string(), d.string(), d.string()
+	x.DisplayName, x.Description, x.APIEndpointPrefix, x.CLICommandName = d.String(), d.String(), d.String(), d.String()
 	x.Files = decodeFiles(d, MaxFiles)
 	if flags&4 != 0 {
 		more := decodeFiles(d, MaxPlaces-MaxFiles)
 		if len(x.Files) < MaxFiles || len(more) == 0 {
-			d.fail()
+			d.Fail()
 		}
 		x.Files = append(x.Files, more...)
 	}
 	if flags&2 != 0 {
-		x.DependsOn = make([]Dependency, d.countTo(MaxDependencies))
+		x.DependsOn = make([]Dependency, d.CountTo(MaxDependencies))
 		for i := range x.DependsOn {
-			x.DependsOn[i] = Dependency{ID: d.string(), From: d.string()}
+			x.DependsOn[i] = Dependency{ID: d.String(), From: d.String()}
 		}
 		if len(x.DependsOn) == 0 {
-			d.fail()
+			d.Fail()
 		}
 	}
-	x.Scheme = d.optional(flags&8 != 0)
+	x.Scheme = d.Optional(flags&8 != 0)
 	if flags&16 != 0 {
-		x.Group = new(d.string())
+		x.Group = new(d.String())
 	}
 	return x
 }
 
-func decodeFiles(d *decoder, limit int) []File {
-	n := d.countTo(limit)
+func decodeFiles(d *codec.Decoder, limit int) []File {
+	n := d.CountTo(limit)
 	if n == 0 {
 		return nil
 	}
 	files := make([]File, n)
 	for i := range files {
 		f := &files[i]
-		*f = File{Path: d.string(), Pattern: d.string(), Replacement: d.string(), Description: d.string(), DefaultVersion: d.string()}
-		flags := d.flags(2)
+		*f = File{Path: d.String(), Pattern: d.String(), Replacement: d.String(), Description: d.String(), DefaultVersion: d.String()}
+		flags := d.Flags(2)
 		f.Required = flags&1 != 0
-		f.From = d.optional(flags&2 != 0)
+		f.From = d.Optional(flags&2 != 0)
 	}
 	return files
 }

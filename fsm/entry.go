@@ -8,6 +8,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/tesd/tesd/fsm/internal/blocks"
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Entry is one record of the replicated log.
@@ -24,9 +28,9 @@ const (
 	flagDeflate = 1
 	headerSize  = 6
 
-	compressAbove = 256 << 10 // bytes; a larger body is compressed
-	maxBody       = 256 << 20 // bytes of a body; a forged length may say more
-	maxStamp      = maxJSONInteger
+	compressAbove = 256 << 10      // bytes; a larger body is compressed
+	maxBody       = blocks.MaxSize // bytes of a body; a forged length may say more
+	maxStamp      = canonical.MaxInteger
 )
 
 // MaxCommands is the largest number of commands in an entry.
@@ -58,25 +62,25 @@ func JoinEntry(stamp int64, commands [][]byte) ([]byte, error) {
 	for _, c := range commands {
 		size += binary.MaxVarintLen32 + len(c)
 	}
-	e := encoder{buf: make([]byte, headerSize, size)}
-	e.uint(uint64(max(stamp, 0)))
-	e.uint(uint64(len(commands)))
+	e := codec.Encoder{Buf: make([]byte, headerSize, size)}
+	e.Uint(uint64(max(stamp, 0)))
+	e.Uint(uint64(len(commands)))
 	for _, c := range commands {
-		e.bytes(c)
+		e.Bytes(c)
 	}
-	if len(e.buf) > maxBody {
-		return nil, fmt.Errorf("entry of %d bytes, the limit is %d", len(e.buf), maxBody)
+	if len(e.Buf) > maxBody {
+		return nil, fmt.Errorf("entry of %d bytes, the limit is %d", len(e.Buf), maxBody)
 	}
 	flags := byte(0)
-	if body := e.buf[headerSize:]; len(e.buf) > compressAbove {
+	if body := e.Buf[headerSize:]; len(e.Buf) > compressAbove {
 		flags = flagDeflate
-		e = encoder{buf: make([]byte, headerSize, len(body)/4)}
-		e.uint(uint64(len(body)))
-		e.fixed(deflate(body))
+		e = codec.Encoder{Buf: make([]byte, headerSize, len(body)/4)}
+		e.Uint(uint64(len(body)))
+		e.Fixed(deflate(body))
 	}
-	e.buf[0], e.buf[1] = entryFormat, flags
-	binary.LittleEndian.PutUint32(e.buf[2:], checksum(e.buf[:2], e.buf[headerSize:]))
-	return e.buf, nil
+	e.Buf[0], e.Buf[1] = entryFormat, flags
+	binary.LittleEndian.PutUint32(e.Buf[2:], checksum(e.Buf[:2], e.Buf[headerSize:]))
+	return e.Buf, nil
 }
 
 // DecodeEntry reads what [EncodeEntry] wrote. It returns [ErrChecksum], [ErrNewerFormat] or [ErrBadEntry].
@@ -100,10 +104,10 @@ func DecodeEntry(b []byte) (Entry, error) {
 	switch b[1] {
 	case 0:
 	case flagDeflate:
-		d := decoder{buf: body}
-		size := d.uint()
-		raw, err := inflate(d.buf, size)
-		if d.err != nil || err != nil {
+		d := codec.Decoder{Buf: body}
+		size := d.Uint()
+		raw, err := inflate(d.Buf, size)
+		if d.Err != nil || err != nil {
 			return unreadable(), nil
 		}
 		body = raw
@@ -114,12 +118,12 @@ func DecodeEntry(b []byte) (Entry, error) {
 }
 
 func decodeBody(body []byte) (Entry, error) {
-	d := decoder{buf: body}
-	entry := Entry{Stamp: int64(min(d.uint(), maxStamp))}
-	entry.Commands = make([]Command, 0, d.countTo(MaxCommands))
+	d := codec.Decoder{Buf: body}
+	entry := Entry{Stamp: int64(min(d.Uint(), maxStamp))}
+	entry.Commands = make([]Command, 0, d.CountTo(MaxCommands))
 	for range cap(entry.Commands) {
-		frame := d.bytes()
-		if d.err != nil {
+		frame := d.Bytes()
+		if d.Err != nil {
 			break
 		}
 		c, err := DecodeCommand(frame)
@@ -130,7 +134,7 @@ func decodeBody(body []byte) (Entry, error) {
 		}
 		entry.Commands = append(entry.Commands, c)
 	}
-	if d.finish() != nil {
+	if d.Finish() != nil {
 		return unreadable(), nil
 	}
 	return entry, nil
@@ -141,7 +145,7 @@ type malformed struct{}
 
 func (malformed) kind() Kind                      { return 0 }
 func (malformed) check(*checker)                  {}
-func (malformed) encode(*encoder)                 {}
+func (malformed) encode(*codec.Encoder)           {}
 func (malformed) appendRequest(dst []byte) []byte { return dst }
 
 func unreadable() Entry { return Entry{Commands: []Command{{Op: malformed{}}}} }
@@ -166,11 +170,11 @@ func deflate(src []byte) []byte {
 // inflate decompresses src, which must give size bytes.
 func inflate(src []byte, size uint64) ([]byte, error) {
 	if size > maxBody {
-		return nil, errMalformed
+		return nil, codec.ErrMalformed
 	}
 	var out bytes.Buffer
 	if n, err := io.Copy(&out, io.LimitReader(flate.NewReader(bytes.NewReader(src)), int64(size)+1)); err != nil || uint64(n) != size {
-		return nil, errMalformed
+		return nil, codec.ErrMalformed
 	}
 	return out.Bytes(), nil
 }

@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
+
 // Freeze makes a registry refuse new bumps and reservations, or accept them again. It creates no transaction.
 type Freeze struct {
 	Frozen bool
@@ -13,18 +18,18 @@ func (op Freeze) check(c *checker) {
 	c.require(op.Frozen || op.Reason == "", "reason", "applies only to a freeze")
 }
 
-func (op Freeze) encode(e *encoder) {
-	e.bool(op.Frozen)
-	e.string(op.Reason)
+func (op Freeze) encode(e *codec.Encoder) {
+	e.Bool(op.Frozen)
+	e.String(op.Reason)
 }
 
-func decodeFreeze(d *decoder) Op { return Freeze{d.bool(), d.string()} }
+func decodeFreeze(d *codec.Decoder) Op { return Freeze{d.Bool(), d.String()} }
 
 func (op Freeze) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.bool("frozen", op.Frozen)
-	o.optional("reason", op.Reason)
-	return o.close()
+	o := canonical.Open(dst)
+	o.Bool("frozen", op.Frozen)
+	o.Optional("reason", op.Reason)
+	return o.Close()
 }
 
 func (op Freeze) execute(d *draft) (Result, *Refusal) {

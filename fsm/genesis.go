@@ -3,6 +3,8 @@ package fsm
 import (
 	"errors"
 	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Genesis bootstraps the cluster. It is the first command of the first leader. Later ones have no effect.
@@ -32,29 +34,29 @@ func (g Genesis) check(c *checker) {
 
 func (Lead) check(*checker) {}
 
-func (g Genesis) encode(e *encoder) {
-	e.string(g.ClusterID)
-	e.string(g.RegistryID)
-	e.string(g.KeyID)
-	e.bytes(g.Key)
-	e.uint(g.HistoryKeep)
+func (g Genesis) encode(e *codec.Encoder) {
+	e.String(g.ClusterID)
+	e.String(g.RegistryID)
+	e.String(g.KeyID)
+	e.Bytes(g.Key)
+	e.Uint(g.HistoryKeep)
 }
 
-func decodeGenesis(d *decoder) Op {
-	g := Genesis{ClusterID: d.string(), RegistryID: d.string(), KeyID: d.string()}
-	if key := d.bytes(); len(key) > 0 {
+func decodeGenesis(d *codec.Decoder) Op {
+	g := Genesis{ClusterID: d.String(), RegistryID: d.String(), KeyID: d.String()}
+	if key := d.Bytes(); len(key) > 0 {
 		g.Key = slices.Clone(key)
 	}
-	g.HistoryKeep = d.uint()
+	g.HistoryKeep = d.Uint()
 	return g
 }
 
-func (l Lead) encode(e *encoder) {
-	e.string(l.Node)
-	e.uint(l.Term)
+func (l Lead) encode(e *codec.Encoder) {
+	e.String(l.Node)
+	e.Uint(l.Term)
 }
 
-func decodeLead(d *decoder) Op { return Lead{d.string(), d.uint()} }
+func decodeLead(d *codec.Decoder) Op { return Lead{d.String(), d.Uint()} }
 
 func (Genesis) appendRequest(dst []byte) []byte { return dst }
 func (Lead) appendRequest(dst []byte) []byte    { return dst }

@@ -4,24 +4,26 @@ import (
 	"iter"
 	"strconv"
 
-	"github.com/tidwall/btree"
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
+	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
 // holds is the state of a registry's reservations and reverts. It is nil until the first of either.
 type holds struct {
-	runs         *btree.Map[string, uint64] // see run
-	reservations *btree.Map[uint64, *reservation]
-	open         *btree.Map[uint64, struct{}] // numbers of the open reservations
-	ended        *btree.Map[uint64, uint64]   // numbers of the final ones, by the revision of their end
-	abandoned    *btree.Map[uint64, uint64]   // likewise for the others
-	reverts      *btree.Map[uint64, revertMark]
+	runs         tree.Map[string, uint64] // see run
+	reservations tree.Map[uint64, *reservation]
+	open         tree.Map[uint64, struct{}] // numbers of the open reservations
+	ended        tree.Map[uint64, uint64]   // numbers of the final ones, by the revision of their end
+	abandoned    tree.Map[uint64, uint64]   // likewise for the others
+	reverts      tree.Map[uint64, revertMark]
 }
 
 func (d *draft) needHolds() {
 	if d.r.holds == nil {
 		d.r.holds = &holds{
-			btree.NewMap[string, uint64](0), btree.NewMap[uint64, *reservation](0), btree.NewMap[uint64, struct{}](0),
-			btree.NewMap[uint64, uint64](0), btree.NewMap[uint64, uint64](0), btree.NewMap[uint64, revertMark](0),
+			tree.New[string, uint64](), tree.New[uint64, *reservation](), tree.New[uint64, struct{}](),
+			tree.New[uint64, uint64](), tree.New[uint64, uint64](), tree.New[uint64, revertMark](),
 		}
 	}
 }
@@ -50,29 +52,29 @@ type reservation struct {
 }
 
 func (r *reservation) hash(registryID string) Hash {
-	return newDigest("tesd reservation").string(registryID).uint(r.number).uint(uint64(r.state)).uint(r.end).uint(uint64(r.born)).
-		bytes(r.key[:]).bytes(r.request[:]).bytes(r.previous[:]).bytes(r.data).sum()
+	return digest.New("tesd reservation").String(registryID).Uint(r.number).Uint(uint64(r.state)).Uint(r.end).Uint(uint64(r.born)).
+		Bytes(r.key[:]).Bytes(r.request[:]).Bytes(r.previous[:]).Bytes(r.data).Hash()
 }
 
-func (r *reservation) encode(e *encoder) {
-	e.uint(r.number)
-	e.byte(byte(r.state))
-	e.uint(r.end)
-	e.uint(uint64(r.born))
-	e.fixed(r.key[:])
-	e.fixed(r.request[:])
-	e.fixed(r.previous[:])
-	e.bytes(r.data)
+func (r *reservation) encode(e *codec.Encoder) {
+	e.Uint(r.number)
+	e.Byte(byte(r.state))
+	e.Uint(r.end)
+	e.Uint(uint64(r.born))
+	e.Fixed(r.key[:])
+	e.Fixed(r.request[:])
+	e.Fixed(r.previous[:])
+	e.Bytes(r.data)
 }
 
-func decodeReservation(d *decoder) *reservation {
-	r := &reservation{number: d.uint(), state: ReservationState(d.byte()), end: d.uint(), born: int64(d.uint())}
-	copy(r.key[:], d.fixed(uint64(len(r.key))))
-	copy(r.request[:], d.fixed(uint64(len(r.request))))
-	r.previous = d.hash()
-	r.data = append([]byte(nil), d.bytes()...)
+func decodeReservation(d *codec.Decoder) *reservation {
+	r := &reservation{number: d.Uint(), state: ReservationState(d.Byte()), end: d.Uint(), born: int64(d.Uint())}
+	copy(r.key[:], d.Fixed(uint64(len(r.key))))
+	copy(r.request[:], d.Fixed(uint64(len(r.request))))
+	r.previous = d.Hash()
+	r.data = append([]byte(nil), d.Bytes()...)
 	if r.state < Open || r.state > Committed {
-		d.fail()
+		d.Fail()
 	}
 	return r
 }
@@ -132,11 +134,11 @@ func (h *holds) after(number uint64) iter.Seq[*reservation] {
 func (d *draft) setReservation(v *reservation) {
 	h := d.r.holds
 	if old, ok := h.reservations.Set(v.number, v); ok {
-		d.m.sum.sub(old.hash(d.r.id))
+		d.m.sum.Sub(old.hash(d.r.id))
 		h.open.Delete(old.number)
 		h.abandoned.Delete(old.end)
 	}
-	d.m.sum.add(v.hash(d.r.id))
+	d.m.sum.Add(v.hash(d.r.id))
 	switch v.state {
 	case Open:
 		h.open.Set(v.number, struct{}{})
@@ -168,12 +170,12 @@ func (m *Machine) expireHolds(r *registry) {
 			return
 		}
 		h.reverts.Delete(revision)
-		m.sum.sub(mark.hash(r.id, revision))
+		m.sum.Sub(mark.hash(r.id, revision))
 	}
 }
 
 // expireReservations removes up to limit reservations of an index, with their idempotency keys.
-func (m *Machine) expireReservations(r *registry, index *btree.Map[uint64, uint64], limit int) {
+func (m *Machine) expireReservations(r *registry, index tree.Map[uint64, uint64], limit int) {
 	for range limit {
 		end, number, ok := index.Min()
 		v := r.holds.reservation(number)
@@ -184,6 +186,6 @@ func (m *Machine) expireReservations(r *registry, index *btree.Map[uint64, uint6
 		r.ledger.forgetRelease(v)
 		r.holds.reservations.Delete(number)
 		delete(m.reservationKeys, v.key)
-		m.sum.sub(v.hash(r.id))
+		m.sum.Sub(v.hash(r.id))
 	}
 }

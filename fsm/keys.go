@@ -3,8 +3,11 @@ package fsm
 import (
 	"crypto/sha256"
 	"math"
-	"sort"
 	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
+	"github.com/tesd/tesd/fsm/internal/keylog"
 )
 
 const (
@@ -52,42 +55,32 @@ func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte)
 	if !ok {
 		return false
 	}
-	k := m.keys.at(n)
-	if k.registry == noRegistry {
-		return k.request == request
+	k := m.keys.At(n)
+	if k.Registry == noRegistry {
+		return k.Request == request
 	}
-	return m.names[k.registry] == registryID
+	return m.names[k.Registry] == registryID
 }
 
 // noteScopedKey records that the state has a key that older releases would not find. A backup then needs isolationLevel.
 func (m *Machine) noteScopedKey() {
 	if m.level >= isolationLevel && !m.scopedKeys {
 		m.scopedKeys = true
-		m.sum.add(newDigest("tesd scoped keys").sum())
+		m.sum.Add(digest.New("tesd scoped keys").Hash())
 	}
 }
 
-// keyEntry says for which request a key was used, and what came of it.
-type keyEntry struct {
-	keyRecord
-	saved *savedResult // nil if the command made a transaction, from which the result is built again
-}
-
-// keyRecord is the part of an entry that every key has. It has no pointers, so the garbage collector
-// need not look at ten million of them.
-type keyRecord struct {
-	name     keyName
-	request  [16]byte // see Command.requestHash
-	born     int64    // on the age clock
-	revision uint64   // of the transaction, or of the registry if there was none
-	registry uint32   // ordinal; noRegistry if the registry does not exist
-	owner    keyOwner
-	hasSaved bool
-}
+// A keyEntry says for which request a key was used, and what came of it:
+//
+//   - Request is the result of [Command.requestHash], and Born is on the age clock.
+//   - Registry is the ordinal of the registry, or noRegistry if that did not exist.
+//   - Revision is that of the transaction, or of the registry if there was none.
+//   - Saved is nil if the command made a transaction, from which the result is built again.
+type keyEntry = keylog.Entry[savedResult]
 
 // A keyOwner identifies the token that a key counts against, or is 0. A token may hold as many keys as remain free, so
 // it can never fill the table. Owners are not hashed, because a backup of a lower feature level omits them.
-type keyOwner uint16
+type keyOwner = uint16
 
 func (m *Machine) ownerOf(c *Command) keyOwner {
 	if c.Grant == 0 || m.level < LedgerLevel {
@@ -108,54 +101,54 @@ func (r *savedResult) refused() bool { return r != nil && r.refusal != nil }
 
 // encode writes the result. Unless words is set, it omits the messages of a refusal, which may differ
 // between builds.
-func (r *savedResult) encode(e *encoder, words bool) {
-	e.bool(r != nil)
+func (r *savedResult) encode(e *codec.Encoder, words bool) {
+	e.Bool(r != nil)
 	if r == nil {
 		return
 	}
-	e.bool(r.refusal != nil)
+	e.Bool(r.refusal != nil)
 	if r.refusal != nil {
 		r.refusal.encode(e, words)
 	} else {
-		e.string(r.version)
+		e.String(r.version)
 	}
 }
 
-func decodeSavedResult(d *decoder) *savedResult {
+func decodeSavedResult(d *codec.Decoder) *savedResult {
 	switch {
-	case !d.bool():
+	case !d.Bool():
 		return nil
-	case d.bool():
+	case d.Bool():
 		return &savedResult{refusal: decodeRefusal(d)}
 	}
-	return &savedResult{version: d.string()}
+	return &savedResult{version: d.String()}
 }
 
-// hash returns what the entry adds to the state hash.
-func (k *keyEntry) hash() Hash {
-	e := encoder{}
-	k.saved.encode(&e, false)
-	return newDigest("tesd key").bytes(k.name[:]).bytes(k.request[:]).uint(uint64(k.born)).
-		uint(uint64(k.registry)).uint(k.revision).bytes(e.buf).sum()
+// hashKey returns what an entry adds to the state hash.
+func hashKey(k *keyEntry) Hash {
+	e := codec.Encoder{}
+	k.Saved.encode(&e, false)
+	return digest.New("tesd key").Bytes(k.Name[:]).Bytes(k.Request[:]).Uint(uint64(k.Born)).
+		Uint(uint64(k.Registry)).Uint(k.Revision).Bytes(e.Buf).Hash()
 }
 
 // keepKey remembers the result of a command with a new key.
 func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Result, refusal *Refusal) {
-	k := keyEntry{keyRecord: keyRecord{name: name, request: request, born: m.age, registry: noRegistry, revision: result.Revision, owner: m.ownerOf(c)}}
+	k := keyEntry{Record: keylog.Record{Name: name, Request: request, Born: m.age, Registry: noRegistry, Revision: result.Revision, Owner: m.ownerOf(c)}}
 	switch {
 	case refusal != nil:
-		k.saved = &savedResult{refusal: refusal.slim(c)}
+		k.Saved = &savedResult{refusal: refusal.slim(c)}
 	case result.Transaction == nil && len(result.Entities) == 1:
-		k.saved = &savedResult{version: result.Entities[0].CurrentVersion}
+		k.Saved = &savedResult{version: result.Entities[0].CurrentVersion}
 	case result.Transaction == nil:
-		k.saved = &savedResult{}
+		k.Saved = &savedResult{}
 	}
 	if r, ok := m.registries.Get(c.Registry); ok {
-		k.registry = r.ordinal
-		if k.saved == nil {
+		k.Registry = r.ordinal
+		if k.Saved == nil {
 			r = m.writable(r)
 			if r.keys.living == 0 {
-				r.keys.floor = k.revision - 1
+				r.keys.floor = k.Revision - 1
 			}
 			r.keys.living++
 			m.rehash(r)
@@ -165,56 +158,56 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 }
 
 func (m *Machine) addKey(k keyEntry) {
-	m.keyNumbers[k.name] = m.keys.end()
-	m.keysOf[k.owner]++
-	m.keys.append(k)
-	m.sum.add(k.hash())
+	m.keyNumbers[k.Name] = m.keys.End()
+	m.keysOf[k.Owner]++
+	m.keys.Append(k)
+	m.sum.Add(hashKey(&k))
 }
 
 // expireKey removes the oldest key if it is older than KeyTTL, and reports whether it did.
 func (m *Machine) expireKey() bool {
-	if m.keys.len() == 0 {
+	if m.keys.Len() == 0 {
 		return false
 	}
-	k := m.keys.at(m.keys.oldest)
-	if m.age-k.born < KeyTTL {
+	k := m.keys.At(m.keys.Oldest())
+	if m.age-k.Born < KeyTTL {
 		return false
 	}
-	if k.saved == nil {
-		r, _ := m.registries.Get(m.names[k.registry])
+	if k.Saved == nil {
+		r, _ := m.registries.Get(m.names[k.Registry])
 		r = m.writable(r)
 		r.keys.living--
-		r.keys.floor = k.revision
+		r.keys.floor = k.Revision
 		m.rehash(r)
 	}
-	m.sum.sub(k.hash())
-	delete(m.keyNumbers, k.name)
-	m.keysOf[k.owner]--
-	m.keys.pop()
+	m.sum.Sub(hashKey(&k))
+	delete(m.keyNumbers, k.Name)
+	m.keysOf[k.Owner]--
+	m.keys.Pop()
 	return true
 }
 
 // replay builds the result of an earlier command again. c is the same request with the same key.
 func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
-	if k.saved.refused() {
-		return Result{Replayed: true}, k.saved.refusal.whole(c)
+	if k.Saved.refused() {
+		return Result{Replayed: true}, k.Saved.refusal.whole(c)
 	}
-	result := Result{Revision: k.revision, Replayed: true}
-	r, _ := m.registries.Get(m.names[k.registry])
+	result := Result{Revision: k.Revision, Replayed: true}
+	r, _ := m.registries.Get(m.names[k.Registry])
 	if r.deleted && c.Kind() != kindDeleteRegistry {
 		return Result{}, refuseDeleted()
 	}
-	if k.saved != nil {
+	if k.Saved != nil {
 		if put, ok := c.Op.(Put); ok {
-			put.Entity.CurrentVersion = k.saved.version
+			put.Entity.CurrentVersion = k.Saved.version
 			result.Entities = []Entity{r.inherit(put.Entity)}
 		}
 		return result, nil
 	}
-	if r.holds.reverted(k.revision) {
-		return Result{Replayed: true}, refuse(CodeReverted, "", "", strconv.FormatUint(k.revision, 10))
+	if r.holds.reverted(k.Revision) {
+		return Result{Replayed: true}, refuse(CodeReverted, "", "", strconv.FormatUint(k.Revision, 10))
 	}
-	t := intact(Registry{&m.state, r}.Transaction(k.revision)) // the history keeps what keys refer to
+	t := intact(Registry{&m.state, r}.Transaction(k.Revision)) // the history keeps what keys refer to
 	result.Transaction = &t
 	switch op := c.Op.(type) {
 	case Bump, Batch, Commit, Revert, Record:
@@ -235,60 +228,4 @@ func (r *registry) entitiesAfter(changes []Change) []Entity {
 		entities[i].CurrentVersion = c.NewVersion
 	}
 	return entities
-}
-
-// keyLog holds the keys in the order in which they came. Copies share its memory: entries are only
-// appended, and dropped at the front. They are numbered from 0 for the life of the cluster.
-type keyLog struct {
-	full   [][]keyRecord // of keysPerRun records each, so that no growth copies them all
-	open   []keyRecord
-	saved  []numberedResult // in order
-	oldest uint64           // number of the oldest key
-	base   uint64           // number of the first record in full or open
-}
-
-type numberedResult struct {
-	number uint64
-	result *savedResult
-}
-
-const keysPerRun = 4096
-
-func (l *keyLog) end() uint64 { return l.base + uint64(len(l.full)*keysPerRun+len(l.open)) }
-func (l *keyLog) len() uint64 { return l.end() - l.oldest }
-
-func (l *keyLog) at(n uint64) keyEntry {
-	i := int(n - l.base)
-	run := l.open
-	if i/keysPerRun < len(l.full) {
-		run = l.full[i/keysPerRun]
-	}
-	k := keyEntry{keyRecord: run[i%keysPerRun]}
-	if k.hasSaved {
-		i := sort.Search(len(l.saved), func(i int) bool { return l.saved[i].number >= n })
-		k.saved = l.saved[i].result
-	}
-	return k
-}
-
-func (l *keyLog) append(k keyEntry) {
-	if k.hasSaved = k.saved != nil; k.hasSaved {
-		l.saved = append(l.saved, numberedResult{l.end(), k.saved})
-	}
-	if l.open = append(l.open, k.keyRecord); len(l.open) == keysPerRun {
-		l.full = append(l.full, l.open)
-		l.open = make([]keyRecord, 0, keysPerRun)
-	}
-}
-
-// pop removes the oldest key.
-func (l *keyLog) pop() {
-	if l.at(l.oldest).hasSaved {
-		l.saved = l.saved[1:]
-	}
-	l.oldest++
-	if l.oldest-l.base == keysPerRun {
-		l.full = l.full[1:]
-		l.base += keysPerRun
-	}
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
 
 // Kind identifies a command and the transaction that it produces.
 type Kind uint8
@@ -41,7 +45,7 @@ type spec struct {
 	level  uint64 // the feature level that introduced it
 	verb   Verb   // the right that it requires
 	target subject
-	decode func(*decoder) Op
+	decode func(*codec.Decoder) Op
 }
 
 type subject uint8

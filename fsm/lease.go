@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // A Lease keeps a release open for one run. The machine never compares it with a clock: the leader does, and then
@@ -29,12 +32,12 @@ func (l Lease) check(c *checker, prefix string) {
 	}
 }
 
-func (l Lease) encode(e *encoder) {
-	e.string(l.Run)
-	e.uint(l.Millis)
+func (l Lease) encode(e *codec.Encoder) {
+	e.String(l.Run)
+	e.Uint(l.Millis)
 }
 
-func decodeLease(d *decoder) Lease { return Lease{d.string(), d.uint()} }
+func decodeLease(d *codec.Decoder) Lease { return Lease{d.String(), d.Uint()} }
 
 // A HeldLease is a lease that has not ended.
 type HeldLease struct {
@@ -59,7 +62,7 @@ func (v View) Leases() iter.Seq[HeldLease] {
 			if !r.HasLeases() {
 				continue
 			}
-			for key, value := range r.r.ledger.records.scan(tableLeases, "") {
+			for key, value := range r.r.ledger.records.Scan(tableLeases, "") {
 				held := decodeHeldLease(key, value)
 				if held.Registry = r.ID(); !yield(held) {
 					return
@@ -81,22 +84,22 @@ func leaseKey(number uint64, run string) string {
 
 // decodeHeldLease reads a record whose key is without the table.
 func decodeHeldLease(key string, value []byte) (h HeldLease) {
-	k, v := decoder{buf: []byte(key)}, decoder{buf: value}
-	h.Reservation = k.uint()
-	h.Run, h.Millis, h.Serial, h.first = string(k.buf), v.uint(), v.uint(), v.uint()
+	k, v := codec.Decoder{Buf: []byte(key)}, codec.Decoder{Buf: value}
+	h.Reservation = k.Uint()
+	h.Run, h.Millis, h.Serial, h.first = string(k.Buf), v.Uint(), v.Uint(), v.Uint()
 	return h
 }
 
 func (l *ledger) lease(number uint64, run string) (HeldLease, bool) {
 	key := leaseKey(number, run)
-	value := l.records.get(key)
+	value := l.records.Get(key)
 	return decodeHeldLease(key[len(tableLeases):], value), value != nil
 }
 
 // runs returns the runs that hold a lease on a release, oldest lease first.
 func (l *ledger) runs(number uint64) (runs []string) {
 	first := make(map[string]uint64)
-	for run := range l.records.scan(leaseKey(number, ""), "") {
+	for run := range l.records.Scan(leaseKey(number, ""), "") {
 		held, _ := l.lease(number, run)
 		runs, first[run] = append(runs, run), held.first
 	}
@@ -112,11 +115,11 @@ func (l *ledger) grant(r *release, lease Lease) {
 	if held, ok := l.lease(r.number, lease.Run); ok {
 		first = held.first
 	}
-	e := encoder{}
-	e.uint(lease.Millis)
-	e.uint(r.serial)
-	e.uint(first)
-	l.set(leaseKey(r.number, lease.Run), e.buf)
+	e := codec.Encoder{}
+	e.Uint(lease.Millis)
+	e.Uint(r.serial)
+	e.Uint(first)
+	l.set(leaseKey(r.number, lease.Run), e.Buf)
 }
 
 // Join gives one more run a lease on a release. An abandoned release is open again, unless the registry is frozen.
@@ -135,21 +138,21 @@ func (op Join) check(c *checker) {
 	c.text("url", op.URL, MaxText)
 }
 
-func (op Join) encode(e *encoder) {
-	e.uint(op.Reservation)
+func (op Join) encode(e *codec.Encoder) {
+	e.Uint(op.Reservation)
 	op.Lease.encode(e)
 	encodeURL(e, op.URL)
 }
 
-func decodeJoin(d *decoder) Op { return Join{d.uint(), decodeLease(d), decodeURL(d)} }
+func decodeJoin(d *codec.Decoder) Op { return Join{d.Uint(), decodeLease(d), decodeURL(d)} }
 
 func (op Join) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.uint("leaseMillis", op.Lease.Millis)
-	o.uint("reservation", op.Reservation)
-	o.string("run", op.Lease.Run)
-	o.optional("url", op.URL)
-	return o.close()
+	o := canonical.Open(dst)
+	o.Uint("leaseMillis", op.Lease.Millis)
+	o.Uint("reservation", op.Reservation)
+	o.String("run", op.Lease.Run)
+	o.Optional("url", op.URL)
+	return o.Close()
 }
 
 func (op Join) execute(d *draft) (Result, *Refusal) {
@@ -186,12 +189,12 @@ func (op Renew) named(r Registry) []string    { return r.namedByReservation(op.R
 func (op Renew) check(c *checker)             { c.name("run", op.Run) }
 func (Renew) appendRequest(dst []byte) []byte { return dst }
 
-func (op Renew) encode(e *encoder) {
-	e.uint(op.Reservation)
-	e.string(op.Run)
+func (op Renew) encode(e *codec.Encoder) {
+	e.Uint(op.Reservation)
+	e.String(op.Run)
 }
 
-func decodeRenew(d *decoder) Op { return Renew{d.uint(), d.string()} }
+func decodeRenew(d *codec.Decoder) Op { return Renew{d.Uint(), d.String()} }
 
 func (op Renew) execute(d *draft) (Result, *Refusal) {
 	v, r, refusal := d.resumable(op.Reservation)

@@ -8,16 +8,19 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
+	"github.com/tesd/tesd/fsm/internal/packed"
 	"github.com/tesd/tesd/internal/version"
 )
 
 // A ledger lists every version that the entities of a registry have had. It outlives both the history and the
 // entities. See docs/decisions/0027-the-ledger.md.
 type ledger struct {
-	records  packedMap
-	sum      hashSum   // of the records
-	ordinals uint64    // the last one assigned
-	backfill *backfill // nil once the ledger is complete
+	records  packed.Map
+	sum      digest.Sum // of the records
+	ordinals uint64     // the last one assigned
+	backfill *backfill  // nil once the ledger is complete
 
 	essential bool // a transaction has used a feature of LedgerLevel; see registry.needsLedger
 }
@@ -46,7 +49,7 @@ const (
 	tableOutcomes = "x" // reservation → Outcome
 )
 
-func newLedger() *ledger { return &ledger{records: newPackedMap()} }
+func newLedger() *ledger { return &ledger{records: packed.New()} }
 
 // clone takes constant time.
 func (l *ledger) clone() *ledger {
@@ -54,7 +57,7 @@ func (l *ledger) clone() *ledger {
 		return nil
 	}
 	c := *l
-	c.records = l.records.clone()
+	c.records = l.records.Clone()
 	if l.backfill != nil {
 		c.backfill = new(*l.backfill)
 	}
@@ -63,17 +66,17 @@ func (l *ledger) clone() *ledger {
 
 // set writes a record, or deletes it if value is nil.
 func (l *ledger) set(key string, value []byte) {
-	if old := l.records.swap(key, value); old != nil {
-		l.sum.sub(hashRecord(key, old))
+	if old := l.records.Swap(key, value); old != nil {
+		l.sum.Sub(hashRecord(key, old))
 	}
 	if value != nil {
-		l.sum.add(hashRecord(key, value))
+		l.sum.Add(hashRecord(key, value))
 	}
 }
 
 // number returns the value of a record that setNumber wrote, or 0.
 func (l *ledger) number(key string) uint64 {
-	n, _ := binary.Uvarint(l.records.get(key))
+	n, _ := binary.Uvarint(l.records.Get(key))
 	return n
 }
 
@@ -81,7 +84,7 @@ func (l *ledger) setNumber(key string, n uint64) { l.set(key, binary.AppendUvari
 
 // uses reports whether a table has a record.
 func (l *ledger) uses(table string) bool {
-	for range l.records.scan(table, "") {
+	for range l.records.Scan(table, "") {
 		return true
 	}
 	return false
@@ -100,11 +103,11 @@ func (l *ledger) level() uint64 {
 }
 
 func (l *ledger) hash() Hash {
-	return newDigest("tesd ledger sum").hashSum(l.sum).uint(l.ordinals).sum()
+	return digest.New("tesd ledger sum").Sum(l.sum).Uint(l.ordinals).Hash()
 }
 
 func hashRecord(key string, value []byte) Hash {
-	return newDigest("tesd ledger").string(key).bytes(value).sum()
+	return digest.New("tesd ledger").String(key).Bytes(value).Hash()
 }
 
 // ordinal returns the number that stands in for an entity's longer id, or 0 if it has none yet.
@@ -124,7 +127,7 @@ func (l *ledger) intern(id string) uint64 {
 
 // entityID is the inverse of ordinal.
 func (l *ledger) entityID(ordinal uint64) string {
-	return string(l.records.get(string(binary.AppendUvarint([]byte(tableEntities), ordinal))))
+	return string(l.records.Get(string(binary.AppendUvarint([]byte(tableEntities), ordinal))))
 }
 
 // VersionState says what became of an allocated version.
@@ -196,17 +199,17 @@ func invert(key string) string {
 }
 
 func (e *ledgerEntry) value() []byte {
-	w := encoder{buf: make([]byte, 0, 32+len(e.ref))}
-	w.uint(uint64(len(e.text)))
-	w.byte(byte(e.state))
-	w.flags(e.recorded, e.initial, e.implied, e.upload != "", e.details.commit != "")
-	w.uint(e.revision)
-	w.uint(uint64(e.timestamp))
-	w.uint(e.reservation)
-	w.uint(e.cause)
-	w.string(e.signature)
+	w := codec.Encoder{Buf: make([]byte, 0, 32+len(e.ref))}
+	w.Uint(uint64(len(e.text)))
+	w.Byte(byte(e.state))
+	w.Flags(e.recorded, e.initial, e.implied, e.upload != "", e.details.commit != "")
+	w.Uint(e.revision)
+	w.Uint(uint64(e.timestamp))
+	w.Uint(e.reservation)
+	w.Uint(e.cause)
+	w.String(e.signature)
 	if e.upload != "" {
-		w.string(e.upload)
+		w.String(e.upload)
 	}
 	if e.details.commit != "" {
 		e.details.encode(&w)
@@ -214,8 +217,8 @@ func (e *ledgerEntry) value() []byte {
 	// Most refs end in a hash, which takes half the space as bytes.
 	split := len(strings.TrimRight(e.ref, hexDigits))
 	split += (len(e.ref) - split) % 2
-	w.string(e.ref[:split])
-	value, _ := hex.AppendDecode(w.buf, []byte(e.ref[split:]))
+	w.String(e.ref[:split])
+	value, _ := hex.AppendDecode(w.Buf, []byte(e.ref[split:]))
 	return value
 }
 
@@ -223,18 +226,18 @@ func (e *ledgerEntry) value() []byte {
 // prefix+start.
 func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 	return func(yield func(ledgerEntry) bool) {
-		for key, value := range l.records.scan(tableVersions+prefix, start) {
+		for key, value := range l.records.Scan(tableVersions+prefix, start) {
 			id, rest, _ := strings.Cut(prefix+key, separator)
-			d := decoder{buf: value}
-			split := len(rest) - int(min(d.uint(), uint64(len(rest))))
-			state, flags := VersionState(d.byte()), d.flags(5)
+			d := codec.Decoder{Buf: value}
+			split := len(rest) - int(min(d.Uint(), uint64(len(rest))))
+			state, flags := VersionState(d.Byte()), d.Flags(5)
 			e := ledgerEntry{
 				id: id, key: invert(rest[:split]), text: rest[split:],
 				state: state, recorded: flags&1 != 0, initial: flags&2 != 0, implied: flags&4 != 0,
-				revision: d.uint(), timestamp: int64(d.uint()), reservation: d.uint(), cause: d.uint(), signature: d.string(),
-				upload: d.optional(flags&8 != 0), details: decodeStoredDetails(&d, flags&16 != 0), ref: d.string(),
+				revision: d.Uint(), timestamp: int64(d.Uint()), reservation: d.Uint(), cause: d.Uint(), signature: d.String(),
+				upload: d.Optional(flags&8 != 0), details: decodeStoredDetails(&d, flags&16 != 0), ref: d.String(),
 			}
-			if e.ref += hex.EncodeToString(d.buf); !yield(e) {
+			if e.ref += hex.EncodeToString(d.Buf); !yield(e) {
 				return
 			}
 		}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/tesd/tesd/fsm/internal/codec"
+
 // MaxLevel is the highest feature level that this build supports.
 //
 // The replicated state has a feature level, which selects the rules and formats in effect. A new release may
@@ -49,19 +51,19 @@ type Upgrade struct{ Level uint64 }
 
 // Level returns the feature level that the state must have before a node may propose the command. Older builds
 // would stop at the command or read it differently. The methods that encode commands say what is new, with
-// encoder.since.
-func (c *Command) Level() uint64 { return max(c.encode(nil).level, 1) }
+// codec.Encoder.Since.
+func (c *Command) Level() uint64 { return max(c.encode(nil).Level, 1) }
 
 func (Upgrade) kind() Kind                      { return kindUpgrade }
 func (Upgrade) check(*checker)                  {}
 func (Upgrade) appendRequest(dst []byte) []byte { return dst }
 
-func (u Upgrade) encode(e *encoder) {
-	e.since(u.Level, true)
-	e.uint(u.Level)
+func (u Upgrade) encode(e *codec.Encoder) {
+	e.Since(u.Level, true)
+	e.Uint(u.Level)
 }
 
-func decodeUpgrade(d *decoder) Op { return Upgrade{d.uint()} }
+func decodeUpgrade(d *codec.Decoder) Op { return Upgrade{d.Uint()} }
 
 func (m *Machine) upgrade(level uint64) {
 	if m.level < LedgerLevel && level >= LedgerLevel && !m.backfill() {

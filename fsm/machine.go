@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/tidwall/btree"
+	"github.com/tesd/tesd/fsm/internal/digest"
+	"github.com/tesd/tesd/fsm/internal/keylog"
+	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
 // state is all that is replicated.
@@ -16,14 +18,14 @@ type state struct {
 	stamp      int64 // of the last entry; never goes back
 	age        int64 // the age clock, see the package comment
 	malformed  uint64
-	registries *btree.Map[string, *registry]
+	registries tree.Map[string, *registry]
 	names      []string // ids of the registries, by ordinal
-	keys       keyLog
+	keys       keylog.Log[savedResult]
 	scopedKeys bool // a key has been stored under its registry; see [Machine.keyNameFor]
 	access     *access
 	replaced   []ReplacedKey // oldest first
 	auditLog   []AuditEntry
-	sum        hashSum // of all registries, slots, idempotency keys, grants and replaced keys
+	sum        digest.Sum // of all registries, slots, idempotency keys, grants and replaced keys
 }
 
 // Machine applies the log. Only one goroutine may use it. Others read the views that it returns.
@@ -43,7 +45,7 @@ type Machine struct {
 // New returns the machine of a cluster that has not been bootstrapped.
 func New() *Machine {
 	return &Machine{
-		state:      state{level: 1, registries: btree.NewMap[string, *registry](0)},
+		state:      state{level: 1, registries: tree.New[string, *registry]()},
 		keyNumbers: make(map[keyName]uint64),
 		keysOf:     make(map[keyOwner]uint64),
 
@@ -158,16 +160,16 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 		return m.replayReserve(reservation, hash)
 	}
 	if n, ok := m.keyNumbers[name]; ok {
-		k := m.keys.at(n)
-		if k.request != hash {
+		k := m.keys.At(n)
+		if k.Request != hash {
 			return Result{}, refuse(CodeKeyReused, "", "", "")
 		}
 		return m.replay(c, &k)
 	}
-	if m.keys.len() >= m.maxKeys && !m.expireKey() {
+	if m.keys.Len() >= m.maxKeys && !m.expireKey() {
 		return Result{}, refuse(CodeTooMany, "", "", "")
 	}
-	if owner := m.ownerOf(c); owner != 0 && m.keysOf[owner] >= m.maxKeys-m.keys.len() {
+	if owner := m.ownerOf(c); owner != 0 && m.keysOf[owner] >= m.maxKeys-m.keys.Len() {
 		return Result{}, refuse(CodeTooMany, "", "", "").because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
 	}
 	result, refusal := m.execute(c, request)
@@ -258,10 +260,10 @@ func (d *draft) set(id string, s *slot) {
 	if kind := d.t.Kind; kind != KindBump && kind != KindBatch && kind != KindReserve {
 		s.top = "" // only posting.allocate maintains it
 	}
-	s.revs.append(d.t.Revision, d.r.oldest)
+	s.revs.Append(d.t.Revision, d.r.oldest)
 	old := d.r.set(id, s)
-	d.m.sum.sub(old)
-	d.m.sum.add(s.sum)
+	d.m.sum.Sub(old)
+	d.m.sum.Add(s.sum)
 }
 
 // commit adds the transaction to the history.
@@ -281,7 +283,7 @@ func (d *draft) commit() Result {
 }
 
 // levelOf is [Command.Level] without the garbage.
-func (m *Machine) levelOf(c *Command) uint64 { return c.encode(m.scratch[:0]).level }
+func (m *Machine) levelOf(c *Command) uint64 { return c.encode(m.scratch[:0]).Level }
 
 // trim drops the history that the cluster need not keep, except for what idempotency keys or a backfill need.
 func (m *Machine) trim(r *registry) {
@@ -298,7 +300,7 @@ func (m *Machine) trim(r *registry) {
 	}
 	if oldest > r.oldest {
 		r.oldest = oldest
-		r.history.drop(oldest)
+		r.history.Drop(oldest)
 		m.expireHolds(r)
 	}
 }
@@ -310,7 +312,7 @@ func (m *Machine) insert(r *registry) {
 	}
 	m.names = append(m.names, r.id)
 	m.registries.Set(r.id, r)
-	m.sum.add(r.sum)
+	m.sum.Add(r.sum)
 }
 
 // writable returns the registry for changes: a copy if a view may have the original.
@@ -327,7 +329,7 @@ func (m *Machine) writable(r *registry) *registry {
 
 // rehash updates the state hash after the registry's own fields or its ledger have changed.
 func (s *state) rehash(r *registry) {
-	s.sum.sub(r.sum)
+	s.sum.Sub(r.sum)
 	r.sum = r.hash()
-	s.sum.add(r.sum)
+	s.sum.Add(r.sum)
 }

@@ -3,6 +3,10 @@ package fsm
 import (
 	"crypto/sha256"
 	"encoding/hex"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/revisions"
 )
 
 // Migrate imports a whole registry. It does nothing if the registry has a revision above 0.
@@ -31,24 +35,24 @@ func checkEntities(c *checker, entities []Entity) {
 	}
 }
 
-func (op Migrate) encode(e *encoder) {
-	e.string(op.Source)
+func (op Migrate) encode(e *codec.Encoder) {
+	e.String(op.Source)
 	encodeEntities(e, op.Entities)
 }
 
-func encodeEntities(e *encoder, entities []Entity) {
-	e.uint(uint64(len(entities)))
+func encodeEntities(e *codec.Encoder, entities []Entity) {
+	e.Uint(uint64(len(entities)))
 	for i := range entities {
 		entities[i].encode(e)
 	}
 }
 
-func decodeMigrate(d *decoder) Op {
-	return Migrate{Source: d.string(), Entities: decodeEntities(d)}
+func decodeMigrate(d *codec.Decoder) Op {
+	return Migrate{Source: d.String(), Entities: decodeEntities(d)}
 }
 
-func decodeEntities(d *decoder) []Entity {
-	entities := make([]Entity, d.countTo(MaxEntities))
+func decodeEntities(d *codec.Decoder) []Entity {
+	entities := make([]Entity, d.CountTo(MaxEntities))
 	for i := range entities {
 		entities[i] = decodeEntity(d)
 	}
@@ -57,11 +61,11 @@ func decodeEntities(d *decoder) []Entity {
 
 // appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
 func (op Migrate) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.uint("count", uint64(len(op.Entities)))
-	o.string("sha256", hashEntities(op.Entities))
-	o.string("source", op.Source)
-	return o.close()
+	o := canonical.Open(dst)
+	o.Uint("count", uint64(len(op.Entities)))
+	o.String("sha256", hashEntities(op.Entities))
+	o.String("source", op.Source)
+	return o.Close()
 }
 
 // hashEntities returns the hex SHA-256 of the canonical JSON array of entities.
@@ -97,7 +101,7 @@ func (op Migrate) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	for i := range op.Entities {
 		e := new(d.r.inherit(op.Entities[i]))
-		d.set(e.ID, newSlot(d.r.id, e, revisions{}))
+		d.set(e.ID, newSlot(d.r.id, e, revisions.List{}))
 	}
 	d.t.Changes = make([]Change, 0, len(op.Entities))
 	for s := range d.r.descendants() {

@@ -10,7 +10,6 @@ import (
 type notes struct {
 	distinct []note
 	index    []uint16 // into distinct, for each transaction
-	prose    bool     // the block has the details of versions
 }
 
 type note struct {
@@ -21,7 +20,9 @@ type note struct {
 // severalReasons stands for the reasons of a batch, which only the transaction can match to its versions.
 const severalReasons = "*"
 
-func (n *notes) append(t *Transaction) {
+// indexTransaction adds the next transaction of a block to its notes.
+func indexTransaction(b *block, t *Transaction) {
+	n := &b.Index
 	reason := t.rawString("reason")
 	if reason != nil && t.Kind == KindBatch {
 		reason = []byte(severalReasons)
@@ -31,11 +32,11 @@ func (n *notes) append(t *Transaction) {
 		i, n.distinct = len(n.distinct), append(n.distinct, note{strings.Clone(t.Actor), string(reason)})
 	}
 	n.index = append(n.index, uint16(i))
-	n.prose = n.prose || t.Kind == KindDescribe
+	b.Prose = b.Prose || t.Kind == KindDescribe
 }
 
 // note returns the note of a transaction that the history keeps.
 func (h *history) note(revision uint64) note {
-	b := h.block(h.find(revision))
-	return b.notes.distinct[b.notes.index[revision-b.first]]
+	b := h.At(h.Find(revision))
+	return b.Index.distinct[b.Index.index[revision-b.First]]
 }

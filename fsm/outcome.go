@@ -4,6 +4,9 @@ import (
 	"encoding/binary"
 	"math"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // A Failure says where a run of a release has failed. It has no room for output, because output can contain secrets and
@@ -30,22 +33,22 @@ func (f Failure) check(c *checker) {
 	}
 }
 
-func (f Failure) encode(e *encoder) {
-	e.string(f.Step)
-	e.string(f.EntityID)
-	e.uint(f.ExitStatus)
+func (f Failure) encode(e *codec.Encoder) {
+	e.String(f.Step)
+	e.String(f.EntityID)
+	e.Uint(f.ExitStatus)
 }
 
-func decodeFailure(d *decoder) Failure { return Failure{d.string(), d.string(), d.uint()} }
+func decodeFailure(d *codec.Decoder) Failure { return Failure{d.String(), d.String(), d.Uint()} }
 
 func (f Failure) appendJSON(dst []byte) []byte {
-	o := openObject(dst)
-	o.optional("entityId", f.EntityID)
+	o := canonical.Open(dst)
+	o.Optional("entityId", f.EntityID)
 	if f.ExitStatus != 0 {
-		o.uint("exitStatus", f.ExitStatus)
+		o.Uint("exitStatus", f.ExitStatus)
 	}
-	o.string("step", f.Step)
-	return o.close()
+	o.String("step", f.Step)
+	return o.Close()
 }
 
 // An Outcome tells people how the latest attempt at a release went. A join starts a new one, and the commit removes it.
@@ -67,8 +70,8 @@ func (l *ledger) outcome(number uint64) Outcome {
 	if l == nil {
 		return Outcome{}
 	}
-	d := decoder{buf: l.records.get(outcomeKey(number))}
-	return Outcome{URL: d.string(), Failure: decodeFailure(&d), Dismissed: d.bool()}
+	d := codec.Decoder{Buf: l.records.Get(outcomeKey(number))}
+	return Outcome{URL: d.String(), Failure: decodeFailure(&d), Dismissed: d.Bool()}
 }
 
 func (l *ledger) setOutcome(number uint64, o Outcome) {
@@ -76,11 +79,11 @@ func (l *ledger) setOutcome(number uint64, o Outcome) {
 		l.set(outcomeKey(number), nil)
 		return
 	}
-	e := encoder{}
-	e.string(o.URL)
+	e := codec.Encoder{}
+	e.String(o.URL)
 	o.Failure.encode(&e)
-	e.bool(o.Dismissed)
-	l.set(outcomeKey(number), e.buf)
+	e.Bool(o.Dismissed)
+	l.set(outcomeKey(number), e.Buf)
 }
 
 // outcomeAfter returns the outcome that a reservation has after an abandon.
@@ -156,10 +159,10 @@ func (l *ledger) isOvertaken(entity *slot, reserved ledgerEntry) bool {
 }
 
 // encodeURL writes the URL of a CI job as the last field of a command, if there is one.
-func encodeURL(e *encoder, url string) {
-	if e.since(OutcomeLevel, url != "") {
-		e.string(url)
+func encodeURL(e *codec.Encoder, url string) {
+	if e.Since(OutcomeLevel, url != "") {
+		e.String(url)
 	}
 }
 
-func decodeURL(d *decoder) string { return d.optional(len(d.buf) > 0) }
+func decodeURL(d *codec.Decoder) string { return d.Optional(len(d.Buf) > 0) }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/btree"
+	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
 // VersionInfo describes a version in the ledger.
@@ -204,9 +204,9 @@ func (r Registry) VersionsAt(revision uint64) (versions []EntityVersion, _ error
 		return nil, ErrCompacted
 	}
 	// The first later change of an entity has its old version. Wait for it along the entity's own revisions.
-	var waiting btree.Map[uint64, []*slot]
+	waiting := tree.New[uint64, []*slot]()
 	wait := func(s *slot, after uint64) {
-		for next := range s.revs.after(after) {
+		for next := range s.revs.After(after) {
 			others, _ := waiting.Get(next)
 			waiting.Set(next, append(others, s))
 			return

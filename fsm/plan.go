@@ -132,13 +132,8 @@ func (p *planner) bump(b *Bump) *Refusal {
 // isPlain reports whether a bump is of the most common kind, which needs no cascade: it moves a single entity from its
 // current version, by a scope that all schemes have.
 func (r *registry) isPlain(b *Bump) bool {
-	for range childrenOf(r.linked, b.EntityID) {
+	if hasChildren(r.linked, b.EntityID) || hasChildren(r.dependents, b.EntityID) {
 		return false
-	}
-	if r.dependents.Len() > 0 {
-		for range r.dependentsOf(b.EntityID) {
-			return false
-		}
 	}
 	return b.From == "" && b.Scope == b.Scope.Part() && (r.groups.Len() == 0 || len(r.withGroups([]string{b.EntityID})) == 1)
 }

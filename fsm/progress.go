@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Progress reports how far a release has got. It needs no lease, because what it reports has happened either way. If it
@@ -38,36 +41,36 @@ func (op Progress) check(c *checker) {
 	})
 }
 
-func (op Progress) encode(e *encoder) {
-	e.uint(op.Reservation)
-	e.string(op.Commit)
-	e.string(op.Tree)
-	e.uint(uint64(len(op.Uploads)))
+func (op Progress) encode(e *codec.Encoder) {
+	e.Uint(op.Reservation)
+	e.String(op.Commit)
+	e.String(op.Tree)
+	e.Uint(uint64(len(op.Uploads)))
 	for _, u := range op.Uploads {
-		e.string(u.EntityID)
-		e.string(u.Version)
-		e.string(u.Command)
+		e.String(u.EntityID)
+		e.String(u.Version)
+		e.String(u.Command)
 	}
 }
 
-func decodeProgress(d *decoder) Op {
-	return Progress{d.uint(), d.string(), d.string(), decodeList(d, func() Upload { return Upload{d.string(), d.string(), d.string()} })}
+func decodeProgress(d *codec.Decoder) Op {
+	return Progress{d.Uint(), d.String(), d.String(), codec.List(d, func() Upload { return Upload{d.String(), d.String(), d.String()} })}
 }
 
 func (op Progress) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.string("commit", op.Commit)
-	o.uint("reservation", op.Reservation)
-	o.string("tree", op.Tree)
-	o.name("uploads")
-	o.dst = appendArray(o.dst, len(op.Uploads), func(dst []byte, i int) []byte {
-		u, o := op.Uploads[i], openObject(dst)
-		o.string("command", u.Command)
-		o.string("entityId", u.EntityID)
-		o.string("version", u.Version)
-		return o.close()
+	o := canonical.Open(dst)
+	o.String("commit", op.Commit)
+	o.Uint("reservation", op.Reservation)
+	o.String("tree", op.Tree)
+	o.Name("uploads")
+	o.Dst = canonical.AppendArray(o.Dst, len(op.Uploads), func(dst []byte, i int) []byte {
+		u, o := op.Uploads[i], canonical.Open(dst)
+		o.String("command", u.Command)
+		o.String("entityId", u.EntityID)
+		o.String("version", u.Version)
+		return o.Close()
 	})
-	return o.close()
+	return o.Close()
 }
 
 // resolve returns the entries of the ledger that the uploads change, ordered by entity. The first upload of an entity wins.

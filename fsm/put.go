@@ -1,6 +1,11 @@
 package fsm
 
-import "github.com/tesd/tesd/internal/version"
+import (
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/revisions"
+	"github.com/tesd/tesd/internal/version"
+)
 
 // Put creates or replaces an entity. With an empty CurrentVersion the entity keeps its version.
 type Put struct {
@@ -23,23 +28,23 @@ func (op Put) named(r Registry) []string { return r.namedByWrite(op.Entity) }
 func (op Put) check(c *checker)    { c.problems = append(c.problems, op.Entity.Check()...) }
 func (op Delete) check(c *checker) { c.err("entityId", CheckEntityID(op.EntityID)) }
 
-func (op Put) encode(e *encoder) {
-	e.bool(op.CreateOnly)
+func (op Put) encode(e *codec.Encoder) {
+	e.Bool(op.CreateOnly)
 	op.Entity.encode(e)
 }
 
-func decodePut(d *decoder) Op { return Put{CreateOnly: d.bool(), Entity: decodeEntity(d)} }
+func decodePut(d *codec.Decoder) Op { return Put{CreateOnly: d.Bool(), Entity: decodeEntity(d)} }
 
-func (op Delete) encode(e *encoder) { e.string(op.EntityID) }
+func (op Delete) encode(e *codec.Encoder) { e.String(op.EntityID) }
 
-func decodeDelete(d *decoder) Op { return Delete{d.string()} }
+func decodeDelete(d *codec.Decoder) Op { return Delete{d.String()} }
 
 func (op Put) appendRequest(dst []byte) []byte { return op.Entity.AppendJSON(dst) }
 
 func (op Delete) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
-	o.string("entityId", op.EntityID)
-	return o.close()
+	o := canonical.Open(dst)
+	o.String("entityId", op.EntityID)
+	return o.Close()
 }
 
 func (op Put) execute(d *draft) (Result, *Refusal) {
@@ -49,7 +54,7 @@ func (op Put) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refusal
 	}
 	change := Change{EntityID: e.ID, NewVersion: e.CurrentVersion, DisplayName: e.DisplayName, Type: e.Type}
-	var revs revisions
+	var revs revisions.List
 	if old != nil {
 		e.CurrentVersion = old.version
 		if next := newSlot(d.r.id, &e, old.revs); next.digest == old.digest {

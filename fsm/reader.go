@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // A historyReader reads transactions by revision, without their ids and hashes. Skipping the hash chain makes it far
@@ -24,14 +26,14 @@ type blockReader struct {
 
 // transaction returns a transaction that the history keeps.
 func (h *historyReader) transaction(revision uint64) (Transaction, error) {
-	b, err := h.open(h.history.block(h.history.find(revision)))
+	b, err := h.open(h.history.At(h.history.Find(revision)))
 	if err != nil {
 		return Transaction{}, fmt.Errorf("history block of revision %d: %w", revision, err)
 	}
-	i := int(revision - b.block.first)
-	for d := (decoder{buf: b.data[b.offsets[len(b.offsets)-1]:]}); len(b.offsets) <= i+1; {
+	i := int(revision - b.block.First)
+	for d := (codec.Decoder{Buf: b.data[b.offsets[len(b.offsets)-1]:]}); len(b.offsets) <= i+1; {
 		skipTransaction(&d)
-		b.offsets = append(b.offsets, len(b.data)-len(d.buf))
+		b.offsets = append(b.offsets, len(b.data)-len(d.Buf))
 	}
 	return decodeTransaction(revision, bytes.Clone(b.data[b.offsets[i]:b.offsets[i+1]]))
 }
@@ -41,10 +43,10 @@ func (h *historyReader) open(b *block) (*blockReader, error) {
 	if i < 0 {
 		i = len(h.recent) - 1
 		var spare []byte
-		if old := h.recent[i]; old.block != nil && old.block.compressed {
+		if old := h.recent[i]; old.block != nil && old.block.Compressed {
 			spare = old.data[:cap(old.data)]
 		}
-		data, err := b.decompress(spare)
+		data, err := b.Decompress(spare)
 		if err != nil {
 			return nil, err
 		}

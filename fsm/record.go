@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Record enters versions that were released elsewhere into the ledger. An entity's highest one becomes current if it is
@@ -51,45 +54,45 @@ func (op Record) check(c *checker) {
 	}
 }
 
-func (op Record) encode(e *encoder) {
-	e.uint(uint64(len(op.Versions)))
+func (op Record) encode(e *codec.Encoder) {
+	e.Uint(uint64(len(op.Versions)))
 	for _, v := range op.Versions {
-		e.string(v.EntityID)
-		e.string(v.Version)
-		e.string(v.Ref)
-		e.uint(uint64(v.ReleasedAt))
+		e.String(v.EntityID)
+		e.String(v.Version)
+		e.String(v.Ref)
+		e.Uint(uint64(v.ReleasedAt))
 	}
 	if op.Source != nil {
 		op.Source.encode(e)
 	}
 }
 
-func decodeRecord(d *decoder) Op {
-	op := Record{Versions: decodeList(d, func() Recorded { return Recorded{d.string(), d.string(), d.string(), int64(d.uint())} })}
-	if len(d.buf) > 0 {
+func decodeRecord(d *codec.Decoder) Op {
+	op := Record{Versions: codec.List(d, func() Recorded { return Recorded{d.String(), d.String(), d.String(), int64(d.Uint())} })}
+	if len(d.Buf) > 0 {
 		op.Source = new(decodeSource(d))
 	}
 	return op
 }
 
 func (op Record) appendRequest(dst []byte) []byte {
-	o := openObject(dst)
+	o := canonical.Open(dst)
 	if op.Source != nil {
-		o.name("source")
-		o.dst = op.Source.appendJSON(o.dst)
+		o.Name("source")
+		o.Dst = op.Source.appendJSON(o.Dst)
 	}
-	o.name("versions")
-	o.dst = appendArray(o.dst, len(op.Versions), func(dst []byte, i int) []byte {
-		v, o := op.Versions[i], openObject(dst)
-		o.string("entityId", v.EntityID)
-		o.optional("ref", v.Ref)
+	o.Name("versions")
+	o.Dst = canonical.AppendArray(o.Dst, len(op.Versions), func(dst []byte, i int) []byte {
+		v, o := op.Versions[i], canonical.Open(dst)
+		o.String("entityId", v.EntityID)
+		o.Optional("ref", v.Ref)
 		if v.ReleasedAt != 0 {
-			o.uint("releasedAt", uint64(v.ReleasedAt))
+			o.Uint("releasedAt", uint64(v.ReleasedAt))
 		}
-		o.string("version", v.Version)
-		return o.close()
+		o.String("version", v.Version)
+		return o.Close()
 	})
-	return o.close()
+	return o.Close()
 }
 
 // A recording is a version that a [Record] does not skip.

@@ -5,7 +5,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
 )
+
+const hexDigits = "0123456789abcdef"
 
 // The ref index leads from a ref to candidates in the ledger, whose entries hold the complete ref. It also has the commits
 // and the tags of their details.
@@ -29,10 +34,10 @@ func abbreviate(ref string) string {
 }
 
 func refPrefix(ref string, ordinal uint64, signature string) string {
-	e := encoder{buf: []byte(tableRefs + abbreviate(ref) + separator)}
-	e.uint(ordinal)
-	e.string(signature)
-	return string(e.buf)
+	e := codec.Encoder{Buf: []byte(tableRefs + abbreviate(ref) + separator)}
+	e.Uint(ordinal)
+	e.String(signature)
+	return string(e.Buf)
 }
 
 // indexRef adds an entry to the index, or removes it if value is nil.
@@ -52,12 +57,12 @@ func (e *ledgerEntry) hasRef(text string) bool {
 // candidates returns, in order, prefixes for [ledger.entries] that cover all versions whose refs start with prefix.
 func (l *ledger) candidates(prefix string) (found []string) {
 	prefix = abbreviate(prefix)
-	for key := range l.records.scan(tableRefs+prefix, "") {
+	for key := range l.records.Scan(tableRefs+prefix, "") {
 		_, rest, _ := strings.Cut(key, separator)
-		d := decoder{buf: []byte(rest)}
-		id := l.entityID(d.uint())
-		d.bytes() // the signature
-		found = append(found, id+separator+invert(string(d.buf)))
+		d := codec.Decoder{Buf: []byte(rest)}
+		id := l.entityID(d.Uint())
+		d.Bytes() // the signature
+		found = append(found, id+separator+invert(string(d.Buf)))
 	}
 	slices.Sort(found)
 	return slices.Compact(found)
@@ -68,7 +73,7 @@ func (b *Bump) signature() string {
 	if b.Version == "" && b.Preid == "" && b.From == "" {
 		return string(rune(b.Scope))
 	}
-	sum := newDigest("tesd bump").uint(uint64(b.Scope)).string(b.Version).string(b.Preid).string(b.From).sum()
+	sum := digest.New("tesd bump").Uint(uint64(b.Scope)).String(b.Version).String(b.Preid).String(b.From).Hash()
 	return string(sum[:4])
 }
 
@@ -83,9 +88,9 @@ func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
 	if s == nil || ordinal == 0 {
 		return nil, nil
 	}
-	reverted, _ := binary.Uvarint(l.records.get(freedKey(b.EntityID, b.signature(), b.Ref)))
+	reverted, _ := binary.Uvarint(l.records.Get(freedKey(b.EntityID, b.signature(), b.Ref)))
 	var first ledgerEntry
-	for key := range l.records.scan(refPrefix(b.Ref, ordinal, b.signature()), "") {
+	for key := range l.records.Scan(refPrefix(b.Ref, ordinal, b.signature()), "") {
 		for e := range l.equal(b.EntityID, key) {
 			switch {
 			case e.ref != b.Ref:

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Code is the reason for a refusal, as in the API.
@@ -268,24 +270,24 @@ func (r *Refusal) whole(c *Command) *Refusal {
 
 // encode writes a slim refusal. Unless words is set, it omits the messages of findings, which may differ
 // between builds.
-func (r *Refusal) encode(e *encoder, words bool) {
-	e.string(string(r.Code))
-	e.string(r.EntityID)
-	e.uint(uint64(r.Item + 1))
-	e.string(r.Actual)
-	e.bool(r.Deleted)
-	e.uint(uint64(len(r.Findings)))
+func (r *Refusal) encode(e *codec.Encoder, words bool) {
+	e.String(string(r.Code))
+	e.String(r.EntityID)
+	e.Uint(uint64(r.Item + 1))
+	e.String(r.Actual)
+	e.Bool(r.Deleted)
+	e.Uint(uint64(len(r.Findings)))
 	for _, f := range r.Findings {
-		e.string(f.Code)
-		e.string(f.EntityID)
+		e.String(f.Code)
+		e.String(f.EntityID)
 		if words {
-			e.string(f.Message)
+			e.String(f.Message)
 		}
 	}
 }
 
-func decodeRefusal(d *decoder) *Refusal {
-	r := &Refusal{Code: Code(d.string()), EntityID: d.string(), Item: int(d.uint()) - 1, Actual: d.string(), Deleted: d.bool()}
-	r.Findings = decodeList(d, func() Finding { return Finding{Code: d.string(), EntityID: d.string(), Message: d.string()} })
+func decodeRefusal(d *codec.Decoder) *Refusal {
+	r := &Refusal{Code: Code(d.String()), EntityID: d.String(), Item: int(d.Uint()) - 1, Actual: d.String(), Deleted: d.Bool()}
+	r.Findings = codec.List(d, func() Finding { return Finding{Code: d.String(), EntityID: d.String(), Message: d.String()} })
 	return r
 }

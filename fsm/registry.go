@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/fsm/internal/digest"
+	"github.com/tesd/tesd/fsm/internal/revisions"
+	"github.com/tesd/tesd/fsm/internal/tree"
 	"github.com/tesd/tesd/internal/version"
-	"github.com/tidwall/btree"
 )
 
 // registry is the state of one registry. The machine changes a copy, which shares most of its memory
@@ -23,13 +25,13 @@ type registry struct {
 	freeze   Freeze
 	deleted  bool // only the tombstone is left
 
-	slots    *btree.Map[string, *slot]    // by entity id
-	children *btree.Map[string, struct{}] // all children, by childKey
-	linked   *btree.Map[string, struct{}] // children that are linked to their parent, by childKey
-	groups   *btree.Map[string, struct{}] // members, by childKey with the group as the parent
+	slots    tree.Map[string, *slot]    // by entity id
+	children tree.Map[string, struct{}] // all children, by childKey
+	linked   tree.Map[string, struct{}] // children that are linked to their parent, by childKey
+	groups   tree.Map[string, struct{}] // members, by childKey with the group as the parent
 
-	dependents *btree.Map[string, dependent] // by childKey, with the dependency as the parent
-	causes     bool                          // the history has changes with a cause
+	dependents tree.Map[string, dependent] // by childKey, with the dependency as the parent
+	causes     bool                        // the history has changes with a cause
 
 	holds   *holds
 	ledger  *ledger // nil until the upgrade to LedgerLevel begins
@@ -53,7 +55,7 @@ type slot struct {
 	digest  Hash    // of def
 	scheme  version.Scheme
 	version string
-	revs    revisions
+	revs    revisions.List
 	sum     Hash // what the slot adds to the state hash
 
 	// top caches the key of the entity's highest version in the ledger, or is empty. Most bumps land above it and so need
@@ -61,17 +63,17 @@ type slot struct {
 	top string
 }
 
-func newSlot(registryID string, e *Entity, revs revisions) *slot {
+func newSlot(registryID string, e *Entity, revs revisions.List) *slot {
 	def := *e
 	def.CurrentVersion = ""
-	digest := newDigest("tesd entity").bytes(def.AppendJSON(nil)).sum()
+	digest := digest.New("tesd entity").Bytes(def.AppendJSON(nil)).Hash()
 	s := &slot{def: &def, digest: digest, scheme: e.scheme(), version: e.CurrentVersion, revs: revs}
 	s.sum = s.hash(registryID)
 	return s
 }
 
 func (s *slot) hash(registryID string) Hash {
-	return newDigest("tesd slot").string(registryID).string(s.def.ID).bool(s.gone).bytes(s.digest[:]).string(s.version).sum()
+	return digest.New("tesd slot").String(registryID).String(s.def.ID).Bool(s.gone).Bytes(s.digest[:]).String(s.version).Hash()
 }
 
 func (s *slot) entity() Entity {
@@ -116,12 +118,12 @@ func (s *slot) deleted(registryID string) *slot {
 func newRegistry(id string, ordinal uint32) *registry {
 	r := &registry{
 		id: id, ordinal: ordinal, oldest: 1,
-		slots:    btree.NewMap[string, *slot](0),
-		children: btree.NewMap[string, struct{}](0),
-		linked:   btree.NewMap[string, struct{}](0),
-		groups:   btree.NewMap[string, struct{}](0),
+		slots:    tree.New[string, *slot](),
+		children: tree.New[string, struct{}](),
+		linked:   tree.New[string, struct{}](),
+		groups:   tree.New[string, struct{}](),
 
-		dependents: btree.NewMap[string, dependent](0),
+		dependents: tree.New[string, dependent](),
 	}
 	r.sum = r.hash()
 	return r
@@ -142,15 +144,15 @@ func (r *registry) clone(epoch uint64) *registry {
 }
 
 func (r *registry) hash() Hash {
-	d := newDigest("tesd registry").string(r.id).uint(uint64(r.ordinal)).uint(r.revision).bytes(r.lastHash[:]).
-		uint(uint64(r.stamp)).uint(r.oldest).uint(r.keys.living).uint(r.keys.floor)
+	d := digest.New("tesd registry").String(r.id).Uint(uint64(r.ordinal)).Uint(r.revision).Bytes(r.lastHash[:]).
+		Uint(uint64(r.stamp)).Uint(r.oldest).Uint(r.keys.living).Uint(r.keys.floor)
 	if r.needsLedger() {
-		d = d.bytes(new(r.ledger.hash())[:])
+		d = d.Bytes(new(r.ledger.hash())[:])
 	}
 	if r.freeze.Frozen || r.deleted {
-		d = d.bool(r.deleted).string(r.freeze.Reason)
+		d = d.Bool(r.deleted).String(r.freeze.Reason)
 	}
-	return d.sum()
+	return d.Hash()
 }
 
 // needsLedger reports whether the ledger holds more than a backfill could rebuild. Until then it is an index of the
@@ -213,8 +215,18 @@ func childKey(parent, id string) string { return parent + separator + id }
 
 const separator = "\x00"
 
+// hasChildren reports whether an index has a child for an entity. Unlike a loop over childrenOf, it allocates no closure.
+func hasChildren[V any](index tree.Map[string, V], parent string) bool {
+	if index.Len() == 0 {
+		return false
+	}
+	prefix := childKey(parent, "")
+	next, _, _ := index.Ceiling(prefix)
+	return strings.HasPrefix(next, prefix)
+}
+
 // childrenOf iterates over the children that an index has for an entity, in order.
-func childrenOf(index *btree.Map[string, struct{}], parent string) iter.Seq[string] {
+func childrenOf(index tree.Map[string, struct{}], parent string) iter.Seq[string] {
 	return func(yield func(id string) bool) {
 		index.Ascend(parent, func(key string, _ struct{}) bool {
 			id, found := strings.CutPrefix(key, parent)

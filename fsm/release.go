@@ -3,6 +3,9 @@ package fsm
 import (
 	"encoding/binary"
 	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // A ReleaseClaim makes a reservation a release, whose state the cluster keeps. See
@@ -23,28 +26,28 @@ func (c *ReleaseClaim) check(ch *checker) {
 	ch.text("claim.url", c.URL, MaxText)
 }
 
-func (c *ReleaseClaim) encode(e *encoder) {
+func (c *ReleaseClaim) encode(e *codec.Encoder) {
 	c.Source.encode(e)
-	e.string(c.Arguments)
-	e.uint(c.Basis)
+	e.String(c.Arguments)
+	e.Uint(c.Basis)
 	c.Lease.encode(e)
 	encodeURL(e, c.URL)
 }
 
-func decodeClaim(d *decoder) *ReleaseClaim {
-	return &ReleaseClaim{decodeSource(d), d.string(), d.uint(), decodeLease(d), decodeURL(d)}
+func decodeClaim(d *codec.Decoder) *ReleaseClaim {
+	return &ReleaseClaim{decodeSource(d), d.String(), d.Uint(), decodeLease(d), decodeURL(d)}
 }
 
 func (c *ReleaseClaim) appendJSON(dst []byte) []byte {
-	o := openObject(dst)
-	o.optional("arguments", c.Arguments)
-	o.uint("basis", c.Basis)
-	o.uint("leaseMillis", c.Lease.Millis)
-	o.string("run", c.Lease.Run)
-	o.name("source")
-	o.dst = c.Source.appendJSON(o.dst)
-	o.optional("url", c.URL)
-	return o.close()
+	o := canonical.Open(dst)
+	o.Optional("arguments", c.Arguments)
+	o.Uint("basis", c.Basis)
+	o.Uint("leaseMillis", c.Lease.Millis)
+	o.String("run", c.Lease.Run)
+	o.Name("source")
+	o.Dst = c.Source.appendJSON(o.Dst)
+	o.Optional("url", c.URL)
+	return o.Close()
 }
 
 // ReleaseState is what the cluster knows about a release, besides its reservation and its uploads.
@@ -71,22 +74,22 @@ func (l *ledger) release(number uint64) *release {
 	if l == nil {
 		return nil
 	}
-	d := decoder{buf: l.records.get(releaseKey(number))}
-	if d.buf == nil {
+	d := codec.Decoder{Buf: l.records.Get(releaseKey(number))}
+	if d.Buf == nil {
 		return nil
 	}
-	return &release{ReleaseState{decodeSource(&d), d.string(), d.string(), d.string(), d.uint()}, number, d.uint()}
+	return &release{ReleaseState{decodeSource(&d), d.String(), d.String(), d.String(), d.Uint()}, number, d.Uint()}
 }
 
 func (l *ledger) putRelease(r *release) {
-	e := encoder{}
+	e := codec.Encoder{}
 	r.Source.encode(&e)
-	e.string(r.Arguments)
-	e.string(r.Commit)
-	e.string(r.Tree)
-	e.uint(r.SupersededBy)
-	e.uint(r.serial)
-	l.set(releaseKey(r.number), e.buf)
+	e.String(r.Arguments)
+	e.String(r.Commit)
+	e.String(r.Tree)
+	e.Uint(r.SupersededBy)
+	e.Uint(r.serial)
+	l.set(releaseKey(r.number), e.Buf)
 }
 
 // source returns nil if r is nil.

@@ -3,6 +3,9 @@ package fsm
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Reserve allocates the versions that a bump would, but does not make them current. The number of the reservation is the
@@ -108,61 +111,61 @@ func (op Abandon) check(c *checker) {
 	}
 }
 
-func (op Reserve) encode(e *encoder) {
+func (op Reserve) encode(e *codec.Encoder) {
 	op.Bump.encode(e)
 	if op.Claim != nil {
 		op.Claim.encode(e)
 	}
 }
 
-func decodeReserve(d *decoder) Op {
+func decodeReserve(d *codec.Decoder) Op {
 	op := Reserve{Bump: decodeBump(d).(Bump)}
-	if len(d.buf) > 0 {
+	if len(d.Buf) > 0 {
 		op.Claim = decodeClaim(d)
 	}
 	return op
 }
 
-func (op Commit) encode(e *encoder) {
-	e.uint(op.Reservation)
-	e.string(op.Ref)
-	e.string(op.Reason)
+func (op Commit) encode(e *codec.Encoder) {
+	e.Uint(op.Reservation)
+	e.String(op.Ref)
+	e.String(op.Reason)
 }
 
-func decodeCommit(d *decoder) Op { return Commit{d.uint(), d.string(), d.string()} }
+func decodeCommit(d *codec.Decoder) Op { return Commit{d.Uint(), d.String(), d.String()} }
 
-func (op Abandon) encode(e *encoder) {
-	e.uint(op.Reservation)
-	hasRun := e.since(ReleaseLevel, op.Run != "" || op.Serial != 0)
-	hasFailure := e.since(OutcomeLevel, op.Failure != nil)
-	e.flags(op.Reuse, e.since(6, op.Exclusive), hasRun, hasFailure)
-	e.string(op.Reason)
+func (op Abandon) encode(e *codec.Encoder) {
+	e.Uint(op.Reservation)
+	hasRun := e.Since(ReleaseLevel, op.Run != "" || op.Serial != 0)
+	hasFailure := e.Since(OutcomeLevel, op.Failure != nil)
+	e.Flags(op.Reuse, e.Since(6, op.Exclusive), hasRun, hasFailure)
+	e.String(op.Reason)
 	if hasRun {
-		e.string(op.Run)
-		e.uint(op.Serial)
+		e.String(op.Run)
+		e.Uint(op.Serial)
 	}
 	if hasFailure {
 		op.Failure.encode(e)
 	}
 }
 
-func decodeAbandon(d *decoder) Op {
+func decodeAbandon(d *codec.Decoder) Op {
 	const ( // in the order in which encode writes them
 		reuse = 1 << iota
 		exclusive
 		hasRun
 		hasFailure
 	)
-	op := Abandon{Reservation: d.uint()}
-	flags := d.flags(4)
+	op := Abandon{Reservation: d.Uint()}
+	flags := d.Flags(4)
 	op.Reuse = flags&reuse != 0
 	op.Exclusive = flags&exclusive != 0
-	op.Reason = d.string()
+	op.Reason = d.String()
 	if flags&hasRun != 0 {
-		op.Run = d.string()
-		op.Serial = d.uint()
+		op.Run = d.String()
+		op.Serial = d.Uint()
 		if op.Run == "" && op.Serial == 0 {
-			d.fail()
+			d.Fail()
 		}
 	}
 	if flags&hasFailure != 0 {
@@ -174,25 +177,25 @@ func decodeAbandon(d *decoder) Op {
 func (op Reserve) appendRequest(dst []byte) []byte { return op.Bump.appendJSON(dst, true, op.Claim) }
 
 func (op Commit) appendRequest(dst []byte) []byte {
-	j := openObject(dst)
-	j.optional("reason", op.Reason)
-	j.optional("ref", op.Ref)
-	j.uint("reservation", op.Reservation)
-	return j.close()
+	j := canonical.Open(dst)
+	j.Optional("reason", op.Reason)
+	j.Optional("ref", op.Ref)
+	j.Uint("reservation", op.Reservation)
+	return j.Close()
 }
 
 func (op Abandon) appendRequest(dst []byte) []byte {
-	j := openObject(dst)
-	j.flag("exclusive", op.Exclusive)
+	j := canonical.Open(dst)
+	j.Flag("exclusive", op.Exclusive)
 	if op.Failure != nil {
-		j.name("failure")
-		j.dst = op.Failure.appendJSON(j.dst)
+		j.Name("failure")
+		j.Dst = op.Failure.appendJSON(j.Dst)
 	}
-	j.optional("reason", op.Reason)
-	j.uint("reservation", op.Reservation)
-	j.bool("reuse", op.Reuse)
-	j.optional("run", op.Run)
-	return j.close()
+	j.Optional("reason", op.Reason)
+	j.Uint("reservation", op.Reservation)
+	j.Bool("reuse", op.Reuse)
+	j.Optional("run", op.Run)
+	return j.Close()
 }
 
 func (op Reserve) execute(d *draft) (Result, *Refusal) {
@@ -213,9 +216,9 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 		d.claim(op.Claim)
 	}
 	result := d.commitPlan(&Plan{})
-	e := encoder{}
+	e := codec.Encoder{}
 	d.t.encode(&e)
-	d.setReservation(&reservation{number: d.t.Revision, state: Open, previous: d.t.PreviousHash, data: e.buf, exclusive: d.m.level >= LedgerLevel})
+	d.setReservation(&reservation{number: d.t.Revision, state: Open, previous: d.t.PreviousHash, data: e.Buf, exclusive: d.m.level >= LedgerLevel})
 	return result, nil
 }
 

@@ -9,6 +9,10 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/keylog"
+	"github.com/tesd/tesd/fsm/internal/revisions"
 )
 
 // ErrBadSnapshot says that a snapshot is damaged or has another format. It wraps [ErrNewerFormat] if a newer
@@ -64,12 +68,12 @@ func (s *snapshotReader) read() error {
 		if err == nil && (n == 0) != (kind == sectionHead) {
 			err = errors.New("the head is not the first section")
 		}
-		d := decoder{buf: payload}
+		d := codec.Decoder{Buf: payload}
 		if err == nil {
 			err = s.take(kind, &d)
 		}
 		if err == nil {
-			err = d.finish()
+			err = d.Finish()
 		}
 		if err != nil {
 			return fmt.Errorf("section %d: %w", n, err)
@@ -104,7 +108,7 @@ func (s *snapshotReader) section() (kind byte, payload []byte, err error) {
 	return kind, payload, nil
 }
 
-func (s *snapshotReader) take(kind byte, d *decoder) error {
+func (s *snapshotReader) take(kind byte, d *codec.Decoder) error {
 	switch kind {
 	case sectionHead:
 		return s.head(d)
@@ -121,10 +125,10 @@ func (s *snapshotReader) take(kind byte, d *decoder) error {
 	case sectionPages:
 		return s.pages(d)
 	case sectionAudit:
-		for len(d.buf) > 0 {
-			s.m.appendAudit(AuditEntry{d.uint(), int64(d.uint()), d.string(), decodeAudit(d).(Audit)})
+		for len(d.Buf) > 0 {
+			s.m.appendAudit(AuditEntry{d.Uint(), int64(d.Uint()), d.String(), decodeAudit(d).(Audit)})
 		}
-		return d.err
+		return d.Err
 	case sectionKeys:
 		return s.keys(d)
 	case sectionAccess:
@@ -137,85 +141,84 @@ func (s *snapshotReader) take(kind byte, d *decoder) error {
 	return fmt.Errorf("unknown type %d: %w", kind, ErrNewerFormat)
 }
 
-func (s *snapshotReader) head(d *decoder) error {
+func (s *snapshotReader) head(d *codec.Decoder) error {
 	m := s.m
 	if s.format >= 4 {
-		if m.level = d.uint(); m.level < 2 {
-			return errMalformed
+		if m.level = d.Uint(); m.level < 2 {
+			return codec.ErrMalformed
 		} else if m.level > MaxLevel {
 			return fmt.Errorf("it has level %d, and this build supports levels up to %d: %w", m.level, MaxLevel, ErrNewerFormat)
 		}
 	}
-	m.index = d.uint()
+	m.index = d.Uint()
 	m.cluster = decodeGenesis(d).(Genesis)
-	m.stamp, m.age, m.malformed = int64(d.uint()), int64(d.uint()), d.uint()
-	m.keys.oldest = d.uint()
-	m.keys.base = m.keys.oldest
-	m.names = decodeList(d, d.string)
-	if m.level >= isolationLevel && d.bool() {
+	m.stamp, m.age, m.malformed = int64(d.Uint()), int64(d.Uint()), d.Uint()
+	m.keys = keylog.StartAt[savedResult](d.Uint())
+	m.names = codec.List(d, d.String)
+	if m.level >= isolationLevel && d.Bool() {
 		m.noteScopedKey()
 	}
-	return d.err
+	return d.Err
 }
 
-func (s *snapshotReader) access(d *decoder) error {
-	a := newAccess(d.uint(), decodeList(d, func() *Grant { g := decodeGrant(d); return &g }))
+func (s *snapshotReader) access(d *codec.Decoder) error {
+	a := newAccess(d.Uint(), codec.List(d, func() *Grant { g := decodeGrant(d); return &g }))
 	byName := func(a, b *Grant) int { return strings.Compare(a.Name, b.Name) }
 	if s.m.level < 5 || s.m.access != nil || !slices.IsSortedFunc(a.grants, byName) || !a.hasAdmin() {
 		return errors.New("tokens in the wrong place")
 	}
 	s.m.setAccess(a)
-	return d.err
+	return d.Err
 }
 
-func (s *snapshotReader) replaced(d *decoder) error {
+func (s *snapshotReader) replaced(d *codec.Decoder) error {
 	if s.m.level < 5 || s.m.replaced != nil {
 		return errors.New("signing keys in the wrong place")
 	}
-	for len(d.buf) > 0 && d.err == nil {
-		s.m.keepReplaced(ReplacedKey{d.string(), bytes.Clone(d.bytes())})
+	for len(d.Buf) > 0 && d.Err == nil {
+		s.m.keepReplaced(ReplacedKey{d.String(), bytes.Clone(d.Bytes())})
 	}
-	return d.err
+	return d.Err
 }
 
-func (s *snapshotReader) registry(d *decoder) error {
+func (s *snapshotReader) registry(d *codec.Decoder) error {
 	if err := s.endRegistry(); err != nil {
 		return err
 	}
-	id, ordinal := d.string(), d.uint()
-	if d.err != nil || ordinal >= uint64(len(s.m.names)) || s.m.names[ordinal] != id {
+	id, ordinal := d.String(), d.Uint()
+	if d.Err != nil || ordinal >= uint64(len(s.m.names)) || s.m.names[ordinal] != id {
 		return fmt.Errorf("registry %s is not in its place", quoteShort(id))
 	}
 	if _, ok := s.m.registries.Get(id); ok {
 		return fmt.Errorf("registry %s is duplicated", quoteShort(id))
 	}
 	r := newRegistry(id, uint32(ordinal))
-	r.revision, r.lastHash, r.stamp, r.oldest = d.uint(), d.hash(), int64(d.uint()), d.uint()
-	r.keys.living, r.keys.floor = d.uint(), d.uint()
-	r.eras = decodeList(d, func() era { return era{d.string(), d.uint()} })
+	r.revision, r.lastHash, r.stamp, r.oldest = d.Uint(), d.Hash(), int64(d.Uint()), d.Uint()
+	r.keys.living, r.keys.floor = d.Uint(), d.Uint()
+	r.eras = codec.List(d, func() era { return era{d.String(), d.Uint()} })
 	if s.m.level >= LedgerLevel {
-		r.deleted, r.freeze = d.bool(), decodeFreeze(d).(Freeze)
+		r.deleted, r.freeze = d.Bool(), decodeFreeze(d).(Freeze)
 	}
 	r.sum = r.hash()
-	s.m.sum.add(r.sum)
+	s.m.sum.Add(r.sum)
 	s.m.registries.Set(id, r)
 	s.current, s.next, s.last = r, 0, Hash{}
 	if r.revision > 0 && r.oldest == 1 {
 		s.next = 1 // the whole history is there, from the zero hash on
 	}
-	return d.err
+	return d.Err
 }
 
-func (s *snapshotReader) slots(d *decoder) error {
+func (s *snapshotReader) slots(d *codec.Decoder) error {
 	r := s.current
 	if r == nil {
 		return errors.New("entities without a registry")
 	}
-	for len(d.buf) > 0 && d.err == nil {
-		gone, version := d.bool(), d.string()
+	for len(d.Buf) > 0 && d.Err == nil {
+		gone, version := d.Bool(), d.String()
 		e := decodeEntity(d)
 		e.CurrentVersion = version
-		sl := newSlot(r.id, &e, revisions{})
+		sl := newSlot(r.id, &e, revisions.List{})
 		if gone {
 			sl = sl.deleted(r.id)
 		}
@@ -223,44 +226,44 @@ func (s *snapshotReader) slots(d *decoder) error {
 			return fmt.Errorf("entity %s is duplicated", quoteShort(e.ID))
 		}
 		r.set(e.ID, sl)
-		s.m.sum.add(sl.sum)
+		s.m.sum.Add(sl.sum)
 	}
-	return d.err
+	return d.Err
 }
 
 // block adds a block to the history of the current registry. It reads the block once, to check it and to
 // find the revisions of each entity.
-func (s *snapshotReader) block(d *decoder) error {
+func (s *snapshotReader) block(d *codec.Decoder) error {
 	r := s.current
 	if r == nil {
 		return errors.New("history without a registry")
 	}
-	b := block{compressed: d.bool(), first: d.uint(), count: int(d.uint()), previous: d.hash(), size: int(d.uint()), data: bytes.Clone(d.bytes())}
-	b.unproven = b.compressed && s.own
-	if d.err != nil {
-		return d.err
+	b := block{Compressed: d.Bool(), First: d.Uint(), Count: int(d.Uint()), Previous: d.Hash(), Size: int(d.Uint()), Data: bytes.Clone(d.Bytes())}
+	b.Unproven = b.Compressed && s.own
+	if d.Err != nil {
+		return d.Err
 	}
-	if s.next == 0 && b.first <= r.oldest { // older transactions are not kept
-		s.next, s.last = b.first, b.previous
+	if s.next == 0 && b.First <= r.oldest { // older transactions are not kept
+		s.next, s.last = b.First, b.Previous
 	}
 	h := &r.history
 	switch {
-	case h.open.count > 0:
+	case h.Open.Count > 0:
 		return errors.New("history after its open block")
-	case b.count <= 0 || b.first != s.next || b.previous != s.last && !s.own:
-		return fmt.Errorf("history block of revision %d does not follow the one before", b.first)
-	case b.compressed:
-		h.full = append(h.full, b)
-	case b.size != len(b.data):
-		return fmt.Errorf("history block of revision %d has another size than it says", b.first)
+	case b.Count <= 0 || b.First != s.next || b.Previous != s.last && !s.own:
+		return fmt.Errorf("history block of revision %d does not follow the one before", b.First)
+	case b.Compressed:
+		h.Full = append(h.Full, b)
+	case b.Size != len(b.Data):
+		return fmt.Errorf("history block of revision %d has another size than it says", b.First)
 	default:
-		h.open = b
+		h.Open = b
 	}
-	notes := &h.open.notes
-	if b.compressed {
-		notes = &h.full[len(h.full)-1].notes
+	stored := &h.Open
+	if b.Compressed {
+		stored = &h.Full[len(h.Full)-1]
 	}
-	for t, err := range b.read(r.origin(s.m.cluster.ClusterID), !b.unproven) {
+	for t, err := range readBlock(&b, r.origin(s.m.cluster.ClusterID), !b.Unproven) {
 		if err != nil {
 			return err
 		}
@@ -269,9 +272,9 @@ func (s *snapshotReader) block(d *decoder) error {
 			if sl == nil {
 				return fmt.Errorf("revision %d has an unknown entity", t.Revision)
 			}
-			sl.revs.append(t.Revision, r.oldest)
+			sl.revs.Append(t.Revision, r.oldest)
 		}
-		notes.append(&t)
+		indexTransaction(stored, &t)
 		r.causes = r.causes || t.causes()
 		s.next, s.last = t.Revision+1, t.Hash
 	}
@@ -279,19 +282,19 @@ func (s *snapshotReader) block(d *decoder) error {
 }
 
 // holds adds records to the holds of the current registry, whose history is complete.
-func (s *snapshotReader) holds(d *decoder) error {
+func (s *snapshotReader) holds(d *codec.Decoder) error {
 	r := s.current
 	if r == nil || s.m.level < 4 {
 		return errors.New("reservations in the wrong place")
 	}
 	draft := draft{m: s.m, r: r}
 	draft.needHolds()
-	for len(d.buf) > 0 && d.err == nil {
-		switch kind := d.byte(); kind {
+	for len(d.Buf) > 0 && d.Err == nil {
+		switch kind := d.Byte(); kind {
 		case recordRun:
-			key, last := d.string(), d.uint()
+			key, last := d.String(), d.Uint()
 			if len(key) < 8 {
-				return errMalformed
+				return codec.ErrMalformed
 			}
 			draft.addRun(parseRun(key, last))
 		case recordReservation, recordExclusive:
@@ -301,12 +304,12 @@ func (s *snapshotReader) holds(d *decoder) error {
 				return err
 			}
 		case recordRevert:
-			draft.mark(d.uint(), decodeRevertMark(d))
+			draft.mark(d.Uint(), decodeRevertMark(d))
 		default:
 			return fmt.Errorf("unknown record %d: %w", kind, ErrNewerFormat)
 		}
 	}
-	return d.err
+	return d.Err
 }
 
 func (s *snapshotReader) reservation(d *draft, v *reservation) error {
@@ -336,30 +339,30 @@ func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	return nil
 }
 
-func (s *snapshotReader) ledger(d *decoder) error {
+func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	r := s.current
 	if r == nil || r.ledger != nil || s.m.level < LedgerLevel-1 {
 		return errors.New("a ledger in the wrong place")
 	}
-	r.ledger, s.ledgerHash = newLedger(), d.hash()
-	if r.ledger.ordinals, r.ledger.essential = d.uint(), d.bool(); d.bool() {
-		b := &backfill{d.uint(), d.uint(), d.string(), d.uint()}
+	r.ledger, s.ledgerHash = newLedger(), d.Hash()
+	if r.ledger.ordinals, r.ledger.essential = d.Uint(), d.Bool(); d.Bool() {
+		b := &backfill{d.Uint(), d.Uint(), d.String(), d.Uint()}
 		if s.m.level >= LedgerLevel || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
 			return errors.New("the backfill does not match the history")
 		}
 		r.ledger.backfill = b
 	}
-	return d.err
+	return d.Err
 }
 
-func (s *snapshotReader) pages(d *decoder) (err error) {
+func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 	r := s.current
 	if r == nil || r.ledger == nil {
 		return errors.New("pages without a ledger")
 	}
-	for len(d.buf) > 0 && err == nil {
-		err = r.ledger.records.appendPage(d.string(), bytes.Clone(d.bytes()), func(key string, value []byte) {
-			r.ledger.sum.add(hashRecord(key, value))
+	for len(d.Buf) > 0 && err == nil {
+		err = r.ledger.records.AppendPage(d.String(), bytes.Clone(d.Bytes()), func(key string, value []byte) {
+			r.ledger.sum.Add(hashRecord(key, value))
 		})
 	}
 	return err
@@ -406,41 +409,41 @@ func (r *registry) checkContent() error {
 	return invalid
 }
 
-func (s *snapshotReader) keys(d *decoder) error {
+func (s *snapshotReader) keys(d *codec.Decoder) error {
 	m := s.m
-	for len(d.buf) > 0 && d.err == nil {
+	for len(d.Buf) > 0 && d.Err == nil {
 		k := keyEntry{}
-		copy(k.name[:], d.fixed(uint64(len(k.name))))
-		copy(k.request[:], d.fixed(uint64(len(k.request))))
-		k.born, k.registry, k.revision, k.saved = int64(d.uint()), uint32(d.uint()), d.uint(), decodeSavedResult(d)
+		copy(k.Name[:], d.Fixed(uint64(len(k.Name))))
+		copy(k.Request[:], d.Fixed(uint64(len(k.Request))))
+		k.Born, k.Registry, k.Revision, k.Saved = int64(d.Uint()), uint32(d.Uint()), d.Uint(), decodeSavedResult(d)
 		if m.level >= LedgerLevel {
-			k.owner = keyOwner(d.uint())
+			k.Owner = keyOwner(d.Uint())
 		}
-		if _, twice := m.keyNumbers[k.name]; twice {
+		if _, twice := m.keyNumbers[k.Name]; twice {
 			return errors.New("an idempotency key is duplicated")
 		}
-		hasRegistry := uint64(k.registry) < uint64(len(m.names))
-		if !hasRegistry && k.registry != noRegistry {
+		hasRegistry := uint64(k.Registry) < uint64(len(m.names))
+		if !hasRegistry && k.Registry != noRegistry {
 			return errors.New("an idempotency key belongs to an unknown registry")
 		}
-		if !k.saved.refused() && (!hasRegistry || !m.hasResult(&k)) {
+		if !k.Saved.refused() && (!hasRegistry || !m.hasResult(&k)) {
 			return errors.New("an idempotency key refers to something that is not there")
 		}
-		if k.saved == nil {
-			s.held[k.registry]++
+		if k.Saved == nil {
+			s.held[k.Registry]++
 		}
 		m.addKey(k)
 	}
-	return d.err
+	return d.Err
 }
 
 // hasResult reports whether the registry and the transaction of a key are there.
 func (m *Machine) hasResult(k *keyEntry) bool {
-	r, ok := m.registries.Get(m.names[k.registry])
-	return ok && (k.saved != nil || r.deleted || k.revision > r.keys.floor && k.revision >= r.oldest && k.revision <= r.revision)
+	r, ok := m.registries.Get(m.names[k.Registry])
+	return ok && (k.Saved != nil || r.deleted || k.Revision > r.keys.floor && k.Revision >= r.oldest && k.Revision <= r.revision)
 }
 
-func (s *snapshotReader) end(d *decoder) error {
+func (s *snapshotReader) end(d *codec.Decoder) error {
 	if err := s.endRegistry(); err != nil {
 		return err
 	}
@@ -452,7 +455,7 @@ func (s *snapshotReader) end(d *decoder) error {
 			return fmt.Errorf("registry %s counts other idempotency keys than there are", quoteShort(id))
 		}
 	}
-	if s.m.StateHash() != d.hash() {
+	if s.m.StateHash() != d.Hash() {
 		return errors.New("the state hash does not match")
 	}
 	return nil

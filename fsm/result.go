@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/tesd/tesd/fsm/internal/codec"
+
 // Result is the result of one command: a transaction, a success that changed nothing, or a refusal.
 type Result struct {
 	Registry    string
@@ -20,67 +22,67 @@ const resultFormat = 1
 // EncodeResult appends a result in the binary form in which nodes send it to each other. No file
 // contains it.
 func EncodeResult(dst []byte, r *Result) []byte {
-	e := encoder{buf: dst}
-	e.byte(resultFormat)
-	e.string(r.Registry)
-	e.uint(r.Revision)
-	e.bool(r.Replayed)
-	e.bool(r.Transaction != nil)
+	e := codec.Encoder{Buf: dst}
+	e.Byte(resultFormat)
+	e.String(r.Registry)
+	e.Uint(r.Revision)
+	e.Bool(r.Replayed)
+	e.Bool(r.Transaction != nil)
 	if t := r.Transaction; t != nil {
-		e.string(t.ClusterID)
-		e.string(t.RegistryID)
-		e.uint(t.Revision)
-		e.string(t.ID)
-		e.fixed(t.PreviousHash[:])
-		e.fixed(t.Hash[:])
+		e.String(t.ClusterID)
+		e.String(t.RegistryID)
+		e.Uint(t.Revision)
+		e.String(t.ID)
+		e.Fixed(t.PreviousHash[:])
+		e.Fixed(t.Hash[:])
 		t.encode(&e)
 	}
-	e.uint(uint64(len(r.Entities)))
+	e.Uint(uint64(len(r.Entities)))
 	for i := range r.Entities {
 		r.Entities[i].encode(&e)
 	}
-	e.bool(r.Refusal != nil)
+	e.Bool(r.Refusal != nil)
 	if r := r.Refusal; r != nil {
 		r.encode(&e, true)
-		e.string(r.Registry)
-		e.string(r.Expected)
-		e.uint(uint64(len(r.Problems)))
+		e.String(r.Registry)
+		e.String(r.Expected)
+		e.Uint(uint64(len(r.Problems)))
 		for _, p := range r.Problems {
-			e.string(p.Path)
-			e.string(p.Message)
+			e.String(p.Path)
+			e.String(p.Message)
 		}
 	}
 	if r.Allocated != nil {
 		encodeChanges(&e, r.Allocated, false)
 	}
-	return e.buf
+	return e.Buf
 }
 
 // DecodeResult reads what [EncodeResult] wrote. The result shares memory with b.
 func DecodeResult(b []byte) (Result, error) {
-	d := decoder{buf: b, text: string(b)}
-	if d.byte() != resultFormat {
-		d.fail()
+	d := codec.Decoder{Buf: b, Text: string(b)}
+	if d.Byte() != resultFormat {
+		d.Fail()
 	}
-	r := Result{Registry: d.string(), Revision: d.uint(), Replayed: d.bool()}
-	if d.bool() {
+	r := Result{Registry: d.String(), Revision: d.Uint(), Replayed: d.Bool()}
+	if d.Bool() {
 		r.Transaction = &Transaction{
-			ClusterID: d.string(), RegistryID: d.string(), Revision: d.uint(), ID: d.string(), PreviousHash: d.hash(), Hash: d.hash(),
+			ClusterID: d.String(), RegistryID: d.String(), Revision: d.Uint(), ID: d.String(), PreviousHash: d.Hash(), Hash: d.Hash(),
 		}
 		r.Transaction.decode(&d)
 	}
-	r.Entities = decodeList(&d, func() Entity { return decodeEntity(&d) })
-	if d.bool() {
+	r.Entities = codec.List(&d, func() Entity { return decodeEntity(&d) })
+	if d.Bool() {
 		r.Refusal = decodeRefusal(&d)
-		r.Refusal.Registry, r.Refusal.Expected = d.string(), d.string()
-		r.Refusal.Problems = decodeList(&d, func() Problem { return Problem{Path: d.string(), Message: d.string()} })
+		r.Refusal.Registry, r.Refusal.Expected = d.String(), d.String()
+		r.Refusal.Problems = codec.List(&d, func() Problem { return Problem{Path: d.String(), Message: d.String()} })
 	}
-	if len(d.buf) > 0 {
+	if len(d.Buf) > 0 {
 		if r.Allocated = decodeChanges(&d, false); r.Allocated == nil {
-			d.fail()
+			d.Fail()
 		}
 	}
-	if err := d.finish(); err != nil {
+	if err := d.Finish(); err != nil {
 		return Result{}, err
 	}
 	return r, nil

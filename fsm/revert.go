@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
 )
 
 // Revert undoes a bump, a batch, a commit or a record: the entities that it moved get their previous versions. The numbers stay
@@ -20,22 +24,22 @@ func (Revert) reach(r *registry) int        { return min(r.entities, typicalReac
 func (op Revert) named(r Registry) []string { return r.namedByTransaction(op.Revision) }
 func (op Revert) check(c *checker)          { c.text("reason", op.Reason, MaxReason) }
 
-func (op Revert) encode(e *encoder) {
-	e.uint(op.Revision)
-	e.bool(op.Rest)
-	e.bool(op.Reuse)
-	e.string(op.Reason)
+func (op Revert) encode(e *codec.Encoder) {
+	e.Uint(op.Revision)
+	e.Bool(op.Rest)
+	e.Bool(op.Reuse)
+	e.String(op.Reason)
 }
 
-func decodeRevert(d *decoder) Op { return Revert{d.uint(), d.bool(), d.bool(), d.string()} }
+func decodeRevert(d *codec.Decoder) Op { return Revert{d.Uint(), d.Bool(), d.Bool(), d.String()} }
 
 func (op Revert) appendRequest(dst []byte) []byte {
-	j := openObject(dst)
-	j.optional("reason", op.Reason)
-	j.bool("rest", op.Rest)
-	j.bool("reuse", op.Reuse)
-	j.uint("revision", op.Revision)
-	return j.close()
+	j := canonical.Open(dst)
+	j.Optional("reason", op.Reason)
+	j.Bool("rest", op.Rest)
+	j.Bool("reuse", op.Reuse)
+	j.Uint("revision", op.Revision)
+	return j.Close()
 }
 
 // revertMark says how a transaction takes part in reverts. A revert of a revert brings the original transaction back, so
@@ -49,18 +53,18 @@ type revertMark struct {
 }
 
 func (k revertMark) hash(registryID string, revision uint64) Hash {
-	return newDigest("tesd revert").string(registryID).uint(revision).uint(k.original).bool(k.final).uint(k.last).bool(k.undone).sum()
+	return digest.New("tesd revert").String(registryID).Uint(revision).Uint(k.original).Bool(k.final).Uint(k.last).Bool(k.undone).Hash()
 }
 
-func (k revertMark) encode(e *encoder) {
-	e.uint(k.original)
-	e.uint(k.last)
-	e.flags(k.final, k.undone)
+func (k revertMark) encode(e *codec.Encoder) {
+	e.Uint(k.original)
+	e.Uint(k.last)
+	e.Flags(k.final, k.undone)
 }
 
-func decodeRevertMark(d *decoder) revertMark {
-	k := revertMark{original: d.uint(), last: d.uint()}
-	flags := d.flags(2)
+func decodeRevertMark(d *codec.Decoder) revertMark {
+	k := revertMark{original: d.Uint(), last: d.Uint()}
+	flags := d.Flags(2)
 	k.final, k.undone = flags&1 != 0, flags&2 != 0
 	return k
 }
@@ -84,9 +88,9 @@ func (h *holds) reverted(revision uint64) bool {
 
 func (d *draft) mark(revision uint64, mark revertMark) {
 	if old, ok := d.r.holds.reverts.Set(revision, mark); ok {
-		d.m.sum.sub(old.hash(d.r.id, revision))
+		d.m.sum.Sub(old.hash(d.r.id, revision))
 	}
-	d.m.sum.add(mark.hash(d.r.id, revision))
+	d.m.sum.Add(mark.hash(d.r.id, revision))
 }
 
 func (op Revert) plan(r Registry) (*Plan, *Refusal) {

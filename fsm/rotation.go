@@ -1,6 +1,11 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/digest"
+)
 
 // RotateKey makes the cluster sign with a new key. Older receipts keep their signatures, so the state keeps the old key.
 type RotateKey struct {
@@ -21,13 +26,13 @@ func (o RotateKey) check(c *checker) {
 	c.text("keyId", o.NewID, MaxText)
 }
 
-func (o RotateKey) encode(e *encoder) {
-	e.string(o.OldID)
-	e.string(o.NewID)
-	e.bytes(o.Old)
+func (o RotateKey) encode(e *codec.Encoder) {
+	e.String(o.OldID)
+	e.String(o.NewID)
+	e.Bytes(o.Old)
 }
 
-func decodeRotateKey(d *decoder) Op { return RotateKey{d.string(), d.string(), d.bytes()} }
+func decodeRotateKey(d *codec.Decoder) Op { return RotateKey{d.String(), d.String(), d.Bytes()} }
 
 func (RotateKey) appendRequest(dst []byte) []byte { return dst }
 
@@ -49,7 +54,7 @@ func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 // keepReplaced adds a key to those that the cluster signed with before.
 func (m *Machine) keepReplaced(k ReplacedKey) {
 	m.replaced = append(slices.Clip(m.replaced), k) // views have the old list
-	m.sum.add(newDigest("tesd replaced key").uint(uint64(len(m.replaced))).string(k.ID).bytes(k.Key).sum())
+	m.sum.Add(digest.New("tesd replaced key").Uint(uint64(len(m.replaced))).String(k.ID).Bytes(k.Key).Hash())
 }
 
 // ReplacedKeys returns the keys that the cluster signed with before, oldest first. The caller must not modify them.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"github.com/tesd/tesd/fsm/internal/digest"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -40,13 +41,11 @@ func (r *registry) runOf(id string, v version.Version) (run, bool) {
 
 // runBefore returns the last run of a series that begins at or below a number.
 func (l *holds) runBefore(series string, number uint64) (found run, ok bool) {
-	l.runs.Descend(run{series: series, first: number}.key(), func(key string, last uint64) bool {
-		if first, same := strings.CutPrefix(key, series); same {
-			found, ok = run{series, binary.BigEndian.Uint64([]byte(first)), last}, true
-		}
-		return false
-	})
-	return found, ok
+	key, last, _ := l.runs.Floor(run{series: series, first: number}.key())
+	if first, same := strings.CutPrefix(key, series); same {
+		return run{series, binary.BigEndian.Uint64([]byte(first)), last}, true
+	}
+	return run{}, false
 }
 
 // take adds the new version of a change to the runs.
@@ -85,14 +84,14 @@ func (d *draft) free(c Change) {
 
 func (d *draft) addRun(r run) {
 	d.r.holds.runs.Set(r.key(), r.last)
-	d.m.sum.add(r.hash(d.r.id))
+	d.m.sum.Add(r.hash(d.r.id))
 }
 
 func (d *draft) dropRun(r run) {
 	d.r.holds.runs.Delete(r.key())
-	d.m.sum.sub(r.hash(d.r.id))
+	d.m.sum.Sub(r.hash(d.r.id))
 }
 
 func (r run) hash(registryID string) Hash {
-	return newDigest("tesd given").string(registryID).string(r.series).uint(r.first).uint(r.last).sum()
+	return digest.New("tesd given").String(registryID).String(r.series).Uint(r.first).Uint(r.last).Hash()
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/tidwall/btree"
+	"github.com/tesd/tesd/fsm/internal/codec"
+	"github.com/tesd/tesd/fsm/internal/keylog"
+	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
 // A snapshot begins with snapshotMagic, the digit of the format and a newline. Sections follow. Each has a
@@ -80,7 +82,7 @@ func (s *state) contentLevel() (level uint64) {
 // dropLedgers removes the ledgers from a copy of a view's state. The backfill rebuilds them after a restore.
 func (s *state) dropLedgers() {
 	registries := s.registries.Values()
-	s.registries = btree.NewMap[string, *registry](0)
+	s.registries = tree.New[string, *registry]()
 	for _, r := range registries {
 		bare := *r
 		bare.ledger = nil
@@ -109,7 +111,7 @@ func (v View) write(w io.Writer, backup bool) (int64, error) {
 	})
 	s.keys(&v.s.keys)
 	hash := v.StateHash()
-	s.fixed(hash[:])
+	s.Fixed(hash[:])
 	s.end(sectionEnd)
 	if s.err == nil {
 		s.err = s.w.Flush()
@@ -123,7 +125,7 @@ func (v View) write(w io.Writer, backup bool) (int64, error) {
 // snapshotWriter collects the payload of one section, and writes the section at its end. After the first
 // error it writes nothing.
 type snapshotWriter struct {
-	encoder
+	codec.Encoder
 	w       *bufio.Writer
 	level   uint64 // of the state
 	backup  bool
@@ -141,71 +143,71 @@ func (s *snapshotWriter) raw(b []byte) {
 
 // end writes the section.
 func (s *snapshotWriter) end(kind byte) {
-	s.raw(binary.AppendUvarint([]byte{kind}, uint64(len(s.buf))))
-	s.raw(s.buf)
-	s.raw(binary.LittleEndian.AppendUint32(nil, checksum(s.buf)))
-	s.buf = s.buf[:0]
+	s.raw(binary.AppendUvarint([]byte{kind}, uint64(len(s.Buf))))
+	s.raw(s.Buf)
+	s.raw(binary.LittleEndian.AppendUint32(nil, checksum(s.Buf)))
+	s.Buf = s.Buf[:0]
 }
 
 // endAbove writes the section if it has more than size bytes.
 func (s *snapshotWriter) endAbove(size int, kind byte) {
-	if len(s.buf) > size {
+	if len(s.Buf) > size {
 		s.end(kind)
 	}
 }
 
 func (s *snapshotWriter) head(st *state) {
 	if st.level > 1 {
-		s.uint(st.level)
+		s.Uint(st.level)
 	}
-	s.uint(st.index)
-	st.cluster.encode(&s.encoder)
-	s.uint(uint64(st.stamp))
-	s.uint(uint64(st.age))
-	s.uint(st.malformed)
-	s.uint(st.keys.oldest)
-	s.uint(uint64(len(st.names)))
+	s.Uint(st.index)
+	st.cluster.encode(&s.Encoder)
+	s.Uint(uint64(st.stamp))
+	s.Uint(uint64(st.age))
+	s.Uint(st.malformed)
+	s.Uint(st.keys.Oldest())
+	s.Uint(uint64(len(st.names)))
 	for _, name := range st.names {
-		s.string(name)
+		s.String(name)
 	}
 	if st.level >= isolationLevel {
-		s.bool(st.scopedKeys)
+		s.Bool(st.scopedKeys)
 	}
 	s.end(sectionHead)
 }
 
 func (s *snapshotWriter) registry(r *registry) {
-	s.string(r.id)
-	s.uint(uint64(r.ordinal))
-	s.uint(r.revision)
-	s.fixed(r.lastHash[:])
-	s.uint(uint64(r.stamp))
-	s.uint(r.oldest)
-	s.uint(r.keys.living)
-	s.uint(r.keys.floor)
-	s.uint(uint64(len(r.eras)))
+	s.String(r.id)
+	s.Uint(uint64(r.ordinal))
+	s.Uint(r.revision)
+	s.Fixed(r.lastHash[:])
+	s.Uint(uint64(r.stamp))
+	s.Uint(r.oldest)
+	s.Uint(r.keys.living)
+	s.Uint(r.keys.floor)
+	s.Uint(uint64(len(r.eras)))
 	for _, era := range r.eras {
-		s.string(era.clusterID)
-		s.uint(era.last)
+		s.String(era.clusterID)
+		s.Uint(era.last)
 	}
 	if s.level >= LedgerLevel {
-		s.bool(r.deleted)
-		r.freeze.encode(&s.encoder)
+		s.Bool(r.deleted)
+		r.freeze.encode(&s.Encoder)
 	}
 	s.end(sectionRegistry)
 	r.slots.Scan(func(_ string, slot *slot) bool {
-		s.bool(slot.gone)
-		s.string(slot.version)
-		slot.def.encode(&s.encoder)
+		s.Bool(slot.gone)
+		s.String(slot.version)
+		slot.def.encode(&s.Encoder)
 		s.endAbove(sectionTarget-1, sectionSlots)
 		return s.err == nil
 	})
 	s.endAbove(0, sectionSlots)
-	for i := range r.history.full {
-		s.block(&r.history.full[i])
+	for i := range r.history.Full {
+		s.block(&r.history.Full[i])
 	}
-	if r.history.open.count > 0 {
-		s.block(&r.history.open)
+	if r.history.Open.Count > 0 {
+		s.block(&r.history.Open)
 	}
 	if r.holds != nil {
 		s.holds(r.holds)
@@ -216,49 +218,51 @@ func (s *snapshotWriter) registry(r *registry) {
 }
 
 func (s *snapshotWriter) ledger(l *ledger) {
-	s.fixed(new(l.hash())[:])
-	s.uint(l.ordinals)
-	s.bool(l.essential)
-	s.bool(l.backfill != nil)
+	s.Fixed(new(l.hash())[:])
+	s.Uint(l.ordinals)
+	s.Bool(l.essential)
+	s.Bool(l.backfill != nil)
 	if b := l.backfill; b != nil {
-		s.uint(b.start)
-		s.uint(b.next)
-		s.string(b.entity)
-		s.uint(b.reservation)
+		s.Uint(b.start)
+		s.Uint(b.next)
+		s.String(b.entity)
+		s.Uint(b.reservation)
 	}
 	s.end(sectionLedger)
-	l.records.pages.Scan(func(bound string, page []byte) bool {
-		s.string(bound)
-		s.bytes(page)
+	for bound, page := range l.records.Pages() {
+		s.String(bound)
+		s.Bytes(page)
 		s.endAbove(sectionTarget-1, sectionPages)
-		return s.err == nil
-	})
+		if s.err != nil {
+			return
+		}
+	}
 	s.endAbove(0, sectionPages)
 }
 
 // holds writes one record after the other. Each begins with a byte that says what it is.
 func (s *snapshotWriter) holds(l *holds) {
 	l.runs.Scan(func(key string, last uint64) bool {
-		s.byte(recordRun)
-		s.string(key)
-		s.uint(last)
+		s.Byte(recordRun)
+		s.String(key)
+		s.Uint(last)
 		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
 	l.reservations.Scan(func(_ uint64, v *reservation) bool {
 		if v.exclusive && !s.backup { // its key may be replayed after the backup
-			s.byte(recordExclusive)
+			s.Byte(recordExclusive)
 		} else {
-			s.byte(recordReservation)
+			s.Byte(recordReservation)
 		}
-		v.encode(&s.encoder)
+		v.encode(&s.Encoder)
 		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
 	l.reverts.Scan(func(revision uint64, mark revertMark) bool {
-		s.byte(recordRevert)
-		s.uint(revision)
-		mark.encode(&s.encoder)
+		s.Byte(recordRevert)
+		s.Uint(revision)
+		mark.encode(&s.Encoder)
 		s.endAbove(sectionTarget-1, sectionHolds)
 		return s.err == nil
 	})
@@ -269,54 +273,54 @@ func (s *snapshotWriter) access(a *access) {
 	if a == nil {
 		return
 	}
-	s.uint(a.changes)
-	s.uint(uint64(len(a.grants)))
+	s.Uint(a.changes)
+	s.Uint(uint64(len(a.grants)))
 	for _, g := range a.grants {
-		g.encode(&s.encoder)
+		g.encode(&s.Encoder)
 	}
 	s.end(sectionAccess)
 }
 
 func (s *snapshotWriter) replaced(keys []ReplacedKey) {
 	for _, k := range keys {
-		s.string(k.ID)
-		s.bytes(k.Key)
+		s.String(k.ID)
+		s.Bytes(k.Key)
 	}
 	s.endAbove(0, sectionReplaced)
 }
 
 func (s *snapshotWriter) audit(log []AuditEntry) {
 	for _, entry := range log {
-		s.uint(entry.Number)
-		s.uint(uint64(entry.Timestamp))
-		s.string(entry.Actor)
-		entry.Audit.encode(&s.encoder)
+		s.Uint(entry.Number)
+		s.Uint(uint64(entry.Timestamp))
+		s.String(entry.Actor)
+		entry.Audit.encode(&s.Encoder)
 		s.endAbove(sectionTarget-1, sectionAudit)
 	}
 	s.endAbove(0, sectionAudit)
 }
 
 func (s *snapshotWriter) block(b *block) {
-	s.bool(b.compressed)
-	s.uint(b.first)
-	s.uint(uint64(b.count))
-	s.fixed(b.previous[:])
-	s.uint(uint64(b.size))
-	s.bytes(b.data)
+	s.Bool(b.Compressed)
+	s.Uint(b.First)
+	s.Uint(uint64(b.Count))
+	s.Fixed(b.Previous[:])
+	s.Uint(uint64(b.Size))
+	s.Bytes(b.Data)
 	s.end(sectionBlock)
 }
 
-func (s *snapshotWriter) keys(l *keyLog) {
-	for n := l.oldest; n < l.end(); n++ {
-		k := l.at(n)
-		s.fixed(k.name[:])
-		s.fixed(k.request[:])
-		s.uint(uint64(k.born))
-		s.uint(uint64(k.registry))
-		s.uint(k.revision)
-		k.saved.encode(&s.encoder, true)
+func (s *snapshotWriter) keys(l *keylog.Log[savedResult]) {
+	for n := l.Oldest(); n < l.End(); n++ {
+		k := l.At(n)
+		s.Fixed(k.Name[:])
+		s.Fixed(k.Request[:])
+		s.Uint(uint64(k.Born))
+		s.Uint(uint64(k.Registry))
+		s.Uint(k.Revision)
+		k.Saved.encode(&s.Encoder, true)
 		if s.level >= LedgerLevel {
-			s.uint(uint64(k.owner))
+			s.Uint(uint64(k.Owner))
 		}
 		s.endAbove(sectionTarget-1, sectionKeys)
 	}

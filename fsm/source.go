@@ -3,6 +3,9 @@ package fsm
 import (
 	"cmp"
 	"iter"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // A Source says where a release or a record comes from.
@@ -25,31 +28,31 @@ func (s *Source) check(c *checker, path string) {
 	c.revision(path+".checked", s.Checked)
 }
 
-func (s *Source) encode(e *encoder) {
-	e.since(ReleaseLevel, true)
-	e.string(s.Repository)
-	e.string(s.Branch)
-	e.string(s.Commit)
-	e.flags(s.Side, s.TakeOver)
-	e.uint(s.Checked)
+func (s *Source) encode(e *codec.Encoder) {
+	e.Since(ReleaseLevel, true)
+	e.String(s.Repository)
+	e.String(s.Branch)
+	e.String(s.Commit)
+	e.Flags(s.Side, s.TakeOver)
+	e.Uint(s.Checked)
 }
 
-func decodeSource(d *decoder) Source {
-	s := Source{Repository: d.string(), Branch: d.string(), Commit: d.string()}
-	flags := d.flags(2)
-	s.Side, s.TakeOver, s.Checked = flags&1 != 0, flags&2 != 0, d.uint()
+func decodeSource(d *codec.Decoder) Source {
+	s := Source{Repository: d.String(), Branch: d.String(), Commit: d.String()}
+	flags := d.Flags(2)
+	s.Side, s.TakeOver, s.Checked = flags&1 != 0, flags&2 != 0, d.Uint()
 	return s
 }
 
 func (s *Source) appendJSON(dst []byte) []byte {
-	o := openObject(dst)
-	o.optional("branch", s.Branch)
-	o.uint("checked", s.Checked)
-	o.string("commit", s.Commit)
-	o.optional("repository", s.Repository)
-	o.flag("side", s.Side)
-	o.flag("takeOver", s.TakeOver)
-	return o.close()
+	o := canonical.Open(dst)
+	o.Optional("branch", s.Branch)
+	o.Uint("checked", s.Checked)
+	o.String("commit", s.Commit)
+	o.Optional("repository", s.Repository)
+	o.Flag("side", s.Side)
+	o.Flag("takeOver", s.TakeOver)
+	return o.Close()
 }
 
 // promotes reports whether a version that is released from the source becomes current. The source may be nil.
@@ -76,12 +79,12 @@ func (s *Source) is(o Owner) bool {
 }
 
 func decodeOwner(value []byte) Owner {
-	d := decoder{buf: value}
-	return Owner{d.string(), d.string(), d.uint()}
+	d := codec.Decoder{Buf: value}
+	return Owner{d.String(), d.String(), d.Uint()}
 }
 
 func (l *ledger) owner(id string) (Owner, bool) {
-	value := l.records.get(tableOwners + id)
+	value := l.records.Get(tableOwners + id)
 	return decodeOwner(value), value != nil
 }
 
@@ -100,11 +103,11 @@ func (d *draft) own(id string, s *Source) {
 	if owner, owned := d.r.ledger.owner(id); owned && s.is(owner) {
 		return
 	}
-	e := encoder{}
-	e.string(s.Repository)
-	e.string(s.Commit)
-	e.uint(d.t.Revision)
-	d.r.ledger.set(tableOwners+id, e.buf)
+	e := codec.Encoder{}
+	e.String(s.Repository)
+	e.String(s.Commit)
+	e.Uint(d.t.Revision)
+	d.r.ledger.set(tableOwners+id, e.Buf)
 }
 
 // Owners iterates over the entities that have an owner, ordered by id. Deleted entities keep theirs.
@@ -113,7 +116,7 @@ func (r Registry) Owners() iter.Seq2[string, Owner] {
 		if r.s.level < ReleaseLevel {
 			return
 		}
-		for id, value := range r.r.ledger.records.scan(tableOwners, "") {
+		for id, value := range r.r.ledger.records.Scan(tableOwners, "") {
 			if !yield(id, decodeOwner(value)) {
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -35,15 +36,15 @@ func (t Target) check(c *checker) {
 }
 
 func (t Target) appendJSON(dst []byte) []byte {
-	o := openObject(dst)
-	o.string("entityId", t.EntityID)
-	o.optional("from", t.From)
-	o.optional("preid", t.Preid)
+	o := canonical.Open(dst)
+	o.String("entityId", t.EntityID)
+	o.Optional("from", t.From)
+	o.Optional("preid", t.Preid)
 	if t.Scope != 0 {
-		o.string("scope", t.Scope.String())
+		o.String("scope", t.Scope.String())
 	}
-	o.optional("version", t.Version)
-	return o.close()
+	o.Optional("version", t.Version)
+	return o.Close()
 }
 
 // targets returns what the bump names, without the defaults of the request.

@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/fsm/internal/packed"
 )
 
 // A Timeline orders the versions of one registry by time. It is immutable, and no part of the state: a reader derives it
@@ -14,9 +16,9 @@ import (
 //
 // Keys are only added. The ledger has the last word, so a timeline also serves earlier states of its registry.
 type Timeline struct {
-	revision uint64    // up to which it is complete
-	keys     packedMap // lane, timeKey → nothing
-	lanes    []lane    // those that have keys
+	revision uint64     // up to which it is complete
+	keys     packed.Map // lane, timeKey → nothing
+	lanes    []lane     // those that have keys
 }
 
 // A lane is the part of a timeline with the versions of one scheme in one state. A query reads only the lanes that it
@@ -80,7 +82,7 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 	case t.revision == 0 || t.revision+1 < r.r.oldest:
 		return r.timeline(VersionFilter{}), nil
 	}
-	next := Timeline{r.r.revision, t.keys.clone(), t.lanes}
+	next := Timeline{r.r.revision, t.keys.Clone(), t.lanes}
 	reader := r.reader()
 	for revision := t.revision + 1; revision <= next.revision; revision++ {
 		tx, err := reader.transaction(revision)
@@ -89,7 +91,7 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 		}
 		for _, e := range r.r.touchedBy(&tx) {
 			if e.timestamp != 0 {
-				next.keys.swap(next.keyOf(r.r, &e), []byte{})
+				next.keys.Swap(next.keyOf(r.r, &e), []byte{})
 			}
 		}
 	}
@@ -114,7 +116,7 @@ func (r *registry) touchedBy(tx *Transaction) (entries []ledgerEntry) {
 
 // timeline builds a timeline with the versions that the indexes of the ledger find for a filter.
 func (r Registry) timeline(f VersionFilter) Timeline {
-	t := Timeline{revision: r.r.revision, keys: newPackedMap()}
+	t := Timeline{revision: r.r.revision, keys: packed.New()}
 	var keys []string
 	for e := range r.r.search(f) {
 		if e.timestamp != 0 {
@@ -123,7 +125,7 @@ func (r Registry) timeline(f VersionFilter) Timeline {
 	}
 	slices.Sort(keys)
 	for _, key := range slices.Backward(keys) { // a packedMap grows fastest at its front
-		t.keys.swap(key, []byte{})
+		t.keys.Swap(key, []byte{})
 	}
 	return t
 }
@@ -143,7 +145,7 @@ func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 	case id < p.RegistryID:
 		start = timePrefix(p.Timestamp - 1)
 	}
-	for key := range t.Timeline.keys.scan(l.prefix(), start) {
+	for key := range t.Timeline.keys.Scan(l.prefix(), start) {
 		id, version, _ := strings.Cut(key[timePrefixSize:], separator)
 		timestamp := math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:timePrefixSize])))
 		return Position{timestamp, t.Registry.r.id, id, version}, true

@@ -5,6 +5,9 @@ import (
 	"encoding/hex"
 	"slices"
 	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
 // Transaction is one committed change of a registry, such as a bump with its cascade. It is immutable.
@@ -78,22 +81,22 @@ func (t *Transaction) Payload() []byte {
 
 func (t *Transaction) appendPayload(dst []byte) []byte {
 	dst = slices.Grow(dst, 400+len(t.Request)+128*len(t.Changes))
-	dst = appendString(append(dst, `{"actor":`...), t.Actor)
+	dst = canonical.AppendString(append(dst, `{"actor":`...), t.Actor)
 	if t.Allocated != nil {
 		dst = appendChanges(append(dst, `,"allocated":`...), t.Allocated)
 	}
 	dst = appendChanges(append(dst, `,"changes":`...), t.Changes)
-	dst = appendString(append(dst, `,"clusterId":`...), t.ClusterID)
-	dst = appendString(append(dst, `,"kind":`...), t.Kind.String())
+	dst = canonical.AppendString(append(dst, `,"clusterId":`...), t.ClusterID)
+	dst = canonical.AppendString(append(dst, `,"kind":`...), t.Kind.String())
 	dst = hex.AppendEncode(append(dst, `,"previousHash":"`...), t.PreviousHash[:])
-	dst = appendString(append(dst, `","registryId":`...), t.RegistryID)
+	dst = canonical.AppendString(append(dst, `","registryId":`...), t.RegistryID)
 	dst = append(append(dst, `,"request":`...), t.Request...)
 	if t.Kind.reserves() {
 		dst = appendChanges(append(dst, `,"reserved":`...), t.Reserved)
 	}
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), t.Revision, 10)
 	dst = strconv.AppendInt(append(dst, `,"timestamp":`...), t.Timestamp, 10)
-	dst = appendString(append(dst, `,"transactionId":`...), t.ID)
+	dst = canonical.AppendString(append(dst, `,"transactionId":`...), t.ID)
 	return append(dst, '}')
 }
 
@@ -112,10 +115,10 @@ func appendChanges(dst []byte, changes []Change) []byte {
 func (c *Change) AppendJSON(dst []byte) []byte {
 	dst = append(dst, '{')
 	if c.Cause != "" {
-		dst = append(appendString(append(dst, `"cause":`...), c.Cause), ',')
+		dst = append(canonical.AppendString(append(dst, `"cause":`...), c.Cause), ',')
 	}
-	dst = appendString(append(dst, `"displayName":`...), c.DisplayName)
-	dst = appendString(append(dst, `,"entityId":`...), c.EntityID)
+	dst = canonical.AppendString(append(dst, `"displayName":`...), c.DisplayName)
+	dst = canonical.AppendString(append(dst, `,"entityId":`...), c.EntityID)
 	dst = appendVersion(append(dst, `,"newVersion":`...), c.NewVersion)
 	dst = appendVersion(append(dst, `,"oldVersion":`...), c.OldVersion)
 	return append(dst, '}')
@@ -125,7 +128,7 @@ func appendVersion(dst []byte, version string) []byte {
 	if version == "" {
 		return append(dst, "null"...)
 	}
-	return appendString(dst, version)
+	return canonical.AppendString(dst, version)
 }
 
 // seal sets the id and the hash, which follow from the other fields.
@@ -156,7 +159,7 @@ func transactionID(clusterID, registryID string, revision uint64) string {
 
 // encode writes what a history block keeps of the transaction: all that does not follow from its
 // place in the block.
-func (t *Transaction) encode(e *encoder) {
+func (t *Transaction) encode(e *codec.Encoder) {
 	kind, causes := byte(t.Kind), t.causes()
 	if causes {
 		kind |= withCauses
@@ -164,11 +167,11 @@ func (t *Transaction) encode(e *encoder) {
 	if t.Allocated != nil {
 		kind |= withAllocated
 	}
-	e.byte(kind)
-	e.uint(uint64(t.Timestamp))
-	e.string(t.Actor)
-	e.string(t.KeyID)
-	e.bytes(t.Request)
+	e.Byte(kind)
+	e.Uint(uint64(t.Timestamp))
+	e.String(t.Actor)
+	e.String(t.KeyID)
+	e.Bytes(t.Request)
 	encodeChanges(e, t.Changes, causes)
 	encodeItems(e, t.Items)
 	if t.Allocated != nil {
@@ -190,25 +193,25 @@ func (t *Transaction) causes() bool {
 	return slices.ContainsFunc(t.Versions(), func(c Change) bool { return c.Cause != "" })
 }
 
-func encodeChanges(e *encoder, changes []Change, causes bool) {
-	e.uint(uint64(len(changes)))
+func encodeChanges(e *codec.Encoder, changes []Change, causes bool) {
+	e.Uint(uint64(len(changes)))
 	for i := range changes {
 		c := &changes[i]
-		e.string(c.EntityID)
-		e.string(c.OldVersion)
-		e.string(c.NewVersion)
-		e.string(c.DisplayName)
-		e.string(string(c.Type))
+		e.String(c.EntityID)
+		e.String(c.OldVersion)
+		e.String(c.NewVersion)
+		e.String(c.DisplayName)
+		e.String(string(c.Type))
 		if causes {
-			e.string(c.Cause)
+			e.String(c.Cause)
 		}
 	}
 }
 
-func (t *Transaction) decode(d *decoder) {
-	kind := d.byte()
+func (t *Transaction) decode(d *codec.Decoder) {
+	kind := d.Byte()
 	causes := kind&withCauses != 0
-	t.Kind, t.Timestamp, t.Actor, t.KeyID, t.Request = Kind(kind)&maxKind, int64(d.uint()), d.string(), d.string(), d.bytes()
+	t.Kind, t.Timestamp, t.Actor, t.KeyID, t.Request = Kind(kind)&maxKind, int64(d.Uint()), d.String(), d.String(), d.Bytes()
 	t.Changes = decodeChanges(d, causes)
 	t.Items = decodeItems(d, len(t.Changes))
 	if kind&withAllocated != 0 {
@@ -220,30 +223,30 @@ func (t *Transaction) decode(d *decoder) {
 	}
 }
 
-func decodeChanges(d *decoder, causes bool) []Change {
-	return decodeList(d, func() Change {
+func decodeChanges(d *codec.Decoder, causes bool) []Change {
+	return codec.List(d, func() Change {
 		c := Change{
-			EntityID: d.string(), OldVersion: d.string(), NewVersion: d.string(), DisplayName: d.string(), Type: EntityType(d.string()),
+			EntityID: d.String(), OldVersion: d.String(), NewVersion: d.String(), DisplayName: d.String(), Type: EntityType(d.String()),
 		}
 		if causes {
-			c.Cause = d.string()
+			c.Cause = d.String()
 		}
 		return c
 	})
 }
 
-func encodeItems(e *encoder, items []int) {
-	e.uint(uint64(len(items)))
+func encodeItems(e *codec.Encoder, items []int) {
+	e.Uint(uint64(len(items)))
 	for _, n := range items {
-		e.uint(uint64(n))
+		e.Uint(uint64(n))
 	}
 }
 
-func decodeItems(d *decoder, changes int) []int {
-	return decodeList(d, func() int {
-		n := d.uint()
+func decodeItems(d *codec.Decoder, changes int) []int {
+	return codec.List(d, func() int {
+		n := d.Uint()
 		if n > uint64(changes) {
-			d.fail()
+			d.Fail()
 		}
 		changes -= int(n)
 		return int(n)
@@ -252,26 +255,26 @@ func decodeItems(d *decoder, changes int) []int {
 
 // decodeTransaction decodes a transaction that shares its memory with data.
 func decodeTransaction(revision uint64, data []byte) (Transaction, error) {
-	d, t := decoder{buf: data, text: string(data)}, Transaction{Revision: revision}
+	d, t := codec.Decoder{Buf: data, Text: string(data)}, Transaction{Revision: revision}
 	t.decode(&d)
-	return t, d.finish()
+	return t, d.Finish()
 }
 
 // skipTransaction consumes what [Transaction.decode] would, without allocating.
-func skipTransaction(d *decoder) {
-	kind, fields := d.byte(), 5
+func skipTransaction(d *codec.Decoder) {
+	kind, fields := d.Byte(), 5
 	if kind&withCauses != 0 {
 		fields++
 	}
-	d.uint()
-	d.skipStrings(3)
+	d.Uint()
+	d.SkipStrings(3)
 	for lists := 1 + kind&withAllocated/withAllocated; lists > 0; lists-- {
-		d.skipStrings(fields * d.count())
-		for range d.count() {
-			d.uint()
+		d.SkipStrings(fields * d.Count())
+		for range d.Count() {
+			d.Uint()
 		}
 	}
 	if (Kind(kind) & maxKind).reserves() {
-		d.skipStrings(fields * d.count())
+		d.SkipStrings(fields * d.Count())
 	}
 }

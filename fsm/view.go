@@ -1,8 +1,11 @@
 package fsm
 
 import (
+	"crypto/sha256"
 	"errors"
 	"iter"
+
+	"github.com/tesd/tesd/fsm/internal/digest"
 )
 
 // Errors of reading the history of a registry.
@@ -36,7 +39,10 @@ func (v View) Stamp() int64 { return v.s.stamp }
 func (v View) Malformed() uint64 { return v.s.malformed }
 
 // Keys returns how many idempotency keys are remembered.
-func (v View) Keys() uint64 { return v.s.keys.len() }
+func (v View) Keys() uint64 { return v.s.keys.Len() }
+
+// Hash is a SHA-256 value.
+type Hash [sha256.Size]byte
 
 // StateHashFormat changes when builds hash the same state differently. They must not compare their
 // hashes then.
@@ -48,9 +54,9 @@ const StateHashFormat = 1
 // cluster and the clocks are not part of it.
 func (v View) StateHash() Hash {
 	s := v.s
-	d := newDigest("tesd state").string(s.cluster.RegistryID).string(s.cluster.KeyID).bytes(s.cluster.Key).
-		uint(s.cluster.HistoryKeep).uint(s.malformed).uint(s.keys.oldest)
-	return d.hashSum(s.sum).sum()
+	d := digest.New("tesd state").String(s.cluster.RegistryID).String(s.cluster.KeyID).Bytes(s.cluster.Key).
+		Uint(s.cluster.HistoryKeep).Uint(s.malformed).Uint(s.keys.Oldest())
+	return d.Sum(s.sum).Hash()
 }
 
 // WithTime returns the view as a log entry would find it at a time in Unix milliseconds, for planning calendar versions.
@@ -191,7 +197,7 @@ func (r Registry) EntityRevisions(id string, after uint64) iter.Seq[uint64] {
 	if !ok {
 		return func(func(uint64) bool) {}
 	}
-	return s.revs.after(max(after, r.r.oldest-1))
+	return s.revs.After(max(after, r.r.oldest-1))
 }
 
 func (r Registry) origin() origin { return r.r.origin(r.s.cluster.ClusterID) }

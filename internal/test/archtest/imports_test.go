@@ -96,6 +96,8 @@ func TestImportsAreRefused(t *testing.T) {
 		{"fsm", "math/rand/v2", true},
 		{"fsm", "github.com/hashicorp/raft", true},
 		{"fsm", "strings", false},
+		{"fsm/internal/codec", "time", true},
+		{"fsm/internal/blocks", module + "fsm", true},
 		{"internal/version", "time", true},
 		{"client", module + "fsm", true},
 		{"client", "github.com/gorilla/websocket", false},

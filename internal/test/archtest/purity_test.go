@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"go/types"
 	"path"
+	"slices"
 	"testing"
 )
 
@@ -13,7 +14,10 @@ import (
 // machine imports is checked by [TestImports].
 func TestStateMachineIsPure(t *testing.T) {
 	fset, files := sources(t)
-	for _, dir := range pure() {
+	for dir := range files {
+		if !slices.Contains(pure(), rowOf(dir)) {
+			continue
+		}
 		for _, found := range impurities(fset, files[dir]) {
 			t.Error(found)
 		}

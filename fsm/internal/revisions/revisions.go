@@ -1,4 +1,5 @@
-package fsm
+// Package revisions implements a compact list of increasing numbers, such as the revisions that have changed an entity.
+package revisions
 
 import (
 	"encoding/binary"
@@ -6,31 +7,31 @@ import (
 	"sort"
 )
 
-// revisions lists the transactions that changed an entity, as differences in varints. Copies share its
-// memory, since revisions are only appended.
-type revisions struct {
+// A List stores revisions as differences in varints. The zero value is empty. Copies share its memory, since revisions are
+// only appended.
+type List struct {
 	deltas []byte
-	marks  []revisionMark // one for every revisionsPerMark revisions, to start reading at
+	marks  []mark // one for every revisionsPerMark revisions, to start reading at
 	count  int
 	last   uint64
 }
 
-// revisionMark says that the difference at offset counts from revision.
-type revisionMark struct {
+// mark says that the difference at offset counts from revision.
+type mark struct {
 	revision uint64
 	offset   int
 }
 
 const revisionsPerMark = 128
 
-// append adds a revision if it is not the last one already. Those below oldest may be forgotten.
-func (l *revisions) append(revision, oldest uint64) {
+// Append adds a revision if it is not the last one already. Those below oldest may be forgotten.
+func (l *List) Append(revision, oldest uint64) {
 	if revision == l.last {
 		return
 	}
 	l.forget(oldest)
 	if l.count%revisionsPerMark == 0 {
-		l.marks = append(l.marks, revisionMark{l.last, len(l.deltas)})
+		l.marks = append(l.marks, mark{l.last, len(l.deltas)})
 	}
 	l.deltas = binary.AppendUvarint(l.deltas, revision-l.last)
 	l.last = revision
@@ -39,21 +40,21 @@ func (l *revisions) append(revision, oldest uint64) {
 
 // forget drops revisions below oldest when they are half of the list. So the cost of copying the rest
 // is spread over many appends.
-func (l *revisions) forget(oldest uint64) {
+func (l *List) forget(oldest uint64) {
 	half := len(l.marks) / 2
 	if half == 0 || l.marks[half].revision >= oldest {
 		return
 	}
 	start := l.marks[half].offset
 	l.deltas = append([]byte(nil), l.deltas[start:]...)
-	l.marks = append([]revisionMark(nil), l.marks[half:]...)
+	l.marks = append([]mark(nil), l.marks[half:]...)
 	for i := range l.marks {
 		l.marks[i].offset -= start
 	}
 }
 
-// after iterates over the revisions above the given one.
-func (l *revisions) after(revision uint64) iter.Seq[uint64] {
+// After iterates over the revisions above the given one.
+func (l *List) After(revision uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		if len(l.marks) == 0 {
 			return

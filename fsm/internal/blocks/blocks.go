@@ -1,0 +1,107 @@
+// Package blocks stores a sequence of numbered records in compressed blocks. It holds the history of a registry, but does
+// not know what a record means, or where one ends.
+package blocks
+
+import (
+	"bytes"
+	"sort"
+
+	"github.com/klauspost/compress/s2"
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
+
+// A block is full at this many records or bytes: large enough to compress well, and small enough to decompress for a
+// single read.
+const (
+	fullRecords = 256
+	fullBytes   = 128 << 10
+)
+
+// MaxSize is the size of the largest block that can be read. A forged block may claim to be larger.
+const MaxSize = 256 << 20
+
+// A Log holds records, oldest first, in full blocks and an open one at the end. The zero value is empty. Copies share its
+// memory: the writer only appends, beyond what the copies can see.
+//
+// Each block has an index of type I, in which the caller keeps what it needs without decompressing the block.
+type Log[I any] struct {
+	Full []Block[I]
+	Open Block[I]
+}
+
+// A Block holds consecutive records.
+type Block[I any] struct {
+	First      uint64 // number of the first record
+	Count      int
+	Previous   [32]byte // hash of the record before the first
+	Size       int      // bytes of the records before compression
+	Data       []byte   // compressed if the block is full
+	Compressed bool
+
+	Prose    bool // the records have enough text to be worth a slower compression
+	Unproven bool // the block was read from a disk, and the caller has not checked its hashes
+	Index    I
+}
+
+// Append adds the record with the next number. previous is the hash of the record before it, and encode appends its bytes.
+// The record is then in the open block.
+func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte) []byte) {
+	if l.Open.Count >= fullRecords || l.Open.Size >= fullBytes {
+		l.Open.compress()
+		l.Full = append(l.Full, l.Open)
+		likelySize := min(l.Open.Size+l.Open.Size/16, fullBytes)
+		l.Open = Block[I]{Data: make([]byte, 0, likelySize)}
+	}
+	b := &l.Open
+	if b.Count == 0 {
+		b.First = number
+		b.Previous = previous
+	}
+	b.Data = encode(b.Data)
+	b.Size = len(b.Data)
+	b.Count++
+}
+
+// Drop frees the full blocks whose records all have numbers below oldest.
+func (l *Log[I]) Drop(oldest uint64) {
+	for len(l.Full) > 0 && l.Full[0].end() <= oldest {
+		l.Full = l.Full[1:]
+	}
+}
+
+// Find returns the position of the block that has a record, for [Log.At].
+func (l *Log[I]) Find(number uint64) int {
+	return sort.Search(len(l.Full), func(i int) bool { return l.Full[i].end() > number })
+}
+
+// At returns the block at a position. The open block comes after the full ones.
+func (l *Log[I]) At(i int) *Block[I] {
+	if i < len(l.Full) {
+		return &l.Full[i]
+	}
+	return &l.Open
+}
+
+// end returns the number after that of the block's last record.
+func (b *Block[I]) end() uint64 { return b.First + uint64(b.Count) }
+
+// compress uses S2, which takes a fifth of the time of DEFLATE.
+func (b *Block[I]) compress() {
+	encode := s2.Encode
+	if b.Prose {
+		encode = s2.EncodeBetter
+	}
+	b.Data = bytes.Clone(encode(nil, b.Data)) // it returns more memory than it needs
+	b.Compressed = true
+}
+
+// Decompress returns the records of the block, in spare if that is large enough.
+func (b *Block[I]) Decompress(spare []byte) ([]byte, error) {
+	if !b.Compressed {
+		return b.Data, nil
+	}
+	if size, err := s2.DecodedLen(b.Data); err != nil || size != b.Size || size > MaxSize {
+		return nil, codec.ErrMalformed
+	}
+	return s2.Decode(spare, b.Data)
+}

@@ -1,0 +1,212 @@
+// Package codec implements the binary format of log entries, history blocks and snapshots. Numbers are unsigned varints, and
+// strings have their length in front. The format has no field names, so a decoder must read what the encoder has written, in
+// the same order.
+package codec
+
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// An Encoder appends values to Buf.
+type Encoder struct {
+	Buf   []byte
+	Level uint64 // the feature level that a build needs to read Buf; see [Encoder.Since]
+}
+
+// Byte writes one byte.
+func (e *Encoder) Byte(b byte) { e.Buf = append(e.Buf, b) }
+
+// Uint writes a varint.
+func (e *Encoder) Uint(n uint64) { e.Buf = binary.AppendUvarint(e.Buf, n) }
+
+// String writes the length of s, and then s.
+func (e *Encoder) String(s string) {
+	e.Uint(uint64(len(s)))
+	e.Buf = append(e.Buf, s...)
+}
+
+// Bytes writes b in the same way as a string.
+func (e *Encoder) Bytes(b []byte) {
+	e.Uint(uint64(len(b)))
+	e.Fixed(b)
+}
+
+// Fixed writes b without its length.
+func (e *Encoder) Fixed(b []byte) { e.Buf = append(e.Buf, b...) }
+
+// Bool writes a byte with one flag.
+func (e *Encoder) Bool(b bool) { e.Flags(b) }
+
+// Flags writes up to eight booleans in one byte. A record gets an optional field by giving one of its
+// booleans a second flag, which says that the field follows: records without it keep their bytes.
+func (e *Encoder) Flags(flags ...bool) {
+	var b byte
+	for i, set := range flags {
+		if set {
+			b |= 1 << i
+		}
+	}
+	e.Byte(b)
+}
+
+// Since notes that a build must support this level to read the next part, if that part is present. It returns
+// present.
+func (e *Encoder) Since(level uint64, present bool) bool {
+	if present {
+		e.Level = max(e.Level, level)
+	}
+	return present
+}
+
+// ErrMalformed means that no Encoder has written the input.
+var ErrMalformed = errors.New("malformed")
+
+// A Decoder reads what an Encoder wrote. Each value has only one encoding; others are malformed. After a
+// failure all values are zero, so callers check Err once, at the end. Memory that is allocated stays in
+// proportion to the input.
+type Decoder struct {
+	Buf  []byte
+	Text string // optional: text that ends with Buf. Strings are then parts of it and need no memory.
+	Err  error
+}
+
+// Fail marks the input as malformed. Callers use it for values that are out of range.
+func (d *Decoder) Fail() {
+	d.Buf = nil
+	if d.Err == nil {
+		d.Err = ErrMalformed
+	}
+}
+
+// Byte reads one byte.
+func (d *Decoder) Byte() byte {
+	if len(d.Buf) == 0 {
+		d.Fail()
+		return 0
+	}
+	b := d.Buf[0]
+	d.Buf = d.Buf[1:]
+	return b
+}
+
+// Bool reads a byte with one flag.
+func (d *Decoder) Bool() bool { return d.Flags(1) == 1 }
+
+// Flags reads n booleans as the lowest bits of a byte.
+func (d *Decoder) Flags(n int) byte {
+	b := d.Byte()
+	if b>>n != 0 {
+		d.Fail()
+		return 0
+	}
+	return b
+}
+
+// Uint reads a varint.
+func (d *Decoder) Uint() uint64 {
+	if len(d.Buf) > 0 && d.Buf[0] < 0x80 {
+		return uint64(d.Byte())
+	}
+	n, size := binary.Uvarint(d.Buf)
+	if size <= 0 || size > 1 && d.Buf[size-1] == 0 { // a longer form than needed
+		d.Fail()
+		return 0
+	}
+	d.Buf = d.Buf[size:]
+	return n
+}
+
+// Fixed returns the next n bytes. They share their memory with the input.
+func (d *Decoder) Fixed(n uint64) []byte {
+	if n > uint64(len(d.Buf)) {
+		d.Fail()
+		return nil
+	}
+	b := d.Buf[:n:n]
+	d.Buf = d.Buf[n:]
+	return b
+}
+
+// Bytes reads a string as bytes, which share their memory with the input.
+func (d *Decoder) Bytes() []byte { return d.Fixed(d.Uint()) }
+
+// Hash reads a SHA-256 value.
+func (d *Decoder) Hash() (h [32]byte) {
+	copy(h[:], d.Fixed(uint64(len(h))))
+	return h
+}
+
+// String reads a string.
+func (d *Decoder) String() string {
+	b := d.Bytes()
+	if d.Text == "" {
+		return string(b)
+	}
+	end := len(d.Text) - len(d.Buf) // after a failure Buf is empty, and so is b
+	return d.Text[end-len(b) : end]
+}
+
+// Optional reads a string if a flag says that it is present, in which case it must not be empty.
+func (d *Decoder) Optional(present bool) (s string) {
+	if present {
+		if s = d.String(); s == "" {
+			d.Fail()
+		}
+	}
+	return s
+}
+
+// SkipStrings skips n strings.
+func (d *Decoder) SkipStrings(n int) {
+	buf := d.Buf
+	for ; n > 0 && len(buf) > 0 && buf[0] < 0x80 && int(buf[0]) < len(buf); n-- { // short strings
+		buf = buf[1+buf[0]:]
+	}
+	for d.Buf = buf; n > 0; n-- {
+		d.Bytes()
+	}
+}
+
+// Count reads the length of a list whose elements take at least one byte each.
+func (d *Decoder) Count() int {
+	n := d.Uint()
+	if n > uint64(len(d.Buf)) {
+		d.Fail()
+		return 0
+	}
+	return int(n)
+}
+
+// CountTo is Count for a list with a limit.
+func (d *Decoder) CountTo(limit int) int {
+	n := d.Count()
+	if n > limit {
+		d.Fail()
+		return 0
+	}
+	return n
+}
+
+// List reads a list. The length may be forged, so memory grows with the elements.
+func List[T any](d *Decoder, element func() T) []T {
+	n := d.Count()
+	if n == 0 {
+		return nil
+	}
+	list := make([]T, 0, min(n, 1024))
+	for range n {
+		if list = append(list, element()); d.Err != nil {
+			break
+		}
+	}
+	return list
+}
+
+// Finish returns the first error. Trailing input is an error.
+func (d *Decoder) Finish() error {
+	if d.Err == nil && len(d.Buf) > 0 {
+		d.Fail()
+	}
+	return d.Err
+}

@@ -1,0 +1,56 @@
+package codec_test
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
+
+// TestFormat pins the bytes, which released logs contain.
+func TestFormat(t *testing.T) {
+	var e codec.Encoder
+	e.Uint(300)
+	e.String("ab")
+	e.Flags(false, e.Since(7, true), e.Since(8, false))
+	e.Uint(2)
+	e.Uint(0)
+	e.Uint(math.MaxUint64)
+	const want = "\xac\x02" + "\x02ab" + "\x02" + "\x02\x00\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"
+	if string(e.Buf) != want || e.Level != 7 {
+		t.Fatalf("got %q at level %d, want %q at level 7", e.Buf, e.Level, want)
+	}
+	for _, shared := range []string{"", want} {
+		d := codec.Decoder{Buf: e.Buf, Text: shared}
+		n, s, flags, list := d.Uint(), d.String(), d.Flags(3), codec.List(&d, d.Uint)
+		if err := d.Finish(); err != nil || n != 300 || s != "ab" || flags != 2 || !slices.Equal(list, []uint64{0, math.MaxUint64}) {
+			t.Errorf("decoded %d, %q, %d, %v, %v", n, s, flags, list, err)
+		}
+	}
+}
+
+func TestMalformed(t *testing.T) {
+	for name, c := range map[string]struct {
+		input string
+		read  func(*codec.Decoder)
+	}{
+		"no input":              {"", func(d *codec.Decoder) { d.Byte() }},
+		"trailing input":        {"\x01\x01", func(d *codec.Decoder) { d.Byte() }},
+		"padded number":         {"\x81\x00", func(d *codec.Decoder) { d.Uint() }},
+		"cut number":            {"\x81", func(d *codec.Decoder) { d.Uint() }},
+		"cut string":            {"\x03ab", func(d *codec.Decoder) { d.Bytes() }},
+		"cut skipped string":    {"\x01a\x03ab", func(d *codec.Decoder) { d.SkipStrings(2) }},
+		"unknown flag":          {"\x04", func(d *codec.Decoder) { d.Flags(2) }},
+		"empty optional string": {"\x00", func(d *codec.Decoder) { d.Optional(true) }},
+		"forged length":         {"\xff\xff\xff\x7f\x01", func(d *codec.Decoder) { codec.List(d, d.Uint) }},
+		"list above its limit":  {"\x02\x01\x01", func(d *codec.Decoder) { d.Fixed(uint64(d.CountTo(1))) }},
+	} {
+		d := codec.Decoder{Buf: []byte(c.input)}
+		c.read(&d)
+		if err := d.Finish(); !errors.Is(err, codec.ErrMalformed) {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
