@@ -80,7 +80,7 @@ type Allocation struct {
 	Time        time.Time // of the release; zero if unknown
 	Described   bool      // the cluster has its details
 	Uploaded    bool      // its release has reported the upload
-	Unrecorded  bool      // it counts as released because of that upload, although its release has failed
+	Unrecorded  bool      // it counts as released because of that upload or of its tag, although its release has failed
 	OnlyInGit   bool      // it comes from a [Trace], and the cluster does not know it
 	Orphaned    bool      // a failed release of this branch has uploaded it, from a commit that the branch has lost
 }
@@ -138,7 +138,8 @@ func (a *Allocation) command() Command {
 }
 
 // missedRelease reports whether a failed release has uploaded a version for other members of the package's group, but not
-// for the package. The tag that the group shares then does not stand for this package.
+// for the package. The tag that the group shares then does not stand for this package. A job records such
+// an upload before it tags it, so a tag that comes earlier is that of a rerun which has finished the release offline.
 func (p *Package) missedRelease(v version.Version) bool {
 	own := p.Ledger.Get(v)
 	if own == nil || own.Uploaded || own.Is(Released) || !own.HasReservation() {
@@ -146,6 +147,6 @@ func (p *Package) missedRelease(v version.Version) bool {
 	}
 	return slices.ContainsFunc(p.Peers.Members, func(member *Package) bool {
 		other := member.Ledger.Get(v)
-		return other != nil && other.Uploaded && other.Reservation == own.Reservation
+		return other != nil && other.Uploaded && !other.Unrecorded && other.Reservation == own.Reservation
 	})
 }

@@ -267,7 +267,9 @@ func (l *locator) findPending() {
 	raised := released && !IsDevelopment(b.Declared)
 	if raised || written || l.planned.Compare(b.Declared) == 0 {
 		b.pending = b.Declared
-		b.failed = released && (written || b.Ledger.Get(b.Declared).Is(Abandoned))
+		abandoned := b.Ledger.Get(b.Declared).Is(Abandoned)
+		// A first release that has failed is simply released again, unless that would repeat a pre-release.
+		b.failed = released && (written || abandoned) || abandoned && b.Declared.IsPrerelease()
 	}
 }
 
@@ -289,7 +291,8 @@ func (l *locator) findOrigin() {
 	b.byArgument = slices.ContainsFunc(unfinished, Command.namesPackages)
 	b.from = version.Max(b.Declared, b.Last)
 	if b.failed || b.candidate && b.pending.IsZero() {
-		b.from, b.floor = orElse(b.LastFinal(), b.Last), b.from.Final()
+		b.floor = b.from.Final()
+		b.from = orElse(b.LastFinal(), orElse(b.Last, b.from))
 	}
 	for _, a := range b.Ledger { // the index has these versions, so a lower one would look like a backport
 		if a.Orphaned && !a.Version.IsPrerelease() {

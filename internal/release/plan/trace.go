@@ -35,19 +35,29 @@ func TraceAt(c *Commit, p *Package) Trace {
 	return t
 }
 
-// warnOfUnknownUploads names the versions of the failed releases that the plan skips, if only git shows them.
+// warnOfUnknownUploads names the versions of the failed releases that the plan supersedes, if only git shows them.
 func (p *planner) warnOfUnknownUploads() {
 	if p.Pinned != nil {
 		return
 	}
-	var names []string
-	for _, r := range p.Releases {
-		for _, a := range r.Base.Ledger {
-			isSkipped := a.Version.Compare(r.Base.Last) > 0 && !r.Base.Untagged
-			if isSkipped && a.OnlyInGit && a.Is(Abandoned) {
-				names = append(names, r.EntityID+"@"+a.Version.String())
+	untagged := make(map[string][]string) // by the source
+	superseded := make(map[string]bool)
+	for _, b := range p.List {
+		for _, a := range b.Ledger {
+			if !a.OnlyInGit || !a.Is(Abandoned) || a.Version.Compare(b.Last) <= 0 {
+				continue
+			}
+			if p.moves[b] != nil {
+				superseded[a.Ref] = true
+			}
+			if !b.Untagged {
+				untagged[a.Ref] = append(untagged[a.Ref], b.ID+"@"+a.Version.String())
 			}
 		}
+	}
+	var names []string
+	for source := range superseded {
+		names = append(names, untagged[source]...)
 	}
 	if names != nil {
 		slices.Sort(names)

@@ -19,10 +19,16 @@ import (
 // include its own. Only a failure to finish that one is an error, so that an old release never blocks a new one.
 func (a *attempt) catchUp(ctx context.Context) error {
 	d := a.decision
-	if err := a.ledger.recordUploads(ctx, d.situation); err != nil {
+	var created []checkout.TaggedVersion
+	switch err := a.ledger.recordUploads(ctx, d.situation); {
+	case errors.Is(err, client.ErrNotAllowed):
+		// A token may be limited to the packages that it releases. A tag without the record would look like that of a
+		// finished release, so the tags are left to a job with more rights.
+	case err != nil:
 		return err
+	default:
+		created = createMissingTags(ctx, a.checkout, d.situation, a.remote)
 	}
-	created := createMissingTags(ctx, a.checkout, d.situation, a.remote)
 	a.tagged = append(a.tagged, created...)
 	if d.state == stateFinished {
 		if _, err := a.delivery.sendCommit(ctx, d, nil, d.head()); err != nil {
@@ -88,10 +94,7 @@ func (l *clusterLedger) recordUploads(ctx context.Context, s *situation) error {
 	if versions == nil {
 		return nil
 	}
-	switch err := l.record(ctx, versions, l.owners.source(s.project)); {
-	case errors.Is(err, client.ErrNotAllowed): // a token may be limited to the packages that it releases
-		return nil
-	case err != nil:
+	if err := l.record(ctx, versions, l.owners.source(s.project)); err != nil {
 		return err
 	}
 	l.checkout.Logf("recorded %s, which an unfinished release has uploaded", listVersions(versions))

@@ -193,7 +193,8 @@ func (l *clusterLedger) restore(d *decision) *reservation {
 	}}
 	if earlier.reservation != nil {
 		r.response.TransactionID = earlier.reservation.TransactionID
-		r.hasClaim = !earlier.isLegacy()
+		wasFinishedOffline := d.state == stateRestoring && earlier.reservation.State != reservationCommitted
+		r.hasClaim = !earlier.isLegacy() && !wasFinishedOffline // otherwise the cluster lacks some uploads
 	}
 	r.committed.Store(true)
 	return r

@@ -112,7 +112,7 @@ func (p *pushDelivery) sendCommit(ctx context.Context, d *decision, r *reservati
 			return "", rejected
 		}
 		if b.remote.Tip == before {
-			return "", fmt.Errorf("%w\nIf %s is protected, release with --pull-request instead of --push.", rejected, b.name)
+			return "", fmt.Errorf("%w\nIf %s is protected, release with --pull-request instead of --push", rejected, b.name)
 		}
 	}
 }

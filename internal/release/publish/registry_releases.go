@@ -34,6 +34,13 @@ func (g *registry) releases(ctx context.Context, pr *plan.Project) (releases []*
 				return nil, err
 			}
 		}
+		if r.status == statusFailed && r.wasFinishedOffline() {
+			r.status = statusCommitted
+			for _, a := range own {
+				a.Unrecorded = a.Unrecorded || a.Is(plan.Abandoned)
+				a.State = plan.Released
+			}
+		}
 		if r.status == statusFailed && g.refused[r.number()] {
 			r.status = statusFreed
 		}
@@ -103,6 +110,26 @@ func reservedRelease(pr *plan.Project, reservation *client.Reservation, allocati
 		r.status = statusFailed
 	}
 	return r
+}
+
+// wasFinishedOffline reports whether a release that has failed in the cluster has all its tags nonetheless.
+func (r *knownRelease) wasFinishedOffline() bool {
+	tagged, recorded := 0, 0
+	for p, v := range r.versions {
+		a := p.Ledger.Get(v)
+		if a.Is(plan.Reverted) || !p.Untagged && !p.Tags.Has(v) {
+			return false
+		}
+		if !p.Untagged {
+			tagged++
+		}
+		if a.Is(plan.Released) && !a.Unrecorded {
+			recorded++
+		}
+	}
+	// If only some versions are recorded, a job with the cluster has tagged their uploads, and the others are still missing.
+	isPartial := recorded > 0 && recorded < len(r.versions)
+	return tagged > 0 && !isPartial && !r.isLegacy()
 }
 
 // uploadsOf returns the digests of the commands that have uploaded the packages of a release, by id.
