@@ -18,16 +18,28 @@ const lastCopyProblem = "the data directory was removed or replaced, and this no
 // watchDataDir fails the disk if the data directory is removed or replaced. It returns then, or when ctx is done.
 func (n *Node) watchDataDir(ctx context.Context) {
 	for ; ctx.Err() == nil; pause(ctx, dataDirCheckEvery) {
-		lost := n.disk.Lost()
-		if lost == nil {
-			continue
+		if !n.checkDataDir() {
+			return
 		}
-		c := n.started()
-		isOnlyMember := c != nil && len(c.servers()) == 1
-		n.lastCopy.Store(isOnlyMember && n.state.view().Founded())
-		n.disk.Abandon(lost)
-		return
 	}
+	if n.disk.Err() != nil && n.isOnlyMember() { // a write may have failed because the file was overwritten
+		n.checkDataDir()
+	}
+}
+
+// checkDataDir reports whether the data directory is in place, and fails the disk if it is not.
+func (n *Node) checkDataDir() bool {
+	lost := n.disk.Lost()
+	if lost != nil {
+		n.lastCopy.Store(n.isOnlyMember() && n.state.view().Founded())
+		n.disk.Abandon(lost)
+	}
+	return lost == nil
+}
+
+func (n *Node) isOnlyMember() bool {
+	c := n.started()
+	return c != nil && len(c.servers()) == 1
 }
 
 // readLastCopy serves a read after the only member has lost its data directory. The state no longer changes.

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -27,6 +28,7 @@ func TestOnlyMemberLosesItsData(t *testing.T) {
 		"file replaced": func(file string, earlier []byte) error {
 			return errors.Join(os.WriteFile(file+".new", earlier, 0o600), os.Rename(file+".new", file))
 		},
+		"file emptied": func(file string, _ []byte) error { return os.Truncate(file, 0) },
 		"file overwritten": func(file string, earlier []byte) error {
 			f, err := os.OpenFile(file, os.O_WRONLY, 0)
 			if err != nil {
@@ -60,14 +62,24 @@ func TestOnlyMemberLosesItsData(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			waitFor(t, "the node stays ready", func() bool { return !ready(n) })
+			acknowledged := 1
+			waitFor(t, "the node does not notice", func() bool { // a write must not make it lose its last copy
+				_, err := n.Propose(ctx, bump)
+				if err == nil {
+					acknowledged++
+				}
+				return err != nil && strings.Contains(err.Error(), "tesd backup --stale")
+			})
+			if ready(n) {
+				t.Error("the node is still ready")
+			}
 			if _, err := n.Propose(ctx, bump); !errors.Is(err, cluster.ErrNotReady) || !strings.Contains(err.Error(), "tesd backup --stale") {
 				t.Errorf("a write: %v", err)
 			}
 			if _, err := n.Read(ctx, cluster.ReadOptions{}); !errors.Is(err, cluster.ErrNotReady) {
 				t.Errorf("a linearizable read: %v", err)
 			}
-			if view, err := n.Read(ctx, cluster.ReadOptions{Mode: cluster.Stale}); err != nil || versionIn(t, view, "api:a") != "1.0.1" {
+			if view, err := n.Read(ctx, cluster.ReadOptions{Mode: cluster.Stale}); err != nil || versionIn(t, view, "api:a") != fmt.Sprint("1.0.", acknowledged) {
 				t.Errorf("a stale read lacks the last write: %v", err)
 			}
 			stop()

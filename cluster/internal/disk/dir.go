@@ -62,40 +62,6 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	}, nil
 }
 
-// An openedFile identifies the log file that a node writes to.
-type openedFile struct {
-	path string // absolute
-	info fs.FileInfo
-}
-
-func noteOpened(file string) (*openedFile, error) {
-	path, err := filepath.Abs(file)
-	if err != nil {
-		return nil, err
-	}
-	info, err := os.Stat(path)
-	return &openedFile{path, info}, err
-}
-
-// lost returns an error if the path no longer leads to the file. It leaves I/O errors to the next write.
-func (f *openedFile) lost() error {
-	info, err := os.Stat(f.path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
-		return errors.New("it was removed")
-	case err != nil:
-		return nil
-	case !os.SameFile(info, f.info):
-		return errReplaced
-	case info.Size() < f.info.Size(): // bbolt never shrinks its file
-		return errReplaced
-	}
-	f.info = info
-	return nil
-}
-
-var errReplaced = errors.New("it was replaced")
-
 // openLog opens the log file. Syncing the freelist would dominate commits after a burst, so bbolt
 // rebuilds it at startup instead. The timeout applies to the file lock.
 func openLog(file string, readOnly bool) (*raftboltdb.BoltStore, error) {

@@ -72,9 +72,12 @@ type Disk struct {
 	healthy context.Context         // ends with the first failure, which is its cause
 	failed  context.CancelCauseFunc // ends it
 
-	mu      sync.Mutex
-	calls   map[*operation]struct{} // of the stores, in flight
-	entries *span                   // of the log; replaced by each change, never modified
+	mu       sync.Mutex
+	calls    map[*operation]struct{} // of the stores, in flight
+	entries  *span                   // of the log; replaced by each change, never modified
+	removals int                     // how often entries were removed from the log
+
+	witness uint64 // the last entry at the previous call of Lost, which alone uses it
 }
 
 // operation is a call of a store.
@@ -125,35 +128,6 @@ func (d *Disk) fail(op operation, cause error) error {
 	d.failed(fmt.Errorf("%w: %s: %s: %w", ErrFailed, d.name, op, cause))
 	return d.Err()
 }
-
-// Lost returns an error if the stores were removed or replaced. Writes would still succeed, but a restart would not find them.
-// It leaves all other errors to the next write.
-func (d *Disk) Lost() (lost error) {
-	if d.storage.Lost == nil {
-		return nil
-	}
-	_ = d.call(operation{what: checking}, func() error {
-		lost = d.storage.Lost()
-		if lost == nil && d.wasRolledBack() {
-			lost = errReplaced
-		}
-		return nil
-	})
-	return lost
-}
-
-// wasRolledBack reports whether the store lacks the end of the log, as when an older copy has overwritten its file.
-func (d *Disk) wasRolledBack() bool {
-	log := d.log()
-	stored, err := d.storage.Log.LastIndex()
-	unchanged := d.log() == log
-	return err == nil && unchanged && stored < log.last
-}
-
-const checking = "checking that the file is in place"
-
-// Abandon fails the disk because of an error from [Disk.Lost].
-func (d *Disk) Abandon(lost error) { d.fail(operation{what: checking}, lost) }
 
 // Busy reports whether any store operation is in flight.
 func (d *Disk) Busy() bool {

@@ -136,6 +136,7 @@ func (d *Disk) remove(from, to uint64) error {
 	d.mu.Lock()
 	log := d.entries.without(from, to)
 	d.entries = &log
+	d.removals++
 	d.mu.Unlock()
 	return d.write(operation{what: "removing", from: from, to: to}, func() error { return d.storage.Log.DeleteRange(from, to) })
 }
