@@ -9,34 +9,52 @@ import (
 
 // URLs removes the user, the password and the values of secret parameters from each URL in a text. For example,
 // "see https://bot:pw@example.com/?v=1&sig=abc" becomes "see https://example.com/?v=1&sig=".
+//
+// A text can pass through it several times on its way to the registry, and changes only the first time.
 func URLs(text string) string {
-	const marker = "://"
-	if !strings.Contains(text, marker) {
+	var b strings.Builder
+	for {
+		start := strings.Index(text, marker)
+		if start < 0 {
+			break
+		}
+		end := start + indexOrEnd(text[start:], unicode.IsSpace)
+		b.WriteString(text[:start])
+		b.WriteString(withoutSecretValues(withoutUsers(text[:start], text[start:end])))
+		text = text[end:]
+	}
+	if b.Len() == 0 {
 		return text
 	}
-	var b strings.Builder
-	for i, part := range strings.Split(text, marker) { // a URL in the query of another one starts a part of its own
-		if i == 0 {
-			b.WriteString(part)
-			continue
-		}
-		end := indexOrEnd(part, unicode.IsSpace)
-		b.WriteString(marker)
-		b.WriteString(withoutSecretValues(withoutUser(part[:end])))
-		b.WriteString(part[end:])
+	return b.String() + text
+}
+
+// marker separates the scheme of a URL from the rest.
+const marker = "://"
+
+// withoutUsers removes the users and the passwords from a URL that starts with the marker, and from the URLs within it.
+// before is the text that ends with the scheme.
+func withoutUsers(before, url string) string {
+	parts := strings.Split(url, marker)
+	for i := 1; i < len(parts); i++ {
+		isHTTP := strings.HasSuffix(before, "http") || strings.HasSuffix(before, "https")
+		parts[i] = withoutUser(parts[i], isHTTP)
+		before = parts[i]
 	}
-	return b.String()
+	return strings.Join(parts, marker)
 }
 
 // withoutUser removes the user and the password from a URL that has no scheme.
-func withoutUser(url string) string {
+func withoutUser(url string, isHTTP bool) string {
 	authority := url[:indexOfAnyOrEnd(url, "/?#")]
 	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
-		return url[at+1:]
+		return withoutUser(url[at+1:], isHTTP)
 	}
-	// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message.
-	if _, host, found := strings.Cut(url, "@"); found && hasInvalidPort(authority) {
-		return withoutUser(host)
+	// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. An @ that
+	// starts a segment of the path is rather that of a package's scope.
+	at := strings.IndexByte(url[:indexOfAnyOrEnd(url, "?=")], '@')
+	if at > 0 && isHTTP && url[at-1] != '/' && hasInvalidPort(authority) {
+		return withoutUser(url[at+1:], isHTTP)
 	}
 	return url
 }
@@ -45,7 +63,7 @@ func withoutUser(url string) string {
 func hasInvalidPort(authority string) bool {
 	_, port, found := strings.Cut(authority, ":")
 	isIPv6 := strings.HasPrefix(authority, "[")
-	return found && !isIPv6 && strings.Trim(port, "0123456789") != ""
+	return found && !isIPv6 && strings.Trim(port, "0123456789"+closers) != ""
 }
 
 // closers are the characters that end a URL in Markdown or in a quotation.
@@ -55,6 +73,9 @@ const closers = ")>\"'`"
 func withoutSecretValues(url string) string {
 	const separators = "?&#"
 	var b strings.Builder
+	endOfPath := indexOfAnyOrEnd(url, "?#")
+	b.WriteString(url[:endOfPath])
+	url = url[endOfPath:]
 	for {
 		start := strings.IndexAny(url, separators) + 1
 		if start == 0 {
@@ -74,10 +95,13 @@ func withoutSecretValues(url string) string {
 func isSecret(name string) bool {
 	name = strings.ToLower(name)
 	endings := []string{
-		"auth", "authorization", "credential", "credentials", "jwt", "key", "pass", "passwd", "password", "pwd",
-		"secret", "sig", "signature", "token",
+		"accesskey", "apikey", "authorization", "credential", "credentials", "passwd", "password", "privatekey",
+		"secret", "secretkey", "signature", "token",
 	}
-	return slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) })
+	words := []string{"auth", "jwt", "key", "pass", "pwd", "sig"} // as endings, they would also match sortKey or bypass
+	lastWord := name[strings.LastIndexAny(name, "-_.")+1:]
+	return slices.Contains(words, lastWord) ||
+		slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) })
 }
 
 func indexOrEnd(s string, f func(rune) bool) int {

@@ -1,6 +1,8 @@
 package redact_test
 
 import (
+	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/internal/redact"
@@ -33,10 +35,29 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 		"https://h.example:4873/@scope/name",
 		"http://[::1]:4873/@scope/name",
 		"https://h.example/issues?author=ada&keyword=a@b#L1",
+		"git+ssh://h.example:org/repo.git@v1.0",
+		"https://localhost:${PORT}/@scope/name",
+		"[docs](http://localhost:3000)/thanks@ada",
+		"https://h.example/?projectKey=shop&sortKey=name&bypass=1",
 		"https://h.example and ada@example.com",
 	} {
 		if got := redact.URLs(text); got != text {
 			t.Errorf("URLs(%q) = %q", text, got)
+		}
+	}
+}
+
+func TestURLsIsIdempotent(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	pieces := []string{"https://", "git+ssh://", "a", "80", ":", "@", "/", "?", "&", "#", "key=", "=", ")", " "}
+	for range 50_000 {
+		var text strings.Builder
+		for range 12 {
+			text.WriteString(pieces[random.IntN(len(pieces))])
+		}
+		once := redact.URLs(text.String())
+		if twice := redact.URLs(once); twice != once {
+			t.Fatalf("%q becomes %q, and then %q", &text, once, twice)
 		}
 	}
 }
