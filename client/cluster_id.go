@@ -43,9 +43,8 @@ func (c *Client) clusterIDs(ctx context.Context, skip string) []string {
 	for i, endpoint := range c.endpoints {
 		if endpoint != skip {
 			group.Go(func() {
-				if resp := c.probe(ctx, endpoint, "/livez"); resp != nil {
-					ids[i] = resp.Header.Get("Tes-Cluster")
-				}
+				header, _ := c.probe(ctx, endpoint, "/livez")
+				ids[i] = header.Get("Tes-Cluster")
 			})
 		}
 	}

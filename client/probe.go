@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,25 +18,26 @@ const (
 	probeGrace = 100 * time.Millisecond // how long a probe may take before it counts as slow
 )
 
-// probe returns the response to a GET of an endpoint's route, without its body. It returns nil if the request fails.
-func (c *Client) probe(ctx context.Context, endpoint, route string) *http.Response {
+// probe returns the header and the start of the body that a GET of an endpoint's route gets. The header is nil if the
+// request fails.
+func (c *Client) probe(ctx context.Context, endpoint, route string) (http.Header, string) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+route, nil)
 	if err != nil {
-		return nil
+		return nil, ""
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil
+		return nil, ""
 	}
 	defer resp.Body.Close()
-	_, _ = io.CopyN(io.Discard, resp.Body, 4<<10) // so that the connection can be reused
-	return resp
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10))
+	return resp.Header, string(body)
 }
 
 // isAlive reports whether tesd answers at an endpoint.
 func (c *Client) isAlive(ctx context.Context, endpoint string) bool {
-	resp := c.probe(ctx, endpoint, "/livez")
-	return resp != nil && resp.Header.Get(mark) != ""
+	header, _ := c.probe(ctx, endpoint, "/livez")
+	return header.Get(mark) != ""
 }
 
 // stalled reports whether an endpoint ignores a probe that another one answers. A probe that fails is no stall: a node
@@ -129,17 +131,20 @@ func (c *Client) probeWhileQuiet(ctx context.Context, endpoint string, heard *at
 	}
 }
 
-// checkReady returns an error if a node does not respond in time, or says that it is not ready. Other results prove nothing,
-// because a proxy may not forward the route.
+// checkReady returns an error if a node does not respond in time, or says that it does not get new transactions. A node that
+// is not ready for another reason, such as a full disk, still serves its watchers. The response of a proxy proves nothing.
 func (c *Client) checkReady(ctx context.Context, endpoint string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	resp := c.probe(ctx, endpoint, "/readyz")
-	switch {
-	case resp == nil:
+	header, checks := c.probe(ctx, endpoint, "/readyz?verbose")
+	if header == nil {
 		return errors.New("the node does not respond")
-	case resp.StatusCode == http.StatusServiceUnavailable:
-		return errors.New("the node is not ready")
+	}
+	for line := range strings.Lines(checks) { // a check that fails has the line "[-]NAME: REASON"
+		name, reason, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		if name == "[-]leader" || name == "[-]applied" || name == "[-]member" {
+			return errors.New(reason)
+		}
 	}
 	return nil
 }

@@ -22,7 +22,8 @@ func TestWatchProbesQuietNode(t *testing.T) {
 		leaves bool
 	}{
 		{"frozen", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, true},
-		{"without a leader", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }, true},
+		{"without a leader", unavailable("[+]member ok\n[-]leader: no leader is known\n"), true},
+		{"with a full disk", unavailable("[+]leader ok\n[-]storage: the disk is nearly full\n"), false},
 		{"idle", func(http.ResponseWriter, *http.Request) {}, false},
 		{"behind a proxy without the route", http.NotFound, false},
 	} {
@@ -62,6 +63,10 @@ func TestWatchProbesQuietNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+func unavailable(checks string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { http.Error(w, checks, http.StatusServiceUnavailable) }
 }
 
 // sendOneEvent serves a watch that must start right before a revision, and gets only that one.
