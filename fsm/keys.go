@@ -62,7 +62,8 @@ func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte)
 	return m.names[k.Registry] == registryID
 }
 
-// noteScopedKey records that the state has a key that older releases would not find. A backup then needs isolationLevel.
+// noteScopedKey records that the state has a key that older releases would not find. Every later backup needs
+// isolationLevel, even after that key has expired.
 func (m *Machine) noteScopedKey() {
 	if m.level >= isolationLevel && !m.scopedKeys {
 		m.scopedKeys = true

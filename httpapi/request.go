@@ -134,7 +134,7 @@ func (c *call) run(routes []route) (resp *response, err error) {
 		return nil, err
 	}
 	if len(routes) == 0 {
-		return nil, &failure{code: client.CodeNotFound, message: "there is no such route; GET /openapi.json lists the routes"}
+		return nil, &failure{code: client.CodeNotFound, message: "there is no such route; /openapi.json lists the routes, and a browser gets the web page at /"}
 	}
 	var methods []string
 	for _, r := range routes {

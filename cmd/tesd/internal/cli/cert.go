@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // certFlags are the flags of the commands that create certificates.
@@ -62,7 +63,7 @@ cluster, so store it safely and never copy it to a node.`,
 		}
 		return f.write(a, "ca", ca, func(p *Page) {
 			p.line("Keep ca.key secret and off the nodes. Now create a certificate for each node, with its host names:")
-			p.line("  tesd cert node n1 --dir %s --host n1.example --host 10.0.0.1", shellQuote(f.dir))
+			p.line("  tesd cert node n1 --dir %s --host n1.example --host 10.0.0.1", phrase.ShellQuote(f.dir))
 		})
 	})
 }
@@ -123,7 +124,7 @@ func readCA(dir string) (ca certs.PEM, err error) {
 		ca.Key, err = os.ReadFile(filepath.Join(dir, "ca.key"))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return ca, fmt.Errorf("there is no CA in %s; create one with: tesd cert ca --dir %[1]s", shellQuote(dir))
+		return ca, fmt.Errorf("there is no CA in %s; create one with: tesd cert ca --dir %[1]s", phrase.ShellQuote(dir))
 	}
 	return ca, err
 }

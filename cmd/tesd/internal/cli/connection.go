@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/logins"
 	"github.com/tesd/tesd/internal/certs"
 	"github.com/tesd/tesd/internal/jobtoken"
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/config"
 )
 
@@ -108,7 +109,7 @@ func (r *remote) resolve() (connection, error) {
 	case c.token != "" || c.identity != "":
 		c.token, c.identity = "", ""
 		r.tell("tesd: not sending your token to endpoints that only %s names. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
-			printable(c.file), printable(shellQuote(strings.Join(c.endpoints, ","))))
+			printable(c.file), printable(phrase.ShellQuote(strings.Join(c.endpoints, ","))))
 	}
 	return c, err
 }

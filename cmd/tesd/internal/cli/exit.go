@@ -190,7 +190,7 @@ func refusalText(e *client.Error) string {
 		fmt.Fprintf(&b, "  %s\n", printable(reasonOf(other)))
 	}
 	if e.Replayed {
-		fmt.Fprintf(&b, "This is the stored response to an earlier request with the idempotency key %s. To try again, use a new key.\n", shellQuote(e.IdempotencyKey))
+		fmt.Fprintf(&b, "This is the stored response to an earlier request with the idempotency key %s. To try again, use a new key.\n", phrase.ShellQuote(e.IdempotencyKey))
 	}
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](e)
 	switch {
@@ -212,7 +212,7 @@ func refusalText(e *client.Error) string {
 		b.WriteString("It may have been applied. It is safe to retry.\n")
 	default:
 		fmt.Fprintf(&b, "It may have been applied. To find out, repeat the command within 24 hours with\n  --idempotency-key %s\n",
-			shellQuote(e.IdempotencyKey))
+			phrase.ShellQuote(e.IdempotencyKey))
 	}
 	return b.String()
 }
@@ -233,6 +233,3 @@ func reasonOf(e *client.Error) string {
 	}
 	return message
 }
-
-// shellQuote is short for [phrase.ShellQuote].
-func shellQuote(word string) string { return phrase.ShellQuote(word) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 func TestExitCodes(t *testing.T) {
@@ -52,7 +53,7 @@ func TestUnknownRouteSuggestsOldNode(t *testing.T) {
 
 func TestShellQuote(t *testing.T) {
 	for text, want := range map[string]string{"": "''", "a-b_1": "a-b_1", "a b": "'a b'", "it's": `'it'\''s'`, "$x": "'$x'"} {
-		if got := shellQuote(text); got != want {
+		if got := phrase.ShellQuote(text); got != want {
 			t.Errorf("%q is quoted as %s, want %s", text, got, want)
 		}
 	}

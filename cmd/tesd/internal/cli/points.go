@@ -25,7 +25,7 @@ func checkPoints(points ...string) error {
 		if point != "" && strings.LastIndexByte(point, '@') < 1 && notRevision != nil && notDate != nil && notTime != nil {
 			const forms = "a revision (12), a time (2026-12-01 or 2026-12-01T09:00:00Z) or a release (ENTITY@VERSION)"
 			if fsm.CheckEntityID(point) == nil && !unicode.IsDigit(rune(point[0])) {
-				return Usagef("%q is not %s; for an entity, run: tesd get %s", point, forms, shellQuote(point))
+				return Usagef("%q is not %s; for an entity, run: tesd get %s", point, forms, phrase.ShellQuote(point))
 			}
 			return Usagef("%q is not %s", point, forms)
 		}

@@ -107,7 +107,7 @@ func planCommandLine(a *App, command *cobra.Command, args []string) string {
 		}
 	})
 	for i, word := range words {
-		words[i] = shellQuote(word)
+		words[i] = phrase.ShellQuote(word)
 	}
 	return strings.Join(words, " ")
 }

@@ -247,7 +247,7 @@ func (r *releaser) explainCommit(err error) error {
 func (r *releaser) manualRecord() string {
 	var commands []string
 	for _, change := range r.spec.reserved.Reserved {
-		commands = append(commands, fmt.Sprintf("tesd record %s %s%s", shellQuote(change.EntityID), shellQuote(optional(change.NewVersion)), r.target()))
+		commands = append(commands, fmt.Sprintf("tesd record %s %s%s", phrase.ShellQuote(change.EntityID), phrase.ShellQuote(optional(change.NewVersion)), r.target()))
 	}
 	return strings.Join(commands, " &&\n  ")
 }
@@ -277,10 +277,10 @@ func (r *releaser) advice(e *client.ReleaseError) string {
 // target returns the flags that name the cluster and the registry of this command, for another command.
 func (r *remote) target() (flags string) {
 	if r.endpoints != "" {
-		flags += " --endpoints " + shellQuote(r.endpoints)
+		flags += " --endpoints " + phrase.ShellQuote(r.endpoints)
 	}
 	if id := r.registryID(); id != "" { // each registry has its own numbers
-		flags += " --registry " + shellQuote(id)
+		flags += " --registry " + phrase.ShellQuote(id)
 	}
 	return flags
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // What "tesd restore" and "tesd serve" must agree on.
@@ -101,7 +102,7 @@ nodes had a signing key, the new ones need the same key.`,
 				p.line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
 			}
 			if len(members) == 1 {
-				p.line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, shellQuote(dataDir))
+				p.line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, phrase.ShellQuote(dataDir))
 				return
 			}
 			p.line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)

@@ -79,6 +79,7 @@ Receipts form a hash chain, so the key that signed the last one is enough.
 			Verified: err == nil, Receipts: done.Receipts, RegistryID: done.RegistryID, ClusterID: done.ClusterID,
 			First: done.First, Last: done.Last, Head: done.Head, Chain: !each, Complete: done.Complete, Signatures: done.Signatures,
 		}
+		result.ofResponse = v.ofResponse
 		if found {
 			result.FailedRevision, result.Reason = &failed.Revision, failed.Reason
 		}
@@ -143,6 +144,8 @@ type verification struct {
 
 	FailedRevision *uint64 `json:"failedRevision,omitempty"`
 	Reason         string  `json:"reason,omitempty"`
+
+	ofResponse bool
 }
 
 func (p *Page) verification(v verification) {
@@ -173,6 +176,10 @@ func (p *Page) verification(v verification) {
 			signatures += ", which the cluster lists"
 		}
 	}
+	response := ""
+	if v.ofResponse {
+		response = "has the signed versions; the other fields of its entities are not signed"
+	}
 	p.facts("verified", count(v.Receipts, "transaction", "transactions"), "registry", v.RegistryID, "cluster", v.ClusterID,
-		"revisions", revisions, "head", cmp.Or(v.Head, "-"), "signatures", signatures)
+		"revisions", revisions, "head", cmp.Or(v.Head, "-"), "signatures", signatures, "response", response)
 }

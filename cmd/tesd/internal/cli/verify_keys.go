@@ -22,6 +22,7 @@ type verifier struct {
 	client.Verifier
 	trustsCluster bool   // the public keys are those that the cluster lists
 	lastKeyID     string // of the last receipt that it was given
+	ofResponse    bool   // that receipt belongs to a response
 }
 
 func (v *verifier) hasKeys() bool { return len(v.Key)+len(v.OtherKeys)+len(v.PublicKeys) > 0 }

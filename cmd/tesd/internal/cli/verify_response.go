@@ -29,6 +29,10 @@ func isResponse(value jsontext.Value) bool {
 
 // decodeResponse decodes a response. It returns what is wrong with the value, or "".
 func decodeResponse(value jsontext.Value) (resp *signedResponse, problem string) {
+	var refusal client.ErrorResponse
+	if json.Unmarshal(value, &refusal) == nil && refusal.Error.Code != "" {
+		return nil, "is an error response, which has no signature"
+	}
 	err := json.Unmarshal(value, &resp, json.RejectUnknownMembers(true)) // they would not be checked
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok && wrong.JSONPointer != "" {
 		return nil, fmt.Sprintf("is not the response to a bump, because of its %s; other transactions are verified with --history",
@@ -38,6 +42,10 @@ func decodeResponse(value jsontext.Value) (resp *signedResponse, problem string)
 	}
 	if resp.DryRun {
 		return nil, "is the response to a dry run, which has no signature"
+	}
+	if resp.TransactionID == "" && resp.Signature == "" {
+		return nil, "is a response without a transaction and its signature, as after a repeat with --once; " +
+			"--history verifies the transaction of the first request"
 	}
 	for _, field := range []struct {
 		name    string
@@ -60,6 +68,9 @@ func (r *remote) verifyResponse(ctx context.Context, v *verifier, resp *signedRe
 	failure := func(format string, args ...any) (client.Verified, error) {
 		return client.Verified{}, &client.VerificationError{Revision: resp.Revision, Reason: fmt.Sprintf(format, args...)}
 	}
+	if r.given("seen") {
+		return client.Verified{}, Usagef("--seen needs a history, not a response")
+	}
 	if r.given("registry") && resp.RegistryID != r.registryID() {
 		return failure("it belongs to registry %q, not %q", resp.RegistryID, r.registryID())
 	}
@@ -74,6 +85,7 @@ func (r *remote) verifyResponse(ctx context.Context, v *verifier, resp *signedRe
 		return client.Verified{}, err
 	}
 	v.lastKeyID = receipt.KeyID
+	v.ofResponse = true
 	if err := r.completeKeys(ctx, c, v, *receipt); err != nil {
 		return client.Verified{}, err
 	}
@@ -100,8 +112,15 @@ type signedPayload struct {
 	Allocated     []client.Change `json:"allocated"`
 	Reserved      []client.Change `json:"reserved"`
 	Request       struct {
-		Requests []jsontext.Value `json:"requests"` // of a batch
+		Requests []client.BumpRequest `json:"requests"` // of a batch
 	} `json:"request"`
+}
+
+// answers reports whether a result of a batch fits its request. The receipt has the versions of all requests in one list.
+func answers(result client.BatchResult, request client.BumpRequest) bool {
+	versions := allVersions(result.Allocated, result.Changes)
+	startsWithEntity := len(versions) > 0 && versions[0].EntityID == request.EntityID
+	return len(result.Bumped) == len(result.Changes) && (request.EntityID == "" || startsWithEntity)
 }
 
 // differing returns the first field in which a response differs from a verified receipt, or "".
@@ -126,7 +145,7 @@ func (resp *signedResponse) differing(receipt *client.Receipt, p *signedPayload)
 		{"signature", resp.Signature == receipt.Signature},
 		{"keyId", resp.KeyID == receipt.KeyID},
 		{"reservation", resp.Reservation == reservation},
-		{"results", len(resp.Results) == len(p.Request.Requests)},
+		{"results", slices.EqualFunc(resp.Results, p.Request.Requests, answers)},
 		{"changes", equalChanges(changes, p.Changes)},
 		{"allocated", equalChanges(allocated, allVersions(p.Allocated, p.Changes))},
 		{"reserved", equalChanges(resp.Reserved, p.Reserved)},
