@@ -68,6 +68,17 @@ class API {
     for (const node of this.nodes.slice(1)) fetch(`${node}/livez`).catch(() => {})
   }
 
+  /** Moves to a node that is ready, if there is one. The current node may be the only one that has lost the leader. */
+  async preferReady() {
+    const probes = this.nodes.slice(1).map(async (node) => {
+      const response = await fetch(`${node}/readyz`, { signal: AbortSignal.timeout(5000) })
+      if (!response.ok) throw new Error(`${node} is not ready`)
+      return node
+    })
+    const ready = await Promise.any(probes).catch(() => {})
+    if (ready) this.nodes = [...new Set([ready, ...this.nodes])]
+  }
+
   /** Sends a request to the first node that responds within 5 s. @param {string} path @param {RequestInit} options */
   async send(path, options = {}) {
     let problem = new Error('The cluster is unreachable.')

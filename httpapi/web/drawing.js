@@ -134,13 +134,13 @@ export class Drawing extends HTMLElement {
         svg('rect', { width: badgeWidth, height: 16, rx: 8 }), svg('text', { x: 6, y: 12 }, badge)))
   }
 
-  /** Scrolls sideways to a box that has just been selected, if it is out of sight. @param {string} key */
+  /** Scrolls sideways to a box that has just been selected, so that what follows it is in sight. @param {string} key */
   #reveal(key) {
     if (key === this.#revealed) return
     this.#revealed = key
     const box = document.getElementById(`vertex:${key}`)?.getBoundingClientRect()
     const frame = this.getBoundingClientRect()
-    if (box && (box.left < frame.left || box.right > frame.right)) this.scrollLeft += box.left - frame.left - padding
+    if (box && (box.left < frame.left || box.right > frame.left + frame.width / 2)) this.scrollLeft += box.left - frame.left - padding
   }
 
   /** Moves the focus: left and right along an edge if there is one, and else to the nearest box. @param {Vertex} from @param {string} key */

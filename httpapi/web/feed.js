@@ -2,6 +2,7 @@
 // the build numbers between two of those.
 
 import { api, APIError, queryString } from './api.js'
+import { store } from './store.js'
 
 /**
  * @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string, scheme?: string,
@@ -40,6 +41,15 @@ async function readWholeReleases(parameters) {
     if (limit === maxPageSize) return page
   }
   return { releases: [] }
+}
+
+/** Returns the versions of the open registry that have a ref. @param {string} ref @returns {Promise<Release[]>} */
+export async function readByRef(ref) {
+  const page = await read({ registry: api.registry || store.homeId, ref, details: true, limit: maxPageSize }).catch((error) => {
+    if (!(error instanceof APIError && error.unknownParameter)) throw error
+    return api.get('releases', { ref, details: true })
+  })
+  return page.releases
 }
 
 /** @param {Filter} filter @returns {Promise<Feed>} */
@@ -119,4 +129,14 @@ export function causesFirst(versions) {
   const roots = new Set(sorted.filter((r) => causes.get(r)?.length === 0))
   for (const r of [...roots, ...sorted]) add(r) // all of them, so that a cycle hides none
   return Array.from(ordered, (release, i) => ({ release, follows: i > 0 && !roots.has(release) }))
+}
+
+/**
+ * Shortens the result of causesFirst. Breaking versions are the last to go, and then those that follow no other one.
+ * @param {ReturnType<typeof causesFirst>} lines @param {number} min lines to keep @param {number} max lines to keep of those two kinds
+ */
+export function abridge(lines, min, max) {
+  const important = new Set([...lines.filter(({ release }) => isBreaking(release)), ...lines.filter(({ follows }) => !follows)])
+  const kept = new Set([...new Set([...important, ...lines])].slice(0, Math.max(min, Math.min(important.size, max))))
+  return lines.filter((line) => kept.has(line))
 }

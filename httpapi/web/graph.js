@@ -17,11 +17,11 @@ import { View } from './view.js'
 
 /** What each kind of edge means, in the legend and in the list. */
 const kinds = {
-  linked: { legend: 'child moves with its parent', list: 'parent' },
-  independent: { legend: 'child moves on its own', list: 'parent, not linked' },
-  depends: { legend: 'gets a patch', list: 'dependency' },
+  linked: { legend: 'child moves with its parent', list: 'child of' },
+  independent: { legend: 'child moves on its own', list: 'independent child of' },
+  depends: { legend: 'gets a patch', list: 'depends on' },
   requires: { legend: 'is required by', list: 'requires' },
-  ambiguous: { legend: 'may be required by: several registries provide the package', list: 'or its namesake in another registry, requires' },
+  ambiguous: { legend: 'may be required by: several registries provide the package', list: 'may require' },
 }
 
 /** @extends {View<Data>} */
@@ -136,8 +136,8 @@ export class GraphView extends View {
   }
 
   /** Says what the graph shows while nothing is selected. @param {Graph} graph */
-  #introduce({ vertices, edges }) {
-    const behind = new Set(edges.filter((edge) => edge.behind).map((edge) => edge.to)).size
+  #introduce({ vertices }) {
+    const behind = this.data?.network.behind() ?? 0
     const part = `${vertices.filter((vertex) => vertex.own).length} of ${entities(store.entities.size)}. Select one to add its neighbors and preview its bump.`
     const hint = this.#whole ? 'Select an entity to see what its bump would move.' : part
     return el('p', {}, this.#ofAll ? 'The packages that were released last, and those that use them. Select one to follow it.' : hint,
@@ -152,13 +152,14 @@ export class GraphView extends View {
     if (!followsRanges) return this.#explainBump(vertex, name)
     const reached = new Map([[vertex.key, {}]])
     for (const key of reached.keys()) for (const edge of graph.edges) if (edge.from === key && edge.kind !== 'independent') reached.set(edge.to, {})
-    const behind = graph.edges.filter((edge) => edge.from === vertex.key && edge.behind).length
+    const behind = this.data?.network.behind(vertex.key) ?? 0
     const users = reached.size > 1 ? ` reaches ${count(reached.size - 1, 'package')} in this graph` : ' has no users in this graph'
     return {
       reached,
       content: [
-        el('p', { role: 'status' }, name, users, behind > 0 && [', and ', el('span', { class: 'bad' }, `${behind} ${behind === 1 ? 'is' : 'are'} behind`)], '.',
-          vertex.own && el('small', {}, 'In its checkout, ', el('code', {}, 'tesd plan'), ' says which of them its next release moves. Other repositories update by themselves.')),
+        el('p', { role: 'status' }, name, users, '.',
+          behind > 0 && el('span', { class: 'bad' }, ` ${count(behind, 'user is', 'users are')} behind.`),
+          vertex.own && el('small', {}, 'In its checkout, ', el('code', {}, 'tesd plan'), ' says what its next release moves. Packages of other repositories never move with it.')),
         !vertex.own && el('a', { class: 'button', href: href('graph', target) }, `Continue in ${vertex.registryId}`),
       ],
     }
@@ -215,8 +216,8 @@ function legend({ vertices, edges }) {
 function table({ vertices, edges }, reached, select) {
   const names = new Map(vertices.map(({ key, name }) => [key, name]))
   const edgesTo = Map.groupBy(edges, (edge) => edge.to)
-  const line = (/** @type {import('./network.js').Edge} */ edge) => el('div', {}, el('bdi', {}, names.get(edge.from)), ' ',
-    el('span', { class: 'quiet' }, kinds[edge.kind].list, edge.range && ` ${edge.range}`), ' ', tag(edge.behind && 'behind', 'bad'))
+  const line = (/** @type {import('./network.js').Edge} */ edge) => el('div', {}, el('span', { class: 'quiet' }, kinds[edge.kind].list), ' ',
+    el('bdi', {}, names.get(edge.from)), edge.range && ` ${edge.range}`, ' ', tag(edge.behind && 'behind', 'bad'))
   return el('table', { class: 'edges' }, columns('Name', 'Version', 'Follows'), el('tbody', {}, vertices.map((vertex) => {
     const next = reached?.get(vertex.key)?.version
     return el('tr', { id: `row:${vertex.key}`, class: reached?.has(vertex.key) && 'reached' },

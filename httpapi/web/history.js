@@ -3,6 +3,7 @@
 import { api } from './api.js'
 import { versionsOf } from './changes.js'
 import { el, field, href, patch, refLink, tag, utc } from './dom.js'
+import { abridge, causesFirst, isBreaking, readByRef } from './feed.js'
 import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from './receipts.js'
 import { releaseTable, summaryOf, versionHref } from './releases.js'
 import { commitLink } from './source.js'
@@ -10,28 +11,46 @@ import { store } from './store.js'
 import { View } from './view.js'
 
 /** @typedef {import('./receipts.js').Transaction} Transaction */
-/** @typedef {import('./releases.js').Release} Release */
+/** @typedef {import('./feed.js').Release} Release */
 
 const maxLines = 3 // versions in a row
 const steps = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
 
-const maxDescribed = 16 // entities whose details are loaded, with one request each
+const maxDescribed = 24 // releases, and entities, whose details are loaded, with one request each
 
-/** Returns the versions that a row may list, those that the request named first. @param {Transaction} t @param {string} [entity] */
-function listed(t, entity) {
+/**
+ * Returns the versions that a row lists, the causes first. The transaction of "tesd publish" names none, but its details do.
+ * @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string} [entity] the only one to list
+ */
+function listed(t, described, entity) {
   const all = versionsOf(t, t.request)
-  const relevant = entity ? all.filter((c) => c.entityId === entity) : [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)]
-  return relevant.slice(0, maxLines)
+  if (entity) return all.filter((c) => c.entityId === entity).slice(0, maxLines)
+  if (t.kind === 'commit' && described.length === all.length) {
+    return abridge(causesFirst(described), maxLines, maxLines).flatMap(({ release }) => all.find((c) => c.entityId === release.entityId) ?? [])
+  }
+  return [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)].slice(0, maxLines)
 }
 
 /** Details are added to versions that were released from a commit. @param {Transaction} t */
 const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.kind === 'bump' && Boolean(t.request.ref))
 
-/** Returns the recent versions with details of the entities that rows list. @param {Transaction[]} transactions @param {string} [entity] @returns {Promise<Release[]>} */
-export async function describedIn(transactions, entity) {
-  const ids = new Set(transactions.filter(mayHaveDetails).flatMap((t) => listed(t, entity).map((c) => c.entityId)))
-  const pages = await Promise.all([...ids].slice(0, maxDescribed).map((entityId) => api.get('releases', { entityId, details: true, limit: pageSize })))
-  return pages.flatMap((page) => page.releases).filter((r) => r.commit)
+/**
+ * Returns the versions with details that rows may list. A release of several packages is read as a whole, by its ref.
+ * @param {Transaction[]} transactions @param {string} [entity] @param {Release[]} [known] an earlier result @returns {Promise<Release[]>}
+ */
+export async function describedIn(transactions, entity, known = []) {
+  const knownAt = Map.groupBy(known, (r) => r.revision)
+  const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).length
+  const missing = transactions.filter((t) => mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
+  const whole = missing.filter((t) => !entity && t.kind === 'commit' && t.request.ref && size(t) > 1).slice(0, maxDescribed)
+  const ids = new Set(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], entity).map((c) => c.entityId)))
+  const pages = await Promise.all([
+    ...whole.map((t) => readByRef(t.request.ref)),
+    ...[...ids].slice(0, maxDescribed).map(async (entityId) => (await api.get('releases', { entityId, details: true, limit: pageSize })).releases),
+  ])
+  const revisions = new Set(transactions.map((t) => t.revision))
+  const found = [...pages.flat(), ...known].filter((r) => r.commit && revisions.has(r.revision))
+  return Array.from(Map.groupBy(found, (r) => `${r.entityId} ${r.version}`).values(), ([first]) => first)
 }
 
 /**
@@ -54,7 +73,7 @@ function row(t, described, entity) {
   const link = href('transaction', { revision: t.revision })
   const unfinished = t.state && href('release', { reservation: reservationOf(t) })
   const all = versionsOf(t, t.request)
-  const shown = listed(t, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
+  const shown = listed(t, described, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
   // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
   const first = shown[0]?.details
   const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
@@ -67,7 +86,7 @@ function row(t, described, entity) {
         el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', {}, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
           c.details ? el('a', { class: 'version link', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
-        c.details?.notes && summaryOf(c.details),
+        tag(c.details && isBreaking(c.details) && 'breaking', 'bad'), c.details?.notes && summaryOf(c.details),
         c.cause && el('small', {}, 'because of ', el('bdi', {}, store.name(c.cause))), tag(c.note))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
@@ -121,7 +140,7 @@ export class History extends View {
     const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
     const transactions = [...fresh, ...known].slice(0, pageSize)
     const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
-    return { transactions, described: await describedIn(transactions, entityId), next }
+    return { transactions, described: await describedIn(transactions, entityId, this.data?.described), next }
   }
 
   render() {

@@ -27,7 +27,8 @@ import { store } from './store.js'
 
 /** A registry with more entities starts at one of them. */
 export const maxWhole = 60
-const maxLinked = 30 // packages that are drawn at first because they use, or are used by, the others
+const maxLinked = 20 // packages that are drawn at first because they use, or are used by, the others
+const maxUsers = 5 // of one package among those, so that a popular one leaves room
 const expandBy = 12 // neighbours
 const recentPackages = 25 // whose users the graph of all registries shows
 
@@ -112,6 +113,11 @@ export class Network {
     this.#uses = [...uses.values()]
   }
 
+  /** Counts the packages that are behind, whether they are drawn or not. @param {string} [key] only the users of this one */
+  behind(key) {
+    return new Set(this.#uses.filter((edge) => edge.behind && (!key || edge.from === key)).map((edge) => edge.to)).size
+  }
+
   /** @param {string} key */
   #entity(key) {
     const { registryId, id } = splitKey(key)
@@ -154,7 +160,10 @@ export class Network {
     if (whole) {
       if (this.#registryId) for (const { id } of store.index.list) drawn.add(keyOf(this.#registryId, id))
       const room = drawn.size + maxLinked
-      for (const { from, to } of this.#uses) if (drawn.size < room) drawn.add(from).add(to)
+      const crossing = this.#uses.filter(({ from, to }) => !drawn.has(from) || !drawn.has(to))
+      for (const [from, edges] of Map.groupBy(crossing, (edge) => edge.from)) {
+        for (const { to } of edges.slice(0, maxUsers)) if (drawn.size < room) drawn.add(from).add(to)
+      }
     }
     for (const key of expanded.filter((known) => this.#entity(known) || this.#versions.has(known))) {
       drawn.add(key)

@@ -2,7 +2,7 @@
 
 import { all } from './choice.js'
 import { count, el, href, patch, refLink, tag, utc } from './dom.js'
-import { causesFirst, isBreaking, readFeed } from './feed.js'
+import { abridge, causesFirst, isBreaking, readFeed } from './feed.js'
 import { summaryOf, versionHref } from './releases.js'
 import { readUnfinished, unfinishedCards } from './reservations.js'
 import { commitLink } from './source.js'
@@ -13,7 +13,8 @@ import { View } from './view.js'
 /** @typedef {{feed: import('./feed.js').Feed, unfinished: import('./reservations.js').Page}} Data */
 
 const maxUnfinished = 4 // cards
-const maxVersions = 6 // of a release that is not expanded, not counting the breaking ones
+const minLines = 6 // of a release that is not expanded
+const maxLines = 12 // if it has that many causes
 const kinds = { '': 'All', versions: 'Versions', builds: 'Build numbers' }
 
 /** @extends {View<Data>} */
@@ -89,8 +90,7 @@ export class Overview extends View {
   /** @param {Entry} entry */
   #releaseRow({ key, versions }) {
     const ordered = causesFirst(versions)
-    const short = ordered.filter(({ release }, i) => i < maxVersions || isBreaking(release)).slice(0, 2 * maxVersions)
-    const shown = this.#expanded.has(key) ? ordered : short
+    const shown = this.#expanded.has(key) ? ordered : abridge(ordered, minLines, maxLines)
     const breaking = (/** @type {typeof ordered} */ lines) => lines.filter(({ release }) => isBreaking(release)).length
     const hiddenBreaking = breaking(ordered) - breaking(shown)
     const expand = () => {

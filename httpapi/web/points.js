@@ -74,7 +74,7 @@ function difference(from, to) {
 
 /**
  * @typedef {{from: number, to: number, changes: ReturnType<typeof difference>, period: {since: number, until: number},
- *   transactions: import('./receipts.js').Transaction[], described: import('./releases.js').Release[],
+ *   transactions: import('./receipts.js').Transaction[], described: import('./feed.js').Release[],
  *   caveats: ReturnType<typeof caveat>[]}} Comparison
  */
 

@@ -24,7 +24,7 @@ export function summaryOf({ notes, reason, cause, registryId }) {
   return [reason && el('bdi', {}, reason), cause && el('small', {}, 'because of ', el('bdi', {}, registryId ? cause : store.name(cause)))]
 }
 
-export const releaseColumns = ['Version', 'Date', 'Ref', 'Reason', 'Links']
+export const releaseColumns = ['Version', 'Date (UTC)', 'Ref', 'Reason', 'Links']
 
 /** Returns the cells for releaseColumns. @param {Release} r @param {Release} [previous] the release to compare it with */
 export function releaseCells(r, previous) {

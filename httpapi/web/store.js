@@ -352,6 +352,7 @@ class Store extends EventTarget {
     this.nodes = nodes
     this.cluster = cluster
     api.stale = this.leaderless
+    if (this.leaderless) api.preferReady()
     if (Date.now() - this.#greetedAt >= checkEvery / 2) {
       this.#greetedAt = Date.now()
       api.greet()

@@ -57,7 +57,8 @@ func newTab(t *testing.T, browser context.Context, url string) tab {
 			t.Errorf("uncaught exception: %v", e.ExceptionDetails.Exception.Description)
 		case *log.EventEntryAdded:
 			// Tests provoke failed API requests, and a node rejects the origin of a peer that it has yet to reach.
-			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || strings.Contains(e.Entry.Text, "/livez")
+			isProbe := strings.Contains(e.Entry.Text, "/livez") || strings.Contains(e.Entry.Text, "/readyz")
+			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || isProbe
 			if !expected {
 				t.Errorf("console: %s (%s)", e.Entry.Text, e.Entry.URL)
 			}

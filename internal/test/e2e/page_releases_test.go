@@ -116,12 +116,12 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.click("nav", "Graph")
 	p.want(".vertex.behind .name, .edge.behind text", "^1.0.0", "shop")
 	p.clickVertex("ui")
-	p.wantPart(".bar", "ui reaches 1 package in this graph, and 1 is behind.")
+	p.wantPart(".bar", "ui reaches 1 package in this graph. 1 user is behind.")
 	p.checkAccessibility()
 	p.click("main", "Continue in libs")
 	p.want("#where", "libs")
 	p.click("main", "List")
-	p.want(".edges tbody tr", "ui 2.0.0", "shop in apps 1.0.0 ui requires ^1.0.0 behind")
+	p.want(".edges tbody tr", "ui 2.0.0", "shop in apps 1.0.0 requires ui ^1.0.0 behind")
 	p.click("nav", "Releases")
 
 	t.Log("one click leads to the notes, and one more to the dependents")
@@ -151,6 +151,30 @@ func TestPageOfAllRepositories(t *testing.T) {
 		p.until(`$("tes-history, tes-compare")?.route === %q`, strings.Split(view, "?")[0])
 		p.want(".history li:first-child .what", "Release 0a1b2c3d ui 2.0.0 → 2.1.0 Add Tabs")
 	}
+
+	t.Log("the feed and the history list the cause of a release first, although the transaction names none")
+	var targets []client.Target
+	var described []client.DescribedVersion
+	for _, id := range []string{"a", "b", "c", "d", "tokens"} {
+		libs.publish(id, "1.0.0", client.Details{})
+		v := client.DescribedVersion{EntityID: id, Version: "1.0.1", Details: client.Details{Commit: "0b0b0b", Notes: "### Updated Dependencies\n\n- `tokens` 2.0.0"}}
+		v.Packages = &[]client.Package{{Ecosystem: "npm", Name: id}}
+		v.Requires = &[]client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "tokens"}, Range: "^2.0.0"}}
+		if id == "tokens" {
+			v.Version, v.Notes, v.Requires = "2.0.0", "- Rename colors", nil
+		}
+		targets = append(targets, client.Target{EntityID: id, Version: v.Version})
+		described = append(described, v)
+	}
+	reserved, err = libs.api.Reserve(t.Context(), client.BumpRequest{Targets: &targets, Ref: "bbbb"})
+	libs.must(reserved, err)
+	libs.must(libs.api.Commit(t.Context(), reserved.Reservation, client.CommitRequest{}))
+	libs.must(libs.api.Describe(t.Context(), client.DescribeRequest{Versions: described}))
+	p.click("main", "libs")
+	p.click("nav", "History")
+	p.wantPart(".history li:first-child .what", "Release 0b0b0b tokens 1.0.0 → 2.0.0 breaking Rename colors a 1.0.0 → 1.0.1 Updated tokens 2.0.0")
+	p.click("nav", "Releases")
+	p.wantPart(".feed li:first-child .what", "tokens 1.0.0 → 2.0.0 breaking Rename colors a 1.0.0 → 1.0.1 Updated tokens 2.0.0")
 
 	t.Log("an entity without details has dependents too")
 	icons := client.Entity{ID: "icons", DisplayName: "icons", CurrentVersion: "1.2.0", Type: "component", UpdateStrategy: "independent"}
