@@ -5,6 +5,7 @@
 //	serve.go     tesd serve
 //	dev.go       tesd dev
 //	member.go    a node with its HTTP server
+//	collector.go tuning the garbage collector
 //	notify.go    systemd notifications
 //	log.go       writing the log
 package server
@@ -16,7 +17,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -104,15 +104,11 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHU
 	})
 }
 
-// gcPercent is the default GOGC. A node has a small heap and a high allocation rate, so at 100 the
-// garbage collector takes a tenth of a busy leader's CPU time.
-const gcPercent = 400
-
 // serve runs a node until ctx ends.
 func serve(ctx context.Context, a *cli.App, o options, remembered map[string]string) error {
-	if a.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
-	}
+	tuning, stopTuning := context.WithCancel(ctx)
+	defer stopTuning()
+	go tuneCollector(tuning, a.Getenv)
 	surviveHangups()
 	return withLog(a.Stderr, o.logJSON, o.logLevel, func(log hclog.Logger) error {
 		defer watchLogLevel(log, o.logLevel)()
