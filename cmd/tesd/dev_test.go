@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"net"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
@@ -59,6 +61,7 @@ func TestDev(t *testing.T) {
 	if got := tesd(t, env, "diff", file); !strings.HasPrefix(got, "the same; ") {
 		t.Errorf("the export differs from the registry:\n%s", got)
 	}
+	checkLongListing(t, env)
 	if code := dev.stop(); code != cli.ExitDone {
 		t.Errorf("the exit code is %d", code)
 	}
@@ -67,6 +70,22 @@ func TestDev(t *testing.T) {
 	}
 	if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 		t.Errorf("dev left %v behind (%v)", left, err)
+	}
+}
+
+// checkLongListing lists more versions than "tesd versions -A" prints at a time. The parts must form one table, or one
+// JSON value.
+func checkLongListing(t *testing.T, env []string) {
+	t.Helper()
+	for _, limit := range []int{100, 101} {
+		args := []string{"versions", "-A", "--limit", strconv.Itoa(limit)}
+		var resp client.ReleasesResponse
+		if err := json.Unmarshal([]byte(tesd(t, env, append(args, "-o", "json")...)), &resp); err != nil || len(resp.Releases) != limit {
+			t.Errorf("the JSON has %d versions, want %d: %v", len(resp.Releases), limit, err)
+		}
+		if lines := strings.Count(tesd(t, env, args...), "\n"); lines != limit+1 {
+			t.Errorf("the table has %d lines, want a header and %d versions", lines, limit)
+		}
 	}
 }
 

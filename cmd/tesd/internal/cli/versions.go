@@ -67,27 +67,74 @@ versions that entities were merely created with then appear only with --all.
 		if q.Details && r.format != formatJSON {
 			return Usagef(`--details needs -o json; "tesd show" prints the details of one version`)
 		}
-		table := (*Page).releases
-		if r.allRegistries {
-			table = (*Page).allReleases
-		}
 		if r.format == FormatTable {
 			q.Details = r.allRegistries || a.newPage().isTerminal() // these tables show notes
+		}
+		if r.allRegistries && r.format != formatVersion {
+			return r.streamReleases(ctx, q)
 		}
 		return show(r, func(c *client.Client) (*client.ReleasesResponse, error) {
 			list, err := r.releases(ctx, c, q)
 			if err == nil && len(list) == 0 && r.format == formatVersion { // a script would go on with an empty version
-				err = &codeError{ExitNotFound, "no version matches"}
+				err = &codeError{ExitNotFound, noVersionMatches}
 			}
 			return &client.ReleasesResponse{Releases: list}, err
 		}, func(p *Page, resp *client.ReleasesResponse) {
 			if len(resp.Releases) == 0 {
-				p.line("no version matches")
+				p.line(noVersionMatches)
 				return
 			}
-			table(p, resp.Releases, q.ReleasesOptions)
+			p.releases(resp.Releases, q.ReleasesOptions)
 		})
 	})
+}
+
+const noVersionMatches = "no version matches"
+
+// streamReleases prints the versions of all registries in parts, as they arrive. There can be millions of them.
+func (r *remote) streamReleases(ctx context.Context, q versionQuery) error {
+	const partSize = 100
+	c, err := r.client()
+	if err != nil {
+		return err
+	}
+	var (
+		frame  = client.ReleasesResponse{Releases: []client.ReleaseInfo{}}
+		part   []client.ReleaseInfo
+		shown  int
+		widths []int // of the table's columns
+	)
+	flush := func() (err error) {
+		p := r.newPage()
+		if r.format == formatJSON {
+			err = elements(p, frame, part, shown)
+		} else {
+			widths = p.allReleases(part, q.ReleasesOptions, widths)
+		}
+		shown += len(part)
+		part = part[:0]
+		return cmp.Or(err, r.write(p.out.Bytes()))
+	}
+	err = r.eachRelease(ctx, c, q, func(v client.ReleaseInfo) error {
+		part = append(part, v)
+		if len(part) < partSize {
+			return nil
+		}
+		return flush()
+	})
+	if err == nil && len(part) > 0 {
+		err = flush()
+	}
+	switch {
+	case err != nil:
+		return err
+	case shown == 0:
+		return r.Print(r.format, frame, func(p *Page) { p.line(noVersionMatches) })
+	case r.format != formatJSON:
+		return nil
+	}
+	p := r.newPage()
+	return cmp.Or(p.endOfObject(frame, shown), r.write(p.out.Bytes()))
 }
 
 // A versionQuery selects versions. Zero fields match everything.
@@ -99,6 +146,16 @@ type versionQuery struct {
 
 // releases returns the versions that q selects.
 func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery) ([]client.ReleaseInfo, error) {
+	list := []client.ReleaseInfo{}
+	err := r.eachRelease(ctx, c, q, func(v client.ReleaseInfo) error {
+		list = append(list, v)
+		return nil
+	})
+	return list, err
+}
+
+// eachRelease calls visit for each version that q selects, until it returns an error.
+func (r *remote) eachRelease(ctx context.Context, c *client.Client, q versionQuery, visit func(client.ReleaseInfo) error) error {
 	o := q.ReleasesOptions
 	if filtersByTime := !q.since.IsZero() && !r.allRegistries; filtersByTime || q.within != "" {
 		o.Limit = 0 // the node does not apply these filters
@@ -111,16 +168,16 @@ func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery)
 	}
 	type entity struct{ registry, id string }
 	constraints := make(map[entity]func(string) bool)
-	list := []client.ReleaseInfo{}
+	visited := 0
 	for v, err := range versions {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if q.within != "" {
 			e := entity{v.RegistryID, v.EntityID}
 			if constraints[e] == nil {
 				if constraints[e], err = r.rangeFor(ctx, c, v, q.within); err != nil {
-					return nil, err
+					return err
 				}
 			}
 			if !constraints[e](v.Version) {
@@ -130,11 +187,12 @@ func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery)
 		if releaseTime(v).Before(q.since) {
 			continue
 		}
-		if list = append(list, v); len(list) == q.Limit {
-			break
+		visited++
+		if err := visit(v); err != nil || visited == q.Limit {
+			return err
 		}
 	}
-	return list, nil
+	return nil
 }
 
 // releaseTime returns the zero time for a version from before the retained history.
@@ -199,7 +257,9 @@ func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 	p.Table(append(header, "REASON"), rows, "ACTOR", "REASON", "REVISION")
 }
 
-func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions) {
+// allReleases writes a part of the versions of all registries. On a terminal, each part is a table that fits the width. Otherwise
+// the parts form one table, whose columns are at least as wide as before. It returns their widths.
+func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions, widths []int) []int {
 	var rows [][]string
 	for _, v := range list {
 		if p.isTerminal() && o.State == "" {
@@ -208,5 +268,11 @@ func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions) 
 		when := p.time(releaseTime(v).UnixMilli())
 		rows = append(rows, []string{when, v.RegistryID, v.EntityID, v.Version, v.State, p.ref(cmp.Or(v.Commit, v.Ref)), summary(v)})
 	}
-	p.Table([]string{"TIME", "REGISTRY", "ENTITY", "VERSION", "STATE", "COMMIT", "SUMMARY"}, rows, "SUMMARY", "COMMIT")
+	header := []string{"TIME", "REGISTRY", "ENTITY", "VERSION", "STATE", "COMMIT", "SUMMARY"}
+	if p.isTerminal() {
+		widths = nil
+	} else if widths != nil {
+		header = nil
+	}
+	return p.tablePart(widths, header, rows, "SUMMARY", "COMMIT")
 }
