@@ -7,10 +7,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
@@ -203,7 +203,7 @@ func (in *inference) inferNotesElsewhere(context.Context) error {
 }
 
 // notesTool matches the marks of tools that generate release notes.
-var notesTool = regexp.MustCompile(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
+var notesTool = lazyregexp.New(`(?m)scriv-(insert|start)-here|^\.\. (changelog|release-notes)::|^[-*] :release:`)
 
 // notesElsewhere explains why tesd should not continue the changelog of a package, or returns "". Either another tool
 // writes its notes, or the changelog is out of date and refers to another place.

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
@@ -18,7 +19,7 @@ type constant struct {
 	assignment string // what precedes the version, from the name on
 }
 
-var versionAssignment = regexp.MustCompile(`((\w+)["']? *(?:: *[&\w' ]+)?[:=] *["']v?)(\d+\.\d[\w.+-]*)["']`)
+var versionAssignment = lazyregexp.New(`((\w+)["']? *(?:: *[&\w' ]+)?[:=] *["']v?)(\d+\.\d[\w.+-]*)["']`)
 
 // findConstants returns the outdated constants that are copies after all. They had the version of the last tag at that
 // tag, as when releases are made on another branch. Or they are called just "version", and were right at the tag of their

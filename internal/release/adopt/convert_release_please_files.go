@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
@@ -87,7 +88,7 @@ func (f *releasePleaseFile) copiesIn(o toolOption, file *manifest.File) (rules [
 }
 
 // jsonPathStep matches an index or a quoted name in a JSONPath.
-var jsonPathStep = regexp.MustCompile(`\.?\[(?:(\d+)|['"]([^'"]+)['"])\]`)
+var jsonPathStep = lazyregexp.New(`\.?\[(?:(\d+)|['"]([^'"]+)['"])\]`)
 
 func (f *releasePleaseFile) copyAtKey(o toolOption, file *manifest.File, key string) []config.Copy {
 	if key = strings.TrimLeft(key, "."); key == "" || strings.ContainsAny(key, "[*(") || strings.Contains(key, "..") {
@@ -98,8 +99,8 @@ func (f *releasePleaseFile) copyAtKey(o toolOption, file *manifest.File, key str
 }
 
 var (
-	versionMarker = regexp.MustCompile(`x-release-please-[a-z-]*[a-z]`)
-	markedVersion = regexp.MustCompile(`\d+\.\d+\.\d+(-[\w.]+)?`)
+	versionMarker = lazyregexp.New(`x-release-please-[a-z-]*[a-z]`)
+	markedVersion = lazyregexp.New(`\d+\.\d+\.\d+(-[\w.]+)?`)
 )
 
 // markedCopies returns the rules for the lines that have a marker such as x-release-please-version, and for the versions

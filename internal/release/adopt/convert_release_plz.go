@@ -2,11 +2,11 @@ package adopt
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -123,7 +123,7 @@ func crateInTag(p *plan.Package) string {
 	return p.Name
 }
 
-var teraVariable = regexp.MustCompile(`\{\{\s*(package|version)\s*\}\}`)
+var teraVariable = lazyregexp.New(`\{\{\s*(package|version)\s*\}\}`)
 
 // expand replaces the variables of a Tera template by placeholders. It reports false if the template has more than those.
 func (f *releasePlzFile) expand(template toolOption, name string) (string, bool) {
@@ -177,7 +177,7 @@ func (f *releasePlzFile) convertLevels() {
 }
 
 // typeList matches a regular expression that only lists commit types, such as ^feat|^fix or ^(feat|fix)[(:].
-var typeList = regexp.MustCompile(`^\^?(?:\((?:\?:)?)?([a-z]+(?:\|\^?[a-z]+)*)\)?(?:\(\\\(.*\\\)\)\?)?(?:!\?)?(:|\$|\[[(:!\\]+\])? ?$`)
+var typeList = lazyregexp.New(`^\^?(?:\((?:\?:)?)?([a-z]+(?:\|\^?[a-z]+)*)\)?(?:\(\\\(.*\\\)\)\?)?(?:!\?)?(:|\$|\[[(:!\\]+\])? ?$`)
 
 // typesOf returns the commit types that a regular expression matches. If it matches by anything else, typesOf lists the
 // option as unconverted and returns nil.
@@ -232,7 +232,7 @@ func (f *releasePlzFile) convertParsers(parsers toolOption) {
 	}
 }
 
-var orderComment = regexp.MustCompile(`<!--.*?-->`)
+var orderComment = lazyregexp.New(`<!--.*?-->`)
 
 // sectionHeading returns the heading of a group of commits as the changelog shows it.
 func sectionHeading(group string) string {

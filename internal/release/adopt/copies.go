@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
@@ -164,7 +164,7 @@ func (s *copySearch) indexOwners() {
 	}
 }
 
-var nameText = regexp.MustCompile(`@?[\w-]+(?:[./][\w-]+)*`)
+var nameText = lazyregexp.New(`@?[\w-]+(?:[./][\w-]+)*`)
 
 // find returns the traces of the package that a line names last, or else of the one around the file.
 func (o *ownerIndex) find(file, line string) (traces []trace, named bool) {

@@ -4,10 +4,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
@@ -16,11 +16,11 @@ import (
 )
 
 var (
-	changelogName = regexp.MustCompile(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/|^release\.`)
-	usualName     = regexp.MustCompile(`(?i)^(change[-_]?log|changes|history|news|releases|release[-_]?notes)(\.\w+)?$`)
-	otherDocument = regexp.MustCompile(`(?i)(^|[/_.-])(breaking|old|archived?|legacy|blog|template|api|zh|cn|ja|ko)($|[/._-])`)
-	retiredNotice = regexp.MustCompile(`(?i)historic|no longer|been deprecated|old changelog|has moved|moving forward|github\W+releases|/releases\b[^/]|releases? page`)
-	manualDir     = regexp.MustCompile(`(?i)^((\w+/)?(docs?|website)|documentation|sites?|book|guide|change[-_]?logs?|release[-_]?notes)/`)
+	changelogName = lazyregexp.New(`(?i)(^|[/_-])(change[-_]?logs?|changes|(version)?history|news|releases|rel(ease)?[-_]?notes|versions|whats[-_]?new)($|[/._-])|release/|^release\.`)
+	usualName     = lazyregexp.New(`(?i)^(change[-_]?log|changes|history|news|releases|release[-_]?notes)(\.\w+)?$`)
+	otherDocument = lazyregexp.New(`(?i)(^|[/_.-])(breaking|old|archived?|legacy|blog|template|api|zh|cn|ja|ko)($|[/._-])`)
+	retiredNotice = lazyregexp.New(`(?i)historic|no longer|been deprecated|old changelog|has moved|moving forward|github\W+releases|/releases\b[^/]|releases? page`)
+	manualDir     = lazyregexp.New(`(?i)^((\w+/)?(docs?|website)|documentation|sites?|book|guide|change[-_]?logs?|release[-_]?notes)/`)
 )
 
 // findDocuments returns the files that are named like release notes, by the directory of their package, or else under ".".

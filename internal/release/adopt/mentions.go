@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -23,19 +24,19 @@ const maxCopyLine = 400
 const maxAlternatives = 100
 
 var (
-	versionText   = regexp.MustCompile(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
-	candidateText = regexp.MustCompile(`^[\d.]+-([\w.-]+?\.)??\d+\b`) // with any preid
-	requirement   = regexp.MustCompile(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
-	versionKey    = regexp.MustCompile(`(?i)(version|release|^current)\W*$`)
+	versionText   = lazyregexp.New(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
+	candidateText = lazyregexp.New(`^[\d.]+-([\w.-]+?\.)??\d+\b`) // with any preid
+	requirement   = lazyregexp.New(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
+	versionKey    = lazyregexp.New(`(?i)(version|release|^current)\W*$`)
 
 	// annotation matches the comments with which other release tools mark a copy.
-	annotation = regexp.MustCompile(`x-releaser?-pleaser?-version`)
+	annotation = lazyregexp.New(`x-releaser?-pleaser?-version`)
 
 	// toolingFile matches the files that usually pin the versions of other programs.
-	toolingFile = regexp.MustCompile(`(^|/)(\.[\w-]*(versions?|rc)|\.?mise\.toml|Dockerfile[^/]*|[^/]*\.tf)$`)
+	toolingFile = lazyregexp.New(`(^|/)(\.[\w-]*(versions?|rc)|\.?mise\.toml|Dockerfile[^/]*|[^/]*\.tf)$`)
 
 	// otherProgram matches a word directly before the version, as in "terraform 1.5.0", "node: 1.5.0" or "tool@1.5.0".
-	otherProgram = regexp.MustCompile(`\w["']?( *[:=@] *| +)["']?v?$`)
+	otherProgram = lazyregexp.New(`\w["']?( *[:=@] *| +)["']?v?$`)
 )
 
 // A mention is a place where a file has the current version of a package, perhaps by chance.
@@ -188,7 +189,7 @@ func (m *mention) revisions() []string {
 }
 
 // noise matches what can change beside a copy: line ends, the comma that the last item of a list gains, and dates.
-var noise = regexp.MustCompile(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b`)
+var noise = lazyregexp.New(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b`)
 
 func withoutNoise(text string) string { return noise.ReplaceAllString(text, "") }
 

@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
@@ -123,7 +124,7 @@ func patternsFor(at manifest.Span) (patterns []string) {
 }
 
 // changingText matches what can change beside a copy: other versions, dates and numbers.
-var changingText = regexp.MustCompile(`\d+(?:[.-]\d+)+(?:-?[a-z]+\.?\d+)?|\b\d+\b`)
+var changingText = lazyregexp.New(`\d+(?:[.-]\d+)+(?:-?[a-z]+\.?\d+)?|\b\d+\b`)
 
 // generalize returns a pattern for a text that still matches after a release has changed its numbers.
 func generalize(text string) string {

@@ -3,15 +3,15 @@ package adopt
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 )
 
 // splitVersion matches a version whose numbers are declared one by one, as in "Major = 1; Minor = 2; Patch = 3".
-var splitVersion = regexp.MustCompile(`(?i)major[^\d\n]{1,30}?(\d+)\D{1,200}?minor[^\d\n]{1,30}?(\d+)\D{1,200}?(?:patch|micro|build)[^\d\n]{1,30}?(\d+)`)
+var splitVersion = lazyregexp.New(`(?i)major[^\d\n]{1,30}?(\d+)\D{1,200}?minor[^\d\n]{1,30}?(\d+)\D{1,200}?(?:patch|micro|build)[^\d\n]{1,30}?(\d+)`)
 
 // joinVersion returns the first split version in a text, and the offsets of its numbers.
 func joinVersion(text string) (string, []int) {

@@ -3,17 +3,17 @@ package checkout
 import (
 	"context"
 	"path"
-	"regexp"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
 )
 
 var (
-	crateRequirement = regexp.MustCompile(`^\W*([\w-]+) *= *(?:\{.*?\bversion *= *)?"\^?(\d+(?:\.\d+){0,2})"`)
-	historicalFile   = regexp.MustCompile(`(?i)(^|[^a-z])(migrat|upgrad|change|history|release|blog|posts?/|news|v\d+/)|\d\.\d`)
+	crateRequirement = lazyregexp.New(`^\W*([\w-]+) *= *(?:\{.*?\bversion *= *)?"\^?(\d+(?:\.\d+){0,2})"`)
+	historicalFile   = lazyregexp.New(`(?i)(^|[^a-z])(migrat|upgrad|change|history|release|blog|posts?/|news|v\d+/)|\d\.\d`)
 )
 
 // findInstallLines returns the requirements in the documentation of crates that accept the last version but not the next.

@@ -3,10 +3,10 @@ package checkout
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
@@ -47,7 +47,7 @@ func (c *Checkout) CommitSubject(p *plan.Plan) string {
 	return title
 }
 
-var releaseMessage = regexp.MustCompile(`\A.*\n\n(- \S+@\S+\n)+\n` + reservationTrailer)
+var releaseMessage = lazyregexp.New(`\A.*\n\n(- \S+@\S+\n)+\n` + reservationTrailer)
 
 // isOnlyRelease reports whether a message with the trailer is that of a release commit. Otherwise it is a squash merge
 // that contains one.
@@ -56,7 +56,7 @@ func isOnlyRelease(message string) bool {
 }
 
 // A squash merge may indent the lines, and join several messages.
-var releaseLine = regexp.MustCompile(`(?m)^ *(?:- (\S+@\S+)|` + reservationTrailer + `(\d+))\r?$`)
+var releaseLine = lazyregexp.New(`(?m)^ *(?:- (\S+@\S+)|` + reservationTrailer + `(\d+))\r?$`)
 
 // parseCommitMessage is the inverse of [Checkout.CommitMessage]. For any other message, reservation is 0.
 func parseCommitMessage(message string) (reservation uint64, versions []string) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/version"
@@ -74,7 +75,7 @@ func checkString(test, text string) (string, error) {
 	return text, err
 }
 
-var commitID = regexp.MustCompile(`^[0-9a-f]{7,64}$`)
+var commitID = lazyregexp.New(`^[0-9a-f]{7,64}$`)
 
 func checkGlob(text string) error {
 	if !doublestar.ValidatePattern(text) {
@@ -95,7 +96,7 @@ func checkRegexp(text string) error {
 }
 
 // commitType matches what can be the type in the title of a conventional commit, and the name for all other types.
-var commitType = regexp.MustCompile(`^([A-Za-z][\w-]*|\*)$`)
+var commitType = lazyregexp.New(`^([A-Za-z][\w-]*|\*)$`)
 
 func checkCommitType(name string) error {
 	if !commitType.MatchString(name) {

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // A Setting is a value that tesd proposes for tesd.yaml, together with the reason for it.
@@ -158,8 +159,8 @@ func flow(v reflect.Value) string {
 }
 
 var (
-	plainScalar = regexp.MustCompile(`^(https?://[\w.:-]+/|\.?[A-Za-z_])[\w./-]*\w$|^[A-Za-z]$`)
-	keyword     = regexp.MustCompile(`(?i)^(null|true|y|n|yes|no|on|off|\.inf|\.nan)$`) // but not [Off]
+	plainScalar = lazyregexp.New(`^(https?://[\w.:-]+/|\.?[A-Za-z_])[\w./-]*\w$|^[A-Za-z]$`)
+	keyword     = lazyregexp.New(`(?i)^(null|true|y|n|yes|no|on|off|\.inf|\.nan)$`) // but not [Off]
 )
 
 // scalar returns a string in YAML, with quotes only where a reader needs them.

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // A TagFormat is the form of release tags: text with placeholders for a package, followed by the version. The version is
@@ -76,7 +77,7 @@ func (f TagFormat) Tag(version string) string {
 	return prefix + version
 }
 
-var placeholder = regexp.MustCompile(`\{[^{}]*\}?`)
+var placeholder = lazyregexp.New(`\{[^{}]*\}?`)
 
 var errNoVersion = errors.New(`a tag format must end in {version}, as "v{version}" does`)
 

@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"regexp"
 	"slices"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -46,7 +46,7 @@ type PastRelease struct {
 	unpushed Command
 }
 
-var developmentSuffix = regexp.MustCompile(`(?i)[-.+]?(dev|development|snapshot|git)[.\d]*$|-pre$`)
+var developmentSuffix = lazyregexp.New(`(?i)[-.+]?(dev|development|snapshot|git)[.\d]*$|-pre$`)
 
 // IsDevelopment reports whether a version only marks the time between two releases, as 1.3.0.dev0 and 1.3.0-SNAPSHOT do.
 func IsDevelopment(v version.Version) bool {

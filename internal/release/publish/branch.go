@@ -3,9 +3,9 @@ package publish
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
@@ -13,7 +13,7 @@ import (
 )
 
 // skipMarker matches the texts with which a commit message turns off the pipeline that would publish the release.
-var skipMarker = regexp.MustCompile(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
+var skipMarker = lazyregexp.New(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
 
 // A remoteBranch is the branch of HEAD at the remote. It decides what is released.
 type remoteBranch struct {

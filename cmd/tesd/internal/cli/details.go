@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
 
@@ -80,4 +80,4 @@ func plainNote(note string) string {
 	return changelog.PlainText(strings.ReplaceAll(line, "**", ""))
 }
 
-var markdownLink = regexp.MustCompile(`\[([^\[\]]*[^\[\]\\])\]\([^()]*\)`)
+var markdownLink = lazyregexp.New(`\[([^\[\]]*[^\[\]\\])\]\([^()]*\)`)

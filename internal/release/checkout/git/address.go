@@ -2,12 +2,13 @@ package git
 
 import (
 	"net/url"
-	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // scpAddress matches the short form of an SSH address, such as git@git.example:acme/ui.git.
-var scpAddress = regexp.MustCompile(`^(?:[^/@]+@)?([^/:@]{2,}):([^/].*|/[^/].*)$`)
+var scpAddress = lazyregexp.New(`^(?:[^/@]+@)?([^/:@]{2,}):([^/].*|/[^/].*)$`)
 
 // WebAddress returns the address of a remote's web pages, without credentials. It returns "" for a local path.
 func WebAddress(remote string) string {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -14,7 +15,7 @@ import (
 // stands for the version as it is.
 type Format string
 
-var formatField = regexp.MustCompile(`\{(major|minor|patch)\}`)
+var formatField = lazyregexp.New(`\{(major|minor|patch)\}`)
 
 // Check returns an error if the format has no number, or an unknown placeholder.
 func (f Format) Check() error {

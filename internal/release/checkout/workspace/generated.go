@@ -2,11 +2,12 @@ package workspace
 
 import (
 	"path"
-	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
-var lockFile = regexp.MustCompile(`\b(lock(b|file|\.json|\.ya?ml|\.txt)?|shrinkwrap\.json|go(\.work)?\.sum)$`)
+var lockFile = lazyregexp.New(`\b(lock(b|file|\.json|\.ya?ml|\.txt)?|shrinkwrap\.json|go(\.work)?\.sum)$`)
 
 // IsLockFile reports whether a path has the name of a package manager's lock file.
 func IsLockFile(name string) bool { return lockFile.MatchString(name) }

@@ -2,15 +2,15 @@ package workspace
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 )
 
 // parentSeparator matches the end of a parent in the key of an override: pnpm's "b>a" or Yarn's "b/a". A > after a
 // space, | or @ belongs to a range, and the first slash of "@scope/a" to a name.
-var parentSeparator = regexp.MustCompile(`^(?:@[^/]+/)?[^@/>]+?(?:@[^/]*?[^ |@/])??[>/]`)
+var parentSeparator = lazyregexp.New(`^(?:@[^/]+/)?[^@/>]+?(?:@[^/]*?[^ |@/])??[>/]`)
 
 // parseSelector parses the key of an override.
 func parseSelector(key string) *override {

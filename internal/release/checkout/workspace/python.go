@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -221,7 +222,7 @@ func (p *pythonProject) requireListedFiles() {
 }
 
 // requirementLine matches a line of a requirements file up to its comment or continuation.
-var requirementLine = regexp.MustCompile(`(?m)^[ \t]*(\w[^#\\\n]*)`)
+var requirementLine = lazyregexp.New(`(?m)^[ \t]*(\w[^#\\\n]*)`)
 
 func (p *pythonProject) requireFile(name string, kind Kind) {
 	f, err := p.loader.dir.Read(path.Join(p.member.dir, name))

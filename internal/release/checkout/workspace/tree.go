@@ -7,11 +7,11 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/internal/extglob"
 )
@@ -129,7 +129,7 @@ func isGlob(pattern string) bool {
 }
 
 // extendedGlob matches the start of a group such as !(a|b), which JavaScript tools allow in patterns.
-var extendedGlob = regexp.MustCompile(`[@?*+!]\(`)
+var extendedGlob = lazyregexp.New(`[@?*+!]\(`)
 
 // matches reports whether dir matches a pattern that is relative to top.
 func matches(top, pattern, dir string) bool {

@@ -5,9 +5,9 @@ package changelog
 import (
 	"iter"
 	"path"
-	"regexp"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -18,7 +18,7 @@ const DefaultName = "CHANGELOG.md"
 // version only in tags, or no earlier release to compare the manifest with.
 const plannedMarker = "version planned by tesd"
 
-var markerLine = regexp.MustCompile(`(?m)^(<!--|\.\.) ` + plannedMarker)
+var markerLine = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedMarker)
 
 const byteOrderMark = "\ufeff"
 
@@ -113,7 +113,7 @@ func (l Log) Titles(yield func(Title) bool) {
 	}
 }
 
-var dottedNumber = regexp.MustCompile(`\d\.\d|\d+, \d+, \d+`)
+var dottedNumber = lazyregexp.New(`\d\.\d|\d+, \d+, \d+`)
 
 // Introduction returns the text above the first heading that has a version or says "Unreleased". If there is no such
 // heading, it returns the whole text and false.
@@ -149,7 +149,7 @@ func (l Log) find(text string) (section, bool) {
 	return section{}, false
 }
 
-var optionalDash = regexp.MustCompile(`-([a-z])`)
+var optionalDash = lazyregexp.New(`-([a-z])`)
 
 // withoutDash gives 1.0.0-rc1 and 1.0.0rc1 the same spelling.
 func withoutDash(text string) string { return optionalDash.ReplaceAllString(text, "$1") }

@@ -2,20 +2,20 @@ package changelog
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 
 var (
-	secondLevelVersion = regexp.MustCompile(`\n## \[?v?\d+\.\d+\.\d`)
-	listItem           = regexp.MustCompile(`(?m)^ {0,4}[-*+] +\S.*`)
-	placeholderItem    = regexp.MustCompile(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
-	openComparison     = regexp.MustCompile(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
-	unreleasedLink     = regexp.MustCompile(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)(\S+?)(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
+	secondLevelVersion = lazyregexp.New(`\n## \[?v?\d+\.\d+\.\d`)
+	listItem           = lazyregexp.New(`(?m)^ {0,4}[-*+] +\S.*`)
+	placeholderItem    = lazyregexp.New(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
+	openComparison     = lazyregexp.New(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
+	unreleasedLink     = lazyregexp.New(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)(\S+?)(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
 // An Entry is what a release adds to a changelog.

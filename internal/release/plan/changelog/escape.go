@@ -1,20 +1,21 @@
 package changelog
 
 import (
-	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 var (
 	// inlineMarkup matches what Markdown would interpret in a line of text. An underscore within a word is harmless, and
 	// so are brackets that form no link.
-	inlineMarkup = regexp.MustCompile("</?[A-Za-z][^<>]*>?|<[!?]|[*`]|~~|\\b_+|_+\\b|\\][(\\[]|\\\\[[:punct:]]|&#?\\w+;")
-	htmlMarkup   = regexp.MustCompile(`\\*(</?[A-Za-z][\w-]*(\s[^<>]*>?|/?>|$)|<[!?])`)
-	blockMarkup  = regexp.MustCompile(`^(#+ |[-+] |>|\d+[.)] |\[[^\]]*\]:)`)
-	blockStart   = regexp.MustCompile(`^ {0,3}(#+( |$)|=+ *$|-+ *$|\x60{3,}[^\x60]*$|~~~)`)
-	escaped      = regexp.MustCompile(`\\([[:punct:]])`)
-	inlineLink   = regexp.MustCompile(`\[([#!]\d+|[0-9a-f]{7})\]\(([^\s()]+)\)`) // as [Links] writes it
+	inlineMarkup = lazyregexp.New("</?[A-Za-z][^<>]*>?|<[!?]|[*`]|~~|\\b_+|_+\\b|\\][(\\[]|\\\\[[:punct:]]|&#?\\w+;")
+	htmlMarkup   = lazyregexp.New(`\\*(</?[A-Za-z][\w-]*(\s[^<>]*>?|/?>|$)|<[!?])`)
+	blockMarkup  = lazyregexp.New(`^(#+ |[-+] |>|\d+[.)] |\[[^\]]*\]:)`)
+	blockStart   = lazyregexp.New(`^ {0,3}(#+( |$)|=+ *$|-+ *$|\x60{3,}[^\x60]*$|~~~)`)
+	escaped      = lazyregexp.New(`\\([[:punct:]])`)
+	inlineLink   = lazyregexp.New(`\[([#!]\d+|[0-9a-f]{7})\]\(([^\s()]+)\)`) // as [Links] writes it
 )
 
 // Printable replaces invalid UTF-8, and the characters that control a terminal or the direction of text. Line feeds and

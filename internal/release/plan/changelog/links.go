@@ -1,9 +1,10 @@
 package changelog
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // Links turns references into links to the pages of a repository. The zero value leaves them as text.
@@ -48,11 +49,11 @@ type Origin struct {
 }
 
 var (
-	reference = regexp.MustCompile(`(^|[\s(,])([#!])(\d+)\b`)
+	reference = lazyregexp.New(`(^|[\s(,])([#!])(\d+)\b`)
 
 	// commitReference matches the commit of a note, as text or as a link in Markdown or reStructuredText.
-	commitReference = regexp.MustCompile(`(?m)\s\((?:([0-9a-f]{7})\)$|\[([0-9a-f]{7})\]\([^\s()]+\)\)|\x60([0-9a-f]{7}) <\S+>\x60__\))`)
-	linkedOrigin    = regexp.MustCompile(`(\s\(` + inlineLink.String() + `\))+(, closes( ` + inlineLink.String() + `)+)?`)
+	commitReference = lazyregexp.New(`(?m)\s\((?:([0-9a-f]{7})\)$|\[([0-9a-f]{7})\]\([^\s()]+\)\)|\x60([0-9a-f]{7}) <\S+>\x60__\))`)
+	linkedOrigin    = lazyregexp.New(`(\s\(` + inlineLink.String() + `\))+(, closes( ` + inlineLink.String() + `)+)?`)
 )
 
 // CommitNote returns the note for a change in a commit. title and explanation are in Markdown.
@@ -79,7 +80,7 @@ func (l Links) WithOrigin(n Note, o Origin) Note {
 	return n
 }
 
-var paragraphEnd = regexp.MustCompile("\n\\s*\n|(^|\n) *(```|~~~|[-*+>] |#+ |\\d+\\. |\\|)")
+var paragraphEnd = lazyregexp.New("\n\\s*\n|(^|\n) *(```|~~~|[-*+>] |#+ |\\d+\\. |\\|)")
 
 // origin returns the references to append to a text, except those that it has already.
 func (l Links) origin(text string, o Origin) string {

@@ -2,9 +2,10 @@ package changelog
 
 import (
 	"iter"
-	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // A heading is a title in a document, with the extent of its lines.
@@ -18,7 +19,7 @@ type heading struct {
 }
 
 // frontMatter matches the YAML block that site generators read from the start of a page.
-var frontMatter = regexp.MustCompile(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
+var frontMatter = lazyregexp.New(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
 
 // markdownHeadings yields the headings that are not indented, and not in front matter, a code block or a comment.
 func markdownHeadings(text string) iter.Seq[heading] {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -32,7 +33,7 @@ type Note struct {
 	Commit        string // the short id of the commit whose message it comes from; empty if it was read from a file
 }
 
-var pullNumber = regexp.MustCompile(`#\d+`)
+var pullNumber = lazyregexp.New(`#\d+`)
 
 // DependencyNote returns the note that a dependency has a new version.
 func DependencyNote(name string, v version.Version) Note {

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 
 // pageVariable stands for the version in the path of a changelog that has a page for each release.
 const pageVariable = "{version}"
 
-var pageName = regexp.MustCompile(`^(.*/[^/\d]*)(\d+\.\d+\.\d+(?:-?[a-z]+\.?\d+)?)(\.\w+)$`)
+var pageName = lazyregexp.New(`^(.*/[^/\d]*)(\d+\.\d+\.\d+(?:-?[a-z]+\.?\d+)?)(\.\w+)$`)
 
 // Page returns the file that has the notes of a version. pattern is the path of a changelog, with or without {version}.
 func Page(pattern, version string) string { return strings.Replace(pattern, pageVariable, version, 1) }

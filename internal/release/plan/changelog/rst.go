@@ -2,14 +2,15 @@ package changelog
 
 import (
 	"iter"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 var (
-	rstTitle   = regexp.MustCompile(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
-	inlineCode = regexp.MustCompile("`+([^`\n]+)`+")
+	rstTitle   = lazyregexp.New(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
+	inlineCode = lazyregexp.New("`+([^`\n]+)`+")
 )
 
 // rstHeadings yields the titles of a reStructuredText document. Each new style of line starts a deeper level.

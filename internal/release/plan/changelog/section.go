@@ -1,8 +1,9 @@
 package changelog
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // A section is the part of a changelog about one release.
@@ -15,13 +16,13 @@ type section struct {
 
 var (
 	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
-	versionTitle    = regexp.MustCompile(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\[?\d{4}-\d\d-\d\d[] :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+(?: - |[ @-])(?i:version |release )?)??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
-	datedTitle      = regexp.MustCompile(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b` + month + `.{1,8}\d{4}\b`)
-	targets         = regexp.MustCompile(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // link targets, which belong to the next title
-	titlePrefix     = regexp.MustCompile(`^\[?((?:Version |Release )?v?)\d`)
-	unreleasedTitle = regexp.MustCompile(`(?i)^\W*(version |[\w-]+ - \W*)?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)(\]\(.*|\W*(unreleased\b|$)))`)
-	unreleasedDate  = regexp.MustCompile(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|\(pre-?release|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_:]*$|-dev$`)
-	unreleasedLine  = regexp.MustCompile(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad]|released yyyy-mm-dd)[).*_]*\r?\n`)
+	versionTitle    = lazyregexp.New(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\[?\d{4}-\d\d-\d\d[] :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+(?: - |[ @-])(?i:version |release )?)??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+	datedTitle      = lazyregexp.New(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b` + month + `.{1,8}\d{4}\b`)
+	targets         = lazyregexp.New(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // link targets, which belong to the next title
+	titlePrefix     = lazyregexp.New(`^\[?((?:Version |Release )?v?)\d`)
+	unreleasedTitle = lazyregexp.New(`(?i)^\W*(version |[\w-]+ - \W*)?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)(\]\(.*|\W*(unreleased\b|$)))`)
+	unreleasedDate  = lazyregexp.New(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|\(pre-?release|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_:]*$|-dev$`)
+	unreleasedLine  = lazyregexp.New(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad]|released yyyy-mm-dd)[).*_]*\r?\n`)
 )
 
 // body returns the text of a section below its heading.

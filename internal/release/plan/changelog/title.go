@@ -5,18 +5,20 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 const month = `(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)[a-z]*`
 
 var (
-	titleURL   = regexp.MustCompile(`(?:https?://|\.\./)[^\s)>]+`)
-	comparison = regexp.MustCompile(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
-	titleDate  = regexp.MustCompile(`\b(\d{4}[-/]\d\d?[-/]\d\d?|` + month + `\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?` + month + `,?[ -]\d{4})\b`)
-	anchor     = regexp.MustCompile(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
-	withdrawn  = regexp.MustCompile(`(?i)[ *_\\(\[-]+(yanked|withdrawn|retracted)[\\)\]*_]*`)
-	ordinal    = regexp.MustCompile(`(\d)(st|nd|rd|th)\b`)
-	decoration = regexp.MustCompile(`^(?i:[[:punct:]\s–—]|released?|date|on|notes|</\w+>)*$`)
+	titleURL   = lazyregexp.New(`(?:https?://|\.\./)[^\s)>]+`)
+	comparison = lazyregexp.New(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
+	titleDate  = lazyregexp.New(`\b(\d{4}[-/]\d\d?[-/]\d\d?|` + month + `\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?` + month + `,?[ -]\d{4})\b`)
+	anchor     = lazyregexp.New(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
+	withdrawn  = lazyregexp.New(`(?i)[ *_\\(\[-]+(yanked|withdrawn|retracted)[\\)\]*_]*`)
+	ordinal    = lazyregexp.New(`(\d)(st|nd|rd|th)\b`)
+	decoration = lazyregexp.New(`^(?i:[[:punct:]\s–—]|released?|date|on|notes|</\w+>)*$`)
 )
 
 // title returns the title of e in the style of an earlier section: with the same prefix, and with a date and a link if that
@@ -89,7 +91,7 @@ func linkDefinition(version string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`)
 }
 
-var dateField = regexp.MustCompile(`\d+|[A-Z][a-z]+`)
+var dateField = lazyregexp.New(`\d+|[A-Z][a-z]+`)
 
 // formatLike formats a date like an example. It returns "" if the example is no date, or the date is unknown.
 func formatLike(example string, date time.Time) string {

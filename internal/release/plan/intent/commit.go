@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
@@ -149,7 +150,7 @@ func (r *CommitRules) Sort(intents []Intent) {
 }
 
 // routineTitle matches the commits that do not concern users, including those of bots that update dependencies.
-var routineTitle = regexp.MustCompile(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |((prepare|release|version) )+v?\d|v?\d+\.\d\S*\s*$|\[pre-commit\.ci\]|\s*$)`)
+var routineTitle = lazyregexp.New(`(?i)^((build|chore|ci|docs?|refactor|release|style|tests?)[(:]|bump |merge |((prepare|release|version) )+v?\d|v?\d+\.\d\S*\s*$|\[pre-commit\.ci\]|\s*$)`)
 
 // Parse returns what the message of a commit with a number of parents says.
 func (r *CommitRules) Parse(text string, parents int) *Commit {

@@ -1,8 +1,9 @@
 package intent
 
 import (
-	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // A line is a line in the body of a commit message.
@@ -23,10 +24,10 @@ const (
 )
 
 var (
-	codeFence    = regexp.MustCompile("^\\s*(?:[-*+] )?(```+[^`]*$|~~~+[^~]*$)")
-	quotingTag   = regexp.MustCompile(`(?i)<(/?)(details|blockquote|pre)\b`)
-	closedMarkup = regexp.MustCompile("`[^`]*`|<!--.*?-->")
-	gitLogHeader = regexp.MustCompile(`^commit ([0-9a-f]{40,64})\b`)
+	codeFence    = lazyregexp.New("^\\s*(?:[-*+] )?(```+[^`]*$|~~~+[^~]*$)")
+	quotingTag   = lazyregexp.New(`(?i)<(/?)(details|blockquote|pre)\b`)
+	closedMarkup = lazyregexp.New("`[^`]*`|<!--.*?-->")
+	gitLogHeader = lazyregexp.New(`^commit ([0-9a-f]{40,64})\b`)
 )
 
 // splitBody returns the lines of a body with their places.

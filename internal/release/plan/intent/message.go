@@ -2,10 +2,10 @@ package intent
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 )
 
@@ -37,35 +37,35 @@ type title struct {
 }
 
 var (
-	conventionalTitle = regexp.MustCompile(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
-	revertTitle       = regexp.MustCompile(`^(Revert|Reapply) "(.*)"( \([#!]\d+\))*$`) // as git writes it
-	proseLabel        = regexp.MustCompile(`^[A-Z][a-z]+: `)
-	pullSuffixes      = regexp.MustCompile(`( \([#!]\d+\))+$`)
+	conventionalTitle = lazyregexp.New(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
+	revertTitle       = lazyregexp.New(`^(Revert|Reapply) "(.*)"( \([#!]\d+\))*$`) // as git writes it
+	proseLabel        = lazyregexp.New(`^[A-Z][a-z]+: `)
+	pullSuffixes      = lazyregexp.New(`( \([#!]\d+\))+$`)
 
 	// titlePrefix matches what a host, a ticket or an emoji puts before the type.
-	titlePrefix = regexp.MustCompile(`^(?:(?:Merged PR \d+:|Pull request #\d+:|\[[^\]]*\]:?|\(?(?:[A-Z][A-Z\d]+-|[A-Z]*#)\d+\)?[:,]?|:[\w+-]+:|[^[:ascii:]\pL\pN]+)[\s|-]*)+`)
+	titlePrefix = lazyregexp.New(`^(?:(?:Merged PR \d+:|Pull request #\d+:|\[[^\]]*\]:?|\(?(?:[A-Z][A-Z\d]+-|[A-Z]*#)\d+\)?[:,]?|:[\w+-]+:|[^[:ascii:]\pL\pN]+)[\s|-]*)+`)
 
 	// pullInTitle and pullInBody match the number of a pull request as the hosts write it.
-	pullInTitle = regexp.MustCompile(`\([#!](\d+)\)(?: from \S+ into \S+)?$|^(?:Merge pull request #|Merged PR |Pull request #)(\d+)|\(pull request #(\d+)\)`)
-	pullInBody  = regexp.MustCompile(`^See merge request \S*!(\d+)`)
+	pullInTitle = lazyregexp.New(`\([#!](\d+)\)(?: from \S+ into \S+)?$|^(?:Merge pull request #|Merged PR |Pull request #)(\d+)|\(pull request #(\d+)\)`)
+	pullInBody  = lazyregexp.New(`^See merge request \S*!(\d+)`)
 
-	closedIssues = regexp.MustCompile(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
-	onlyIssues   = regexp.MustCompile(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
-	number       = regexp.MustCompile(`\d+`)
-	commitID     = regexp.MustCompile(`\b[0-9a-f]{7,64}\b`)
-	revertLine   = regexp.MustCompile(`^(?i:This reverts(?: the)? commits?):? (.*)`)
-	copyLine     = regexp.MustCompile(`^\(cherry[ -]picked from commit ([0-9a-f]{7,64})\)`)
+	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
+	onlyIssues   = lazyregexp.New(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
+	number       = lazyregexp.New(`\d+`)
+	commitID     = lazyregexp.New(`\b[0-9a-f]{7,64}\b`)
+	revertLine   = lazyregexp.New(`^(?i:This reverts(?: the)? commits?):? (.*)`)
+	copyLine     = lazyregexp.New(`^\(cherry[ -]picked from commit ([0-9a-f]{7,64})\)`)
 
-	breakingFooter = regexp.MustCompile(`^BREAKING(?: CHANGES?|-CHANGE)(?::\s*| (#))`)
-	releaseFooter  = regexp.MustCompile(`^(?i:Release-As): +v?(\S.*)`)
+	breakingFooter = lazyregexp.New(`^BREAKING(?: CHANGES?|-CHANGE)(?::\s*| (#))`)
+	releaseFooter  = lazyregexp.New(`^(?i:Release-As): +v?(\S.*)`)
 
 	// trailer matches the lines that end the text of a breaking change. "Before:" and "Migration: ..." belong to that text.
-	trailer = regexp.MustCompile(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d+(?:(?:[\s,]|and|\w+ )*#\d+)*[.\s]*$|-{5,}\s*$)`)
+	trailer = lazyregexp.New(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d+(?:(?:[\s,]|and|\w+ )*#\d+)*[.\s]*$|-{5,}\s*$)`)
 
 	// These match attempts to mark a breaking change.
-	suspectTitle = regexp.MustCompile(`^\w+(?:!\(|(?:\(.*?\))? *! *:|(?:\(.*?\))?:!)|(?:^|[^-\w])BREAKING\b|(?i:^\W*breaking\b)`)
-	suspectLine  = regexp.MustCompile(`^[\s*_#\x60-]*(?:(?i:\[x\]) +(?i:breaking)|BREAKING\b|(?i:breaking(?:[ _-]changes?)?[\s*_]*(?::|$)))`)
-	noBreaking   = regexp.MustCompile(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:none|no|n/a)\b`)
+	suspectTitle = lazyregexp.New(`^\w+(?:!\(|(?:\(.*?\))? *! *:|(?:\(.*?\))?:!)|(?:^|[^-\w])BREAKING\b|(?i:^\W*breaking\b)`)
+	suspectLine  = lazyregexp.New(`^[\s*_#\x60-]*(?:(?i:\[x\]) +(?i:breaking)|BREAKING\b|(?i:breaking(?:[ _-]changes?)?[\s*_]*(?::|$)))`)
+	noBreaking   = lazyregexp.New(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:none|no|n/a)\b`)
 )
 
 // parseMessage parses a commit message.
