@@ -31,6 +31,7 @@ export class Bump extends View {
   constructor() {
     super()
     this.append(
+      el('h2', {}, 'Bump'),
       el('div', { class: 'form' },
         field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
         el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,

@@ -25,8 +25,9 @@ const maxDescribed = 24 // releases, and entities, whose details are loaded, wit
 function listed(t, described, entity) {
   const all = versionsOf(t, t.request)
   if (entity) return all.filter((c) => c.entityId === entity).slice(0, maxLines)
-  if (t.kind === 'commit' && described.length === all.length) {
-    return abridge(causesFirst(described), maxLines, maxLines).flatMap(({ release }) => all.find((c) => c.entityId === release.entityId) ?? [])
+  if (described.length === all.length) {
+    return abridge(causesFirst(described), maxLines, maxLines)
+      .flatMap(({ release }) => all.find((c) => c.entityId === release.entityId && c.newVersion === release.version) ?? [])
   }
   return [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)].slice(0, maxLines)
 }
@@ -75,7 +76,8 @@ function row(t, described, entity) {
   const all = versionsOf(t, t.request)
   const shown = listed(t, described, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
   // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
-  const first = shown[0]?.details
+  const oneCommit = shown.every((c) => c.details?.commit === shown[0].details?.commit) // a record can have many
+  const first = (t.kind !== 'record' || oneCommit) && shown[0]?.details
   const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
   return el('li', { id: `revision-${t.revision}` },
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),

@@ -49,7 +49,7 @@ function picture(nodes) {
 /** @param {Member} node */
 const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
   el('div', { class: 'summary' }, el('strong', {}, node.id), node.reachable && el('span', {}, roleOf(node)), tag(stateOf(node), unhealthy(node) ? 'bad' : 'good')),
-  el('small', {}, [node.httpAddress ?? node.address, node.reachable && lagOf(node), releaseOf(node)].filter(Boolean).join(' · ')),
+  el('small', {}, [node.httpAddress ?? node.address, node.reachable && !store.leaderless && lagOf(node), releaseOf(node)].filter(Boolean).join(' · ')),
   node.warning && el('small', { class: 'warn' }, node.warning),
   node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, 'Reload the page to let it fail over to this node.'))
 

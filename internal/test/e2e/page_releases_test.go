@@ -173,6 +173,9 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.click("main", "libs")
 	p.click("nav", "History")
 	p.wantPart(".history li:first-child .what", "Release 0b0b0b tokens 1.0.0 → 2.0.0 breaking Rename colors a 1.0.0 → 1.0.1 Updated tokens 2.0.0")
+	p.click(".history", "Release")
+	p.wantPart("tes-transaction", "Commit 0b0b0b Ref bbbb")
+	p.want("td.new", "2.0.0 breaking", "1.0.1", "1.0.1", "1.0.1", "1.0.1")
 	p.click("nav", "Releases")
 	p.wantPart(".feed li:first-child .what", "tokens 1.0.0 → 2.0.0 breaking Rename colors a 1.0.0 → 1.0.1 Updated tokens 2.0.0")
 
@@ -189,13 +192,21 @@ func TestPageOfAllRepositories(t *testing.T) {
 
 	checkUntrustedNotes(p, libs)
 
+	t.Log("a failed release leaves the list when somebody abandons it")
+	p.click("nav", "Releases")
+	p.choose("apps")
+	p.click(".unfinished", "failed")
+	p.click("main", "Abandon")
+	p.click("dialog[open]", "Abandon")
+	p.want(".title .tag", "abandoned")
+
 	t.Log("a token for one registry sees that one, without an error")
 	token, _ := c.Run("token", "create", "team", "--allow", "read", "--registry", "apps")
 	c.Run("token", "create", "root", "--allow", "admin")
 	c.Run("token", "revoke", "anonymous")
 	p = newTab(t, browser, c.Nodes[0].URL)
 	p.fill("#token input", strings.TrimSpace(token))
-	p.want("main .kind", "apps", "apps")
+	p.want("main .kind", "apps")
 	p.click("nav", "Entities")
 	p.want("tbody th", "shop")
 	p.search("ui")
