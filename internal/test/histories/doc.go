@@ -1,0 +1,27 @@
+// Package histories tests "tesd publish" with generated histories of a team. It has only tests.
+//
+// A history is a repository with some settings, and a list of events: commits, jobs that release in one of several ways
+// and may suffer a fault, reruns, hotfixes and force-pushes. A team plays it with the real command and real git. The
+// cluster, the package index and the forge are stand-ins on this machine. After each job, these properties are checked:
+//
+//  1. "tesd plan" predicts "tesd publish".
+//  2. Until something fails, a twin team that uses the cluster exactly when the first does not gets the same versions,
+//     files and tags. No version ever gets two contents.
+//  3. After a finished release, only a change releases something.
+//  4. An earlier release never makes a job fail.
+//  5. A job whose commit has left the branch pushes and uploads nothing. Every upload gets a tag or a warning.
+//  6. Exit code 0 means that the release is complete, or that another job will make it.
+//  7. The cluster's record of uploads and failures is true.
+//
+// The checks know nothing of how versions are computed. They compare what the command says with what the index, the
+// remote, the forge and the cluster have afterwards.
+//
+// A failing history is reduced to the events that matter, and printed as a shell script:
+//
+//	go test ./internal/test/histories -histories.count 1000 -timeout 2h
+//	go test ./internal/test/histories -histories.first 417 -histories.count 1    # one seed again
+//	go test ./internal/test/histories -histories.binary /usr/bin/tesd            # another build of the command
+//	go test ./internal/test/histories -run Script -v -histories.script FILE      # a script, with a cluster and a forge
+//
+// Read history_test.go first, then team_test.go with testdata/team.sh, then properties_test.go.
+package histories

@@ -1,0 +1,140 @@
+package histories
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+var (
+	count      = flag.Uint64("histories.count", 0, "number of histories (default 1, or 20 with TESD_TEST_LONG=1)")
+	firstSeed  = flag.Uint64("histories.first", 1, "seed of the first history")
+	binary     = flag.String("histories.binary", "", "absolute path of the command to test (default built from this checkout)")
+	reduces    = flag.Bool("histories.reduce", true, "remove the events that a failing history does not need")
+	scriptFile = flag.String("histories.script", "", "absolute path of a script for TestScript to run")
+)
+
+// TestMain builds the command, unless a flag names one.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if *binary != "" {
+		m.Run()
+		return
+	}
+	dir, err := os.MkdirTemp("", "tesd-histories-")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	*binary = filepath.Join(dir, "tesd")
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", *binary, "github.com/tesd/tesd/cmd/tesd").CombinedOutput(); err != nil {
+		panic(fmt.Sprintf("building the command: %v\n%s", err, out))
+	}
+	m.Run()
+}
+
+func TestHistories(t *testing.T) {
+	testenv.Need(t, "sh", "git", "curl")
+	t.Parallel()
+	for i := range cmp.Or(*count, testenv.Pick[uint64](1, 20)) {
+		seed := *firstSeed + i
+		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
+			t.Parallel()
+			h := generate(seed)
+			found, teams := play(t, h)
+			if found == nil {
+				return
+			}
+			if *reduces {
+				reduce(h, func(shorter history) bool {
+					again, itsTeams := play(t, shorter)
+					if again == nil || again.property != found.property {
+						return false
+					}
+					found, teams = again, itsTeams
+					return true
+				})
+			}
+			report(t, found, teams)
+		})
+	}
+}
+
+// play plays a history until it breaks a property. It returns the violation, if any, and the teams that show it.
+func play(t *testing.T, h history) (*violation, []*team) {
+	first := newTeam(newWorld(t, *binary), h.repository, false)
+	if found := first.play(h.events); found != nil || h.hasFaults() {
+		return found, []*team{first}
+	}
+	twin := newTeam(newWorld(t, *binary), h.repository, true)
+	if found := twin.play(h.events); found != nil {
+		return found, []*team{twin}
+	}
+	return compareTwins(first, twin), []*team{first, twin}
+}
+
+// play plays events, and checks each job.
+func (t *team) play(events []event) *violation {
+	checked := 0
+	for _, e := range events {
+		e.play(t)
+		for ; checked < len(t.jobs); checked++ {
+			if found := t.check(checked); found != nil {
+				return found
+			}
+		}
+	}
+	return nil
+}
+
+// report fails the test with the script of each team. With -artifacts, the scripts also stay as files.
+func report(t *testing.T, found *violation, teams []*team) {
+	summary := fmt.Sprintf("Property %d does not hold: %v", found.property, found.err)
+	t.Error(summary)
+	for i, team := range teams {
+		script := team.script(summary)
+		t.Logf("the script of team %d:\n%s", i+1, script)
+		if err := os.WriteFile(filepath.Join(t.ArtifactDir(), fmt.Sprintf("team-%d.sh", i+1)), []byte(script), 0o777); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestScript checks that the script of a history does the same again. With a flag, it runs a given script instead.
+func TestScript(t *testing.T) {
+	testenv.Need(t, "sh", "git", "curl")
+	t.Parallel()
+	again := newWorld(t, *binary)
+	if *scriptFile != "" {
+		t.Log(again.shell("sh 2>&1 " + phrase.ShellQuote(*scriptFile)).stdout)
+		return
+	}
+	testenv.SkipUnlessLong(t)
+
+	first := newTeam(newWorld(t, *binary), repository{forge: true}, false)
+	events := []event{
+		change{core, "major"},
+		release{bySquashedPullRequest, conditions{fault: uploadFails, victim: ui}},
+		rerun{},
+	}
+	if found := first.play(events); found != nil {
+		report(t, found, []*team{first})
+	}
+	output := again.shell(first.script("A test."))
+	want := []string{"core@2.0.0", "ui@1.0.1"}
+	var got []string
+	for _, u := range again.index() {
+		got = append(got, u.version)
+	}
+	if !slices.Equal(got, want) || !slices.Equal(again.remote().pages, first.remote().pages) {
+		t.Errorf("the script uploads %v, want %v; its pages are %v, want %v\n%s", got, want, again.remote().pages, first.remote().pages, output.stderr)
+	}
+}

@@ -1,0 +1,195 @@
+package histories
+
+import (
+	"math/rand/v2"
+	"slices"
+)
+
+// The packages of every repository. ui depends on a range of core, and app on one version of ui.
+const (
+	core  = "core"
+	ui    = "ui"
+	icons = "icons"
+	app   = "app" // private
+)
+
+func publicPackages() []string { return []string{core, ui, icons} }
+func allPackages() []string    { return []string{core, ui, icons, app} }
+
+// A history is everything that a seed decides.
+type history struct {
+	repository repository
+	events     []event
+}
+
+func (h history) hasFaults() bool {
+	return slices.ContainsFunc(h.events, func(e event) bool {
+		job, ok := e.(interface{ hasFault() bool })
+		return ok && job.hasFault()
+	})
+}
+
+// A repository has the settings that a team never changes.
+type repository struct {
+	changesets  bool // instead of conventional commits
+	group       bool // ui and icons share their version
+	untaggedApp bool
+	tagsOnly    bool // only tags have the versions, and there are no changelogs
+	uploadFlag  bool // jobs use --upload instead of a command
+	forge       bool // there are pages for the tags, and release pull requests
+}
+
+// An event is something that the team does. Events make sense in any order, so a history stays valid when it is reduced.
+type event interface{ play(*team) }
+
+// A change is a commit on main that asks for a release.
+type change struct{ pkg, scope string }
+
+// A release runs the pipeline of main. If there is no new commit, a change of the README starts it.
+type release struct {
+	way way
+	conditions
+}
+
+// A way is how a release gets into the branch.
+type way int
+
+const (
+	byPush way = iota
+	byCandidate
+	byOwnPullRequest // "tesd plan --write"
+	bySquashedPullRequest
+	byMergedPullRequest
+)
+
+// A hotfix releases a patch of core from a branch, if main has left a line behind.
+type hotfix struct{ conditions }
+
+// A rerun repeats the last job in a fresh clone, unless there are new commits. The cause of a failure is repaired first.
+type rerun struct{ conditions }
+
+// A forcePush rewrites the commits of main whose packages are not all in the index.
+type forcePush struct{ keepsTrees bool }
+
+// A repair makes the forge accept the tags and pages that it has refused.
+type repair struct{}
+
+// conditions are those under which a job runs.
+type conditions struct {
+	offline bool
+	plans   bool // "tesd plan" runs first. It may fetch, so some jobs must do without
+	fault   fault
+	victim  string // the package that the fault is about
+}
+
+func (c conditions) hasFault() bool { return c.fault != noFault }
+
+// A fault is what goes wrong during a job.
+type fault int
+
+const (
+	noFault fault = iota
+	uploadFails
+	tagRefused  // for good, until a repair
+	pageRefused // likewise
+
+	// These happen after the job has cloned the repository.
+	branchLosesCommit // main is rewound, or the branch of a hotfix is deleted
+	branchRewritten
+	branchMovesOn
+	branchMovesOnWithoutJob // to a commit with [skip ci]
+)
+
+func (f fault) losesCommit() bool   { return f == branchLosesCommit || f == branchRewritten }
+func (f fault) changesBranch() bool { return f >= branchLosesCommit }
+
+// dice make the random choices of one history.
+type dice struct{ *rand.Rand }
+
+func (d dice) chance(percent int) bool { return d.IntN(100) < percent }
+
+func pick[T any](d dice, choices ...T) T { return choices[d.IntN(len(choices))] }
+
+// generate returns the history of a seed. Histories are short, because most bugs need only two or three jobs that meet in
+// the right way, and many short histories try more such meetings than a few long ones.
+func generate(seed uint64) history {
+	d := dice{rand.New(rand.NewPCG(seed, 0))}
+	h := history{repository: d.repository()}
+	offlineRate := pick(d, 0, 100, 50, 50)
+	faultRate := pick(d, 0, 40, 60)
+	draw := func() conditions {
+		c := conditions{offline: d.chance(offlineRate), plans: d.chance(60)}
+		if d.chance(faultRate) {
+			c.fault = d.fault(h.repository)
+			c.victim = pick(d, publicPackages()...)
+		}
+		return c
+	}
+	for round := range pick(d, 2, 2, 3) {
+		changes := pick(d, 0, 1, 1, 2)
+		if round == 0 {
+			changes++
+		}
+		for range changes {
+			h.events = append(h.events, change{pick(d, core, core, core, ui, ui, icons, app), pick(d, "patch", "minor", "major")})
+		}
+		next := release{d.way(h.repository), draw()}
+		h.events = append(h.events, next)
+
+		if next.fault == noFault && d.chance(30) {
+			h.events = append(h.events, hotfix{draw()})
+		}
+		switch {
+		case next.fault == uploadFails && d.chance(40):
+			h.events = append(h.events, forcePush{keepsTrees: d.chance(50)})
+		case next.fault != noFault && d.chance(30), d.chance(10):
+			h.events = append(h.events, rerun{draw()})
+		case next.fault != noFault && d.chance(30):
+			h.events = append(h.events, repair{})
+		}
+	}
+	// A last job without a fault shows what the others have left behind.
+	faultRate = 0
+	h.events = append(h.events, release{byPush, draw()})
+	return h
+}
+
+func (d dice) repository() repository {
+	r := repository{changesets: d.chance(50), group: d.chance(30), uploadFlag: d.chance(50), forge: d.chance(40)}
+	r.tagsOnly = d.chance(15)
+	r.untaggedApp = !r.tagsOnly && d.chance(50) // its version must be somewhere
+	return r
+}
+
+func (d dice) way(r repository) way {
+	switch {
+	case r.tagsOnly: // a pull request would have nothing to show
+		return pick(d, byPush, byPush, byCandidate)
+	case r.forge:
+		return pick(d, byPush, byCandidate, bySquashedPullRequest, byMergedPullRequest)
+	}
+	return pick(d, byPush, byPush, byCandidate, byOwnPullRequest)
+}
+
+func (d dice) fault(r repository) fault {
+	switch {
+	case d.chance(50):
+		return uploadFails
+	case d.chance(50):
+		return pick(d, branchLosesCommit, branchRewritten, branchMovesOn, branchMovesOnWithoutJob)
+	case r.forge:
+		return pick(d, tagRefused, pageRefused)
+	}
+	return tagRefused
+}
+
+// reduce returns a history with as few events as possible for which fails is still true.
+func reduce(h history, fails func(history) bool) history {
+	for i := len(h.events) - 1; i >= 0; i-- {
+		shorter := history{h.repository, slices.Delete(slices.Clone(h.events), i, i+1)}
+		if fails(shorter) {
+			h = shorter
+		}
+	}
+	return h
+}

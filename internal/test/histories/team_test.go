@@ -1,0 +1,316 @@
+package histories
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A team plays the events of a history in a world.
+type team struct {
+	*world
+	repository
+	isTwin bool // it uses the cluster exactly when the history says offline
+
+	commits     int  // how many the team has made, to give each a name of its own
+	mainIsFresh bool // main has a commit that has had no job
+	jobs        []*job
+}
+
+// A command is what a job is asked to do.
+type command struct {
+	branch    string
+	arguments string // for both "tesd plan" and "tesd publish"
+	delivery  string // --push or --pull-request
+	proposes  bool   // the job is expected to open a release pull request, and not to release the new commits
+	isRerun   bool
+}
+
+func (c command) isCandidate() bool { return strings.Contains(c.arguments, "--preid") }
+
+// A job is one "tesd publish", with everything that was seen around it.
+type job struct {
+	command
+	conditions
+	changes map[string][]string // that its commit has, by package
+	trees   []string            // of the commits that its commit contains
+
+	plan     *result // nil unless the job plans
+	planned  []string
+	publish  result
+	released []string // according to its JSON
+	outputs  []string // the lines of TESD_OUTPUTS
+
+	uploads           []upload // that it has added to the index
+	refused           []string // what the forge refuses when it ends, such as "tag ui@1.1.0"
+	newRefusals       []string // those of them that the fault of this job has caused
+	before, after     remote
+	record            *record // nil if it is offline
+	leavesPullRequest bool    // a release pull request is open when it ends
+}
+
+func newTeam(w *world, r repository, isTwin bool) *team {
+	t := &team{world: w, repository: r, isTwin: isTwin}
+	t.do("write package.json %s", `'{"private": true, "workspaces": ["p/*"]}'`)
+	t.writeManifest(core, ``)
+	t.writeManifest(ui, `, "dependencies": {"core": "^1.0.0"}`)
+	t.writeManifest(icons, ``)
+	t.writeManifest(app, `, "dependencies": {"ui": "1.0.0"}, "private": true`)
+	t.do("write tesd.yaml '%s'", strings.Join(r.settings(), "' '"))
+	if r.changesets {
+		t.do(`write .changeset/config.json '{"privatePackages": {"version": true, "tag": %t}}'`, !r.untaggedApp)
+	}
+	if r.forge {
+		t.do(`start "$FORGE/acme/ui.git"`)
+	} else {
+		t.do(`start "file://$W/origin.git"`)
+	}
+	return t
+}
+
+func (t *team) writeManifest(pkg, more string) {
+	t.do(`write p/%s/package.json '{"name": %[1]q, "version": "1.0.0"%s}'`, pkg, more)
+}
+
+// settings returns the lines of tesd.yaml.
+func (r repository) settings() []string {
+	lines := []string{"infer: false"}
+	if r.group {
+		lines = append(lines, "groups: [[ui, icons]]")
+	}
+	if r.tagsOnly {
+		lines = append(lines, "version-from: tags", "changelog: false")
+	}
+	if r.forge {
+		lines = append(lines, "forge: github")
+	}
+	var packages []string
+	if r.uploadFlag {
+		for _, pkg := range publicPackages() {
+			packages = append(packages, pkg+`: {upload: sh "$W/upload"}`)
+		}
+	}
+	if r.untaggedApp && !r.changesets { // Changesets has a setting of its own
+		packages = append(packages, "app: {tag: false}")
+	}
+	return append(lines, "packages: {"+strings.Join(packages, ", ")+"}")
+}
+
+func (c change) play(t *team) {
+	t.commits++
+	title := map[string]string{"patch": "fix", "minor": "feat", "major": "feat!"}[c.scope]
+	files := fmt.Sprintf("write p/%s/%d.js", c.pkg, t.commits)
+	if t.changesets {
+		files += fmt.Sprintf(" && write .changeset/%d.md --- '%s: %s' --- 'Change %[1]d.'", t.commits, c.pkg, c.scope)
+	}
+	t.do("edit main && %s && commit main '%s: change %d'", files, title, t.commits)
+	t.mainIsFresh = true
+}
+
+// explain commits a change of the README, which asks for no release.
+func (t *team) explain(branch, suffix string) {
+	t.commits++
+	t.do("edit %s && write README.md %d && commit %[1]s 'docs: explain %[2]d%s'", branch, t.commits, suffix)
+}
+
+func (r release) play(t *team) {
+	if !t.mainIsFresh {
+		t.explain("main", "")
+	}
+	c := command{branch: "main", delivery: "--push"}
+	switch r.way {
+	case byCandidate:
+		c.arguments = "--preid rc"
+	case byOwnPullRequest:
+		t.do("checkout main")
+		if t.try(words("job plan --write --remote origin", t.mode(r.conditions))).exit == 0 {
+			t.do("merge_edits")
+		}
+	case bySquashedPullRequest, byMergedPullRequest:
+		c.delivery = "--pull-request"
+		proposal := c
+		proposal.proposes = true
+		if !t.runJob(proposal, conditions{offline: r.offline}).leavesPullRequest {
+			return
+		}
+		method := map[way]string{bySquashedPullRequest: "--squash", byMergedPullRequest: "--no-ff"}[r.way]
+		t.do("merge_pull_request %d %s", t.openPullRequest(), method)
+	}
+	t.runJob(c, r.conditions)
+}
+
+func (h hotfix) play(t *team) {
+	tag := t.remote().oldLine()
+	if tag == "" {
+		return
+	}
+	t.commits++
+	branch := fmt.Sprint("hotfix-", t.commits)
+	t.do("edit %s && write p/core/%d.js && commit %s 'fix: change %[2]d'", tag, t.commits, branch)
+	h.victim = core
+	t.runJob(command{branch: branch, arguments: "core=patch", delivery: "--push"}, h.conditions)
+}
+
+func (r rerun) play(t *team) {
+	if len(t.jobs) == 0 || t.mainIsFresh {
+		return
+	}
+	last := t.jobs[len(t.jobs)-1]
+	if last.fault.changesBranch() || last.proposes {
+		return
+	}
+	if r.fault.changesBranch() { // the release commit may be pushed, which makes these other cases
+		r.fault = noFault
+	}
+	repair{}.play(t)
+	again := last.command
+	again.isRerun = true
+	t.runJob(again, r.conditions)
+}
+
+func (f forcePush) play(t *team) {
+	if t.look("unpublished") == "" {
+		return
+	}
+	if f.keepsTrees {
+		t.do("rebase")
+	} else {
+		t.do("rewind")
+		change{core, "minor"}.play(t)
+	}
+	t.mainIsFresh = true
+}
+
+func (repair) play(t *team) {
+	if len(t.read("refused")) > 0 {
+		t.do("repair")
+	}
+}
+
+// mode returns the flag that chooses between the cluster and git alone.
+func (t *team) mode(c conditions) string {
+	if c.offline != t.isTwin {
+		return "--offline"
+	}
+	return ""
+}
+
+// runJob clones the repository, lets the fault happen, and runs "tesd publish".
+func (t *team) runJob(c command, conditions conditions) *job {
+	mode := t.mode(conditions)
+	j := &job{command: c, conditions: conditions}
+	j.offline = mode != ""
+	t.jobs = append(t.jobs, j)
+
+	if c.isRerun {
+		t.do("checkout_again %s", c.branch)
+	} else {
+		t.do("checkout %s", c.branch)
+	}
+	if c.branch == "main" {
+		t.mainIsFresh = false
+	}
+	j.changes = t.changesInClone()
+	j.trees = linesOf(t.look("git -C job log --format=%T"))
+	variable := t.prepareFault(j)
+	if j.plans && !j.fault.changesBranch() && !t.isTwin {
+		j.plan = new(t.try(words("job plan -o json --remote origin", mode, c.arguments)))
+		j.planned = versionsIn(j.plan.stdout)
+	}
+
+	uploader := `--each -- sh "$W/upload"`
+	if t.uploadFlag {
+		uploader = "--upload"
+	}
+	earlierUploads := len(t.index())
+	earlierRefusals := len(t.read("refused"))
+	j.before = t.remote()
+	j.publish = t.try(words(variable, "job publish -o json", mode, c.arguments, c.delivery, uploader))
+	j.after = t.remote()
+	j.released = versionsIn(j.publish.stdout)
+	j.outputs = t.read("outputs")
+	j.uploads = t.index()[earlierUploads:]
+	j.refused = t.read("refused")
+	j.newRefusals = j.refused[earlierRefusals:]
+	j.leavesPullRequest = t.openPullRequest() != 0
+	if !j.offline {
+		j.record = t.readRecord(j)
+	}
+
+	if j.fault == pageRefused {
+		t.do("refuse_pages")
+	}
+	if c.branch == "main" && j.hasUploadedAll() {
+		t.do("published")
+	}
+	return j
+}
+
+// prepareFault sets the fault of a job up. It returns the environment variable that the job needs for it, or "".
+func (t *team) prepareFault(j *job) string {
+	switch j.fault {
+	case uploadFails:
+		return "FAIL_UPLOAD=" + j.victim
+	case tagRefused:
+		return "REFUSE_TAG=" + j.victim
+	case pageRefused:
+		t.do("refuse_pages %s", j.victim)
+	case branchLosesCommit, branchRewritten:
+		switch {
+		case j.branch != "main":
+			t.do("delete_branch %s", j.branch)
+		case j.fault == branchRewritten:
+			t.do("rebase")
+			t.mainIsFresh = true
+		default:
+			t.do("rewind")
+		}
+	case branchMovesOn:
+		t.explain(j.branch, "")
+		t.mainIsFresh = j.branch == "main"
+	case branchMovesOnWithoutJob:
+		t.explain(j.branch, " [skip ci]")
+	}
+	return ""
+}
+
+// uploadHasFailed reports whether the fault of the job had an upload to strike.
+func (j *job) uploadHasFailed() bool { return strings.Contains(j.publish.stderr, secret) }
+
+// wasRefused reports whether the fault of the job had a tag or a page to strike.
+func (j *job) wasRefused() bool { return len(j.newRefusals) > 0 }
+
+// secret is what a failing upload prints.
+const secret = "secret-of-the-job"
+
+// isFinished reports whether the job says that everything its commit asks for is released.
+func (j *job) isFinished() bool {
+	leftToAnother := j.proposes && j.leavesPullRequest || j.fault.changesBranch() && len(j.released) == 0
+	return j.publish.exit == 0 && !leftToAnother
+}
+
+// hasUploadedAll reports whether a release has got past its uploads, whatever has become of its tags and pages.
+func (j *job) hasUploadedAll() bool {
+	return j.isFinished() || j.wasRefused() && !j.uploadHasFailed()
+}
+
+// versionsIn returns the sorted versions of a plan in JSON, as PACKAGE@VERSION. A command that fails prints no plan.
+func versionsIn(text string) (versions []string) {
+	var plan struct {
+		Releases []struct{ EntityID, NewVersion string }
+	}
+	if json.Unmarshal([]byte(text), &plan) != nil {
+		return nil
+	}
+	for _, r := range plan.Releases {
+		versions = append(versions, r.EntityID+"@"+r.NewVersion)
+	}
+	slices.Sort(versions)
+	return versions
+}
+
+// words joins the parts of a command line that are not empty.
+func words(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), " ")
+}
