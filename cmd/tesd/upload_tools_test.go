@@ -97,7 +97,7 @@ func TestProtectedBranchOnGitea(t *testing.T) {
 	gitea.Call(t, http.MethodPost, "/repos/ada/sea/tag_protections", `{"name_pattern": "npm-*", "whitelist_usernames": ["bob"]}`)
 	p.sh("git clone -q $ORIGIN merged; cd merged; ! tesd publish --upload --pull-request", "protected")
 	gitea.Call(t, http.MethodDelete, "/repos/ada/sea/tag_protections/1", "")
-	p.sh("git clone -q $ORIGIN again; cd again; tesd publish --upload --pull-request")
+	p.sh("git clone -q $ORIGIN again; cd again; tesd publish --upload --pull-request; git ls-remote origin", "refs/tesd/started/")
 	p.sh("cd user; . ./judge.sh", "reef with kelp")
 	for _, tag := range []string{"npm-kelp@2.0.0", "@npm/reef@2.0.0"} {
 		if releases := gitea.Call(t, http.MethodGet, "/repos/ada/sea/releases", ""); !strings.Contains(releases, tag) {

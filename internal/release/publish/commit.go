@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -134,7 +135,9 @@ func listOtherFiles(ctx context.Context, c *checkout.Checkout, edits checkout.Ed
 // sendCommit delivers the release commit. If another run of the release was faster, this run continues with that commit.
 func (a *attempt) sendCommit(ctx context.Context) error {
 	sent, err := a.delivery.sendCommit(ctx, a.decision, a.reservation, a.commit)
-	if err != nil {
+	if errors.Is(err, errDone) {
+		return cmp.Or(a.dropCommit(ctx), err)
+	} else if err != nil {
 		return errors.Join(err, a.dropCommit(ctx))
 	}
 	if sent != a.commit {

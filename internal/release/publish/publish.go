@@ -84,7 +84,8 @@ func (r *Result) Versions() []Version {
 	return versions
 }
 
-// Publish releases a checkout. If it fails while it holds a reservation, the error is a [*client.ReleaseError].
+// Publish releases a checkout. If it fails while it holds a reservation, the error is a [*client.ReleaseError]. If it
+// has completed an earlier release by then, it also returns a result.
 func Publish(ctx context.Context, o Options, runner Runner) (*Result, error) {
 	c, err := checkout.OpenRepository(ctx, o.Options)
 	if err != nil {

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,8 @@ type proposer struct {
 }
 
 // PublishByPullRequest publishes the release pull request that was merged last, unless that is done. Then it opens, updates
-// or closes the next one. It commits nothing to the current branch. If only the next pull request fails, it returns
-// both a result and an error.
+// or closes the next one. It commits nothing to the current branch. If it fails after it has completed a release, it
+// returns both a result and an error.
 func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Result, error) {
 	p, err := newProposer(ctx, o, runner)
 	if err != nil {
@@ -40,7 +41,7 @@ func PublishByPullRequest(ctx context.Context, o Options, runner Runner) (*Resul
 	if errors.Is(err, errDone) {
 		return &Result{Plan: plan.Nothing()}, nil
 	} else if err != nil {
-		return nil, err
+		return result, err
 	}
 	if len(result.Releases) > 0 && len(o.Args) > 0 {
 		return result, nil // the arguments have asked for this release, and not for another one
@@ -74,11 +75,11 @@ func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
 	}
 	if unsent, ok := errors.AsType[*unsentError](err); ok && unsent.state != stateNew {
 		p.Logf("the earlier release at commit %.7s stays incomplete: %v", merge, err)
-		return &Result{Plan: plan.Nothing()}, nil
+		return cmp.Or(result, &Result{Plan: plan.Nothing()}), nil
 	}
 	// If the release cannot succeed, only a pull request with the later commits can replace it.
 	_, next := p.propose(ctx)
-	return nil, errors.Join(err, next)
+	return result, errors.Join(err, next)
 }
 
 // newProposer finds the branch, the forge and the ledger.

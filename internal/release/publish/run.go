@@ -15,10 +15,11 @@ import (
 func (a *attempt) steps() []step {
 	return []step{
 		// These steps write nothing to the cluster or the remote.
-		{"lock", a.lock},       // lock the work tree, and undo the edits of a run that was killed
-		{"read", a.read},       // read the remote, the checkout and the ledger, and classify the run
-		{"plan", a.decide},     // plan; wait while another commit of the branch releases the same packages
-		{"check", a.check},     // refuse mistakes before they cost a version
+		{"lock", a.lock},   // lock the work tree, and undo the edits of a run that was killed
+		{"read", a.read},   // read the remote, the checkout and the ledger, and classify the run
+		{"plan", a.decide}, // plan; wait while another commit of the branch releases the same packages
+		{"check", a.check}, // refuse mistakes before they cost a version
+
 		{"tag", a.catchUp},     // record, tag and push what earlier releases have uploaded
 		{"reserve", a.reserve}, // stop if there is nothing to release; otherwise reserve or join, and hold a lease
 
@@ -102,7 +103,10 @@ func (r *run) publish(ctx context.Context) (*Result, error) {
 			return a.result(a.decision.released()), nil
 		case errors.Is(err, errDone):
 			return a.result(plan.Nothing()), nil
-		case !errors.Is(err, errPlanAgain), r.attempts == maxAttempts:
+		case errors.Is(err, errPlanAgain) && r.attempts < maxAttempts:
+		case r.completed != nil: // no other job will report these
+			return &Result{Plan: plan.Nothing(), Completed: r.completed}, err
+		default:
 			return nil, err
 		}
 	}

@@ -82,7 +82,7 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 			return err
 		}
 		published, err := p.publish(ctx, a.checkoutOptions(o, nil, args))
-		if published != nil { // even if the next pull request has failed
+		if published != nil { // a run can complete a release, and fail afterwards
 			err = errors.Join(err, p.writeOutputs(published))
 		}
 		if err != nil {
