@@ -31,7 +31,7 @@ func BenchmarkAcross(b *testing.B) {
 		{"releases of a rare scheme", "/releases?scheme=counter"},
 		{"releases in a rare state", "/releases?state=reverted"},
 		{"search", "/entities?q=package-3&limit=20"},
-		{"search without a match", "/entities?q=nothing"},
+		{"search with one match", "/entities?q=nightly"},
 		{"dependents", "/dependents?name=@r7/package-3&limit=100"},
 		{"many dependents", "/dependents?name=library-1&limit=100"},
 	} {
@@ -85,6 +85,11 @@ func addReleases(b *testing.B, node *solo.Node) (middle int64) {
 		}
 		return result.Revision
 	}
+	// The oldest versions are the only ones of their scheme and state, so a scan would have to read all others first.
+	apply(0, fsm.Put{Entity: fsm.Entity{
+		ID: "nightly", DisplayName: "nightly", CurrentVersion: "1", Scheme: "counter", Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent,
+	}})
+	apply(0, fsm.Revert{Revision: apply(0, fsm.Bump{EntityID: "nightly", Scope: fsm.Next})})
 	name := func(registry, n int) string { return fmt.Sprintf("@r%d/package-%d", registry%registries, n) }
 	for i := range releases {
 		r, n, round := i%registries, i/registries%packages, i/registries/packages
