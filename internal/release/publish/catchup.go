@@ -86,7 +86,9 @@ func (l *clusterLedger) recordUploads(ctx context.Context, s *situation) error {
 	var versions []client.RecordedVersion
 	for _, p := range s.project.Packages {
 		for _, key := range slices.Sorted(maps.Keys(p.Ledger)) {
-			if a := p.Ledger[key]; a.Unrecorded && s.isEarlierRelease(p, a) {
+			a := p.Ledger[key]
+			isOwn := s.state.isOver() && s.repeats(p, a.Version) // this run is about to tag it
+			if a.Unrecorded && (isOwn || s.isEarlierRelease(p, a)) {
 				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: a.Version.String(), Ref: a.Ref})
 			}
 		}

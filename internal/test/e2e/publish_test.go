@@ -95,10 +95,11 @@ type project struct {
 	notes     []note
 	clones    atomic.Int64
 
-	mu     sync.Mutex
-	trees  map[string]string // of the index, by PACKAGE@VERSION
-	latest map[string]string // the highest upload, by branch and package
-	log    strings.Builder
+	mu        sync.Mutex
+	trees     map[string]string        // of the index, by PACKAGE@VERSION
+	uploaders map[string][]*publishJob // by PACKAGE@VERSION
+	latest    map[string]string        // the highest upload, by branch and package
+	log       strings.Builder
 }
 
 // A note is the text of a change, and also the name of a file that it adds.
@@ -112,6 +113,7 @@ func newProject(s *stage, i int, push bool) *project {
 	p := &project{
 		stage: s, name: fmt.Sprint("project-", i), dir: s.t.TempDir(), push: push, odd: i%2 == 1,
 		rng: rand.New(rand.NewPCG(*publishSeed, uint64(i))), trees: make(map[string]string), latest: make(map[string]string),
+		uploaders: make(map[string][]*publishJob),
 	}
 	p.sh(".", "git init -q --bare -b main remote.git && git init -q -b main dev && git -C dev remote add origin ../remote.git")
 	p.write("remote.git/hooks/pre-receive", "#!/bin/bash\n"+stepFunction+"step before-push")
@@ -269,6 +271,8 @@ func (p *project) check() {
 				listed = append(listed, n.pkg+"@"+strings.Fields(section)[0])
 			}
 		}
+		// A late upload has the same notes as the release that has superseded it.
+		tagged = slices.DeleteFunc(tagged, func(tag string) bool { return !slices.Contains(listed, tag) && p.wasUploadedLate(tag) })
 		if len(listed) != 1 || !slices.Equal(tagged, listed) {
 			p.errorf("the changelog has %s under %v, and the tags under %v", n.text, listed, tagged)
 		} else if p.sh("remote.git", fmt.Sprintf("git ls-tree %s p/%s/%s", tagged[0], n.pkg, n.text)) == "" {
@@ -277,10 +281,16 @@ func (p *project) check() {
 	}
 }
 
+// wasUploadedLate reports whether a job has uploaded a version, and then found its release superseded. All jobs must have exited.
+func (p *project) wasUploadedLate(name string) bool {
+	return slices.ContainsFunc(p.uploaders[name], func(j *publishJob) bool { return strings.Contains(j.output.String(), "has superseded") })
+}
+
 // upload is the package index. Like a real one, it refuses a version that it has, which a rerun treats as success.
 func (p *project) upload(j *publishJob, pkg, version, tree string, rerun bool) (ok bool) {
 	p.mu.Lock()
 	name, line := pkg+"@"+version, j.branch+" "+pkg
+	p.uploaders[name] = append(p.uploaders[name], j)
 	earlier, exists := p.trees[name]
 	highest := p.latest[line]
 	backwards := !exists && slices.Compare(numbers(version), numbers(highest)) < 0
