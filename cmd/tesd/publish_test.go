@@ -132,7 +132,7 @@ func (s checkoutScript) publishAsPlanned(args []string) {
 	s.Check(s.Exec(commandName, args...))
 	said := s.ReadFile("stderr")
 	// In these cases, publish has had another remote or work tree than the plan.
-	if regexp.MustCompile("has moved on|undid").MatchString(said) {
+	if regexp.MustCompile("has moved on|was rewritten|undid").MatchString(said) {
 		return
 	}
 	if planErr != nil {

@@ -19,8 +19,11 @@ type Edits struct {
 	Files []workspace.FileEdit
 
 	// Needed is false if the checkout can be published without the files, as after the merge of a pull request that has
-	// raised the versions. It is also false if neither the files nor prepare can change anything.
+	// raised the versions.
 	Needed bool
+
+	// Optional is set if there are no files, and the release commit is left out unless prepare changes some.
+	Optional bool
 }
 
 // An editor computes the edits of one plan.
@@ -54,9 +57,6 @@ func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, 
 	}
 	files, err = e.withChangelogs(ctx, append(files, actions.Removed...), actions.Entries)
 	edits.Files = append(files, actions.Restored...)
-	if len(edits.Files) == 0 && c.Config.Prepare == "" {
-		edits.Needed = false
-	}
 	return edits, err
 }
 

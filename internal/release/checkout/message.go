@@ -3,17 +3,19 @@ package checkout
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/version"
 )
 
 const (
 	releaseSubject     = "chore(release): "
 	reservationTrailer = "Tesd-Reservation: "
-	commandTrailer     = "Tesd-Command: " // left out for a command without arguments
+	commandTrailer     = "Tesd-Command: " // left out for a final release without arguments
 )
 
 // maxSubject is the length in bytes above which the subject of a release commit counts the packages instead of naming them.
@@ -22,7 +24,7 @@ const maxSubject = 72
 // CommitMessage returns the message of the release commit. Its list and its trailers are the trace that later runs read.
 func (c *Checkout) CommitMessage(p *plan.Plan, reservation uint64) string {
 	message := fmt.Sprintf("%s\n\n- %s\n\n%s%d\n", c.CommitSubject(p), strings.Join(p.Names(), "\n- "), reservationTrailer, reservation)
-	if command := p.Bases.Command; command != plan.BareCommand {
+	if command := p.Bases.Command; command != plan.BareCommand || slices.ContainsFunc(p.Names(), isPrerelease) {
 		message += commandTrailer + string(command) + "\n"
 	}
 	return message
@@ -73,9 +75,21 @@ func parseCommitMessage(message string) (reservation uint64, versions []string) 
 	return reservation, versions
 }
 
-// parseCommand returns the command in the message of a release commit.
-func parseCommand(message string) plan.Command {
-	_, rest, _ := strings.Cut(message, "\n"+commandTrailer)
+// parseCommand returns the command in the message of a release commit that lists some versions. With a cluster, tesd 0.3
+// never wrote the command.
+func parseCommand(message string, versions []string) plan.Command {
+	_, rest, found := strings.Cut(message, "\n"+commandTrailer)
 	command, _, _ := strings.Cut(rest, "\n")
-	return cmp.Or(plan.Command(command), plan.BareCommand)
+	switch {
+	case found:
+		return plan.Command(command)
+	case slices.ContainsFunc(versions, isPrerelease):
+		return plan.UnknownPreid
+	}
+	return plan.BareCommand
+}
+
+// isPrerelease reports whether a text of the form "ID@VERSION" names a pre-release.
+func isPrerelease(name string) bool {
+	return version.ParseAny(name[strings.LastIndexByte(name, '@')+1:]).IsPrerelease()
 }

@@ -98,6 +98,7 @@ func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Fact
 	})
 	if c.Repo != nil {
 		g.Go(func() error { return c.readTags(ctx, s) })
+		g.Go(func() error { return c.readMarks(ctx, s) })
 		g.Go(func() error { return c.readHistory(ctx, s) })
 	}
 	return s, g.Wait()

@@ -24,7 +24,7 @@ func traceOf(g git.Commit) (t plan.Trace, ok bool) {
 	if reservation == 0 {
 		return t, false
 	}
-	t = plan.Trace{Commit: g.ID, Command: parseCommand(g.Message), Reservation: reservation, Time: g.Authored.Unix(), Versions: versions}
+	t = plan.Trace{Commit: g.ID, Command: parseCommand(g.Message, versions), Reservation: reservation, Time: g.Authored.Unix(), Versions: versions}
 	// tesd gives its commit one date. An amended, rebased or squashed copy may have other files than were uploaded.
 	if len(g.Parents) == 1 && isOnlyRelease(g.Message) && g.Authored.Equal(g.Time) {
 		t.Source = g.Parents[0]
@@ -38,13 +38,13 @@ func IsReleaseCommit(g git.Commit) bool {
 	return ok && isOnlyRelease(g.Message)
 }
 
-// parseMark returns the traces in the message of a mark. A mark of tesd 0.3 has no message, and gives a trace without versions.
-func parseMark(commit, message string) (traces []plan.Trace) {
-	if message == "" {
-		return []plan.Trace{{Commit: commit}}
+// parseMark returns the traces in a mark. A mark of tesd 0.3 has no message, and gives a trace without versions.
+func parseMark(commit string, mark git.Mark) (traces []plan.Trace) {
+	if mark.Message == "" {
+		return []plan.Trace{{Commit: commit, IsMark: true}}
 	}
-	for line := range strings.Lines(message) {
-		t := plan.Trace{Commit: commit}
+	for line := range strings.Lines(mark.Message) {
+		t := plan.Trace{Commit: commit, IsMark: true, Tree: mark.Tree}
 		if json.Unmarshal([]byte(line), &t) == nil && t.Source != "" {
 			traces = append(traces, t)
 		}
@@ -52,21 +52,59 @@ func parseMark(commit, message string) (traces []plan.Trace) {
 	return traces
 }
 
-// Mark adds a trace to the mark of its commit in this clone.
+// readMarks reads the traces in all marks of the clone.
+func (c *Checkout) readMarks(ctx context.Context, s *plan.Facts) error {
+	marks, err := c.Repo.Marks(ctx)
+	for _, commit := range slices.Sorted(maps.Keys(marks)) {
+		s.Marks = append(s.Marks, parseMark(commit, marks[commit])...)
+	}
+	return err
+}
+
+// Mark adds a trace to the mark of its commit in this clone. If the mark has that release, only its outcome changes.
 func (c *Checkout) Mark(ctx context.Context, t plan.Trace) error {
 	marks, err := c.Repo.Marks(ctx)
 	if err != nil {
 		return err
 	}
-	old := marks[t.Commit].Message
-	if slices.ContainsFunc(parseMark(t.Commit, old), t.IsSameRelease) {
+	old := marks[t.Commit]
+	var traces []plan.Trace
+	if old.Message != "" {
+		traces = parseMark(t.Commit, old)
+	}
+	if i := slices.IndexFunc(traces, t.IsSameRelease); i >= 0 {
+		traces[i].Outcome = t.Outcome
+	} else {
+		traces = append(traces, t)
+	}
+	var message strings.Builder
+	for _, trace := range traces {
+		if err := json.NewEncoder(&message).Encode(trace); err != nil {
+			return err
+		}
+	}
+	if message.String() == old.Message {
 		return nil
 	}
-	line, err := json.Marshal(t)
-	if err != nil {
-		return err
+	return c.Repo.Mark(ctx, t.Commit, message.String())
+}
+
+// withMarks gives the traces of release commits the tree and the outcome from the marks of their releases. A commit that
+// was amended with new dates then has another tree than its trace.
+func withMarks(traces, marks []plan.Trace) []plan.Trace {
+	bySource := make(map[string][]plan.Trace)
+	for _, mark := range marks {
+		bySource[mark.Source] = append(bySource[mark.Source], mark)
 	}
-	return c.Repo.Mark(ctx, t.Commit, old+string(line)+"\n")
+	for i, t := range traces {
+		for _, mark := range bySource[t.Source] {
+			if mark.IsSameRelease(t) && (traces[i].Tree == "" || mark.Commit == t.Commit) {
+				traces[i].Tree = mark.Tree
+				traces[i].Outcome = mark.Outcome
+			}
+		}
+	}
+	return append(traces, marks...)
 }
 
 // ReadTraces returns what git shows of the releases of "tesd publish". tip is that of the remote branch, or "".
@@ -79,14 +117,7 @@ func (c *Checkout) ReadTraces(ctx context.Context, pr *plan.Project, tip string)
 	if err != nil {
 		return nil, err
 	}
-	traces = append(traces, pr.History.Traces...)
-	marks, err := c.Repo.Marks(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, commit := range slices.Sorted(maps.Keys(marks)) {
-		traces = append(traces, parseMark(commit, marks[commit].Message)...)
-	}
+	traces = withMarks(append(traces, pr.History.Traces...), pr.Marks)
 	for _, p := range pr.Packages {
 		name := p.ID + "@" + p.Version
 		isKnown := p.Ledger.Get(p.Parse(p.Version)) != nil

@@ -18,6 +18,9 @@ type Command string
 // BareCommand is the command of a final release from changesets or commits.
 const BareCommand Command = "tesd publish"
 
+// UnknownPreid stands for the command of a pre-release whose arguments are unknown. No run repeats it.
+const UnknownPreid = BareCommand + " --preid"
+
 // namesPackages reports whether the command says what to release.
 func (c Command) namesPackages() bool {
 	return c != "" && c != BareCommand && !strings.HasPrefix(string(c), string(BareCommand)+" --")

@@ -17,6 +17,7 @@ type Facts struct {
 
 	History History
 	Tags    TagIndex
+	Marks   []Trace
 	Branch  Branch
 	Clone   Clone
 
@@ -138,8 +139,7 @@ func (a *Allocation) command() Command {
 }
 
 // missedRelease reports whether a failed release has uploaded a version for other members of the package's group, but not
-// for the package. The tag that the group shares then does not stand for this package. A job records such
-// an upload before it tags it, so a tag that comes earlier is that of a rerun which has finished the release offline.
+// for the package. The tag that the group shares then does not stand for this package.
 func (p *Package) missedRelease(v version.Version) bool {
 	own := p.Ledger.Get(v)
 	if own == nil || own.Uploaded || own.Is(Released) || !own.HasReservation() {
@@ -147,6 +147,6 @@ func (p *Package) missedRelease(v version.Version) bool {
 	}
 	return slices.ContainsFunc(p.Peers.Members, func(member *Package) bool {
 		other := member.Ledger.Get(v)
-		return other != nil && other.Uploaded && !other.Unrecorded && other.Reservation == own.Reservation
+		return other != nil && other.Uploaded && other.Reservation == own.Reservation
 	})
 }

@@ -29,7 +29,8 @@ func (pr *Project) assignTags() error {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
-			if pr.IgnoresTag(tag.Name) || p.missedRelease(tag.Version) || pr.isUnrelated(tag.Commit, p) {
+			missed := p.missedRelease(tag.Version) && !pr.IsMarkedFinished(p, tag.Version)
+			if pr.IgnoresTag(tag.Name) || missed || pr.isUnrelated(tag.Commit, p) {
 				p.IgnoredTags = append(p.IgnoredTags, tag)
 			} else {
 				p.Tags = append(p.Tags, tag)

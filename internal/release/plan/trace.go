@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A Trace is what git shows of a release: its release commit, or an entry in the mark of a commit. Marks store it as JSON.
@@ -14,6 +15,26 @@ type Trace struct {
 	Reservation uint64   `json:"reservation"` // in whichever registry the run has used
 	Time        int64    `json:"time"`        // of the reservation, in Unix seconds
 	Versions    []string `json:"versions"`    // each is "ID@VERSION"
+
+	// Outcome is empty if the tags tell how the release has ended.
+	Outcome string `json:"outcome,omitempty"`
+
+	// Whoever may push a branch can also write a mark. So a mark never chooses the commit that is released.
+	IsMark bool   `json:"-"`
+	Tree   string `json:"-"` // from which the uploads have started; empty without a mark
+}
+
+// The outcomes of a [Trace].
+const (
+	Started  = "started"  // the uploads of a release that gets no tags have not ended
+	Finished = "finished" // they have, or a run has finished the release without knowing its reservation
+)
+
+// IsMarkedFinished reports whether a mark says that the release of a version was finished.
+func (s *Facts) IsMarkedFinished(p *Package, v version.Version) bool {
+	return slices.ContainsFunc(s.Marks, func(t Trace) bool {
+		return t.Outcome == Finished && slices.Contains(t.Versions, p.ID+"@"+v.String())
+	})
 }
 
 // IsSameRelease reports whether two traces have the same source, command and versions.
@@ -30,7 +51,7 @@ func (t Trace) Lists(versions []string) bool {
 func TraceAt(c *Commit, p *Package) Trace {
 	t := Trace{Commit: c.ID, Source: c.ID, Command: BareCommand, Time: c.Time, Versions: []string{p.ID + "@" + p.Version}}
 	if p.Parse(p.Version).IsPrerelease() {
-		t.Command += " --preid" // its name is unknown, so no run repeats this command
+		t.Command = UnknownPreid
 	}
 	return t
 }

@@ -92,7 +92,8 @@ func (b *remoteBranch) checkNotLost(ctx context.Context, namesPackages bool) err
 	case lost == "":
 		return nil
 	case !b.leadsTo(ctx, lost): // the branch was rewritten, and its new tip has a job of its own
-		return b.leaveToTip(ctx, namesPackages)
+		rewritten := fmt.Sprintf("%s was rewritten at %s, and has commit %.7s instead of %.7s, so this run has uploaded nothing", b.name, b.repo.RemoteName(), b.remote.Tip, lost)
+		return b.leave(ctx, rewritten, "the job of the new commit will release what the branch has now", namesPackages)
 	}
 	return &finalError{plan.Conflictf("%s no longer has commit %.7s at %s, because the branch was reset or deleted, so this run has pushed and uploaded nothing.\n"+
 		"To release that commit all the same, push it first.", b.name, lost, b.repo.RemoteName())}
@@ -102,13 +103,18 @@ func (b *remoteBranch) checkNotLost(ctx context.Context, namesPackages bool) err
 // will release the changes. That job does not know this run's arguments.
 func (b *remoteBranch) leaveToTip(ctx context.Context, namesPackages bool) error {
 	moved := fmt.Sprintf("%s has moved on to commit %.7s at %s, so this run has uploaded nothing", b.name, b.remote.Tip, b.repo.RemoteName())
+	return b.leave(ctx, moved, "the job of that commit will release its changes", namesPackages)
+}
+
+// leave is leaveToTip with other words for what has happened, and for what will happen.
+func (b *remoteBranch) leave(ctx context.Context, moved, outlook string, namesPackages bool) error {
 	if namesPackages {
 		return &finalError{plan.Conflictf("%s.\nPull, and run the command again.", moved)}
 	}
 	if err := b.checkTipStartsJob(ctx, moved); err != nil {
 		return &finalError{err}
 	}
-	b.logf("%s; the job of that commit will release its changes", moved)
+	b.logf("%s; %s", moved, outlook)
 	return &finalError{errDone}
 }
 

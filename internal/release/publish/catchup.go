@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -19,16 +20,11 @@ import (
 // include its own. Only a failure to finish that one is an error, so that an old release never blocks a new one.
 func (a *attempt) catchUp(ctx context.Context) error {
 	d := a.decision
-	var created []checkout.TaggedVersion
-	switch err := a.ledger.recordUploads(ctx, d.situation); {
-	case errors.Is(err, client.ErrNotAllowed):
-		// A token may be limited to the packages that it releases. A tag without the record would look like that of a
-		// finished release, so the tags are left to a job with more rights.
-	case err != nil:
+	// A token may be limited to the packages that it releases.
+	if err := a.ledger.recordUploads(ctx, d.situation); err != nil && !errors.Is(err, client.ErrNotAllowed) {
 		return err
-	default:
-		created = createMissingTags(ctx, a.checkout, d.situation, a.remote)
 	}
+	created := createMissingTags(ctx, a.checkout, d.situation, a.remote)
 	a.tagged = append(a.tagged, created...)
 	if d.state == stateFinished {
 		if _, err := a.delivery.sendCommit(ctx, d, nil, d.head()); err != nil {
@@ -56,7 +52,7 @@ func (s *situation) versionsOf(tags []checkout.TaggedVersion) (versions []Versio
 		versions = append(versions, Version{t.Package.ID, t.Version})
 	}
 	for _, r := range s.releases {
-		if r.commit != tags[0].Commit {
+		if cmp.Or(r.commit, r.source) != tags[0].Commit {
 			continue
 		}
 		for _, p := range s.project.Packages {
@@ -165,7 +161,7 @@ func createMissingTags(ctx context.Context, c *checkout.Checkout, s *situation, 
 // which can come from another run than the one that the cluster knows. If the branch has lost the source, it takes only
 // a commit of the branch, because a tag would bring back what somebody has removed.
 func uploadedCommit(ctx context.Context, repo *git.Repo, pr *plan.Project, r *knownRelease) string {
-	if r.tree == "" {
+	if r.tree == "" || r.reservation == nil { // only the cluster knows what was uploaded
 		return ""
 	}
 	if written := r.commitIn(&pr.History); written != nil && repo.Tree(ctx, written.ID) == r.tree {

@@ -30,7 +30,7 @@ func (a *attempt) makeCommit(ctx context.Context) error {
 	if err != nil || d.state == stateNew {
 		return err
 	}
-	return a.checkTree(ctx, d.earlier.commit, d.earlier.tree)
+	return a.checkTree(ctx, cmp.Or(d.earlier.commit, d.source()), d.earlier.tree)
 }
 
 // existingCommit returns the release commit that another run has made, or "" if the clone has none to prefer to its own.
@@ -45,8 +45,9 @@ func (a *attempt) existingCommit(ctx context.Context) (string, error) {
 	if d.head() != d.source() { // HEAD is the release commit
 		return "", nil
 	}
-	for _, r := range d.Releases { // the tags may have been pushed without the branch
-		if tag, ok := d.project.Tags.ByName[r.Tag()]; ok {
+	// The tags may have been pushed without the branch. They count only if the cluster confirms that there was a release.
+	for _, r := range d.Releases {
+		if tag, ok := d.project.Tags.ByName[r.Tag()]; ok && d.earlier.reservation != nil {
 			return findReleaseCommit(ctx, a.checkout, d.source(), tag.Commit, d.earlier.names())
 		}
 	}
@@ -95,7 +96,7 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 		return inStep("prepare", "", a.uploader.Prepare(ctx, c.Root, script, env, &r.response))
 	}
 	err = a.journal().Commit(ctx, d.source(), edits, prepare, func() (err error) {
-		if len(edits.Files) == 0 {
+		if edits.Optional {
 			if changes, err := c.Repo.Status(ctx); err != nil || len(changes) == 0 { // prepare has changed nothing either
 				a.commit = d.source()
 				return err
@@ -174,22 +175,4 @@ func (a *attempt) checkTree(ctx context.Context, commit, tree string) error {
 	return errors.Join(&finalError{plan.Conflictf("reservation %d is published from commit %.7s, but this run has built other files, probably in prepare.\n"+
 		"Run the command in a clone that has that commit, or add a commit to release the next versions. With --push, every rerun finds the commit.",
 		a.reservation.number(), commit)}, a.dropCommit(ctx))
-}
-
-// mark leaves a trace of the release in git. A remote may refuse refs that it does not know, so a failure is a warning.
-func (a *attempt) mark(ctx context.Context) error {
-	d, r := a.decision, a.reservation
-	// A release commit is trace enough unless an index gets the versions.
-	needsMark := a.commit == d.source() || hasUploads(a.uploader, d.Plan)
-	if r.committed.Load() || !needsMark {
-		return nil
-	}
-	trace := plan.Trace{
-		Commit: a.commit, Source: d.source(), Command: d.arguments.Command,
-		Reservation: r.number(), Time: r.date().Unix(), Versions: d.Names(),
-	}
-	if err := a.delivery.sendMark(ctx, trace); err != nil {
-		a.checkout.Logf("the mark of this release is not pushed, so a job without the cluster may not know that its versions are used: %v", err)
-	}
-	return ctx.Err()
 }

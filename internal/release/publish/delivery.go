@@ -31,7 +31,7 @@ type delivery interface {
 	// nil for a finished release.
 	sendCommit(ctx context.Context, d *decision, r *reservation, commit string) (string, error)
 
-	// sendMark tells later runs that the uploads of a release start.
+	// sendMark tells later runs that the uploads of a release have started, or how they have ended.
 	sendMark(ctx context.Context, t plan.Trace) error
 
 	// sendTags delivers the tags of one commit, and reports whether the remote or the forge lacked any of them.
@@ -61,9 +61,9 @@ func (localDelivery) sendCommit(_ context.Context, _ *decision, _ *reservation, 
 	return commit, nil
 }
 
-// sendMark marks only a release that has no commit of its own. Whoever resets an unpushed release commit wants it gone.
+// sendMark marks a release commit only to state an outcome. Whoever resets an unpushed release commit wants it gone.
 func (l localDelivery) sendMark(ctx context.Context, t plan.Trace) error {
-	if t.Commit != t.Source {
+	if t.Commit != t.Source && t.Outcome == "" {
 		return nil
 	}
 	return l.checkout.Mark(ctx, t)

@@ -32,6 +32,9 @@ type ledger interface {
 	// hasChanged reports whether the registry has changed since begin.
 	hasChanged(ctx context.Context) bool
 
+	// isDurable reports whether a later run will find the reservation of this one.
+	isDurable() bool
+
 	// howToSkip says how the user can get past a version that somebody else has uploaded.
 	howToSkip(id, version string) string
 
@@ -99,6 +102,8 @@ func (l *clusterLedger) hasChanged(ctx context.Context) bool {
 	now, err := l.client.Owners(ctx)
 	return err == nil && now.Revision != l.owners.Revision
 }
+
+func (l *clusterLedger) isDurable() bool { return true }
 
 func (l *clusterLedger) howToSkip(id, version string) string {
 	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
@@ -177,6 +182,9 @@ func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveRe
 		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
 	response.Reserved = d.changes()
+	if d.earlier != nil && d.earlier.reservation == nil { // with the date of the trace, the run can build the same files
+		response.Timestamp = d.earlier.time.UnixMilli()
+	}
 	_, hasClaim := lease.(*client.Run)
 	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
 }

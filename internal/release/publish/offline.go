@@ -19,6 +19,7 @@ func (offlineLedger) begin(context.Context) error                               
 func (offlineLedger) checkOwners(context.Context, *plan.Project, []string) error { return nil }
 func (offlineLedger) isOpen(context.Context, *knownRelease) (bool, error)        { return false, nil }
 func (offlineLedger) hasChanged(context.Context) bool                            { return false }
+func (offlineLedger) isDurable() bool                                            { return false }
 func (offlineLedger) recordUploads(context.Context, *situation) error            { return nil }
 
 func (offlineLedger) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}

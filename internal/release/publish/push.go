@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
@@ -61,6 +62,16 @@ func (p *pushDelivery) pushedCommit(ctx context.Context, s *situation, versions 
 		return s.source(), nil
 	}
 	return findReleaseCommit(ctx, p.checkout, s.source(), p.branch.remote.Tip, versions)
+}
+
+// edits leaves out a commit that would change no file, because a protected branch would refuse it. The mark replaces it.
+func (p *pushDelivery) edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error) {
+	edits, err := p.localDelivery.edits(ctx, d, date)
+	if edits.Needed && len(edits.Files) == 0 {
+		edits.Optional = true
+		edits.Needed = p.checkout.Config.Prepare != ""
+	}
+	return edits, err
 }
 
 // check finds the forge for the pages of the releases. A repository that has none can still be pushed.
@@ -124,12 +135,14 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 	if err := b.checkNotLost(ctx, d.arguments.NamePackages()); err != nil {
 		return "", err
 	}
+	// If the branch has moved on, the job of its tip takes over, unless a commit or an earlier run has started the release.
+	hasStarted := commit != d.source() || d.state != stateNew
 	switch {
 	case b.remote.Tip == commit:
 		return commit, nil
 	case b.leadsTo(ctx, commit):
 		return "", nil
-	case b.contains(ctx, commit) && (commit != d.source() || d.state != stateNew):
+	case b.contains(ctx, commit) && hasStarted:
 		return commit, nil
 	}
 	if other, err := p.pushedCommit(ctx, d.situation, d.Names()); other != "" || err != nil {
@@ -154,7 +167,7 @@ func (p *pushDelivery) sendMark(ctx context.Context, t plan.Trace) error {
 func (p *pushDelivery) sendTags(ctx context.Context, tags []checkout.TaggedVersion) (changed bool, err error) {
 	changed = p.missingTags(tags) != nil
 	if err := p.pushTags(ctx, tags); err != nil {
-		refused := fmt.Errorf("the versions are released, but the tags %s are not pushed; the next run will push them: %w", phrase.List(p.missingTags(tags)), err)
+		refused := fmt.Errorf("the versions are released, but the tags %s are not pushed; run the command again to push them: %w", phrase.List(p.missingTags(tags)), err)
 		_, err := p.createPages(ctx, slices.DeleteFunc(slices.Clone(tags), p.lacksTag))
 		return false, errors.Join(refused, err)
 	}

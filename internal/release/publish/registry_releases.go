@@ -34,7 +34,7 @@ func (g *registry) releases(ctx context.Context, pr *plan.Project) (releases []*
 				return nil, err
 			}
 		}
-		if r.status == statusFailed && r.wasFinishedOffline() {
+		if r.status == statusFailed && r.wasFinishedOffline(pr) {
 			r.status = statusCommitted
 			for _, a := range own {
 				a.Unrecorded = a.Unrecorded || a.Is(plan.Abandoned)
@@ -112,24 +112,16 @@ func reservedRelease(pr *plan.Project, reservation *client.Reservation, allocati
 	return r
 }
 
-// wasFinishedOffline reports whether a release that has failed in the cluster has all its tags nonetheless.
-func (r *knownRelease) wasFinishedOffline() bool {
-	tagged, recorded := 0, 0
+// wasFinishedOffline reports whether a rerun without the cluster has finished and tagged a release. The tags alone would
+// not show that, because a command can create them before it fails.
+func (r *knownRelease) wasFinishedOffline(pr *plan.Project) bool {
 	for p, v := range r.versions {
-		a := p.Ledger.Get(v)
-		if a.Is(plan.Reverted) || !p.Untagged && !p.Tags.Has(v) {
+		isTagged := p.Untagged || p.Tags.Has(v)
+		if !isTagged || !pr.IsMarkedFinished(p, v) || p.Ledger.Get(v).Is(plan.Reverted) {
 			return false
 		}
-		if !p.Untagged {
-			tagged++
-		}
-		if a.Is(plan.Released) && !a.Unrecorded {
-			recorded++
-		}
 	}
-	// If only some versions are recorded, a job with the cluster has tagged their uploads, and the others are still missing.
-	isPartial := recorded > 0 && recorded < len(r.versions)
-	return tagged > 0 && !isPartial && !r.isLegacy()
+	return !r.isLegacy()
 }
 
 // uploadsOf returns the digests of the commands that have uploaded the packages of a release, by id.

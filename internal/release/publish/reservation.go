@@ -134,7 +134,10 @@ func (r *reservation) giveUp(ctx context.Context, step string, failed error) err
 	if r.lease == nil {
 		return failed
 	}
-	_, err := r.lease.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !r.keepsVersions}, inStep(step, "", failed))
+	if !errors.Is(failed, errDone) { // otherwise nothing has failed, and another job takes over
+		failed = inStep(step, "", failed)
+	}
+	_, err := r.lease.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !r.keepsVersions}, failed)
 	if _, ok := errors.AsType[*finalError](failed); ok {
 		return failed
 	}

@@ -27,12 +27,13 @@ func (a *attempt) steps() []step {
 		{"commit", a.makeCommit}, // write the files and make the release commit, or find that of another run
 		{"push", a.sendCommit},   // let the remote decide which commit is released
 		{"report", a.fixTree},    // tell the cluster from which tree all uploads come
-		{"push", a.mark},         // tell git that the uploads start
+		{"push", a.markStart},    // tell git that the uploads start
 		{"upload", a.upload},     // build and upload; confirm the lease before each upload, and report the upload afterwards
 		{"report", a.finish},     // commit the reservation
 
 		// The versions are released. If one of these steps fails, any later run makes up for it.
 		{"tag", a.tag},
+		{"push", a.markEnd},        // tell git that the uploads have ended, if the tags cannot
 		{"report", a.storeDetails}, // store the tagged commit, the notes and the requirements; this step never fails
 		{"push", a.sendTags},       // push the tags, and create their pages on the forge
 		{"check", a.checkCommand},  // fail if another command than this one has published the release

@@ -64,6 +64,7 @@ type knownRelease struct {
 	versions map[*plan.Package]version.Version
 
 	// commit is the one that gets the tags, and tree is what all uploads come from. They are empty until a run fixes them.
+	// A mark gives only the tree, so that a rerun builds the commit itself and compares.
 	commit, tree string
 
 	// uploads has the digests of the commands that are known to have succeeded, by package id.

@@ -23,7 +23,7 @@ func addTraces(pr *plan.Project, traces []plan.Trace, stateOf func(plan.Trace) (
 	lastTagged := pr.LastTaggedCommit()
 	for _, t := range traces {
 		r := tracedRelease(pr, t)
-		isOnBranch := pr.History.Contains(t.Commit) || t.Source == pr.History.Head()
+		isOnBranch := pr.History.Contains(t.Commit) || !t.IsMark && t.Source == pr.History.Head()
 		if r.status == statusCommitted && !isOnBranch { // its tags say all that other branches need to know
 			continue
 		}
@@ -54,11 +54,17 @@ func addTraces(pr *plan.Project, traces []plan.Trace, stateOf func(plan.Trace) (
 }
 
 // tracedRelease returns the release of a trace, as far as its packages still exist. Tags are created last, so a release
-// that lacks one counts as failed, unless a person has recorded that version.
+// that lacks one counts as failed, unless a person has recorded that version. If a release gets no tags, its mark tells.
 func tracedRelease(pr *plan.Project, t plan.Trace) *knownRelease {
 	r := &knownRelease{
-		status: statusCommitted, source: t.Source, command: t.Command, commit: t.Commit, time: time.Unix(t.Time, 0),
+		status: statusCommitted, source: t.Source, command: t.Command, tree: t.Tree, time: time.Unix(t.Time, 0),
 		versions: make(map[*plan.Package]version.Version),
+	}
+	if !t.IsMark {
+		r.commit = t.Commit
+	}
+	if t.Outcome == plan.Started {
+		r.status = statusFailed
 	}
 	for _, name := range t.Versions {
 		at := strings.LastIndexByte(name, '@')

@@ -62,7 +62,7 @@ type diffError struct{ error }
 
 func (e *diffError) Unwrap() error { return e.error }
 
-// exitCode returns the exit code for an error. No other place decides on one.
+// exitCode returns the exit code for an error. A [codeError] brings its own.
 func exitCode(err error) int {
 	refused, _ := errors.AsType[*client.Error](err)
 	decided, _ := errors.AsType[*codeError](err)

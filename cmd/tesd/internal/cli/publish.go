@@ -39,7 +39,7 @@ With --upload, the package managers of the workspace replace COMMAND. With --pus
 If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
 get the same versions, and --each skips the packages that are done. If another commit has a
 wanted version, or is still releasing after --wait, the exit code is 4. It is also 4 if the
-remote branch has lost this commit, or has moved on to a commit that skips the pipeline.
+remote branch was reset or deleted, or has moved on to a commit that skips the pipeline.
 
 COMMAND gets these environment variables:
 

@@ -12,16 +12,19 @@ const markRefs = "refs/tesd/started/"
 // A Mark is a ref that is named after a commit. It points to a tag object, so that it can have a message.
 type Mark struct {
 	Object  string
-	Message string // empty if the ref points to the commit itself
+	Tree    string // of the commit; empty if the ref points to the commit itself
+	Message string // likewise
 }
 
-// Marks returns the marks of this clone by their commits.
+// Marks returns the marks of this clone by their commits. It leaves out a ref that is not named after its commit.
 func (r *Repo) Marks(ctx context.Context) (map[string]Mark, error) {
-	const format = "--format=%(refname:strip=3) %(objectname) %(if)%(object)%(then)%(contents)%(end)%00"
+	const format = "--format=%(refname:strip=3) %(objectname) %(object) %(*tree) %(if)%(object)%(then)%(contents)%(end)%00"
 	marks := make(map[string]Mark)
 	return marks, r.records(ctx, "", []string{"for-each-ref", format, markRefs}, func(record string) {
-		fields := strings.SplitN(strings.TrimPrefix(record, "\n"), " ", 3)
-		marks[fields[0]] = Mark{Object: fields[1], Message: fields[2]}
+		fields := strings.SplitN(strings.TrimPrefix(record, "\n"), " ", 5)
+		if name, object, tagged := fields[0], fields[1], fields[2]; name == object || name == tagged {
+			marks[name] = Mark{Object: object, Tree: fields[3], Message: fields[4]}
+		}
 	})
 }
 

@@ -1,0 +1,72 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// trace returns what the mark of the release says.
+func (a *attempt) trace(outcome string) plan.Trace {
+	d, r := a.decision, a.reservation
+	return plan.Trace{
+		Commit: a.commit, Source: d.source(), Command: d.arguments.Command,
+		Reservation: r.number(), Time: r.date().Unix(), Versions: d.Names(), Outcome: outcome,
+	}
+}
+
+// uploadsWithoutTags reports whether the release has uploads, but no tag that could show their end.
+func (a *attempt) uploadsWithoutTags() bool {
+	return hasUploads(a.uploader, a.decision.Plan) && len(a.ownTags()) == 0
+}
+
+// markStart leaves a trace of the release in git. A remote may refuse refs that it does not know. That is only a warning,
+// unless nothing else would show that the versions are used.
+func (a *attempt) markStart(ctx context.Context) error {
+	hasCommit := a.commit != a.decision.source()
+	uploads := hasUploads(a.uploader, a.decision.Plan)
+	if a.reservation.committed.Load() || hasCommit && !uploads {
+		return nil
+	}
+	outcome := ""
+	if a.uploadsWithoutTags() {
+		outcome = plan.Started
+	}
+	err := a.delivery.sendMark(ctx, a.trace(outcome))
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if commitWasLeftOut := !hasCommit && a.work.edits.Optional; commitWasLeftOut && uploads && !a.ledger.isDurable() {
+		return a.commitInsteadOfMark(ctx, err)
+	}
+	a.checkout.Logf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)
+	return nil
+}
+
+// commitInsteadOfMark delivers an empty release commit as the trace of the release.
+func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err error) {
+	c, r := a.checkout, a.reservation
+	if err := c.RequireClean(ctx); err != nil {
+		return fmt.Errorf("the release needs a commit, because it cannot be marked, but %w", err)
+	}
+	c.Logf("cannot mark this release, so it gets an empty commit: %v", refusal)
+	if a.commit, err = c.Repo.At(r.date()).CommitAll(ctx, c.CommitMessage(a.decision.Plan, r.number())); err != nil {
+		return err
+	}
+	return a.sendCommit(ctx)
+}
+
+// markEnd says in the mark that the release is finished, if its tags cannot. They cannot if there are none, or if a cluster
+// that this run does not see may have the release as failed.
+func (a *attempt) markEnd(ctx context.Context) error {
+	d := a.decision
+	continuesTrace := d.state == stateContinued && d.earlier.reservation == nil
+	if d.state == stateSuperseded || !continuesTrace && !a.uploadsWithoutTags() {
+		return nil
+	}
+	if err := a.delivery.sendMark(context.WithoutCancel(ctx), a.trace(plan.Finished)); err != nil {
+		a.checkout.Logf("cannot mark this release as finished, so a later job may release its packages again: %v", err)
+	}
+	return nil
+}
