@@ -18,10 +18,10 @@ func atLevel(level uint64, ids ...string) *fsm.Machine {
 	return m
 }
 
-// TestBackupOfScopedKeys checks that older releases can read a backup until it has a key that they would not find.
+// TestBackupOfScopedKeys checks that older releases can read a backup until two registries have used the same key.
 func TestBackupOfScopedKeys(t *testing.T) {
-	bump := func(key string) fsm.Command {
-		return fsm.Command{Registry: defaultRegistry, Key: key, Op: fsm.Bump{EntityID: "a", Scope: fsm.Patch}}
+	bump := func(registry, key string) fsm.Command {
+		return fsm.Command{Registry: registry, Key: key, Op: fsm.Bump{EntityID: "a", Scope: fsm.Patch}}
 	}
 	restored := func(m *fsm.Machine) *fsm.Machine {
 		var backup bytes.Buffer
@@ -30,19 +30,21 @@ func TestBackupOfScopedKeys(t *testing.T) {
 		}
 		return restore(t, backup.Bytes())
 	}
+	older, newer, shared := bump(defaultRegistry, "old"), bump(defaultRegistry, "new"), bump("other", "new")
 	m := atLevel(7, "a")
-	apply(m, bump("old"), fsm.Command{Op: fsm.Upgrade{Level: 8}}, bump("old"), bump(""))
+	apply(m, fsm.Command{Registry: "other", Op: fsm.Put{Entity: valid("a", "")}})
+	apply(m, older, fsm.Command{Op: fsm.Upgrade{Level: 8}}, older, newer)
 	if level := restored(m).View().Level(); level > 7 {
-		t.Errorf("a backup with only an older key has level %d", level)
+		t.Errorf("a backup in which no registries share a key has level %d", level)
 	}
-	apply(m, bump("new"))
+	apply(m, shared)
 	m = restored(restored(m))
 	if level := m.View().Level(); level != 8 {
-		t.Errorf("a backup with a new key has level %d, want 8", level)
+		t.Errorf("a backup with a shared key has level %d, want 8", level)
 	}
-	for _, key := range []string{"old", "new"} {
-		if result := m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{bump(key)}})[0]; !result.Replayed {
-			t.Errorf("the key %q is not replayed after a restore: %+v", key, result)
+	for _, c := range []fsm.Command{older, newer, shared} {
+		if result := m.Apply(m.View().Index()+1, fsm.Entry{Commands: []fsm.Command{c}})[0]; !result.Replayed {
+			t.Errorf("the key %q of %s is not replayed after a restore: %+v", c.Key, c.Registry, result)
 		}
 	}
 }

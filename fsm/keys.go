@@ -24,7 +24,7 @@ const (
 	expirePerEntry = 1024
 )
 
-// keyName is the first half of the SHA-256 of an idempotency key. From isolationLevel on, the hash includes the registry.
+// keyName is the first half of the SHA-256 of an idempotency key. The hash of a scoped name also includes the registry.
 type keyName [16]byte
 
 func nameOfKey(key string) (n keyName) {
@@ -33,16 +33,27 @@ func nameOfKey(key string) (n keyName) {
 	return n
 }
 
-// keyNameFor returns the name under which the key of a command is stored, or will be.
+// keyNameFor returns the name under which the key of a command is stored, or will be, and whether that name is scoped.
 //
-// Below isolationLevel, all registries share their keys. Such an older key stays in effect for its own registry, so that
-// a request that is repeated across an upgrade is not applied twice.
-func (m *Machine) keyNameFor(c *Command, request [16]byte) keyName {
-	shared := nameOfKey(c.Key)
-	if m.level < isolationLevel || m.keyConcerns(shared, c.Registry, request) {
-		return shared
+// The first registry that uses a key gets its plain name. Below isolationLevel, the key is then taken for all others.
+// From that level on, they get a scoped name. So a request that is repeated across an upgrade is not applied twice, and
+// older releases can read a backup unless two registries have used the same key.
+func (m *Machine) keyNameFor(c *Command, request [16]byte) (name keyName, isScoped bool) {
+	plain := nameOfKey(c.Key)
+	if m.level < isolationLevel || m.keyConcerns(plain, c.Registry, request) {
+		return plain, false
 	}
-	return nameOfKey(c.Registry + separator + c.Key) // no key contains the separator
+	scoped := nameOfKey(c.Registry + separator + c.Key) // no key contains the separator
+	if m.hasKey(plain) || m.hasKey(scoped) {
+		return scoped, true
+	}
+	return plain, false
+}
+
+func (m *Machine) hasKey(name keyName) bool {
+	_, ofReservation := m.reservationKeys[name]
+	_, ofCommand := m.keyNumbers[name]
+	return ofReservation || ofCommand
 }
 
 // keyConcerns reports whether a key is stored, and was used in the given registry. If that registry did not exist at the
@@ -65,7 +76,7 @@ func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte)
 // noteScopedKey records that the state has a key that older releases would not find. Every later backup needs
 // isolationLevel, even after that key has expired.
 func (m *Machine) noteScopedKey() {
-	if m.level >= isolationLevel && !m.scopedKeys {
+	if !m.scopedKeys {
 		m.scopedKeys = true
 		m.sum.Add(digest.New("tesd scoped keys").Hash())
 	}

@@ -155,7 +155,7 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 		return m.execute(c, request)
 	}
 	hash := c.requestHash(request)
-	name := m.keyNameFor(c, hash)
+	name, isScoped := m.keyNameFor(c, hash)
 	if reservation, ok := m.reservationKeys[name]; ok {
 		return m.replayReserve(reservation, hash)
 	}
@@ -176,10 +176,11 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	switch {
 	case refusal == nil && c.Kind() == KindReserve:
 		m.keepReservationKey(name, hash, c.Registry, result.Revision)
-		m.noteScopedKey()
 	case refusal == nil && result.Replayed: // the reservation or the ledger remembers the result
 	case refusal == nil || refusal.kept():
 		m.keepKey(name, hash, c, &result, refusal)
+	}
+	if isScoped && m.hasKey(name) {
 		m.noteScopedKey()
 	}
 	return result, refusal

@@ -236,15 +236,19 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 	return answer
 }
 
-// keyName returns where keys has the idempotency key of a command. From level 8 on, each registry has its own keys, but an
-// older key stays in effect for the same request and in the same registry.
+// keyName returns where keys has the idempotency key of a command. From level 8 on, a key that another registry has used
+// gets a name of its own.
 func (m *model) keyName(c fsm.Command) string {
-	older, found := m.keys[c.Key]
-	sameRegistry := older.registryExisted && older.registry == c.Registry
-	if m.level < 8 || found && (sameRegistry || older.request == modelIdentity(c)) {
+	first, isUsed := m.keys[c.Key]
+	sameRegistry := first.registryExisted && first.registry == c.Registry
+	if m.level < 8 || isUsed && (sameRegistry || first.request == modelIdentity(c)) {
 		return c.Key
 	}
-	return c.Registry + "\n" + c.Key
+	scoped := c.Registry + "\n" + c.Key
+	if _, hasScoped := m.keys[scoped]; isUsed || hasScoped {
+		return scoped
+	}
+	return c.Key
 }
 
 func (m *model) execute(c fsm.Command) outcome {

@@ -33,20 +33,19 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		first = append(first, send(t, c, 0, i))
 	}
 	load := startBumps(t, c)
-	teams := newTeams(t, c)
-	teams.round(false)
+	teams := newTeams(t, c, b.level >= isolationLevel)
 	restart := func(n *e2e.Node, binary string) {
 		t.Helper()
+		teams.round()
 		upgradeNode(t, c, n, binary)
 		load.goesOn(c)
-		teams.round(false)
 	}
 	restart(c.Nodes[0], b.current)
 	useCommands(t, c)
 	sharesTags(t, c)
 	leader := c.Leader()
 	c.Kill(leader)
-	teams.round(false)
+	teams.round()
 	c.Start(leader)
 	c.Ready()
 	restart(c.Nodes[0], b.old)              // until all nodes are upgraded there is a way back
@@ -55,10 +54,10 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		restart(n, b.current)
 	}
 	awaitMaxLevel(t, c)
-	teams.checkUpgraded()
 	if b.level < fsm.MaxLevel {
 		refusesData(t, c, c.Nodes[0], b)
 	}
+	teams.checkUpgraded() // after which the released command line cannot verify a backup
 	load.stop()
 	load.check(t, c)
 	for node := range c.Nodes {

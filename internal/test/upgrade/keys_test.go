@@ -9,20 +9,25 @@ import (
 	"github.com/tesd/tesd/internal/test/e2e"
 )
 
+// isolationLevel is the feature level from which each registry has its own idempotency keys.
+const isolationLevel = 8
+
 // teams use the same idempotency keys in two registries.
 type teams struct {
 	t       *testing.T
 	clients [2]*client.Client
 	applied [2][]string // the keys of the acknowledged bumps, in order
 	rounds  int
+
+	isolated bool // the cluster has reached isolationLevel
 }
 
-func newTeams(t *testing.T, c *e2e.Cluster) *teams {
+func newTeams(t *testing.T, c *e2e.Cluster, isolated bool) *teams {
 	var endpoints []string
 	for _, n := range c.Nodes {
 		endpoints = append(endpoints, n.URL)
 	}
-	all := &teams{t: t}
+	all := &teams{t: t, isolated: isolated}
 	for i := range all.clients {
 		cl, err := client.New(endpoints, client.WithRegistry(fmt.Sprint("team-", i)))
 		if err == nil {
@@ -40,8 +45,8 @@ func (all *teams) bump(team int, key string) (*client.BumpResponse, error) {
 	return all.clients[team].Bump(all.t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "ui"}, client.IdempotencyKey(key))
 }
 
-// round lets both teams use a new key. Until the cluster is upgraded, the second one may be refused.
-func (all *teams) round(upgraded bool) {
+// round lets both teams use a new key. Until they are isolated, the second one is refused.
+func (all *teams) round() {
 	all.t.Helper()
 	all.rounds++
 	key := fmt.Sprint("run-", all.rounds)
@@ -52,7 +57,7 @@ func (all *teams) round(upgraded bool) {
 		taken := refused != nil && refused.Code == client.CodeIdempotencyKeyReused
 		if err == nil {
 			all.applied[team] = append(all.applied[team], key)
-		} else if !taken || upgraded || i == 0 {
+		} else if !taken || all.isolated || i == 0 {
 			all.t.Errorf("team %d, key %s: %v", team, key, err)
 		}
 	}
@@ -79,6 +84,9 @@ func (all *teams) checkUpgraded() {
 	if _, err := all.bump(refusedTeam, oldKey); err != nil {
 		all.t.Errorf("a key from before the upgrade still blocks another registry: %v", err)
 	}
-	all.applied[refusedTeam] = append(all.applied[refusedTeam], oldKey)
-	all.round(true)
+	if !all.isolated {
+		all.applied[refusedTeam] = append(all.applied[refusedTeam], oldKey)
+	}
+	all.isolated = true
+	all.round()
 }
