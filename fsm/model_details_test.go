@@ -168,10 +168,11 @@ func checkNewest(t rapid.TB, d dice, timed []fsm.TimedRegistry) {
 		}
 		want := slices.DeleteFunc(sorted(f.VersionFilter), func(v fsm.RegistryVersion) bool { return v.Timestamp < f.Since || f.SkipInitial && v.Initial })
 		if i > 0 && d.rarely(2) {
-			f.Schemes = []string{pick(d, fsm.SchemeFamilies()...), pick(d, fsm.SchemeFamilies()...)}
+			schemes := []string{pick(d, fsm.SchemeFamilies()...), pick(d, fsm.SchemeFamilies()...)}
+			f.Schemes = strings.Join(schemes, ",")
 			want = slices.DeleteFunc(want, func(v fsm.RegistryVersion) bool {
 				own := slices.IndexFunc(timed, func(r fsm.TimedRegistry) bool { return r.Registry.ID() == v.RegistryID })
-				return !slices.Contains(f.Schemes, timed[own].Registry.StepTo(&v.VersionInfo).Scheme)
+				return !slices.Contains(schemes, timed[own].Registry.StepTo(&v.VersionInfo).Scheme)
 			})
 		}
 		if skip := d(len(want) + 1); i > 0 && skip > 0 {

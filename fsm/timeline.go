@@ -18,7 +18,24 @@ import (
 type Timeline struct {
 	revision uint64     // up to which it is complete
 	keys     packed.Map // lane, timeKey → nothing
-	lanes    []lane     // those that have keys
+	lanes    *laneList  // those that have keys
+}
+
+// A laneList is an immutable linked list. A slice would keep callers from comparing timelines.
+type laneList struct {
+	lane lane
+	next *laneList
+}
+
+func (list *laneList) all() (lanes []lane) {
+	for ; list != nil; list = list.next {
+		lanes = append(lanes, list.lane)
+	}
+	return lanes
+}
+
+func (list *laneList) contains(l lane) bool {
+	return list != nil && (list.lane == l || list.next.contains(l))
 }
 
 // A lane is the part of a timeline with the versions of one scheme in one state. A query reads only the lanes that it
@@ -43,8 +60,8 @@ func (s *slot) schemeFamily() string {
 // keyOf returns the key of an entry, and notes its lane.
 func (t *Timeline) keyOf(r *registry, e *ledgerEntry) string {
 	l := r.laneOf(e)
-	if !slices.Contains(t.lanes, l) {
-		t.lanes = append(slices.Clip(t.lanes), l)
+	if !t.lanes.contains(l) {
+		t.lanes = &laneList{l, t.lanes}
 	}
 	return l.prefix() + timeKey(e.timestamp, e.id, e.text)
 }
@@ -124,7 +141,7 @@ func (r Registry) timeline(f VersionFilter) Timeline {
 		}
 	}
 	slices.Sort(keys)
-	for _, key := range slices.Backward(keys) { // a packedMap grows fastest at its front
+	for _, key := range slices.Backward(keys) { // a packed.Map grows fastest at its front
 		t.keys.Swap(key, []byte{})
 	}
 	return t
@@ -156,7 +173,7 @@ func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 // A NewestFilter selects versions of several registries. Zero fields match everything.
 type NewestFilter struct {
 	VersionFilter           // without its After
-	Schemes       []string  // any of these [SchemeFamilies], which the entity has now
+	Schemes       string    // any of these [SchemeFamilies], separated by commas, which the entity has now
 	Since         int64     // Unix milliseconds, inclusive
 	SkipInitial   bool      // see [VersionInfo.Initial]
 	After         *Position // of the last result of the previous page
@@ -164,7 +181,7 @@ type NewestFilter struct {
 
 func (f *NewestFilter) selectsLane(l lane) bool {
 	otherState := f.State != 0 && l.state != f.State
-	otherScheme := len(f.Schemes) > 0 && !slices.Contains(f.Schemes, l.scheme)
+	otherScheme := f.Schemes != "" && !slices.Contains(strings.Split(f.Schemes, ","), l.scheme)
 	return !otherState && !otherScheme
 }
 
@@ -207,7 +224,7 @@ func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersio
 			if f.EntityID != "" || f.Ref != "" { // the ledger has better indexes for these
 				t.Timeline = t.Registry.timeline(f.VersionFilter)
 			}
-			for _, l := range t.Timeline.lanes {
+			for _, l := range t.Timeline.lanes.all() {
 				if f.selectsLane(l) {
 					enqueue(&timelineCursor{t, l, start, annotator{Registry: t.Registry}})
 				}

@@ -130,21 +130,20 @@ func parseAllReleases(in *input) (p newestFilter) {
 	return p
 }
 
-// schemes returns the names in the parameter scheme.
-func (in *input) schemes() []string {
+// schemes returns the parameter scheme, after checking the names in it.
+func (in *input) schemes() string {
 	known := strings.Join(fsm.SchemeFamilies(), ", ")
 	list, given := in.param("scheme", "string", "Only versions of entities with one of these schemes, separated by commas: "+known+".")
 	if !given {
-		return nil
+		return ""
 	}
-	names := strings.Split(list, ",")
-	for _, name := range names {
+	for name := range strings.SplitSeq(list, ",") {
 		if !slices.Contains(fsm.SchemeFamilies(), name) {
 			in.Add("?scheme", "%q is not one of %s", wire.Shorten(name), known)
-			return nil
+			return ""
 		}
 	}
-	return names
+	return list
 }
 
 func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response, error) {
