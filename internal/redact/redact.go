@@ -20,7 +20,7 @@ func URLs(text string) string {
 		}
 		end := start + indexOrEnd(text[start:], unicode.IsSpace)
 		b.WriteString(text[:start])
-		b.WriteString(withoutSecretValues(withoutUsers(text[:start], text[start:end])))
+		b.WriteString(withoutCredentials(text[start:end]))
 		text = text[end:]
 	}
 	if b.Len() == 0 {
@@ -32,38 +32,47 @@ func URLs(text string) string {
 // marker separates the scheme of a URL from the rest.
 const marker = "://"
 
+// withoutCredentials cleans a URL that starts with the marker. Removing one part can make the rest look like another
+// credential, so it repeats until nothing changes.
+func withoutCredentials(url string) string {
+	for {
+		cleaned := withoutSecretValues(withoutUsers(url))
+		if cleaned == url {
+			return url
+		}
+		url = cleaned
+	}
+}
+
 // withoutUsers removes the users and the passwords from a URL that starts with the marker, and from the URLs within it.
-// before is the text that ends with the scheme.
-func withoutUsers(before, url string) string {
+func withoutUsers(url string) string {
 	parts := strings.Split(url, marker)
 	for i := 1; i < len(parts); i++ {
-		isHTTP := strings.HasSuffix(before, "http") || strings.HasSuffix(before, "https")
-		parts[i] = withoutUser(parts[i], isHTTP)
-		before = parts[i]
+		parts[i] = withoutUser(parts[i])
 	}
 	return strings.Join(parts, marker)
 }
 
 // withoutUser removes the user and the password from a URL that has no scheme.
-func withoutUser(url string, isHTTP bool) string {
+func withoutUser(url string) string {
 	authority := url[:indexOfAnyOrEnd(url, "/?#")]
 	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
-		return withoutUser(url[at+1:], isHTTP)
+		return withoutUser(url[at+1:])
 	}
-	// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. An @ that
-	// starts a segment of the path is rather that of a package's scope.
-	at := strings.IndexByte(url[:indexOfAnyOrEnd(url, "?=")], '@')
-	if at > 0 && isHTTP && url[at-1] != '/' && hasInvalidPort(authority) {
-		return withoutUser(url[at+1:], isHTTP)
+	// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. Some harmless
+	// URLs look the same. They lose their beginning, which is better than a password in the history.
+	if at := strings.IndexByte(url, '@'); at >= 0 && hasInvalidPort(authority) {
+		return withoutUser(url[at+1:])
 	}
 	return url
 }
 
-// hasInvalidPort reports whether the authority of a URL has a colon that no number follows.
+// hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
 func hasInvalidPort(authority string) bool {
 	_, port, found := strings.Cut(authority, ":")
 	isIPv6 := strings.HasPrefix(authority, "[")
-	return found && !isIPv6 && strings.Trim(port, "0123456789"+closers) != ""
+	isVariable := strings.HasPrefix(port, "${")
+	return found && !isIPv6 && !isVariable && strings.Trim(port, "0123456789"+closers) != ""
 }
 
 // closers are the characters that end a URL in Markdown or in a quotation.
@@ -95,13 +104,12 @@ func withoutSecretValues(url string) string {
 func isSecret(name string) bool {
 	name = strings.ToLower(name)
 	endings := []string{
-		"accesskey", "apikey", "authorization", "credential", "credentials", "passwd", "password", "privatekey",
-		"secret", "secretkey", "signature", "token",
+		"auth", "authorization", "credential", "credentials", "jwt", "key", "pass", "passwd", "password", "pwd",
+		"secret", "sig", "signature", "token",
 	}
-	words := []string{"auth", "jwt", "key", "pass", "pwd", "sig"} // as endings, they would also match sortKey or bypass
-	lastWord := name[strings.LastIndexAny(name, "-_.")+1:]
-	return slices.Contains(words, lastWord) ||
-		slices.ContainsFunc(endings, func(ending string) bool { return strings.HasSuffix(name, ending) })
+	harmless := []string{"bypass", "issuekey", "projectkey", "sortkey"}
+	hasEnding := func(ending string) bool { return strings.HasSuffix(name, ending) }
+	return slices.ContainsFunc(endings, hasEnding) && !slices.Contains(harmless, name)
 }
 
 func indexOrEnd(s string, f func(rune) bool) int {

@@ -12,6 +12,10 @@ func TestURLs(t *testing.T) {
 	for text, want := range map[string]string{
 		"fix: fetch from https://bot:SECRET@h.example/x now":      "fix: fetch from https://h.example/x now",
 		"git+https://SECRET@h.example/x.git#v1":                   "git+https://h.example/x.git#v1",
+		"https://bot:SEC/RE+T=@h.example/x":                       "https://h.example/x",
+		"HTTPS://bot:SECRET/@h.example/x":                         "HTTPS://h.example/x",
+		"ssh://bot:SEC?RET@h.example/x":                           "ssh://h.example/x",
+		"https://h.example/?accountKey=SECRET&oauth=SECRET":       "https://h.example/?accountKey=&oauth=",
 		"https://bot:SEC@RET@h.example":                           "https://h.example",
 		`parse "https://bot:SEC/RET@h.example/x": invalid port`:   `parse "https://h.example/x": invalid port`,
 		"https://h.example/y.tgz?sv=1&sig=SECRET&se=2":            "https://h.example/y.tgz?sv=1&sig=&se=2",
@@ -35,7 +39,6 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 		"https://h.example:4873/@scope/name",
 		"http://[::1]:4873/@scope/name",
 		"https://h.example/issues?author=ada&keyword=a@b#L1",
-		"git+ssh://h.example:org/repo.git@v1.0",
 		"https://localhost:${PORT}/@scope/name",
 		"[docs](http://localhost:3000)/thanks@ada",
 		"https://h.example/?projectKey=shop&sortKey=name&bypass=1",
