@@ -28,15 +28,9 @@ func TestOnlyMemberLosesItsData(t *testing.T) {
 		"file replaced": func(file string, earlier []byte) error {
 			return errors.Join(os.WriteFile(file+".new", earlier, 0o600), os.Rename(file+".new", file))
 		},
-		"file emptied": func(file string, _ []byte) error { return os.Truncate(file, 0) },
-		"file overwritten": func(file string, earlier []byte) error {
-			f, err := os.OpenFile(file, os.O_WRONLY, 0)
-			if err != nil {
-				return err
-			}
-			_, err = f.Write(earlier)
-			return errors.Join(err, f.Close())
-		},
+		"file emptied":     func(file string, _ []byte) error { return os.Truncate(file, 0) },
+		"file overwritten": overwrite,
+		"file zeroed":      func(file string, earlier []byte) error { return overwrite(file, make([]byte, len(earlier))) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -55,14 +49,16 @@ func TestOnlyMemberLosesItsData(t *testing.T) {
 				t.Fatal(err)
 			}
 			bump := clustertest.Command(fsm.Bump{EntityID: "api:a", Scope: fsm.Patch})
-			if _, err := n.Propose(ctx, bump); err != nil {
-				t.Fatal(err)
+			acknowledged := 2 // bbolt itself notices a copy that is only one write old
+			for range acknowledged {
+				if _, err := n.Propose(ctx, bump); err != nil {
+					t.Fatal(err)
+				}
 			}
 			if err := lose(file, earlier); err != nil {
 				t.Fatal(err)
 			}
 
-			acknowledged := 1
 			waitFor(t, "the node does not notice", func() bool { // a write must not make it lose its last copy
 				_, err := n.Propose(ctx, bump)
 				if err == nil {
@@ -88,6 +84,16 @@ func TestOnlyMemberLosesItsData(t *testing.T) {
 			}
 		})
 	}
+}
+
+// overwrite writes to the start of a file without truncating it.
+func overwrite(file string, data []byte) error {
+	f, err := os.OpenFile(file, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	return errors.Join(err, f.Close())
 }
 
 // TestResultsAreReleased checks that raft's cache of log entries does not keep their results in memory.

@@ -77,7 +77,8 @@ type Disk struct {
 	entries  *span                   // of the log; replaced by each change, never modified
 	removals int                     // how often entries were removed from the log
 
-	witness uint64 // the last entry at the previous call of Lost, which alone uses it
+	checking    sync.Mutex
+	overwritten error // the first failure of checkContent; guarded by checking
 }
 
 // operation is a call of a store.

@@ -77,7 +77,13 @@ func (d *Disk) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.Log{l}) 
 func (d *Disk) StoreLogs(logs []*raft.Log) error {
 	from, to := logs[0].Index, logs[len(logs)-1].Index
 	sealed := sealAll(logs)
-	if err := d.write(operation{what: "storing", from: from, to: to}, func() error { return d.storage.Log.StoreLogs(sealed) }); err != nil {
+	store := func() error {
+		if err := d.checkContent(); err != nil {
+			return err
+		}
+		return d.storage.Log.StoreLogs(sealed)
+	}
+	if err := d.write(operation{what: "storing", from: from, to: to}, store); err != nil {
 		return err
 	}
 	d.mu.Lock()

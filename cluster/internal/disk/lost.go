@@ -6,25 +6,19 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-
-	"github.com/hashicorp/raft"
 )
 
-// Lost returns an error if the stores were removed or replaced. Writes may still succeed, but a restart would not find them.
+// Lost returns an error if the stores were removed, replaced or overwritten. Writes may still succeed, but a restart would not find them.
 // It leaves all other errors to the next write. It also works after the disk has failed, because a file that was overwritten
 // can make a write fail first. Only one goroutine may call it.
-func (d *Disk) Lost() (lost error) {
+func (d *Disk) Lost() error {
 	if d.storage.Lost == nil {
 		return nil
 	}
-	_ = guarded(func() error {
-		lost = d.storage.Lost()
-		if lost == nil && d.wasRolledBack() {
-			lost = errReplaced
-		}
-		return nil
-	})
-	return lost
+	if lost := d.storage.Lost(); lost != nil {
+		return lost
+	}
+	return d.checkContent()
 }
 
 // Abandon fails the disk because of an error from [Disk.Lost].
@@ -32,24 +26,34 @@ func (d *Disk) Abandon(lost error) {
 	d.fail(operation{what: "checking that the file is in place"}, lost)
 }
 
-// wasRolledBack reports whether the store lacks recent entries, as when an older copy has overwritten its file. Later entries
-// may have been appended to that copy, so it also looks for the entry that was the last one at the previous check.
-func (d *Disk) wasRolledBack() bool {
+// checkContent returns an error if the file was overwritten, with an older copy or with other data. Each append calls it
+// first, because new entries would hide the gap.
+func (d *Disk) checkContent() error {
+	if d.storage.Lost == nil {
+		return nil
+	}
+	d.checking.Lock()
+	defer d.checking.Unlock()
+	if d.overwritten == nil { // bbolt keeps its lock when it panics, so a second try would hang
+		d.overwritten = guarded(d.checkLastEntry)
+	}
+	return d.overwritten
+}
+
+// checkLastEntry returns an error if the store lacks the last entry of the log.
+func (d *Disk) checkLastEntry() error {
 	d.mu.Lock()
-	log, removals := d.entries, d.removals
+	last, removals := d.entries.last, d.removals
 	d.mu.Unlock()
 
 	stored, err := d.storage.Log.LastIndex()
-	missing := err == nil && stored < log.last
-	if d.witness != log.last && log.holds(d.witness) {
-		err := d.storage.Log.GetLog(d.witness, new(raft.Log))
-		missing = missing || errors.Is(err, raft.ErrLogNotFound)
-	}
-	d.witness = log.last
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return missing && d.removals == removals // else the node itself may have removed them meanwhile
+	if err == nil && stored < last && d.removals == removals { // else the node itself may have removed it meanwhile
+		return errReplaced
+	}
+	return nil
 }
 
 // An openedFile identifies the log file that a node writes to.
