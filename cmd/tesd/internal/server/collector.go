@@ -18,8 +18,9 @@ const (
 
 	// The soft limit leaves a part of the container's memory to the program's code and to the log file. If the state is too
 	// large for that, the soft limit grows with the state. Otherwise the collector would run all the time, and the node would
-	// miss its heartbeats.
+	// miss its heartbeats. It stays below the container's limit, at which the kernel would kill the node.
 	containerShare = 0.85
+	maxShare       = 0.95
 	minGrowth      = 1.25
 	runtimeBytes   = 32 << 20 // that the runtime needs besides the heap
 
@@ -35,7 +36,8 @@ func gcPercent(live uint64) int {
 
 // softLimit returns GOMEMLIMIT for a live heap in a container with a memory limit.
 func softLimit(live, container uint64) int64 {
-	return int64(max(containerShare*float64(container), minGrowth*float64(live)+runtimeBytes))
+	needed := minGrowth*float64(live) + runtimeBytes
+	return int64(min(max(needed, containerShare*float64(container)), maxShare*float64(container)))
 }
 
 // tuneCollector adapts the garbage collector to the live heap until ctx is done. It leaves alone what the user has set
