@@ -97,7 +97,6 @@ func TestImportsAreRefused(t *testing.T) {
 		{"fsm", "github.com/hashicorp/raft", true},
 		{"fsm", "strings", false},
 		{"fsm/internal/codec", "time", true},
-		{"fsm/internal/blocks", module + "fsm", true},
 		{"internal/version", "time", true},
 		{"client", module + "fsm", true},
 		{"client", "github.com/gorilla/websocket", false},

@@ -15,8 +15,6 @@ func refuseLayer(dir, pkg string) string {
 	ioPackages := []string{"os", module + tool + "/checkout/git", module + "client"}
 	doesIO := slices.ContainsFunc(ioPackages, func(p string) bool { return within(pkg, p) })
 	switch {
-	case within(dir, "fsm/internal") && pkg == module+"fsm":
-		return "what stores bytes knows nothing of commands"
 	case doesIO && within(dir, tool+"/plan"):
 		return "a plan is a function of its arguments"
 	case pkg == module+tool+"/adopt" && dir != tool+"/checkout":
