@@ -45,6 +45,19 @@ type event interface{ play(*team) }
 // A change is a commit on main that asks for a release.
 type change struct{ pkg, scope string }
 
+// publicEffects returns the public packages that a change will probably move.
+func (c change) publicEffects(r repository) []string {
+	switch {
+	case c.pkg == app:
+		return nil
+	case c.pkg == core && c.scope == "major":
+		return []string{core, ui}
+	case c.pkg != core && r.group:
+		return []string{ui, icons}
+	}
+	return []string{c.pkg}
+}
+
 // A release runs the pipeline of main. If there is no new commit, a change of the README starts it.
 type release struct {
 	way way
@@ -117,11 +130,12 @@ func generate(seed uint64) history {
 	h := history{repository: d.repository()}
 	offlineRate := pick(d, 0, 100, 50, 50)
 	faultRate := pick(d, 0, 40, 60)
+	victims := publicPackages() // a fault needs a package that the release has
 	draw := func() conditions {
 		c := conditions{offline: d.chance(offlineRate), plans: d.chance(60)}
 		if d.chance(faultRate) {
 			c.fault = d.fault(h.repository)
-			c.victim = pick(d, publicPackages()...)
+			c.victim = pick(d, victims...)
 		}
 		return c
 	}
@@ -130,8 +144,14 @@ func generate(seed uint64) history {
 		if round == 0 {
 			changes++
 		}
+		var moved []string
 		for range changes {
-			h.events = append(h.events, change{pick(d, core, core, core, ui, ui, icons, app), pick(d, "patch", "minor", "major")})
+			c := change{pick(d, core, core, core, ui, ui, icons, app), pick(d, "patch", "minor", "major")}
+			h.events = append(h.events, c)
+			moved = append(moved, c.publicEffects(h.repository)...)
+		}
+		if len(moved) > 0 {
+			victims = moved
 		}
 		next := release{d.way(h.repository), draw()}
 		h.events = append(h.events, next)
@@ -173,9 +193,9 @@ func (d dice) way(r repository) way {
 
 func (d dice) fault(r repository) fault {
 	switch {
-	case d.chance(50):
+	case d.chance(45):
 		return uploadFails
-	case d.chance(50):
+	case d.chance(40):
 		return pick(d, branchLosesCommit, branchRewritten, branchMovesOn, branchMovesOnWithoutJob)
 	case r.forge:
 		return pick(d, tagRefused, pageRefused)

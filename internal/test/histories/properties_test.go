@@ -209,10 +209,14 @@ func (p past) remoteBranchDecides(j *job) error {
 	if !j.isFinished() {
 		return nil
 	}
-	warnings := j.publish.stderr // of the jobs after the one that has uploaded
+	warnings := j.publish.stderr         // of the jobs after the one that has uploaded
+	released := slices.Clone(j.released) // by those jobs
 	for _, earlier := range p.onBranch(j.branch) {
+		isSuperseded := slices.ContainsFunc(released, func(version string) bool { return earlier.hasTried(packageOf(version)) })
 		for _, u := range earlier.uploads {
-			if j.after.tags[u.version] != "" {
+			// Git has no place to note a warning. So without a cluster, only the job that supersedes a lost release gives it.
+			awaitsSuccessor := j.offline && !slices.Contains(j.trees, u.tree) && !isSuperseded
+			if j.after.tags[u.version] != "" || awaitsSuccessor {
 				continue
 			}
 			if !strings.Contains(warnings, u.version) {
@@ -227,6 +231,7 @@ func (p past) remoteBranchDecides(j *job) error {
 			}
 		}
 		warnings += earlier.publish.stderr
+		released = append(released, earlier.released...)
 	}
 	return nil
 }

@@ -278,6 +278,12 @@ func (t *team) prepareFault(j *job) string {
 // uploadHasFailed reports whether the fault of the job had an upload to strike.
 func (j *job) uploadHasFailed() bool { return strings.Contains(j.publish.stderr, secret) }
 
+// hasTried reports whether the job has started an upload of a package.
+func (j *job) hasTried(pkg string) bool {
+	succeeded := slices.ContainsFunc(j.uploads, func(u upload) bool { return packageOf(u.version) == pkg })
+	return succeeded || j.uploadHasFailed() && j.victim == pkg
+}
+
 // wasRefused reports whether the fault of the job had a tag or a page to strike.
 func (j *job) wasRefused() bool { return len(j.newRefusals) > 0 }
 
