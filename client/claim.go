@@ -71,7 +71,7 @@ type ReleaseState struct {
 
 	Status  ReleaseStatus `json:"status,omitzero" format:"running|failed|overtaken|abandoned|superseded|freed|committed" doc:"A failed release still needs somebody. It is overtaken once each version was recorded or a higher one was released, and abandoned once a person has abandoned it. Older nodes omit the status."`
 	Failure *Failure      `json:"failure,omitzero" doc:"Where a run has failed since the last join. Absent if the job was killed, and after the commit."`
-	URL     string        `json:"url,omitzero" doc:"The CI job of the latest run. Absent after the commit."`
+	URL     string        `json:"url,omitzero" doc:"The CI job that has the failure, or else that of the latest run. Absent after the commit."`
 }
 
 // An Owner is a repository, and the entities that it got in one transaction.

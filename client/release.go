@@ -199,7 +199,7 @@ func (c *Client) checkNotFrozen(ctx context.Context, req BumpRequest) error {
 //
 // Canceling ctx does not undo what was published, so FinishRelease then continues for up to the client's timeout.
 func (c *Client) FinishRelease(ctx context.Context, r *ReserveResponse, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
-	return c.finishRelease(ctx, r, "", req, o, failed)
+	return c.finishRelease(ctx, r, JoinRequest{}, req, o, failed)
 }
 
 // outlast returns a context that ends one timeout after ctx does.
@@ -217,22 +217,23 @@ func (c *Client) patient(patience time.Duration) *Client {
 	return p
 }
 
-// finishRelease also ends the lease of a run, unless run is empty.
-func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, run string, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
+// finishRelease also ends the lease of a run, unless that is the zero value.
+func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease JoinRequest, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	end, cancel := c.outlast(ctx)
 	defer cancel()
 	if failed != nil {
 		e := &ReleaseError{Reservation: r.Reservation, Version: r.Version(), Err: failed}
 		interrupted := ctx.Err() != nil || errors.Is(failed, context.Canceled) || errors.Is(failed, context.DeadlineExceeded)
-		abandon := AbandonRequest{Run: run}
-		if step, ok := errors.AsType[*StepError](failed); ok && run != "" {
+		abandon := AbandonRequest{Run: lease.Run}
+		if step, ok := errors.AsType[*StepError](failed); ok && lease.Run != "" {
 			abandon.Failure = step.failure()
+			abandon.URL = lease.URL
 			abandon.Reason = abandon.Failure.String() // for the history, and for clusters that store no failure
 		}
 		if o.Reuse && !r.Replayed && !interrupted && !errors.Is(failed, ErrMaybePublished) {
 			free := abandon
 			free.Reuse = true
-			free.Exclusive = o.Key != "" || run != ""
+			free.Exclusive = o.Key != "" || lease.Run != ""
 			e.Reusable = c.giveUp(end, r, free) == nil
 		}
 		if !e.Reusable { // also if the key is shared, or the cluster is too old to tell
@@ -253,6 +254,7 @@ func (c *Client) giveUp(ctx context.Context, r *ReserveResponse, req AbandonRequ
 	_, err := c.Abandon(ctx, r.Reservation, req, id)
 	if rejectsField(err, "failure") {
 		req.Failure = nil
+		req.URL = ""
 		_, err = c.Abandon(ctx, r.Reservation, req, id)
 	}
 	return err

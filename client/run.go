@@ -184,5 +184,5 @@ func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
 // If failed wraps a [*StepError], the cluster records where the run has failed.
 func (r *Run) Finish(ctx context.Context, req CommitRequest, o ReleaseOptions, failed error) (*BumpResponse, error) {
 	defer r.stop()
-	return r.client.finishRelease(ctx, &r.Reserved, r.lease.Run, req, o, failed)
+	return r.client.finishRelease(ctx, &r.Reserved, r.lease, req, o, failed)
 }

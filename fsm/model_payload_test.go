@@ -115,11 +115,11 @@ func requestObject(op fsm.Op) jsonObject {
 	case fsm.Commit:
 		return without(jsonObject{"reservation": op.Reservation, "ref": op.Ref, "reason": op.Reason}, "", "ref", "reason")
 	case fsm.Abandon:
-		o := jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason, "exclusive": op.Exclusive, "run": op.Run}
+		o := jsonObject{"reservation": op.Reservation, "reuse": op.Reuse, "reason": op.Reason, "exclusive": op.Exclusive, "run": op.Run, "url": op.URL}
 		if op.Failure != nil {
 			o["failure"] = failureObject(op.Failure)
 		}
-		return without(without(o, "", "reason", "run"), false, "exclusive")
+		return without(without(o, "", "reason", "run", "url"), false, "exclusive")
 	case fsm.Freeze, fsm.DeleteRegistry: // they have no receipt
 		return jsonObject{"op": op}
 	case fsm.Record:

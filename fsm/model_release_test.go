@@ -183,8 +183,9 @@ func (m *model) outcomeAfter(v modelReservation, op fsm.Abandon) fsm.Outcome {
 	case op.Run == "":
 		o.Dismissed = o.Dismissed || !op.Reuse
 	case op.Failure == nil:
-	case v.leases[op.Run].Serial != 0, o.Failure.Step == "":
+	case v.leases[op.Run].Serial != 0, o.Failure.Step == "" && v.state != fsm.Open:
 		o.Failure = *op.Failure
+		o.URL = op.URL
 	}
 	return o
 }
@@ -389,7 +390,11 @@ func (g releaseDice) runStep() fsm.Op {
 		return fsm.Renew{Reservation: number, Run: run}
 	case 3, 4:
 		free := d.rarely(4)
-		return fsm.Abandon{Reservation: number, Run: run, Reuse: free, Exclusive: free, Serial: uint64(d(3)), Failure: g.failure()}
+		op := fsm.Abandon{Reservation: number, Run: run, Reuse: free, Exclusive: free, Serial: uint64(d(3)), Failure: g.failure()}
+		if op.Failure != nil {
+			op.URL = g.jobURL()
+		}
+		return op
 	case 5:
 		return fsm.Commit{Reservation: number}
 	case 6:

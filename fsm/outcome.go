@@ -56,7 +56,7 @@ func (f Failure) appendJSON(dst []byte) []byte {
 // Outcomes have a table of their own, in which an empty one has no record. So a backup needs [OutcomeLevel] only while a
 // release has an outcome.
 type Outcome struct {
-	URL       string // of the CI job
+	URL       string // of the CI job that has failed, or else of the one that has joined last
 	Failure   Failure
 	Dismissed bool // a person has abandoned the release, so it no longer asks for attention
 }
@@ -96,10 +96,12 @@ func (d *draft) outcomeAfter(op Abandon) Outcome {
 	if op.Run == "" && !op.Reuse {
 		o.Dismissed = true
 	}
-	// A run that has lost its lease may be older than the run whose failure is stored.
+	// A run that has lost its lease must not speak for a later run, whether that one is running or has failed.
 	_, hasLease := l.lease(op.Reservation, op.Run)
-	if op.Failure != nil && (hasLease || o.Failure == Failure{}) {
+	isUnexplained := o.Failure == Failure{} && len(l.runs(op.Reservation)) == 0
+	if op.Failure != nil && (hasLease || isUnexplained) {
 		o.Failure = *op.Failure
+		o.URL = op.URL
 	}
 	return o
 }

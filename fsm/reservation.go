@@ -39,6 +39,7 @@ type Abandon struct {
 	Serial uint64 // unless 0, the command does nothing if the lease has another one; see [HeldLease.Expiry]
 
 	Failure *Failure // why the run gives up; may be nil
+	URL     string   // of the CI job that has the failure; may be empty
 }
 
 // MaxOpen is how many reservations of a registry can be open.
@@ -109,6 +110,8 @@ func (op Abandon) check(c *checker) {
 		c.require(op.Run != "", "failure", "needs run")
 		op.Failure.check(c)
 	}
+	c.text("url", op.URL, MaxText)
+	c.require(op.URL == "" || op.Failure != nil, "url", "needs failure")
 }
 
 func (op Reserve) encode(e *codec.Encoder) {
@@ -147,6 +150,7 @@ func (op Abandon) encode(e *codec.Encoder) {
 	if hasFailure {
 		op.Failure.encode(e)
 	}
+	encodeURL(e, op.URL)
 }
 
 func decodeAbandon(d *codec.Decoder) Op {
@@ -171,6 +175,7 @@ func decodeAbandon(d *codec.Decoder) Op {
 	if flags&hasFailure != 0 {
 		op.Failure = new(decodeFailure(d))
 	}
+	op.URL = decodeURL(d)
 	return op
 }
 
@@ -195,6 +200,7 @@ func (op Abandon) appendRequest(dst []byte) []byte {
 	j.Uint("reservation", op.Reservation)
 	j.Bool("reuse", op.Reuse)
 	j.Optional("run", op.Run)
+	j.Optional("url", op.URL)
 	return j.Close()
 }
 

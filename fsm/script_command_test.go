@@ -42,7 +42,7 @@ func newStage(t *testing.T) *stage {
 //	reserve … on BRANCH [job URL]            a release, whose first run is "first"
 //	join N RUN [job URL], upload N ID VERSION, tree N
 //	                                         what a run of a release sends
-//	commit N [ref REF], abandon N [reuse] [exclusive] [run RUN [failing STEP [for ID] [exit STATUS]]]
+//	commit N [ref REF], abandon N [reuse] [exclusive] [run RUN [failing STEP [for ID] [exit STATUS] [job URL]]]
 //	                                         end a reservation
 //	revert N [rest] [reuse]                  takes revision N back
 //	batch, migrate SOURCE                    with an indented line for each bump or entity, without its verb
@@ -160,6 +160,7 @@ func (s *stage) command(verb string, lines []string) fsm.Command {
 	case "abandon":
 		op := fsm.Abandon{Reuse: s.has("reuse"), Exclusive: s.has("exclusive"), Failure: s.failure()}
 		op.Run, _ = s.named("run")
+		op.URL, _ = s.named("job")
 		op.Reservation = s.number(s.next())
 		c.Op = op
 	case "record":

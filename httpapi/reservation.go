@@ -52,6 +52,7 @@ func parseCommit(in *input) (fsm.Op, bool) {
 func parseAbandon(in *input) (fsm.Op, bool) {
 	number, r := parseEnd(in), body[client.AbandonRequest](in)
 	op := fsm.Abandon{Reservation: number, Reuse: r.Reuse, Exclusive: r.Exclusive, Reason: r.Reason, Run: r.Run}
+	op.URL = in.jobURL("url", r.URL)
 	if r.Failure != nil {
 		in.needOutcomes("failure")
 		op.Failure = new(fsm.Failure(*r.Failure))
