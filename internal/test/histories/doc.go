@@ -5,8 +5,8 @@
 // cluster, the package index and the forge are stand-ins on this machine. After each job, these properties are checked:
 //
 //  1. "tesd plan" predicts "tesd publish".
-//  2. Until something fails, a twin team that uses the cluster exactly when the first does not gets the same versions,
-//     files and tags. No version ever gets two contents.
+//  2. In a history without faults, a twin team that uses the cluster exactly when the first does not gets the same
+//     versions, files and tags. No version ever gets two contents.
 //  3. After a finished release, only a change releases something.
 //  4. An earlier release never makes a job fail.
 //  5. A job whose commit has left the branch pushes and uploads nothing. Every upload gets a tag or a warning.
@@ -14,7 +14,8 @@
 //  7. The cluster's record of uploads and failures is true.
 //
 // The checks know nothing of how versions are computed. They compare what the command says with what the index, the
-// remote, the forge and the cluster have afterwards.
+// remote, the forge and the cluster have afterwards. One job runs at a time and none is killed, so no lease expires;
+// TestPublishUnderFaults in package e2e covers that.
 //
 // A failing history is reduced to the events that matter, and printed as a shell script:
 //

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,6 +45,7 @@ func TestMain(m *testing.M) {
 func TestHistories(t *testing.T) {
 	testenv.Need(t, "sh", "git", "curl")
 	t.Parallel()
+	dependOnSources(t)
 	for i := range cmp.Or(*count, testenv.Pick[uint64](1, 20)) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
@@ -65,6 +67,16 @@ func TestHistories(t *testing.T) {
 			}
 			report(t, found, teams)
 		})
+	}
+}
+
+// dependOnSources reads the folders of the release tool. This package does not import them, so "go test" would otherwise
+// repeat a cached result after they have changed.
+func dependOnSources(t *testing.T) {
+	for _, dir := range []string{"../../../cmd/tesd", "../../release"} {
+		if err := filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package histories
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -70,6 +71,8 @@ func (p past) hasFailures() bool {
 // Property 1.
 func (p past) planPredictsPublish(j *job) error {
 	switch {
+	case j.publish.exit == 0 && !json.Valid([]byte(j.publish.stdout)):
+		return fmt.Errorf("publish prints %q instead of JSON", j.publish.stdout)
 	case j.plan == nil:
 		return nil
 	case j.plan.exit != 0 && j.plan.exit != j.publish.exit:
@@ -87,12 +90,16 @@ func (p past) planPredictsPublish(j *job) error {
 
 // Property 2, for any history.
 func (p past) noVersionHasTwoContents(j *job) error {
-	trees := make(map[string]string)
+	seen := make(map[string]upload)
 	for _, u := range p.uploads(j) {
-		tree, repeated := trees[u.version]
-		trees[u.version] = u.tree
-		if repeated && tree != u.tree {
-			return fmt.Errorf("%s is uploaded from two trees", u.version)
+		first, repeated := seen[u.version]
+		seen[u.version] = u
+		if repeated && (first.tree != u.tree || first.manifest != u.manifest) {
+			return fmt.Errorf("%s is uploaded with two contents", u.version)
+		}
+		var manifest struct{ Name, Version string }
+		if json.Unmarshal([]byte(u.manifest), &manifest) != nil || manifest.Name+"@"+manifest.Version != u.version {
+			return fmt.Errorf("%s is uploaded with the manifest %s", u.version, u.manifest)
 		}
 		if repeated && !u.rerun {
 			return fmt.Errorf("%s is uploaded again without TESD_RERUN", u.version)
@@ -171,16 +178,40 @@ func (p past) noChangeNoRelease(j *job) error {
 	return nil
 }
 
-// exitConflict is the exit code with which tesd refuses a release.
-const exitConflict = 4
+// The exit codes of a job.
+const (
+	exitFailure  = 1
+	exitConflict = 4
+	exitOfUpload = 42
+)
+
+// rightExits returns the exit codes that a job may have, given what has happened to its own release.
+func (p past) rightExits(j *job) []int {
+	switch {
+	case j.uploadHasFailed():
+		return []int{exitOfUpload}
+	case j.wasRefusedItsOwn():
+		return []int{exitFailure}
+	case j.fault.changesBranch() && j.branch != "main": // no other job knows the arguments of a hotfix
+		return []int{exitConflict}
+	case j.fault == branchLosesCommit, j.fault == branchMovesOnWithoutJob: // property 6 decides whether 0 is right
+		return []int{0, exitConflict}
+	case j.branch != "main" && p.hasFailures() && j.before.refs == j.after.refs:
+		// A hotfix may want a version that a failed release of another branch has. Only a person can choose another one.
+		return []int{0, exitConflict}
+	}
+	return []int{0}
+}
+
+// mentions reports whether a text has a version, and not only a pre-release of it.
+func mentions(text, version string) bool {
+	return regexp.MustCompile(regexp.QuoteMeta(version) + `([^-\d]|$)`).MatchString(text)
+}
 
 // Property 4.
 func (p past) oldReleaseBlocksNothing(j *job) error {
-	ownFault := j.uploadHasFailed() || j.wasRefused() || j.fault.changesBranch()
-	// A hotfix may want a version that a failed release of another branch has. Only a person can choose another one.
-	collides := j.branch != "main" && p.hasFailures() && j.publish.exit == exitConflict && j.before.refs == j.after.refs
-	if j.publish.exit != 0 && !ownFault && !collides {
-		return fmt.Errorf("publish exits with %d, although nothing is wrong with its own release", j.publish.exit)
+	if right := p.rightExits(j); !slices.Contains(right, j.publish.exit) {
+		return fmt.Errorf("publish exits with %d, but its own release calls for one of %v", j.publish.exit, right)
 	}
 	earlier := p.onBranch(j.branch)
 	if len(earlier) == 0 || !j.isFinished() {
@@ -188,7 +219,7 @@ func (p past) oldReleaseBlocksNothing(j *job) error {
 	}
 	for _, refusal := range earlier[0].newRefusals {
 		_, tag, _ := strings.Cut(refusal, " ")
-		if slices.Contains(j.refused, refusal) && !strings.Contains(j.publish.stderr, tag) {
+		if slices.Contains(j.refused, refusal) && !mentions(j.publish.stderr, tag) {
 			return fmt.Errorf("the forge still refuses the %s, but there is no warning", refusal)
 		}
 	}
@@ -219,7 +250,7 @@ func (p past) remoteBranchDecides(j *job) error {
 			if j.after.tags[u.version] != "" || awaitsSuccessor {
 				continue
 			}
-			if !strings.Contains(warnings, u.version) {
+			if !mentions(warnings, u.version) {
 				return fmt.Errorf("%s was uploaded, but has got neither a tag nor a warning", u.version)
 			}
 			clusterKnows := !earlier.offline && !j.offline
@@ -258,9 +289,7 @@ func (p past) successMeansComplete(j *job) error {
 	switch {
 	case j.publish.exit != 0:
 		return nil
-	case j.uploadHasFailed():
-		return errors.New("publish exits with 0, although an upload has failed")
-	case j.fault == branchMovesOnWithoutJob && j.branch == "main":
+	case j.fault == branchMovesOnWithoutJob, j.fault == branchLosesCommit: // no other job will come
 		return p.changesAreUploaded(j)
 	case !j.isFinished():
 		return nil
@@ -403,6 +432,12 @@ func (p past) recordIsTrue(j *job) error {
 		if v.Status() != client.StatusFailed {
 			return fmt.Errorf("the job has ended, but reservation %d is %s", v.Reservation, v.Status())
 		}
+		isReleased := func(c client.Change) bool {
+			return slices.ContainsFunc(j.uploads, func(u upload) bool { return packageOf(u.version) == c.EntityID })
+		}
+		if j.isFinished() && v.Release.Source.Branch == j.branch && slices.ContainsFunc(v.Reserved, isReleased) {
+			return fmt.Errorf("the job has taken the place of reservation %d, which is still listed as failed", v.Reservation)
+		}
 	}
 	if !j.uploadHasFailed() {
 		return nil
@@ -410,7 +445,7 @@ func (p past) recordIsTrue(j *job) error {
 	if strings.Contains(r.receipts, secret) {
 		return errors.New("the history has the output of the upload")
 	}
-	listed := regexp.MustCompile(` failed .* upload of ` + j.victim + ` failed with exit status 42`)
+	listed := regexp.MustCompile(` failed .* upload of ` + j.victim + ` failed with exit status 42.*\n\z`) // in the last row
 	if !listed.MatchString(r.listing) {
 		return fmt.Errorf("the upload of %s has failed, but the list of reservations is:\n%s", j.victim, r.listing)
 	}

@@ -124,9 +124,8 @@ func (r release) play(t *team) {
 		c.arguments = "--preid rc"
 	case byOwnPullRequest:
 		t.do("checkout main")
-		if t.try(words("job plan --write --remote origin", t.mode(r.conditions))).exit == 0 {
-			t.do("merge_edits")
-		}
+		t.do("%s", words("job plan --write --remote origin", t.mode(r.conditions)))
+		t.do("merge_edits")
 	case bySquashedPullRequest, byMergedPullRequest:
 		c.delivery = "--pull-request"
 		proposal := c
@@ -286,6 +285,14 @@ func (j *job) hasTried(pkg string) bool {
 
 // wasRefused reports whether the fault of the job had a tag or a page to strike.
 func (j *job) wasRefused() bool { return len(j.newRefusals) > 0 }
+
+// wasRefusedItsOwn reports whether that tag or page belongs to the job's own release, and not to an earlier one.
+func (j *job) wasRefusedItsOwn() bool {
+	return slices.ContainsFunc(j.newRefusals, func(refusal string) bool {
+		_, tag, _ := strings.Cut(refusal, " ")
+		return j.isRerun || slices.ContainsFunc(j.uploads, func(u upload) bool { return u.version == tag })
+	})
+}
 
 // secret is what a failing upload prints.
 const secret = "secret-of-the-job"

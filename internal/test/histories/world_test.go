@@ -152,16 +152,18 @@ func linesOf(text string) []string {
 
 // An upload is a line of the index.
 type upload struct {
-	version string // as PACKAGE@VERSION, which is also its tag
-	tree    string
-	rerun   bool     // the command had TESD_RERUN=1
-	changes []string // the files of the package that changes have added
+	version  string // as PACKAGE@VERSION, which is also its tag
+	tree     string
+	rerun    bool     // the command had TESD_RERUN=1
+	changes  []string // the files of the package that changes have added
+	manifest string   // package.json, as the work tree had it
 }
 
 func (w *world) index() (uploads []upload) {
 	for _, line := range w.read("index") {
-		fields := strings.Fields(line)
-		uploads = append(uploads, upload{fields[0], fields[1], fields[2] == "rerun=1", fields[3:]})
+		facts, manifest, _ := strings.Cut(line, "|")
+		fields := strings.Fields(facts)
+		uploads = append(uploads, upload{fields[0], fields[1], fields[2] == "rerun=1", fields[3:], manifest})
 	}
 	return uploads
 }

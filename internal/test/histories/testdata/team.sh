@@ -28,7 +28,8 @@ start() (
 	# shellcheck disable=SC2016
 	printf '%s\n' \
 		'[ "$TESD_ENTITY" != "$FAIL_UPLOAD" ] || { echo "the index says: secret-of-the-job" >&2; exit 42; }' \
-		'echo "$TESD_ENTITY@$TESD_VERSION" "$(git rev-parse "HEAD^{tree}")" "rerun=$TESD_RERUN" *.js >>"$W/index"' >upload
+		'read -r manifest <package.json' \
+		'echo "$TESD_ENTITY@$TESD_VERSION" "$(git rev-parse "HEAD^{tree}")" "rerun=$TESD_RERUN" *.js "|$manifest" >>"$W/index"' >upload
 	git init -q --bare -b main origin.git
 	mkdir origin.git/hooks
 	# shellcheck disable=SC2016
