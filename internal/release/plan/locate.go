@@ -82,7 +82,8 @@ func (l *locator) locate() (err error) {
 	b.Standing.Version = b.Version
 	l.addTags()
 	if b.TagsOnly {
-		b.Declared = orElse(version.Max(b.Last, l.planned), b.Declared)
+		unreleased := version.Max(l.planned, l.lastFailed())
+		b.Declared = orElse(version.Max(b.Last, unreleased), b.Declared)
 		b.Standing.Version = b.Declared.String()
 	}
 	l.addLedger()
@@ -94,6 +95,17 @@ func (l *locator) locate() (err error) {
 	l.findPending()
 	l.findOrigin()
 	return nil
+}
+
+// lastFailed returns the highest version of a failed release whose commit HEAD contains. That commit has removed the
+// changesets, so without a manifest or a changelog nothing else shows that the package is still due.
+func (l *locator) lastFailed() (failed version.Version) {
+	for _, a := range l.b.Ledger {
+		if a.Is(Abandoned) && l.History.ReleaseCommit(l.b.Package, a.Version) != nil {
+			failed = version.Max(failed, a.Version)
+		}
+	}
+	return failed
 }
 
 // add adds a past release, unless the earlier run that is being repeated came before it.
