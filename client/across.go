@@ -24,7 +24,7 @@ type EntityMatch struct {
 
 // An AllEntitiesResponse is one page of a search of all registries.
 type AllEntitiesResponse struct {
-	Entities []EntityMatch `json:"entities" doc:"First those whose name, id or last part of the id is the text, then those whose id or name contains it, then the rest. Each part is sorted by registry and id."`
+	Entities []EntityMatch `json:"entities" doc:"First those whose name, id or last part of the id is the text, then those with a word in the id or name that starts with it, then those whose id or name contains it, then the rest. Each part is sorted by registry and id."`
 	Next     string        `json:"next,omitzero" doc:"The after parameter of the next page. Absent on the last page."`
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
@@ -16,6 +17,7 @@ type rank int64
 const (
 	noMatch         rank = iota
 	rankWholeName        // the text is the id, its last part or the name: "ui" for @harbor/ui
+	rankStartOfWord      // a word in the id or the name starts with the text: "ui" for @harbor/ui/charts
 	rankPartOfName       // the id or the name contains the text
 	rankDescription      // only the description does
 )
@@ -55,12 +57,26 @@ func (p *entitySearch) rank(e *fsm.Entity) rank {
 	switch {
 	case p.text == id || p.text == lastPart || p.text == name:
 		return rankWholeName
+	case startsWord(id, p.text) || startsWord(name, p.text):
+		return rankStartOfWord
 	case strings.Contains(id, p.text) || strings.Contains(name, p.text):
 		return rankPartOfName
 	case strings.Contains(strings.ToLower(e.Description), p.text):
 		return rankDescription
 	}
 	return noMatch
+}
+
+// startsWord reports whether text occurs at the start of name, or after a character that is neither a letter nor a digit.
+func startsWord(name, text string) bool {
+	inWord := false
+	for i, r := range name {
+		if !inWord && strings.HasPrefix(name[i:], text) {
+			return true
+		}
+		inWord = unicode.IsLetter(r) || unicode.IsDigit(r)
+	}
+	return false
 }
 
 func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response, error) {

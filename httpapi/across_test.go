@@ -159,7 +159,7 @@ func TestEntitySearch(t *testing.T) {
 	h := startEmpty(t, newFakeNode(0))
 	for _, e := range []struct{ registry, id, name, description string }{
 		{"a", "guide", "Manual", ""}, {"a", "shop", "Shop", "Uses the UI kit"}, {"b", "@acme/ui", "Kit", ""}, {"b", "other", "Other", ""},
-		{"c", "build", "Build", ""}, {"c", "front", "UI", ""},
+		{"c", "build", "Build", ""}, {"c", "front", "UI", ""}, {"c", "guild/ui/charts", "Charts", ""},
 	} {
 		entity := client.Entity{ID: e.id, DisplayName: e.name, Description: e.description, CurrentVersion: "1.0.0", Type: "component", UpdateStrategy: "independent"}
 		if _, err := h.clientOf(e.registry).Put(t.Context(), entity); err != nil {
@@ -167,7 +167,7 @@ func TestEntitySearch(t *testing.T) {
 		}
 	}
 	wantPages(h, map[string]string{
-		"/entities?q=Ui":      "b @acme/ui@1.0.0, c front@1.0.0, a guide@1.0.0, c build@1.0.0, a shop@1.0.0",
+		"/entities?q=Ui":      "b @acme/ui@1.0.0, c front@1.0.0, c guild/ui/charts@1.0.0, a guide@1.0.0, c build@1.0.0, a shop@1.0.0",
 		"/entities?q=nothing": "",
 	})
 	var found []string
