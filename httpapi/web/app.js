@@ -75,10 +75,13 @@ function navigate() {
   if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
   const { view, tab, unnamed = '', showsAll } = routes[route]
   query.registry ||= unnamed
+  const wasOpen = showsOneRegistry ? api.registry : all
   showsOneRegistry = query.registry !== all
   store.open(showsOneRegistry ? query.registry : '')
 
-  const keepsChoice = previous && subjects.some((name) => query[name])
+  // A link that stays within a registry does not choose it, except for the link to the registry itself.
+  const staysWithin = showsOneRegistry && api.registry === wasOpen && route !== 'registry'
+  const keepsChoice = previous && (staysWithin || subjects.some((name) => query[name]))
   choice.value = history.state?.choice ?? (keepsChoice ? choice.value : query.registry)
   current = history.state?.key ?? newKey()
   history.replaceState({ key: current, choice: choice.value }, '')
@@ -118,7 +121,8 @@ function showShell() {
 
 find('#registries').addEventListener('change', (event) => {
   const registry = /** @type {HTMLSelectElement} */ (event.target).value
-  location.hash = href(routes[route].tab, { registry })
+  history.pushState({ choice: registry }, '', href(routes[route].tab, { registry })) // the URL may stay the same
+  navigate()
 })
 
 api.askToken = (problem) => new Promise((resolve) => {

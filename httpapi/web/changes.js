@@ -41,6 +41,13 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
   })
 }
 
+/** Says why an entity of the open registry has moved. @param {string} id @param {string} cause @param {string} [name] of the cause */
+export function becauseOf(id, cause, name = store.name(cause)) {
+  const group = store.entities.get(id)?.group
+  const shared = Boolean(group) && group === store.entities.get(cause)?.group
+  return el('small', {}, 'because of ', el('bdi', {}, name), shared && ` (both are in the group ${group})`)
+}
+
 /** Orders rows depth first, each below its cause. @param {Row[]} rows */
 export function byCause(rows) {
   const nodes = rows.map((row, key) => ({ row, key, depth: -1, effects: /** @type {number[]} */ ([]) }))
@@ -72,7 +79,7 @@ export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
     const [link, id] = entityLink(entityId, displayName)
     return el('tr', {},
       el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
-        el('div', {}, link, cause ? el('small', {}, 'because of ', el('bdi', {}, store.name(cause))) : id))),
+        el('div', {}, link, cause ? becauseOf(entityId, cause) : id))),
       el('td', { class: 'old', title: oldVersion ?? undefined }, oldVersion ?? '–'),
       el('td', { class: 'new version', title: newVersion ?? undefined }, newVersion ?? '–', note && el('small', {}, note)))
   })

@@ -86,6 +86,9 @@ export const columns = (...titles) =>
 /** Returns the URL of a view. @param {string} view @param {Record<string, any>} [parameters] */
 export const href = (view, parameters = {}) => `#/${view}${queryString({ registry: api.registry, ...parameters })}`
 
+/** Returns an entry of a description list, unless it has no value. @param {string} name @param {any} value */
+export const fact = (name, value) => value && [el('dt', {}, name), el('dd', {}, value)]
+
 /** Returns a labelled form control. @param {string} label @param {...HTMLElement} controls */
 export const field = (label, ...controls) => el('label', {}, label, controls)
 

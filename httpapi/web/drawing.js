@@ -152,8 +152,8 @@ export class Drawing extends HTMLElement {
     const direction = key === 'ArrowLeft' || key === 'ArrowUp' ? -1 : 1
     const ahead = vertices.map((vertex, i) => ({ vertex, dx: boxes[i].x - here.x, dy: boxes[i].y - here.y }))
       .filter(({ dx, dy }) => (sideways ? dx : dy) * direction > 0)
-    const neighbours = new Set(edges.filter((edge) => edge.from === from.key || edge.to === from.key).flatMap((edge) => [edge.from, edge.to]))
-    const along = sideways ? ahead.filter(({ vertex }) => neighbours.has(vertex.key)) : []
+    const neighbors = new Set(edges.filter((edge) => edge.from === from.key || edge.to === from.key).flatMap((edge) => [edge.from, edge.to]))
+    const along = sideways ? ahead.filter(({ vertex }) => neighbors.has(vertex.key)) : []
     const distance = (/** @type {{dx: number, dy: number}} */ { dx, dy }) => Math.abs(dx) * (sideways ? 1 : 100) + Math.abs(dy)
     const [nearest] = (along.length > 0 ? along : ahead).sort((a, b) => distance(a) - distance(b))
     if (!nearest) return

@@ -1,4 +1,4 @@
-// One entity: its versions by release line, and its neighbours in the dependency graph.
+// One entity: its versions by release line, and its neighbors in the dependency graph.
 
 import { api, APIError } from './api.js'
 import { dependentBox, dependentsOf, isBehind, requirementBox, requirementsOf } from './dependencies.js'
@@ -26,7 +26,7 @@ export class EntityView extends View {
   #head = el('div', { class: 'head' })
   #versions = el('div')
   #graph = el('aside', { 'aria-label': 'Dependencies', tabindex: -1 })
-  #maxNeighbours = 6
+  #maxNeighbors = 6
 
   constructor() {
     super()
@@ -87,7 +87,7 @@ export class EntityView extends View {
       owner && el('p', { class: 'owner' }, ownerText(owner)))
     patch(this.#versions, this.#table(entity))
     this.#graph.hidden = !entity
-    patch(this.#graph, entity && this.#neighbours(entity))
+    patch(this.#graph, entity && this.#neighbors(entity))
   }
 
   /** An entity that belongs to a repository gets its versions from there. @param {Entity} entity */
@@ -118,7 +118,7 @@ export class EntityView extends View {
   }
 
   /** Draws the entity between what it depends on and what depends on it. @param {Entity} entity */
-  #neighbours(entity) {
+  #neighbors(entity) {
     /** @param {Iterable<string | undefined>} ids */
     const known = (ids) => [...new Set(ids)].flatMap((id) => store.entities.get(id ?? '') ?? [])
     /** @param {Entity} dependent @param {Entity} on @param {string} kin */
@@ -127,13 +127,13 @@ export class EntityView extends View {
     const box = (/** @type {Entity} */ e, note = '') =>
       [el('div', {}, entityLink(e.id, e.displayName)[0], note && el('small', {}, note)), el('span', {}, e.currentVersion)]
     const expand = () => {
-      this.#maxNeighbours *= 20
+      this.#maxNeighbors *= 20
       this.render()
     }
     /** @param {string} kind @param {string} title @param {(() => unknown)[]} boxes */
     const list = (kind, title, boxes) => boxes.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
-      boxes.slice(0, this.#maxNeighbours).map((content) => el('li', { class: 'box' }, content())),
-      boxes.length > this.#maxNeighbours && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbours} more`))))
+      boxes.slice(0, this.#maxNeighbors).map((content) => el('li', { class: 'box' }, content())),
+      boxes.length > this.#maxNeighbors && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbors} more`))))
     const { requirements = [], dependents = [] } = this.data ?? {}
     const upstream = [
       ...known([entity.parentVersionId, ...(entity.dependsOn ?? []).map((d) => d.id)]).map((e) => () => box(e, edge(entity, e, 'parent'))),

@@ -30,6 +30,13 @@ const releaseKey = (r) => `${r.registryId}-${r.revision}-${r.releaseTimestamp}`
 /** Returns the value of after for the page that follows a version. @param {Release} r */
 const cursor = (r) => [Date.parse(r.releaseTimestamp), r.registryId, r.entityId, r.version].join(',')
 
+/** Reports whether the cluster lists a version before one of another entity. @param {Release} a @param {Release} b */
+function precedes(a, b) {
+  const newerBy = Date.parse(a.releaseTimestamp) - Date.parse(b.releaseTimestamp)
+  if (newerBy !== 0) return newerBy > 0
+  return a.registryId === b.registryId ? a.entityId < b.entityId : a.registryId < b.registryId
+}
+
 /** Reads a page that does not end within a release, unless that release fills the largest page. @param {Record<string, any>} parameters */
 async function readWholeReleases(parameters) {
   for (const limit of [pageSize, maxPageSize]) {
@@ -43,9 +50,31 @@ async function readWholeReleases(parameters) {
   return { releases: [] }
 }
 
+/** Returns the id of the open registry, even before the store knows that of the default one. @returns {Promise<string>} */
+const openRegistry = async () => api.registry || store.homeId || (await api.json('/version/health')).registryId
+
+/**
+ * Returns the versions that the open registry released during some transactions, for their steps and pre-release marks.
+ * An older node knows neither.
+ * @param {{timestamp: number}[]} transactions @param {string} [entityId] @returns {Promise<Release[]>}
+ */
+export async function readSteps(transactions, entityId) {
+  if (transactions.length === 0) return []
+  const times = transactions.map((t) => t.timestamp)
+  const registry = await openRegistry()
+  const since = new Date(Math.min(...times)).toISOString()
+  const after = [Math.max(...times) + 1, registry, '', ''].join(',')
+  try {
+    return (await read({ registry, entityId, since, after, scheme: versionSchemes, limit: maxPageSize })).releases
+  } catch (error) {
+    if (error instanceof APIError && error.unknownParameter) return []
+    throw error
+  }
+}
+
 /** Returns the versions of the open registry that have a ref. @param {string} ref @returns {Promise<Release[]>} */
 export async function readByRef(ref) {
-  const page = await read({ registry: api.registry || store.homeId, ref, details: true, limit: maxPageSize }).catch((error) => {
+  const page = await read({ registry: await openRegistry(), ref, details: true, limit: maxPageSize }).catch((error) => {
     if (!(error instanceof APIError && error.unknownParameter)) throw error
     return api.get('releases', { ref, details: true })
   })
@@ -72,9 +101,10 @@ async function readFiltered({ registry, kind, since, page: after }) {
   }
   const { releases, next } = await readWholeReleases({ registry, since, after, scheme: versionSchemes })
   if (kind === 'versions') return { entries: entriesOf(releases), next }
-  const start = next ? releases[releases.length - 1].releaseTimestamp : since
-  const builds = await read({ registry, since: start, after, scheme: buildSchemes, limit: maxPageSize })
-  const merged = [...releases, ...builds.releases].sort((a, b) => Date.parse(b.releaseTimestamp) - Date.parse(a.releaseTimestamp))
+  const last = next ? releases.at(-1) : undefined
+  const builds = await read({ registry, since: last?.releaseTimestamp ?? since, after, scheme: buildSchemes, limit: maxPageSize })
+  const onThisPage = builds.releases.filter((build) => !last || precedes(build, last))
+  const merged = [...releases, ...onThisPage].sort((a, b) => Date.parse(b.releaseTimestamp) - Date.parse(a.releaseTimestamp))
   return { entries: entriesOf(merged), next, moreBuilds: Boolean(builds.next) }
 }
 

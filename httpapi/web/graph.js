@@ -1,6 +1,6 @@
 // What moves with what: the graph of a registry with a preview of a bump, or that of the packages of all registries.
 
-import { api } from './api.js'
+import { api, APIError } from './api.js'
 import { all } from './choice.js'
 import { columns, count, el, entities, href, patch, svg, tag } from './dom.js'
 import { Drawing } from './drawing.js'
@@ -13,7 +13,9 @@ import { View } from './view.js'
 /** @typedef {import('./network.js').Graph} Graph */
 /** @typedef {import('./network.js').Vertex} Vertex */
 /** @typedef {{network: Network, drawable: boolean}} Data */
-/** @typedef {{request: string, revision: number, changes?: import('./store.js').Change[], problem?: string}} DryRun */
+/** @typedef {{request: string, revision: number, changes?: import('./store.js').Change[], problem?: string, retryAt?: number}} DryRun */
+
+const retryAfter = 2000 // milliseconds after a dry run that got no answer
 
 /** What each kind of edge means, in the legend and in the list. */
 const kinds = {
@@ -68,7 +70,7 @@ export class GraphView extends View {
     return this.query.entity ? keyOf(this.query.in || store.registryId, this.query.entity) : undefined
   }
 
-  /** The keys whose neighbours are drawn. A large graph starts at the selected entity, or else where most can move. */
+  /** The keys whose neighbors are drawn. A large graph starts at the selected entity, or else where most can move. */
   get #expanded() {
     if (this.query.open) return this.query.open.split(',')
     if (this.#whole) return []
@@ -86,13 +88,14 @@ export class GraphView extends View {
   async #loadNetwork() {
     if (this.#ofAll) return new Network('', await readRecentUses())
     await store.whenComplete()
+    if (!this.isConnected) throw new Error('Another registry may be open by now.')
     const { registryId } = store
     const own = this.#expanded.map(splitKey).filter((entity) => entity.registryId === registryId)
     const ids = new Set((this.#whole ? store.index.list : own).map((entity) => entity.id))
     return new Network(registryId, await this.#uses.read([...ids]))
   }
 
-  /** Selects an entity and draws more of its neighbours. If there is nothing to add, a second click clears the selection. @param {Vertex} vertex */
+  /** Selects an entity and draws more of its neighbors. If there is nothing to add, a second click clears the selection. @param {Vertex} vertex */
   #select({ key, id, registryId, own, undrawn }) {
     const expanded = this.#expanded
     const expands = undrawn > 0 || (!this.#whole && !expanded.includes(key))
@@ -108,8 +111,11 @@ export class GraphView extends View {
   }
 
   render() {
-    const graph = this.data?.network.select(this.#whole, this.#expanded)
     const asList = this.query.as === 'list' || this.data?.drawable === false
+    // The data of an earlier visit means nothing until the store has the entities of this registry again.
+    const waiting = !this.#ofAll && !store.complete
+    const graph = waiting ? undefined : this.#part(asList)
+    this.status.hidden = waiting
     const toggle = (/** @type {string} */ as, /** @type {string} */ title) =>
       el('button', { 'aria-pressed': String(asList === (as === 'list')), onclick: () => this.set({ as }, { keepData: true }) }, title)
     patch(this.#title, el('h2', {}, this.#ofAll ? 'Who uses what' : 'What moves with what'),
@@ -118,7 +124,8 @@ export class GraphView extends View {
     const filled = graph !== undefined && graph.vertices.length > 0
     this.#bar.hidden = !filled
     this.#canvas.hidden = !filled || asList
-    const others = this.#ofAll && graph && [el('h3', { class: 'day' }, 'The graph of one registry also has its parents and groups'), registryCards('graph')]
+    if (waiting) return patch(this.#below, el('p', { class: 'empty', role: 'status' }, store.problem || 'Loading…'))
+    const others = this.#ofAll && graph && [el('h3', { class: 'day' }, 'Choose a registry to see all its entities, and what a bump would move'), registryCards('graph')]
     if (!filled) return patch(this.#below, graph && el('p', { class: 'empty' }, this.#whyEmpty()), others)
 
     const selected = graph.vertices.find(({ key }) => key === this.#selected)
@@ -130,18 +137,38 @@ export class GraphView extends View {
       asList ? table(graph, reached, (vertex) => this.#select(vertex)) : legend(graph), others)
   }
 
+  /** Returns the part of the network to show. The list of all registries has room for everything. @param {boolean} asList */
+  #part(asList) {
+    const network = this.data?.network
+    return network?.select(this.#whole, this.#expanded, this.#ofAll && asList)
+  }
+
   #whyEmpty() {
-    if (this.#ofAll) return 'None of the latest releases is a package that another one uses.'
+    if (this.#ofAll) return 'None of the latest releases is a package that another one is known to use.'
     return store.entities.size === 0 ? 'This registry is empty.' : 'The registry has no such entity.'
   }
 
   /** Says what the graph shows while nothing is selected. @param {Graph} graph */
   #introduce({ vertices }) {
     const behind = this.data?.network.behind() ?? 0
-    const part = `${vertices.filter((vertex) => vertex.own).length} of ${entities(store.entities.size)}. Select one to add its neighbors and preview its bump.`
-    const hint = this.#whole ? 'Select an entity to see what its bump would move.' : part
-    return el('p', {}, this.#ofAll ? 'The packages that were released last, and those that use them. Select one to follow it.' : hint,
-      behind > 0 && el('span', { class: 'bad' }, ` ${count(behind, 'package is', 'packages are')} behind.`))
+    const { entity } = this.query
+    return el('p', {},
+      entity && el('span', { class: 'bad' }, 'This graph has no entity ', el('bdi', {}, entity), '. '),
+      this.#hint(vertices),
+      behind > 0 && el('span', { class: 'bad' }, ` ${count(behind, 'package is', 'packages are')} behind.`),
+      this.#ofAll && el('small', {}, 'Only versions with details, as ', el('code', {}, 'tesd publish'), ' stores them, say what they use. Other entities are left out.'))
+  }
+
+  /** @param {Vertex[]} vertices */
+  #hint(vertices) {
+    if (this.#ofAll) {
+      const total = this.data?.network.packages ?? 0
+      const part = vertices.length < total ? ` The graph has ${vertices.length} of ${count(total, 'package')}, and the list has all.` : ''
+      return `Recently released packages that others use, and their users.${part} Select one to follow it.`
+    }
+    if (this.#whole) return 'Select an entity to see what its bump would move.'
+    const own = vertices.filter((vertex) => vertex.own).length
+    return `${own} of ${entities(store.entities.size)}. Select one to add its neighbors and preview its bump.`
   }
 
   /** Returns what a change of an entity reaches, and the content of the bar. @param {Vertex} vertex @param {Graph} graph */
@@ -170,11 +197,10 @@ export class GraphView extends View {
     const scopes = scopesOf(store.entities.get(vertex.id)).filter((scope) => ['patch', 'minor', 'major', 'next'].includes(scope))
     const scope = [this.query.scope, 'minor'].find((wanted) => scopes.includes(wanted ?? '')) ?? scopes[0]
     const { changes, problem } = this.#preview({ entityId: vertex.id, scope }) ?? {}
-    const outcome = changes ? [` would move ${entities(changes.length)}.`] : problem ? [': ', el('span', { class: 'bad' }, problem)] : '…'
     return {
       reached: changes && new Map(changes.map((c) => [keyOf(vertex.registryId, c.entityId), { version: c.newVersion ?? undefined }])),
       content: [
-        el('p', { role: 'status' }, scope === 'next' ? 'A bump of ' : `A ${scope} bump of `, name, outcome, el('small', {}, 'This is a preview. Nothing has changed.')),
+        el('p', { role: 'status' }, scope === 'next' ? 'A bump of ' : `A ${scope} bump of `, name, outcome(vertex, changes, problem), el('small', {}, 'This is a preview. Nothing has changed.')),
         scopes.length > 1 && el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' }, scopes.map((other) =>
           el('button', { 'aria-pressed': String(other === scope), onclick: () => this.set({ scope: other }, { keepData: true }) }, other))),
         el('a', { class: 'button', href: href('bump', { entity: vertex.id, scope }) }, store.mayBump([vertex.id]) ? 'Bump…' : 'List all'),
@@ -187,10 +213,14 @@ export class GraphView extends View {
     const request = JSON.stringify(bump)
     const { revision } = store
     const known = this.#dryRun?.request === request ? this.#dryRun : undefined
-    if (known?.revision === revision || this.#previewing) return known
+    const isCurrent = known?.revision === revision && Date.now() < (known.retryAt ?? Infinity)
+    if (isCurrent || this.#previewing) return known
     this.#previewing = true
     api.json(api.path('bump'), { ...bump, dryRun: true })
-      .then((plan) => ({ changes: plan.allocated ?? plan.changes }), (error) => ({ problem: error.message }))
+      .then((plan) => ({ changes: plan.allocated ?? plan.changes }), (error) => {
+        const isFinal = error instanceof APIError && error.rejected
+        return { problem: error.message, retryAt: isFinal ? undefined : Date.now() + retryAfter }
+      })
       .then((result) => {
         this.#dryRun = { request, revision, ...result }
         this.#previewing = false
@@ -200,6 +230,14 @@ export class GraphView extends View {
   }
 }
 customElements.define('tes-graph', GraphView)
+
+/** Completes the sentence about the bump of an entity. @param {Vertex} vertex @param {DryRun['changes']} changes @param {string} [problem] */
+function outcome(vertex, changes, problem) {
+  if (problem) return [': ', el('span', { class: 'bad' }, problem)]
+  if (!changes) return '…'
+  const others = changes.filter((change) => change.entityId !== vertex.id).length
+  return others > 0 ? ` would also move ${count(others, 'other entity', 'other entities')}.` : ' would move no other entity.'
+}
 
 /** Explains the kinds of edges that a graph has. @param {Graph} graph */
 function legend({ vertices, edges }) {

@@ -54,10 +54,10 @@ function keepCurrent(selector, content) {
 function summary() {
   const { nodes, leaderless } = store
   const sick = nodes.filter(unhealthy)
-  if (nodes.length === 0) return store.problem ? ['Unknown', 'bad'] : []
+  if (nodes.length === 0) return store.problem ? ['Cluster unknown', 'bad'] : []
   if (leaderless) return ['No leader', 'bad']
   if (sick.length > 0) return [`${nodes.length - sick.length} of ${count(nodes.length, 'node')}`, 'warn']
-  return ['Healthy', 'good']
+  return ['Cluster healthy', 'good']
 }
 
 keepCurrent('#health', () => {
@@ -71,7 +71,7 @@ keepCurrent('#health', () => {
 })
 
 keepCurrent('#trouble', () => (store.leaderless || store.problem) && el('p', {}, el('strong', {}, diagnose()[0]),
-  store.leaderless && ' Until then nothing can be released, and this page shows what one node knew last.'))
+  store.leaderless && ' Without a leader, nothing can be released, and this page shows what one node knew last.'))
 
 keepCurrent('footer', () => {
   if (store.currentAt === 0) return 'All times are in UTC.'

@@ -1,9 +1,9 @@
 // The history of the registry or of one entity, newest first, with a search by ref and date.
 
 import { api } from './api.js'
-import { versionsOf } from './changes.js'
+import { becauseOf, versionsOf } from './changes.js'
 import { el, field, href, patch, refLink, tag, utc } from './dom.js'
-import { abridge, causesFirst, isBreaking, readByRef } from './feed.js'
+import { abridge, causesFirst, isBreaking, readByRef, readSteps } from './feed.js'
 import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from './receipts.js'
 import { releaseTable, summaryOf, versionHref } from './releases.js'
 import { commitLink } from './source.js'
@@ -14,7 +14,7 @@ import { View } from './view.js'
 /** @typedef {import('./feed.js').Release} Release */
 
 const maxLines = 3 // versions in a row
-const steps = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
+const stepKinds = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
 
 const maxDescribed = 24 // releases, and entities, whose details are loaded, with one request each
 
@@ -56,25 +56,35 @@ export async function describedIn(transactions, entity, known = []) {
 
 /**
  * Returns one row for each release: a reservation appears only in its latest state.
- * @param {Transaction[]} transactions @param {Release[]} described @param {string} [entity]
+ * @param {Transaction[]} transactions @param {Release[]} described @param {Release[]} steps see readSteps @param {string} [entity]
  */
-export function historyRows(transactions, described, entity) {
+export function historyRows(transactions, described, steps, entity) {
+  const stepsAt = Map.groupBy(steps, (r) => r.revision)
   const seen = new Set()
   return transactions.filter((t) => {
-    if (steps.includes(t.kind)) return false
+    if (stepKinds.includes(t.kind)) return false
     const key = reservationOf(t) ?? t.revision
     const superseded = seen.has(key) || t.state === 'committed' || (t.kind === 'reserve' && t.state !== 'open')
     seen.add(key)
     return !superseded
-  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), entity))
+  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], entity))
 }
 
-/** @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string} [entity] the only one to list */
-function row(t, described, entity) {
+/**
+ * @param {Transaction} t @param {Release[]} described those of its versions that have details
+ * @param {Release[]} steps those of its versions whose step is known @param {string} [entity] the only one to list
+ */
+function row(t, described, steps, entity) {
   const link = href('transaction', { revision: t.revision })
   const unfinished = t.state && href('release', { reservation: reservationOf(t) })
   const all = versionsOf(t, t.request)
-  const shown = listed(t, described, entity).map((c) => ({ ...c, details: described.find((r) => r.entityId === c.entityId && r.version === c.newVersion) }))
+  const shown = listed(t, described, entity).map((c) => {
+    const isSame = (/** @type {Release} */ r) => r.entityId === c.entityId && r.version === c.newVersion
+    const details = described.find(isSame)
+    const step = steps.find(isSame)
+    const breaking = [details, step].some((r) => r && isBreaking(r))
+    return { ...c, details, breaking, prerelease: step?.prerelease }
+  })
   // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
   const oneCommit = shown.every((c) => c.details?.commit === shown[0].details?.commit) // a record can have many
   const first = (t.kind !== 'record' || oneCommit) && shown[0]?.details
@@ -88,8 +98,8 @@ function row(t, described, entity) {
         el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', {}, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
           c.details ? el('a', { class: 'version link', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
-        tag(c.details && isBreaking(c.details) && 'breaking', 'bad'), c.details?.notes && summaryOf(c.details),
-        c.cause && el('small', {}, 'because of ', el('bdi', {}, store.name(c.cause))), tag(c.note))),
+        tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), c.details?.notes && summaryOf(c.details),
+        c.cause && becauseOf(c.entityId, c.cause), tag(c.note))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
 }
@@ -106,7 +116,7 @@ async function after(point) {
   return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
-/** @typedef {{transactions?: Transaction[], described?: Release[], releases?: Release[], next?: string | number}} Data */
+/** @typedef {{transactions?: Transaction[], described?: Release[], steps?: Release[], releases?: Release[], next?: string | number}} Data */
 
 /** @extends {View<Data>} */
 export class History extends View {
@@ -142,7 +152,8 @@ export class History extends View {
     const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
     const transactions = [...fresh, ...known].slice(0, pageSize)
     const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
-    return { transactions, described: await describedIn(transactions, entityId, this.data?.described), next }
+    const [described, steps] = await Promise.all([describedIn(transactions, entityId, this.data?.described), readSteps(transactions, entityId)])
+    return { transactions, described, steps, next }
   }
 
   render() {
@@ -152,8 +163,8 @@ export class History extends View {
       !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
-    const { transactions = [], described = [], releases = [], next } = this.data
-    const rows = historyRows(transactions, described, entity)
+    const { transactions = [], described = [], steps = [], releases = [], next } = this.data
+    const rows = historyRows(transactions, described, steps, entity)
     const onlySteps = transactions.length > 0 && 'This page has only the steps of releases, such as uploads.'
     patch(this.#results,
       el('ol', { class: 'history' }, rows),

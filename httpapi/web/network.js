@@ -19,7 +19,7 @@ import { store } from './store.js'
  * @property {string} version
  * @property {boolean} own whether it is in the registry that the graph is about
  * @property {string} [group]
- * @property {number} undrawn the number of its neighbours that the graph leaves out
+ * @property {number} undrawn the number of its neighbors that the graph leaves out
  *
  * @typedef {{from: string, to: string, kind: 'linked' | 'independent' | 'depends' | 'requires' | 'ambiguous', range?: string, behind?: boolean}} Edge
  * @typedef {{vertices: Vertex[], edges: Edge[]}} Graph
@@ -29,7 +29,7 @@ import { store } from './store.js'
 export const maxWhole = 60
 const maxLinked = 20 // packages that are drawn at first because they use, or are used by, the others
 const maxUsers = 5 // of one package among those, so that a popular one leaves room
-const expandBy = 12 // neighbours
+const expandBy = 12 // neighbors
 const recentPackages = 25 // whose users the graph of all registries shows
 
 /** Identifies an entity among all registries, whose ids have no slash. @param {string} registryId @param {string} id */
@@ -65,7 +65,7 @@ export class Uses {
 
   /** Reports whether the current version of an entity was released as a package. @param {string} id */
   isPackage(id) {
-    return Boolean(this.#details.get(`${id} ${store.entities.get(id)?.currentVersion}`)?.release?.packages)
+    return Boolean(this.#details.get(`${keyOf(store.registryId, id)} ${store.entities.get(id)?.currentVersion}`)?.release?.packages)
   }
 
   /** @param {string} entityId */
@@ -73,10 +73,11 @@ export class Uses {
     const version = store.entities.get(entityId)?.currentVersion
     if (!version) return undefined
     const { described } = store
-    const known = this.#details.get(`${entityId} ${version}`)
+    const key = `${keyOf(store.registryId, entityId)} ${version}`
+    const known = this.#details.get(key)
     if (known && (known.release?.commit || known.described === described)) return known.release
     const { releases } = await api.get('releases', { entityId, version, details: true })
-    this.#details.set(`${entityId} ${version}`, { release: releases[0], described })
+    this.#details.set(key, { release: releases[0], described })
     return /** @type {import('./releases.js').Release | undefined} */ (releases[0])
   }
 }
@@ -113,6 +114,11 @@ export class Network {
     this.#uses = [...uses.values()]
   }
 
+  /** The number of packages that use another one or are used, whether they are drawn or not. */
+  get packages() {
+    return this.#versions.size
+  }
+
   /** Counts the packages that are behind, whether they are drawn or not. @param {string} [key] only the users of this one */
   behind(key) {
     return new Set(this.#uses.filter((edge) => edge.behind && (!key || edge.from === key)).map((edge) => edge.to)).size
@@ -136,27 +142,28 @@ export class Network {
     return [...edges, ...(this.#usesOf.get(to) ?? []).filter((edge) => edge.to === to)]
   }
 
-  /** Returns the neighbours of an entity, the most interesting first. @param {string} key */
-  #neighbours(key) {
+  /** Returns the neighbors of an entity, the most interesting first. @param {string} key */
+  #neighbors(key) {
     const entity = this.#entity(key)
     const uses = (this.#usesOf.get(key) ?? []).filter((edge) => edge.from === key)
     const followers = entity ? store.index.dependents.get(entity.id) ?? [] : []
     const group = store.index.groups.get(entity?.group) ?? []
     const own = [...group.map((member) => member.id), ...followers].map((id) => keyOf(this.#registryId, id))
-    const neighbours = new Set([...this.#edgesTo(key).map((edge) => edge.from), ...uses.map((edge) => edge.to), ...own])
-    neighbours.delete(key)
-    return [...neighbours]
+    const neighbors = new Set([...this.#edgesTo(key).map((edge) => edge.from), ...uses.map((edge) => edge.to), ...own])
+    neighbors.delete(key)
+    return [...neighbors]
   }
 
   /**
    * Returns the part to draw.
    * @param {boolean} whole whether it starts with all entities and the packages around them
-   * @param {string[]} expanded keys whose neighbours are added; a key adds more each time that it occurs
+   * @param {string[]} expanded keys whose neighbors are added; a key adds more each time that it occurs
+   * @param {boolean} allPackages whether no package is left out
    * @returns {Graph}
    */
-  select(whole, expanded) {
+  select(whole, expanded, allPackages) {
     /** @type {Set<string>} */
-    const drawn = new Set()
+    const drawn = new Set(allPackages ? this.#versions.keys() : [])
     if (whole) {
       if (this.#registryId) for (const { id } of store.index.list) drawn.add(keyOf(this.#registryId, id))
       const room = drawn.size + maxLinked
@@ -167,14 +174,14 @@ export class Network {
     }
     for (const key of expanded.filter((known) => this.#entity(known) || this.#versions.has(known))) {
       drawn.add(key)
-      for (const next of this.#neighbours(key).filter((other) => !drawn.has(other)).slice(0, expandBy)) drawn.add(next)
+      for (const next of this.#neighbors(key).filter((other) => !drawn.has(other)).slice(0, expandBy)) drawn.add(next)
     }
     const vertices = Array.from(drawn, (key) => {
       const { registryId, id } = splitKey(key)
       const entity = this.#entity(key)
       return {
         key, registryId, id, name: entity?.displayName ?? id, version: entity?.currentVersion ?? this.#versions.get(key) ?? '',
-        own: entity !== undefined, group: entity?.group, undrawn: this.#neighbours(key).filter((other) => !drawn.has(other)).length,
+        own: entity !== undefined, group: entity?.group, undrawn: this.#neighbors(key).filter((other) => !drawn.has(other)).length,
       }
     })
     return { vertices, edges: [...drawn].flatMap((key) => this.#edgesTo(key)).filter((edge) => drawn.has(edge.from)) }

@@ -66,9 +66,9 @@ export class Overview extends View {
     const { entries, next, moreBuilds, olderNode } = this.data.feed
     const days = Map.groupBy(entries, (entry) => entry.time.slice(0, 10))
     patch(this.#latest,
-      olderNode && el('p', { class: 'notice' }, 'This node runs an older release of tesd. It cannot filter by kind, fold build numbers or tell old versions.'),
+      olderNode && el('p', { class: 'notice' }, 'This node runs an older release of tesd. It cannot filter by kind, fold build numbers or show previous versions.'),
       moreBuilds && el('p', { class: 'notice' }, 'Only the latest build numbers of this period are listed. ',
-        el('a', { class: 'link', href: this.href({ kind: 'builds' }) }, 'Show all build numbers')),
+        el('a', { class: 'link', href: this.href({ kind: 'builds' }) }, 'Show only build numbers, which go further back')),
       entries.length === 0 && el('p', { class: 'empty' }, this.#whyEmpty(this.data.feed)),
       Array.from(days, ([day, list]) => [
         el('h3', { class: 'day', id: `day-${day}` }, dayTitle(day)),

@@ -3,6 +3,7 @@
 import { api } from './api.js'
 import { byCause, changeList } from './changes.js'
 import { el, entities, entityLink, field, href, patch } from './dom.js'
+import { readSteps } from './feed.js'
 import { describedIn, historyRows } from './history.js'
 import { List } from './list.js'
 import { pageSize, readHistory } from './receipts.js'
@@ -74,7 +75,7 @@ function difference(from, to) {
 
 /**
  * @typedef {{from: number, to: number, changes: ReturnType<typeof difference>, period: {since: number, until: number},
- *   transactions: import('./receipts.js').Transaction[], described: import('./feed.js').Release[],
+ *   transactions: import('./receipts.js').Transaction[], described: import('./feed.js').Release[], steps: import('./feed.js').Release[],
  *   caveats: ReturnType<typeof caveat>[]}} Comparison
  */
 
@@ -102,7 +103,8 @@ export class Compare extends View {
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const transactions = period.since < period.until ? await readHistory(period) : []
     const caveats = [caveat(this.query.from, from), caveat(this.query.to, to)]
-    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, described: await describedIn(transactions), caveats }
+    const [described, steps] = await Promise.all([describedIn(transactions), readSteps(transactions)])
+    return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, described, steps, caveats }
   }
 
   render() {
@@ -115,7 +117,7 @@ export class Compare extends View {
     this.#list.show(byCause(data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId) })) ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
       el('h3', {}, 'Changes in between'),
-      el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described)),
+      el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described, data.steps)),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
   }
 }

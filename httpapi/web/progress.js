@@ -28,14 +28,18 @@ const tones = { failed: 'bad', running: 'busy', committed: 'good' }
 /** @param {Reservation} r */
 export const statusTag = (r) => tag(statusOf(r), tones[statusOf(r)])
 
-/** Returns the reserved versions, each with what became of it. @param {Reservation} r */
+/**
+ * Returns the reserved versions, each with what became of it. The cluster knows only the uploads that a job has reported. A job
+ * that is killed, or a command that publishes several packages and fails halfway, can have uploaded more.
+ * @param {Reservation} r
+ */
 export function packagesOf(r) {
   const uploaded = new Set(r.release?.uploads?.map((upload) => upload.entityId))
   const stateOf = (/** @type {string} */ id) => {
     if (r.state === 'committed') return 'released'
     if (uploaded.has(id)) return 'uploaded'
     if (id === r.release?.failure?.entityId) return 'failed'
-    return r.release ? 'not uploaded' : 'not released'
+    return r.release ? 'upload not reported' : 'not released'
   }
   return r.reserved.map((change) => ({ ...change, state: stateOf(change.entityId) }))
 }

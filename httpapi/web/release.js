@@ -2,7 +2,7 @@
 
 import { api, newKey } from './api.js'
 import { copyButtons } from './command.js'
-import { columns, el, entities, entityLink, externalLink, href, isWebAddress, patch, refLink, tag, utc, when } from './dom.js'
+import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from './dom.js'
 import { failureText, packagesOf, statusOf, statusTag } from './progress.js'
 import { commitLink, repositoryLink } from './source.js'
 import { store } from './store.js'
@@ -11,6 +11,7 @@ import { View } from './view.js'
 /** @typedef {import('./progress.js').Reservation} Reservation */
 
 const maxPackages = 500
+const findTheCause = 'The error message is only in the log of the job. Remove its cause, and run the job again.'
 
 /** @type {Record<string, string>} */
 const tones = { released: 'good', uploaded: 'good', failed: 'bad' }
@@ -30,11 +31,13 @@ export class ReleaseView extends View {
     this.#dialog.close()
   }
 
-  load() {
-    return api.get(`reservations/${encodeURIComponent(this.query.reservation ?? '')}`)
+  async load() {
+    const { reservation } = this.query
+    return reservation ? api.get(`reservations/${encodeURIComponent(reservation)}`) : undefined
   }
 
   render() {
+    if (!this.query.reservation) return patch(this.#content, el('p', { class: 'empty' }, 'This address names no release.'))
     const r = this.data
     const noun = !r || r.release ? 'Release' : 'Reservation'
     patch(this.#content,
@@ -52,10 +55,12 @@ export class ReleaseView extends View {
     const url = r.release?.url
     const allowed = store.mayBump([r.reserved[0].entityId])
     const open = r.state === 'open'
+    const mayAbandon = allowed && (open || r.release?.status === 'failed')
     return [
       isWebAddress(url) && Object.assign(externalLink(url, 'Open the job'), { className: 'button main' }),
       allowed && open && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
-      allowed && (open || r.release?.status === 'failed') && el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'),
+      mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'),
+      mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, and undoes no upload.'),
     ]
   }
 
@@ -81,29 +86,40 @@ export class ReleaseView extends View {
         patch(problem, /** @type {Error} */ (error).message)
       }
     }
-    const show = () => patch(actions,
-      el('button', { type: 'button', class: 'main', onclick: send }, label),
-      copyButtons({ route, body: flags(), args: [verb, String(r.reservation)], flags: flags() }, identity),
-      el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
+    const effect = el('p', { 'aria-live': 'polite' })
+    const show = () => {
+      patch(effect, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(reuse.checked),
+        r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`)
+      patch(actions,
+        el('button', { type: 'button', class: 'main', onclick: send }, label),
+        copyButtons({ route, body: flags(), args: [verb, String(r.reservation)], flags: flags() }, identity),
+        el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
+    }
     show()
     this.#dialog.replaceChildren(
       el('h2', { id: 'end-title' }, `${label} `, el('bdi', {}, first.displayName), ` ${first.newVersion}?`),
-      el('p', {}, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.'
-        : 'This takes it off the list of running and failed releases. Its versions stay allocated, and it can still be finished.',
-        r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`),
-      commits || uploaded ? '' : el('label', { class: 'check' }, reuse, 'Nothing was published: allow the versions to be reused'),
+      effect,
+      commits || uploaded ? '' : el('label', { class: 'check' }, reuse, 'I have checked that nothing was published: allow the versions to be reused'),
       problem, actions)
     this.#dialog.showModal()
   }
 }
 customElements.define('tes-release', ReleaseView)
 
+/** Says what abandoning does. @param {boolean} reuse */
+function abandonEffect(reuse) {
+  const versions = reuse
+    ? 'Another release can then get its versions. Check the package index first: a job can upload a package without reporting it.'
+    : 'Its versions stay allocated, and it can still be finished.'
+  return `This takes it off the list of running and failed releases. ${versions}`
+}
+
 /** Draws the way from the reservation to the finished release, and where this one stands. @param {Reservation} r */
 function stages(r) {
   const uploads = r.release?.uploads?.length ?? 0
   const finished = r.state === 'committed' || r.state === 'reverted'
   const allUploaded = uploads === r.reserved.length
-  const upload = { title: 'Upload', note: `${uploads} of ${r.reserved.length}`, done: finished || allUploaded }
+  const upload = { title: 'Upload', note: `${uploads} of ${r.reserved.length} reported`, done: finished || allUploaded }
   const list = [{ title: 'Reserve', note: '', done: true }, upload, { title: 'Finish', note: '', done: finished }]
   const step = r.release?.failure?.step
   if (step && step !== 'upload') list.splice(allUploaded ? 2 : 1, 0, { title: step.charAt(0).toUpperCase() + step.slice(1), note: '', done: false })
@@ -124,7 +140,7 @@ function verdict(r) {
   const successor = r.release?.supersededBy
   switch (statusOf(r)) {
     case 'failed':
-      return say(failureText(r), ['Remove the cause, and run the job again. ', el('code', {}, 'tesd publish'),
+      return say(failureText(r), [`${findTheCause} `, el('code', {}, 'tesd publish'),
         ' keeps these versions and uploads only what is missing. If the fix needs a commit, push it: its release takes the place of this one.'])
     case 'running':
       return say('A job is working on this release.', 'Nothing. If the job dies, the release fails when its lease expires.')
@@ -136,7 +152,7 @@ function verdict(r) {
     case 'overtaken':
       return say([failure, 'All its packages have been released since.'], 'Nothing.')
     case 'freed':
-      return say([failure, 'Nothing was published, so its versions can be allocated again.'], failure ? 'Remove the cause, and run the job again.' : 'Nothing.')
+      return say([failure, 'Nothing was published, so its versions can be allocated again.'], failure ? findTheCause : 'Nothing.')
     case 'abandoned':
       return say([failure, 'It was abandoned.'], 'Nothing.')
     case 'reverted':
@@ -160,8 +176,6 @@ function packageTable(r) {
 
 /** @param {Reservation} r */
 function facts(r) {
-  /** @param {string} name @param {any} value */
-  const fact = (name, value) => value && [el('dt', {}, name), el('dd', {}, value)]
   const time = (/** @type {number | undefined} */ at) => at && [utc(at), ', ', when(at)]
   const source = r.release?.source
   return [

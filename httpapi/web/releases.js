@@ -1,6 +1,7 @@
 // Tables of versions from the ledger.
 
 import { api } from './api.js'
+import { becauseOf } from './changes.js'
 import { columns, el, entityLink, href, refLink, tag, utc } from './dom.js'
 import { firstNote } from './markdown.js'
 import { commitLink } from './source.js'
@@ -19,9 +20,13 @@ export function versionHref({ registryId: registry = api.registry, entityId, ver
 }
 
 /** Sums a version up by its first note, or else by its reason and cause. @param {Release} r */
-export function summaryOf({ notes, reason, cause, registryId }) {
+export function summaryOf({ notes, reason, cause, registryId, entityId }) {
   if (notes) return firstNote(notes)
-  return [reason && el('bdi', {}, reason), cause && el('small', {}, 'because of ', el('bdi', {}, registryId ? cause : store.name(cause)))]
+  const why = reason && el('bdi', {}, reason)
+  if (!cause) return why
+  if (!registryId) return [why, becauseOf(entityId, cause)]
+  // The feed names entities by their ids, and the page knows the groups of the open registry only.
+  return [why, registryId === store.registryId ? becauseOf(entityId, cause, cause) : el('small', {}, 'because of ', el('bdi', {}, cause))]
 }
 
 export const releaseColumns = ['Version', 'Date (UTC)', 'Ref', 'Reason', 'Links']

@@ -37,8 +37,8 @@ function card(r) {
     el('a', { class: `card ${status}`, href: href('release', { registry: r.registryId, reservation: r.reservation }) },
       el('div', { class: 'summary' }, statusTag(r), el('strong', { class: 'kind' }, r.registryId), el('small', {}, when(r.endedAt ?? r.since))),
       el('p', {}, names, packages.length > maxNames && ` and ${packages.length - maxNames} more`),
-      r.release && el('div', { class: 'progress' }, el('progress', { max: packages.length, value: uploaded, 'aria-label': 'Uploaded packages' }),
-        el('small', {}, `${uploaded} of ${packages.length} uploaded`)),
+      r.release && el('div', { class: 'progress' }, el('progress', { max: packages.length, value: uploaded, 'aria-label': 'Reported uploads' }),
+        el('small', {}, `${uploaded} of ${packages.length} uploads reported`)),
       el('small', {}, status === 'failed' ? failureText(r) : [`Started by ${r.actor}. `, el('bdi', {}, r.reason)])))
 }
 

@@ -76,7 +76,7 @@ class Search extends HTMLElement {
     const registries = store.registries.filter((r) => text && r.registryId.toLowerCase().includes(text.toLowerCase())).slice(0, maxRegistries)
     const options = [
       ...matches.map(({ registryId, id, displayName, currentVersion }) => el('a', { href: href('entity', { registry: registryId, entity: id }) },
-        el('bdi', {}, displayName), el('span', { class: 'version' }, currentVersion), el('small', {}, registryId, id !== displayName && ` · ${id}`))),
+        el('bdi', {}, displayName), el('span', { class: 'version' }, currentVersion), el('small', {}, id !== displayName && `${id} `, `in the registry ${registryId}`))),
       ...registries.map(({ registryId }) => el('a', { href: href('registry', { registry: registryId }) },
         el('bdi', {}, registryId), el('small', {}, 'Registry'))),
     ]

@@ -57,7 +57,7 @@ class Store extends EventTarget {
   #watchesNodes = false
   /** The checks that are under way. @type {Set<string>} */
   #checking = new Set()
-  /** Ends when the page switches registry or token. */
+  /** Ends when the page switches registry, or the cluster was restored. */
   #session = new AbortController()
   #pushes = new Pushes((push) => this.#receive(push))
   /** Transactions that were pushed and are not yet applied. @type {Update[]} */
@@ -162,9 +162,9 @@ class Store extends EventTarget {
     this.#announce()
   }
 
-  /** Prompts for another token and reconnects with it. */
+  /** Prompts for another token, and starts over with it: the page may hold data that the new one may not read. */
   async signIn() {
-    if (await api.newToken(sessionStorage.getItem('token'), '')) this.#session.abort()
+    if (await api.newToken(sessionStorage.getItem('token'), '')) location.reload()
   }
 
   /** Loads the entities in display order, starting with a small page for a fast first paint. @param {AbortSignal} signal */
@@ -375,7 +375,7 @@ class Store extends EventTarget {
     this.registries = (await api.json('/registries')).registries
     if (registry === api.registry && this.complete) {
       const revision = this.registries.find((r) => r.registryId === this.registryId)?.revision ?? 0
-      if (registry && revision === 0) throw new Error(`The registry ${registry} no longer exists.`)
+      if (registry && revision === 0) throw new Error(`The registry ${registry} does not exist, or this token may not read it.`)
       if (!api.stale) this.#check = { revision, at }
       if (this.revision >= revision) this.currentAt = Math.max(this.currentAt, this.#check.at)
       this.problem = ''

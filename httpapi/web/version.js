@@ -1,7 +1,7 @@
 // One version: its notes, what it requires, and where it comes from.
 
 import { api } from './api.js'
-import { columns, el, externalLink, href, patch, tag, utc, when } from './dom.js'
+import { columns, el, externalLink, fact, href, patch, tag, utc, when } from './dom.js'
 import { markdown } from './markdown.js'
 import { commitLink, repositoryLink } from './source.js'
 import { store } from './store.js'
@@ -41,8 +41,6 @@ customElements.define('tes-version', VersionView)
 
 /** @param {Release} r */
 function facts(r) {
-  /** @param {string} name @param {any} value */
-  const fact = (name, value) => value && [el('dt', {}, name), el('dd', {}, value)]
   return [
     fact('Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
     fact('Repository', r.repository && repositoryLink(r.repository)),

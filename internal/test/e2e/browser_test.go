@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+	"github.com/tesd/tesd/internal/test/e2e"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -152,6 +153,18 @@ func (p tab) fill(selector, text string) {
 	p.t.Helper()
 	p.until(`$$(%q).some((e) => (e.focus(), e.select(), true))`, selector)
 	p.do(chromedp.KeyEvent("\b" + text + "\r"))
+}
+
+// signIn enters another token, and waits until the page has reloaded itself.
+func (p tab) signIn(c *e2e.Cluster, button, token string) {
+	p.t.Helper()
+	p.eval(`window.beforeReload = true`)
+	p.click("header", button)
+	p.fill("#token input", strings.TrimSpace(token))
+	c.Wait("the page to reload", time.Minute, func() bool {
+		reloaded, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`!window.beforeReload && document.readyState === "complete"`))
+		return err == nil && reloaded // a script fails while the document is being replaced
+	})
 }
 
 // checkAccessibility reports what axe finds.

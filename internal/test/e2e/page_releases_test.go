@@ -76,13 +76,16 @@ func TestPageOfAllRepositories(t *testing.T) {
 	claim := client.Claim{Source: apps.source(), Basis: owners.Revision, URL: "https://ci.example/8"}
 	run, err := apps.api.StartRun(t.Context(), client.BumpRequest{EntityID: "shop", Scope: client.Minor}, claim)
 	apps.must(run, err)
-	p.want(".card :is(.tag, .progress)", "running", "0 of 1 uploaded")
+	p.want(".card :is(.tag, .progress)", "running", "0 of 1 uploads reported")
 	p.want(".note", "Add a dark theme and 1 more", "Start")
+	p.click(".unfinished", "running")
+	p.want(".packages .state .tag", "upload not reported")
+	p.click("nav", "Releases")
 	failure := &client.StepError{Step: "upload", EntityID: "shop", Err: errors.New("refused")}
 	if _, err := run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failure); !errors.Is(err, failure) {
 		t.Fatal(err)
 	}
-	p.want(".card :is(.tag, .progress)", "failed", "0 of 1 uploaded")
+	p.want(".card :is(.tag, .progress)", "failed", "0 of 1 uploads reported")
 	p.checkAccessibility()
 
 	t.Log("why did it fail? One click shows the step, the package, the job and the next action, at any width")
@@ -110,6 +113,15 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.want("#where, main h2", "apps", "shop")
 	p.click("nav", "Releases")
 	p.want(".feed .kind, .card", "libs", "libs")
+	p.choose("*")
+	p.click(".released", "shop")
+	p.click(".title", "History")
+	p.click("main", "Show all entities")
+	p.want("main h2", "History")
+	p.until(`$("#registries").value === "*"`)
+	p.choose("apps") // although the URL names it already
+	p.click("nav", "Releases")
+	p.want(".feed .kind", "apps")
 	p.choose("*")
 
 	t.Log("who is behind?")
@@ -197,11 +209,16 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.choose("apps")
 	p.click(".unfinished", "failed")
 	p.click("main", "Abandon")
+	p.click("dialog[open]", "I have checked")
+	p.wantPart("dialog[open]", "Another release can then get its versions. Check the package index first")
+	p.click("dialog[open]", "I have checked")
+	p.wantPart("dialog[open]", "Its versions stay allocated")
 	p.click("dialog[open]", "Abandon")
 	p.want(".title .tag", "abandoned")
 
 	t.Log("a token for one registry sees that one, without an error")
 	token, _ := c.Run("token", "create", "team", "--allow", "read", "--registry", "apps")
+	otherToken, _ := c.Run("token", "create", "other", "--allow", "read", "--registry", "fork")
 	c.Run("token", "create", "root", "--allow", "admin")
 	c.Run("token", "revoke", "anonymous")
 	p = newTab(t, browser, c.Nodes[0].URL)
@@ -216,6 +233,16 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.want(".vertex .name", "shop")
 	p.want(".bad, #trouble p")
 	p.until(`!document.body.innerHTML.includes("libs")`)
+
+	t.Log("another token sees nothing of what the first one has read")
+	p.click("nav", "Entities")
+	p.want("tbody th", "shop")
+	p.signIn(c, "Change token", otherToken)
+	p.wantPart("main .empty", "may not read")
+	p.until(`!document.body.innerHTML.includes("shop")`)
+	p.eval("history.back()")
+	p.wantPart("tes-graph .empty", "may not read")
+	p.until(`!document.body.innerHTML.includes("shop")`)
 }
 
 // checkUntrustedNotes shows a version whose details try to add elements, to load something and to link to other schemes.

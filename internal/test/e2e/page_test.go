@@ -357,7 +357,7 @@ func (s site) followsSchemes() {
 	targets := []client.Target{{EntityID: "core", Scope: client.Minor}, {EntityID: "build", Scope: client.Next}}
 	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
 	s.visit(p, "transaction?revision=3")
-	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core 1.0.0 1.1.0")
+	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core (both are in the group sdk) 1.0.0 1.1.0")
 	p.wantPart("dl", "core minor")
 	p.click("tbody", "core")
 	p.want(".head .tag", "semver", "group sdk")
@@ -494,8 +494,7 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.want(".title .actions", "Snapshot Compare with now")
 	s.visit(p, "release?reservation=4")
 	p.want(".verdict :is(h3, button)", "What to do")
-	p.click("header", "Sign in")
-	p.fill("#token input", strings.TrimSpace(token))
+	p.signIn(s.cluster, "Sign in", token)
 	p.want(".verdict button", "Commit", "Abandon")
 	s.visit(p, "release?reservation=3")
 	p.want(".packages tbody th, .verdict button", "Command Line cli")

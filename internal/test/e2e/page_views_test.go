@@ -32,6 +32,9 @@ func (s site) foldsBuildNumbers() {
 		"@harbor/ui", "breaking because of platform", "charts", "breaking because of @harbor/ui")
 	p.click("main", "Build numbers")
 	p.want(".released .name", "build")
+	s.visit(p, "history?until=4")
+	p.want(".change .tag", "pre-release", "breaking", "breaking", "breaking")
+	s.visit(p, "releases?kind=builds")
 
 	// A release that is longer than a page still starts with its cause, which sorts last.
 	entities := []client.Entity{{ID: "zoo"}}
@@ -44,6 +47,15 @@ func (s site) foldsBuildNumbers() {
 	p.want("ol:first-of-type li:first-child :is(.released:first-child .name, .more)", "zoo", "Show 105 more")
 	p.click("main", "Show 105 more")
 	p.until(`$(".feed li").querySelectorAll(".released").length === 111`)
+
+	// A build number with the time of a page's last release is on only one of the pages.
+	s.apply(client.Entity{ID: "zz-build", Scheme: "counter", CurrentVersion: "0"})
+	targets := []client.Target{{EntityID: "cli", Scope: client.Patch}, {EntityID: "zz-build", Scope: client.Next}}
+	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
+	s.visit(p, "releases")
+	p.want(".feed .name", "cli")
+	p.click("main", "Older")
+	p.want(".builds .name", "zz-build", "build")
 }
 
 // drawsALargeGraph previews a bump with the keyboard, and expands a graph that is too large to draw at once.
@@ -55,7 +67,7 @@ func (s site) drawsALargeGraph() {
 	p.want(".vertex .name, .frame text", "group sdk", "@harbor/ui", hostile, "charts", "Command Line", "Platform", "plugin")
 	p.eval(`$(".vertex[tabindex='0']").focus()`)
 	p.press(kb.ArrowLeft, kb.ArrowRight, kb.ArrowRight, kb.Enter)
-	p.wantPart(".bar", "A minor bump of charts would move 3 entities.")
+	p.wantPart(".bar", "A minor bump of charts would also move 2 other entities.")
 	p.want(".vertex.reached .caption", "1.0.0 → 1.0.1", "1.0.0 → 1.1.0", "1.0.0 → 1.0.1")
 	p.until(`document.activeElement.id.endsWith("/charts")`)
 	p.checkAccessibility()
@@ -67,6 +79,8 @@ func (s site) drawsALargeGraph() {
 	p.checkAccessibility()
 	p.until(`!$("img")`)
 	p.press(kb.Escape)
+	s.visit(p, "graph?entity=gone")
+	p.wantPart(".bar", "This graph has no entity gone.")
 
 	var children []client.Entity
 	for i := range 70 {
@@ -77,7 +91,7 @@ func (s site) drawsALargeGraph() {
 	p.wantPart(".bar", "13 of 76 entities.")
 	p.want(".badge text", "+58")
 	p.clickVertex("Command Line")
-	p.wantPart(".bar", "would move 71 entities.")
+	p.wantPart(".bar", "would also move 70 other entities.")
 	p.want(".badge text", "+46")
 	p.fill("#start", "platform")
 	p.want(".vertex .name", "Platform", "@harbor/ui")
@@ -108,6 +122,17 @@ func (s site) claimsNothingWhileLoading() {
 	p.want("main :is(.empty, .line)")
 	release()
 	p.want("td.version, .line", "4106")
+
+	// Back returns to a graph that has its data, while the entities of its registry must be read again.
+	s.visit(p, "graph?entity=a-root")
+	p.want(".vertex .name", "a-root", "z-child")
+	p.eval(`location.hash = "#/graph?registry=missing"`)
+	p.until(`text("main .empty").includes("missing") && text("#trouble").includes(text("main .empty"))`)
+	const back = `new Promise((done) => { addEventListener("hashchange", () => done(text("main .empty")), {once: true}); history.back() })`
+	if got := p.eval(back); got != "Loading…" {
+		s.t.Errorf("after Back, the graph says %q", got)
+	}
+	p.want(".vertex .name", "a-root", "z-child")
 }
 
 // admitsWhatAnOlderNodeCannotDo lets the node refuse the route and the parameters that its previous release lacks.
@@ -125,9 +150,9 @@ func (s site) admitsWhatAnOlderNodeCannotDo() {
 	p.wantPart(".notice", "older release")
 	p.want(".feed :is(.kind, .name)", "older-node", "cli")
 	p.click("main", "Build numbers")
-	p.want("main :is(.feed, .notice, .empty:not(:empty))", "This node runs an older release of tesd. It cannot filter by kind, fold build numbers or tell old versions.")
+	p.want("main :is(.feed, .notice, .empty:not(:empty))", "This node runs an older release of tesd. It cannot filter by kind, fold build numbers or show previous versions.")
 	p.search("charts")
-	p.want(".popup", "charts 1.0.0 older-node This node runs an older release of tesd, so only the registry older-node was searched.")
+	p.want(".popup", "charts 1.0.0 in the registry older-node This node runs an older release of tesd, so only the registry older-node was searched.")
 }
 
 // TestPageInTwentyTabs checks that tabs share one connection, and that each sees the changes of its own registry.
@@ -186,7 +211,7 @@ func TestPageWhenTheLeaderDies(t *testing.T) {
 	for _, other := range c.Nodes { // the page can fail over once they accept its origin
 		p.until(`%t || performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other == first, other.URL+"/livez")
 	}
-	p.click("header", "Healthy")
+	p.click("header", "Cluster healthy")
 	p.want(".member.leader .id, .flow text", "up to date", "up to date", first.ID)
 	p.wantPart("main", "The cluster accepts writes, and can lose 1 node.")
 	p.checkAccessibility()
