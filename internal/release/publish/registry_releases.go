@@ -112,12 +112,11 @@ func reservedRelease(pr *plan.Project, reservation *client.Reservation, allocati
 	return r
 }
 
-// wasFinishedOffline reports whether a rerun without the cluster has finished and tagged a release. The tags alone would
-// not show that, because a command can create them before it fails.
+// wasFinishedOffline reports whether a rerun without the cluster has uploaded all of a release. Tags would not
+// show that, because a command can create them before it fails.
 func (r *knownRelease) wasFinishedOffline(pr *plan.Project) bool {
 	for p, v := range r.versions {
-		isTagged := p.Untagged || p.Tags.Has(v)
-		if !isTagged || !pr.IsMarkedFinished(p, v) || p.Ledger.Get(v).Is(plan.Reverted) {
+		if !pr.IsMarkedFinished(p, v) || p.Ledger.Get(v).Is(plan.Reverted) {
 			return false
 		}
 	}
