@@ -80,6 +80,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.want(".note", "Add a dark theme and 1 more", "Start")
 	p.click(".unfinished", "running")
 	p.want(".packages .state .tag", "upload not reported")
+	p.until(`$(".state .tag").offsetWidth <= $("td.state").offsetWidth`)
 	p.click("nav", "Releases")
 	failure := &client.StepError{Step: "upload", EntityID: "shop", Err: errors.New("refused")}
 	if _, err := run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failure); !errors.Is(err, failure) {
@@ -203,6 +204,15 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.want(".downstream", "Dependents shop 1.0.0 in apps provided by several registries ^1.0.0")
 
 	checkUntrustedNotes(p, libs)
+
+	t.Log("the graph of all registries says what it leaves out, and its list has everything")
+	requires := []client.Requirement{{Package: client.Package{Ecosystem: "npm", Name: "tokens"}, Range: "^2.0.0"}}
+	libs.publish("e", "1.0.0", client.Details{Requires: &requires})
+	libs.publish("f", "1.0.0", client.Details{Requires: &requires})
+	p.eval(`location.hash = "#/graph?registry=*"`)
+	p.wantPart(".bar", "The graph has 9 of 10 packages")
+	p.click("main", "List")
+	p.until(`$$(".edges tbody tr").length === 10`)
 
 	t.Log("a failed release leaves the list when somebody abandons it")
 	p.click("nav", "Releases")
