@@ -142,6 +142,9 @@ func (p past) noChangeNoRelease(j *job) error {
 	if len(earlier) == 0 || !earlier[0].isFinished() {
 		return nil
 	}
+	if j.offline && !earlier[0].offline && lacksRefusedTag(earlier, j.before) {
+		return nil // only the cluster knows that this release has uploaded everything; in git, it has failed
+	}
 	if j.isRerun {
 		repeats := len(j.released) == 0 || slices.Equal(j.released, earlier[0].released)
 		if len(j.uploads) > 0 || !repeats {
@@ -176,6 +179,18 @@ func (p past) noChangeNoRelease(j *job) error {
 		}
 	}
 	return nil
+}
+
+// lacksRefusedTag reports whether the remote still lacks a tag that it has refused to one of the jobs.
+func lacksRefusedTag(jobs []*job, r remote) bool {
+	for _, j := range jobs {
+		for _, refusal := range j.newRefusals {
+			if tag, ok := strings.CutPrefix(refusal, "tag "); ok && r.tags[tag] == "" {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // The exit codes of a job.
