@@ -67,6 +67,14 @@ func (h *History) ReleaseCommit(p *Package, v version.Version) *Commit {
 	return h.written[p.ID+"@"+v.String()]
 }
 
+// isReverted reports whether a later commit says that it reverts c.
+func (h *History) isReverted(c *Commit) bool {
+	namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
+	return slices.ContainsFunc(h.Commits[:c.position], func(later *Commit) bool {
+		return later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit)
+	})
+}
+
 // find returns the commit whose id starts with a prefix, or nil.
 func (h *History) find(prefix string) *Commit {
 	if c := h.byID[prefix]; c != nil || len(prefix) >= len(h.Head()) {

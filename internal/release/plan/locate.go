@@ -98,10 +98,16 @@ func (l *locator) locate() (err error) {
 }
 
 // lastFailed returns the highest version of a failed release whose commit HEAD contains. That commit has removed the
-// changesets, so without a manifest or a changelog nothing else shows that the package is still due.
+// changesets, so without a version in the manifest nothing else shows that the package is still due. It is no longer due
+// once it has had another release, or once somebody has reverted that commit.
 func (l *locator) lastFailed() (failed version.Version) {
 	for _, a := range l.b.Ledger {
-		if a.Is(Abandoned) && l.History.ReleaseCommit(l.b.Package, a.Version) != nil {
+		written := l.History.ReleaseCommit(l.b.Package, a.Version)
+		if !a.Is(Abandoned) || written == nil {
+			continue
+		}
+		isLater := func(r *PastRelease) bool { return r.Commit != nil && r.Commit.Follows(written) }
+		if !slices.ContainsFunc(l.b.Past, isLater) && !l.History.isReverted(written) {
 			failed = version.Max(failed, a.Version)
 		}
 	}

@@ -29,7 +29,7 @@ func (pr *Project) assignTags() error {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
-			missed := p.missedRelease(tag.Version) && !pr.IsMarkedFinished(p, tag.Version)
+			missed := p.missedRelease(tag.Version) && !pr.IsMarkedFinished(p, tag.Version, p.Ledger.Get(tag.Version).Ref)
 			if pr.IgnoresTag(tag.Name) || missed || pr.isUnrelated(tag.Commit, p) {
 				p.IgnoredTags = append(p.IgnoredTags, tag)
 			} else {

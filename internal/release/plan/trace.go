@@ -30,10 +30,11 @@ const (
 	Finished = "finished" // they have, or a run has finished the release without knowing its reservation
 )
 
-// IsMarkedFinished reports whether a mark says that the release of a version was finished.
-func (s *Facts) IsMarkedFinished(p *Package, v version.Version) bool {
+// IsMarkedFinished reports whether a mark says that the release of a version from a source commit was finished. An offline
+// job of another branch can have released the same version from another source.
+func (s *Facts) IsMarkedFinished(p *Package, v version.Version, source string) bool {
 	return slices.ContainsFunc(s.Marks, func(t Trace) bool {
-		return t.Outcome == Finished && slices.Contains(t.Versions, p.ID+"@"+v.String())
+		return t.Outcome == Finished && t.Source == source && slices.Contains(t.Versions, p.ID+"@"+v.String())
 	})
 }
 

@@ -41,6 +41,9 @@ func (a *attempt) markStart(ctx context.Context) error {
 		return a.commitInsteadOfMark(ctx, err)
 	}
 	a.checkout.Logf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)
+	if outcome == plan.Started {
+		a.checkout.Logf("this release gets no tags either, so if an upload fails, an offline rerun in another clone will not repeat it")
+	}
 	return nil
 }
 
@@ -62,7 +65,9 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 func (a *attempt) markEnd(ctx context.Context) error {
 	d := a.decision
 	continuesTrace := d.state == stateContinued && d.earlier.reservation == nil
-	if d.state == stateSuperseded || !continuesTrace && !a.uploadsWithoutTags() {
+	continuesWithoutTags := d.state == stateContinued && len(a.ownTags()) == 0 // the first run may have had uploads
+	needsMark := continuesTrace || continuesWithoutTags || a.uploadsWithoutTags()
+	if d.state == stateSuperseded || !needsMark {
 		return nil
 	}
 	if err := a.delivery.sendMark(context.WithoutCancel(ctx), a.trace(plan.Finished)); err != nil {

@@ -116,7 +116,7 @@ func reservedRelease(pr *plan.Project, reservation *client.Reservation, allocati
 // show that, because a command can create them before it fails.
 func (r *knownRelease) wasFinishedOffline(pr *plan.Project) bool {
 	for p, v := range r.versions {
-		if !pr.IsMarkedFinished(p, v) || p.Ledger.Get(v).Is(plan.Reverted) {
+		if !pr.IsMarkedFinished(p, v, r.source) || p.Ledger.Get(v).Is(plan.Reverted) {
 			return false
 		}
 	}
