@@ -113,7 +113,7 @@ class API {
       const wanted = response.status === 401 || (response.status === 403 && !token)
       if (!wanted || (this.declined && !body)) throw new APIError(content.error)
       if (!(await this.newToken(token, token ? content.error.message : ''))) throw new APIError(content.error)
-      if (token) { // the page holds what the rejected token could read
+      if (token && !body) { // the page holds what the rejected token could read, but a reload would drop a write
         location.reload()
         return new Promise(() => {})
       }
