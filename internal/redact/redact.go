@@ -72,7 +72,8 @@ func hasInvalidPort(authority string) bool {
 	_, port, found := strings.Cut(authority, ":")
 	isIPv6 := strings.HasPrefix(authority, "[")
 	isVariable := strings.HasPrefix(port, "${")
-	return found && !isIPv6 && !isVariable && strings.Trim(port, "0123456789"+closers) != ""
+	isNumber := port != "" && strings.Trim(port, "0123456789"+closers) == ""
+	return found && !isIPv6 && !isVariable && !isNumber
 }
 
 // closers are the characters that end a URL in Markdown or in a quotation.

@@ -13,6 +13,7 @@ func TestURLs(t *testing.T) {
 		"fix: fetch from https://bot:SECRET@h.example/x now":      "fix: fetch from https://h.example/x now",
 		"git+https://SECRET@h.example/x.git#v1":                   "git+https://h.example/x.git#v1",
 		"https://bot:SEC/RE+T=@h.example/x":                       "https://h.example/x",
+		"https://bot:/SECRET@h.example/x":                         "https://h.example/x",
 		"HTTPS://bot:SECRET/@h.example/x":                         "HTTPS://h.example/x",
 		"ssh://bot:SEC?RET@h.example/x":                           "ssh://h.example/x",
 		"https://h.example/?accountKey=SECRET&oauth=SECRET":       "https://h.example/?accountKey=&oauth=",
