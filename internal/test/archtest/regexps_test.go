@@ -17,7 +17,7 @@ import (
 // panic only in the rare run that uses it.
 func TestLazyExpressionsCompile(t *testing.T) {
 	found := 0
-	err := filepath.WalkDir(filepath.Join(root, "internal"), func(path string, _ fs.DirEntry, err error) error {
+	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") {
 			return err
 		}
