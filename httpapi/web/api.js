@@ -112,8 +112,9 @@ class API {
       if (response.ok) return content
       const wanted = response.status === 401 || (response.status === 403 && !token)
       if (!wanted || (this.declined && !body)) throw new APIError(content.error)
-      if (!(await this.newToken(token, token ? content.error.message : ''))) throw new APIError(content.error)
-      if (token && !body) { // the page holds what the rejected token could read, but a reload would drop a write
+      const problem = token ? `${content.error.message}. A new token reloads the page, so repeat any change that you were making.` : ''
+      if (!(await this.newToken(token, problem))) throw new APIError(content.error)
+      if (token) { // the page holds what the rejected token could read
         location.reload()
         return new Promise(() => {})
       }
