@@ -67,11 +67,11 @@ func (h *History) ReleaseCommit(p *Package, v version.Version) *Commit {
 	return h.written[p.ID+"@"+v.String()]
 }
 
-// isReverted reports whether a later commit says that it reverts c.
+// isReverted reports whether a later commit says that it reverts c, and has not been reverted itself.
 func (h *History) isReverted(c *Commit) bool {
 	namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
 	return slices.ContainsFunc(h.Commits[:c.position], func(later *Commit) bool {
-		return later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit)
+		return later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit) && !h.isReverted(later)
 	})
 }
 

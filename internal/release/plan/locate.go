@@ -99,14 +99,15 @@ func (l *locator) locate() (err error) {
 
 // lastFailed returns the highest version of a failed release whose commit HEAD contains. That commit has removed the
 // changesets, so without a version in the manifest nothing else shows that the package is still due. It is no longer due
-// once it has had another release, or once somebody has reverted that commit.
+// once a tagged release contains that commit, or once somebody has reverted that commit.
 func (l *locator) lastFailed() (failed version.Version) {
 	for _, a := range l.b.Ledger {
 		written := l.History.ReleaseCommit(l.b.Package, a.Version)
-		if !a.Is(Abandoned) || written == nil {
+		if !a.Is(Abandoned) || written == nil || a.Version.Compare(l.b.Last) <= 0 {
 			continue
 		}
-		isLater := func(r *PastRelease) bool { return r.Commit != nil && r.Commit.Follows(written) }
+		contains := l.History.descent([]*Commit{written})
+		isLater := func(r *PastRelease) bool { return r.Commit != nil && contains(r.Commit, written) }
 		if !slices.ContainsFunc(l.b.Past, isLater) && !l.History.isReverted(written) {
 			failed = version.Max(failed, a.Version)
 		}
