@@ -34,8 +34,8 @@ files only for corruption.
 
 Receipts form a hash chain, so the key that signed the last one is enough.
 --seen detects a cluster that was rolled back.`,
-		Example: `  tesd bump patch cli:berthsim -o json | tesd verify -
-  tesd verify --history
+		Example: `  tesd verify --history
+  tesd bump patch cli:berthsim -o json | tesd verify -
   tesd history --receipts -o json > history.json && tesd verify history.json
   curl -s http://127.0.0.1:8001/version/receipts/12 | tesd verify - --key-file key
   tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`,
