@@ -28,7 +28,8 @@ const kinds = {
 
 /** @extends {View<Data>} */
 export class GraphView extends View {
-  #title = el('div', { class: 'title' })
+  #heading = el('h2')
+  #showAs = el('div', { id: 'as', class: 'choice', role: 'group', 'aria-label': 'Show as' })
   #starts = el('datalist', { id: 'starts' })
   #start = el('input', { id: 'start', list: 'starts', placeholder: 'Start at another entity', 'aria-label': 'Start at', autocomplete: 'off' })
   #bar = el('section', { class: 'bar', 'aria-label': 'Selection' })
@@ -50,7 +51,9 @@ export class GraphView extends View {
       this.#start.value = ''
       this.set({ entity, in: '', open: '' })
     }
-    this.append(this.#title, this.status, this.#bar, this.#canvas, this.#below, this.#starts)
+    // The input stays in place, because moving it would take the focus from a user who is typing.
+    const title = el('div', { class: 'title' }, this.#heading, el('div', { class: 'actions' }, this.#start, this.#showAs))
+    this.append(title, this.status, this.#bar, this.#canvas, this.#below, this.#starts)
   }
 
   get across() {
@@ -118,9 +121,9 @@ export class GraphView extends View {
     this.status.hidden = waiting
     const toggle = (/** @type {string} */ as, /** @type {string} */ title) =>
       el('button', { 'aria-pressed': String(asList === (as === 'list')), onclick: () => this.set({ as }, { keepData: true }) }, title)
-    patch(this.#title, el('h2', {}, this.#ofAll ? 'Who uses what' : 'What moves with what'),
-      el('div', { class: 'actions' }, graph && !this.#whole && this.#start,
-        el('div', { id: 'as', class: 'choice', role: 'group', 'aria-label': 'Show as' }, toggle('', 'Graph'), toggle('list', 'List'))))
+    patch(this.#heading, this.#ofAll ? 'Who uses what' : 'What moves with what')
+    patch(this.#showAs, toggle('', 'Graph'), toggle('list', 'List'))
+    this.#start.hidden = !graph || this.#whole
     const filled = graph !== undefined && graph.vertices.length > 0
     this.#bar.hidden = !filled
     this.#canvas.hidden = !filled || asList
