@@ -56,7 +56,7 @@ func TestReceiptWithOpenSSL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, after, _ := strings.Cut(string(page), "verify the `publicSignature` with the public key.")
+	_, after, _ := strings.Cut(string(page), "Then verify the `publicSignature`")
 	_, after, _ = strings.Cut(after, "```sh\n")
 	script, _, _ := strings.Cut(after, "```\n")
 	h := start(t)
