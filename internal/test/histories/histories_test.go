@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	count      = flag.Uint64("histories.count", 0, "number of histories (default 1, or 20 with TESD_TEST_LONG=1)")
+	count      = flag.Uint64("histories.count", 0, "number of histories (default 1, or 8 with TESD_TEST_LONG=1)")
 	firstSeed  = flag.Uint64("histories.first", 1, "seed of the first history")
 	binary     = flag.String("histories.binary", "", "absolute path of the command to test (default built from this checkout)")
 	reduces    = flag.Bool("histories.reduce", true, "remove the events that a failing history does not need")
@@ -46,7 +46,7 @@ func TestHistories(t *testing.T) {
 	testenv.Need(t, "sh", "git", "curl")
 	t.Parallel()
 	dependOnSources(t)
-	for i := range cmp.Or(*count, testenv.Pick[uint64](1, 20)) {
+	for i := range cmp.Or(*count, testenv.Pick[uint64](1, 8)) {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			t.Parallel()

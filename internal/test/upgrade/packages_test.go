@@ -21,7 +21,7 @@ var public = []string{"client", "client/clienttest", "cluster", "fsm", "httpapi"
 func TestExportedNamesStay(t *testing.T) { forEachRelease(t, testExportedNamesStay) }
 
 func testExportedNamesStay(t *testing.T, b *builds) {
-	old, current := load(t, b.source), load(t, ".")
+	old, current := load(t, b.source, unoptimized), load(t, ".")
 	harmless := regexp.MustCompile(`^(` + strings.Join([]string{
 		`httpapi\.Node\.\w+: added`, // only tesd implements it
 		`fsm\.MaxLevel: value changed .*`,
@@ -64,13 +64,13 @@ func TestAliasedTypes(t *testing.T) {
 }
 
 // load returns the types of the public packages of the module that a directory belongs to, by path.
-func load(t *testing.T, dir string) map[string]*packages.Package {
+func load(t *testing.T, dir string, buildFlags ...string) map[string]*packages.Package {
 	t.Helper()
 	var patterns []string
 	for _, name := range public {
 		patterns = append(patterns, "github.com/tesd/tesd/"+name)
 	}
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.LoadTypes}, patterns...)
+	loaded, err := packages.Load(&packages.Config{Dir: dir, BuildFlags: buildFlags, Mode: packages.LoadTypes}, patterns...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,14 +85,18 @@ func TestMain(m *testing.M) {
 				return nil, err
 			}
 			b := &builds{r, source, filepath.Join(source, "tesd"), current}
-			return b, errors.Join(build(source, b.old), buildCurrent())
+			return b, errors.Join(build(source, b.old, unoptimized), buildCurrent())
 		})
 	}
 	m.Run()
 }
 
-func build(module, binary string) error {
-	_, err := output(module, "go", "build", "-buildvcs=false", "-o", binary, "github.com/tesd/tesd/cmd/tesd")
+// unoptimized makes a release compile faster. It leaves the libraries alone, which the build cache already has.
+const unoptimized = "-gcflags=github.com/tesd/tesd/...=-N -l -dwarf=false"
+
+func build(module, binary string, flags ...string) error {
+	command := append([]string{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary}, flags...)
+	_, err := output(module, append(command, "github.com/tesd/tesd/cmd/tesd")...)
 	return err
 }
 
