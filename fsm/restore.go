@@ -440,7 +440,14 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 // hasResult reports whether the registry and the transaction of a key are there.
 func (m *Machine) hasResult(k *keyEntry) bool {
 	r, ok := m.registries.Get(m.names[k.Registry])
-	return ok && (k.Saved != nil || r.deleted || k.Revision > r.keys.floor && k.Revision >= r.oldest && k.Revision <= r.revision)
+	if !ok {
+		return false
+	}
+	if k.Saved != nil || r.deleted { // a replay reads no transaction
+		return true
+	}
+	isInHistory := k.Revision >= r.oldest && k.Revision <= r.revision
+	return isInHistory && k.Revision > r.keys.floor
 }
 
 func (s *snapshotReader) end(d *codec.Decoder) error {

@@ -288,7 +288,9 @@ func (l *locator) findPending() {
 		b.pending = b.Declared
 		abandoned := b.Ledger.Get(b.Declared).Is(Abandoned)
 		// A first release that has failed is simply released again, unless that would repeat a pre-release.
-		b.failed = released && (written || abandoned) || abandoned && b.Declared.IsPrerelease()
+		wasAttempted := written || abandoned
+		wouldRepeatPrerelease := abandoned && b.Declared.IsPrerelease()
+		b.failed = released && wasAttempted || wouldRepeatPrerelease
 	}
 }
 
