@@ -22,21 +22,49 @@ const (
 const maxSubject = 72
 
 // CommitMessage returns the message of the release commit. Its list and its trailers are the trace that later runs read.
+// The list comes directly after the subject, because that tells the commit from a squash merge that contains it.
 func (c *Checkout) CommitMessage(p *plan.Plan, reservation uint64) string {
-	message := fmt.Sprintf("%s\n\n- %s\n\n%s%d\n", c.CommitSubject(p), strings.Join(p.Names(), "\n- "), reservationTrailer, reservation)
+	list := "- " + strings.Join(p.Names(), "\n- ")
+	trailers := reservationTrailer + strconv.FormatUint(reservation, 10)
 	if command := p.Bases.Command; command != plan.BareCommand || slices.ContainsFunc(p.Names(), isPrerelease) {
-		message += commandTrailer + string(command) + "\n"
+		trailers += "\n" + commandTrailer + string(command)
 	}
-	return message
+	return c.CommitSubject(p) + "\n\n" + list + "\n\n" + AddTrailers(c.CommitBody(p), trailers) + "\n"
+}
+
+// CommitBody returns what follows the subject in the setting "commit-message". It is usually empty.
+func (c *Checkout) CommitBody(p *plan.Plan) string {
+	_, template, _ := strings.Cut(c.Config.CommitMessage, "\n")
+	return fillMessage(template, p, strings.Join(p.Names(), ", "))
+}
+
+// endsInTrailers matches a body whose last paragraph has only lines such as "Signed-off-by: NAME".
+var endsInTrailers = lazyregexp.New(`(\A|\n\n)([\w-]+: .*\n)*[\w-]+: .*\z`)
+
+// AddTrailers appends trailers to the body of a commit message. If the body ends in trailers, the new ones join them,
+// because git looks for trailers only in the last paragraph.
+func AddTrailers(body, trailers string) string {
+	switch {
+	case body == "":
+		return trailers
+	case endsInTrailers.MatchString(body):
+		return body + "\n" + trailers
+	}
+	return body + "\n\n" + trailers
+}
+
+// fillMessage replaces the placeholders in a part of the setting "commit-message".
+func fillMessage(template string, p *plan.Plan, versions string) string {
+	values := strings.NewReplacer("{versions}", versions, "{version}", cmp.Or(p.CommonVersion(), versions), "\r", "")
+	return strings.TrimSpace(values.Replace(template))
 }
 
 // CommitSubject returns the subject of the release commit, according to the setting "commit-message".
 func (c *Checkout) CommitSubject(p *plan.Plan) string {
-	template := c.Config.CommitMessage
+	template, _, _ := strings.Cut(c.Config.CommitMessage, "\n")
 	names := p.Names()
 	subject := func(versions string) string {
-		values := strings.NewReplacer("{versions}", versions, "{version}", cmp.Or(p.CommonVersion(), versions))
-		return values.Replace(cmp.Or(template, releaseSubject+"{versions}"))
+		return fillMessage(cmp.Or(template, releaseSubject+"{versions}"), p, versions)
 	}
 	title := subject(strings.Join(names, ", "))
 	if len(title) > maxSubject && len(names) > 1 {
@@ -49,12 +77,18 @@ func (c *Checkout) CommitSubject(p *plan.Plan) string {
 	return title
 }
 
-var releaseMessage = lazyregexp.New(`\A.*\n\n(- \S+@\S+\n)+\n` + reservationTrailer)
+// releaseMessage matches a subject that is followed by the list of versions, and later by the trailer. Its group is the
+// text between the two. In a squash merge, that text has the list of the release commit.
+var releaseMessage = lazyregexp.New(`\A.*\n\n(?:- \S+@\S+\n)+\n((?s:.*?\n)??)` + reservationTrailer)
 
 // isOnlyRelease reports whether a message with the trailer is that of a release commit. Otherwise it is a squash merge
 // that contains one.
 func isOnlyRelease(message string) bool {
-	return strings.HasPrefix(message, releaseSubject) || releaseMessage.MatchString(message)
+	if strings.HasPrefix(message, releaseSubject) {
+		return true
+	}
+	match := releaseMessage.FindStringSubmatch(message)
+	return match != nil && !releaseLine.MatchString(match[1])
 }
 
 // A squash merge may indent the lines, and join several messages.

@@ -49,6 +49,8 @@ func checkString(test, text string) (string, error) {
 		}
 	case "line":
 		err = checkSingleLine(text)
+	case "message":
+		err = checkCommitMessage(text)
 	case "path":
 		return cleanPath(text)
 	case "refs":
@@ -61,8 +63,6 @@ func checkString(test, text string) (string, error) {
 		err = fsm.CheckRegistryID(text)
 	case "scheme":
 		_, err = version.ParseScheme(text)
-	case "subject":
-		err = checkLine(text, "{versions}", "{version}")
 	case "type":
 		err = checkCommitType(text)
 	case "url":
@@ -101,6 +101,24 @@ var commitType = lazyregexp.New(`^([A-Za-z][\w-]*|\*)$`)
 func checkCommitType(name string) error {
 	if !commitType.MatchString(name) {
 		return fmt.Errorf(`%q is not a commit type; write one word without a scope, such as docs, or "*"`, name)
+	}
+	return nil
+}
+
+// reservedLine matches the lines that tesd itself writes into a release commit and reads back: its trailers, and the items
+// of its list of versions.
+var reservedLine = lazyregexp.New(`(?m)^ *(Tesd-.*|- \S*[@{]\S*)\s*$`)
+
+func checkCommitMessage(text string) error {
+	subject, body, _ := strings.Cut(text, "\n")
+	if strings.TrimSpace(subject) == "" {
+		return errors.New("the first line is empty, but a commit needs a subject")
+	}
+	if line := reservedLine.FindString(body); line != "" {
+		return fmt.Errorf("the line %q looks like one that tesd adds to the message and reads back; remove or reword it", strings.TrimSpace(line))
+	}
+	if err := checkPlaceholders(text, "{versions}", "{version}"); err != nil {
+		return fmt.Errorf("the text %w", err)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ import (
 // FileName is the name of the settings file.
 const FileName = "tesd.yaml"
 
-// Off is the value of a tag, a changelog or an upload that is set to false.
+// Off is the value of a text setting, such as tag or upload, that is set to false.
 const Off = "false"
 
 // The values of the settings that are a choice.
@@ -34,6 +34,7 @@ const (
 	Keep           = "keep"       // ranges
 	Move           = "move"       // go-requirements
 	AllTags        = "all"        // count-tags
+	Draft          = "draft"      // forge-releases
 )
 
 // Config is the content of tesd.yaml. The zero value stands for a checkout without that file.
@@ -67,11 +68,11 @@ type Config struct {
 	CountTags  string      `key:"count-tags" enum:"branch all" doc:"With all, the default branch also counts from release tags on other branches."`
 
 	Changelog     Changelog `key:"changelog" doc:"Where the notes go: a path, false for nowhere, or the keys below."`
-	CommitMessage string    `key:"commit-message" check:"subject" doc:"The subject of the release commit. {versions} stands for the packages with their versions, and {version} for the version alone if all have the same."`
+	CommitMessage string    `key:"commit-message" check:"message" doc:"The message of the release commit: a subject, and optionally a body, such as a Signed-off-by trailer. {versions} stands for the packages with their versions, and {version} for the version alone if all have the same."`
 	Prepare       string    `key:"prepare" doc:"A shell command that runs after the versions are written. What it changes is committed."`
 
 	Forge         string `key:"forge" enum:"github gitlab gitea" doc:"The kind of forge that hosts the remote origin, if neither the CI system nor the address tells."`
-	ForgeReleases *bool  `key:"forge-releases" doc:"With false, --push and --pull-request create no releases on the forge."`
+	ForgeReleases string `key:"forge-releases" or:"false" enum:"true false draft" doc:"With false, --push and --pull-request create no releases on the forge. With draft, they leave the releases on GitHub and Gitea as drafts, so that a later job can attach files."`
 
 	Packages map[string]Package `key:"packages" names:"entity" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
 

@@ -40,6 +40,9 @@ func schemaOf(t reflect.Type, tag reflect.StructTag) map[string]any {
 		for choice := range strings.FieldsSeq(choices) {
 			values = append(values, choice)
 		}
+		if tag.Get("or") == Off {
+			return map[string]any{"type": []string{"string", "boolean"}, "enum": append(values, true, false)}
+		}
 		return map[string]any{"type": "string", "enum": values}
 	}
 	if tag.Get("or") == Off {

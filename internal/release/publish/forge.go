@@ -10,6 +10,7 @@ import (
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 )
 
@@ -36,8 +37,7 @@ func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
 const maxRefusals = 3
 
 func (p *pushDelivery) wantsPages() bool {
-	setting := p.checkout.Config.ForgeReleases
-	return setting == nil || *setting
+	return p.checkout.Config.ForgeReleases != config.Off
 }
 
 // createPages creates the releases that the forge lacks for the tags of one commit. The remote must have the tags, because

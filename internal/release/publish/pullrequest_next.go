@@ -95,14 +95,17 @@ func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit s
 }
 
 func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checkout.Edits) (commit string, err error) {
+	subject := p.title(next) + "\n\n"
+	body := strings.TrimSpace(skipMarker.ReplaceAllString(p.CommitBody(next.Plan), ""))
 	err = p.Journal().Commit(ctx, p.head, edits, prepareWith(ctx, p.runner, p.Root, nil), func() (err error) {
-		commit, err = p.Repo.CommitAll(ctx, p.title(next))
+		commit, err = p.Repo.CommitAll(ctx, subject+body)
 		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	return p.Repo.Reword(ctx, p.title(next)+"\n\n"+treeTrailer+p.Repo.Tree(ctx, commit)) // hooks may have changed the tree
+	tree := p.Repo.Tree(ctx, commit) // hooks may have changed it
+	return p.Repo.Reword(ctx, subject+checkout.AddTrailers(body, treeTrailer+tree))
 }
 
 // title returns the subject of the commit, which is also the title of the pull request.
