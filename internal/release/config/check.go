@@ -53,6 +53,8 @@ func checkString(test, text string) (string, error) {
 		err = checkCommitMessage(text)
 	case "path":
 		return cleanPath(text)
+	case "preid":
+		err = version.CheckPreid(text)
 	case "refs":
 		if err = checkGlob(text); strings.HasPrefix(text, "!") {
 			err = fmt.Errorf("%q cannot be negated here; list the names that should match", text)

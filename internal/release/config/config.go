@@ -74,6 +74,8 @@ type Config struct {
 	Forge         string `key:"forge" enum:"github gitlab gitea" doc:"The kind of forge that hosts the remote origin, if neither the CI system nor the address tells."`
 	ForgeReleases string `key:"forge-releases" or:"false" enum:"true false draft" doc:"With false, --push and --pull-request create no releases on the forge. With draft, they leave the releases on GitHub and Gitea as drafts, so that a later job can attach files."`
 
+	Publish Publish `key:"publish" doc:"The defaults of the flags of \"tesd publish\", so that it does the same on a laptop and in CI."`
+
 	Packages map[string]Package `key:"packages" names:"entity" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
 
 	text  []byte
