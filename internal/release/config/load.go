@@ -77,6 +77,16 @@ func Parse(name string, text []byte) (*Config, error) {
 	return c, nil
 }
 
+// RegistryIn returns the registry that the text of a file names, or "". The other settings need not be valid, because the
+// file may come from another branch, and be written for a newer tesd.
+func RegistryIn(text []byte) string {
+	_, value := member(rootOf(string(text)), "registry")
+	if value == nil || isNull(value) {
+		return ""
+	}
+	return yamlfile.Resolve(value).Value
+}
+
 // Text returns the content of the file, or nil if there is none.
 func (c *Config) Text() []byte { return c.text }
 

@@ -57,6 +57,7 @@ func openLedger(ctx context.Context, c *checkout.Checkout, o Options) (ledger, e
 	case err != nil:
 		return nil, err
 	case o.Offline:
+		l.isTemporary = true
 		return offlineLedger{temporary: l}, nil
 	case !l.owners.Available:
 		return &olderLedger{clusterLedger: l}, nil
@@ -72,6 +73,8 @@ type clusterLedger struct {
 	lease    time.Duration
 	now      time.Time
 	jobURL   string // of the CI job; empty if unknown
+
+	isTemporary bool // the registry is that of an [offlineLedger]
 }
 
 func newClusterLedger(ctx context.Context, c *checkout.Checkout, o Options) (*clusterLedger, error) {
@@ -176,9 +179,12 @@ func (l *clusterLedger) join(ctx context.Context, d *decision) (*reservation, er
 
 // hold returns a reservation in which the run has a lease.
 func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
-	if response.Replayed {
+	switch {
+	case l.isTemporary: // the number of the reservation would mean nothing to the user
+		l.checkout.Logf("releasing %s", phrase.List(d.Releases))
+	case response.Replayed:
 		l.checkout.Logf("continuing reservation %d, which has %s", response.Reservation, phrase.List(d.Releases))
-	} else {
+	default:
 		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
 	response.Reserved = d.changes()

@@ -63,6 +63,9 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 			if o.Client, err = r.client(); err != nil {
 				return err
 			}
+			if err := r.checkRegistry(ctx, o.Options); err != nil {
+				o.Logf("%v", err)
+			}
 		}
 		var planned *plan.Plan
 		if write {

@@ -176,6 +176,7 @@ type publishJob struct {
 	each    bool
 	grace   time.Duration
 
+	isOffline   bool
 	pullRequest bool
 	snapshot    string
 	build       string
@@ -318,15 +319,21 @@ func (p *publishJob) explain(err error) error {
 	} else if !ok {
 		return checkoutError(err)
 	}
-	advice := fmt.Sprintf("Reservation %d is not released. Run the command again to retry with the same versions.\n"+
-		"A later commit will release what is missing with the next versions.", e.Reservation)
+	unfinished := fmt.Sprintf("Reservation %d is not released", e.Reservation)
+	uncommitted := fmt.Sprintf("reservation %d is not committed", e.Reservation)
+	if p.isOffline { // the number is that of a temporary registry
+		unfinished = "The release is not finished"
+		uncommitted = "the release is not finished"
+	}
+	advice := unfinished + ". Run the command again to retry with the same versions.\n" +
+		"A later commit will release what is missing with the next versions."
 	switch {
 	case e.Published:
 		how := "again"
 		if len(p.command) > 0 {
 			how = "again without COMMAND"
 		}
-		p.tell("tesd: the packages are published, but reservation %d is not committed. To finish, run the command %s.\n", e.Reservation, how)
+		p.tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", uncommitted, how)
 		return checkoutError(e.Err)
 	case e.Reusable:
 		advice = "Nothing was published, and the versions are free again."

@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/offline"
@@ -66,7 +67,10 @@ func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *pu
 		}
 		defer stop()
 		p.connection = func() (connection, error) { return connection{endpoints: []string{url}}, nil }
-		p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
+		p.isOffline = true
+		p.warnOfConcurrentJobs()
+	} else if err := p.checkRegistry(ctx, o.Options); err != nil {
+		return nil, err
 	}
 	if p.cluster, err = p.client(); err != nil {
 		return nil, err
@@ -76,6 +80,13 @@ func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *pu
 		return publish.PublishByPullRequest(ctx, o, p)
 	}
 	return publish.Publish(ctx, o, p)
+}
+
+// warnOfConcurrentJobs says what an offline run lacks, unless the settings show that the team has chosen to work that way.
+func (p *publishJob) warnOfConcurrentJobs() {
+	if settings, err := config.Find(p.Dir); err == nil && !settings.Publish.Offline { // the release reports an error
+		p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
+	}
 }
 
 // Build implements [publish.Runner].
