@@ -6,6 +6,7 @@
 //
 //	Packages     manifests that no workspace declares                              (packages.go)
 //	Conventions  tags, groups, changelogs, releases without tags, internal packages (conventions.go)
+//	Placeholders versions that exist only in tags; only for "tesd init"            (placeholders.go)
 //	Copies       other places that repeat a version                                (copies.go)
 //	Convert      the settings of other release tools; only for "tesd init"         (convert.go)
 //	Suggestions  what a person should look at; only for "tesd init"                (suggestions.go)

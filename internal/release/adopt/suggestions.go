@@ -3,7 +3,6 @@ package adopt
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"maps"
 	"path"
 	"path/filepath"
@@ -20,9 +19,9 @@ import (
 )
 
 // Suggestions returns what only "tesd init" writes: facts about the clone that another clone may lack, and weak settings
-// for what a person should look at.
-func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]config.Setting, error) {
-	settings := []config.Setting{
+// for what a person should look at. caveats says what a person should look at, although no setting can be suggested.
+func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) (settings []config.Setting, caveats []string, err error) {
+	settings = []config.Setting{
 		{Key: []string{"infer"}, Value: new(false), Evidence: "This file is complete, so tesd learns nothing from the history."},
 	}
 	settings = append(settings, defaultTag(bases.Project)...)
@@ -35,27 +34,31 @@ func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]conf
 	if repo != nil {
 		remote, err := remoteSettings(ctx, repo, bases.Project)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		settings = append(settings, remote...)
 		if address := bases.Config.With(remote...).Repository; address != "" {
 			registry = path.Base(address)
 		}
 		if omitted, err = omittedFiles(ctx, repo, bases); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	if fsm.CheckRegistryID(registry) != nil {
 		registry = "my-project"
 	}
 	weak = append(weak, config.Setting{Key: []string{"registry"}, Value: registry, Evidence: "A registry of its own keeps the packages apart from those of other repositories."})
-	weak = append(weak, prepareSetting(bases.Workspace, omitted))
+	prepare := prepareSettings(bases.Project, omitted)
+	if prepare == nil && omitted != nil && bases.Config.Prepare == "" {
+		caveats = append(caveats, "earlier releases also changed "+phrase.List(omitted)+". To update such files with each release, set prepare to a command")
+	}
+	weak = append(weak, prepare...)
 	for _, s := range weak {
 		if s.Weak = true; !mentionsKey(bases.Config, s) {
 			settings = append(settings, s)
 		}
 	}
-	return settings, nil
+	return settings, caveats, nil
 }
 
 // mentionsKey reports whether the file has the key of a single value at the top level, if only in a comment. A person may
@@ -139,23 +142,33 @@ func equalVersions(bases *plan.Bases) (settings []config.Setting) {
 }
 
 // missingChangelogs points out the packages whose changelog lacks their releases, because these may be listed elsewhere.
+// If no package keeps a changelog, one setting at the top level covers them all.
 func missingChangelogs(bases *plan.Bases) (settings []config.Setting) {
 	seen := make(map[string]bool)
+	anyIsKept := false
 	for _, b := range bases.List {
 		name := b.Changelog.Path
-		if name == "" || seen[name] || b.Changelog.MarkersOnly || len(b.Past) < sampledTags {
+		if name == "" || seen[name] || b.Changelog.MarkersOnly {
+			continue
+		}
+		latest := readLog(bases.Workspace, name).Latest()
+		if len(b.Past) < sampledTags || latest != "" && !isOutdated(b.Peers.Members, latest) {
+			anyIsKept = anyIsKept || latest != ""
 			continue
 		}
 		seen[name] = true
-		if latest := readLog(bases.Workspace, name).Latest(); latest == "" || isOutdated(b.Peers.Members, latest) {
-			s := config.Setting{Key: keyOfPackage(b.ID, "changelog", "path"), Value: config.Off, Evidence: "The latest releases are not in " + name + ", to which tesd would write."}
-			if len(bases.List) == 1 {
-				s.Key = s.Key[2:]
-			}
-			settings = append(settings, s)
-		}
+		settings = append(settings, config.Setting{
+			Key: keyOfPackage(b.ID, "changelog", "path"), Value: config.Off, Evidence: "The latest releases are not in " + name + ", to which tesd would write.",
+		})
 	}
-	return first(settings, maxListedMembers)
+	if anyIsKept || settings == nil {
+		return settings
+	}
+	all := config.Setting{Key: []string{"changelog", "path"}, Value: config.Off, Evidence: settings[0].Evidence}
+	if len(settings) > 1 {
+		all.Evidence = "The latest releases are in none of the changelogs to which tesd would write."
+	}
+	return []config.Setting{all}
 }
 
 // omittedFiles returns the files that the latest release commits of another tool all changed, and that tesd does not edit.
@@ -188,16 +201,4 @@ func omittedFiles(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]str
 		edited := workspace.IsManifest(name) || workspace.IsLockFile(name)
 		return changes[name] == sampledTags && !edited && bases.Workspace.Read(name) != nil
 	}), err
-}
-
-// prepareSetting suggests a command for the files that earlier releases changed.
-func prepareSetting(w *workspace.Workspace, omitted []string) config.Setting {
-	s := config.Setting{Key: []string{"prepare"}, Value: "make generate", Evidence: "This command would run after the versions are written, and what it changes would be committed."}
-	if w.Read("package.json") != nil {
-		s.Value = "npm run generate"
-	}
-	if omitted != nil {
-		s.Evidence = fmt.Sprintf("Earlier releases also changed %s. A command can update such files.", phrase.List(omitted))
-	}
-	return s
 }

@@ -1,12 +1,14 @@
 package checkout
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/tesd/tesd/internal/release/adopt"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
@@ -20,9 +22,10 @@ type Proposal struct {
 	Project     *plan.Project    // with the settings
 	Settings    []config.Setting // in the order in which they were found
 	Unconverted []string         // the settings of other release tools that have no equivalent
-	Caveats     []string         // what this clone may hide
+	Caveats     []string         // what this clone may hide, and what no setting covers
 
-	old *config.Config
+	old     *config.Config // without the values that the user has asked to replace
+	oldText []byte         // of the file
 }
 
 // Propose infers the settings of a checkout, and checks the existing ones. It needs no cluster, and changes nothing.
@@ -35,7 +38,7 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Proposal{Root: c.Root, old: c.Config}
+	p := &Proposal{Root: c.Root, old: c.Config, oldText: c.Config.Text()}
 	if err := p.checkClone(ctx, c, s); err != nil {
 		return nil, err
 	}
@@ -49,6 +52,9 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 		return nil, err
 	}
 	p.add(inferred)
+	if err := p.addPlaceholders(ctx, c, s); err != nil {
+		return nil, err
+	}
 	for _, stage := range []func(*plan.Bases) ([]config.Setting, error){
 		func(bases *plan.Bases) ([]config.Setting, error) {
 			return adopt.Copies(ctx, c.Repo, bases, func(p *plan.Package) bool { return !p.Excluded })
@@ -57,7 +63,11 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 			settings, p.Unconverted, err = adopt.Convert(bases.Project)
 			return settings, err
 		},
-		func(bases *plan.Bases) ([]config.Setting, error) { return adopt.Suggestions(ctx, c.Repo, bases) },
+		func(bases *plan.Bases) ([]config.Setting, error) {
+			settings, caveats, err := adopt.Suggestions(ctx, c.Repo, bases)
+			p.Caveats = append(p.Caveats, caveats...)
+			return settings, err
+		},
 	} {
 		bases, err := p.locate(c, s)
 		if err != nil {
@@ -128,6 +138,72 @@ func (p *Proposal) addListedPackages(ctx context.Context, c *Checkout, s *plan.F
 	return nil
 }
 
+// addPlaceholders proposes "version-from: tags". That changes the versions of the packages, so they are read again.
+func (p *Proposal) addPlaceholders(ctx context.Context, c *Checkout, s *plan.Facts) error {
+	pr, err := plan.Configure(p.config(), s)
+	if err != nil {
+		return err
+	}
+	settings, err := adopt.Placeholders(ctx, c.Repo, pr)
+	if err != nil || settings == nil {
+		return err
+	}
+	p.add(settings)
+	return c.readPackages(ctx, NoRegistry{}, s, p.config())
+}
+
+// AddPublish proposes the block "publish". chosen has the settings that the user has asked for. The usual settings complete
+// them: for a pipeline as values, and otherwise as comments, which change no behavior. build is the command that builds
+// the packages, or "".
+func (p *Proposal) AddPublish(chosen []config.Setting, build string, forPipeline bool) error {
+	for _, s := range chosen {
+		if err := p.choose(s); err != nil {
+			return err
+		}
+	}
+	settings := p.config()
+	wasSuggested := bytes.Contains(p.old.Text(), []byte("publish:"))
+	for _, s := range adopt.UsualPublish(build) {
+		isChosen := slices.ContainsFunc(chosen, func(other config.Setting) bool { return slices.Equal(other.Key, s.Key) })
+		isReplaced := s.Key[1] == "push" && settings.Publish.PullRequest
+		if isChosen || isReplaced || settings.Has(s) || wasSuggested && !forPipeline {
+			continue
+		}
+		if forPipeline {
+			s.Evidence = "" // it would be wrong after a later choice
+		} else {
+			s.Weak = true
+		}
+		p.Settings = append(p.Settings, s)
+	}
+	p.Project.Config = p.config()
+	return nil
+}
+
+// choose proposes a setting of the block "publish", even if a comment declines it. It replaces another value in the file,
+// and either of push and pull-request replaces the other.
+func (p *Proposal) choose(s config.Setting) (err error) {
+	name := s.Key[1]
+	if err := s.Check(); err != nil {
+		return plan.Usagef("--%s: %v", name, err)
+	}
+	replaced := []config.Setting{s}
+	if rival := map[string]string{"push": "pull-request", "pull-request": "push"}[name]; rival != "" && s.Value == true {
+		replaced = append(replaced, config.Setting{Key: []string{"publish", rival}, Value: false})
+	}
+	for _, wanted := range replaced {
+		if p.old.Contradicts(wanted) {
+			if p.old, err = p.old.Without(wanted.Key); err != nil {
+				return err
+			}
+		}
+	}
+	if !p.old.Has(s) {
+		p.Settings = append(p.Settings, s)
+	}
+	return nil
+}
+
 // check returns an error if a release could not use the settings.
 func (p *Proposal) check(ctx context.Context, c *Checkout, s *plan.Facts) error {
 	settings := p.config()
@@ -150,10 +226,9 @@ func (p *Proposal) check(ctx context.Context, c *Checkout, s *plan.Facts) error 
 
 // Write adds the settings to tesd.yaml.
 func (p *Proposal) Write() error {
-	if len(p.Settings) == 0 {
+	if len(p.Settings) == 0 && bytes.Equal(p.old.Text(), p.oldText) {
 		return nil
 	}
-	old := p.old.Text()
 	if _, err := os.Lstat(filepath.Join(p.Root, config.FileName)); err == nil && p.old.Path == "" {
 		return fmt.Errorf(`%s configures "tesd serve"; give that file another name, and run this command again`, config.FileName)
 	}
@@ -161,5 +236,5 @@ func (p *Proposal) Write() error {
 	if err != nil {
 		return err
 	}
-	return workspace.Write(p.Root, []workspace.FileEdit{{Path: config.FileName, Old: old, New: text}})
+	return workspace.Write(p.Root, []workspace.FileEdit{{Path: config.FileName, Old: p.oldText, New: text}})
 }

@@ -52,6 +52,22 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	return []byte(text), before.verify([]byte(text), settings)
 }
 
+// Without returns the settings of the file without the line of a key, which must be alone on that line. No part of the key
+// may be the name of a package.
+func (c *Config) Without(key []string) (*Config, error) {
+	line := c.lines[joinKey(key)]
+	lines := slices.Collect(strings.Lines(string(c.text)))
+	if line > 0 && line <= len(lines) {
+		rest, err := Parse(c.Path, []byte(strings.Join(slices.Delete(lines, line-1, line), "")))
+		want := *c
+		want.valueOf(key).SetZero()
+		if err == nil && slices.Equal(flatten(reflect.ValueOf(*rest), ""), flatten(reflect.ValueOf(want), "")) {
+			return rest, nil
+		}
+	}
+	return nil, fmt.Errorf("%s:%d: the layout of the file does not allow tesd to replace %s; edit it by hand", FileName, line, strings.Join(key, "."))
+}
+
 // addTo adds lines to a valid text in which each line ends with LF.
 func addTo(text string, additions *addition) (_ string, err error) {
 	end := ""

@@ -89,14 +89,9 @@ func (c *Config) Has(s Setting) bool {
 	if !s.Item && c.lines[joinKey(s.Key)] > 0 {
 		return true
 	}
-	v := reflect.ValueOf(c).Elem()
-	for _, name := range s.Key {
-		if v.Kind() == reflect.Struct {
-			f, _ := fieldByKey(v.Type(), name)
-			v = v.FieldByIndex(f.Index)
-		} else if v = v.MapIndex(reflect.ValueOf(name)); !v.IsValid() {
-			return false
-		}
+	v := c.valueOf(s.Key)
+	if !v.IsValid() {
+		return false
 	}
 	if !s.Item {
 		return !v.IsZero()
@@ -107,6 +102,25 @@ func (c *Config) Has(s Setting) bool {
 		}
 	}
 	return false
+}
+
+// Contradicts reports whether c has another value for the key of a setting that is not an item.
+func (c *Config) Contradicts(s Setting) bool {
+	return c.Has(s) && flow(c.valueOf(s.Key)) != flow(reflect.ValueOf(s.Value))
+}
+
+// valueOf returns the value of a key, or the zero Value if a map lacks a part of the key.
+func (c *Config) valueOf(key []string) reflect.Value {
+	v := reflect.ValueOf(c).Elem()
+	for _, name := range key {
+		if v.Kind() == reflect.Struct {
+			f, _ := fieldByKey(v.Type(), name)
+			v = v.FieldByIndex(f.Index)
+		} else if v = v.MapIndex(reflect.ValueOf(name)); !v.IsValid() {
+			break
+		}
+	}
+	return v
 }
 
 // parent returns the key of the mapping or the list that gets the line of the setting.

@@ -46,6 +46,9 @@ func newSetup(pr *plan.Project) *setup {
 	return s
 }
 
+// BuildScript returns the shell command that runs the build scripts of a project, or "" if it has none.
+func BuildScript(pr *plan.Project) string { return newSetup(pr).BuildScript() }
+
 func appendNew[T comparable](list []T, item T) []T {
 	if slices.Contains(list, item) {
 		return list

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -27,18 +28,24 @@ to tesd.yaml with the evidence for each setting. Review the file and commit it: 
 tesd follows the file and guesses nothing.
 
 It needs no cluster and no network. It keeps the values and comments of an existing file, and
-converts the settings of release-please, release-plz and Lerna. To decline a setting, comment
-it out.
+converts the settings of semantic-release, release-please, release-plz and Lerna. To decline a
+setting, comment it out.
+
+--upload, --push, --pull-request, --offline and --build go into the block "publish", so that a
+plain "tesd publish" uses them. They replace earlier values. Without these flags and --ci, that
+block is commented out.
 
 With --ci, it also writes a pipeline that checks pull requests and releases, and lists the
 secrets that the pipeline needs.`,
 		Example: `  tesd init
+  tesd init --upload --push --build "pnpm run build"
   tesd init --ci github --action acme/tesd@main --pull-request
   tesd init --check
   tesd init --schema > tesd.schema.json`,
 	}
 	c.Flags().BoolVar(&check, "check", false, "write nothing, and exit with 1 if the checkout has something that tesd.yaml does not cover")
 	c.Flags().BoolVar(&schema, "schema", false, "print a JSON Schema of tesd.yaml")
+	addPublishSettingFlags(c)
 	addPipelineFlags(c, &ci)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		if err := checkPipelineFlags(c, ci); err != nil {
@@ -46,6 +53,13 @@ secrets that the pipeline needs.`,
 		}
 		if check && schema {
 			return Usagef("--check and --schema cannot be combined")
+		}
+		chosen, err := publishSettings(c)
+		if err != nil {
+			return err
+		}
+		if chosen != nil && (check || schema) {
+			return Usagef("--%s writes a setting, so it cannot be combined with --check or --schema", chosen[0].Key[1])
 		}
 		if schema {
 			return a.Print("json", config.Schema(), nil)
@@ -57,15 +71,49 @@ secrets that the pipeline needs.`,
 		if check {
 			return a.checkSettings(proposal)
 		}
+		if err := proposal.AddPublish(chosen, pipeline.BuildScript(proposal.Project), ci.Kind != ""); err != nil {
+			return checkoutError(err)
+		}
 		if err := proposal.Write(); err != nil {
 			return err
 		}
 		if err := a.write([]byte(printable(describeProposal(proposal), '\n'))); err != nil || ci.Kind == "" {
 			return err
 		}
+		ci.PullRequest = isOn(c, "pull-request")
+		ci.Offline = isOn(c, "offline")
 		return a.writePipeline(proposal.Project, ci)
 	})
 }
+
+// addPublishSettingFlags adds the flags that "tesd init" writes into the block "publish".
+func addPublishSettingFlags(c *cobra.Command) {
+	c.Flags().Bool("upload", false, "set publish.upload: upload the packages with their package managers")
+	c.Flags().Bool("push", false, "set publish.push: push the release commit and the tags")
+	c.Flags().Bool("pull-request", false, "set publish.pull-request: release through a pull request, as a protected branch needs")
+	c.Flags().Bool("offline", false, "set publish.offline: release without a cluster")
+	c.Flags().String("build", "", "set publish.build: the shell command `SCRIPT` builds the packages; false if an earlier step does")
+}
+
+// publishSettings returns a setting for each of those flags that the command line has.
+func publishSettings(c *cobra.Command) (settings []config.Setting, err error) {
+	flags := c.Flags()
+	if isOn(c, "push") && isOn(c, "pull-request") {
+		return nil, Usagef("--push and --pull-request are mutually exclusive")
+	}
+	for _, name := range []string{"upload", "push", "pull-request", "offline"} {
+		if flags.Changed(name) {
+			settings = append(settings, config.Setting{Key: []string{"publish", name}, Value: isOn(c, name)})
+		}
+	}
+	if build := flags.Lookup("build"); build.Changed {
+		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: cmp.Or(build.Value.String(), config.Off)})
+	}
+	return settings, nil
+}
+
+// isOn reports whether a boolean flag is true.
+func isOn(c *cobra.Command, flag string) bool { return c.Flags().Lookup(flag).Value.String() == "true" }
 
 // checkSettings returns an error that lists the settings which tesd.yaml lacks. Weak ones do not count.
 func (a *App) checkSettings(p *checkout.Proposal) error {

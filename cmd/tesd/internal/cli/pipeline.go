@@ -16,8 +16,6 @@ import (
 func addPipelineFlags(c *cobra.Command, o *pipeline.Options) {
 	c.Flags().StringVar(&o.Kind, "ci", "", "also write a pipeline for this `system`: github, gitlab or gitea")
 	c.Flags().StringVar(&o.Action, "action", "", "with --ci github or gitea, take the action from this copy of tesd's repository: `OWNER/NAME@REF`; on Gitea, its full URL")
-	c.Flags().BoolVar(&o.PullRequest, "pull-request", false, "with --ci, release through a pull request, as a protected branch needs")
-	c.Flags().BoolVar(&o.Offline, "offline", false, "with --ci, release without a cluster")
 }
 
 func checkPipelineFlags(c *cobra.Command, o pipeline.Options) error {
@@ -27,8 +25,6 @@ func checkPipelineFlags(c *cobra.Command, o pipeline.Options) error {
 		return Usagef("--action needs --ci github or --ci gitea")
 	case given("action") && !regexp.MustCompile(action).MatchString(o.Action):
 		return Usagef("--action is %q; want OWNER/NAME@REF, such as acme/tesd@main", o.Action)
-	case !given("ci") && (o.PullRequest || o.Offline):
-		return Usagef("--pull-request and --offline describe a pipeline, so they need --ci")
 	case !given("ci"):
 		return nil
 	case given("check"), given("schema"):

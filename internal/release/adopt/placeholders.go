@@ -1,0 +1,55 @@
+package adopt
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// Placeholders returns "version-from: tags" for the packages whose manifest had its current version at the latest release
+// tags, although these name other versions. Only "tesd init" applies this rule, because it changes what a release commits.
+func Placeholders(ctx context.Context, repo *git.Repo, pr *plan.Project) ([]config.Setting, error) {
+	latestTags := func(p *plan.Package) []plan.ReleaseTag {
+		return last(filter(outsideTags(pr, p), func(t plan.ReleaseTag) bool { return pr.History.Contains(t.Commit) }), sampledTags)
+	}
+	candidates := filter(pr.Packages, func(p *plan.Package) bool { return !p.TagsOnly && !p.Excluded })
+	files, err := (&inference{repo: repo}).readPast(ctx, candidates, latestTags)
+	if err != nil {
+		return nil, err
+	}
+
+	var settings []config.Setting
+	for _, p := range candidates {
+		tags := latestTags(p)
+		if !files.keptPlaceholder(p, tags) {
+			continue
+		}
+		settings = append(settings, config.Setting{
+			Key: keyOfPackage(p.ID, "version-from"), Value: workspace.FromTags,
+			Evidence: p.Manifest + " had the placeholder " + p.Version + " at the latest release tags, such as " + tags[len(tags)-1].Name + ".",
+		})
+	}
+	hasOtherVersions := slices.ContainsFunc(pr.Packages, func(p *plan.Package) bool { return p.Excluded && !p.TagsOnly })
+	if settings != nil && len(settings) == len(candidates) && !hasOtherVersions {
+		settings = settings[:1]
+		settings[0].Key = []string{"version-from"}
+	}
+	return settings, nil
+}
+
+// keptPlaceholder reports whether p had its current version at each of the tags, and that version is a placeholder. A
+// version that differs from only one tag may have been forgotten once, unless it is 0.0.0 with or without a suffix.
+func (files pastFiles) keptPlaceholder(p *plan.Package, tags []plan.ReleaseTag) bool {
+	for _, tag := range tags {
+		if files.version(p, tag.Commit).Compare(declared(p)) != 0 {
+			return false
+		}
+	}
+	differences := len(tags) - files.matched(p, tags...)
+	return differences >= precedents || differences > 0 && strings.HasPrefix(p.Version, "0.0.0")
+}
