@@ -36,7 +36,7 @@ func (a *App) checkoutOptions(o publish.Options, c *client.Client, args []string
 	o.Logf = func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		if _, repeated := said.LoadOrStore(text, true); !repeated {
-			a.tell("tesd: %s\n", printable(text, '\n'))
+			a.tell("tesd: %s\n", printable(text, '\n', '\t'))
 		}
 	}
 	return o

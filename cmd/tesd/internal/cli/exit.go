@@ -120,7 +120,7 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	} else if errors.Is(err, context.Canceled) {
 		a.tell("tesd: interrupted\n")
 	} else {
-		a.tell("tesd: %s\n", printable(a.escape(err.Error()), '\n'))
+		a.tell("tesd: %s\n", printable(a.escape(err.Error()), '\n', '\t'))
 	}
 	_, fromJob := errors.AsType[*jobError](err)
 	if e, ok := errors.AsType[*codeError](err); ok && e.code == ExitUsage && !fromJob {

@@ -18,6 +18,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/tesd/tesd/internal/lazyregexp"
 )
 
 // ErrNoRepository means that a directory is not in a git work tree.
@@ -88,9 +90,17 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	readErr := read(bufio.NewReaderSize(stdout, 64<<10))
 	stdout.Close()
 	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a hook may leave a daemon behind
-		return cmp.Or[error](ctx.Err(), &failure{subcommand(args), cmp.Or(strings.TrimSpace(stderr.String()), err.Error()), cmd.ProcessState.ExitCode()})
+		return cmp.Or[error](ctx.Err(), &failure{subcommand(args), cmp.Or(plainText(stderr.String()), err.Error()), cmd.ProcessState.ExitCode()})
 	}
 	return readErr
+}
+
+// decoration matches what ssh and hooks print for a terminal: carriage returns and colors.
+var decoration = lazyregexp.New(`\r|\x1b\[[0-9;]*[mK]`)
+
+// plainText returns the output of git or of a hook as a part of an error message.
+func plainText(output string) string {
+	return strings.TrimSpace(decoration.ReplaceAllString(output, ""))
 }
 
 // subcommand returns the first argument that is not a setting.

@@ -8,8 +8,13 @@ import (
 	"strings"
 )
 
-// tagsPerPush keeps the command line of a push short enough for every system.
-const tagsPerPush = 200
+// GitHub starts no workflows for a push of more than three tags, and GitLab starts at most four pipelines. So tags are
+// pushed in small batches, unless there are so many that the pushes would take minutes.
+const (
+	smallTagBatch     = 3
+	maxInSmallBatches = 60
+	largeTagBatch     = 200 // keeps the command line short enough for every system
+)
 
 // DefaultRemote is the name of the remote, unless [Repo.WithRemote] chooses another.
 const DefaultRemote = "origin"
@@ -117,19 +122,31 @@ func (r *Repo) OriginContains(ctx context.Context, branch, commit string) bool {
 	return r.Contains(ctx, r.trackingRefs()+branch, commit)
 }
 
-// PushTags pushes tags to the remote. It moves none that exists there.
-func (r *Repo) PushTags(ctx context.Context, names []string) (err error) {
-	for batch := range slices.Chunk(names, tagsPerPush) {
+// PushTags pushes tags to the remote. It moves none that exists there. A tag that the remote refuses does not keep back
+// the others.
+func (r *Repo) PushTags(ctx context.Context, names []string) error {
+	size := smallTagBatch
+	if len(names) > maxInSmallBatches {
+		size = largeTagBatch
+	}
+	var failures []error
+	for batch := range slices.Chunk(names, size) {
 		var refs []string
 		for _, name := range batch {
 			refs = append(refs, "refs/tags/"+name)
 		}
-		err = errors.Join(err, r.push(ctx, refs...))
+		if err := r.push(ctx, refs...); err != nil {
+			failures = append(failures, err)
+		}
 	}
-	return err
+	return errors.Join(slices.CompactFunc(failures, func(a, b error) bool { return a.Error() == b.Error() })...)
 }
 
+// push adds the standard output to its error. With --quiet, only the hook pre-push writes there.
 func (r *Repo) push(ctx context.Context, refspecs ...string) error {
-	_, err := r.run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", r.remote}, refspecs...)...)
+	out, err := r.run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", r.remote}, refspecs...)...)
+	if out = plainText(out); err != nil && out != "" {
+		return fmt.Errorf("%w\nThe hook pre-push has printed:\n%s", err, out)
+	}
 	return err
 }
