@@ -41,6 +41,7 @@ esac
 //
 //	forge KIND             starts a stand-in for github or gitlab that hosts the origin
 //	forge-fails METHOD N   makes it answer such requests with the status N; 0 ends that
+//	forge-draft TAG NOTES  adds a draft to it
 //	forge-state            prints its releases and pull requests
 //	merge N ARGS…          merges a pull request in a new clone with "git merge ARGS…", and pushes
 //	uploaded LINE…         checks the uploads since the last check, in any order
@@ -55,7 +56,7 @@ func TestUpload(t *testing.T) {
 		"tesd": uploadScript.tesd, "exits": uploadScript.exits, "plans": uploadScript.plans, "git": uploadScript.git,
 		"init": uploadScript.init, "clone": uploadScript.clone, "commit": uploadScript.commit, "changeset": uploadScript.changeset,
 		"forge": uploadScript.forge, "forge-fails": uploadScript.forgeFails, "forge-state": uploadScript.forgeState,
-		"merge": uploadScript.merge, "uploaded": uploadScript.uploaded,
+		"forge-draft": uploadScript.forgeDraft, "merge": uploadScript.merge, "uploaded": uploadScript.uploaded,
 	} {
 		commands[name] = func(ts *testscript.TestScript, negated bool, args []string) {
 			if negated {
@@ -112,10 +113,18 @@ func (s uploadScript) forgeFails(args ...string) {
 	})
 }
 
+func (s uploadScript) forgeDraft(args ...string) {
+	s.standIn.AddRelease(forgetest.Release{Tag: args[0], Notes: args[1], Draft: true})
+}
+
 func (s uploadScript) forgeState(...string) {
 	out := s.Stdout()
 	for _, r := range s.standIn.Releases() {
-		fmt.Fprintf(out, "release %s prerelease=%v latest=%v %q\n", r.Tag, r.Prerelease, r.Latest, r.Notes)
+		kind := "release"
+		if r.Draft {
+			kind = "draft"
+		}
+		fmt.Fprintf(out, "%s %s prerelease=%v latest=%v %q\n", kind, r.Tag, r.Prerelease, r.Latest, r.Notes)
 	}
 	for i, p := range s.standIn.Pulls() {
 		fmt.Fprintf(out, "pull %d closed=%v %s: %q\n", i+1, p.Closed, p.Title, p.Body)

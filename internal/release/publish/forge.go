@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
@@ -15,20 +17,24 @@ import (
 )
 
 // openForge returns the forge that hosts the remote, once it has accepted the token. The error can be [forge.ErrUnavailable].
-func openForge(ctx context.Context, c *checkout.Checkout) (forge.Forge, error) {
+// wait is the most that the run spends on its rate limits.
+func openForge(ctx context.Context, c *checkout.Checkout, wait time.Duration) (forge.Forge, error) {
 	origin, err := c.Repo.Origin(ctx)
 	if err != nil {
 		return nil, err
 	}
 	f, err := forge.Open(forge.Options{
 		Remote: origin.URL, RemoteName: c.Repo.RemoteName(), Repository: c.Config.Repository, Kind: c.Config.Forge,
-		Getenv: c.Repo.Getenv, Logf: c.Logf,
+		Getenv: c.Repo.Getenv, Logf: c.Logf, Wait: wait,
 	})
 	if err != nil {
 		return nil, err
 	}
 	if err := f.Check(ctx); err != nil {
 		return nil, fmt.Errorf("checking the forge: %w", err)
+	}
+	if _, hasDrafts := f.(forge.Drafter); !hasDrafts && c.Config.ForgeReleases == config.Draft {
+		c.Logf("%s: GitLab has no drafts, so its releases are visible at once; files can still be attached to them", c.Config.Position("forge-releases"))
 	}
 	return f, nil
 }
@@ -38,6 +44,19 @@ const maxRefusals = 3
 
 func (p *pushDelivery) wantsPages() bool {
 	return p.checkout.Config.ForgeReleases != config.Off
+}
+
+// keepDrafts keeps a forge from publishing the drafts of the tags that this run has just pushed.
+func (p *pushDelivery) keepDrafts(ctx context.Context, pushed []string) error {
+	drafter, ok := p.forge.(forge.Drafter)
+	if !ok || p.checkout.Config.ForgeReleases != config.Draft {
+		return nil
+	}
+	pushed = slices.DeleteFunc(pushed, p.branch.remote.Lacks) // the remote has refused these
+	if err := drafter.KeepDrafts(ctx, pushed); err != nil {
+		return fmt.Errorf("the tags are pushed, but the forge may have published their drafts; check that, and run the command again: %w", err)
+	}
+	return nil
 }
 
 // createPages creates the releases that the forge lacks for the tags of one commit. The remote must have the tags, because
@@ -50,24 +69,90 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	if err != nil {
 		return false, err
 	}
+	head, err := p.checkout.Repo.Resolve(ctx, "HEAD")
+	if err != nil {
+		return false, err
+	}
+	w := pageWriter{forge: p.forge, logf: p.checkout.Logf, isOwn: head == tags[0].Commit}
+	if drafter, ok := p.forge.(forge.Drafter); ok {
+		w.drafter = drafter
+		w.drafts = sync.OnceValues(func() (map[string]forge.Draft, error) { return drafter.Drafts(ctx) })
+	}
 	var refusals []error
 	for _, group := range groupTags(tags) {
 		r := forgeRelease(group, messages)
-		exists, err := p.forge.HasRelease(ctx, r.Tag)
-		if err == nil && !exists {
-			err = p.forge.CreateRelease(ctx, r)
-		}
-		if err != nil {
+		r.Draft = w.drafter != nil && p.checkout.Config.ForgeReleases == config.Draft
+		if written, err := w.write(ctx, r); err != nil {
 			refusals = append(refusals, fmt.Errorf("%s is released and pushed, but the forge lacks its release; run the command again: %w", r.Tag, err))
-		} else if !exists {
+		} else if written {
 			created = true
-			p.checkout.Logf("created the release %s on the forge", r.Tag)
 		}
 		if len(refusals) == maxRefusals {
 			break
 		}
 	}
 	return created, errors.Join(refusals...)
+}
+
+// A pageWriter writes the pages of the tags of one commit.
+type pageWriter struct {
+	forge   forge.Forge
+	drafter forge.Drafter                          // nil if the forge has no drafts
+	drafts  func() (map[string]forge.Draft, error) // asks the forge only once
+	logf    func(format string, args ...any)
+	isOwn   bool // the commit is the one that this run releases
+}
+
+// write gives a tag its page, unless it has one. It reports whether it has changed anything.
+func (w pageWriter) write(ctx context.Context, r forge.Release) (bool, error) {
+	if exists, err := w.forge.HasRelease(ctx, r.Tag); exists || err != nil {
+		return false, err
+	}
+	if w.drafter != nil {
+		drafts, err := w.drafts()
+		if draft, ok := drafts[r.Tag]; ok {
+			return w.useDraft(ctx, draft, r)
+		}
+		if err != nil && r.Draft { // each run would add another draft
+			return false, err
+		} else if err != nil {
+			w.logf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
+		}
+	}
+	if err := w.forge.CreateRelease(ctx, r); err != nil {
+		return false, err
+	}
+	if r.Draft {
+		w.logf("created the release %s on the forge, as a draft", r.Tag)
+	} else {
+		w.logf("created the release %s on the forge", r.Tag)
+	}
+	return true, nil
+}
+
+// useDraft makes an existing draft the page of its tag. A title or notes that the draft has stay as they are.
+func (w pageWriter) useDraft(ctx context.Context, draft forge.Draft, r forge.Release) (bool, error) {
+	if !w.isOwn { // somebody may have turned the page back into a draft, to hide it
+		if !r.Draft {
+			w.logf("the earlier release %s is a draft on the forge, and stays one until you publish it there", r.Tag)
+		}
+		return false, nil
+	}
+	r.Title = cmp.Or(draft.Title, r.Title)
+	r.Notes = cmp.Or(draft.Notes, r.Notes)
+	if r.Draft && r.Notes == draft.Notes {
+		w.logf("the forge already has a draft of the release %s", r.Tag)
+		return false, nil
+	}
+	if err := w.drafter.UpdateDraft(ctx, draft.ID, r); err != nil {
+		return false, err
+	}
+	if r.Draft {
+		w.logf("added the notes to the draft of the release %s on the forge", r.Tag)
+	} else {
+		w.logf("published the draft of the release %s on the forge", r.Tag)
+	}
+	return true, nil
 }
 
 // groupTags returns one list of tags for each group of packages. The first tag of a list gets the page of the group, and

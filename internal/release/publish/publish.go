@@ -97,7 +97,7 @@ func Publish(ctx context.Context, o Options, runner Runner) (*Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		d = &pushDelivery{localDelivery: localDelivery{c}, branch: branch}
+		d = &pushDelivery{localDelivery: localDelivery{c}, branch: branch, wait: o.Wait}
 	}
 	l, err := openLedger(ctx, c, o)
 	if err != nil {

@@ -104,7 +104,7 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 		return nil, plan.Conflictf("%s is the branch of a release pull request; run the command on the branch that it targets", p.branch.name)
 	}
 	p.branches = forge.Branches{Head: releaseBranchPrefix + p.branch.name, Base: p.branch.name}
-	if p.forge, err = openForge(ctx, c); errors.Is(err, forge.ErrUnavailable) {
+	if p.forge, err = openForge(ctx, c, o.Wait); errors.Is(err, forge.ErrUnavailable) {
 		return nil, fmt.Errorf("--pull-request needs a forge, but %w", err)
 	} else if err != nil {
 		return nil, err

@@ -18,7 +18,8 @@ import (
 type pushDelivery struct {
 	localDelivery
 	branch *remoteBranch
-	forge  forge.Forge // nil if there is none
+	forge  forge.Forge   // nil if there is none
+	wait   time.Duration // for the rate limits of the forge
 }
 
 func (p *pushDelivery) fetch(ctx context.Context) (*git.Remote, error) { return p.branch.fetch(ctx) }
@@ -79,7 +80,7 @@ func (p *pushDelivery) check(ctx context.Context) (err error) {
 	if p.forge != nil || !p.wantsPages() {
 		return nil
 	}
-	if p.forge, err = openForge(ctx, p.checkout); errors.Is(err, forge.ErrUnavailable) {
+	if p.forge, err = openForge(ctx, p.checkout, p.wait); errors.Is(err, forge.ErrUnavailable) {
 		p.checkout.Logf("creating no releases on a forge, because %v", err)
 		return nil
 	}
@@ -165,9 +166,14 @@ func (p *pushDelivery) sendMark(ctx context.Context, t plan.Trace) error {
 
 // sendTags pushes the tags that the remote lacks, and creates the pages that the forge lacks.
 func (p *pushDelivery) sendTags(ctx context.Context, tags []checkout.TaggedVersion) (changed bool, err error) {
-	changed = p.missingTags(tags) != nil
-	if err := p.pushTags(ctx, tags); err != nil {
-		refused := fmt.Errorf("the versions are released, but the tags %s are not pushed; run the command again to push them: %w", phrase.List(p.missingTags(tags)), err)
+	missing := p.missingTags(tags)
+	changed = missing != nil
+	pushErr := p.pushTags(ctx, tags)
+	if err := p.keepDrafts(ctx, missing); err != nil {
+		return false, errors.Join(pushErr, err)
+	}
+	if pushErr != nil {
+		refused := fmt.Errorf("the versions are released, but the tags %s are not pushed; run the command again to push them: %w", phrase.List(p.missingTags(tags)), pushErr)
 		_, err := p.createPages(ctx, slices.DeleteFunc(slices.Clone(tags), p.lacksTag))
 		return false, errors.Join(refused, err)
 	}

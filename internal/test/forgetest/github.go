@@ -3,6 +3,8 @@ package forgetest
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strconv"
 	"testing"
 	"unicode/utf8"
 )
@@ -35,9 +37,21 @@ func GitHub(t testing.TB) *StandIn {
 		case utf8.RuneCountInString(f["body"]) > 125_000:
 			invalid(w, "custom")
 		default:
-			s.releases = append(s.releases, Release{f["tag_name"], f["name"], f["body"], f["prerelease"] == "true", f["make_latest"] != "false"})
+			s.releases = append(s.releases, githubRelease(f))
 			reply(w, http.StatusCreated, object{"id": len(s.releases)})
 		}
+	})
+	mux.HandleFunc("GET "+repo+"/releases", func(w http.ResponseWriter, r *http.Request) {
+		all := []object{}
+		for i, release := range slices.Backward(s.releases) {
+			all = append(all, object{"id": i + 1, "tag_name": release.Tag, "name": release.Title, "body": release.Notes, "draft": release.Draft})
+		}
+		s.replyWithPage(w, r, all)
+	})
+	mux.HandleFunc("PATCH "+repo+"/releases/{id}", func(w http.ResponseWriter, r *http.Request) {
+		id, _ := strconv.Atoi(r.PathValue("id"))
+		s.releases[id-1] = githubRelease(fields(r))
+		reply(w, http.StatusOK, object{"id": id})
 	})
 	mux.HandleFunc("GET "+repo+"/pulls", func(w http.ResponseWriter, r *http.Request) {
 		s.listPulls(w, r, func(p Pull) bool {
@@ -64,4 +78,12 @@ func GitHub(t testing.TB) *StandIn {
 		reply(w, http.StatusOK, describe(number))
 	})
 	return s
+}
+
+// githubRelease returns the release that the fields of a request describe.
+func githubRelease(f map[string]string) Release {
+	return Release{
+		Tag: f["tag_name"], Title: f["name"], Notes: f["body"],
+		Prerelease: f["prerelease"] == "true", Latest: f["make_latest"] != "false", Draft: f["draft"] == "true",
+	}
 }

@@ -31,6 +31,7 @@ type StandIn struct {
 type Release struct {
 	Tag, Title, Notes  string
 	Prerelease, Latest bool
+	Draft              bool
 }
 
 // A Pull is a pull request that a stand-in has stored. Its number is its position, counted from 1.
@@ -79,6 +80,13 @@ func (s *StandIn) Pulls() []Pull {
 	return slices.Clone(s.pulls)
 }
 
+// AddRelease stores a release that somebody else has created.
+func (s *StandIn) AddRelease(r Release) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.releases = append(s.releases, r)
+}
+
 // AddPull stores a pull request that somebody else has opened.
 func (s *StandIn) AddPull(p Pull) {
 	s.mu.Lock()
@@ -113,7 +121,7 @@ func fields(r *http.Request) map[string]string {
 }
 
 func (s *StandIn) hasRelease(tag string) bool {
-	return slices.ContainsFunc(s.releases, func(r Release) bool { return r.Tag == tag })
+	return slices.ContainsFunc(s.releases, func(r Release) bool { return r.Tag == tag && !r.Draft })
 }
 
 func (s *StandIn) getRelease(w http.ResponseWriter, r *http.Request) {
@@ -152,6 +160,11 @@ func (s *StandIn) listPulls(w http.ResponseWriter, r *http.Request, matches func
 			all = append(all, describe(i+1))
 		}
 	}
+	s.replyWithPage(w, r, all)
+}
+
+// replyWithPage answers with the page of a list that a request asks for.
+func (s *StandIn) replyWithPage(w http.ResponseWriter, r *http.Request, all []object) {
 	page, _ := strconv.Atoi(r.FormValue("page"))
 	page = max(page, 1)
 	if page*pageSize < len(all) {

@@ -16,12 +16,11 @@ import (
 
 const (
 	requestTimeout = 30 * time.Second
-	maxAttempts    = 4
+	maxAttempts    = 4                      // while the server fails
 	firstBackoff   = 500 * time.Millisecond // doubles with each attempt
-	maxWait        = 2 * time.Minute        // for the end of a rate limit
 	maxResponse    = 32 << 20
 	maxMessage     = 300 // bytes of a forge's error message
-	maxPages       = 20  // of pull requests, latest first
+	maxPages       = 20  // of pull requests or releases, latest first
 )
 
 // An api sends the requests of one forge.
@@ -30,6 +29,9 @@ type api struct {
 	token  string
 	header http.Header
 	logf   func(format string, args ...any)
+	sleep  func(context.Context, time.Duration) error
+
+	patience time.Duration // how much longer all requests together may wait for rate limits
 }
 
 // object is the body of a request.
@@ -48,42 +50,50 @@ func hasStatus(err error, status int) bool {
 	return ok && e.status == status
 }
 
+// A request is a call of the API.
+type request struct {
+	method string
+	path   string // escaped
+	body   object
+	once   bool // a failure of the server is final, because a second request could create a second object
+}
+
 // call sends a request to a path, which must be escaped, and decodes the response into result.
 func (a *api) call(ctx context.Context, method, path string, body object, result any) error {
-	_, err := a.exchange(ctx, method, path, body, result)
+	_, err := a.exchange(ctx, request{method: method, path: path, body: body}, result)
 	return err
 }
 
 // exchange is like call, and also returns the header of the response. It waits for rate limits, and repeats a request after
 // a failure of the server. That is safe because forges refuse a second release of a tag and a second pull request of a branch.
-func (a *api) exchange(ctx context.Context, method, path string, body object, result any) (header http.Header, err error) {
+func (a *api) exchange(ctx context.Context, r request, result any) (header http.Header, err error) {
 	defer func() {
-		if route, _, _ := strings.Cut(path, "?"); err != nil {
-			err = fmt.Errorf("%s %s%s: %w", method, a.root, route, err)
+		if route, _, _ := strings.Cut(r.path, "?"); err != nil {
+			err = fmt.Errorf("%s %s%s: %w", r.method, a.root, route, err)
 		}
 	}()
-	for attempt, backoff := 1, firstBackoff; ; attempt, backoff = attempt+1, 2*backoff {
-		resp, text, err := a.send(ctx, method, path, body)
-		if err != nil {
+	var limits, failures int // so far
+	for {
+		resp, text, err := a.send(ctx, r.method, r.path, r.body)
+		switch {
+		case err != nil:
 			return nil, err
-		}
-		if resp.StatusCode/100 == 2 {
+		case resp.StatusCode/100 == 2:
 			if json.Unmarshal(text, result) != nil {
 				return nil, fmt.Errorf("the response (%s) is not what the forge's API sends", resp.Header.Get("Content-Type"))
 			}
 			return resp.Header, nil
+		case isRateLimit(resp, text):
+			err = a.awaitLimit(ctx, limitPause(resp.Header, limits), a.refusal(resp, text))
+			limits++
+		case resp.StatusCode >= http.StatusInternalServerError && !r.once && failures+1 < maxAttempts:
+			err = a.sleep(ctx, firstBackoff<<failures)
+			failures++
+		default:
+			err = a.refusal(resp, text)
 		}
-		wait, retry := retryDelay(resp, backoff)
-		if !retry || attempt == maxAttempts || wait > maxWait {
-			return nil, a.refusal(resp, text)
-		}
-		if wait > backoff {
-			a.logf("%s limits the rate of requests; waiting for %v", a.root.Host, wait.Round(time.Second))
-		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err != nil {
+			return nil, err
 		}
 	}
 }
@@ -115,21 +125,6 @@ func (a *api) send(ctx context.Context, method, path string, body object) (*http
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	return resp, text, err
-}
-
-// retryDelay reports whether and when a request that has failed should be repeated.
-func retryDelay(resp *http.Response, backoff time.Duration) (time.Duration, bool) {
-	limited := resp.StatusCode == http.StatusTooManyRequests
-	if !limited && resp.StatusCode != http.StatusForbidden { // GitHub uses either for its limits
-		return backoff, resp.StatusCode >= http.StatusInternalServerError
-	}
-	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
-		return time.Duration(seconds) * time.Second, true
-	}
-	if reset, err := strconv.ParseInt(resp.Header.Get("X-RateLimit-Reset"), 10, 64); err == nil && resp.Header.Get("X-RateLimit-Remaining") == "0" {
-		return time.Until(time.Unix(reset, 0)), true
-	}
-	return backoff, limited
 }
 
 // refusal describes an unsuccessful response. It quotes only JSON, because an error page is of no use in a log.
@@ -167,7 +162,7 @@ func find[T any](ctx context.Context, a *api, path string, query url.Values, mat
 	for page := 1; page <= maxPages; page++ {
 		query.Set("page", strconv.Itoa(page))
 		var items []*T
-		header, err := a.exchange(ctx, http.MethodGet, path+"?"+query.Encode(), nil, &items)
+		header, err := a.exchange(ctx, request{method: http.MethodGet, path: path + "?" + query.Encode()}, &items)
 		if err != nil {
 			return nil, err
 		}

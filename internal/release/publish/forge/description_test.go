@@ -26,7 +26,7 @@ func TestRequestsMatchGitHubsDescription(t *testing.T) {
 	description, err := openapi3.NewLoader().LoadFromFile(name)
 	must(t, err)
 	routes := http.NewServeMux()
-	for _, path := range []string{"", "/releases", "/releases/tags/{tag}", "/pulls", "/pulls/{pull_number}"} {
+	for _, path := range []string{"", "/releases", "/releases/{release_id}", "/releases/tags/{tag}", "/pulls", "/pulls/{pull_number}"} {
 		item := description.Paths.Value("/repos/{owner}/{repo}" + path)
 		for method, operation := range item.Operations() {
 			routes.HandleFunc(method+" /api/v3/repos/{owner}/{repo}"+path, func(_ http.ResponseWriter, r *http.Request) { validate(t, operation, r) })

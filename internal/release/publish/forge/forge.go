@@ -22,7 +22,7 @@ type Forge interface {
 	// Check returns an error if the forge cannot be reached or refuses the token.
 	Check(ctx context.Context) error
 
-	// HasRelease reports whether a tag has a release.
+	// HasRelease reports whether a tag has a release that is not a draft.
 	HasRelease(ctx context.Context, tag string) (bool, error)
 
 	// CreateRelease creates the release of a tag that has been pushed. It leaves an existing release as it is.
@@ -42,6 +42,27 @@ type Forge interface {
 	ClosePullRequest(ctx context.Context, number int) error
 }
 
+// A Drafter is a [Forge] on which a release can be a draft.
+type Drafter interface {
+	// Drafts returns the drafts by their tags, which need not exist yet.
+	Drafts(ctx context.Context) (map[string]Draft, error)
+
+	// KeepDrafts makes sure that a push of new tags, which has just ended, publishes none of their drafts. That includes the
+	// drafts that are created next. The tags are in the order of the push.
+	KeepDrafts(ctx context.Context, tags []string) error
+
+	// UpdateDraft replaces a draft with a release, and keeps its files. That publishes it, unless r is a draft too.
+	UpdateDraft(ctx context.Context, id int64, r Release) error
+}
+
+// A Draft is a release that only the people who may write to the repository see.
+type Draft struct {
+	ID    int64
+	Tag   string `json:"tag_name"`
+	Title string `json:"name"`
+	Notes string `json:"body"`
+}
+
 // A Release is the page of a tag. Notes above the forge's limit are cut.
 type Release struct {
 	Tag        string
@@ -49,6 +70,7 @@ type Release struct {
 	Notes      string
 	Prerelease bool
 	Backport   bool // a higher version exists, which stays the latest release where the forge can tell them apart
+	Draft      bool // only a [Drafter] obeys it
 }
 
 // Branches are the two ends of a pull request.

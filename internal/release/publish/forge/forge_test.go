@@ -1,12 +1,15 @@
 package forge_test
 
 import (
+	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/tesd/tesd/internal/release/publish/forge"
@@ -15,9 +18,20 @@ import (
 
 func open(t *testing.T, kind, server, token string) forge.Forge {
 	t.Helper()
-	f, err := forge.Open(forge.Options{Remote: server + "/acme/ui.git", Kind: kind, Logf: t.Logf, Getenv: func(name string) string {
-		return map[string]string{forge.TokenVariable: token}[name]
-	}})
+	return openWithPauses(t, kind, server, token, new([]time.Duration))
+}
+
+// openWithPauses returns a forge that may wait for five minutes. It only notes its pauses.
+func openWithPauses(t *testing.T, kind, server, token string, pauses *[]time.Duration) forge.Forge {
+	t.Helper()
+	f, err := forge.Open(forge.Options{
+		Remote: server + "/acme/ui.git", Kind: kind, Logf: t.Logf, Wait: 5 * time.Minute,
+		Getenv: func(name string) string { return map[string]string{forge.TokenVariable: token}[name] },
+		Sleep: func(_ context.Context, d time.Duration) error {
+			*pauses = append(*pauses, d)
+			return nil
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,6 +61,10 @@ func useEverything(t *testing.T, kind string, s *forgetest.StandIn) {
 	if all := s.Releases(); len(all) != 1 || all[0].Latest || !utf8.ValidString(all[0].Notes) ||
 		!strings.HasSuffix(all[0].Notes, "bytes\n```\n\n… The rest is in the changelog.") {
 		t.Fatalf("the releases are %.200v", all)
+	}
+
+	if drafter, ok := f.(forge.Drafter); ok {
+		useDrafts(t, f, drafter)
 	}
 
 	b := forge.Branches{Head: "tesd/release/main", Base: "main"}
@@ -83,6 +101,24 @@ func useEverything(t *testing.T, kind string, s *forgetest.StandIn) {
 	}
 }
 
+// useDrafts creates a draft, moves it to a later page of the list, and publishes it.
+func useDrafts(t *testing.T, f forge.Forge, drafter forge.Drafter) {
+	ctx := t.Context()
+	for _, r := range []forge.Release{{Tag: "v2", Notes: "early", Draft: true}, {Tag: "v3"}, {Tag: "v4"}} {
+		must(t, f.CreateRelease(ctx, r))
+	}
+	drafts, err := drafter.Drafts(ctx)
+	if must(t, err); len(drafts) != 1 || drafts["v2"].Notes != "early" {
+		t.Fatalf("the drafts are %v", drafts)
+	}
+	for _, want := range []bool{false, true} {
+		if has, err := f.HasRelease(ctx, "v2"); has != want || err != nil {
+			t.Fatalf("HasRelease() = %v, %v", has, err)
+		}
+		must(t, drafter.UpdateDraft(ctx, drafts["v2"].ID, forge.Release{Tag: "v2"}))
+	}
+}
+
 func TestGitHub(t *testing.T) { useEverything(t, forge.GitHub, forgetest.GitHub(t)) }
 
 func TestGitLab(t *testing.T) { useEverything(t, forge.GitLab, forgetest.GitLab(t)) }
@@ -104,15 +140,22 @@ func TestFailuresOfTheServer(t *testing.T) {
 		body   string
 		times  int
 		want   string // in the error; empty for success
+		pauses string
+		draft  bool
 	}{
-		"short rate limit":     {429, http.Header{"Retry-After": {"0"}}, "", 3, ""},
-		"endless rate limit":   {429, http.Header{"Retry-After": {"0"}}, "", 9, "429 Too Many Requests"},
-		"long rate limit":      {403, http.Header{"Retry-After": {"3600"}}, `{"message": "secondary rate limit"}`, 1, "secondary rate limit"},
-		"rate limit has ended": {403, http.Header{"X-Ratelimit-Remaining": {"0"}, "X-Ratelimit-Reset": {"1"}}, "", 1, ""},
-		"no permission":        {403, nil, `{"message": "not accessible"}`, 1, "not accessible"},
-		"echoed token":         {401, nil, `{"message": "bad ` + forgetest.Token + `"}`, 1, `"bad ***"}; the token is not valid`},
-		"login page":           {200, http.Header{"Content-Type": {"text/html"}}, "<html>", 1, "the response (text/html) is not"},
-		"redirect":             {307, http.Header{"Location": {elsewhere.URL}}, "", 1, "never sent across a redirect"},
+		"short rate limit":        {status: 429, header: http.Header{"Retry-After": {"20"}}, times: 6, pauses: "20s 20s 20s 20s 20s 32s"},
+		"endless rate limit":      {status: 429, header: http.Header{"Retry-After": {"100"}}, times: 9, want: "would exceed --wait", pauses: "1m40s 1m40s 1m40s"},
+		"long rate limit":         {status: 403, header: http.Header{"Retry-After": {"3600"}}, times: 1, want: "a pause of 1h0m0s would exceed --wait"},
+		"rate limit until a date": {status: 429, header: http.Header{"Retry-After": {"Sun, 06 Nov 1994 08:49:37 GMT"}}, times: 1, pauses: "1s"},
+		"rate limit has ended":    {status: 403, header: http.Header{"X-Ratelimit-Remaining": {"0"}, "X-Ratelimit-Reset": {"1"}}, times: 2, pauses: "1s 2s"},
+		"secondary rate limit":    {status: 403, body: `{"message": "a secondary rate limit"}`, times: 2, pauses: "1m0s 2m0s"},
+		"bare rate limit":         {status: 429, times: 1, pauses: "1m0s", draft: true},
+		"broken server":           {status: 502, times: 9, want: "502", pauses: "500ms 1s 2s"},
+		"draft may exist":         {status: 502, times: 1, want: "502", draft: true},
+		"no permission":           {status: 403, body: `{"message": "not accessible"}`, times: 1, want: "not accessible"},
+		"echoed token":            {status: 401, body: `{"message": "bad ` + forgetest.Token + `"}`, times: 1, want: `"bad ***"}; the token is not valid`},
+		"login page":              {status: 200, header: http.Header{"Content-Type": {"text/html"}}, body: "<html>", times: 1, want: "the response (text/html) is not"},
+		"redirect":                {status: 307, header: http.Header{"Location": {elsewhere.URL}}, times: 1, want: "never sent across a redirect"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := forgetest.GitHub(t)
@@ -127,7 +170,11 @@ func TestFailuresOfTheServer(t *testing.T) {
 				io.WriteString(w, c.body)
 				return true
 			})
-			err := open(t, forge.GitHub, s.URL, forgetest.Token).CreateRelease(t.Context(), forge.Release{Tag: "v1"})
+			var pauses []time.Duration
+			err := openWithPauses(t, forge.GitHub, s.URL, forgetest.Token, &pauses).CreateRelease(t.Context(), forge.Release{Tag: "v1", Draft: c.draft})
+			if fmt.Sprint(pauses) != "["+c.pauses+"]" {
+				t.Errorf("the pauses are %v, want %s", pauses, c.pauses)
+			}
 			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

@@ -5,15 +5,19 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 )
 
 // giteaMaxNotes is the size of the column for notes in MySQL, the smallest among Gitea's databases.
 const giteaMaxNotes = 65_535
 
-// giteaLastPause ends the wait for a new repository. Gitea counts it as empty, and so has no pull requests, until a
-// background task has seen the first push.
+// giteaLastPause ends a wait for the background task in which Gitea processes a push. Until that task has seen the first
+// push, Gitea counts a repository as empty, and so has no pull requests.
 const giteaLastPause = 8 * time.Second
+
+// giteaTaskEnd is the time that the task gets to finish, after it has shown a sign of its work.
+const giteaTaskEnd = time.Second
 
 // gitea has only the calls in which Gitea's API differs from GitHub's, on which it is modeled.
 type gitea struct{ *github }
@@ -24,10 +28,60 @@ func newGitea(a *api, project string) gitea {
 	return g
 }
 
+func giteaFields(r Release) object {
+	return object{
+		"tag_name": r.Tag, "name": cutTitle(r.Title), "body": cutText(r.Notes, giteaMaxNotes), "draft": r.Draft,
+		"prerelease": r.Prerelease,
+	}
+}
+
+func (g gitea) Drafts(ctx context.Context) (map[string]Draft, error) {
+	return g.listDrafts(ctx, url.Values{"draft": {"true"}, "limit": {"50"}})
+}
+
+// KeepDrafts waits until Gitea has processed the push, because Gitea then publishes each draft of a new tag. A new tag
+// cannot have had any other release, so those that it has afterwards become drafts again.
+func (g gitea) KeepDrafts(ctx context.Context, tags []string) error {
+	if len(tags) == 0 {
+		return nil
+	}
+	for pause := firstBackoff; pause <= giteaLastPause && !g.hasSeenTag(ctx, tags[len(tags)-1]); pause *= 2 {
+		if err := g.sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+	if err := g.sleep(ctx, giteaTaskEnd); err != nil {
+		return err
+	}
+	for _, tag := range tags {
+		published, err := g.publishedRelease(ctx, tag)
+		if published != nil {
+			err = g.editRelease(ctx, published.ID, object{"draft": true})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasSeenTag reports whether the latest activities of the repository mention a tag. They are the only sign in the API that
+// Gitea processes a push. Not every token may read them, so an error only means no.
+func (g gitea) hasSeenTag(ctx context.Context, tag string) bool {
+	type activity struct {
+		Ref string `json:"ref_name"`
+	}
+	var activities []activity
+	err := g.call(ctx, http.MethodGet, g.repo+"/activities/feeds?limit=50", nil, &activities)
+	return err == nil && slices.Contains(activities, activity{"refs/tags/" + tag})
+}
+
+func (g gitea) UpdateDraft(ctx context.Context, id int64, r Release) error {
+	return g.editRelease(ctx, id, giteaFields(r))
+}
+
 func (g gitea) CreateRelease(ctx context.Context, r Release) error {
-	err := g.call(ctx, http.MethodPost, g.repo+"/releases", object{
-		"tag_name": r.Tag, "name": cutTitle(r.Title), "body": cutText(r.Notes, giteaMaxNotes), "prerelease": r.Prerelease,
-	}, &struct{}{})
+	err := g.call(ctx, http.MethodPost, g.repo+"/releases", giteaFields(r), &struct{}{})
 	if hasStatus(err, http.StatusConflict) {
 		return nil
 	}
@@ -48,10 +102,8 @@ func (g gitea) FindPullRequest(ctx context.Context, b Branches, s State) (*PullR
 			return nil, fmt.Errorf("%w; turn on pull requests in the settings of the repository, or try again if its first push has just arrived", err)
 		}
 		g.logf("%s has no pull requests for this repository yet; waiting in case it is still processing the first push", g.root.Host)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := g.sleep(ctx, pause); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -31,15 +31,69 @@ func (g *github) Check(ctx context.Context) error {
 	return g.call(ctx, http.MethodGet, g.repo, nil, &struct{}{})
 }
 
-func (g *github) HasRelease(ctx context.Context, tag string) (bool, error) {
-	return g.exists(ctx, g.repo+"/releases/tags/"+url.PathEscape(tag))
+// A githubRelease is a release of GitHub or Gitea.
+type githubRelease struct {
+	Draft
+	IsDraft bool `json:"draft"`
 }
 
-func (g *github) CreateRelease(ctx context.Context, r Release) error {
-	err := g.call(ctx, http.MethodPost, g.repo+"/releases", object{
-		"tag_name": r.Tag, "name": cutTitle(r.Title), "body": cutText(r.Notes, githubMaxNotes),
+func (g *github) HasRelease(ctx context.Context, tag string) (bool, error) {
+	found, err := g.publishedRelease(ctx, tag)
+	return found != nil, err
+}
+
+// publishedRelease returns the release of a tag, or nil. Gitea, unlike GitHub, also answers with a draft.
+func (g *github) publishedRelease(ctx context.Context, tag string) (*githubRelease, error) {
+	var found githubRelease
+	err := g.call(ctx, http.MethodGet, g.repo+"/releases/tags/"+url.PathEscape(tag), nil, &found)
+	switch {
+	case hasStatus(err, http.StatusNotFound), found.IsDraft:
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	return &found, nil
+}
+
+// KeepDrafts has nothing to do, because a push does not change GitHub's drafts.
+func (g *github) KeepDrafts(context.Context, []string) error { return nil }
+
+// Drafts reads all releases, because GitHub has no filter for drafts.
+func (g *github) Drafts(ctx context.Context) (map[string]Draft, error) {
+	return g.listDrafts(ctx, url.Values{"per_page": {"100"}})
+}
+
+// listDrafts returns the latest draft of each tag.
+func (g *github) listDrafts(ctx context.Context, query url.Values) (map[string]Draft, error) {
+	drafts := make(map[string]Draft)
+	_, err := find(ctx, g.api, g.repo+"/releases", query, func(r *githubRelease) bool {
+		if _, isKnown := drafts[r.Tag]; r.IsDraft && !isKnown {
+			drafts[r.Tag] = r.Draft
+		}
+		return false
+	})
+	return drafts, err
+}
+
+func (g *github) UpdateDraft(ctx context.Context, id int64, r Release) error {
+	return g.editRelease(ctx, id, githubFields(r))
+}
+
+func (g *github) editRelease(ctx context.Context, id int64, fields object) error {
+	return g.call(ctx, http.MethodPatch, g.repo+"/releases/"+strconv.FormatInt(id, 10), fields, &struct{}{})
+}
+
+func githubFields(r Release) object {
+	return object{
+		"tag_name": r.Tag, "name": cutTitle(r.Title), "body": cutText(r.Notes, githubMaxNotes), "draft": r.Draft,
 		"prerelease": r.Prerelease, "make_latest": strconv.FormatBool(!r.Prerelease && !r.Backport),
-	}, &struct{}{})
+	}
+}
+
+// CreateRelease asks only once for a draft, because GitHub accepts any number of drafts for a tag.
+func (g *github) CreateRelease(ctx context.Context, r Release) error {
+	create := request{method: http.MethodPost, path: g.repo + "/releases", body: githubFields(r), once: r.Draft}
+	_, err := g.exchange(ctx, create, &struct{}{})
 	if hasStatus(err, http.StatusUnprocessableEntity) && strings.Contains(err.Error(), "already_exists") {
 		return nil
 	}

@@ -2,6 +2,7 @@ package forge
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // TokenVariable is the environment variable with the token for the forge.
@@ -32,6 +34,9 @@ type Options struct {
 	Kind       string // empty if the CI environment or the address tells
 	Getenv     func(string) string
 	Logf       func(format string, args ...any) // is told of long waits
+
+	Wait  time.Duration                              // how long all requests together may wait for rate limits
+	Sleep func(context.Context, time.Duration) error // makes each pause; nil for the real clock
 }
 
 // Open returns the repository on the forge that hosts a remote. It sends no request. The error can be [ErrUnavailable].
@@ -60,7 +65,10 @@ func Open(o Options) (Forge, error) {
 	if err != nil || !isSecure(root) {
 		return nil, fmt.Errorf("the token for %s is only sent over HTTPS, but the forge's address has no HTTPS", remote.Host)
 	}
-	a := &api{root: root, token: token, header: http.Header{"Authorization": {"Bearer " + token}}, logf: o.Logf}
+	a := &api{root: root, token: token, header: http.Header{"Authorization": {"Bearer " + token}}, logf: o.Logf, sleep: o.Sleep, patience: o.Wait}
+	if a.sleep == nil {
+		a.sleep = sleep
+	}
 	switch kind {
 	case GitHub:
 		return newGitHub(a, project), nil

@@ -1,0 +1,71 @@
+package forge
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// unannouncedPause is the first pause after a rate limit that does not say when it ends. GitHub asks for a minute, and may
+// ban a client that tries again sooner.
+const unannouncedPause = time.Minute
+
+// maxDoublings limits the growth of the pauses of one request.
+const maxDoublings = 6
+
+// isRateLimit reports whether a response refuses a request only for now. GitHub also uses the status 403 for that.
+func isRateLimit(resp *http.Response, body []byte) bool {
+	if resp.StatusCode != http.StatusForbidden {
+		return resp.StatusCode == http.StatusTooManyRequests
+	}
+	_, isAnnounced := announcedPause(resp.Header)
+	return isAnnounced || bytes.Contains(bytes.ToLower(body), []byte("rate limit"))
+}
+
+// limitPause returns how long to wait for a rate limit, if a request has already waited for a number of earlier ones. The
+// pause grows even if the forge asks for none, as it seems to when the clocks differ.
+func limitPause(header http.Header, earlier int) time.Duration {
+	doublings := min(earlier, maxDoublings)
+	if pause, ok := announcedPause(header); ok {
+		return max(pause, time.Second<<doublings)
+	}
+	return unannouncedPause << doublings
+}
+
+// announcedPause returns the time until the end of a rate limit, if the header has it.
+func announcedPause(header http.Header) (time.Duration, bool) {
+	retryAfter := header.Get("Retry-After")
+	if seconds, err := strconv.ParseInt(retryAfter, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second, true
+	}
+	if end, err := http.ParseTime(retryAfter); err == nil {
+		return time.Until(end), true
+	}
+	reset, err := strconv.ParseInt(header.Get("X-RateLimit-Reset"), 10, 64)
+	if err != nil || header.Get("X-RateLimit-Remaining") != "0" {
+		return 0, false
+	}
+	return time.Until(time.Unix(reset, 0)), true
+}
+
+// awaitLimit waits for a rate limit. If that would take too long, it returns the forge's refusal at once.
+func (a *api) awaitLimit(ctx context.Context, pause time.Duration, refusal error) error {
+	if pause > a.patience {
+		return fmt.Errorf("%w; %s limits the rate of requests, and a pause of %v would exceed --wait", refusal, a.root.Host, pause.Round(time.Second))
+	}
+	a.patience -= pause
+	a.logf("%s limits the rate of requests; waiting for %v", a.root.Host, pause.Round(time.Second))
+	return a.sleep(ctx, pause)
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
