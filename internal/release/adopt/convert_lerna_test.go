@@ -33,9 +33,9 @@ func TestConvertLerna(t *testing.T) {
 		unconverted: []string{"ignoreChanges[2] is not converted: tesd has no patterns like *.@(a|b)"},
 	}, {
 		name: "no equivalent",
-		file: `{"version": "independent", "changelog": {"repo": "a/b"}, "command": {"publish": {"registry": "x", "message": "a\n\nb"}, "version": {"exact": true}}}`,
+		file: `{"version": "independent", "changelog": {"repo": "a/b"}, "command": {"publish": {"registry": "x", "message": "{name}"}, "version": {"exact": true}}}`,
 		unconverted: []string{
-			"changelog has no equivalent", "command.publish.message is not converted: expected a single line",
+			"changelog has no equivalent", "command.publish.message is not converted: the text has the unknown placeholder {name}; use {versions} or {version}",
 			"command.version.exact has no equivalent", "command.publish.registry has no equivalent",
 		},
 	}, {

@@ -105,6 +105,10 @@ func (f *File) Parse() (err error) {
 		root, err = f.parseJSON(f.Text)
 	case ext == ".yaml", ext == ".yml", ext == ".cff", base == "yarn.lock":
 		root, err = f.parseYAML()
+	case base == ".releaserc": // either format
+		if root, err = f.parseJSON(f.Text); err != nil {
+			root, err = f.parseYAML()
+		}
 	case ext == ".toml", ext == ".lock":
 		root, err = f.parseTOML()
 	case ext == ".properties", ext == ".cfg", ext == ".ini", ext == ".env":
