@@ -274,36 +274,6 @@ func (r *remote) listReservations(ctx context.Context, c *client.Client, entity,
 	return list, nil
 }
 
-// Revert returns the command that reverts a transaction.
-func Revert(a *App) *cobra.Command {
-	var req client.RevertRequest
-	c := &cobra.Command{
-		Use:   "revert <REVISION> [flags]",
-		Short: "Revert a bump",
-		Long: `Restores the versions from before a bump, batch, commit, record or revert.
-"tesd history" shows the revisions. The reverted versions stay allocated,
-because someone may have seen them.
-
-If some of the entities have moved since, the command names them and changes
-nothing (exit code 4).`,
-		Example: `  tesd revert 17
-  tesd revert 17 --rest --reason "wrong entity"`,
-	}
-	r := a.remoteWrite(c)
-	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted, and change nothing")
-	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since")
-	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again; such a revert is final")
-	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
-	return a.Command(c, func(ctx context.Context, args []string) (err error) {
-		if req.Revision, err = readNumber("revision", args[0]); err != nil {
-			return err
-		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
-			return c.Revert(ctx, req, key)
-		}, (*Page).moved)
-	})
-}
-
 // readNumber reads a revision or a reservation.
 func readNumber(what, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)

@@ -1,0 +1,199 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// Revert returns the command that reverts a transaction.
+func Revert(a *App) *cobra.Command {
+	var req client.RevertRequest
+	c := &cobra.Command{
+		Use:   "revert <REVISION | ENTITY@VERSION> [flags]",
+		Short: "Revert a bump, or withdraw a release",
+		Long: `Restores the versions from before a bump, batch, commit, record or revert.
+"tesd history" shows the revisions. A version stands for its whole release,
+including the other entities. The reverted versions stay allocated, because
+someone may have seen them.
+
+The command changes only the registry. For a release of "tesd publish", it
+prints what remains to be done in git and in the package index.
+
+If some of the entities have moved since, the command names them and changes
+nothing (exit code 4).`,
+		Example: `  tesd revert @harbor/ui@6.0.0
+  tesd revert 17 --rest --reason "wrong entity"`,
+	}
+	r := a.remoteWrite(c)
+	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted, and change nothing")
+	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since")
+	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again; such a revert is final")
+	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
+	return a.Command(c, func(ctx context.Context, args []string) (err error) {
+		id, text, isRelease := splitRelease(args[0])
+		if !isRelease {
+			if req.Revision, err = readNumber("revision", args[0]); err != nil {
+				return Usagef("%v, nor a release such as core@2.0.0", err)
+			}
+		}
+		var remaining string
+		err = showWrite(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
+			if isRelease {
+				if req.Revision, err = r.revisionOfRelease(ctx, c, id, text); err != nil {
+					return nil, err
+				}
+			}
+			published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
+			if resp, err = c.Revert(ctx, req, key); err == nil && !req.DryRun {
+				remaining = remainingSteps(published, resp, req.Reuse)
+			}
+			return resp, err
+		}, (*Page).moved)
+		if remaining != "" {
+			r.tell("%s", printable(remaining, '\n'))
+		}
+		return err
+	})
+}
+
+// revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version
+// among others, because "tesd record --tags" puts the whole past of a repository into one transaction.
+func (r *remote) revisionOfRelease(ctx context.Context, c *client.Client, id, text string) (uint64, error) {
+	v, err := r.findRelease(ctx, c, id, text)
+	if err != nil {
+		return 0, err
+	}
+	name := v.EntityID + "@" + v.Version
+	if v.State == "reserved" || v.State == "abandoned" {
+		return 0, &codeError{ExitConflict, fmt.Sprintf(`%s is %s, not released, so there is nothing to revert; see "tesd show %d"`, name, v.State, v.Reservation)}
+	}
+	if v.Revision == 0 {
+		return 0, &codeError{ExitNotFound, "the history no longer has the transaction of " + name}
+	}
+	e, err := r.eventAt(ctx, c, v.Revision)
+	if err != nil {
+		return 0, err
+	}
+	if others := len(eventVersions(e)) - 1; e.Kind == "record" && others > 0 {
+		return 0, &codeError{ExitConflict, fmt.Sprintf("%s was recorded together with %s, which would be reverted too.\n"+
+			`If that is right, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`,
+			name, count(others, "other version", "other versions"), v.Revision, config.FileName)}
+	}
+	return v.Revision, nil
+}
+
+// eventAt returns the transaction with a revision.
+func (r *remote) eventAt(ctx context.Context, c *client.Client, revision uint64) (client.Event, error) {
+	page, err := c.History(ctx, client.HistoryOptions{Until: strconv.FormatUint(revision, 10), Last: 1})
+	if err != nil {
+		return client.Event{}, err
+	}
+	if len(page.Events) == 0 || page.Events[0].Revision != revision {
+		return client.Event{}, &codeError{ExitNotFound, fmt.Sprintf("the history has no revision %d", revision)}
+	}
+	return page.Events[0], nil
+}
+
+// publishedIn returns the versions of a transaction with their details, if it has released a checkout. They serve only as
+// advice, and a token may revert without the right to read, so an error ends the list.
+func (r *remote) publishedIn(ctx context.Context, c *client.Client, revision uint64) (published []client.ReleaseInfo) {
+	e, err := r.eventAt(ctx, c, revision)
+	if err != nil || e.Kind == "revert" {
+		return nil
+	}
+	for _, change := range eventVersions(e) {
+		v, err := r.findRelease(ctx, c, change.EntityID, optional(change.NewVersion))
+		if err != nil || v.Commit == "" {
+			break
+		}
+		published = append(published, v)
+	}
+	return published
+}
+
+// remainingSteps says what a revert leaves to be done in git and in the indexes, or returns "".
+func remainingSteps(published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) string {
+	restored := make(map[string]string) // the current versions that the revert has changed, by entity
+	for _, change := range resp.Changes {
+		restored[change.EntityID] = optional(change.NewVersion)
+	}
+	var (
+		reverted []client.ReleaseInfo
+		index    []string
+	)
+	for _, v := range published {
+		isVersion := func(change client.Change) bool {
+			return change.EntityID == v.EntityID && optional(change.OldVersion) == v.Version
+		}
+		if slices.ContainsFunc(resp.Changes, isVersion) || slices.ContainsFunc(resp.Allocated, isVersion) {
+			reverted = append(reverted, v)
+			index = append(index, indexSteps(v, restored[v.EntityID])...)
+		}
+	}
+	if reverted == nil {
+		return ""
+	}
+	text := "\nOnly the registry has changed. In git:\n" + indented(gitSteps(reverted, reuse))
+	if index != nil && !reuse {
+		text += "In the package index:\n" + indented(index)
+	}
+	return text
+}
+
+// gitSteps returns the steps that take versions out of a repository.
+func gitSteps(reverted []client.ReleaseInfo, reuse bool) (steps []string) {
+	if first := reverted[0]; first.Commit != first.Ref {
+		steps = append(steps, phrase.ShellCommand("git", "revert", first.Commit[:min(len(first.Commit), 12)]))
+	} else {
+		steps = append(steps, "if a pull request has written these versions into files, revert it")
+	}
+	var tags, quoted []string
+	for _, v := range reverted {
+		if v.Tag != "" && !slices.Contains(tags, v.Tag) {
+			tags = append(tags, v.Tag)
+			quoted = append(quoted, strconv.Quote(v.Tag))
+		}
+	}
+	switch {
+	case tags == nil:
+	case reuse: // the next release needs their names
+		steps = append(steps, "git tag --delete "+phrase.ShellCommand(tags...), "git push origin --delete "+phrase.ShellCommand(tags...))
+	default:
+		steps = append(steps, "add to "+config.FileName+": ignore-tags: ["+strings.Join(quoted, ", ")+"]")
+	}
+	return append(steps, `correct the changesets or commits, which count again, and check "tesd plan" before you push`)
+}
+
+// indexSteps returns the steps that keep users from installing a version. restored is the version that has become current
+// instead, or "".
+func indexSteps(v client.ReleaseInfo, restored string) (steps []string) {
+	if v.Packages == nil {
+		return nil
+	}
+	for _, p := range *v.Packages {
+		switch name := p.Name + "@" + v.Version; p.Ecosystem {
+		case workspace.NPM:
+			steps = append(steps, phrase.ShellCommand("npm", "deprecate", name, "Released by mistake"))
+			if previous := version.ParseAny(restored); !previous.IsZero() && !previous.IsPrerelease() {
+				steps = append(steps, phrase.ShellCommand("npm", "dist-tag", "add", p.Name+"@"+restored, "latest"))
+			}
+		case workspace.Cargo:
+			steps = append(steps, phrase.ShellCommand("cargo", "yank", name))
+		case workspace.Go:
+			steps = append(steps, `add "retract v`+v.Version+`" to the go.mod of `+p.Name+", and release a higher version")
+		default:
+			steps = append(steps, "yank "+p.Name+" "+v.Version+" on the website of the index")
+		}
+	}
+	return steps
+}
