@@ -27,6 +27,9 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	if err != nil {
 		return changes, err
 	}
+	if bases.Changesets != nil && !bases.NeedChangesets() {
+		changes.Waiting, _, _ = c.readChangesetFolder(bases.Changesets.Dir) // a mistake in them must not stop this release
+	}
 	if changes.Old, err = c.Repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
 		return changes, err
 	}

@@ -74,7 +74,7 @@ func (p editor) versionEdits(ctx context.Context, actions *plan.Actions) ([]work
 	if err != nil {
 		return nil, err
 	}
-	if c.Warn(edits.Warnings); settings.Prepare == "" {
+	if c.Warn(edits.Warnings); !settings.Prepares() {
 		c.Warn(edits.Notes)
 	}
 	return edits.Files, nil

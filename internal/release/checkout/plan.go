@@ -7,8 +7,19 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// MakePlan takes the steps of package plan, and reads what each of them asks for.
+// MakePlan returns the plan for a request.
 func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
+	p, err := c.decide(ctx, pr, r)
+	if err != nil || r.Pinned != nil {
+		return p, err
+	}
+	warnings, err := c.checkUnreleased(ctx, p)
+	p.Warnings = append(p.Warnings, warnings...)
+	return p, err
+}
+
+// decide takes the steps of package plan, and reads what each of them asks for.
+func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
 	bases, err := c.locate(pr, r)
 	if err != nil {
 		return nil, err

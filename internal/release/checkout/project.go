@@ -2,6 +2,7 @@ package checkout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -47,7 +48,7 @@ func (c *Checkout) ReadProject(ctx context.Context, registry Registry, args []st
 	if settings.Infers() {
 		inferred, err := c.infer(ctx, registry, s, settings, args)
 		if err != nil {
-			return nil, err
+			return nil, errors.Join(errors.Join(s.Workspace.Errors...), err) // a broken manifest can be the cause
 		}
 		settings = settings.With(inferred...)
 	}
@@ -61,6 +62,7 @@ func (c *Checkout) ReadProject(ctx context.Context, registry Registry, args []st
 	if err := pr.CheckTagFormats(); err != nil {
 		return nil, err
 	}
+	pr.ApplyWithdrawals()
 	c.Warn(pr.Warnings)
 	return pr, nil
 }

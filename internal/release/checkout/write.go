@@ -39,7 +39,7 @@ func (c *Checkout) apply(e Edits, prepare Prepare, written func()) error {
 		return err
 	}
 	written()
-	if c.Config.Prepare == "" {
+	if !c.Config.Prepares() {
 		return nil
 	}
 	if err := prepare(c.Config.Prepare, ScriptEnv(e.Plan)); err != nil {

@@ -138,6 +138,9 @@ func cleanChangelog(text string) (string, error) {
 	if err != nil {
 		return name, err
 	}
+	if strings.HasSuffix(text, "/") {
+		return name, fmt.Errorf("%s is a folder; name a file, such as %s/CHANGELOG.md", text, name)
+	}
 	if !workspace.IsDocument(name) {
 		return name, errors.New("the changelog must be false, or a file in Markdown, reStructuredText or plain text")
 	}
@@ -165,8 +168,14 @@ func checkLine(text string, placeholders ...string) error {
 	return nil
 }
 
+// foreignPlaceholder matches ${version}, $version and %s, and the like.
+var foreignPlaceholder = lazyregexp.New(`\$\{[^{}]*\}?|(?i:\$(version|name)\b)|%[sv]\b`)
+
 // checkPlaceholders returns an error, phrased as a predicate, if a text has a placeholder that is not among the known ones.
 func checkPlaceholders(text string, known ...string) error {
+	if found := foreignPlaceholder.FindString(text); found != "" {
+		return fmt.Errorf("has %s, which is a placeholder of another tool; use %s", found, phrase.AnyOf(known))
+	}
 	for _, found := range placeholder.FindAllString(text, -1) {
 		if !slices.Contains(known, found) {
 			return fmt.Errorf("has the unknown placeholder %s; use %s", found, phrase.AnyOf(known))

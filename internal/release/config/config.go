@@ -58,18 +58,18 @@ type Config struct {
 	Paths      []string `key:"paths" check:"files" doc:"Patterns of files that count as a change of every package or, with a leading !, of none. The last pattern that matches decides."`
 
 	Dependents     string `key:"dependents" enum:"out-of-range never always" doc:"When a release also releases its dependents. With always, they move whatever their range, and so do development dependents; peers still move only when their range is left."`
-	Ranges         string `key:"ranges" enum:"raise keep" doc:"Whether a released package raises a lower bound that still accepts the new version of a dependency."`
+	Ranges         string `key:"ranges" enum:"raise keep" doc:"Whether a released package raises a lower bound that still accepts the new version of a dependency. With keep, a Go module that is not released also keeps its requirements."`
 	GoRequirements string `key:"go-requirements" enum:"keep move" doc:"Whether a requirement on a local Go module moves although go.sum has its checksum and nothing replaces it."`
 	VersionFrom    string `key:"version-from" enum:"files tags" doc:"With tags, the manifests keep a placeholder such as 0.0.0. They have the real versions only during the uploads, uncommitted."`
 
 	Tag        TagFormat   `key:"tag" or:"false" doc:"The format of release tags, or false for none. It does not apply to Go modules."`
 	OldTags    []TagFormat `key:"old-tags" doc:"Earlier formats, whose tags still count as releases."`
-	IgnoreTags []string    `key:"ignore-tags" check:"refs" doc:"Patterns of tags that are not releases."`
+	IgnoreTags []string    `key:"ignore-tags" check:"refs" doc:"Patterns of tags that are not releases. The full name of a tag that tesd has created withdraws that version."`
 	CountTags  string      `key:"count-tags" enum:"branch all" doc:"With all, the default branch also counts from release tags on other branches."`
 
 	Changelog     Changelog `key:"changelog" doc:"Where the notes go: a path, false for nowhere, or the keys below."`
 	CommitMessage string    `key:"commit-message" check:"message" doc:"The message of the release commit: a subject, and optionally a body, such as a Signed-off-by trailer. {versions} stands for the packages with their versions, and {version} for the version alone if all have the same."`
-	Prepare       string    `key:"prepare" doc:"A shell command that runs after the versions are written. What it changes is committed."`
+	Prepare       string    `key:"prepare" or:"false" doc:"A shell command that runs after the versions are written, or false for none. What it changes is committed."`
 
 	Forge         string `key:"forge" enum:"github gitlab gitea" doc:"The kind of forge that hosts the remote origin, if neither the CI system nor the address tells."`
 	ForgeReleases string `key:"forge-releases" or:"false" enum:"true false draft" doc:"With false, --push and --pull-request create no releases on the forge. With draft, they leave the releases on GitHub and Gitea as drafts, so that a later job can attach files."`
@@ -143,6 +143,9 @@ type Changelog struct {
 
 // Infers reports whether the settings are to be completed from the history.
 func (c *Config) Infers() bool { return c.Infer == nil || *c.Infer }
+
+// Prepares reports whether a command runs after the versions are written.
+func (c *Config) Prepares() bool { return c.Prepare != "" && c.Prepare != Off }
 
 // Workspace returns the settings that decide which packages the checkout has.
 func (c *Config) Workspace() workspace.Options {

@@ -96,6 +96,9 @@ func (d *decoder) string(n *yaml.Node, tag reflect.StructTag, key []string) stri
 		case "yes", "no", "on", "off": // YAML 1.1 reads these as booleans
 			d.errorf(n, "write true or false instead of %s", n.Value)
 			return ""
+		case "none", "never", "skip", "disable", "disabled":
+			d.errorf(n, "to turn %s off, write false instead of %s", key[len(key)-1], n.Value)
+			return ""
 		}
 	}
 	if choices := strings.Fields(tag.Get("enum")); len(choices) > 0 && !slices.Contains(choices, n.Value) {
@@ -110,7 +113,16 @@ func (d *decoder) string(n *yaml.Node, tag reflect.StructTag, key []string) stri
 
 func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, key []string) {
 	if n.Kind != yaml.SequenceNode {
-		d.errorf(n, "expected a list, such as [a, b]")
+		example := "[a, b]"
+		if v.Type().Elem().Kind() == reflect.Slice {
+			example = "[[a, b]]"
+		}
+		d.errorf(n, "expected a list, such as %s", example)
+		return
+	}
+	isName := func(item *yaml.Node) bool { return item.Kind == yaml.ScalarNode }
+	if v.Type().Elem().Kind() == reflect.Slice && slices.ContainsFunc(n.Content, isName) {
+		d.errorf(n, "expected a list of lists, such as [[a, b], [c, d]]; one list alone is written as [[a, b]]")
 		return
 	}
 	if advice := tag.Get("empty"); advice != "" && len(n.Content) == 0 {

@@ -107,7 +107,7 @@ func TestExtend(t *testing.T) {
 
 func TestExtendQuotesWhatYAMLWouldMisread(t *testing.T) {
 	for _, text := range []string{"null", "True", "false", "False", "no", "1.0", "0x1", "1e3", "~", "@a/b", "*", "!a", "a: b", "a #b", "a, b", "it's", `\d "x"`, "a\tb\n", "é\u2028", " a", "<<"} {
-		extend(t, "", value("prepare", text), item("groups", []string{text}), config.Setting{Key: []string{"patch-types"}, Item: true, Value: text})
+		extend(t, "", value("default-branch", text), item("groups", []string{text}), config.Setting{Key: []string{"patch-types"}, Item: true, Value: text})
 	}
 }
 

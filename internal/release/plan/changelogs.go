@@ -52,7 +52,9 @@ func (pr *Project) assignChangelogs() {
 			labels[p] = label
 		}
 	}
-	for _, users := range Partition(pr.Packages, func(p *Package) string { return p.Changelog.Path }) {
+	// A package that is never released writes no heading.
+	writers := slices.DeleteFunc(slices.Clone(pr.Packages), func(p *Package) bool { return p.Excluded && p.Group == "" })
+	for _, users := range Partition(writers, func(p *Package) string { return p.Changelog.Path }) {
 		if NeedLabels(users) {
 			for _, p := range users {
 				labels[p] = cmp.Or(labels[p], new(true))

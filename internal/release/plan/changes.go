@@ -17,6 +17,9 @@ type Changes struct {
 	Changesets []*intent.Changeset
 	OtherFiles int
 
+	// Waiting has the changesets of the folder if the plan does not need them. They can be invalid.
+	Waiting []*intent.Changeset
+
 	// Lives has the commits that added or deleted each changeset, by its path, newest first.
 	Lives map[string][]Event
 

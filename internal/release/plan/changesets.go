@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
@@ -154,4 +155,29 @@ func (s *changeset) isReleased(released map[*Base]*Release) bool {
 		}
 	}
 	return !waiting
+}
+
+// warnOfWaitingChangesets reports the changesets of the packages that arguments release, because their notes are left out.
+func (p *planner) warnOfWaitingChangesets() {
+	if !p.NamePackages() {
+		return
+	}
+	waiting := slices.Clone(p.changes.Waiting)
+	for _, s := range p.changesets {
+		if !s.consumed {
+			waiting = append(waiting, s.Changeset)
+		}
+	}
+	var paths []string
+	for _, s := range waiting {
+		for b, level := range p.levelsOf(s) {
+			if level != intent.None && p.Arguments.intents[b.Package] != nil {
+				paths = append(paths, s.Path)
+				break
+			}
+		}
+	}
+	if paths != nil {
+		p.Warnings.add("the arguments decide, so the notes in %s stay for a later release. To use the changesets, leave out the arguments", phrase.List(paths))
+	}
 }

@@ -140,7 +140,8 @@ func (p *planner) warnOfCommits() {
 			p.warnOfUncounted(e.Commit, slices.DeleteFunc(bases, func(b *Base) bool { return corrected[b] >= u.Level }))
 		}
 	}
-	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits`
+	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. ` +
+		`If that is normal here, set commits.types to {"*": none} in ` + config.FileName
 	if unclear == 1 {
 		p.Warnings.add("1 commit has %s", advice)
 	} else if unclear > 1 {

@@ -13,5 +13,7 @@
 // Commits pass through three more steps: [Work] finds their packages (work.go, owners.go, imports.go), reverts.go and
 // repeats.go find work that is undone or arrives twice, and verdicts.go decides which commits count.
 //
+// withdrawn.go has the rules for versions that were released and then taken back.
+//
 // [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change.
 package plan

@@ -19,6 +19,9 @@ type Explanation struct {
 	Reason    string   `json:"reason,omitzero"` // why it has no scope
 }
 
+// IsAboutExcluded reports whether the explanation is that of a commit to packages which are never released.
+func (x Explanation) IsAboutExcluded() bool { return x.Commit != "" && x.Reason == excludedReason }
+
 // Explain accounts for each commit or changeset since the last releases. One that means different things for its packages
 // has several explanations.
 func (p *Plan) Explain() []Explanation {
@@ -106,10 +109,10 @@ func (p *Plan) outcome(v *verdict) (scope, reason string) {
 		}
 	}
 	switch {
-	case v.reason != "":
-		return "", v.reason
 	case v.base.Excluded:
 		return "", excludedReason
+	case v.reason != "":
+		return "", v.reason
 	case p.Bases.NamePackages():
 		return "", "the arguments decide"
 	case exact != "":

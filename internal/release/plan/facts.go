@@ -83,6 +83,7 @@ type Allocation struct {
 	Uploaded    bool      // its release has reported the upload
 	Unrecorded  bool      // it counts as released because of that upload or of its tag, although its release has failed
 	OnlyInGit   bool      // it comes from a [Trace], and the cluster does not know it
+	Unreverted  bool      // it counts as reverted because of git, although the cluster lists it as released
 	Orphaned    bool      // a failed release of this branch has uploaded it, from a commit that the branch has lost
 }
 

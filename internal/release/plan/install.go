@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // This file makes sure that users can install what a plan releases.
@@ -180,6 +182,28 @@ func (p *planner) warnOfPins() {
 			if m != nil && d.Kind != workspace.Dev && !b.Private && d.StaysBehind(m.version.String()) {
 				p.Warnings.add(`%s: %s stays at %s %s, because the lock file takes that from the package index. To move it with each release, write "workspace:%[4]s"`,
 					d.Position(), b, d.On.ID, d.Range)
+			}
+		}
+	}
+}
+
+// warnOfPeers reports the releases that look compatible, but whose users must upgrade a peer to a new major version.
+func (p *planner) warnOfPeers() {
+	for _, r := range p.Releases {
+		last := r.Base.LastFinal()
+		if r.Private || last.IsZero() || !sameLine(last, r.New) {
+			continue
+		}
+		for _, d := range r.Base.Dependencies {
+			peer := p.named(d.On.ID)
+			m := p.moves[peer]
+			if d.Kind != workspace.Peer || m == nil || sameLine(version.Max(peer.Last, peer.Declared), m.version) {
+				continue
+			}
+			keepsAlternatives := strings.Contains(d.Range, "||")
+			if d.TiedAt(peer.Standing) && !d.AcceptsAt(peer.Standing, m.version.String()) && !keepsAlternatives {
+				p.Warnings.add("%s will require the new major version %s of its peer %s, which can break its users. Give %s a breaking change too, or widen the range at %s",
+					r, m.version, peer, r.Base, d.Position())
 			}
 		}
 	}

@@ -279,7 +279,7 @@ func (l *locator) findPending() {
 	if released || b.Last.Compare(b.Declared) >= 0 {
 		b.Standing.Released = b.Last.String()
 	}
-	if b.Excluded || b.Declared.Compare(b.Last) <= 0 {
+	if b.Excluded || b.Declared.Compare(b.Last) <= 0 || b.Ledger.Get(b.Declared).Is(Reverted) {
 		return
 	}
 	written := l.History.ReleaseCommit(b.Package, b.Declared) != nil

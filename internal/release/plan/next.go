@@ -31,6 +31,9 @@ func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
 			peak = version.Max(peak, b.HighestFinal())
 		}
 	}
+	if last.IsZero() && from.IsPrerelease() && from.Part(0)+from.Part(1)+from.Part(2) == 0 {
+		from = from.Final() // a placeholder such as 0.0.0-development does not announce a release of 0.0.0
+	}
 	step := version.Step{Scope: want.level.Scope(), Time: s.Now.UnixMilli()}
 	v := want.exact
 	if v.IsZero() || !want.named && v.Compare(peak) < 0 {
@@ -44,7 +47,11 @@ func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
 		if s.Preid == "" {
 			counted = orElse(announcedPrerelease(scheme, from, counted), counted)
 		}
-		v = version.Max(counted, floor)
+		var skipped version.Version
+		v, skipped = skipWithdrawnLines(set, version.Max(counted, floor))
+		for _, b := range set {
+			s.moves[b].skipped = skipped
+		}
 	}
 	v, err = s.firstFree(set, v, step, want.named)
 	if err != nil || s.Preid == "" || v.IsPrerelease() {
@@ -145,6 +152,9 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 	const nextFree = "pass --next-free to take the next free version"
 	a := p.Ledger.Get(v)
 	if a == nil {
+		if tag, ok := p.disowned.Find(v); ok {
+			return false, Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\nChoose another version, or %s.", p, v, tag.Name, nextFree)
+		}
 		for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
 			if tag, ok := tags.Find(v); ok {
 				return false, Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\nPull that release, or %s.", p, v, tag.Name, tag.Commit, nextFree)

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,7 +9,6 @@ import (
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/internal/extglob"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -91,43 +89,33 @@ func (p *planner) warnOfTags() {
 	}
 }
 
-// suggestFirstRelease says how to start in a repository that has no release and nothing that asks for one.
+// suggestFirstRelease says how to release the public packages that were never released, if nothing asks for a release.
 func (p *planner) suggestFirstRelease() {
-	if len(p.Releases) > 0 || slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() }) {
+	isNewRepository := !slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() })
+	if len(p.Releases) > 0 {
 		return
 	}
 	const shown = 3
-	var arguments []string
+	var (
+		unreleased []*Base
+		arguments  []string
+	)
 	for _, b := range p.List {
-		if !b.Excluded && !b.Private {
+		isWaiting := b.neverReleased() && (isNewRepository || !b.Untagged)
+		if isWaiting && !b.Excluded && !b.Private {
+			unreleased = append(unreleased, b)
 			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+version.Max(b.Declared.Final(), b.Parse("0.0.1")).String()))
 		}
 	}
 	if len(arguments) > shown {
 		arguments = append(arguments[:shown], "...")
 	}
-	if arguments != nil {
-		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "tesd publish %s"`, strings.Join(arguments, " "))
-	}
-}
-
-// checkChangesetNames reports the names in the settings of Changesets that match no package.
-func (pr *Project) checkChangesetNames() {
-	s, known := pr.Changesets, slices.Clone(pr.Workspace.Skipped)
-	for _, p := range pr.Packages {
-		known = append(known, p.ID, p.Name)
-	}
-	for _, list := range []struct {
-		key      string
-		patterns []string
-	}{{"ignore", s.Ignore}, {"fixed", slices.Concat(s.Fixed...)}, {"linked", slices.Concat(s.Linked...)}} {
-		for _, pattern := range list.patterns {
-			if slices.Contains(known, pattern) || strings.ContainsAny(pattern, "!*") || pr.Workspace.HasMember(pattern) {
-				continue
-			}
-			if !slices.ContainsFunc(known, func(name string) bool { return extglob.Selects([]string{pattern}, name) }) {
-				pr.Warnings.add("%s: %q under %s matches no package%s", s.ConfigPath(), pattern, list.key, cmp.Or(phrase.DidYouMean(pattern, slices.Compact(known)), "; correct or remove it"))
-			}
-		}
+	switch command := "tesd publish " + strings.Join(arguments, " "); {
+	case unreleased == nil:
+	case isNewRepository:
+		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "%s"`, command)
+	default:
+		p.Warnings.add(`found no release of %s, and no change asks for one. Run "%s", or set baseline or release under packages.%s in %s`,
+			phrase.List(unreleased), command, unreleased[0], config.FileName)
 	}
 }

@@ -99,6 +99,9 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfPins()
 	p.warnOfTags()
 	p.warnOfUnknownUploads()
+	p.warnOfWithdrawals()
+	p.warnOfPeers()
+	p.warnOfWaitingChangesets()
 	p.suggestFirstRelease()
 	return p.Plan, nil
 }

@@ -45,6 +45,8 @@ type Package struct {
 	LacksScheme bool // that entity has no scheme, although the package needs another one than the default
 	Ledger      Ledger
 
+	disowned ReleaseTags // those of IgnoredTags that the settings name in full, and not by a pattern
+
 	index int // in Project.Packages
 }
 
@@ -87,6 +89,7 @@ func Configure(c *config.Config, s *Facts) (*Project, error) {
 	if pr.Changesets != nil {
 		pr.checkChangesetNames()
 	}
+	pr.checkPatterns()
 	return pr, nil
 }
 
@@ -185,7 +188,8 @@ func (p *Package) HighestFinal() (top version.Version) {
 	return top
 }
 
-// isRelease reports whether an allocation is a release. A recorded version is not if the settings ignore its tag.
+// isRelease reports whether an allocation is a release. A withdrawn version is not, nor is a recorded one if the settings
+// ignore its tag.
 func (p *Package) isRelease(a *Allocation) bool {
-	return a.Is(Released) && (a.IsByTesd() || !p.IgnoredTags.Has(a.Version))
+	return a.Is(Released) && !p.disowned.Has(a.Version) && (a.IsByTesd() || !p.IgnoredTags.Has(a.Version))
 }

@@ -46,6 +46,19 @@ func (r *Release) Tag() string {
 // WasPending reports whether the files already had a version that awaited its release.
 func (r *Release) WasPending() bool { return !r.Base.pending.IsZero() }
 
+// Understates returns the heading for which the new version is too low, or "". breaking announces breaking changes, and
+// features announces features. Either can be empty. Below 1.0, a patch may have features.
+func (r *Release) Understates(breaking, features string) string {
+	last := r.Base.LastFinal()
+	switch {
+	case last.IsZero(), !r.New.HasLines(), !sameLine(last, r.New):
+		return ""
+	case breaking == "" && last.Part(0) > 0 && last.Part(1) == r.New.Part(1):
+		return features
+	}
+	return breaking
+}
+
 // AsOf returns a copy of the release whose Current and Backport come from facts that are newer than the plan.
 func (r Release) AsOf(s *Facts) *Release {
 	r.compareWithRegistry(s)
@@ -72,6 +85,12 @@ func (p *planner) describe(b *Base) *Release {
 	neverReleased := b.Last.IsZero() && b.pending.IsZero()
 	if neverReleased && r.Old.Compare(r.New) == 0 && m.cause == nil {
 		r.Why = "first release"
+	}
+	// The level of a candidate has been spent on the first one, and does not describe what is new.
+	if r.New.IsPrerelease() && b.Last.IsPrerelease() && r.New.Final().Compare(b.Last.Final()) == 0 && r.Why == m.level.String() {
+		r.Why = "next pre-release"
+	} else if !m.skipped.IsZero() {
+		r.Why += ", past the withdrawn " + m.skipped.String()
 	}
 	r.OldVersion, r.NewVersion = r.Old.String(), r.New.String()
 	r.compareWithRegistry(p.Facts)

@@ -20,7 +20,8 @@ type move struct {
 	cause   *Base // the package that brought it along
 	why     string
 	version version.Version
-	err     error // why the package cannot have version; a higher level may still resolve it
+	skipped version.Version // the withdrawn version whose line is left out
+	err     error           // why the package cannot have version; a higher level may still resolve it
 }
 
 type dependent struct {
@@ -271,6 +272,10 @@ func (b *Base) accept(v version.Version) (version.Version, error) {
 	own, err := b.Versioning.Parse(b.withBuildMetadata(v.String()))
 	if err = cmp.Or(err, b.CheckVersion(v.String())); err != nil {
 		return v, &unfitError{b, err}
+	}
+	if own.Compare(b.Last) < 0 && b.Last.IsPrerelease() && own.Final().Compare(b.Last.Final()) == 0 {
+		return v, Conflictf("%s cannot get version %s, because this branch has already released %s, and the names of pre-releases sort alphabetically.\n"+
+			"Choose a name that sorts later, as alpha, beta and rc do, or release the final version first.", b, v, b.Last)
 	}
 	if own.Compare(b.Last) <= 0 {
 		return v, Conflictf("%s cannot get version %s, because this branch has already released %s", b, v, b.Last)

@@ -35,6 +35,9 @@ func (pr *Project) assignTags() error {
 			} else {
 				p.Tags = append(p.Tags, tag)
 			}
+			if slices.Contains(pr.Config.IgnoreTags, tag.Name) {
+				p.disowned = append(p.disowned, tag)
+			}
 		}
 		if !p.Untagged && !p.Excluded && !ValidTag(p.TagFormat.Tag("0")) {
 			pr.Warnings.add("%s gets no tags, because git does not allow them to start with %q. To choose another format, set packages.%[1]s.tag in %[3]s",

@@ -39,7 +39,7 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 		return "", err
 	}
 	if open != nil && p.isEdited(ctx, old.Tip) {
-		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one: %s", open.URL)
+		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one")
 		return open.URL, nil
 	}
 	next, commit, err := p.commitProposal(ctx)
@@ -126,6 +126,6 @@ func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest
 	if err != nil {
 		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; run the command again: %w", p.branches.Head, verb, err)
 	}
-	p.Logf("%s the release pull request for %s: %s", verb, phrase.List(next.Releases), open.URL)
+	p.Logf("%s the release pull request for %s", verb, phrase.List(next.Releases))
 	return open.URL, nil
 }

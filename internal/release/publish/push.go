@@ -70,7 +70,7 @@ func (p *pushDelivery) edits(ctx context.Context, d *decision, date time.Time) (
 	edits, err := p.localDelivery.edits(ctx, d, date)
 	if edits.Needed && len(edits.Files) == 0 {
 		edits.Optional = true
-		edits.Needed = p.checkout.Config.Prepare != ""
+		edits.Needed = p.checkout.Config.Prepares()
 	}
 	return edits, err
 }

@@ -38,14 +38,18 @@ func addTraces(pr *plan.Project, traces []plan.Trace, stateOf func(plan.Trace) (
 			}
 		}
 		// If the cluster has made the reservation, somebody has freed or reverted the versions that it lacks.
+		withdrawn := pr.Withdrawn(t, r.versions)
 		if state == "" {
 			commit := pr.History.Get(t.Commit)
 			isPast := commit != nil && lastTagged != nil && lastTagged.Follows(commit)
 			for _, p := range unknown {
-				allocate(pr, p, r, isPast)
+				allocate(pr, p, r, isPast || withdrawn != nil)
+				if slices.Contains(withdrawn, p) {
+					p.Ledger.Get(r.versions[p]).Withdraw()
+				}
 			}
 		}
-		if !reserved && r.source != "" && (state == "" || state == plan.Abandoned) {
+		if !reserved && withdrawn == nil && r.source != "" && (state == "" || state == plan.Abandoned) {
 			releases = append(releases, r)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
@@ -20,29 +21,53 @@ func (r *remote) printExplainedPlan(p *plan.Plan) error {
 		Changes []plan.Explanation `json:"changes"`
 	}{p, p.Explain()}
 	return r.Print(r.format, result, func(page *Page) {
-		if r.writePlan(page, p); len(result.Changes) == 0 {
-			return
-		}
-		var rows [][]string
-		for _, x := range result.Changes {
-			name := fmt.Sprintf("%.7s", x.Commit)
-			if x.Changeset != "" {
-				name = path.Base(x.Changeset)
-			}
-			rows = append(rows, []string{name, cmp.Or(phrase.List(x.Packages), "-"), cmp.Or(x.Scope, "none: "+x.Reason), x.Title})
-		}
-		if page.out.WriteString("\n"); r.format != formatMarkdown {
-			page.Table([]string{"CHANGE", "PACKAGES", "SCOPE", "TITLE"}, rows, "TITLE")
-			return
-		}
-		page.out.WriteString("| Change | Packages | Scope | Title |\n| --- | --- | --- | --- |\n")
-		for _, row := range rows {
-			for _, cell := range row {
-				page.out.WriteString("| " + strings.ReplaceAll(changelog.EscapeLine(printable(cell)), "|", `\|`) + " ")
-			}
-			page.out.WriteString("|\n")
-		}
+		r.writePlan(page, p)
+		r.writeExplanations(page, result.Changes)
 	})
+}
+
+// writeExplanations writes a row for each change. The commits of packages that are never released get one line in all,
+// because they pile up forever.
+func (r *remote) writeExplanations(page *Page, changes []plan.Explanation) {
+	var (
+		rows     [][]string
+		excluded []string
+		omitted  int
+	)
+	for _, x := range changes {
+		if x.IsAboutExcluded() {
+			excluded = append(excluded, x.Packages...)
+			omitted++
+			continue
+		}
+		name := fmt.Sprintf("%.7s", x.Commit)
+		if x.Changeset != "" {
+			name = path.Base(x.Changeset)
+		}
+		rows = append(rows, []string{name, cmp.Or(phrase.List(x.Packages), "-"), cmp.Or(x.Scope, "none: "+x.Reason), x.Title})
+	}
+	if rows != nil {
+		page.out.WriteString("\n")
+		r.writeExplanationTable(page, rows)
+	}
+	if omitted > 0 {
+		slices.Sort(excluded)
+		fmt.Fprintf(page.out, "\nNot listed: %s to %s, which the settings leave out.\n", count(omitted, "commit", "commits"), printable(phrase.List(slices.Compact(excluded))))
+	}
+}
+
+func (r *remote) writeExplanationTable(page *Page, rows [][]string) {
+	if r.format != formatMarkdown {
+		page.Table([]string{"CHANGE", "PACKAGES", "SCOPE", "TITLE"}, rows)
+		return
+	}
+	page.out.WriteString("| Change | Packages | Scope | Title |\n| --- | --- | --- | --- |\n")
+	for _, row := range rows {
+		for _, cell := range row {
+			page.out.WriteString("| " + strings.ReplaceAll(changelog.EscapeLine(printable(cell)), "|", `\|`) + " ")
+		}
+		page.out.WriteString("|\n")
+	}
 }
 
 // checkCoverage prints which packages have changed since a ref, and fails unless each change is described.

@@ -145,6 +145,9 @@ func (p *publishJob) report(r *publish.Result, remote string) error {
 	} else if advice := pushAdvice(r, remote); advice != "" {
 		p.tell("tesd: created the tags of an earlier release.%s\n", advice)
 	}
+	if r.PullRequest != "" && (released || p.given("output")) { // otherwise the address is the result
+		p.tell("tesd: the open release pull request is %s\n", printable(r.PullRequest))
+	}
 	switch {
 	case p.given("output"):
 	case released && len(p.command) > 0:

@@ -27,7 +27,9 @@ Yarn, Bun, Cargo, Python and Go. It needs no cluster. Standard error says what i
 The id of a package is its name, and "files" says where its version is. Packages that share a version
 have a "group". "dependsOn" lists the packages whose new versions can leave a range: from "minor" means
 that a patch does not. Development dependencies do not count. Go modules get their versions from git
-tags, and follow each new version of a local module that they require.
+tags, and follow each new version of a local module that they require. The setting "dependents" of
+tesd.yaml applies only to plan and publish. To keep "tesd bump" from moving dependents, remove
+"dependsOn" from the result.
 
 With --update, the result is merged into FILE. That keeps ids, schemes, comments, other entities and
 fields, and the "files" that are not manifests or have a description. It deletes nothing from

@@ -12,6 +12,8 @@ import (
 type ChangesetFolder struct {
 	Dir    string // empty if the checkout has none
 	Config []byte // its config.json; nil if it has none
+
+	Others []string // further such folders, which do not count
 }
 
 // ChangesetFolder returns the .changeset folder in the root, or else in a top-level folder or a workspace that has
@@ -27,22 +29,29 @@ func (w *Workspace) ChangesetFolder() (ChangesetFolder, error) {
 			}
 		}
 	}
+	var found []string
 	for _, dir := range parentsFirst(dirs) {
-		folder := ChangesetFolder{Dir: path.Join(dir, ".changeset")}
-		_, info, err := w.dir.Resolve(folder.Dir)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
-			continue
-		} else if err != nil {
-			return folder, fmt.Errorf("%s: %w", folder.Dir, err)
+		name := path.Join(dir, ".changeset")
+		_, info, err := w.dir.Resolve(name)
+		if err == nil && info.IsDir() {
+			found = append(found, name)
+		} else if err != nil && !errors.Is(err, fs.ErrNotExist) && found == nil {
+			return ChangesetFolder{}, fmt.Errorf("%s: %w", name, err)
 		}
-		f, err := w.dir.Read(folder.Dir + "/config.json")
-		if errors.Is(err, fs.ErrNotExist) {
-			return folder, nil
-		} else if err != nil {
-			return folder, fmt.Errorf("%s/config.json: %w", folder.Dir, err)
-		}
-		folder.Config = f.Raw
-		return folder, nil
 	}
-	return ChangesetFolder{}, nil
+	if found == nil {
+		return ChangesetFolder{}, nil
+	}
+	folder := ChangesetFolder{Dir: found[0]}
+	if len(found) > 1 {
+		folder.Others = found[1:]
+	}
+	f, err := w.dir.Read(folder.Dir + "/config.json")
+	if errors.Is(err, fs.ErrNotExist) {
+		return folder, nil
+	} else if err != nil {
+		return folder, fmt.Errorf("%s/config.json: %w", folder.Dir, err)
+	}
+	folder.Config = f.Raw
+	return folder, nil
 }

@@ -35,7 +35,8 @@ type EditOptions struct {
 	// placeholders in Go modules that are not released.
 	Raise bool
 
-	// KeepBounds restricts Raise to the ranges that are among Copies.
+	// KeepBounds restricts Raise to the ranges that are among Copies. A Go module that is not released then keeps its
+	// requirements too, because they are lower bounds.
 	KeepBounds bool
 
 	// Copies are more places that repeat a version. Raise also applies to a range that contains one.
@@ -93,7 +94,8 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	}
 	for _, m := range w.members {
 		for _, d := range m.requires {
-			if !opts.Raise || !m.isIdlePlaceholder(d) {
+			stays := opts.Raise && m.isIdlePlaceholder(d) || opts.KeepBounds && e.canKeepGoRequirement(m, d)
+			if !stays {
 				released := e.moved[m] != "" && !opts.KeepBounds && cyclic[d.at] == nil
 				e.moveRange(d, opts.Raise && (released || copied.Overlaps(d.at)))
 			}

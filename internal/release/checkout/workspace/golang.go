@@ -130,6 +130,18 @@ func (m *member) isIdlePlaceholder(d *Dependency) bool {
 		!slices.ContainsFunc(m.requires, func(other *Dependency) bool { return len(other.to.requires) > 0 })
 }
 
+// canKeepGoRequirement reports whether a Go module that is not released still builds with its old requirement on a module
+// that is. It does not if it also uses another released module that requires the new version.
+func (e *editor) canKeepGoRequirement(m *member, d *Dependency) bool {
+	if d.syntax != goSyntax || m.pkg != nil && e.versions[m.pkg.ID] != "" {
+		return false
+	}
+	isSame := func(other *Dependency) bool { return other.to == d.to }
+	return !slices.ContainsFunc(m.requires, func(used *Dependency) bool {
+		return e.versions[used.On.ID] != "" && slices.ContainsFunc(used.to.requires, isSame)
+	})
+}
+
 // GoTagPrefix returns what precedes the version in the tags of a module, given its directory in the repository.
 func GoTagPrefix(name, dir string) string {
 	if _, major, _ := module.SplitPathVersion(name); major == "/"+path.Base(dir) { // tags omit a major subdirectory

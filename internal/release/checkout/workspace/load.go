@@ -50,7 +50,7 @@ func LoadDir(dir *manifest.Dir, opts Options) (*Workspace, error) {
 		l.ecosystem.load(l)
 	}
 	if err := l.configure(opts); err != nil {
-		return nil, err
+		return nil, errors.Join(append(l.Errors, err)...) // a broken manifest can be the cause
 	}
 	l.assemble(opts)
 	l.resolve()

@@ -28,6 +28,8 @@ type tree struct {
 	foreign   []string // manifests that no ecosystem reads
 	documents []string
 	notes     []string // about unreadable directories
+	unmatched []string // the patterns of exclude that the walk has not seen a match for
+	skipped   []string // the excluded directories, in which it has not looked
 }
 
 // IsManifest reports whether [Load] looks for packages in files with this name.
@@ -46,6 +48,7 @@ func IsDocument(name string) bool {
 
 func readTree(root string, exclude []string) (*tree, error) {
 	t := &tree{root: root, exclude: exclude, dirs: make(map[string][]string), files: make(map[string]bool)}
+	t.unmatched = slices.Clone(exclude)
 	git := exec.Command("git", "-c", "core.fsmonitor=false", "ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory")
 	git.Dir = root
 	if out, err := git.Output(); err == nil {
@@ -65,7 +68,9 @@ func (t *tree) walk(dir string) error {
 	var subdirs []string
 	for _, entry := range entries {
 		base := entry.Name()
-		switch name := path.Join(dir, base); {
+		name := path.Join(dir, base)
+		t.unmatched = slices.DeleteFunc(t.unmatched, func(pattern string) bool { return isExcludedBy(pattern, name) })
+		switch {
 		case t.ignored[name], manifest.IsVCS(base), base == "node_modules", base == "bower_components", base == "site-packages":
 		case entry.IsDir():
 			subdirs = append(subdirs, name)
@@ -79,8 +84,10 @@ func (t *tree) walk(dir string) error {
 			t.documents = append(t.documents, name)
 		}
 	}
-	for _, name := range slices.DeleteFunc(subdirs, t.excludes) {
-		if err := t.walk(name); err != nil {
+	for _, name := range subdirs {
+		if t.excludes(name) {
+			t.skipped = append(t.skipped, name)
+		} else if err := t.walk(name); err != nil {
 			t.notes = append(t.notes, err.Error())
 		}
 	}
@@ -95,10 +102,18 @@ func (t *tree) marksForeignDir(entry fs.DirEntry) bool {
 
 // excludes reports whether [Options.Exclude] matches a directory or one above it.
 func (t *tree) excludes(dir string) bool {
-	return slices.ContainsFunc(t.exclude, func(pattern string) bool {
-		pattern = path.Join(".", pattern)
-		return doublestar.MatchUnvalidated(pattern, dir) || doublestar.MatchUnvalidated(pattern+"/**", dir)
-	})
+	return slices.ContainsFunc(t.exclude, func(pattern string) bool { return isExcludedBy(pattern, dir) })
+}
+
+func isExcludedBy(pattern, name string) bool {
+	pattern = path.Join(".", pattern)
+	return doublestar.MatchUnvalidated(pattern, name) || doublestar.MatchUnvalidated(pattern+"/**", name)
+}
+
+// isIdle reports whether a pattern of [Options.Exclude] matches nothing. One that points into an excluded directory may.
+func (t *tree) isIdle(pattern string) bool {
+	isInside := func(dir string) bool { return within(path.Join(".", pattern), dir) }
+	return slices.Contains(t.unmatched, pattern) && !slices.ContainsFunc(t.skipped, isInside)
 }
 
 // has reports whether a directory has one of the files.

@@ -86,10 +86,16 @@ func (w *Workspace) Named(name string) *Package {
 	return nil
 }
 
-// HasMember reports whether any manifest of the checkout has a name, even if it is not released.
-func (w *Workspace) HasMember(name string) bool {
-	return slices.ContainsFunc(w.members, func(m *member) bool { return m.name == name })
+// MemberNames returns the names in all manifests of the checkout, even in those that are not released.
+func (w *Workspace) MemberNames() (names []string) {
+	for _, m := range w.members {
+		names = append(names, m.name)
+	}
+	return names
 }
+
+// IsIdleExclusion reports whether a pattern of [Options.Exclude] matches nothing.
+func (w *Workspace) IsIdleExclusion(pattern string) bool { return w.tree.isIdle(pattern) }
 
 // DeclaredName returns the name of the package in the content of a manifest, or "".
 func DeclaredName(name string, content []byte) string {

@@ -5,6 +5,7 @@ package changelog
 import (
 	"iter"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/lazyregexp"
@@ -18,7 +19,10 @@ const DefaultName = "CHANGELOG.md"
 // version only in tags, or no earlier release to compare the manifest with.
 const plannedMarker = "version planned by tesd"
 
-var markerLine = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedMarker)
+var (
+	markerLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedMarker)
+	markerParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedMarker + `( -->)?(\r?\n){1,2}`)
+)
 
 const byteOrderMark = "\ufeff"
 
@@ -172,7 +176,13 @@ func (l Log) Latest() string {
 
 // Unreleased returns the first line of each item between the heading "Unreleased" and the first release.
 func (l Log) Unreleased() []string {
-	end := len(l.text)
+	start, end := l.unreleasedPart()
+	return noteItems(l.text[start:end])
+}
+
+// unreleasedPart returns the offsets of the text between the heading "Unreleased" and the first release.
+func (l Log) unreleasedPart() (start, end int) {
+	end = len(l.text)
 	for s := range l.sections {
 		end = s.heading.start
 		break
@@ -182,10 +192,40 @@ func (l Log) Unreleased() []string {
 			break
 		}
 		if unreleasedTitle.MatchString(h.title) {
-			return noteItems(l.text[h.end:end])
+			return h.end, end
 		}
 	}
-	return nil
+	return end, end
+}
+
+var (
+	breakingTitle = lazyregexp.New(`(?i)^\W*(breaking|major|removed|removals|(backwards?.)?incompatible)\b`)
+	featureTitle  = lazyregexp.New(`(?i)^\W*(added|additions|(new )?features?|minor changes|deprecated|deprecations)\b`)
+)
+
+// UnreleasedHeadings returns the first heading below "Unreleased" that announces breaking changes, and the first that
+// announces features. Either can be empty. A heading without items does not count.
+func (l Log) UnreleasedHeadings() (breaking, features string) {
+	start, end := l.unreleasedPart()
+	var inner []heading
+	for h := range l.headings() {
+		if h.end > end {
+			break
+		}
+		if h.start >= start {
+			inner = append(inner, h)
+		}
+	}
+	for _, h := range slices.Backward(inner) {
+		hasItems := len(noteItems(l.text[h.end:end])) > 0
+		end = h.start
+		if hasItems && breakingTitle.MatchString(h.title) {
+			breaking = h.title
+		} else if hasItems && featureTitle.MatchString(h.title) {
+			features = h.title
+		}
+	}
+	return breaking, features
 }
 
 // Announced returns the versions above last for which people have already collected notes.

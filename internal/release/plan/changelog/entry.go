@@ -160,7 +160,8 @@ func (l Log) isAboutAnotherPackage(example section, e Entry) bool {
 	return false
 }
 
-// With returns the text with an entry. It changes no other section, and nothing at all if the entry is there already.
+// With returns the text with an entry. It changes nothing if the entry is there already. Of the other sections, it only
+// removes the marker of the previous version, which has served its purpose.
 func (l Log) With(e Entry) string {
 	if l.onlyCR {
 		l.onlyCR = false
@@ -177,7 +178,7 @@ func (l Log) With(e Entry) string {
 	if s.version == e.Version && body == old && !l.isUnreleased(s) {
 		return l.text
 	}
-	before, after := l.surroundings(e, s, example, newline)
+	before, after := l.withoutMarkerAfter(s).surroundings(e, s, example, newline)
 	if after != "" {
 		body += "\n"
 	}
@@ -186,6 +187,17 @@ func (l Log) With(e Entry) string {
 		text = e.defineLink(text, example, newline)
 	}
 	return text
+}
+
+// withoutMarkerAfter returns the changelog without the marker of the package's first version below a section.
+func (l Log) withoutMarkerAfter(s section) Log {
+	for older := range l.sections {
+		if older.version != "" && older.heading.start >= s.end {
+			l.text = l.text[:older.body] + markerParagraph.ReplaceAllString(l.body(older), "") + l.text[older.end:]
+			break
+		}
+	}
+	return l
 }
 
 // extendBody adds an entry to the body of a section, whose heading has the given level. example is the body of an earlier
