@@ -27,13 +27,16 @@ case $1 in
     [ -z "$INDEX_DOWN" ] || { echo E503; exit 1; }
     [ -e "$INDEX/$4" ] || { echo E404; exit 1; }
     echo "\"${4#*@}\"" ;;
+  pack)
+    [ $# = 2 ] || exit 1 # tesd then packs each workspace alone
+    tar -czf "${2#*=}/package.tgz" --exclude .git -C .. "${PWD##*/}" ;;
   publish)
     name=$(field name); spec=$name@$(field version)
     sh -c "$DURING" || exit
     [ "$name" != "$FAIL" ] || { echo "over quota"; exit 42; }
     [ ! -e "$INDEX/$spec" ] || { echo EPUBLISHCONFLICT; exit 1; }
     cp package.json "$INDEX/$spec"
-    echo $spec $2 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
+    echo $spec $3 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
 esac
 `
 

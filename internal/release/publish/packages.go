@@ -14,9 +14,9 @@ import (
 )
 
 // WithoutForgeToken returns the environment for prepare and the uploads. They run the scripts of dependencies, which must
-// not be able to write to the repository.
+// not be able to write to the repository. Empty secrets are removed too.
 func WithoutForgeToken(environ []string) []string {
-	return slices.DeleteFunc(slices.Clone(environ), func(pair string) bool { return strings.HasPrefix(pair, forge.TokenVariable+"=") })
+	return slices.DeleteFunc(upload.WithoutEmptySecrets(environ), func(pair string) bool { return strings.HasPrefix(pair, forge.TokenVariable+"=") })
 }
 
 // packageManagers is the [uploader] for [Options.Upload]. The embedded runner starts the processes.

@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
@@ -25,7 +26,26 @@ type Package struct {
 	Script           string               // a shell command that replaces the package managers
 	Needs            []string             // the IDs of its dependencies
 
-	uploaders []Uploader // one for each artifact
+	artifacts []*artifact // nil if the package has a script
+	awaits    []*Package  // its dependencies that the batch uploads first
+}
+
+// An artifact is what one package manager uploads for a package.
+type artifact struct {
+	workspace.Artifact
+	manager
+	pkg *Package
+
+	folder string   // for its archives; set by [Batch.Pack]
+	files  []string // the archives; nil if packing has failed, or if the package manager cannot pack before the upload
+}
+
+func listPackages(artifacts []*artifact) string {
+	var packages []*Package
+	for _, a := range artifacts {
+		packages = append(packages, a.pkg)
+	}
+	return phrase.List(packages)
 }
 
 func (p *Package) String() string { return p.ID + "@" + p.Version }
@@ -33,10 +53,18 @@ func (p *Package) String() string { return p.ID + "@" + p.Version }
 // Method says what uploads the package: its script or its package managers. It returns "" if nothing does.
 func (p *Package) Method() string {
 	var tools []string
-	for _, u := range p.uploaders {
-		tools = append(tools, u.Tool())
+	for _, a := range p.artifacts {
+		tools = append(tools, a.tool())
 	}
 	return cmp.Or(p.Script, strings.Join(tools, " and "))
+}
+
+// provides reports whether the package uploads an artifact of a name. A script is assumed to upload the package's ID.
+func (p *Package) provides(name string) bool {
+	if p.Script != "" {
+		return p.ID == name
+	}
+	return slices.ContainsFunc(p.Artifacts, func(a workspace.Artifact) bool { return a.Name == name })
 }
 
 // A Batch uploads the packages of one release in parallel.
@@ -46,56 +74,116 @@ type Batch struct {
 	checkout *Checkout
 	jobs     int
 	logf     func(format string, args ...any)
+
+	limitedOnce  sync.Once
+	limitedSince time.Time // when an index first limited the rate
 }
 
 // NewBatch returns the batch for packages, which must be listed with dependencies first. It returns an error if a package
 // manager is not installed. The batch reports its progress to logf, from several goroutines.
 func (c *Checkout) NewBatch(packages []*Package, jobs int, logf func(format string, args ...any)) (*Batch, error) {
+	earlier := make(map[string]*Package)
 	for _, p := range packages {
+		p.artifacts = nil
+		p.awaits = nil
+		for _, id := range p.Needs {
+			if earlier[id] != nil { // a later one is part of a cycle
+				p.awaits = append(p.awaits, earlier[id])
+			}
+		}
+		earlier[p.ID] = p
 		if p.Script != "" {
 			continue
 		}
 		for _, a := range p.Artifacts {
-			u, err := c.Uploader(a)
-			if err != nil {
-				return nil, err
+			m := c.manager(a)
+			if _, err := exec.LookPath(m.tool()); err != nil {
+				return nil, fmt.Errorf("uploading %s needs %s, which is not in PATH", a.Name, m.tool())
 			}
-			p.uploaders = append(p.uploaders, u)
+			p.artifacts = append(p.artifacts, &artifact{Artifact: a, manager: m, pkg: p})
 		}
 	}
-	return &Batch{packages, c, cmp.Or(jobs, DefaultJobs), logf}, nil
+	return &Batch{Packages: packages, checkout: c, jobs: cmp.Or(jobs, DefaultJobs), logf: logf}, nil
 }
 
-// Check returns an error if an upload is certain to fail.
+func (b *Batch) artifacts() (all []*artifact) {
+	for _, p := range b.Packages {
+		all = append(all, p.artifacts...)
+	}
+	return all
+}
+
+// Check returns an error if an upload is certain to fail. The error matches [ErrCredentials] only if credentials are the
+// only problem.
 func (b *Batch) Check(ctx context.Context) error {
-	return b.eachUploader(ctx, func(ctx context.Context, _ int, u Uploader) error { return u.Check(ctx) })
+	loggedOut := make([]error, len(b.Packages))
+	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
+		err := a.check(ctx)
+		if errors.Is(err, ErrCredentials) {
+			loggedOut[i] = err
+			return nil
+		}
+		return err
+	})
+	return cmp.Or(err, cmp.Or(loggedOut...))
 }
 
-// Existing returns the packages whose version is already in an index.
+// Existing returns the packages whose version is already in an index. It warns about those that are new to their index
+// and may become private there.
 func (b *Batch) Existing(ctx context.Context) ([]*Package, error) {
 	found := make([]*Package, len(b.Packages))
-	err := b.eachUploader(ctx, func(ctx context.Context, i int, u Uploader) error {
-		switch exists, err := u.Exists(ctx); {
+	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
+		switch exists, err := a.exists(ctx); {
 		case errors.Is(err, ErrNoIndex):
-			b.logf("cannot tell whether %s is already published: %v", b.Packages[i], err)
+			b.logf("cannot tell whether %s is already published: %v", a.pkg, err)
 		case err != nil:
-			return fmt.Errorf("asking the index for %s: %w", b.Packages[i], err)
+			return fmt.Errorf("asking the index for %s: %w", a.pkg, err)
 		case exists:
-			found[i] = b.Packages[i]
+			found[i] = a.pkg
+		}
+		if p, ok := a.manager.(interface{ mayBecomePrivate() bool }); ok && p.mayBecomePrivate() {
+			b.logf("%s is new and has a scope, so the index may make it private or refuse it. "+
+				`Set publishConfig.access in %s to "public" or "restricted"`, a.Name, a.Manifest.File.Path)
 		}
 		return nil
 	})
 	return slices.DeleteFunc(found, func(p *Package) bool { return p == nil }), err
 }
 
-// eachUploader visits the packages in parallel, until the first error.
-func (b *Batch) eachUploader(ctx context.Context, visit func(ctx context.Context, index int, u Uploader) error) error {
+// A Listing is what the indexes say about the version of a package.
+type Listing struct {
+	Package *Package
+	Missing bool  // an index lacks it
+	Err     error // why an index cannot be asked; Missing is then false
+}
+
+// LookUp returns a listing for each package of the batch.
+func (b *Batch) LookUp(ctx context.Context) []Listing {
+	listings := make([]Listing, len(b.Packages))
+	for i, p := range b.Packages {
+		listings[i].Package = p
+		if p.Script != "" {
+			listings[i].Err = errors.New("it has an upload command of its own, whose index tesd does not know")
+		}
+	}
+	b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
+		exists, err := a.exists(ctx)
+		l := &listings[i]
+		l.Err = cmp.Or(l.Err, err)
+		l.Missing = l.Err == nil && (l.Missing || !exists)
+		return nil
+	})
+	return listings
+}
+
+// eachArtifact visits the packages in parallel, until the first error. The index is that of the package.
+func (b *Batch) eachArtifact(ctx context.Context, visit func(ctx context.Context, index int, a *artifact) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(b.jobs)
 	for i, p := range b.Packages {
 		g.Go(func() error {
-			for _, u := range p.uploaders {
-				if err := visit(ctx, i, u); err != nil {
+			for _, a := range p.artifacts {
+				if err := visit(ctx, i, a); err != nil {
 					return err
 				}
 			}
@@ -117,10 +205,8 @@ func (b *Batch) Each(ctx context.Context, do func(*Package) error) error {
 	earlier, slots := make(map[string]*outcome), make(chan struct{}, b.jobs)
 	for _, p := range b.Packages {
 		var needs []*outcome
-		for _, id := range p.Needs {
-			if earlier[id] != nil { // a later one is part of a cycle
-				needs = append(needs, earlier[id])
-			}
+		for _, dependency := range p.awaits {
+			needs = append(needs, earlier[dependency.ID])
 		}
 		own := &outcome{done: make(chan struct{})}
 		earlier[p.ID], all = own, append(all, own)
@@ -156,46 +242,4 @@ func (b *Batch) Each(ctx context.Context, do func(*Package) error) error {
 	}
 	b.logf("not started: %s", phrase.List(unstarted))
 	return cmp.Or(errors.Join(errs...), context.Cause(ctx))
-}
-
-// Upload uploads one package, and reports that in one line.
-func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
-	if p.Script != "" {
-		script := shellCommand(p.Dir, p.Script)
-		if tag := cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)); tag != "" { // the script may call "npm publish"
-			script.env = []string{"npm_config_tag=" + tag}
-		}
-		if err := b.checkout.run(ctx, o, script); err != nil {
-			return fmt.Errorf("uploading %s: %w", p, err)
-		}
-		b.logf("uploaded %s with its command", p)
-		return nil
-	}
-	uploaded := false
-	for i, u := range p.uploaders {
-		// An index that lists a Python version may still lack some of its files.
-		if o.Rerun && p.Artifacts[i].Ecosystem != workspace.Python {
-			if exists, _ := u.Exists(ctx); exists { // after an error, the upload finds out
-				continue
-			}
-		}
-		if err := u.Upload(ctx, o); err == nil {
-			uploaded = true
-		} else if !o.Rerun || !errors.Is(err, ErrExists) {
-			return fmt.Errorf("uploading %s: %w", p, err)
-		}
-	}
-	if uploaded {
-		b.logf("uploaded %s with %s", p, p.Method())
-	} else {
-		b.logf("%s is already in the index", p)
-	}
-	return nil
-}
-
-func shellCommand(dir, script string) command {
-	if _, err := exec.LookPath("sh"); err != nil && runtime.GOOS == "windows" {
-		return command{dir: dir, args: []string{"cmd", "/c", script}}
-	}
-	return command{dir: dir, args: []string{"sh", "-ec", script}}
 }

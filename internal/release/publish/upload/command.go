@@ -20,13 +20,13 @@ import (
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 )
 
-// queryTimeout limits a command that only reads. An upload has no limit of its own, because it includes the build.
+// queryTimeout limits a command that only reads. Packing and uploading have no limit, because they can include a build.
 const queryTimeout = time.Minute
 
 // outputDelay is how long the output of a command is read after its exit. A daemon that it started may keep the pipe open.
 const outputDelay = 2 * time.Second
 
-// A target is an artifact in a checkout. The uploaders embed it.
+// A target is an artifact in a checkout. The managers embed it.
 type target struct {
 	*Checkout
 	workspace.Artifact
@@ -34,6 +34,7 @@ type target struct {
 
 // A command is a call of a package manager. No shell is involved.
 type command struct {
+	name string // for errors; by default, the first two arguments
 	dir  string // from the root of the checkout
 	args []string
 	env  []string // additional variables
@@ -62,7 +63,7 @@ func (c command) failure(err error, output string) error {
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}
-	return &commandError{name: strings.Join(c.args[:2], " "), output: output, err: err}
+	return &commandError{name: cmp.Or(c.name, strings.Join(c.args[:2], " ")), output: output, err: err}
 }
 
 // query runs a command that changes nothing, and returns its standard output.
@@ -93,13 +94,31 @@ func (c *Checkout) sharedQuery(ctx context.Context, q command) (string, error) {
 }
 
 // run runs a command that builds or uploads. Its output is shown only if it fails, because uploads run in parallel.
-func (c *Checkout) run(ctx context.Context, o Options, q command) error {
+func (c *Checkout) run(ctx context.Context, run runFunc, q command) error {
 	var output bytes.Buffer
-	cmd := exec.Command(q.args[0], q.args[1:]...)
-	cmd.Dir, cmd.Env = c.path(q.dir), q.env
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(""), &output, &output, outputDelay
-	err := o.Run(ctx, cmd)
+	cmd := c.prepare(q)
+	cmd.Stdin = strings.NewReader("")
+	cmd.Stdout = &output
+	cmd.Stderr = &output
+	err := run(ctx, cmd)
 	return q.failure(err, output.String())
+}
+
+// prepare returns the process for a [runFunc].
+func (c *Checkout) prepare(q command) *exec.Cmd {
+	cmd := exec.Command(q.args[0], q.args[1:]...)
+	cmd.Dir = c.path(q.dir)
+	cmd.Env = q.env
+	cmd.WaitDelay = outputDelay
+	return cmd
+}
+
+// asDuplicate marks the failure of an upload as [ErrExists] if its output matches a regular expression.
+func asDuplicate(err error, pattern string) error {
+	if failedWith(err, pattern) {
+		return fmt.Errorf("%w: %w", ErrExists, err)
+	}
+	return err
 }
 
 func (c *Checkout) path(name string) string { return filepath.Join(c.root, name) }

@@ -2,6 +2,7 @@ package upload
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +11,24 @@ import (
 
 // urlWithUser matches an address that has credentials.
 const urlWithUser = `://[^/\s]+@`
+
+// A credentialsError is an error that matches [ErrCredentials], with a message of its own.
+type credentialsError struct{ error }
+
+func (e credentialsError) Unwrap() []error { return []error{e.error, ErrCredentials} }
+
+func noCredentials(format string, args ...any) error {
+	return credentialsError{fmt.Errorf(format, args...)}
+}
+
+// WithoutEmptySecrets removes the empty variables from which package managers read credentials. A CI system sets a secret
+// that does not exist to "", and uv would send that as a password instead of using trusted publishing.
+//
+// Variables such as NPM_TOKEN stay, because only the user's files refer to them, and Yarn refuses a file with an unset one.
+func WithoutEmptySecrets(environ []string) []string {
+	emptySecret := regexp.MustCompile(`^(UV_PUBLISH_(TOKEN|USERNAME|PASSWORD)|CARGO_REGISTR\w+_TOKEN|POETRY_(PYPI_TOKEN|HTTP_BASIC)_\w+)=$`)
+	return slices.DeleteFunc(slices.Clone(environ), emptySecret.MatchString)
+}
 
 // credentialSources are the places in which uv or Poetry looks for credentials. Unlike the other package managers, neither
 // has a command that says whether it has any.

@@ -1,26 +1,25 @@
 package upload_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
-// fakeTool logs its arguments. As "config --list" it prints $SETTINGS, and as "build" it makes a wheel.
+// fakeTool logs its arguments. As "config --list" it prints $SETTINGS, and as "build" or "package" it makes an archive.
 const fakeTool = `#!/bin/sh
 echo "$*" >> "$CALLS"
 case $1 in
   config) printf '%s\n' "$SETTINGS" ;;
-  build) : > "$3/a-1.0.0-py3-none-any.whl" ;;
+  build) mkdir a; printf 'Name: a\nVersion: 1.0.0\n' > a/PKG-INFO; tar -czf "$3/a-1.0.0.tar.gz" a ;;
+  package) mkdir "${4#*=}/package"; tar -czf "${4#*=}/package/a-1.0.0.crate" -C .. "${PWD##*/}/Cargo.toml" ;;
 esac
 `
 
@@ -41,38 +40,38 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 	for _, tool := range []string{"poetry", "uv", "cargo"} {
 		writeFile(t, bin, tool, fakeTool)
 	}
-	t.Setenv("PATH", bin)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	for name, c := range map[string]struct {
 		file, text string
 		environ    []string
-		want       string // the end of the last call, or of the error
+		want       string // matches the end of the last call, or of the error
 	}{
-		"Poetry's default":          {"pyproject.toml", poetry, nil, ".whl.d"},
+		"Poetry's default":          {"pyproject.toml", poetry, nil, `/upload-\d+`},
 		"Poetry's settings":         {"pyproject.toml", poetry, []string{listed}, "--repository=listed"},
 		"Poetry's variables":        {"pyproject.toml", poetry, []string{set}, "--repository=in-house"},
 		"two repositories":          {"pyproject.toml", poetry, []string{listed, set}, "an upload command in tesd.yaml"},
-		"uv's default":              {"pyproject.toml", python, nil, ".whl"},
+		"uv's default":              {"pyproject.toml", python, nil, ".tar.gz"},
 		"uv's only index":           {"pyproject.toml", python + index + "name = 'one'\n", nil, "--index=one"},
 		"two indexes":               {"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", nil, "to the one for a"},
-		"Cargo's default":           {"Cargo.toml", crate, nil, "--registry=crates-io"},
-		"Cargo's variable":          {"Cargo.toml", crate, []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=set"},
-		"the crate's only registry": {"Cargo.toml", crate + "publish = ['own']\n", []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=own"},
+		"Cargo's default":           {"Cargo.toml", crate, nil, "--registry=crates-io --no-verify --allow-dirty"},
+		"Cargo's variable":          {"Cargo.toml", crate, []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=set .*"},
+		"the crate's only registry": {"Cargo.toml", crate + "publish = ['own']\n", []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=own .*"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
 			writeFile(t, root, c.file, c.text)
-			environ := append(c.environ, "CALLS="+calls, "HOME="+t.TempDir())
-			u, err := upload.Open(root, environ).Uploader(artifactsOf(t, root)[0])
-			if err != nil {
+			environ := append(c.environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
+			b := newBatch(t, root, environ, artifactsOf(t, root)...)
+			if err := b.pack(); err != nil {
 				t.Fatal(err)
 			}
-			err = u.Upload(t.Context(), upload.Options{Run: runWith(environ)})
+			err := b.upload(upload.Options{})
 			log, _ := os.ReadFile(calls)
 			got := strings.TrimSpace(string(log))
 			if err != nil {
 				got = err.Error()
 			}
-			if !strings.HasSuffix(got, c.want) || err != nil && strings.Contains(string(log), "publish") {
+			if !regexp.MustCompile(c.want+"$").MatchString(got) || err != nil && strings.Contains(string(log), "publish") {
 				t.Errorf("got %v after the calls\n%swant %q", err, log, c.want)
 			}
 		})
@@ -95,7 +94,7 @@ func TestRefusals(t *testing.T) {
 	for _, tool := range []string{"poetry", "uv", "npm", "pnpm"} {
 		writeFile(t, bin, tool, fakeTool)
 	}
-	t.Setenv("PATH", bin)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	for name, c := range map[string]struct {
 		files   files
 		environ []string
@@ -119,8 +118,7 @@ func TestRefusals(t *testing.T) {
 		},
 
 		"npm with a directory":  {files{"package.json": fromDist}, nil, "only pnpm"},
-		"pnpm with a new build": {files{"package.json": fromDist, "pnpm-lock.yaml": "", "dist/package.json": `{"version": "1.0.0"}`}, nil, ""},
-		"pnpm with an old one":  {files{"package.json": fromDist, "pnpm-lock.yaml": "", "dist/package.json": `{"version": "0.9.0"}`}, nil, "0.9.0 from dist"},
+		"pnpm with a directory": {files{"package.json": fromDist, "pnpm-lock.yaml": ""}, nil, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
@@ -128,13 +126,7 @@ func TestRefusals(t *testing.T) {
 				writeFile(t, root, name, text)
 			}
 			environ := append(c.environ, "CALLS="+os.DevNull, "HOME="+filepath.Join(root, "home"))
-			u, err := upload.Open(root, environ).Uploader(artifactsOf(t, root)[0])
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err = u.Check(t.Context()); err == nil {
-				err = u.Upload(t.Context(), upload.Options{Run: runWith(environ)})
-			}
+			err := newBatch(t, root, environ, artifactsOf(t, root)...).Check(t.Context())
 			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -146,13 +138,5 @@ func writeFile(t *testing.T, dir, name, text string) {
 	name = filepath.Join(dir, name)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o777)); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// runWith returns a function for [upload.Options] that gives commands no other environment.
-func runWith(environ []string) func(context.Context, *exec.Cmd) error {
-	return func(_ context.Context, cmd *exec.Cmd) error {
-		cmd.Env = slices.Concat(environ, cmd.Env)
-		return cmd.Run()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync/atomic"
 )
 
 // The dist-tags that keep a version away from "latest".
@@ -20,15 +21,23 @@ const (
 	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
 	nodeDuplicate = `(?i)EPUBLISHCONFLICT|previously published|cannot publish over|package is already present|package version already exists`
 	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication|failed to authenticate`
+
+	nodeOtherVersions = `No match(ing| found for) version` // the registry has the package, but not this version
+	nodeAnonymous     = `GET 200 \S+/-/whoami`             // the registry accepts the token, but names no user
+	nodeSecondFactor  = `(?i)\bEOTP\b|_OTP_|one-time pass|enter OTP`
+	nodeUnpaid        = `\bE402\b|402:? \(?Payment Required`
 )
 
 // A nodePackage has what npm, pnpm, Yarn and Bun have in common.
-type nodePackage struct{ target }
+type nodePackage struct {
+	target
+	isNew *atomic.Bool // a look-up has shown that the registry has no version of it
+}
 
-// nodeUploader chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
+// nodeManager chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
 // its settings with npm and cannot publish without editing the manifest, so npm stands in for it.
-func (t target) nodeUploader() Uploader {
-	p := nodePackage{t}
+func (t target) nodeManager() manager {
+	p := nodePackage{t, new(atomic.Bool)}
 	name, version, _ := strings.Cut(t.settings(t.Root, "package.json").Str("packageManager"), "@")
 	switch {
 	case name == "pnpm":
@@ -84,6 +93,7 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 	}
 	output, err := p.query(ctx, c)
 	if failedWith(err, nodeAbsent) {
+		p.isNew.Store(!failedWith(err, nodeOtherVersions))
 		return false, nil
 	}
 	return err == nil && strings.Contains(output, `"`+p.listedVersion()+`"`), err
@@ -94,8 +104,8 @@ func (p nodePackage) checkLogin(ctx context.Context, whoami command) error {
 	if p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != "" {
 		return nil // with trusted publishing, the upload itself obtains the token
 	}
-	if _, err := p.sharedQuery(ctx, whoami); failedWith(err, nodeLoggedOut) {
-		return fmt.Errorf("%s has no valid token for the registry of %s: %w", whoami.args[0], p.Name, err)
+	if _, err := p.sharedQuery(ctx, whoami); failedWith(err, nodeLoggedOut) && !failedWith(err, nodeAnonymous) {
+		return noCredentials("%s has no valid token for the registry of %s: %w", whoami.args[0], p.Name, err)
 	}
 	return ctx.Err()
 }
@@ -111,21 +121,71 @@ func (p nodePackage) refuseOwnDirectory() error {
 	return p.Manifest.Get("publishConfig", "directory").Errorf("only pnpm uploads from publishConfig.directory; give %s an upload command in tesd.yaml", p.Name)
 }
 
-// publish runs a command that takes the flags of "npm publish".
-func (p nodePackage) publish(ctx context.Context, o Options, args ...string) error {
-	if err := p.checkBuilt(); err != nil {
-		return err
+// selection ignores the ignore files of other folders than the package's own.
+func (p nodePackage) selection([]string) selection {
+	s := selection{dir: path.Join(p.Dir, p.ownDirectory())}
+	s.include = patternsIn(p.settings(s.dir, "package.json").Get("files"))
+	if s.include == nil {
+		s.exclude = p.lines(s.dir, ".npmignore")
 	}
-	args = append(args, flag("tag", cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)))...)
-	// Repositories that come from Changesets often declare the access of all packages there.
-	if p.Manifest.Get("publishConfig", "access") == nil && p.settings(".changeset", "config.json").Str("access") == "public" {
-		args = append(args, "--access=public")
+	return s
+}
+
+// access returns the access that a package gets unless its manifest has one, or "". Repositories that come from Changesets
+// often declare the access of all packages there.
+func (p nodePackage) access() string {
+	if p.Manifest.Get("publishConfig", "access") != nil {
+		return ""
 	}
-	err := p.run(ctx, o, command{dir: p.Dir, args: args})
-	if failedWith(err, nodeDuplicate) {
-		return fmt.Errorf("%w: %w", ErrExists, err)
+	if p.settings(".changeset", "config.json").Str("access") == "public" {
+		return "public"
 	}
-	return err
+	return cmp.Or(p.getenv("npm_config_access"), p.getenv("NPM_CONFIG_ACCESS")) // only npm reads these by itself
+}
+
+// mayBecomePrivate reports whether the upload creates a package with a scope, and tesd knows of no access for it.
+func (p nodePackage) mayBecomePrivate() bool {
+	hasAccess := p.Manifest.Get("publishConfig", "access") != nil || p.access() != ""
+	return p.isNew.Load() && p.scope() != "" && !hasAccess
+}
+
+// publishFlags returns the flags that all four package managers take for an upload.
+func (p nodePackage) publishFlags(o Options) []string {
+	return append(flag("tag", cmp.Or(o.DistTag, DistTag(p.Version, o.Backport))), flag("access", p.access())...)
+}
+
+// publishOrAsk uploads with npm or pnpm, which fail at once if they cannot ask for a second factor. So only an upload that
+// needs one takes its turn at the terminal, and the others run in parallel.
+func (p nodePackage) publishOrAsk(ctx context.Context, o Options, c command) error {
+	c.args = append(c.args, p.publishFlags(o)...)
+	err := p.run(ctx, o.Run, c)
+	if o.Terminal != nil && failedWith(err, nodeSecondFactor) {
+		err = p.runOnTerminal(ctx, o, c)
+	}
+	return explainNodeFailure(err)
+}
+
+// publishAsking uploads with Yarn or Bun, which ask for a second factor even if nobody can see the question. So they always
+// get the terminal, if there is one.
+func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) error {
+	c.args = append(c.args, p.publishFlags(o)...)
+	if o.Terminal != nil {
+		return explainNodeFailure(p.runOnTerminal(ctx, o, c))
+	}
+	return explainNodeFailure(p.run(ctx, o.Run, c))
+}
+
+// explainNodeFailure adds advice with which the same release can be finished. A repair by a commit would skip the version.
+func explainNodeFailure(err error) error {
+	switch {
+	case failedWith(err, nodeUnpaid):
+		return fmt.Errorf("%w\nA new package with a scope is private by default. To publish this version for everyone, run the command again "+
+			`with npm_config_access=public in the environment. Afterwards, set publishConfig.access to "public"`, err)
+	case failedWith(err, nodeSecondFactor):
+		return fmt.Errorf("%w\nThe index wants a second factor. Run the command again on a terminal, or with a token that needs none. "+
+			"npm also takes the code from npm_config_otp", err)
+	}
+	return asDuplicate(err, nodeDuplicate)
 }
 
 // DistTag returns the npm dist-tag of a version, or "" if the version may become "latest".

@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -11,25 +12,92 @@ import (
 
 type npm struct{ nodePackage }
 
-func (npm) Tool() string { return "npm" }
+func (npm) tool() string { return "npm" }
 
-func (n npm) Check(ctx context.Context) error {
-	if err := cmp.Or(CheckForNPM(n.Artifact), n.refuseOwnDirectory()); err != nil {
+func (n npm) check(ctx context.Context) error {
+	if err := n.refuseOwnDirectory(); err != nil {
 		return err
 	}
 	registry, err := n.registry(ctx, "npm")
 	if err != nil {
 		return err
 	}
-	return n.checkLogin(ctx, command{dir: n.Root, args: append([]string{"npm", "whoami"}, flag("registry", registry)...)})
+	return n.checkLogin(ctx, command{dir: n.Root, args: append([]string{"npm", "whoami", "--loglevel=http"}, flag("registry", registry)...)})
 }
 
-func (n npm) Exists(ctx context.Context) (bool, error) {
+func (n npm) exists(ctx context.Context) (bool, error) {
 	args := slices.Concat([]string{"npm", "view", "--json"}, flag("registry", n.ownRegistry()), flag(n.scope()+":registry", n.ownScopeRegistry()))
 	return n.lookUp(ctx, command{dir: n.Root, args: append(args, "--", n.spec(), "version")})
 }
 
-func (n npm) Upload(ctx context.Context, o Options) error { return n.publish(ctx, o, "npm", "publish") }
+func (n npm) hooks() hookRunner {
+	return hookRunner{
+		nodePackage: n.nodePackage,
+		run:         []string{"npm", "run"},
+		runOnly:     func(name string) []string { return []string{"npm", "run", "--ignore-scripts", name} },
+		disabled:    []string{"npm", "config", "get", "ignore-scripts"},
+	}
+}
+
+func (n npm) pack(ctx context.Context, dir string, o packing) error {
+	if err := n.hooks().runHooks(ctx, o.run, "prepublishOnly"); err != nil {
+		return err
+	}
+	return n.run(ctx, o.run, command{dir: n.Dir, args: []string{"npm", "pack", "--pack-destination=" + dir}})
+}
+
+// group joins the members of a workspace that have no hooks, because starting npm takes longer than packing. A hook needs
+// the variables of its own package, and its dependencies packed.
+func (n npm) group() string {
+	isMember := n.Dir != n.Root && n.settings(n.Root, "package.json").Get("workspaces") != nil
+	if !isMember || slices.ContainsFunc([]string{"prepublishOnly", "prepack", "prepare", "postpack"}, n.hasScript) {
+		return ""
+	}
+	return "npm " + n.Root
+}
+
+// packGroup packs each member alone if the common call fails, so that an error names its package.
+func (n npm) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
+	if len(members) > 1 && n.packWorkspaces(ctx, members, dir, o) == nil {
+		return nil
+	}
+	for _, a := range members {
+		if err := a.pack(ctx, a.folder, o); err != nil {
+			return packFailure(a.pkg, err)
+		}
+	}
+	return nil
+}
+
+func (n npm) packWorkspaces(ctx context.Context, members []*artifact, dir string, o packing) error {
+	args := []string{"npm", "pack", "--pack-destination=" + dir}
+	for _, a := range members {
+		args = append(args, "--workspace="+a.Name)
+	}
+	if err := n.run(ctx, o.run, command{dir: n.Root, args: args}); err != nil {
+		return err
+	}
+	// The archives of @a/b and a-b can have the same name. The second one is then missing.
+	for _, a := range members {
+		if err := a.take(filepath.Join(dir, archiveName(a.Artifact))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n npm) upload(ctx context.Context, files []string, o Options) error {
+	return n.publishOrAsk(ctx, o, command{dir: n.Dir, args: []string{"npm", "publish", files[0]}})
+}
+
+func (n npm) finish(ctx context.Context, run runFunc) error {
+	return n.hooks().runHooks(ctx, run, "publish", "postpublish")
+}
+
+// archiveName returns the name that npm gives the archive of an artifact.
+func archiveName(a workspace.Artifact) string {
+	return strings.NewReplacer("@", "", "/", "-").Replace(a.Name) + "-" + a.Version + ".tgz"
+}
 
 // ownScopeRegistry returns the registry that the manifest names for its scope, or "".
 func (p nodePackage) ownScopeRegistry() string {

@@ -1,18 +1,12 @@
 package upload
 
-import (
-	"cmp"
-	"context"
-	"errors"
-	"fmt"
-	"path"
-)
+import "context"
 
 type pnpm struct{ nodePackage }
 
-func (pnpm) Tool() string { return "pnpm" }
+func (pnpm) tool() string { return "pnpm" }
 
-func (p pnpm) Check(ctx context.Context) error {
+func (p pnpm) check(ctx context.Context) error {
 	registry, err := p.registry(ctx, "pnpm")
 	if err != nil {
 		return err
@@ -20,7 +14,7 @@ func (p pnpm) Check(ctx context.Context) error {
 	return p.checkLogin(ctx, command{dir: p.Root, args: append([]string{"pnpm", "whoami"}, flag("registry", registry)...)})
 }
 
-func (p pnpm) Exists(ctx context.Context) (bool, error) {
+func (p pnpm) exists(ctx context.Context) (bool, error) {
 	registry, err := p.registry(ctx, "pnpm")
 	if err != nil {
 		return false, err
@@ -28,16 +22,36 @@ func (p pnpm) Exists(ctx context.Context) (bool, error) {
 	return p.lookUp(ctx, command{dir: p.Root, args: append([]string{"pnpm", "view", p.spec(), "version", "--json"}, flag("registry", registry)...)})
 }
 
-// Upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
-func (p pnpm) Upload(ctx context.Context, o Options) error {
-	err := p.publish(ctx, o, "pnpm", "publish", "--no-git-checks")
-	if err != nil && !errors.Is(err, ErrExists) {
+// hooks keeps "pnpm run" from installing the workspace first, which would run prepare once more.
+func (p pnpm) hooks() hookRunner {
+	const noInstall = "--config.verify-deps-before-run=false"
+	return hookRunner{
+		nodePackage: p.nodePackage,
+		run:         []string{"pnpm", noInstall, "run"},
+		runOnly: func(name string) []string {
+			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", name}
+		},
+		disabled: []string{"pnpm", "config", "get", "ignore-scripts"},
+	}
+}
+
+func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
+	if err := p.hooks().runHooks(ctx, o.run, "prepublishOnly", "prepublish"); err != nil {
 		return err
 	}
-	// The scripts of the upload may write that folder, so its version is known only now.
-	dir := path.Join(p.Dir, p.ownDirectory())
-	if sent := p.settings(dir, "package.json").Str("version"); p.ownDirectory() != "" && cmp.Or(sent, p.Version) != p.Version {
-		return fmt.Errorf("pnpm has taken the version %s from %s; build that folder in the script prepublishOnly", sent, dir)
+	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + dir}})
+}
+
+// upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
+func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
+	// Up to version 10, pnpm hands an archive to npm, which does not find the .npmrc of the workspace from a member.
+	dir := p.Root
+	if p.has(p.Dir, ".npmrc") {
+		dir = p.Dir
 	}
-	return err
+	return p.publishOrAsk(ctx, o, command{dir: dir, args: []string{"pnpm", "publish", files[0], "--no-git-checks"}})
+}
+
+func (p pnpm) finish(ctx context.Context, run runFunc) error {
+	return p.hooks().runHooks(ctx, run, "publish", "postpublish")
 }

@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -18,7 +19,7 @@ import (
 
 type poetry struct{ pythonPackage }
 
-func (poetry) Tool() string { return "poetry" }
+func (poetry) tool() string { return "poetry" }
 
 // poetryDefaultRepository is Poetry's name for the repository that it uses without any setting.
 const poetryDefaultRepository = "pypi"
@@ -35,7 +36,7 @@ func (p poetry) tokenVariable() string {
 	return poetryTokenVariable("")
 }
 
-func (p poetry) Check(ctx context.Context) error {
+func (p poetry) check(ctx context.Context) error {
 	repository, err := p.repository(ctx)
 	if err != nil {
 		return err
@@ -49,7 +50,7 @@ func (p poetry) Check(ctx context.Context) error {
 	}) {
 		return nil
 	}
-	return fmt.Errorf("poetry has no credentials for the index of %s; set %s, to any text if that index needs none, "+
+	return noCredentials("poetry has no credentials for the index of %s; set %s, to any text if that index needs none, "+
 		"or POETRY_KEYRING_ENABLED=true if a keyring has them", p.Name, poetryTokenVariable(repository))
 }
 
@@ -67,11 +68,11 @@ func (p poetry) listSettings(ctx context.Context) (string, error) {
 	return p.sharedQuery(ctx, command{dir: p.Dir, args: []string{"poetry", "config", "--list", "--no-ansi"}})
 }
 
-// Exists searches the source that has the name of the repository. Poetry keeps the two addresses apart.
+// exists searches the source that has the name of the repository. Poetry keeps the two addresses apart.
 //
 // Poetry would search all sources of the project and its default index, which must not learn the name of a private package.
 // So the search runs in an empty project with only that source.
-func (p poetry) Exists(ctx context.Context) (bool, error) {
+func (p poetry) exists(ctx context.Context) (bool, error) {
 	repository, err := p.repository(ctx)
 	if err != nil {
 		return false, err
@@ -101,18 +102,37 @@ func (p poetry) Exists(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-func (p poetry) Upload(ctx context.Context, o Options) error {
+// listedFiles can only say that the index has no files, because Poetry lists versions.
+func (p poetry) listedFiles(ctx context.Context) ([]string, error) {
+	exists, err := p.exists(ctx)
+	if exists {
+		return nil, errors.ErrUnsupported
+	}
+	return nil, err
+}
+
+func (p poetry) pack(ctx context.Context, dir string, o packing) error {
+	return p.build(ctx, o, "poetry", "build", "--output", dir)
+}
+
+// upload links the files into a folder of their own, because Poetry uploads a whole folder.
+func (p poetry) upload(ctx context.Context, files []string, o Options) error {
 	repository, err := p.repository(ctx)
 	if err != nil {
 		return err
 	}
-	build := func(dir string) command {
-		return command{dir: p.Dir, args: []string{"poetry", "build", "--output", dir}}
+	dir, err := os.MkdirTemp(filepath.Dir(files[0]), "upload-")
+	if err != nil {
+		return err
 	}
-	return p.buildAndUpload(ctx, o, build, func(file string) command {
-		args := []string{"poetry", "publish", "--no-interaction", "--dist-dir", filepath.Dir(file)}
-		return command{dir: p.Dir, args: append(args, flag("repository", repository)...)}
-	})
+	defer os.RemoveAll(dir)
+	for _, file := range files {
+		if err := os.Link(file, filepath.Join(dir, filepath.Base(file))); err != nil {
+			return err
+		}
+	}
+	args := append([]string{"poetry", "publish", "--no-interaction", "--dist-dir", dir}, flag("repository", repository)...)
+	return asDuplicate(p.run(ctx, o.Run, command{dir: p.Dir, args: args}), pythonDuplicate)
 }
 
 // repository returns the only repository in Poetry's settings, or "" if there is none. Poetry has no setting that selects one.

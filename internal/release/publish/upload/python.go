@@ -1,9 +1,10 @@
 package upload
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,14 +12,15 @@ import (
 	"deps.dev/util/pypi"
 )
 
-// pythonDuplicate is what uv, Poetry and the indexes say about a file that was uploaded before.
-const pythonDuplicate = `(?i)already exists?|already been (taken|used)|409 Conflict|Error 409|index\s+file\s+do\s+not\s+match|updating asset`
+// pythonDuplicate is what uv, Poetry and the indexes say about a file that was uploaded before. It does not match
+// "This filename has already been used", which is about a file that was deleted.
+const pythonDuplicate = `(?i)already exists?|already been taken|409 Conflict|Error 409|index\s+file\s+do\s+not\s+match|updating asset`
 
 // A pythonPackage has what uv and Poetry have in common.
 type pythonPackage struct{ target }
 
-// pythonUploader chooses Poetry for a project that uses it, and otherwise uv, which builds with any backend.
-func (t target) pythonUploader() Uploader {
+// pythonManager chooses Poetry for a project that uses it, and otherwise uv, which builds with any backend.
+func (t target) pythonManager() manager {
 	p := pythonPackage{t}
 	usesPoetry := t.has(t.Root, "poetry.lock") || t.Manifest.Get("tool", "poetry") != nil
 	if usesPoetry && !t.has(t.Root, "uv.lock") {
@@ -27,66 +29,51 @@ func (t target) pythonUploader() Uploader {
 	return uv{p}
 }
 
-// buildAndUpload builds into an empty folder, so that files of earlier builds are never uploaded. build returns the command
-// for that folder.
-//
-// A version consists of several files, and an earlier run may have uploaded some. So each gets a folder and a call of
-// upload of its own, and the error is [ErrExists] if any of them existed and all others were uploaded.
-func (p pythonPackage) buildAndUpload(ctx context.Context, o Options, build func(dir string) command, upload func(file string) command) error {
-	dir, err := os.MkdirTemp("", "tesd-dist-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	c := build(dir)
+// build runs a command that writes the wheel and the source archive.
+func (p pythonPackage) build(ctx context.Context, o packing, args ...string) error {
+	c := command{dir: p.Dir, args: args}
 	// The tag does not exist yet, so backends that read it are told the version.
 	for _, name := range []string{"SETUPTOOLS_SCM_PRETEND_VERSION", "PDM_BUILD_SCM_VERSION", "UV_DYNAMIC_VERSIONING_BYPASS", "POETRY_DYNAMIC_VERSIONING_BYPASS"} {
 		c.env = append(c.env, name+"="+p.Version)
 	}
-	if err := p.run(ctx, o, c); err != nil {
-		return err
-	}
-	files, err := p.distributions(dir)
-	if err != nil {
-		return err
-	}
-	var duplicate error
-	for _, base := range files {
-		file := filepath.Join(dir, base+".d", base)
-		if err := os.Mkdir(filepath.Dir(file), 0o777); err != nil {
-			return err
-		} else if err := os.Rename(filepath.Join(dir, base), file); err != nil {
-			return err
-		}
-		if err := p.run(ctx, o, upload(file)); failedWith(err, pythonDuplicate) {
-			duplicate = fmt.Errorf("%w: %w", ErrExists, err)
-		} else if err != nil {
-			return err
-		}
-	}
-	return duplicate
+	return p.run(ctx, o.run, c)
 }
 
-// distributions returns the names of the wheels and source archives in a folder. All must have the version.
-func (p pythonPackage) distributions(dir string) (files []string, err error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range entries {
-		stem, isArchive := strings.CutSuffix(entry.Name(), ".tar.gz")
-		if !isArchive && !strings.HasSuffix(stem, ".whl") {
-			continue
+// selection combines the rules of the common build backends. Hatchling takes everything by default. The others take the
+// import packages, and what their settings add.
+func (p pythonPackage) selection(packed []string) selection {
+	tool := p.Manifest.Get("tool")
+	if strings.HasPrefix(p.Manifest.Str("build-system", "build-backend"), "hatchling") {
+		build := tool.Get("hatch", "build")
+		sdist := build.Get("targets", "sdist")
+		return selection{
+			dir:     p.Dir,
+			include: patternsIn(cmp.Or(sdist.Get("only-include"), sdist.Get("include"), build.Get("only-include"), build.Get("include"))),
+			exclude: patternsIn(cmp.Or(sdist.Get("exclude"), build.Get("exclude"))),
 		}
-		if !slices.ContainsFunc(strings.Split(stem, "-")[1:], p.isVersion) {
-			return nil, fmt.Errorf("the build of %s made %s, which is not version %s", p.Name, entry.Name(), p.Version)
+	}
+	uvBuild := tool.Get("uv", "build-backend")
+	s := selection{dir: p.Dir, include: []string{}}
+	s.exclude = slices.Concat(patternsIn(tool.Get("poetry", "exclude")), patternsIn(uvBuild.Get("source-exclude")))
+	for _, name := range packed {
+		if path.Base(name) == "__init__.py" {
+			s.include = append(s.include, path.Dir(name))
 		}
-		files = append(files, entry.Name())
 	}
-	if files == nil {
-		return nil, fmt.Errorf("the build of %s made no wheel and no source archive", p.Name)
+	for _, v := range slices.Concat(tool.All("poetry", "include"), uvBuild.All("source-include")) {
+		s.include = append(s.include, cmp.Or(v.Str("path"), v.Text))
 	}
-	return files, nil
+	for _, line := range p.lines(p.Dir, "MANIFEST.in") {
+		switch verb, patterns := strings.Fields(line)[0], strings.Fields(line)[1:]; verb {
+		case "include", "graft":
+			s.include = append(s.include, patterns...)
+		case "recursive-include":
+			s.include = append(s.include, patterns[:min(1, len(patterns))]...)
+		case "prune":
+			s.exclude = append(s.exclude, patterns...)
+		}
+	}
+	return s
 }
 
 func (p pythonPackage) isVersion(text string) bool {

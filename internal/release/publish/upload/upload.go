@@ -1,13 +1,15 @@
 // Package upload publishes packages with the package manager of their workspace.
 //
-// The package managers do all the work: they choose the index, find the credentials, and say whether the index has a
-// version. This package knows their command lines and a few of their messages, and no address of any index.
+// An upload cannot be undone, so a [Batch] takes its steps for all packages before it takes the next one: it checks the
+// credentials, looks the versions up, packs and inspects the archives, and only then uploads.
+//
+// The package managers do all the work: they choose the index, find the credentials, say whether the index has a
+// version, and pack. This package knows their command lines and a few of their messages, and no address of any index.
 package upload
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os/exec"
 	"sync"
 
@@ -15,39 +17,39 @@ import (
 )
 
 var (
-	// ErrExists means that an upload failed because the index already has the version.
+	// ErrExists means that an upload failed because the index has, or once had, the version.
 	ErrExists = errors.New("the index already has this version")
 
 	// ErrNoIndex means that the settings say where to upload a package, but not where to look it up.
 	ErrNoIndex = errors.New("no index is configured for look-ups")
+
+	// ErrCredentials matches the errors of [Batch.Check] that are about missing or invalid credentials.
+	ErrCredentials = errors.New("the credentials are missing or invalid")
 )
 
-// An Uploader publishes one artifact.
-type Uploader interface {
-	// Tool returns the name of the package manager's program.
-	Tool() string
+// A manager is the package manager of one artifact.
+type manager interface {
+	// tool returns the name of its program.
+	tool() string
 
-	// Check returns an error if the upload is certain to fail, as without credentials.
-	Check(ctx context.Context) error
+	// check returns an error if the upload is certain to fail, as without credentials.
+	check(ctx context.Context) error
 
-	// Exists reports whether the index has the version. The error can be [ErrNoIndex].
-	Exists(ctx context.Context) (bool, error)
+	// exists reports whether the index lists the version. The error can be [ErrNoIndex].
+	exists(ctx context.Context) (bool, error)
 
-	// Upload builds and uploads the version. The error can be [ErrExists].
-	Upload(ctx context.Context, o Options) error
+	// pack writes the archives into an empty folder, after the hooks that precede an upload.
+	pack(ctx context.Context, dir string, o packing) error
+
+	// selection returns the rules by which pack chooses files. Its argument lists the files that were chosen.
+	selection(packed []string) selection
+
+	// upload uploads archives that pack has written, in one call. The error can be [ErrExists].
+	upload(ctx context.Context, files []string, o Options) error
 }
 
-// Options configure one upload.
-type Options struct {
-	Rerun    bool   // an earlier run may have uploaded the version, so "already published" is success
-	Backport bool   // a higher final version is released
-	DistTag  string // overrides the npm dist-tag that follows from the version and from Backport
-
-	Uncommitted bool // the version is written into the manifest, but not committed
-
-	// Run runs a command that builds or uploads. It adds the environment of the release to the variables in cmd.Env.
-	Run func(ctx context.Context, cmd *exec.Cmd) error
-}
+// A runFunc runs a command that builds or uploads. It adds the environment of the release to the variables in cmd.Env.
+type runFunc = func(ctx context.Context, cmd *exec.Cmd) error
 
 // A Checkout finds the package managers of a work tree. It is safe for concurrent use.
 type Checkout struct {
@@ -56,41 +58,34 @@ type Checkout struct {
 
 	mu      sync.Mutex
 	answers map[string]func() (string, error) // of the commands that many packages share
+
+	terminal sync.Mutex // held by the command that has the terminal
 }
 
 // Open returns the checkout at root. Package managers run with the environment environ.
 func Open(root string, environ []string) *Checkout {
-	return &Checkout{root: root, environ: environ, answers: make(map[string]func() (string, error))}
-}
-
-// Uploader returns the uploader of an artifact, or an error if its package manager is not installed.
-func (c *Checkout) Uploader(a workspace.Artifact) (Uploader, error) {
-	u := c.uploader(a)
-	if _, err := exec.LookPath(u.Tool()); err != nil {
-		return nil, fmt.Errorf("uploading %s needs %s, which is not in PATH", a.Name, u.Tool())
-	}
-	return u, nil
+	return &Checkout{root: root, environ: WithoutEmptySecrets(environ), answers: make(map[string]func() (string, error))}
 }
 
 // Tool returns the name of the program that uploads an artifact, whether or not it is installed.
-func (c *Checkout) Tool(a workspace.Artifact) string { return c.uploader(a).Tool() }
+func (c *Checkout) Tool(a workspace.Artifact) string { return c.manager(a).tool() }
 
 // TokenVariable returns the environment variable from which Cargo, uv or Poetry reads the token for an artifact. It runs
 // no program. The result is "" for the other package managers.
 func (c *Checkout) TokenVariable(a workspace.Artifact) string {
-	if u, ok := c.uploader(a).(interface{ tokenVariable() string }); ok {
-		return u.tokenVariable()
+	if m, ok := c.manager(a).(interface{ tokenVariable() string }); ok {
+		return m.tokenVariable()
 	}
 	return ""
 }
 
-func (c *Checkout) uploader(a workspace.Artifact) Uploader {
+func (c *Checkout) manager(a workspace.Artifact) manager {
 	t := target{c, a}
 	switch a.Ecosystem {
 	case workspace.Cargo:
 		return cargo{t}
 	case workspace.Python:
-		return t.pythonUploader()
+		return t.pythonManager()
 	}
-	return t.nodeUploader()
+	return t.nodeManager()
 }

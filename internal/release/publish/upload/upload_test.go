@@ -1,13 +1,18 @@
 package upload_test
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
@@ -63,22 +68,66 @@ func (f *fixture) sh(dir, script string) string {
 	return string(output)
 }
 
-func (f *fixture) uploader(a workspace.Artifact, environ []string) upload.Uploader {
-	u, err := upload.Open(filepath.Join(f.dir, "repo"), environ).Uploader(a)
-	if err != nil {
-		f.Fatal(err)
+func (f *fixture) batch(environ []string, artifacts ...workspace.Artifact) *batch {
+	return newBatch(f.T, filepath.Join(f.dir, "repo"), environ, artifacts...)
+}
+
+// A batch is an [upload.Batch] in which each package depends on the previous one.
+type batch struct {
+	*upload.Batch
+	t       *testing.T
+	environ []string
+
+	mu  sync.Mutex
+	log string
+}
+
+func newBatch(t *testing.T, root string, environ []string, artifacts ...workspace.Artifact) *batch {
+	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
+		t.Fatalf("git init: %v\n%s", err, output)
 	}
-	return u
+	var packages []*upload.Package
+	var needs []string
+	for _, a := range artifacts {
+		packages = append(packages, &upload.Package{ID: a.Name, Version: a.Version, Dir: a.Dir, Artifacts: []workspace.Artifact{a}, Needs: needs})
+		needs = []string{a.Name}
+	}
+	b := &batch{t: t, environ: environ}
+	var err error
+	b.Batch, err = upload.Open(root, environ).NewBatch(packages, 0, func(format string, args ...any) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.log += fmt.Sprintf(format+"\n", args...)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
 }
 
-func (f *fixture) upload(u upload.Uploader) error {
-	return u.Upload(f.Context(), upload.Options{Run: runWith(f.index.Environ)})
+func (b *batch) run(_ context.Context, cmd *exec.Cmd) error {
+	cmd.Env = slices.Concat(b.environ, cmd.Env)
+	return cmd.Run()
 }
 
-func (f *fixture) wantExists(u upload.Uploader, want bool) {
-	f.Helper()
-	if got, err := u.Exists(f.Context()); got != want || err != nil {
-		f.Fatalf("Exists() = %v, %v; want %v", got, err, want)
+func (b *batch) pack() error {
+	run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
+	_, err := b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, Started: time.Now(), Run: run})
+	return err
+}
+
+func (b *batch) upload(o upload.Options) error {
+	o.Run = b.run
+	o.Uncommitted = true
+	return b.Each(b.t.Context(), func(p *upload.Package) error { return b.Upload(b.t.Context(), p, o) })
+}
+
+func (b *batch) wantMissing(want bool) {
+	b.t.Helper()
+	for _, l := range b.LookUp(b.t.Context()) {
+		if l.Missing != want || l.Err != nil {
+			b.t.Fatalf("LookUp() = %+v; want Missing to be %v", l, want)
+		}
 	}
 }
 
@@ -92,21 +141,22 @@ func TestRealPackageManagers(t *testing.T) {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, tool, start(t))
-			if err := f.uploader(f.artifacts[0], f.index.LoggedOut).Check(t.Context()); err == nil {
-				t.Error("Check accepts a missing token")
+			if err := f.batch(f.index.LoggedOut, f.artifacts[0]).Check(t.Context()); !errors.Is(err, upload.ErrCredentials) {
+				t.Errorf("without a token, Check gives %v", err)
 			}
-			var u upload.Uploader
-			for _, a := range f.artifacts {
-				if u = f.uploader(a, f.index.Environ); u.Tool() != tool {
-					t.Fatalf("%s is uploaded with %s", a.Name, u.Tool())
-				}
-				f.wantExists(u, false)
-				if err := errors.Join(u.Check(t.Context()), f.upload(u)); err != nil {
-					t.Fatal(err)
-				}
+			b := f.batch(f.index.Environ, f.artifacts...)
+			if got := b.Packages[0].Method(); got != tool {
+				t.Fatalf("the packages are uploaded with %s", got)
 			}
-			f.wantExists(u, true)
-			if err := f.upload(u); !errors.Is(err, upload.ErrExists) {
+			b.wantMissing(true)
+			if err := errors.Join(b.Check(t.Context()), b.pack()); err != nil {
+				t.Fatal(err)
+			}
+			if err := b.upload(upload.Options{}); err != nil {
+				t.Fatal(err)
+			}
+			b.wantMissing(false)
+			if err := b.upload(upload.Options{}); !errors.Is(err, upload.ErrExists) {
 				t.Errorf("the second upload gives %v", err)
 			}
 			if got := f.sh("user", ". ./judge.sh"); !strings.Contains(got, "reef with kelp") {
@@ -115,14 +165,14 @@ func TestRealPackageManagers(t *testing.T) {
 
 			next := f.artifacts[0]
 			next.Version = "1.0.1"
-			u = f.uploader(next, f.index.Environ)
-			f.wantExists(u, false)
+			b = f.batch(f.index.Environ, next)
+			b.wantMissing(true)
 			f.index.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 				http.Error(w, "{}", http.StatusUnauthorized)
 				return true
 			})
-			if exists, err := u.Exists(t.Context()); exists || err == nil && tool != "poetry" { // Poetry takes it for an empty index
-				t.Errorf("after status 401, Exists() = %v, %v", exists, err)
+			if l := b.LookUp(t.Context())[0]; l.Err == nil && tool != "poetry" { // Poetry takes it for an empty index
+				t.Errorf("after status 401, LookUp() = %+v", l)
 			}
 		})
 	}
@@ -132,29 +182,31 @@ func TestRealPackageManagers(t *testing.T) {
 func TestCargoIndexThatIsDown(t *testing.T) {
 	f := newFixture(t, "cargo", indextest.Cargo(t))
 	f.index.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
-	if exists, err := f.uploader(f.artifacts[0], f.index.Environ).Exists(t.Context()); exists || err == nil {
-		t.Errorf("Exists() = %v, %v", exists, err)
+	if l := f.batch(f.index.Environ, f.artifacts[0]).LookUp(t.Context())[0]; l.Err == nil || l.Missing {
+		t.Errorf("LookUp() = %+v", l)
 	}
 }
 
 func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
 	f := newFixture(t, "uv", indextest.Python(t))
-	u := f.uploader(f.artifacts[0], f.index.Environ)
-	var uploads int
+	b := f.batch(f.index.Environ, f.artifacts[0])
+	var uploads atomic.Int32
 	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodPost {
-			if uploads++; uploads == 2 {
-				http.Error(w, "over quota", http.StatusForbidden)
-				return true
-			}
+		if r.Method == http.MethodPost && uploads.Add(1) == 2 {
+			http.Error(w, "over quota", http.StatusForbidden)
+			return true
 		}
 		return false
 	})
-	if err := f.upload(u); err == nil || errors.Is(err, upload.ErrExists) || !strings.Contains(err.Error(), "over quota") {
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.upload(upload.Options{}); err == nil || errors.Is(err, upload.ErrExists) || !strings.Contains(err.Error(), "over quota") {
 		t.Fatalf("the first upload gives %v", err)
 	}
-	if err := f.upload(u); !errors.Is(err, upload.ErrExists) {
-		t.Fatalf("the second upload gives %v", err)
+	// The ID token of a job is good for one call, so the rerun must not spend it on the file that the index has.
+	if err := b.upload(upload.Options{Rerun: true}); err != nil || uploads.Load() != 3 {
+		t.Fatalf("the rerun gives %v, after %d requests in all", err, uploads.Load())
 	}
 	f.sh("user", "uv pip install --target wheel --only-binary kelp kelp; uv pip compile --no-deps --no-binary kelp - <<EOF\nkelp\nEOF")
 }

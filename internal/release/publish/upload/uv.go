@@ -3,10 +3,13 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
 	"path"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
@@ -21,12 +24,12 @@ const (
 
 type uv struct{ pythonPackage }
 
-func (uv) Tool() string { return "uv" }
+func (uv) tool() string { return "uv" }
 
 func (uv) tokenVariable() string { return "UV_PUBLISH_TOKEN" }
 
-// Check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.
-func (u uv) Check(context.Context) error {
+// check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.
+func (u uv) check(context.Context) error {
 	if _, err := u.namedIndex(); err != nil {
 		return err
 	}
@@ -42,18 +45,50 @@ func (u uv) Check(context.Context) error {
 	}) {
 		return nil
 	}
-	return fmt.Errorf("uv has no credentials for the index of %s; set %s", u.Name, u.tokenVariable())
+	return noCredentials("uv has no credentials for the index of %s; set %s", u.Name, u.tokenVariable())
 }
 
-// Exists lets uv resolve the version, outside the workspace so that it finds no local source.
-func (u uv) Exists(ctx context.Context) (bool, error) {
+func (u uv) exists(ctx context.Context) (bool, error) {
+	_, err := u.resolve(ctx)
+	switch {
+	case isAbsentForUV(err):
+		return false, nil
+	case err == nil, failedWith(err, uvUnsuitable) && !failedWith(err, uvRefused):
+		return true, nil
+	}
+	return false, err
+}
+
+// listedFiles reads the names from a lock file, which has the address of each file of the version.
+func (u uv) listedFiles(ctx context.Context) (names []string, err error) {
+	lock, err := u.resolve(ctx, "--format=pylock.toml")
+	if isAbsentForUV(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, name := range regexp.MustCompile(`[^/"]+\.(whl|tar\.gz)\b`).FindAllString(lock, -1) {
+		if unescaped, err := url.PathUnescape(name); err == nil {
+			names = append(names, unescaped)
+		}
+	}
+	if names == nil {
+		return nil, errors.ErrUnsupported
+	}
+	return names, nil
+}
+
+func isAbsentForUV(err error) bool { return failedWith(err, uvAbsent) && !failedWith(err, uvRefused) }
+
+// resolve lets uv resolve the version, outside the workspace so that it finds no local source.
+func (u uv) resolve(ctx context.Context, flags ...string) (string, error) {
 	index, err := u.lookUpIndex()
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	dir, err := temporaryFolder(map[string]string{"wanted.in": u.Name + "==" + u.Version + "\n"})
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	defer os.RemoveAll(dir)
 	c := command{dir: u.Dir, args: []string{"uv", "pip", "compile", "wanted.in", "--directory", dir, "--no-deps", "--no-cache", "--universal", "--color=never"}}
@@ -61,27 +96,22 @@ func (u uv) Exists(ctx context.Context) (bool, error) {
 		c.args = append(c.args, "--no-config")
 		c.env = []string{"UV_DEFAULT_INDEX=" + index, "UV_INDEX=", "UV_INDEX_URL=", "UV_EXTRA_INDEX_URL="}
 	}
-	_, err = u.query(ctx, c)
-	switch {
-	case failedWith(err, uvRefused):
-		return false, err
-	case failedWith(err, uvAbsent):
-		return false, nil
-	case err == nil, failedWith(err, uvUnsuitable):
-		return true, nil
-	}
-	return false, err
+	c.args = append(c.args, flags...)
+	return u.query(ctx, c)
 }
 
-func (u uv) Upload(ctx context.Context, o Options) error {
+func (u uv) pack(ctx context.Context, dir string, o packing) error {
+	return u.build(ctx, o, "uv", "build", "--out-dir", dir)
+}
+
+// upload makes one call for all files, because the index exchanges the ID token of a job only once.
+func (u uv) upload(ctx context.Context, files []string, o Options) error {
 	index, err := u.namedIndex()
 	if err != nil {
 		return err
 	}
-	build := func(dir string) command { return command{dir: u.Dir, args: []string{"uv", "build", "--out-dir", dir}} }
-	return u.buildAndUpload(ctx, o, build, func(file string) command {
-		return command{dir: u.Dir, args: append([]string{"uv", "publish", file}, flag("index", index.Str("name"))...)}
-	})
+	args := slices.Concat([]string{"uv", "publish"}, files, flag("index", index.Str("name")))
+	return asDuplicate(u.run(ctx, o.Run, command{dir: u.Dir, args: args}), pythonDuplicate)
 }
 
 // setting returns the value of a variable, or else of a setting of the workspace.

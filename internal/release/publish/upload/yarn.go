@@ -6,15 +6,16 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 )
 
 // yarn is Yarn 2 or later.
 type yarn struct{ nodePackage }
 
-func (yarn) Tool() string { return "yarn" }
+func (yarn) tool() string { return "yarn" }
 
-func (y yarn) Check(ctx context.Context) error {
+func (y yarn) check(ctx context.Context) error {
 	if err := y.refuseOwnDirectory(); err != nil {
 		return err
 	}
@@ -30,8 +31,8 @@ func (y yarn) Check(ctx context.Context) error {
 	return y.checkLogin(ctx, command{dir: y.Root, args: args})
 }
 
-// Exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads.
-func (y yarn) Exists(ctx context.Context) (bool, error) {
+// exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads.
+func (y yarn) exists(ctx context.Context) (bool, error) {
 	registry := y.ownRegistry()
 	if registry == "" {
 		var err error
@@ -46,8 +47,18 @@ func (y yarn) Exists(ctx context.Context) (bool, error) {
 	return y.lookUp(ctx, c)
 }
 
-func (y yarn) Upload(ctx context.Context, o Options) error {
-	return y.publish(ctx, o, "yarn", "npm", "publish")
+func (y yarn) pack(ctx context.Context, dir string, o packing) error {
+	run := func(name string) []string { return []string{"yarn", "run", name} } // Yarn runs no other script with it
+	hooks := hookRunner{nodePackage: y.nodePackage, run: []string{"yarn", "run"}, runOnly: run}
+	if err := hooks.runHooks(ctx, o.run, "prepublish"); err != nil {
+		return err
+	}
+	return y.run(ctx, o.run, command{dir: y.Dir, args: []string{"yarn", "pack", "--out", filepath.Join(dir, archiveName(y.Artifact))}})
+}
+
+// upload packs again, with the hooks, because Yarn cannot upload an archive.
+func (y yarn) upload(ctx context.Context, _ []string, o Options) error {
+	return y.publishAsking(ctx, o, command{dir: y.Dir, args: []string{"yarn", "npm", "publish"}})
 }
 
 // hasModernYarnLock reports whether the workspace has a lock file of Yarn 2 or later.

@@ -1,0 +1,153 @@
+package archive
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/phrase"
+)
+
+// A nodeManifest is a package.json. Published packages have fields of unexpected types, which npm ignores.
+type nodeManifest map[string]any
+
+func (m nodeManifest) text(field string) string {
+	text, _ := m[field].(string)
+	return text
+}
+
+func (m nodeManifest) object(field string) nodeManifest {
+	object, _ := m[field].(map[string]any)
+	return object
+}
+
+func inspectNode(a *Archive, name, version string) (f Findings) {
+	var m nodeManifest
+	if err := json.Unmarshal(bytes.TrimPrefix(a.manifest, []byte("\ufeff")), &m); err != nil {
+		f.refuse("the package.json in the archive is not valid: %v", err)
+		return f
+	}
+	if m.text("name") != name || withoutBuild(m.text("version")) != withoutBuild(version) {
+		f.refuseIdentity(m.text("name"), m.text("version"), name, version)
+	}
+	a.inspectEntryPoints(m, &f)
+	a.inspectRanges(m, &f)
+	return f
+}
+
+// withoutBuild removes the build metadata from a version, as npm registries do.
+func withoutBuild(version string) string {
+	version, _, _ = strings.Cut(version, "+")
+	return version
+}
+
+// inspectEntryPoints looks for the files through which users load or run the package.
+func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
+	var missing []string
+	usable := false
+	note := func(name string, found bool) {
+		if found {
+			usable = true
+		} else if !slices.Contains(missing, name) {
+			missing = append(missing, name)
+		}
+	}
+	if m.text("main") != "" {
+		main := path.Clean(m.text("main"))
+		// "npm init" names index.js, even in a package that never gets any code.
+		if found := a.resolves(main); found || main != "index.js" {
+			note(main, found)
+		}
+		usable = usable || a.resolves(".") // Node.js falls back to the index of the package
+	}
+	for _, target := range textsIn(m["exports"]) {
+		// Even a package without code has a match for these.
+		if !slices.Contains([]string{"package.json", "*", "."}, path.Clean(target)) {
+			note(path.Clean(target), a.exports(target))
+		}
+	}
+	for _, program := range textsIn(m["bin"]) {
+		note(path.Clean(program), a.has(path.Join(".", program)))
+	}
+
+	switch {
+	case missing == nil:
+	case usable || a.hasInstallScript(m):
+		f.warn("the archive lacks these files, which main, exports or bin name: %s", phrase.List(missing))
+	default:
+		f.refuse("the archive has no code, because it lacks every file that main, exports or bin name: %s. "+
+			`Build them with --build SCRIPT or the setting publish.build, or add them to "files"`, phrase.List(missing))
+	}
+}
+
+// resolves reports whether Node.js finds a file for the field "main", which may omit the extension or name a folder.
+func (a *Archive) resolves(main string) bool {
+	return slices.ContainsFunc([]string{"", ".js", ".json", ".node", "/index.js", "/index.json", "/index.node"}, func(suffix string) bool {
+		return a.has(path.Join(".", main+suffix))
+	})
+}
+
+// exports reports whether a target of the field "exports" matches a file. A star stands for any text, including slashes.
+func (a *Archive) exports(target string) bool {
+	name := path.Clean(target)
+	switch {
+	case strings.Contains(name, "*"):
+		pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".+") + "$")
+		return slices.ContainsFunc(a.Files, pattern.MatchString)
+	case strings.HasSuffix(target, "/"):
+		return a.hasFolder(name)
+	}
+	return a.has(name)
+}
+
+// hasInstallScript reports whether installing the package runs code, which may create the missing files.
+func (a *Archive) hasInstallScript(m nodeManifest) bool {
+	isScript := func(name string) bool { return m.object("scripts").text(name) != "" }
+	return slices.ContainsFunc([]string{"preinstall", "install", "postinstall"}, isScript) || a.has("binding.gyp")
+}
+
+// textsIn returns the strings in a JSON value, at any depth, except for empty ones.
+func textsIn(value any) (texts []string) {
+	switch value := value.(type) {
+	case string:
+		if value != "" {
+			texts = append(texts, value)
+		}
+	case []any:
+		for _, element := range value {
+			texts = append(texts, textsIn(element)...)
+		}
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			texts = append(texts, textsIn(value[key])...)
+		}
+	}
+	return texts
+}
+
+// inspectRanges looks for dependencies that can be installed only in the checkout.
+func (a *Archive) inspectRanges(m nodeManifest, f *Findings) {
+	workspaceRange := regexp.MustCompile(`^(workspace|catalog|link|portal|patch|exec):`)
+	localPath := regexp.MustCompile(`^((git\+)?file:|\.\.?(/|$)|~?/|[A-Za-z]:[/\\])`)
+	for _, field := range []string{"dependencies", "optionalDependencies", "peerDependencies"} {
+		ranges := m.object(field)
+		for _, name := range slices.Sorted(maps.Keys(ranges)) {
+			switch spec := ranges.text(name); {
+			case workspaceRange.MatchString(spec):
+				f.refuse("the archive needs %s with the range %q, which only the workspace understands. Use a range of versions", name, spec)
+			case localPath.MatchString(spec) && !a.hasDependency(name, spec):
+				f.refuse("the archive needs %s from %q, which is outside the archive. Use a range of versions", name, spec)
+			}
+		}
+	}
+}
+
+// hasDependency reports whether the archive contains a dependency that is given as a path, or bundles it.
+func (a *Archive) hasDependency(name, spec string) bool {
+	target := path.Clean(strings.TrimPrefix(spec, "file:"))
+	return target == "." || a.has(target) || a.hasFolder(target) || a.hasFolder("node_modules/"+name)
+}

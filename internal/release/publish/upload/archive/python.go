@@ -1,0 +1,44 @@
+package archive
+
+import (
+	"regexp"
+	"strings"
+
+	"deps.dev/util/pypi"
+)
+
+func inspectPython(a *Archive, name, version string) (f Findings) {
+	fields := metadataFields(string(a.manifest))
+	gotName := strings.Join(fields["name"], " ")
+	gotVersion := strings.Join(fields["version"], " ")
+	if pypi.CanonPackageName(gotName) != pypi.CanonPackageName(name) || pypi.CanonVersion(gotVersion) != pypi.CanonVersion(version) {
+		f.refuseIdentity(gotName, gotVersion, name, version)
+	}
+	directReference := regexp.MustCompile(`^([^@;]+?)\s*@\s*(\S+)`) // NAME @ ADDRESS
+	for _, requirement := range fields["requires-dist"] {
+		if match := directReference.FindStringSubmatch(requirement); match != nil && isLocal(match[2]) {
+			f.refuse("the archive needs %s from %q, which is outside the archive. Require a version instead of the path", match[1], match[2])
+		}
+	}
+	return f
+}
+
+func isLocal(address string) bool {
+	return !strings.Contains(address, "://") || strings.Contains(address, "file://")
+}
+
+// metadataFields returns the first line of each field of Python's core metadata, by its name in lower case. The format is
+// that of a mail header, but net/mail refuses some that build backends write.
+func metadataFields(text string) map[string][]string {
+	fields := make(map[string][]string)
+	for line := range strings.Lines(text) {
+		if strings.TrimRight(line, "\r\n") == "" { // the description follows
+			break
+		}
+		// A line that continues a field starts with a space, so it has the name of no field.
+		name, value, _ := strings.Cut(line, ":")
+		name = strings.ToLower(name)
+		fields[name] = append(fields[name], strings.TrimSpace(value))
+	}
+	return fields
+}

@@ -1,0 +1,156 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+)
+
+// Options configure one upload.
+type Options struct {
+	Rerun    bool   // an earlier run may have uploaded the version, so "already published" can be success
+	Backport bool   // a higher final version is released
+	DistTag  string // overrides the npm dist-tag that follows from the version and from Backport
+
+	Uncommitted bool          // the version is written into the manifest, but not committed
+	Wait        time.Duration // how long the batch may wait in all for indexes that limit the rate
+	Terminal    *Terminal     // on which a package manager can ask for a second factor; can be nil
+
+	// Run runs a command that uploads, or a hook. It adds the environment of the release to the variables in cmd.Env.
+	Run func(ctx context.Context, cmd *exec.Cmd) error
+}
+
+// A fileLister is a [manager] whose index can list a version and still lack some of its files.
+type fileLister interface {
+	// listedFiles returns the names of the files that the index has for the version. The error is
+	// [errors.ErrUnsupported] if the index has the version, but the package manager cannot say with which files.
+	listedFiles(ctx context.Context) ([]string, error)
+}
+
+// A finisher is a [manager] that has hooks to run after an upload.
+type finisher interface {
+	finish(ctx context.Context, run runFunc) error
+}
+
+// Upload uploads one package that [Batch.Pack] has accepted, and reports that in one line.
+func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
+	if p.Script != "" {
+		return b.runScript(ctx, p, o)
+	}
+	if p.artifacts != nil && p.artifacts[0].folder == "" {
+		cleanUp, err := b.packLate(ctx, p, o)
+		defer cleanUp()
+		if err != nil {
+			return err
+		}
+	}
+	uploaded := false
+	for _, a := range p.artifacts {
+		sent, err := b.sendPatiently(ctx, a, o)
+		if f, ok := a.manager.(finisher); ok && sent && err == nil {
+			err = f.finish(ctx, o.Run)
+		}
+		if err != nil {
+			return fmt.Errorf("uploading %s: %w", p, err)
+		}
+		uploaded = uploaded || sent
+	}
+	if uploaded {
+		b.logf("uploaded %s with %s", p, p.Method())
+	} else {
+		b.logf("%s is already in the index", p)
+	}
+	return nil
+}
+
+// send uploads the archives of an artifact, and reports whether the index has lacked any.
+func (b *Batch) send(ctx context.Context, a *artifact, o Options) (sent bool, err error) {
+	if !o.Rerun {
+		return true, a.upload(ctx, a.files, o)
+	}
+	files := a.files
+	if lister, ok := a.manager.(fileLister); ok {
+		listed, _ := lister.listedFiles(ctx) // after an error, the upload finds out
+		files = slices.DeleteFunc(slices.Clone(files), func(file string) bool { return slices.Contains(listed, filepath.Base(file)) })
+		if len(files) == 0 {
+			return false, nil
+		}
+	} else if exists, _ := a.exists(ctx); exists {
+		return false, nil
+	}
+
+	err = a.upload(ctx, files, o)
+	if !errors.Is(err, ErrExists) {
+		return true, err
+	}
+	if len(files) <= 1 {
+		return false, b.confirmDuplicate(ctx, a, files, err)
+	}
+	// The package manager has stopped at the first file that exists.
+	for i := range files {
+		file := files[i : i+1]
+		if err = a.upload(ctx, file, o); err == nil {
+			sent = true
+		} else if errors.Is(err, ErrExists) {
+			err = b.confirmDuplicate(ctx, a, file, err)
+		}
+		if err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
+
+// confirmDuplicate returns an error unless the index lists what it has refused as a duplicate. An index also refuses a
+// version that was unpublished or yanked, which nobody can install.
+func (b *Batch) confirmDuplicate(ctx context.Context, a *artifact, files []string, refusal error) error {
+	switch listed, err := a.isListed(ctx, files); {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		b.logf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)
+	case !listed:
+		return fmt.Errorf("%w\nThe index refuses this version, but does not list it. If it was uploaded a moment ago, run the command again later. "+
+			"If it was unpublished or yanked, it cannot be used again, so push another commit, which releases the next version", refusal)
+	}
+	return nil
+}
+
+// isListed reports whether the index lists some archives of the artifact, or its version if that is all it can say.
+func (a *artifact) isListed(ctx context.Context, files []string) (bool, error) {
+	lister, ok := a.manager.(fileLister)
+	if !ok {
+		return a.exists(ctx)
+	}
+	listed, err := lister.listedFiles(ctx)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return true, nil
+	}
+	return !slices.ContainsFunc(files, func(file string) bool { return !slices.Contains(listed, filepath.Base(file)) }), err
+}
+
+func (b *Batch) runScript(ctx context.Context, p *Package, o Options) error {
+	script := command{dir: p.Dir, args: shell(p.Script)}
+	if tag := cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)); tag != "" { // the script may call "npm publish"
+		script.env = []string{"npm_config_tag=" + tag}
+	}
+	if err := b.checkout.run(ctx, o.Run, script); err != nil {
+		return fmt.Errorf("uploading %s: %w", p, err)
+	}
+	b.logf("uploaded %s with its command", p)
+	return nil
+}
+
+// shell returns the arguments that run a script.
+func shell(script string) []string {
+	if _, err := exec.LookPath("sh"); err != nil && runtime.GOOS == "windows" {
+		return []string{"cmd", "/c", script}
+	}
+	return []string{"sh", "-ec", script}
+}
