@@ -25,7 +25,7 @@
 //	             lease.go and progress.go have their commands
 //	ledger       ledger.go and refs.go store it; posting.go and backfill.go write it
 //	details      describe.go is the command; details.go stores and reads them
-//	reading      view.go, past.go, reservation_view.go, timeline.go, step.go
+//	reading      view.go, past.go, reservation_view.go, timeline.go, newest.go, step.go
 //	persistence  snapshot.go, restore.go
 //
 // The packages below internal store bytes, and know nothing of commands:

@@ -18,7 +18,7 @@ import (
 type Timeline struct {
 	revision uint64     // up to which it is complete
 	keys     packed.Map // lane, timeKey → nothing
-	lanes    *laneList  // those that have keys
+	lanes    *laneList  // those that have keys, without the lanes of single entities
 }
 
 // A laneList is an immutable linked list. A slice would keep callers from comparing timelines.
@@ -39,15 +39,28 @@ func (list *laneList) contains(l lane) bool {
 }
 
 // A lane is the part of a timeline with the versions of one scheme in one state. A query reads only the lanes that it
-// selects, so that it finds ten releases among a million build numbers without looking at those.
+// selects, so that it finds ten releases among a million build numbers without looking at those. Each version is in two
+// lanes: one for all entities, and one for its own.
 type lane struct {
-	scheme string // see [SchemeFamilies]
-	state  VersionState
+	scheme   string // see [SchemeFamilies]
+	state    VersionState
+	entityID string // "" for all
 }
 
-func (r *registry) laneOf(e *ledgerEntry) lane { return lane{r.slot(e.id).schemeFamily(), e.state} }
+// laneOf returns the lane for all entities in which an entry belongs.
+func (r *registry) laneOf(e *ledgerEntry) lane {
+	return lane{scheme: r.slot(e.id).schemeFamily(), state: e.state}
+}
 
-func (l lane) prefix() string { return l.scheme + separator + string(rune(l.state)) }
+// only returns the part of a lane with the versions of one entity, or the whole lane if entityID is empty.
+func (l lane) only(entityID string) lane {
+	l.entityID = entityID
+	return l
+}
+
+func (l lane) prefix() string {
+	return l.scheme + separator + string(rune(l.state)) + l.entityID + separator
+}
 
 // SchemeFamilies returns the names of the schemes, with "calver" for all calendar formats.
 func SchemeFamilies() []string { return []string{"semver", "counter", "numeric", "pep440", "calver"} }
@@ -57,13 +70,20 @@ func (s *slot) schemeFamily() string {
 	return family
 }
 
-// keyOf returns the key of an entry, and notes its lane.
-func (t *Timeline) keyOf(r *registry, e *ledgerEntry) string {
-	l := r.laneOf(e)
-	if !t.lanes.contains(l) {
-		t.lanes = &laneList{l, t.lanes}
+// keysOf returns the keys of the entries whose time is known, and notes their lanes.
+func (t *Timeline) keysOf(r *registry, entries iter.Seq[ledgerEntry]) (keys []string) {
+	for e := range entries {
+		if e.timestamp == 0 {
+			continue
+		}
+		l := r.laneOf(&e)
+		if !t.lanes.contains(l) {
+			t.lanes = &laneList{l, t.lanes}
+		}
+		key := timeKey(e.timestamp, e.id, e.text)
+		keys = append(keys, l.prefix()+key, l.only(e.id).prefix()+key)
 	}
-	return l.prefix() + timeKey(e.timestamp, e.id, e.text)
+	return keys
 }
 
 // A Position is the place of a version among those of all registries: newest first, and then by the other fields.
@@ -97,7 +117,7 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 	case r.s.level < LedgerLevel || t.revision >= r.r.revision:
 		return t, nil
 	case t.revision == 0 || t.revision+1 < r.r.oldest:
-		return r.timeline(VersionFilter{}), nil
+		return r.timeline(), nil
 	}
 	next := Timeline{r.r.revision, t.keys.Clone(), t.lanes}
 	reader := r.reader()
@@ -106,44 +126,48 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 		if err != nil {
 			return t, err
 		}
-		for _, e := range r.r.touchedBy(&tx) {
-			if e.timestamp != 0 {
-				next.keys.Swap(next.keyOf(r.r, &e), []byte{})
-			}
+		touched, err := r.touchedBy(&tx)
+		if err != nil {
+			return t, err
+		}
+		for _, key := range next.keysOf(r.r, slices.Values(touched)) {
+			next.keys.Swap(key, []byte{})
 		}
 	}
 	return next, nil
 }
 
 // touchedBy returns the entries to which a transaction may have given another time or lane.
-func (r *registry) touchedBy(tx *Transaction) (entries []ledgerEntry) {
-	if tx.Kind == KindRevert { // it also changes the state of versions that it does not list
-		return slices.Collect(r.search(VersionFilter{}))
+func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
+	changes := tx.Versions()
+	if tx.Kind == KindRevert { // it changes the state of the versions that the original transaction has released
+		revision := r.r.holds.mark(tx.Revision).original
+		if revision < r.r.oldest {
+			return slices.Collect(r.r.search(VersionFilter{})), nil
+		}
+		original, err := r.reader().transaction(revision)
+		if err != nil {
+			return nil, err
+		}
+		changes = original.Versions()
 	}
-	for _, c := range tx.Versions() {
+	for _, c := range changes {
 		switch {
 		case tx.Kind == KindPut || tx.Kind == KindApply: // which can change the scheme
-			entries = slices.AppendSeq(entries, r.search(VersionFilter{EntityID: c.EntityID}))
+			entries = slices.AppendSeq(entries, r.r.search(VersionFilter{EntityID: c.EntityID}))
 		case c.NewVersion != "":
-			entries = append(entries, r.ledger.find(r.slot(c.EntityID), c.NewVersion))
+			entries = append(entries, r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion))
 		}
 	}
-	return entries
+	return entries, nil
 }
 
-// timeline builds a timeline with the versions that the indexes of the ledger find for a filter.
-func (r Registry) timeline(f VersionFilter) Timeline {
-	t := Timeline{revision: r.r.revision, keys: packed.New()}
-	var keys []string
-	for e := range r.r.search(f) {
-		if e.timestamp != 0 {
-			keys = append(keys, t.keyOf(r.r, &e))
-		}
-	}
+// timeline builds a timeline from the whole ledger.
+func (r Registry) timeline() Timeline {
+	t := Timeline{revision: r.r.revision}
+	keys := t.keysOf(r.r, r.r.search(VersionFilter{}))
 	slices.Sort(keys)
-	for _, key := range slices.Backward(keys) { // a packed.Map grows fastest at its front
-		t.keys.Swap(key, []byte{})
-	}
+	t.keys = packed.FromKeys(keys)
 	return t
 }
 
@@ -168,89 +192,4 @@ func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 		return Position{timestamp, t.Registry.r.id, id, version}, true
 	}
 	return Position{}, false
-}
-
-// A NewestFilter selects versions of several registries. Zero fields match everything.
-type NewestFilter struct {
-	VersionFilter           // without its After
-	Schemes       string    // any of these [SchemeFamilies], separated by commas, which the entity has now
-	Since         int64     // Unix milliseconds, inclusive
-	SkipInitial   bool      // see [VersionInfo.Initial]
-	After         *Position // of the last result of the previous page
-}
-
-func (f *NewestFilter) selectsLane(l lane) bool {
-	otherState := f.State != 0 && l.state != f.State
-	otherScheme := f.Schemes != "" && !slices.Contains(strings.Split(f.Schemes, ","), l.scheme)
-	return !otherState && !otherScheme
-}
-
-func (f *NewestFilter) selects(r *registry, e *ledgerEntry) bool {
-	return f.matches(r, e) && !(f.SkipInitial && e.onlyInitial())
-}
-
-// A RegistryVersion is a version in the ledger of some registry.
-type RegistryVersion struct {
-	RegistryID string
-	VersionInfo
-}
-
-// Position returns the place of the version in the results of [Newest].
-func (v *RegistryVersion) Position() Position {
-	return Position{v.Timestamp, v.RegistryID, v.EntityID, v.Version}
-}
-
-// A timelineCursor is the next version in one lane of a registry.
-type timelineCursor struct {
-	TimedRegistry
-	lane      lane
-	at        Position
-	annotator annotator
-}
-
-// Newest iterates over the versions of several registries, newest first. It omits those whose time is unknown.
-func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersion, error] {
-	return func(yield func(RegistryVersion, error) bool) {
-		var queue []*timelineCursor // sorted, so that the newest version is last
-		enqueue := func(c *timelineCursor) {
-			var found bool
-			if c.at, found = c.next(c.lane, c.at); found && c.at.Timestamp >= f.Since {
-				i, _ := slices.BinarySearchFunc(queue, c, func(a, b *timelineCursor) int { return b.at.compare(a.at) })
-				queue = slices.Insert(queue, i, c)
-			}
-		}
-		start := *cmp.Or(f.After, &Position{Timestamp: math.MaxInt64})
-		for _, t := range registries {
-			if f.EntityID != "" || f.Ref != "" { // the ledger has better indexes for these
-				t.Timeline = t.Registry.timeline(f.VersionFilter)
-			}
-			for _, l := range t.Timeline.lanes.all() {
-				if f.selectsLane(l) {
-					enqueue(&timelineCursor{t, l, start, annotator{Registry: t.Registry}})
-				}
-			}
-		}
-		for len(queue) > 0 {
-			c := queue[len(queue)-1]
-			queue = queue[:len(queue)-1]
-			if e, found := c.entry(); found && f.selects(c.Registry.r, &e) {
-				info, err := c.annotator.info(e, f.Details)
-				if !yield(RegistryVersion{c.at.RegistryID, info}, err) || err != nil {
-					return
-				}
-			}
-			enqueue(c)
-		}
-	}
-}
-
-// entry returns the version at the cursor, unless the ledger has removed it or given it another time or lane.
-func (c *timelineCursor) entry() (ledgerEntry, bool) {
-	r := c.Registry.r
-	s := r.slot(c.at.EntityID)
-	if s == nil {
-		return ledgerEntry{}, false
-	}
-	e := r.ledger.find(s, c.at.Version)
-	return e, e.text == c.at.Version && e.timestamp == c.at.Timestamp && r.laneOf(&e) == c.lane
 }

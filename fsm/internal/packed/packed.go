@@ -26,6 +26,28 @@ const (
 // New returns an empty map.
 func New() Map { return Map{tree.NewWithDegree[string, []byte](pageDegree)} }
 
+// FromKeys returns a map in which each key has an empty value. The keys must be sorted and distinct. It writes each page
+// once, which is much faster than calling [Map.Swap] for each key.
+func FromKeys(keys []string) Map {
+	m := New()
+	var bound string
+	var page, previous []byte
+	for _, key := range keys {
+		if len(page) > 0 && len(page)+len(key) > maxPage {
+			m.pages.Set(bound, slices.Clone(page))
+			bound = key
+			page = page[:0]
+			previous = previous[:0]
+		}
+		page = appendRecord(page, previous, []byte(key), nil)
+		previous = append(previous[:0], key...)
+	}
+	if len(page) > 0 {
+		m.pages.Set(bound, slices.Clone(page))
+	}
+	return m
+}
+
 // Clone returns a copy, in constant time.
 func (m Map) Clone() Map { return Map{m.pages.Copy()} }
 

@@ -11,6 +11,30 @@ import (
 	"github.com/tesd/tesd/fsm/internal/packed"
 )
 
+// TestFromKeys builds a map of many pages, and then adds keys before, between and after the others.
+func TestFromKeys(t *testing.T) {
+	var want []string
+	for i := range 3000 {
+		want = append(want, fmt.Sprintf("key %04d", i))
+	}
+	m := packed.FromKeys(want)
+	for _, key := range []string{"a", "key 1500+", "z"} {
+		m.Swap(key, []byte{})
+		want = append(want, key)
+	}
+	slices.Sort(want)
+	var got []string
+	for key := range m.Scan("", "") {
+		got = append(got, key)
+		if m.Get(key) == nil {
+			t.Errorf("Get does not find %q", key)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the map has %d keys, want %d in order", len(got), len(want))
+	}
+}
+
 // TestAgainstMap makes random writes to a packed map and to a Go map. Earlier clones must not change.
 func TestAgainstMap(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))

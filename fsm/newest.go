@@ -1,0 +1,187 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"math"
+	"slices"
+	"strings"
+)
+
+// A NewestFilter selects versions of several registries. Zero fields match everything.
+type NewestFilter struct {
+	VersionFilter           // without its After
+	Schemes       string    // any of these [SchemeFamilies], separated by commas, which the entity has now
+	Since         int64     // Unix milliseconds, inclusive
+	SkipInitial   bool      // see [VersionInfo.Initial]
+	After         *Position // of the last result of the previous page
+}
+
+func (f *NewestFilter) selectsLane(l lane) bool {
+	otherState := f.State != 0 && l.state != f.State
+	otherScheme := f.Schemes != "" && !slices.Contains(strings.Split(f.Schemes, ","), l.scheme)
+	return !otherState && !otherScheme
+}
+
+func (f *NewestFilter) selects(r *registry, e *ledgerEntry) bool {
+	return f.matches(r, e) && !(f.SkipInitial && e.onlyInitial())
+}
+
+// A RegistryVersion is a version in the ledger of some registry.
+type RegistryVersion struct {
+	RegistryID string
+	VersionInfo
+}
+
+// Position returns the place of the version in the results of [Newest].
+func (v *RegistryVersion) Position() Position {
+	return Position{v.Timestamp, v.RegistryID, v.EntityID, v.Version}
+}
+
+// Newest iterates over the versions of several registries, newest first. It omits those whose time is unknown.
+func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersion, error] {
+	return func(yield func(RegistryVersion, error) bool) {
+		annotators := make(map[*registry]*annotator)
+		for m := range f.find(registries) {
+			r := m.registry
+			if annotators[r.r] == nil {
+				annotators[r.r] = &annotator{Registry: r}
+			}
+			info, err := annotators[r.r].info(m.entry, f.Details)
+			if !yield(RegistryVersion{r.r.id, info}, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// A match is a ledger entry that a filter selects.
+type match struct {
+	registry Registry
+	entry    ledgerEntry
+}
+
+func (m *match) position() Position {
+	return Position{m.entry.timestamp, m.registry.r.id, m.entry.id, m.entry.text}
+}
+
+// fewRefs is how many keys of the ref index a query sorts without trying the timelines first.
+const fewRefs = 512
+
+// find iterates over the matches in order.
+//
+// Timelines know no refs. Walking them is fast if many recent versions have the ref, and sorting what the ref index finds is
+// fast if few versions have it. So a query for a ref walks only until it has skipped half as many versions as it would have to
+// sort. It counts the keys in the index in growing steps, because there can be one for each version.
+func (f *NewestFilter) find(registries []TimedRegistry) iter.Seq[*match] {
+	return func(yield func(*match) bool) {
+		at := *cmp.Or(f.After, &Position{Timestamp: math.MaxInt64})
+		hasFew := func(limit int) bool { return f.Ref != "" && countRefs(registries, f.Ref, limit) < limit }
+		limit := fewRefs
+		if f.Version != "" || hasFew(limit) {
+			slices.Values(f.sorted(registries, at))(yield)
+			return
+		}
+		skipped := 0
+		for c := range f.walk(registries, at) {
+			if e, found := c.entry(); found && f.selects(c.Registry.r, &e) {
+				if !yield(&match{c.Registry, e}) {
+					return
+				}
+				continue
+			}
+			skipped++
+			if skipped < limit/2 {
+				continue
+			}
+			limit *= 2
+			if hasFew(limit) {
+				slices.Values(f.sorted(registries, c.at))(yield)
+				return
+			}
+		}
+	}
+}
+
+// countRefs counts the keys for a prefix in the ref indexes, up to a limit.
+func countRefs(registries []TimedRegistry, prefix string, limit int) (n int) {
+	for _, t := range registries {
+		if t.Registry.s.level < LedgerLevel {
+			continue
+		}
+		for range t.Registry.r.ledger.records.Scan(tableRefs+abbreviate(prefix), "") {
+			n++
+			if n == limit {
+				return n
+			}
+		}
+	}
+	return n
+}
+
+// sorted returns the matches after a position, as the indexes of the ledgers find them.
+func (f *NewestFilter) sorted(registries []TimedRegistry, after Position) (matches []*match) {
+	for _, t := range registries {
+		if t.Registry.s.level < LedgerLevel {
+			continue
+		}
+		r := t.Registry.r
+		for e := range r.search(f.VersionFilter) {
+			m := &match{t.Registry, e}
+			inPeriod := e.timestamp != 0 && e.timestamp >= f.Since && m.position().compare(after) > 0
+			if inPeriod && f.selectsLane(r.laneOf(&e)) && f.selects(r, &e) {
+				matches = append(matches, m)
+			}
+		}
+	}
+	slices.SortFunc(matches, func(a, b *match) int { return a.position().compare(b.position()) })
+	return matches
+}
+
+// A timelineCursor is a position in one lane of a registry.
+type timelineCursor struct {
+	*TimedRegistry
+	lane lane
+	at   Position
+}
+
+// walk merges the selected lanes of all registries, and iterates over their positions after start.
+func (f *NewestFilter) walk(registries []TimedRegistry, start Position) iter.Seq[*timelineCursor] {
+	return func(yield func(*timelineCursor) bool) {
+		var queue []*timelineCursor // sorted, so that the newest version is last
+		advance := func(c *timelineCursor) {
+			var found bool
+			c.at, found = c.next(c.lane, c.at)
+			if found && c.at.Timestamp >= f.Since {
+				i, _ := slices.BinarySearchFunc(queue, c, func(a, b *timelineCursor) int { return b.at.compare(a.at) })
+				queue = slices.Insert(queue, i, c)
+			}
+		}
+		for i, t := range registries {
+			for _, l := range t.Timeline.lanes.all() {
+				if f.selectsLane(l) {
+					advance(&timelineCursor{&registries[i], l.only(f.EntityID), start})
+				}
+			}
+		}
+		for len(queue) > 0 {
+			c := queue[len(queue)-1]
+			queue = queue[:len(queue)-1]
+			if !yield(c) {
+				return
+			}
+			advance(c)
+		}
+	}
+}
+
+// entry returns the version at the cursor, unless the ledger has removed it or given it another time or lane.
+func (c *timelineCursor) entry() (ledgerEntry, bool) {
+	r := c.Registry.r
+	s := r.slot(c.at.EntityID)
+	if s == nil {
+		return ledgerEntry{}, false
+	}
+	e := r.ledger.find(s, c.at.Version)
+	return e, e.text == c.at.Version && e.timestamp == c.at.Timestamp && r.laneOf(&e) == c.lane.only("")
+}
