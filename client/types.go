@@ -487,6 +487,8 @@ type NodeStatus struct {
 	Warning      string  `json:"warning,omitzero" doc:"Unsafe conditions of a working node, one per line."`
 	Version      string  `json:"version,omitzero" doc:"The node's release of tesd. Absent for older nodes."`
 	MaxLevel     uint64  `json:"maxLevel,omitzero" doc:"The highest feature level that the node's release supports."`
+	DiskFree     uint64  `json:"diskFree,omitzero" doc:"Free bytes for the data directory. Absent for older nodes."`
+	LastBackup   int64   `json:"lastBackup,omitzero" doc:"When the node last sent a complete backup, as Unix time in milliseconds. Absent if it has sent none since it started, and for older nodes."`
 }
 
 // A TokenRequest creates a token. The cluster knows only the hash of its secret.

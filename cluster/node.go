@@ -44,6 +44,8 @@ type Node struct {
 	heard           atomic.Bool                // it has completed a read index round since its start
 	removed         atomic.Bool                // it was removed from the cluster
 	full            atomic.Bool                // its disk is nearly full
+	diskFree        atomic.Uint64              // bytes, at the last check
+	lastBackup      atomic.Int64               // see BackupSent
 	compared        atomic.Pointer[Comparison] // never nil
 	diverged        atomic.Bool                // its state differs from its peers'
 	lastCopy        atomic.Bool                // it is the only member, and has lost its data directory

@@ -46,6 +46,8 @@ type Status struct {
 	KeyIDs          string // ids of the configured signing keys
 	MaxLevel        uint64 // the node's [fsm.MaxLevel]; 0 in the first release
 	Version         string // of tesd; empty before 0.4.0
+	DiskFree        uint64 // bytes for the data directory; 0 if unknown
+	LastBackup      int64  // see [Node.BackupSent]; in Unix milliseconds, or 0
 }
 
 // Comparison summarizes a node's divergence checks since startup.
@@ -73,7 +75,7 @@ func (n *Node) Status() Status {
 		AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]), StorageFull: n.full.Load(),
 		SnapshotsFailed: n.snapshotsFailed.Load(), Fault: n.leadingProblem(),
 		Diverged: n.diverged.Load(), Compared: *n.compared.Load(), KeyIDs: n.keyIDs(), MaxLevel: n.cfg.MaxLevel,
-		Version: n.cfg.Version,
+		Version: n.cfg.Version, DiskFree: n.diskFree.Load(), LastBackup: n.lastBackup.Load(),
 	}
 	if n.cfg.Warning != nil {
 		s.Warning = n.cfg.Warning()
@@ -93,6 +95,9 @@ func (n *Node) Status() Status {
 	s.Role = n.role(c)
 	return s
 }
+
+// BackupSent notes in the node's status that a client has received a complete backup. A restart forgets that.
+func (n *Node) BackupSent(at time.Time) { n.lastBackup.Store(at.UnixMilli()) }
 
 // Ready reports whether the node was ready to serve requests.
 func (s *Status) Ready() bool { return s.Leader != "" && s.Problem == "" && s.Fault == "" }

@@ -48,6 +48,7 @@ func (n *Node) checkSpace() {
 		return
 	}
 	required := minFree + 2*uint64(n.state.snapshots.size.Load())
+	n.diskFree.Store(free)
 	n.metrics.free.Set(float64(free))
 	n.metrics.required.Set(float64(required))
 	full := free < required

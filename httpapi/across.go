@@ -175,6 +175,7 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 
 func addStep(info *client.ReleaseInfo, step fsm.VersionStep) {
 	info.Scheme = step.Scheme
+	info.Group = step.Group
 	info.Prerelease = step.Prerelease
 	if step.Previous != "" {
 		info.PreviousVersion = step.Previous

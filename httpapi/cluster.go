@@ -30,6 +30,8 @@ func (s *Server) describeCluster(ctx context.Context) (*response, error) {
 			node.Warning = st.Warning
 			node.Version = st.Version
 			node.MaxLevel = st.MaxLevel
+			node.DiskFree = st.DiskFree
+			node.LastBackup = st.LastBackup
 		}
 		resp.Nodes = append(resp.Nodes, node)
 	}

@@ -79,10 +79,15 @@ func (c *call) backup(view fsm.View) (*response, error) {
 	return &response{contentType: backupType, stream: func(w io.Writer) error {
 		size, err := view.WriteTo(w)
 		c.s.log.Info("backup_sent", "actor", c.caller.Actor, "index", view.Index(), "bytes", size, "complete", err == nil, "requestId", c.id)
-		if err == nil {
-			c.s.metrics.lastBackup.Set(float64(c.s.now().Unix()))
+		if err != nil {
+			return err
 		}
-		return err
+		now := c.s.now()
+		c.s.metrics.lastBackup.Set(float64(now.Unix()))
+		if c.s.backupSent != nil {
+			c.s.backupSent(now)
+		}
+		return nil
 	}}, nil
 }
 

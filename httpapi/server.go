@@ -76,6 +76,8 @@ type Config struct {
 	AllowedOrigins []string // of other servers whose web pages may use this one, such as "https://ci.example"
 	OnlyLocal      bool     // refuse requests for public host names, because only this machine uses the server
 
+	BackupSent func(at time.Time) // if not nil, it is called after each complete backup; see [cluster.Node.BackupSent]
+
 	CacheTTL time.Duration // how long encoded registries that nobody reads stay in memory; default 60 s
 
 	TokenRate   int // requests per second that one token may make here; default 20,000
@@ -99,6 +101,7 @@ type Server struct {
 	log             Logger
 	now             func() time.Time
 	newRequestID    func() string
+	backupSent      func(at time.Time) // may be nil
 
 	heartbeat   time.Duration
 	patience    time.Duration
@@ -137,7 +140,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		node: cfg.Node, nodeID: cfg.Node.Status().NodeID, defaultRegistry: cfg.DefaultRegistry,
-		alarmTimeout: cfg.AlarmTimeout, log: cfg.Log, now: cfg.Now, newRequestID: cfg.NewRequestID,
+		alarmTimeout: cfg.AlarmTimeout, log: cfg.Log, now: cfg.Now, newRequestID: cfg.NewRequestID, backupSent: cfg.BackupSent,
 		heartbeat:   cmp.Or(cfg.Heartbeat, 30*time.Second),
 		patience:    cmp.Or(cfg.Patience, 5*time.Second),
 		connections: newConnections(cfg.MaxConnections),

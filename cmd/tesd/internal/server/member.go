@@ -69,6 +69,7 @@ func openMember(o options, log hclog.Logger) (*member, error) {
 	}
 	o.api.Node, o.api.DefaultRegistry = node, o.cluster.RegistryID
 	o.api.Log, o.api.Version = log, cli.ReadBuild().Version
+	o.api.BackupSent = node.BackupSent
 	o.api.Issuers = oidc.New(log, time.Now)
 	api, err := httpapi.New(o.api)
 	if err != nil {
