@@ -28,6 +28,9 @@ export function queryString(parameters) {
   return query && `?${query.replace(/%(3A|2F|40|2C)/g, decodeURIComponent)}`
 }
 
+/** The key in the session storage that is set from the start of a write until its response. */
+const unconfirmedWrite = 'unconfirmed-write'
+
 class API {
   #base = new URL('.', location.origin + location.pathname).href.slice(0, -1)
   /** The origins that the nodes advertised when the page was loaded. The content security policy allows no others. */
@@ -105,15 +108,34 @@ class API {
    */
   async json(path, body, headers = {}) {
     const post = { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json', ...headers } }
+    const writes = 'Idempotency-Key' in headers
+    if (writes) sessionStorage.setItem(unconfirmedWrite, 'true')
+    const { ok, content } = await this.#authorized(path, body ? post : {})
+    if (writes) sessionStorage.removeItem(unconfirmedWrite)
+    if (!ok) throw new APIError(content.error)
+    return content
+  }
+
+  /** Reports, once, whether the page was reloaded before it got the response to a write. A new token causes such a reload. */
+  takeUnconfirmedWrite() {
+    const found = sessionStorage.getItem(unconfirmedWrite) !== null
+    sessionStorage.removeItem(unconfirmedWrite)
+    return found
+  }
+
+  /**
+   * Sends a request, and repeats it once the user has signed in. If the user replaces a rejected token, the page reloads instead.
+   * @param {string} path @param {RequestInit} options @returns {Promise<{ok: boolean, content: any}>}
+   */
+  async #authorized(path, options) {
     for (;;) {
       const token = sessionStorage.getItem('token')
-      const response = await this.send(path, body ? post : {})
-      const content = await response.json()
-      if (response.ok) return content
+      const response = await this.send(path, options)
+      const result = { ok: response.ok, content: await response.json() }
       const wanted = response.status === 401 || (response.status === 403 && !token)
-      if (!wanted || (this.declined && !body)) throw new APIError(content.error)
-      const problem = token ? `${content.error.message}. A new token reloads the page, so repeat any change that you were making.` : ''
-      if (!(await this.newToken(token, problem))) throw new APIError(content.error)
+      if (!wanted || (this.declined && !options.body)) return result
+      const problem = token ? `${sentence(result.content.error.message)} A new token reloads the page.` : ''
+      if (!(await this.newToken(token, problem))) return result
       if (token) { // the page holds what the rejected token could read
         location.reload()
         return new Promise(() => {})

@@ -134,6 +134,9 @@ api.askToken = (problem) => new Promise((resolve) => {
   dialog.showModal()
 })
 
+find('#unconfirmed').hidden = !api.takeUnconfirmedWrite()
+addEventListener('hashchange', () => { find('#unconfirmed').hidden = true })
+
 history.scrollRestoration = 'manual'
 addEventListener('hashchange', navigate)
 store.addEventListener('change', showShell)

@@ -41,11 +41,13 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
   })
 }
 
-/** Says why an entity of the open registry has moved. @param {string} id @param {string} cause @param {string} [name] of the cause */
-export function becauseOf(id, cause, name = store.name(cause)) {
+/** Says why an entity has moved. @param {string} name of the cause @param {string} [group] if both are in that one */
+export const becauseText = (name, group) => el('small', {}, 'because of ', el('bdi', {}, name), group && [' (group ', el('bdi', {}, group), ')'])
+
+/** Says why an entity of the open registry has moved. @param {string} id @param {string} cause */
+export function becauseOf(id, cause) {
   const group = store.entities.get(id)?.group
-  const shared = Boolean(group) && group === store.entities.get(cause)?.group
-  return el('small', {}, 'because of ', el('bdi', {}, name), shared && ` (both are in the group ${group})`)
+  return becauseText(store.name(cause), group === store.entities.get(cause)?.group ? group : undefined)
 }
 
 /** Orders rows depth first, each below its cause. @param {Row[]} rows */

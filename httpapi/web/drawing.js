@@ -110,8 +110,9 @@ export class Drawing extends HTMLElement {
       svg('g', {}, frames.map(({ group, ...box }) => svg('g', { class: 'frame' }, svg('rect', { ...box, rx: 12 }),
         svg('text', { x: box.x + 10, y: box.y + 15 }, `group ${shorten(group, 16)}`)))),
       svg('g', {}, edges.map((edge, i) => svg('g', { class: `edge ${edge.kind} ${toneOf(edge)}` },
-        svg('path', { d: paths[i].d, 'marker-end': `url(#arrow-${toneOf(edge)})` }, edge.range && svg('title', {}, `requires ${edge.range}`)),
-        edge.behind && svg('text', { x: paths[i].label.x, y: paths[i].label.y + 4 }, labelOf(edge))))),
+        svg('path', { d: paths[i].d, 'marker-end': `url(#arrow-${toneOf(edge)})` }, edge.range && svg('title', {}, `requires ${edge.range}`))))),
+      svg('g', { class: 'edge behind' }, // after all paths, so that none crosses a label
+        edges.map((edge, i) => edge.behind && svg('text', { x: paths[i].label.x, y: paths[i].label.y + 4 }, labelOf(edge)))),
       svg('g', { class: vertices.some((vertex) => vertex.own) && 'registry' }, vertices.map((vertex, i) => this.#box(vertex, boxes[i], {
         selected: vertex.key === selected, entry: vertex.key === entry, behind: behind.has(vertex.key), reached: reached?.get(vertex.key),
       })))))
@@ -121,8 +122,6 @@ export class Drawing extends HTMLElement {
   /** @param {Vertex} vertex @param {Box} box @param {{selected: boolean, entry: boolean, behind: boolean, reached?: {version?: string}}} state */
   #box(vertex, { x, y, width, height }, { selected, entry, behind, reached }) {
     const more = vertex.undrawn > 0 && `+${vertex.undrawn.toLocaleString('en')}`
-    const badge = [behind && 'behind', more].filter(Boolean).join(' ')
-    const badgeWidth = this.#measure(badge, '600 11px') + 12
     const classes = ['vertex', !vertex.own && 'foreign', reached && 'reached', behind && 'behind'].filter(Boolean).join(' ')
     return svg('g', { id: `vertex:${vertex.key}`, class: classes, transform: `translate(${x} ${y})`, role: 'button', tabindex: entry ? 0 : -1, 'aria-pressed': String(selected) },
       svg('title', {}, `${vertex.name} ${vertex.version}`, reached?.version && `, would become ${reached.version}`, !vertex.own && ` in ${vertex.registryId}`,
@@ -130,8 +129,15 @@ export class Drawing extends HTMLElement {
       svg('rect', { width, height, rx: 8 }),
       svg('text', { class: 'name', x: padding, y: 19 }, shorten(vertex.name, maxName)),
       svg('text', { class: 'caption', x: padding, y: 35 }, caption(vertex, reached?.version)),
-      badge && svg('g', { class: 'badge', transform: `translate(${width - badgeWidth - 6} -9)` },
-        svg('rect', { width: badgeWidth, height: 16, rx: 8 }), svg('text', { x: 6, y: 12 }, badge)))
+      behind && this.#badge('behind', 'badge bad', width - 6, -9),
+      more && this.#badge(more, 'badge', width + 6, height - 16))
+  }
+
+  /** @param {string} text @param {string} classes @param {number} right @param {number} top */
+  #badge(text, classes, right, top) {
+    const width = this.#measure(text, '600 11px') + 12
+    return svg('g', { class: classes, transform: `translate(${right - width} ${top})` },
+      svg('rect', { width, height: 16, rx: 8 }), svg('text', { x: 6, y: 12 }, text))
   }
 
   /** Scrolls sideways to a box that has just been selected, so that what follows it is in sight. @param {string} key */

@@ -5,7 +5,7 @@ import { api, APIError, queryString } from './api.js'
 import { store } from './store.js'
 
 /**
- * @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string, scheme?: string,
+ * @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string, scheme?: string, group?: string,
  *   previousVersion?: string, step?: string, prerelease?: boolean}} Release
  * @typedef {{registry?: string, kind?: string, since?: string, page?: string}} Filter kind is "versions" or "builds"
  * @typedef {{key: string, time: string, builds: boolean, versions: Release[]}} Entry
@@ -125,48 +125,4 @@ function entriesOf(releases) {
     else runs.clear()
   }
   return [...entries.values()]
-}
-
-/** Reports whether a version has a new major number, or notes that announce a breaking change, as those of 0.x do. @param {Release} r */
-export function isBreaking({ step, previousVersion, notes = '' }) {
-  const first = previousVersion === '0.0.0' // the placeholder of a package that has not been released
-  return (step === 'major' && !first) || /^#+ (Breaking|Major) Changes\s*$/im.test(notes)
-}
-
-/**
- * Orders the versions of a release so that each follows its causes. The cluster stores the cause of a cascade. For a release
- * of "tesd publish", the causes are the packages that the version requires. Otherwise the largest step comes first.
- * @param {Release[]} versions @returns {{release: Release, follows: boolean}[]}
- */
-export function causesFirst(versions) {
-  const weight = (/** @type {Release} */ r) => (isBreaking(r) ? 2 : Number(r.step === 'minor'))
-  const byId = new Map(versions.map((r) => [r.entityId, r]))
-  const byPackage = new Map(versions.flatMap((r) => (r.packages ?? []).map((p) => [`${p.ecosystem} ${p.name}`, r])))
-  /** @param {Release} r */
-  const causesOf = (r) => [byId.get(r.cause ?? ''), ...(r.requires ?? []).map((p) => byPackage.get(`${p.ecosystem} ${p.name}`))]
-    .flatMap((cause) => (cause && cause !== r ? [cause] : []))
-  const sorted = versions.toSorted((a, b) => weight(b) - weight(a))
-  const causes = new Map(sorted.map((r) => [r, causesOf(r)]))
-  const effects = Map.groupBy(sorted.flatMap((r) => causesOf(r).map((cause) => ({ cause, effect: r }))), ({ cause }) => cause)
-  /** @type {Set<Release>} */
-  const ordered = new Set()
-  /** Adds a version, and then those that have waited only for it. @param {Release} r */
-  const add = (r) => {
-    if (ordered.has(r)) return
-    ordered.add(r)
-    for (const { effect } of effects.get(r) ?? []) if (causes.get(effect)?.every((cause) => ordered.has(cause))) add(effect)
-  }
-  const roots = new Set(sorted.filter((r) => causes.get(r)?.length === 0))
-  for (const r of [...roots, ...sorted]) add(r) // all of them, so that a cycle hides none
-  return Array.from(ordered, (release, i) => ({ release, follows: i > 0 && !roots.has(release) }))
-}
-
-/**
- * Shortens the result of causesFirst. Breaking versions are the last to go, and then those that follow no other one.
- * @param {ReturnType<typeof causesFirst>} lines @param {number} min lines to keep @param {number} max lines to keep of those two kinds
- */
-export function abridge(lines, min, max) {
-  const important = new Set([...lines.filter(({ release }) => isBreaking(release)), ...lines.filter(({ follows }) => !follows)])
-  const kept = new Set([...new Set([...important, ...lines])].slice(0, Math.max(min, Math.min(important.size, max))))
-  return lines.filter((line) => kept.has(line))
 }

@@ -35,6 +35,7 @@ export class GraphView extends View {
   #bar = el('section', { class: 'bar', 'aria-label': 'Selection' })
   #canvas = el('div')
   #below = el('div')
+  #registries = el('div')
   /** @type {Drawing | undefined} */
   #drawing
   #uses = new Uses()
@@ -53,7 +54,7 @@ export class GraphView extends View {
     }
     // The input stays in place, because moving it would take the focus from a user who is typing.
     const title = el('div', { class: 'title' }, this.#heading, el('div', { class: 'actions' }, this.#start, this.#showAs))
-    this.append(title, this.status, this.#bar, this.#canvas, this.#below, this.#starts)
+    this.append(title, this.status, this.#bar, this.#canvas, this.#below, this.#registries, this.#starts)
   }
 
   get across() {
@@ -62,6 +63,10 @@ export class GraphView extends View {
 
   get #ofAll() {
     return this.query.registry === all
+  }
+
+  get #asList() {
+    return this.query.as === 'list' || this.data?.drawable === false
   }
 
   get #whole() {
@@ -114,36 +119,52 @@ export class GraphView extends View {
   }
 
   render() {
-    const asList = this.query.as === 'list' || this.data?.drawable === false
     // The data of an earlier visit means nothing until the store has the entities of this registry again.
     const waiting = !this.#ofAll && !store.complete
-    const graph = waiting ? undefined : this.#part(asList)
+    const allPackages = this.#ofAll && this.#asList // the list has room for everything
+    const graph = waiting ? undefined : this.data?.network.select(this.#whole, this.#expanded, allPackages)
+    this.#renderTitle(graph)
     this.status.hidden = waiting
-    const toggle = (/** @type {string} */ as, /** @type {string} */ title) =>
-      el('button', { 'aria-pressed': String(asList === (as === 'list')), onclick: () => this.set({ as }, { keepData: true }) }, title)
-    patch(this.#heading, this.#ofAll ? 'Who uses what' : 'What moves with what')
-    patch(this.#showAs, toggle('', 'Graph'), toggle('list', 'List'))
-    this.#start.hidden = !graph || this.#whole
-    const filled = graph !== undefined && graph.vertices.length > 0
-    this.#bar.hidden = !filled
-    this.#canvas.hidden = !filled || asList
-    if (waiting) return patch(this.#below, el('p', { class: 'empty', role: 'status' }, store.problem || 'Loading…'))
-    const others = this.#ofAll && graph && [el('h3', { class: 'day' }, 'Choose a registry to see all its entities, and what a bump would move'), registryCards('graph')]
-    if (!filled) return patch(this.#below, graph && el('p', { class: 'empty' }, this.#whyEmpty()), others)
+    patch(this.#registries, this.#ofAll && graph && [
+      el('h3', { class: 'day' }, 'Choose a registry to see all its entities, and what a bump would move'), registryCards('graph')])
 
-    const selected = graph.vertices.find(({ key }) => key === this.#selected)
-    const { reached, content } = selected ? this.#explain(selected, graph) : { reached: undefined, content: this.#introduce(graph) }
-    patch(this.#bar, content)
-    if (!asList) this.#drawing?.show(graph, { selected: selected?.key, reached })
-    patch(this.#below,
-      this.data?.drawable === false && el('p', { class: 'notice' }, 'The node that served this page did not send the code for drawing. Reload the page to try again.'),
-      asList ? table(graph, reached, (vertex) => this.#select(vertex)) : legend(graph), others)
+    if (waiting) this.#renderMessage(el('p', { class: 'empty', role: 'status' }, store.problem || 'Loading…'))
+    else if (!graph) this.#renderMessage() // the status says why
+    else if (graph.vertices.length === 0) this.#renderMessage(el('p', { class: 'empty' }, this.#whyEmpty()))
+    else this.#renderGraph(graph)
   }
 
-  /** Returns the part of the network to show. The list of all registries has room for everything. @param {boolean} asList */
-  #part(asList) {
-    const network = this.data?.network
-    return network?.select(this.#whole, this.#expanded, this.#ofAll && asList)
+  /** @param {Graph} [graph] */
+  #renderTitle(graph) {
+    const toggle = (/** @type {string} */ as, /** @type {string} */ title, /** @type {boolean} */ pressed) =>
+      el('button', { 'aria-pressed': String(pressed), onclick: () => this.set({ as }, { keepData: true }) }, title)
+    patch(this.#heading, this.#ofAll ? 'Who uses what' : 'What moves with what')
+    patch(this.#showAs, toggle('', 'Graph', !this.#asList), toggle('list', 'List', this.#asList))
+    this.#start.hidden = !graph || this.#whole
+  }
+
+  /** Shows a message in place of the graph. @param {HTMLElement} [message] */
+  #renderMessage(message) {
+    this.#bar.hidden = true
+    this.#canvas.hidden = true
+    patch(this.#below, message)
+  }
+
+  /** @param {Graph} graph */
+  #renderGraph(graph) {
+    const selected = graph.vertices.find(({ key }) => key === this.#selected)
+    const { reached, content } = selected ? this.#explain(selected, graph) : { reached: undefined, content: this.#introduce(graph) }
+    this.#bar.hidden = false
+    this.#canvas.hidden = this.#asList
+    patch(this.#bar, content)
+    if (this.#asList) {
+      patch(this.#below,
+        !this.data?.drawable && el('p', { class: 'notice' }, 'The node that served this page did not send the code for drawing. Reload the page to try again.'),
+        table(graph, reached, (vertex) => this.#select(vertex)))
+    } else {
+      this.#drawing?.show(graph, { selected: selected?.key, reached })
+      patch(this.#below, legend(graph))
+    }
   }
 
   #whyEmpty() {
@@ -198,7 +219,8 @@ export class GraphView extends View {
   /** @param {Vertex} vertex @param {HTMLElement} name */
   #explainBump(vertex, name) {
     const scopes = scopesOf(store.entities.get(vertex.id)).filter((scope) => ['patch', 'minor', 'major', 'next'].includes(scope))
-    const scope = [this.query.scope, 'minor'].find((wanted) => scopes.includes(wanted ?? '')) ?? scopes[0]
+    // A major bump is the default, because it moves everything that a smaller one would.
+    const scope = [this.query.scope, 'major'].find((wanted) => scopes.includes(wanted ?? '')) ?? scopes[0]
     const { changes, problem } = this.#preview({ entityId: vertex.id, scope }) ?? {}
     return {
       reached: changes && new Map(changes.map((c) => [keyOf(vertex.registryId, c.entityId), { version: c.newVersion ?? undefined }])),
@@ -250,6 +272,7 @@ function legend({ vertices, edges }) {
     Object.entries(kinds).map(([kind, texts]) => edges.some((edge) => edge.kind === kind && !edge.behind) && sample(kind, texts.legend)),
     edges.some((edge) => edge.behind) && sample('behind', 'the range does not accept the current version'),
     vertices.some((vertex) => vertex.group) && el('li', {}, 'A group shares one version'),
+    vertices.some((vertex) => vertex.undrawn > 0) && el('li', {}, '+N counts the neighbors that are not drawn yet'),
     edges.length === 0 && el('li', {}, 'None of these entities depends on another one'))
 }
 

@@ -1,48 +1,10 @@
-// What is wrong with the cluster, and the parts of every view that say so: a summary in the header, a banner and the footer.
+// The parts of every view that show the health of the cluster: a summary in the header, a banner and the footer.
 
 import { api } from './api.js'
 import { choice } from './choice.js'
+import { diagnose, unhealthy } from './diagnosis.js'
 import { count, duration, el, patch } from './dom.js'
 import { store } from './store.js'
-
-/** @typedef {import('./store.js').Member} Member */
-
-/** @param {Member} node */
-export const stateOf = (node) => (!node.reachable ? 'down' : node.ready === false ? 'not ready' : 'ready')
-
-/** @param {Member} node */
-export const unhealthy = (node) => Boolean(node.problem) || stateOf(node) !== 'ready'
-
-/** @param {Member[]} nodes @param {Intl.ListFormatType} [type] */
-const names = (nodes, type = 'conjunction') => new Intl.ListFormat('en', { type }).format(nodes.map((node) => node.id))
-
-/** Explains why there is no leader, by the rules of "tesd status". @param {Member[]} voters */
-function explainNoLeader(voters) {
-  const up = voters.filter((node) => node.reachable)
-  const down = voters.filter((node) => !node.reachable && !node.problem)
-  const missing = Math.floor(voters.length / 2) + 1 - up.length
-  if (missing <= 0) return `No leader, although ${names(up)} can be reached. If this lasts, check the network between the nodes.`
-  const summary = `No quorum: ${up.length > 0 ? `only ${names(up)}` : 'no voter'} can be reached.`
-  if (missing > down.length) return `${summary} Start the others with their data, or restore a backup if it is lost.`
-  if (missing === down.length) return `${summary} Start ${names(down)}.`
-  return `${summary} Start ${missing === 1 ? names(down, 'disjunction') : `${missing} of ${names(down)}`}.`
-}
-
-/** Returns what is wrong and what to do about it, the most urgent first. */
-export function diagnose() {
-  const { nodes, problem, leaderless } = store
-  const problems = []
-  if (leaderless) problems.push(explainNoLeader(nodes.filter((node) => node.voter)))
-  else if (problem) problems.push(`${problem.replace(/\.$/, '')}. Retrying.`)
-  for (const node of nodes.filter(unhealthy)) {
-    if (node.problem) problems.push(`${node.id}: ${node.problem}`)
-    else if (leaderless) continue // already explained
-    else if (node.reachable) problems.push(`${node.id} is not ready.`)
-    else if (node.voter) problems.push(`${node.id} is unreachable. Start it before another node fails.`)
-    else problems.push(`${node.id} is unreachable and not yet a voter. Start it, or run: tesd node remove ${node.id}`)
-  }
-  return problems
-}
 
 /** Renders an element after every change. @param {string} selector @param {() => any} content */
 function keepCurrent(selector, content) {

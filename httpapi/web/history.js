@@ -1,9 +1,10 @@
 // The history of the registry or of one entity, newest first, with a search by ref and date.
 
 import { api } from './api.js'
+import { abridge, causesFirst, isBreaking } from './causes.js'
 import { becauseOf, versionsOf } from './changes.js'
 import { el, field, href, patch, refLink, tag, utc } from './dom.js'
-import { abridge, causesFirst, isBreaking, readByRef, readSteps } from './feed.js'
+import { readByRef, readSteps } from './feed.js'
 import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from './receipts.js'
 import { releaseTable, summaryOf, versionHref } from './releases.js'
 import { commitLink } from './source.js'
@@ -94,12 +95,12 @@ function row(t, described, steps, entity) {
     el('div', { class: 'what' },
       el('p', { class: 'summary' }, el('a', { class: 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
         reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
-      shown.map((c) => el('p', { class: 'change' },
-        el('a', { href: href('entity', { entity: c.entityId }) }, c.displayName),
-        el('span', {}, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
-          c.details ? el('a', { class: 'version link', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
-        tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), c.details?.notes && summaryOf(c.details),
-        c.cause && becauseOf(c.entityId, c.cause), tag(c.note))),
+      shown.map((c) => el('div', { class: 'change' },
+        el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
+        el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
+          c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
+        el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
+          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(c.entityId, c.cause)))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
 }

@@ -1,8 +1,8 @@
 // The cluster: a picture of its nodes, and what to do if one is not well.
 
 import { api } from './api.js'
-import { count, el, patch, shorten, svg, tag } from './dom.js'
-import { diagnose, stateOf, unhealthy } from './health.js'
+import { diagnose, stateOf, unhealthy } from './diagnosis.js'
+import { count, el, patch, shorten, svg, tag, utc, when } from './dom.js'
 import { leads, store } from './store.js'
 import { View } from './view.js'
 
@@ -21,6 +21,14 @@ function lagOf(node) {
 
 /** Returns the release that a node runs, as far as it tells. @param {Member} node */
 const releaseOf = ({ version, maxLevel }) => [version && `tesd ${version}`, maxLevel && `feature level ${maxLevel}`].filter(Boolean).join(', ')
+
+/** @param {Member} node */
+function diskOf({ diskFree }) {
+  if (!diskFree) return ''
+  const megabytes = diskFree / 1e6
+  const [size, unit] = megabytes < 1000 ? [megabytes, 'MB'] : [megabytes / 1000, 'GB']
+  return `${size.toLocaleString('en', { maximumFractionDigits: 1 })} ${unit} free on disk`
+}
 
 /** Draws the nodes in a ring, where each keeps its place. The log flows from the leader to the others. @param {Member[]} nodes */
 function picture(nodes) {
@@ -46,10 +54,15 @@ function picture(nodes) {
   return svg('svg', { class: 'ring', viewBox, role: 'img', 'aria-label': nodes.map((node) => `${node.id}: ${roleOf(node)}`).join(', ') }, links, circles)
 }
 
+/** Returns a line with those of the facts that are known. @param {...(string | false)} facts */
+const factLine = (...facts) => facts.some(Boolean) && el('small', {}, facts.filter(Boolean).join(' · '))
+
 /** @param {Member} node */
 const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
   el('div', { class: 'summary' }, el('strong', {}, node.id), node.reachable && el('span', {}, roleOf(node)), tag(stateOf(node), unhealthy(node) ? 'bad' : 'good')),
-  el('small', {}, [node.httpAddress ?? node.address, node.reachable && !store.leaderless && lagOf(node), releaseOf(node)].filter(Boolean).join(' · ')),
+  factLine(node.httpAddress ?? `Raft address ${node.address}`, node.reachable && !store.leaderless && lagOf(node)),
+  factLine(releaseOf(node)),
+  factLine(diskOf(node)),
   node.warning && el('small', { class: 'warn' }, node.warning),
   node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, 'Reload the page to let it fail over to this node.'))
 
@@ -63,6 +76,13 @@ function outlook() {
     writable && `The cluster accepts writes, ${spare > 0 ? `and can lose ${count(spare, 'node')}` : 'but cannot lose a node'}. `,
     frozen.length > 0 && `These registries are frozen and refuse new releases: ${frozen.join(', ')}.`,
   ]
+}
+
+/** Says when a node has last sent a backup. @param {Member[]} nodes */
+function lastBackup(nodes) {
+  const time = Math.max(...nodes.map((node) => node.lastBackup ?? 0))
+  if (time === 0) return ['No backup is known, but a node forgets its last one when it restarts. To take one, run ', el('code', {}, 'tesd backup FILE'), '.']
+  return ['The last known backup was taken at ', utc(time), ', ', when(time), '.']
 }
 
 /** @extends {View<void>} */
@@ -86,7 +106,8 @@ export class Nodes extends View {
         nodes.length > 0 && el('small', {}, `Term ${cluster.term}`, Boolean(cluster.level) && ` · feature level ${cluster.level}`)),
       el('div', { class: 'lead', role: 'status' }, el('p', {}, nodes.length + problems.length === 0 ? 'Loading…' : outlook()),
         problems.slice(inBanner).map((text) => el('p', { class: 'bad' }, text))),
-      nodes.length > 0 && el('div', { class: 'cluster' }, picture(nodes), el('ul', { class: 'cards' }, nodes.map(card))))
+      nodes.length > 0 && el('div', { class: 'cluster' }, picture(nodes), el('ul', { class: 'cards' }, nodes.map(card))),
+      nodes.length > 0 && el('p', { class: 'backup' }, lastBackup(nodes)))
   }
 }
 customElements.define('tes-nodes', Nodes)

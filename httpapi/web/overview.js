@@ -1,8 +1,10 @@
 // The start page: the releases that are running or have failed, and the feed of finished ones.
 
+import { abridge, causesFirst, isBreaking } from './causes.js'
+import { becauseText } from './changes.js'
 import { all } from './choice.js'
 import { count, el, href, patch, refLink, tag, utc } from './dom.js'
-import { abridge, causesFirst, isBreaking, readFeed } from './feed.js'
+import { readFeed } from './feed.js'
 import { summaryOf, versionHref } from './releases.js'
 import { readUnfinished, unfinishedCards } from './reservations.js'
 import { commitLink } from './source.js'
@@ -99,7 +101,7 @@ export class Overview extends View {
     }
     const first = ordered[0].release
     return row(`release-${key}`, breaking(ordered) > 0 ? 'breaking' : '', first, [
-      shown.map(({ release, follows }) => versionLine(release, follows)),
+      shown.map(({ release, follows }) => versionLine(release, follows, versions)),
       shown.length < ordered.length && el('button', { class: 'more', onclick: expand },
         `Show ${ordered.length - shown.length} more`, hiddenBreaking > 0 && `, ${hiddenBreaking} of them breaking`)])
   }
@@ -121,12 +123,18 @@ const entityName = (r) => el('a', { class: 'name', href: href('entity', { regist
 /** @param {string | undefined} old @param {Release} r */
 const step = (old, r) => [old && el('span', { class: 'old' }, `${old} → `), el('a', { class: 'version', href: versionHref(r) }, r.version)]
 
-/** @param {Release} r @param {boolean} follows whether it depends on another version of its release */
-const versionLine = (r, follows) => el('div', { class: follows ? 'released follows' : 'released' },
+/** Says why a version was released. The line of its cause has the reason. @param {Release} r @param {Release[]} versions of its release */
+function why(r, versions) {
+  if (r.notes || !r.cause) return summaryOf(r)
+  const cause = versions.find((other) => other.entityId === r.cause)
+  return becauseText(r.cause, r.group === cause?.group ? r.group : undefined)
+}
+
+/** @param {Release} r @param {boolean} follows whether it depends on another version of its release @param {Release[]} versions of that release */
+const versionLine = (r, follows, versions) => el('div', { class: follows ? 'released follows' : 'released' },
   entityName(r),
   el('span', { class: 'step' }, step(r.previousVersion, r)),
-  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ',
-    summaryOf(r.cause ? { ...r, reason: undefined } : r))) // the line of its cause has the reason
+  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ', why(r, versions)))
 
 /** @param {Entry} entry */
 function buildsRow({ key, versions }) {

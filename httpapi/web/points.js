@@ -38,7 +38,7 @@ export class Snapshot extends View {
   #list = new List('Versions', ['Name', 'Version', 'Now'],
     ({ entityId, version }) => [entityId, store.name(entityId), version, store.entities.get(entityId)?.currentVersion ?? (store.complete && 'deleted')],
     ([id, name, version, now]) => el('tr', {}, el('th', { scope: 'row' }, entityLink(id, name)),
-      el('td', { class: 'version', title: version }, version), el('td', { class: 'now' }, now === version ? 'same' : now)))
+      el('td', { class: 'version', title: version }, version), now === version ? el('td', { class: 'now quiet' }, 'same') : el('td', { class: 'now' }, now)))
 
   constructor() {
     super()

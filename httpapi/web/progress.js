@@ -25,8 +25,11 @@ export function statusOf({ state, release }) {
 /** @type {Record<string, string>} */
 const tones = { failed: 'bad', running: 'busy', committed: 'good' }
 
+/** @param {string} [status] see statusOf */
+export const statusTone = (status = '') => tones[status]
+
 /** @param {Reservation} r */
-export const statusTag = (r) => tag(statusOf(r), tones[statusOf(r)])
+export const statusTag = (r) => tag(statusOf(r), statusTone(statusOf(r)))
 
 /**
  * Returns the reserved versions, each with what became of it. The cluster knows only the uploads that a job has reported. A job

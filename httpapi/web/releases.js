@@ -19,14 +19,10 @@ export function versionHref({ registryId: registry = api.registry, entityId, ver
   return revision > 0 && href('transaction', { registry, revision })
 }
 
-/** Sums a version up by its first note, or else by its reason and cause. @param {Release} r */
-export function summaryOf({ notes, reason, cause, registryId, entityId }) {
+/** Sums a version up by its first note, or else by its reason and its cause in the open registry. @param {Release} r */
+export function summaryOf({ notes, reason, cause, entityId }) {
   if (notes) return firstNote(notes)
-  const why = reason && el('bdi', {}, reason)
-  if (!cause) return why
-  if (!registryId) return [why, becauseOf(entityId, cause)]
-  // The feed names entities by their ids, and the page knows the groups of the open registry only.
-  return [why, registryId === store.registryId ? becauseOf(entityId, cause, cause) : el('small', {}, 'because of ', el('bdi', {}, cause))]
+  return [reason && el('bdi', {}, reason), cause && becauseOf(entityId, cause)]
 }
 
 export const releaseColumns = ['Version', 'Date (UTC)', 'Ref', 'Reason', 'Links']

@@ -1,11 +1,12 @@
 // One transaction: who made it and why, its tree of causes, and a form to revert it.
 
 import { api } from './api.js'
+import { causesFirst, isBreaking } from './causes.js'
 import { byCause, changeList, named, parts, versionsOf } from './changes.js'
 import { el, field, href, patch, tag, utc, when } from './dom.js'
-import { causesFirst, isBreaking } from './feed.js'
 import { describedIn } from './history.js'
 import { Preview } from './preview.js'
+import { statusTone } from './progress.js'
 import { proof, reservationOf, titleOf, transactionsOf, valuesOf } from './receipts.js'
 import { commitLink } from './source.js'
 import { store } from './store.js'
@@ -15,8 +16,12 @@ import { View } from './view.js'
 
 const maxFacts = 10 // values under one heading
 
-/** Describes what a request asked for, one line for each target. @param {Transaction} t */
-const requested = (t) => parts(t.request).filter((part) => part.scope || part.version).map((part) => [
+/**
+ * Describes what a request asked for, one line for each target. Targets with exact versions, as those of "tesd publish",
+ * would only repeat the table.
+ * @param {Transaction} t
+ */
+const requested = (t) => parts(t.request).filter((part) => part.scope || (part.version && !t.request.targets)).map((part) => [
   part.entityId ?? 'all entities', part.scope ?? part.version, part.preid && `(${part.preid})`, part.from && `from ${part.from}`,
   part.once && 'once per ref', part.scope && part.cascade === false && 'without cascade',
 ].filter(Boolean).join(' '))
@@ -83,7 +88,7 @@ export class TransactionView extends View {
       this.render()
       if (!reverting) this.#reason.focus()
     }
-    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, tag(this.data?.reverted ? 'reverted' : t.status)),
+    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, this.data?.reverted ? tag('reverted') : tag(t.status, statusTone(t.status))),
       el('div', { class: 'actions' },
         t.status && el('a', { class: 'button', href: href('release', { reservation: reservationOf(t) }) }, 'Show the release'),
         el('a', { class: 'button', href: href('at', { point: revision }) }, 'Snapshot'),

@@ -158,9 +158,17 @@ func (p tab) fill(selector, text string) {
 // signIn enters another token, and waits until the page has reloaded itself.
 func (p tab) signIn(c *e2e.Cluster, button, token string) {
 	p.t.Helper()
+	p.reloadsAfter(c, func() {
+		p.click("header", button)
+		p.fill("#token input", strings.TrimSpace(token))
+	})
+}
+
+// reloadsAfter calls act, and waits until the page has reloaded itself.
+func (p tab) reloadsAfter(c *e2e.Cluster, act func()) {
+	p.t.Helper()
 	p.eval(`window.beforeReload = true`)
-	p.click("header", button)
-	p.fill("#token input", strings.TrimSpace(token))
+	act()
 	c.Wait("the page to reload", time.Minute, func() bool {
 		reloaded, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`!window.beforeReload && document.readyState === "complete"`))
 		return err == nil && reloaded // a script fails while the document is being replaced

@@ -77,7 +77,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	run, err := apps.api.StartRun(t.Context(), client.BumpRequest{EntityID: "shop", Scope: client.Minor}, claim)
 	apps.must(run, err)
 	p.want(".card :is(.tag, .progress)", "running", "0 of 1 uploads reported")
-	p.want(".note", "Add a dark theme and 1 more", "Start")
+	p.want(".note", "Add a dark theme +1 more", "Start")
 	p.click(".unfinished", "running")
 	p.want(".packages .state .tag", "upload not reported")
 	p.until(`$(".state .tag").offsetWidth <= $("td.state").offsetWidth`)

@@ -357,11 +357,13 @@ func (s site) followsSchemes() {
 	targets := []client.Target{{EntityID: "core", Scope: client.Minor}, {EntityID: "build", Scope: client.Next}}
 	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
 	s.visit(p, "transaction?revision=3")
-	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core (both are in the group sdk) 1.0.0 1.1.0")
+	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core (group sdk) 1.0.0 1.1.0")
 	p.wantPart("dl", "core minor")
 	p.click("tbody", "core")
 	p.want(".head .tag", "semver", "group sdk")
 	p.want(".peers li", "plugin 1.1.0")
+	s.visit(p, "releases")
+	p.wantPart(".follows", "plugin 1.0.0 → 1.1.0 because of core (group sdk)")
 
 	s.must(s.api.Record(s.t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{
 		{EntityID: "cli", Version: "0.9.2", Ref: "0ld", ReleasedAt: time.Date(2020, 2, 3, 0, 0, 0, 0, time.UTC)}}}))
@@ -373,7 +375,7 @@ func (s site) followsSchemes() {
 	p.wantPart("main", "Done: Command Line 0.9.3 is released.")
 	s.wantVersion("cli", "1.0.0")
 	s.visit(p, "history?entity=cli&since=1")
-	p.want(".what", "Hotfix Command Line 0.9.2 → 0.9.3 not current", "Recorded Command Line 0.9.2 recorded")
+	p.want(".what", "Hotfix Command Line 0.9.2 → 0.9.3 not current", "Recorded Command Line 0.9.2")
 	s.visit(p, "history?ref=0l&since=2020-02-03&until=2020-02-03")
 	p.click("main", "Snapshot")
 	p.wantPart("main", "When cli@0.9.2 was added, the current version was 1.0.0.")
@@ -483,9 +485,14 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	s.tesd("reserve", "patch", "cli")
 	s.tesd("reserve", "patch", "@harbor/ui")
 	token, _ := s.cluster.Run("token", "create", "ui", "--allow", "read", "--allow", "bump:@harbor/*")
-	s.cluster.Run("token", "create", "root", "--allow", "admin")
+	otherToken, _ := s.cluster.Run("token", "create", "root", "--allow", "admin")
 	s.cluster.Run("token", "create", "anonymous", "--allow", "read")
-	p := s.open("bump?entity=cli", nil)
+	p := s.open("bump?entity=cli", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) {
+			r.Header.Set("Authorization", "Bearer revoked")
+		}
+		node.ServeHTTP(w, r)
+	})
 	p.wantPart("main", "Preview only")
 	p.want("tes-preview button", "Copy as tesd", "Copy as curl")
 	s.visit(p, "entity?entity=cli")
@@ -498,4 +505,13 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.want(".verdict button", "Commit", "Abandon")
 	s.visit(p, "release?reservation=3")
 	p.want(".packages tbody th, .verdict button", "Command Line cli")
+
+	// The token is replaced while a write is under way, so its rejection causes a reload without a prompt.
+	s.visit(p, "release?reservation=4")
+	p.click("main", "Commit")
+	p.reloadsAfter(s.cluster, func() {
+		p.eval(`$("dialog[open] .main").click(), sessionStorage.setItem("token", %q)`, strings.TrimSpace(otherToken))
+	})
+	p.wantPart("#unconfirmed", "Your last change may not have been applied.")
+	p.want(".title .tag", "reserved")
 }

@@ -3,6 +3,7 @@ package e2e_test
 import (
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -67,12 +68,14 @@ func (s site) drawsALargeGraph() {
 	p.want(".vertex .name, .frame text", "group sdk", "@harbor/ui", hostile, "charts", "Command Line", "Platform", "plugin")
 	p.eval(`$(".vertex[tabindex='0']").focus()`)
 	p.press(kb.ArrowLeft, kb.ArrowRight, kb.ArrowRight, kb.Enter)
-	p.wantPart(".bar", "A minor bump of charts would also move 2 other entities.")
-	p.want(".vertex.reached .caption", "1.0.0 → 1.0.1", "1.0.0 → 1.1.0", "1.0.0 → 1.0.1")
+	p.wantPart(".bar", "A major bump of charts would also move 2 other entities.")
+	p.want(".vertex.reached .caption", "1.0.0 → 1.0.1", "1.0.0 → 2.0.0", "1.0.0 → 1.0.1")
 	p.until(`document.activeElement.id.endsWith("/charts")`)
 	p.checkAccessibility()
 	s.wantVersion("charts", "1.0.0")
 	s.tesd("bump", "major", "charts")
+	p.want(".vertex[aria-pressed=true] .caption", "2.0.0 → 3.0.0")
+	p.click(".bar", "minor")
 	p.want(".vertex[aria-pressed=true] .caption", "2.0.0 → 2.1.0")
 	p.search("onerror")
 	p.want("#matches bdi", hostile)
@@ -214,6 +217,10 @@ func TestPageWhenTheLeaderDies(t *testing.T) {
 	p.click("header", "Cluster healthy")
 	p.want(".member.leader .id, .flow text", "up to date", "up to date", first.ID)
 	p.wantPart("main", "The cluster accepts writes, and can lose 1 node.")
+	p.until(`$$(".node").every((card) => card.textContent.includes("B free on disk"))`)
+	p.wantPart(".backup", "No backup is known")
+	c.Run("backup", filepath.Join(t.TempDir(), "backup"))
+	p.wantPart(".backup", "UTC, just now.")
 	p.checkAccessibility()
 
 	c.Kill(first)
