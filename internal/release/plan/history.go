@@ -67,12 +67,22 @@ func (h *History) ReleaseCommit(p *Package, v version.Version) *Commit {
 	return h.written[p.ID+"@"+v.String()]
 }
 
-// isReverted reports whether a later commit says that it reverts c, and has not been reverted itself.
-func (h *History) isReverted(c *Commit) bool {
-	namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
-	return slices.ContainsFunc(h.Commits[:c.position], func(later *Commit) bool {
-		return later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit) && !h.isReverted(later)
-	})
+// isReverted reports whether a later commit reverts c; see [History.isRevertedAfter].
+func (h *History) isReverted(c *Commit) bool { return h.isRevertedAfter(c, c, h.merges()) }
+
+// isRevertedAfter reports whether a commit after since reverts c, or a merge that brought c in. A revert that has been
+// reverted itself does not count.
+func (h *History) isRevertedAfter(c, since *Commit, m merges) bool {
+	for ; c != nil; c = m.of[c] {
+		namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
+		for _, later := range h.Commits[:since.position] {
+			reverts := later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit)
+			if reverts && !h.isRevertedAfter(later, later, m) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // find returns the commit whose id starts with a prefix, or nil.

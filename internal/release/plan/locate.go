@@ -99,20 +99,34 @@ func (l *locator) locate() (err error) {
 
 // lastFailed returns the highest version of a failed release whose commit HEAD contains. That commit has removed the
 // changesets, so without a version in the manifest nothing else shows that the package is still due. It is no longer due
-// once a tagged release contains that commit, or once somebody has reverted that commit.
+// once the package has a higher release, a release contains that commit, or somebody has reverted that commit.
 func (l *locator) lastFailed() (failed version.Version) {
 	for _, a := range l.b.Ledger {
 		written := l.History.ReleaseCommit(l.b.Package, a.Version)
 		if !a.Is(Abandoned) || written == nil || a.Version.Compare(l.b.Last) <= 0 {
 			continue
 		}
-		contains := l.History.descent([]*Commit{written})
-		isLater := func(r *PastRelease) bool { return r.Commit != nil && contains(r.Commit, written) }
-		if !slices.ContainsFunc(l.b.Past, isLater) && !l.History.isReverted(written) {
+		if !l.isInRelease(written) && !l.History.isReverted(written) {
 			failed = version.Max(failed, a.Version)
 		}
 	}
 	return failed
+}
+
+// isInRelease reports whether a release of the package contains a commit, whether or not that release has its tag.
+func (l *locator) isInRelease(c *Commit) bool {
+	var released []*Commit
+	for _, r := range l.b.Past {
+		released = append(released, r.Commit)
+	}
+	for _, a := range l.b.Ledger {
+		isRepeated := !l.pinned.IsZero() && a.Version.Compare(l.pinned) == 0
+		if a.Is(Released) && !isRepeated {
+			released = append(released, l.History.Get(a.Ref))
+		}
+	}
+	contains := l.History.descent([]*Commit{c})
+	return slices.ContainsFunc(released, func(release *Commit) bool { return release != nil && contains(release, c) })
 }
 
 // add adds a past release, unless the earlier run that is being repeated came before it.

@@ -3,7 +3,6 @@ package plan
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
@@ -21,7 +20,8 @@ func (p *planner) releaseOf(s *changeset, b *Base) *PastRelease {
 		if old == nil || old.Summary != s.Summary || !maps.Equal(p.levelsOf(old), s.levels) {
 			continue
 		}
-		if slices.ContainsFunc(events[i+1:], func(added Event) bool { return p.isReverted(added.Commit, e.Commit) }) {
+		isReverted := func(added Event) bool { return p.History.isRevertedAfter(added.Commit, e.Commit, p.merges()) }
+		if slices.ContainsFunc(events[i+1:], isReverted) {
 			return nil
 		}
 		contains := p.History.descent([]*Commit{e.Commit})
@@ -44,19 +44,6 @@ func (p *planner) consumesChangesets(c *Commit, b *Base) bool {
 	return c.Intent.Reverts == nil && slices.ContainsFunc(p.changes.Files[c.Diff()], func(f FileChange) bool {
 		return f.Path == b.Changelog.Path || f.Path == b.versionFile() && b.Changelog.Path == ""
 	})
-}
-
-// isReverted reports whether a commit after a release reverts c, or a merge that brought c in.
-func (p *planner) isReverted(c, release *Commit) bool {
-	for ; c != nil; c = p.merges().of[c] {
-		namesIt := func(id string) bool { return strings.HasPrefix(c.ID, id) }
-		for _, later := range p.History.Commits[:release.position] {
-			if later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesIt) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // addedBy returns the commit that added a changeset, or nil if it is not committed. hidden is set if a shallow clone
