@@ -178,6 +178,12 @@ func (r *Run) Report(ctx context.Context, req ProgressRequest) error {
 	return err
 }
 
+// ReportUploads is [Run.Report] for a release that is already committed, and so has no runs. It needs feature level 8.
+func (c *Client) ReportUploads(ctx context.Context, reservation *Reservation, req ProgressRequest) error {
+	r := &Run{client: c, Reserved: ReserveResponse{Reservation: reservation.Reservation, TransactionID: reservation.TransactionID}}
+	return r.Report(ctx, req)
+}
+
 // Finish ends the run as [Client.FinishRelease] does. If the run has failed, the release stays open for the other runs
 // that have a lease. [ReleaseOptions.Reuse] frees the versions only if no other run has joined and nothing was reported.
 //

@@ -135,6 +135,10 @@ func (s checkoutScript) publishAsPlanned(args []string) {
 	if regexp.MustCompile("has moved on|was rewritten|undid").MatchString(said) {
 		return
 	}
+	// The plan does not know the command, and so does not know that there are uploads to repeat.
+	if strings.Contains(said, "cannot tell whether its uploads have ended") {
+		return
+	}
 	if planErr != nil {
 		s.Fatalf("publish has succeeded, but %v has failed: %v", planArgs, planErr)
 	}
@@ -157,14 +161,14 @@ func (s checkoutScript) publishAsPlanned(args []string) {
 }
 
 // planOf returns the arguments of the "tesd plan" that predicts a "tesd publish". No plan predicts a snapshot, which
-// pull request was merged, or how a running release will end.
+// pull request was merged, or how a running release will end. A dry run releases nothing.
 func planOf(publish []string) (args []string, isPredictable bool) {
 	args = []string{"plan", "-o", "json"}
 	for i := 1; i < len(publish) && publish[i] != "--"; i++ {
 		switch arg := publish[i]; arg {
-		case "--snapshot", "--pull-request", "--wait":
+		case "--snapshot", "--pull-request", "--wait", "--dry-run":
 			return nil, false
-		case "--push", "--upload", "--each", "--take-over":
+		case "--push", "--push=false", "--upload", "--upload=false", "--each", "--take-over":
 		case "--build", "--lease", "--jobs", "--kill-after", "-o":
 			i++
 		default:

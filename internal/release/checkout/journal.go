@@ -11,7 +11,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -50,6 +49,7 @@ const (
 	journalHeartbeat = "heartbeat"
 	journalDiscarded = "discarded" // keeps the files that were undone without knowing their content
 	journalAside     = "untracked" // keeps the untracked files while a rerun uploads
+	journalBare      = "bare"      // has the last commit that this clone has released without any upload
 )
 
 const (
@@ -106,72 +106,6 @@ func (j Journal) isNested() bool {
 	return strings.Contains(j.checkout.Repo.Getenv(EnclosingVariable), record.Release)
 }
 
-// Commit applies edits and calls commit. If either fails, it restores the work tree of source, which must have been clean.
-func (j Journal) Commit(ctx context.Context, source string, e Edits, prepare Prepare, commit func() error) error {
-	undo, err := j.apply(ctx, source, e, prepare, commit)
-	if err != nil {
-		return errors.Join(err, undo())
-	}
-	return j.clear()
-}
-
-// Borrow is like [Journal.Commit], but restores the work tree also if use succeeds.
-func (j Journal) Borrow(ctx context.Context, source string, e Edits, prepare Prepare, use func() error) error {
-	undo, err := j.apply(ctx, source, e, prepare, use)
-	return errors.Join(err, undo())
-}
-
-// Overlay writes files, calls use, and restores those files. Unlike [Journal.Borrow], it runs no prepare, and it
-// keeps whatever else use has written.
-func (j Journal) Overlay(ctx context.Context, source string, files []workspace.FileEdit, use func() error) error {
-	record, err := j.announce(source, files)
-	if err != nil {
-		return err
-	}
-	if err = workspace.Write(j.checkout.Repo.Root, files); err == nil {
-		err = use()
-	}
-	ctx = context.WithoutCancel(ctx)
-	changes, statusErr := j.checkout.Repo.Status(ctx)
-	if statusErr != nil {
-		return errors.Join(err, statusErr)
-	}
-	changes = slices.DeleteFunc(changes, func(c git.Change) bool { return record.Files[c.Path] == "" })
-	return errors.Join(err, j.discard(ctx, record, changes, func(string) bool { return true }))
-}
-
-// announce records edits before they are made.
-func (j Journal) announce(source string, files []workspace.FileEdit) (journalRecord, error) {
-	record := journalRecord{source, make(map[string]string), j.reservation}
-	for _, f := range files {
-		record.Files[f.Path] = digest(f.New)
-	}
-	text, err := json.Marshal(record)
-	if err != nil {
-		return record, err
-	}
-	return record, os.WriteFile(j.path(journalEdits), text, 0o666)
-}
-
-// apply records edits, applies them, and calls use. The function undo restores the work tree, also after an error.
-func (j Journal) apply(ctx context.Context, source string, e Edits, prepare Prepare, use func() error) (undo func() error, err error) {
-	record, err := j.announce(source, e.Files)
-	if err != nil {
-		return j.clear, err
-	}
-	written := false // until then, any other change is a person's
-	stop := func() {}
-	err = j.checkout.apply(e, prepare, func() {
-		written = true
-		stop = j.beat()
-	})
-	if err == nil {
-		err = use()
-	}
-	stop()
-	return func() error { return j.undo(context.WithoutCancel(ctx), record, func(string) bool { return written }) }, err
-}
-
 // beat touches the heartbeat until stop is called.
 func (j Journal) beat() (stop func()) {
 	// A write uses the clock of the file system. If it fails, the next run undoes less and reports a dirty tree.
@@ -203,7 +137,10 @@ func (j Journal) recover(ctx context.Context) error {
 		return err
 	}
 	var record journalRecord
-	if json.Unmarshal(text, &record) != nil || record.Source != head { // killed before its first edit, or after the commit
+	if json.Unmarshal(text, &record) != nil { // killed before its first edit
+		return j.clear()
+	}
+	if repo := j.checkout.Repo; repo.Tree(ctx, record.Source) != repo.Tree(ctx, head) { // killed after the commit
 		return j.clear()
 	}
 	alive, err := os.Stat(j.path(journalHeartbeat))
@@ -321,6 +258,17 @@ func move(from, to string) error {
 		return err
 	}
 	return os.Rename(from, to)
+}
+
+// NoteBareRelease remembers that this clone has released a commit with neither an upload nor a command.
+func (j Journal) NoteBareRelease(commit string) error {
+	return os.WriteFile(j.path(journalBare), []byte(commit), 0o666)
+}
+
+// IsBareRelease reports whether a commit is the last one that was passed to [Journal.NoteBareRelease].
+func (j Journal) IsBareRelease(commit string) bool {
+	noted, err := os.ReadFile(j.path(journalBare))
+	return err == nil && string(noted) == commit
 }
 
 func (j Journal) clear() error {

@@ -61,7 +61,7 @@ func (c *Checkout) readMarks(ctx context.Context, s *plan.Facts) error {
 	return err
 }
 
-// Mark adds a trace to the mark of its commit in this clone. If the mark has that release, only its outcome changes.
+// Mark adds a trace to the mark of its commit in this clone. If the mark has that release, it keeps its date.
 func (c *Checkout) Mark(ctx context.Context, t plan.Trace) error {
 	marks, err := c.Repo.Marks(ctx)
 	if err != nil {
@@ -74,6 +74,7 @@ func (c *Checkout) Mark(ctx context.Context, t plan.Trace) error {
 	}
 	if i := slices.IndexFunc(traces, t.IsSameRelease); i >= 0 {
 		traces[i].Outcome = t.Outcome
+		traces[i].HasUploads = traces[i].HasUploads || t.HasUploads
 	} else {
 		traces = append(traces, t)
 	}

@@ -16,6 +16,9 @@ type Trace struct {
 	Time        int64    `json:"time"`        // of the reservation, in Unix seconds
 	Versions    []string `json:"versions"`    // each is "ID@VERSION"
 
+	// HasUploads is set if a mark says that a run has had a package manager or a command for some of the versions.
+	HasUploads bool `json:"hasUploads,omitempty"`
+
 	// Outcome is empty if the tags tell how the release has ended.
 	Outcome string `json:"outcome,omitempty"`
 

@@ -10,15 +10,14 @@ import (
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
-	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // work is what a run will do to the work tree.
 type work struct {
-	edits        checkout.Edits       // for the release commit
-	placeholders []workspace.FileEdit // for the time of the uploads
-	leftovers    []string             // the untracked files that are set aside meanwhile
+	edits     checkout.Edits // for the release commit
+	leftovers []string       // the untracked files that are set aside during the build and the uploads
 }
 
 // check computes the work, and checks everything that can be checked without a reservation.
@@ -40,11 +39,6 @@ func (a *attempt) check(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if hasUploads(a.uploader, d.Plan) {
-		if a.work.placeholders, err = checkout.PlaceholderEdits(d.Plan); err != nil {
-			return err
-		}
-	}
 	if err := a.uploader.Check(ctx, c.Root, d.Releases); err != nil {
 		return err
 	}
@@ -64,12 +58,17 @@ func (a *attempt) checkIndexes(ctx context.Context) error {
 	if a.ledger.hasChanged(ctx) {
 		return errPlanAgain // a concurrent run of this release may have uploaded them
 	}
+	return d.existingError(existing, a.ledger)
+}
+
+// existingError returns the error for planned versions that somebody else has uploaded.
+func (d *decision) existingError(existing []*upload.Package, l ledger) error {
 	first := existing[0]
 	tag := d.project.Package(first.ID).TagFormat.Tag(first.Version)
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
 		"If that commit is unknown, %s.",
-		phrase.List(existing), phrase.ShellQuote(tag), a.ledger.howToSkip(first.ID, first.Version))
+		phrase.List(existing), phrase.ShellQuote(tag), l.howToSkip(first.ID, first.Version))
 }
 
 // checkMerged returns an error if the job of a pull request would publish a final version of code that is not merged.

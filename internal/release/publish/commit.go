@@ -47,7 +47,7 @@ func (a *attempt) existingCommit(ctx context.Context) (string, error) {
 	}
 	// The tags may have been pushed without the branch. They count only if the cluster confirms that there was a release.
 	for _, r := range d.Releases {
-		if tag, ok := d.project.Tags.ByName[r.Tag()]; ok && d.earlier.reservation != nil {
+		if tag, ok := d.project.Tags.ByName[r.Tag()]; ok && d.earlier.isReserved() {
 			return findReleaseCommit(ctx, a.checkout, d.source(), tag.Commit, d.earlier.names())
 		}
 	}
@@ -77,8 +77,11 @@ func (a *attempt) moveTo(ctx context.Context, commit string) error {
 	return a.checkout.Repo.MoveTo(ctx, commit)
 }
 
-// dropCommit takes back a release commit that this run has made, but cannot release.
+// dropCommit takes back a release commit that this run has made, but cannot release, and what it has built from it.
 func (a *attempt) dropCommit(ctx context.Context) error {
+	if err := a.stage.undo(ctx); err != nil {
+		return err
+	}
 	return a.checkout.Repo.MoveTo(context.WithoutCancel(ctx), a.decision.head())
 }
 
@@ -92,10 +95,7 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	prepare := func(script string, env []string) error {
-		return inStep("prepare", "", a.uploader.Prepare(ctx, c.Root, script, env, &r.response))
-	}
-	err = a.journal().Commit(ctx, d.source(), edits, prepare, func() (err error) {
+	err = a.journal().Commit(ctx, d.source(), edits, a.commands().prepare(ctx), func() (err error) {
 		if edits.Optional {
 			if changes, err := c.Repo.Status(ctx); err != nil || len(changes) == 0 { // prepare has changed nothing either
 				a.commit = d.source()
@@ -141,10 +141,20 @@ func (a *attempt) sendCommit(ctx context.Context) error {
 	} else if err != nil {
 		return errors.Join(err, a.dropCommit(ctx))
 	}
-	if sent != a.commit {
+	a.reservation.keepsVersions = true
+	switch repo := a.checkout.Repo; {
+	case sent == a.commit:
+		return nil
+	case repo.Tree(ctx, sent) == repo.Tree(ctx, a.commit):
 		return a.moveTo(ctx, sent)
 	}
-	return nil
+	if err := a.stage.undo(ctx); err != nil {
+		return err
+	}
+	if err := a.moveTo(ctx, sent); err != nil {
+		return err
+	}
+	return a.build(ctx) // the archives have other files than that commit
 }
 
 // progress returns the report that says from which commit and tree this run uploads.
@@ -155,7 +165,6 @@ func (a *attempt) progress(ctx context.Context) client.ProgressRequest {
 // fixTree makes the tree of the release commit the only one that the release can upload.
 func (a *attempt) fixTree(ctx context.Context) error {
 	r := a.reservation
-	r.keepsVersions = true
 	err := r.report(ctx, a.progress(ctx))
 	if !hasCode(err, client.CodeTreeMismatch) && !r.committed.Load() {
 		return err

@@ -48,6 +48,20 @@ func (s situation) asNew() *situation {
 	return &s
 }
 
+// asContinued returns the situation of a run that repeats the uploads of a release which seems to be over.
+func (s situation) asContinued() *situation {
+	s.state = stateContinued
+	return &s
+}
+
+// asRestoring returns the situation of a run that has the arguments of a committed release.
+func (s situation) asRestoring(r *knownRelease) *situation {
+	s.state = stateRestoring
+	s.earlier = r
+	s.arguments = plan.Arguments{Command: r.command}
+	return &s
+}
+
 // mayHaveUploaded reports whether an earlier run may have uploaded a version of this release.
 func (s *situation) mayHaveUploaded() bool { return s.state != stateNew || s.hasOldMark }
 
@@ -63,6 +77,14 @@ type decision struct {
 // released returns the part of the plan that gets tags. A later release has taken over what a superseded one has not uploaded.
 func (d *decision) released() *plan.Plan {
 	return d.Only(func(r *plan.Release) bool { return d.state != stateSuperseded || d.earlier.uploads[r.EntityID] != "" })
+}
+
+// ids returns those of the planned packages.
+func (d *decision) ids() (ids []string) {
+	for _, r := range d.Releases {
+		ids = append(ids, r.EntityID)
+	}
+	return ids
 }
 
 // checkFresh returns an error if the default branch would release a version below the highest one.
@@ -210,12 +232,17 @@ func openToPlan(ctx context.Context, o Options) (*checkout.Checkout, *git.Remote
 	if err != nil || o.Remote == "" {
 		return c, nil, err
 	}
+	remote, err := fetchToPlan(ctx, c)
+	return c, remote, err
+}
+
+// fetchToPlan fetches the tags and the marks for a command that pushes nothing.
+func fetchToPlan(ctx context.Context, c *checkout.Checkout) (*git.Remote, error) {
 	branch, err := c.Branch(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	remote, err := (&remoteBranch{repo: c.Repo, name: branch.Name}).fetch(ctx)
-	return c, remote, err
+	return (&remoteBranch{repo: c.Repo, name: branch.Name}).fetch(ctx)
 }
 
 // Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.

@@ -15,6 +15,9 @@ type delivery interface {
 	// fetch brings the clone up to date with the remote, and returns what the remote has. It can return nil.
 	fetch(ctx context.Context) (*git.Remote, error)
 
+	// reachesRemote reports whether the remote gets the commit and the tags without the help of the user.
+	reachesRemote() bool
+
 	// decide returns what the run releases. Its error is [errDone] if that is up to the job of another commit.
 	decide(ctx context.Context, p planner, s *situation) (*decision, error)
 
@@ -42,6 +45,7 @@ type delivery interface {
 type localDelivery struct{ checkout *checkout.Checkout }
 
 func (localDelivery) fetch(context.Context) (*git.Remote, error)            { return nil, nil }
+func (localDelivery) reachesRemote() bool                                   { return false }
 func (localDelivery) check(context.Context) error                           { return nil }
 func (localDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
 

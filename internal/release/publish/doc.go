@@ -27,18 +27,20 @@
 //	 its last run fails, │   │ a rerun joins
 //	 or loses its lease  ▼   │
 //	   freed ◀────────── failed ───────────────▶ superseded
-//	      no command has seen        a later commit reserves
-//	      the versions               one of its packages
+//	      it has failed before       a later commit reserves
+//	      the push and the uploads   one of its packages
 //
 // These invariants hold wherever a run is killed:
 //
 //   - A command runs only on the tree that the cluster has for the release.
-//   - A version is freed only if no command has seen it.
+//   - Every package is built, packed and inspected before the remote or an index sees the release (build.go).
+//   - A version is freed only if neither the remote nor an index can have seen it.
 //   - A tag is created only for a released version, names the tree that was uploaded, and never moves.
-//   - Only the edits of a run are ever discarded.
+//   - Only the changes made during a run are ever discarded, and those that tesd has not written are kept as copies.
 //
 // The other commands reuse the parts: pullrequest.go finds the merge to publish, pullrequest_next.go writes the next pull
-// request, snapshot.go uploads without a release, and record.go records tags.
+// request, dryrun.go stops before the push, snapshot.go uploads without a release, makeup.go uploads a release that was
+// finished without its uploads, and record.go records tags.
 //
 // docs/decisions/0028-a-release-in-the-cluster.md has the reasons, and the cluster's side.
 package publish

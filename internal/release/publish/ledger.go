@@ -41,6 +41,9 @@ type ledger interface {
 	// recordUploads marks the versions that earlier releases have uploaded before they failed as released.
 	recordUploads(ctx context.Context, s *situation) error
 
+	// addUploads notes that a runner has uploaded a part of a release that was committed without it.
+	addUploads(ctx context.Context, r *knownRelease, uploaded *plan.Plan, runner Runner) error
+
 	// reserve returns the reservation for a new or continued release, and restore that of a release that is over.
 	reserve(ctx context.Context, d *decision) (*reservation, error)
 	restore(d *decision) *reservation
@@ -113,7 +116,7 @@ func (l *clusterLedger) howToSkip(id, version string) string {
 }
 
 func (l *clusterLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier != nil && d.earlier.reservation != nil {
+	if d.earlier.isReserved() {
 		return l.join(ctx, d)
 	}
 	isRerun, err := l.prepareStart(ctx, d)
@@ -188,7 +191,7 @@ func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveRe
 		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
 	response.Reserved = d.changes()
-	if d.earlier != nil && d.earlier.reservation == nil { // with the date of the trace, the run can build the same files
+	if d.earlier.isOnlyInGit() { // with the date of the trace, the run can build the same files
 		response.Timestamp = d.earlier.time.UnixMilli()
 	}
 	_, hasClaim := lease.(*client.Run)

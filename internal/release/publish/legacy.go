@@ -23,7 +23,7 @@ type olderLedger struct {
 func (*olderLedger) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 
 func (l *olderLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier != nil && d.earlier.reservation != nil {
+	if d.earlier.isReserved() {
 		return l.join(ctx, d)
 	}
 	isRerun, err := l.prepareStart(ctx, d)

@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/tesd/tesd/internal/release/plan"
 )
@@ -13,6 +12,7 @@ func (a *attempt) trace(outcome string) plan.Trace {
 	return plan.Trace{
 		Commit: a.commit, Source: d.source(), Command: d.arguments.Command,
 		Reservation: r.number(), Time: r.date().Unix(), Versions: d.Names(), Outcome: outcome,
+		HasUploads: hasUploads(a.uploader, d.Plan),
 	}
 }
 
@@ -41,20 +41,14 @@ func (a *attempt) markStart(ctx context.Context) error {
 		return a.commitInsteadOfMark(ctx, err)
 	}
 	a.checkout.Logf("cannot mark this release, so a job without the cluster may not know that its versions are used: %v", err)
-	if outcome == plan.Started {
-		a.checkout.Logf("this release gets no tags either, so if an upload fails, an offline rerun in another clone will not repeat it")
-	}
 	return nil
 }
 
 // commitInsteadOfMark delivers an empty release commit as the trace of the release.
 func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err error) {
 	c, r := a.checkout, a.reservation
-	if err := c.RequireClean(ctx); err != nil {
-		return fmt.Errorf("the release needs a commit, because it cannot be marked, but %w", err)
-	}
 	c.Logf("cannot mark this release, so it gets an empty commit: %v", refusal)
-	if a.commit, err = c.Repo.At(r.date()).CommitAll(ctx, c.CommitMessage(a.decision.Plan, r.number())); err != nil {
+	if a.commit, err = c.Repo.At(r.date()).CommitNothing(ctx, c.CommitMessage(a.decision.Plan, r.number())); err != nil {
 		return err
 	}
 	return a.sendCommit(ctx)
@@ -64,7 +58,10 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 // that this run does not see may have the release as failed.
 func (a *attempt) markEnd(ctx context.Context) error {
 	d := a.decision
-	continuesTrace := d.state == stateContinued && d.earlier.reservation == nil
+	if d.state == stateNew && !hasUploads(a.uploader, d.Plan) {
+		a.journal().NoteBareRelease(a.commit) // without the note, makeUp says that it cannot tell
+	}
+	continuesTrace := d.state == stateContinued && d.earlier.isOnlyInGit()
 	continuesWithoutTags := d.state == stateContinued && len(a.ownTags()) == 0 // the first run may have had uploads
 	needsMark := continuesTrace || continuesWithoutTags || a.uploadsWithoutTags()
 	if d.state == stateSuperseded || !needsMark {

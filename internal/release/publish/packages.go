@@ -2,9 +2,13 @@ package publish
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
@@ -25,12 +29,20 @@ type packageManagers struct {
 	checkout *checkout.Checkout
 	environ  []string
 	jobs     int
+	wait     time.Duration // for an index that limits the rate
+	terminal *upload.Terminal
+	hasBuild bool
+	started  time.Time // of the run
 
-	batch *upload.Batch // set by checkIndexes
+	batch    *upload.Batch // set by openBatch
+	archives string        // a temporary folder; set by pack
 }
 
 func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *packageManagers {
-	return &packageManagers{Runner: runner, checkout: c, environ: WithoutForgeToken(o.Environ), jobs: o.Jobs}
+	return &packageManagers{
+		Runner: runner, checkout: c, environ: WithoutForgeToken(o.Environ),
+		jobs: o.Jobs, wait: o.Wait, terminal: o.Terminal, hasBuild: o.HasBuild, started: o.Now,
+	}
 }
 
 // uploadOf describes the upload of a release.
@@ -48,24 +60,63 @@ func (m *packageManagers) uploadOf(r *plan.Release) *upload.Package {
 	return u
 }
 
-// newBatch returns the batch for packages, unless one of their uploads is certain to fail.
-func (m *packageManagers) newBatch(ctx context.Context, packages []*upload.Package) (*upload.Batch, error) {
-	batch, err := upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
-	if err != nil {
-		return nil, err
-	}
-	return batch, batch.Check(ctx)
-}
-
-func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) (_ []*upload.Package, err error) {
-	var packages []*upload.Package
-	for _, r := range d.Releases {
+// uploadsOf describes the uploads of a plan.
+func (m *packageManagers) uploadsOf(p *plan.Plan) (packages []*upload.Package) {
+	for _, r := range p.Releases {
 		packages = append(packages, m.uploadOf(r))
 	}
-	if m.batch, err = m.newBatch(ctx, packages); err != nil || d.mayHaveUploaded() {
+	return packages
+}
+
+// openBatch finds the package managers of some packages.
+func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
+	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
+	return err
+}
+
+func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error) {
+	if err := m.openBatch(m.uploadsOf(d.Plan)); err != nil {
+		return nil, err
+	}
+	if err := m.batch.Check(ctx); err != nil || d.mayHaveUploaded() {
 		return nil, err
 	}
 	return m.batch.Existing(ctx)
+}
+
+func (m *packageManagers) pack(ctx context.Context, c commands, uncommitted bool) (_ []upload.Archive, err error) {
+	m.close()
+	if m.archives, err = os.MkdirTemp("", "tesd-archives-"); err != nil {
+		return nil, err
+	}
+	archives, err := m.batch.Pack(ctx, upload.PackOptions{
+		Dir: m.archives, Uncommitted: uncommitted, Started: m.started, HasBuild: m.hasBuild, Run: c.run,
+	})
+	id := ""
+	if failed, ok := errors.AsType[*upload.PackError](err); ok && failed.Package != nil {
+		id = failed.Package.ID
+	}
+	return archives, inStep("pack", id, err)
+}
+
+func (m *packageManagers) close() {
+	os.RemoveAll(m.archives) // the system cleans up what remains
+	m.archives = ""
+}
+
+// lookUp returns the packages of a plan that their indexes lack, and the reasons why some cannot be looked up.
+func (m *packageManagers) lookUp(ctx context.Context, p *plan.Plan) (missing []*upload.Package, unknown []string, err error) {
+	if err := m.openBatch(m.uploadsOf(p)); err != nil {
+		return nil, nil, err
+	}
+	for _, listing := range m.batch.LookUp(ctx) {
+		if listing.Err != nil {
+			unknown = append(unknown, fmt.Sprintf("%s: %v", listing.Package, listing.Err))
+		} else if listing.Missing {
+			missing = append(missing, listing.Package)
+		}
+	}
+	return missing, unknown, ctx.Err()
 }
 
 // Command implements [Runner].
@@ -75,6 +126,13 @@ func (m *packageManagers) Command(r *plan.Release) string {
 		return ""
 	}
 	return "--upload " + u.Script
+}
+
+// send uploads a package of the batch. It completes the options with those of the run.
+func (m *packageManagers) send(ctx context.Context, p *upload.Package, o upload.Options) error {
+	o.Wait = m.wait
+	o.Terminal = m.terminal
+	return m.batch.Upload(ctx, p, o)
 }
 
 // Publish implements [Runner].
@@ -90,7 +148,7 @@ func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
 		var failed error
 		err := u.do(ctx, []*plan.Release{releases[pkg.ID]}, u.reservation.awaitTurn, func(current []*plan.Release) error {
 			r := current[0]
-			failed = m.batch.Upload(ctx, pkg, upload.Options{
+			failed = m.send(ctx, pkg, upload.Options{
 				Rerun: u.decision.mayHaveUploaded() || u.reservation.lease.Rejoined(), Backport: r.Backport, Uncommitted: u.uncommitted,
 				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved()) },
 			})

@@ -8,6 +8,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // Options say which checkout to release, and how.
@@ -24,15 +25,21 @@ type Options struct {
 	Lease    time.Duration // zero for the default of the client
 	TakeOver bool          // publishes or records packages that belong to another repository
 
+	// MakeUp uploads what the index lacks if the release of HEAD was finished without any upload. It needs Upload.
+	MakeUp bool
+
 	// These select the ledger, the delivery and the uploader. No step sees them.
 	Offline bool // Client is that of an empty, temporary registry
 	Push    bool // pushes the release commit before the first upload, and the tags after the last
 	Upload  bool // uploads with the package managers instead of [Runner.Publish]
-	Jobs    int  // how many packages they upload at a time; zero for the default
+
+	Jobs     int              // how many packages the package managers work on at a time; zero for the default
+	Terminal *upload.Terminal // on which a package manager can ask for a second factor; nil if there is none
+	HasBuild bool             // the user has said how the packages are built, if only that an earlier step does it
 }
 
 // A Runner runs the user's commands. root is that of the checkout. In reserved, Replayed is set for a rerun. reserved is nil
-// for a snapshot, and for the commit of a release pull request.
+// for a job that reserves nothing, such as a snapshot, and for the commit of a release pull request.
 type Runner interface {
 	// Check is the last chance to refuse the releases before they cost a number.
 	Check(ctx context.Context, root string, releases []*plan.Release) error
@@ -41,7 +48,7 @@ type Runner interface {
 	Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error
 
 	// Build runs the user's build script, if there is one. The work tree has the files that are uploaded next.
-	Build(ctx context.Context, root string, env []string) error
+	Build(ctx context.Context, root string, env []string, reserved *client.ReserveResponse) error
 
 	// Command returns a text that identifies the command that uploads a release, or "" if there is none. The cluster gets
 	// only a salted digest of it.
@@ -50,13 +57,9 @@ type Runner interface {
 	// Publish uploads the release commit. It passes each upload to [Uploads.Do].
 	Publish(ctx context.Context, u *Uploads) error
 
-	// Run runs a package manager for a release, possibly while others run. It adds its own environment to cmd.Env.
+	// Run runs a package manager for a release, possibly while others run. It adds its own environment to cmd.Env. r is nil
+	// if the call is for several packages.
 	Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, reserved *client.ReserveResponse) error
-}
-
-// prepareWith returns the function that runs prepare for a reservation, which can be nil.
-func prepareWith(ctx context.Context, runner Runner, root string, reserved *client.ReserveResponse) checkout.Prepare {
-	return func(script string, env []string) error { return runner.Prepare(ctx, root, script, env, reserved) }
 }
 
 // A Result is what a run has done.
@@ -65,6 +68,7 @@ type Result struct {
 	Completed []Version // of earlier releases, whose last tag or page this run has created
 	Branch    plan.Branch
 	Unpushed  bool // the user has to push the commit or the tags
+	HasMadeUp bool // the run has uploaded a release that was finished without an upload
 
 	PullRequest string // the URL of the open release pull request
 }

@@ -24,6 +24,8 @@ type pushDelivery struct {
 
 func (p *pushDelivery) fetch(ctx context.Context) (*git.Remote, error) { return p.branch.fetch(ctx) }
 
+func (*pushDelivery) reachesRemote() bool { return true }
+
 // decide ends the run if the remote branch has lost HEAD, or has moved on without the commit of its release. In the second
 // case, the tags of a release that is over can still be pushed.
 func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation) (*decision, error) {

@@ -137,12 +137,25 @@ func (r *reservation) giveUp(ctx context.Context, step string, failed error) err
 	if !errors.Is(failed, errDone) { // otherwise nothing has failed, and another job takes over
 		failed = inStep(step, "", failed)
 	}
-	_, err := r.lease.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !r.keepsVersions}, failed)
+	reported := failed
+	if !r.keepsVersions { // no upload has started, so even a run that was interrupted frees its versions
+		ctx = context.WithoutCancel(ctx)
+		reported = harmlessError{failed}
+	}
+	_, err := r.lease.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !r.keepsVersions}, reported)
+	if e, ok := errors.AsType[*client.ReleaseError](err); ok {
+		e.Err = failed
+	}
 	if _, ok := errors.AsType[*finalError](failed); ok {
 		return failed
 	}
 	return err
 }
+
+// A harmlessError hides from [errors.Is] that a run was interrupted, which the client would take for a possible upload.
+type harmlessError struct{ error }
+
+func (e harmlessError) As(target any) bool { return errors.As(e.error, target) }
 
 // inStep adds what the record of a failed release says about an error, unless the error has that already. id is that of
 // the package that has failed, or "".

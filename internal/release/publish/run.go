@@ -23,13 +23,16 @@ func (a *attempt) steps() []step {
 		{"tag", a.catchUp},     // record, tag and push what earlier releases have uploaded
 		{"reserve", a.reserve}, // stop if there is nothing to release; otherwise reserve or join, and hold a lease
 
-		// If one of these steps fails, the run gives up its lease. Before fixTree, that frees versions that no other run has.
+		// If one of these steps fails, the run gives up its lease. That frees versions which no other run has had.
 		{"commit", a.makeCommit}, // write the files and make the release commit, or find that of another run
+		{"build", a.build},       // build from that commit, pack every package, and inspect the archives
 		{"push", a.sendCommit},   // let the remote decide which commit is released
-		{"report", a.fixTree},    // tell the cluster from which tree all uploads come
-		{"push", a.markStart},    // tell git that the uploads start
-		{"upload", a.upload},     // build and upload; confirm the lease before each upload, and report the upload afterwards
-		{"report", a.finish},     // commit the reservation
+
+		// From here on, somebody may have seen the versions, so a failure no longer frees them.
+		{"report", a.fixTree}, // tell the cluster from which tree all uploads come
+		{"push", a.markStart}, // tell git that the uploads start
+		{"upload", a.upload},  // confirm the lease before each upload, and report the upload afterwards
+		{"report", a.finish},  // commit the reservation
 
 		// The versions are released. If one of these steps fails, any later run makes up for it.
 		{"tag", a.tag},
@@ -64,6 +67,7 @@ type run struct {
 	delivery delivery
 	uploader uploader
 	deadline time.Time // of waiting for other releases
+	makesUp  bool      // see [Options.MakeUp]
 
 	attempts  int                      // since the start or the last wait
 	tagged    []checkout.TaggedVersion // the tags that the attempts have created
@@ -78,6 +82,7 @@ func newRun(c *checkout.Checkout, o Options, l ledger, d delivery, runner Runner
 		delivery: d,
 		uploader: newUploader(c, o, runner),
 		deadline: time.Now().Add(o.Wait),
+		makesUp:  o.MakeUp,
 	}
 }
 
@@ -92,18 +97,21 @@ type attempt struct {
 	work        work         // check
 	reservation *reservation // reserve
 	commit      string       // makeCommit; sendCommit replaces it if another run was faster
+	stage       *stage       // build; nil if there is nothing to upload any more
+	hasMadeUp   bool         // makeUp
 }
 
 // publish takes the steps, again and again while other runs are faster.
 func (r *run) publish(ctx context.Context) (*Result, error) {
+	defer r.uploader.close()
 	for {
 		a := &attempt{run: r, unlock: func() {}}
 		r.attempts++
 		switch err := a.takeSteps(ctx); {
 		case err == nil:
-			return a.result(a.decision.released()), nil
+			return a.end(ctx, a.decision.released())
 		case errors.Is(err, errDone):
-			return a.result(plan.Nothing()), nil
+			return a.end(ctx, plan.Nothing())
 		case errors.Is(err, errPlanAgain) && r.attempts < maxAttempts:
 		case r.completed != nil: // no other job will report these
 			return &Result{Plan: plan.Nothing(), Completed: r.completed}, err
@@ -117,18 +125,26 @@ func (a *attempt) takeSteps(ctx context.Context) error {
 	defer func() { a.unlock() }()
 	for _, step := range a.steps() {
 		err := step.take(ctx)
-		if err != nil && a.reservation != nil {
-			return a.reservation.giveUp(ctx, step.name, err)
-		} else if err != nil {
+		if err == nil {
+			continue
+		}
+		err = errors.Join(err, a.stage.leave(ctx))
+		if a.reservation == nil {
 			return err
 		}
+		return a.reservation.giveUp(ctx, step.name, err)
 	}
 	return nil
 }
 
-func (a *attempt) result(released *plan.Plan) *Result {
+// end returns the result of the attempt that has taken its last step.
+func (a *attempt) end(ctx context.Context, released *plan.Plan) (*Result, error) {
+	err := a.makeUp(ctx)
 	created := len(released.Releases) > 0 || len(a.tagged) > 0
-	return &Result{Plan: released, Completed: a.completed, Branch: a.situation.project.Branch, Unpushed: created && a.remote == nil}
+	return &Result{
+		Plan: released, Completed: a.completed, Branch: a.situation.project.Branch,
+		Unpushed: created && !a.delivery.reachesRemote(), HasMadeUp: a.hasMadeUp,
+	}, err
 }
 
 func (a *attempt) lock(ctx context.Context) error {
@@ -146,7 +162,24 @@ func (a *attempt) read(ctx context.Context) (err error) {
 	if err := a.ledger.begin(ctx); err != nil {
 		return err
 	}
-	a.situation, err = a.planner.read(ctx, a.remote)
+	if a.situation, err = a.planner.read(ctx, a.remote); err != nil {
+		return err
+	}
+	return a.repeatUnknownUploads(ctx)
+}
+
+// repeatUnknownUploads makes the run continue a release whose uploads may have failed without a trace. A command must cope
+// with a rerun anyway, whereas an upload that is skipped would be lost.
+func (a *attempt) repeatUnknownUploads(ctx context.Context) error {
+	s := a.situation
+	if !s.state.isOver() || !s.earlier.endIsUnknown {
+		return nil
+	}
+	d, err := a.planner.decide(ctx, s.asContinued())
+	if err == nil && hasUploads(a.uploader, d.Plan) {
+		a.checkout.Logf("%s has neither tags nor a mark, so git cannot tell whether its uploads have ended; repeating them", s.earlier)
+		a.situation = d.situation
+	}
 	return err
 }
 
@@ -164,8 +197,11 @@ func (a *attempt) reserve(ctx context.Context) (err error) {
 	}
 	if lostRace(err) {
 		return errors.Join(errPlanAgain, err)
+	} else if err != nil {
+		return err
 	}
-	return err
+	a.reservation.keepsVersions = d.mayHaveUploaded()
+	return nil
 }
 
 func (a *attempt) finish(ctx context.Context) error { return a.reservation.finish(ctx, a.decision) }

@@ -3,7 +3,6 @@ package publish
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/checkout"
@@ -33,6 +32,7 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 		return nil, err
 	}
 	m := newPackageManagers(c, o, runner)
+	defer m.close()
 	p := m.asSnapshot(d.Plan, fmt.Sprintf("0.0.0-%s-%.7s", name, d.head()))
 	if len(p.Releases) == 0 {
 		return &Result{Plan: p}, nil
@@ -41,8 +41,9 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err != nil {
 		return nil, err
 	}
-	prepare := prepareWith(ctx, runner, c.Root, nil)
-	if err := c.Journal().Borrow(ctx, d.head(), edits, prepare, func() error { return m.uploadSnapshot(ctx, p, name) }); err != nil {
+	commands := unreserved(c, runner, p)
+	use := func(*checkout.Loan) error { return m.uploadSnapshot(ctx, commands, name) }
+	if err := commands.journal.Borrow(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
 		return nil, err
 	}
 	return &Result{Plan: p}, nil
@@ -66,25 +67,24 @@ func (m *packageManagers) asSnapshot(p *plan.Plan, text string) *plan.Plan {
 
 func isNPM(a workspace.Artifact) bool { return a.Ecosystem == workspace.NPM }
 
-func (m *packageManagers) uploadSnapshot(ctx context.Context, p *plan.Plan, name string) error {
+func (m *packageManagers) uploadSnapshot(ctx context.Context, c commands, name string) error {
 	var packages []*upload.Package
-	for _, r := range p.Releases {
+	for _, r := range c.plan.Releases {
 		u := m.uploadOf(r)
 		u.Artifacts = slices.DeleteFunc(u.Artifacts, func(a workspace.Artifact) bool { return !isNPM(a) })
 		packages = append(packages, u)
 	}
-	batch, err := m.newBatch(ctx, packages)
-	if err != nil {
+	if err := m.openBatch(packages); err != nil {
 		return err
 	}
-	if err := m.Build(ctx, m.checkout.Root, checkout.ScriptEnv(p)); err != nil {
+	if err := m.batch.Check(ctx); err != nil {
 		return err
 	}
-	return batch.Each(ctx, func(u *upload.Package) error {
+	if _, err := c.buildAndPack(ctx, m, true); err != nil {
+		return err
+	}
+	return m.batch.Each(ctx, func(u *upload.Package) error {
 		// The same commit has the same version, so any run may be a rerun.
-		return batch.Upload(ctx, u, upload.Options{Rerun: true, DistTag: name, Run: func(ctx context.Context, cmd *exec.Cmd) error {
-			cmd.Env = append(cmd.Env, "TESD_ENTITY="+u.ID, "TESD_VERSION="+u.Version)
-			return m.Run(ctx, cmd, nil, nil)
-		}})
+		return m.send(ctx, u, upload.Options{Rerun: true, DistTag: name, Uncommitted: true, Run: c.runFor(u)})
 	})
 }

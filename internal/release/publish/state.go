@@ -72,7 +72,17 @@ type knownRelease struct {
 
 	// reservation is nil if only git shows the release.
 	reservation *client.Reservation
+
+	// endIsUnknown is set if git shows only the commit of a release that gets no tags. The release then counts as committed,
+	// although its uploads may have failed.
+	endIsUnknown bool
 }
+
+// isReserved reports whether the cluster has a reservation for the release. r can be nil.
+func (r *knownRelease) isReserved() bool { return r != nil && r.reservation != nil }
+
+// isOnlyInGit reports whether the release exists, but has no reservation in the cluster. r can be nil.
+func (r *knownRelease) isOnlyInGit() bool { return r != nil && r.reservation == nil }
 
 // classify returns the state of a run of a command on HEAD, and the release that the run repeats. That release is nil for
 // [stateNew]. headTree is the tree of HEAD, and releases are sorted from the oldest.

@@ -67,6 +67,8 @@ func tracedRelease(pr *plan.Project, t plan.Trace) *knownRelease {
 	if !t.IsMark {
 		r.commit = t.Commit
 	}
+	hasMark := t.Tree != ""
+	r.endIsUnknown = t.Reservation != 0 && !hasMark
 	if t.Outcome == plan.Started {
 		r.status = statusFailed
 	}
@@ -81,6 +83,7 @@ func tracedRelease(pr *plan.Project, t plan.Trace) *knownRelease {
 			continue
 		}
 		r.versions[p] = v
+		r.endIsUnknown = r.endIsUnknown && p.Untagged
 		if !p.Untagged && !p.Tags.Has(v) && !p.Ledger.Get(v).IsRecorded() {
 			r.status = statusFailed
 		}

@@ -22,6 +22,12 @@ type uploader interface {
 	// checkIndexes returns an error if an upload is certain to fail. It also returns the planned versions that somebody
 	// else has uploaded.
 	checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error)
+
+	// pack creates and inspects the archives that Publish uploads. It follows checkIndexes.
+	pack(ctx context.Context, c commands, uncommitted bool) ([]upload.Archive, error)
+
+	// close removes the archives.
+	close()
 }
 
 // newUploader chooses the uploader of a run.
@@ -38,6 +44,10 @@ type userCommand struct{ Runner }
 func (userCommand) checkIndexes(context.Context, *decision) ([]*upload.Package, error) {
 	return nil, nil
 }
+
+func (userCommand) pack(context.Context, commands, bool) ([]upload.Archive, error) { return nil, nil }
+
+func (userCommand) close() {}
 
 // hasUploads reports whether any release of a plan has a command.
 func hasUploads(runner Runner, p *plan.Plan) bool {
@@ -64,41 +74,25 @@ func (u *Uploads) Reserved() *client.ReserveResponse {
 	return &response
 }
 
-// upload lets the runner publish the release commit, from a work tree that has nothing else.
+// upload lets the runner publish the release commit.
 func (a *attempt) upload(ctx context.Context) error {
 	defer a.unlock()
 	if a.reservation.committed.Load() {
-		return nil
+		return a.stage.leave(ctx)
 	}
-	if a.work.leftovers != nil {
-		a.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(a.work.leftovers))
-	}
-	err := a.journal().SetAside(a.work.leftovers)
-	if err == nil {
-		err = a.buildAndPublish(ctx)
-	}
-	return errors.Join(err, a.journal().PutBack())
-}
-
-// buildAndPublish calls the runner. Meanwhile, the manifests that keep a placeholder have their real versions.
-func (a *attempt) buildAndPublish(ctx context.Context) error {
 	u := &Uploads{
 		Root: a.checkout.Root, Releases: a.decision.Releases,
 		decision: a.decision, reservation: a.reservation, runner: a.uploader,
-		progress: a.progress(ctx), uncommitted: len(a.work.placeholders) > 0,
+		progress: a.progress(ctx), uncommitted: a.stage.hasEdits(),
 	}
-	publish := func() error {
-		if err := a.uploader.Build(ctx, u.Root, checkout.ScriptEnv(a.decision.Plan)); err != nil {
-			return inStep("build", "", err)
-		}
-		return a.uploader.Publish(ctx, u)
-	}
+	// The command may call tesd. But if the work tree has edits, it stays locked, because another run would undo them.
 	if !u.uncommitted {
-		a.unlock() // the command may call tesd
-		return publish()
+		if err := a.stage.returnLoan(ctx); err != nil {
+			return err
+		}
+		a.unlock()
 	}
-	// The work tree stays locked, because another run would undo the edits.
-	return a.journal().Overlay(ctx, a.commit, a.work.placeholders, publish)
+	return errors.Join(a.uploader.Publish(ctx, u), a.stage.leave(ctx))
 }
 
 // Do calls upload, which must upload the given releases, and reports its success to the cluster. It skips the call if the
@@ -140,9 +134,13 @@ func (u *Uploads) do(ctx context.Context, releases []*plan.Release, confirm func
 	return r.report(ctx, progress)
 }
 
-// digest hides a command, which can contain secrets. The salt is the id of the reservation.
 func (r *reservation) digest(command string) string {
-	mac := hmac.New(sha256.New, []byte(r.response.TransactionID))
+	return commandDigest(r.response.TransactionID, command)
+}
+
+// commandDigest hides a command, which can contain secrets. The salt is the id of the reservation.
+func commandDigest(reservationID, command string) string {
+	mac := hmac.New(sha256.New, []byte(reservationID))
 	mac.Write([]byte(command))
 	return fmt.Sprintf("%x", mac.Sum(nil))
 }
@@ -185,6 +183,9 @@ func (a *attempt) checkCommand(ctx context.Context) error {
 		return err
 	}
 	uploads := uploadsOf(now.Release)
+	if len(uploads) == 0 && a.makesUp && a.decision.state == stateRestoring && a.uploadHistoryOf(a.situation, a.decision.earlier) != hadUploads {
+		return nil // makeUp follows
+	}
 	for _, own := range a.decision.released().Releases {
 		command := a.uploader.Command(own)
 		// A package without a report was recorded by a person, unless no command has run at all.

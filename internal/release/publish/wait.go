@@ -32,11 +32,7 @@ func (a *attempt) decide(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	var ids []string
-	for _, r := range d.Releases {
-		ids = append(ids, r.EntityID)
-	}
-	if err := a.ledger.checkOwners(ctx, s.project, ids); err != nil {
+	if err := a.ledger.checkOwners(ctx, s.project, d.ids()); err != nil {
 		return err
 	}
 	for _, other := range s.rivals() {

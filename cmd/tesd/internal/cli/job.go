@@ -26,8 +26,11 @@ type jobSpec struct {
 	env      []string      // additional variables
 	grace    time.Duration // see job.Options
 
-	parallel     bool // other commands run too, so a signal must also cancel the context
-	noForgeToken bool
+	parallel bool // other commands run too, so a signal must also cancel the context
+
+	// isOfPublish is set for the commands of "tesd publish". They get no token for the forge, and the step that has failed
+	// says whether anything may have been published.
+	isOfPublish bool
 }
 
 // runJob runs the command of a release. It sets the command's environment, and those of its streams that are nil.
@@ -54,7 +57,7 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 		fmt.Sprintf("%s=%d:%s %s", checkout.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(checkout.EnclosingVariable)),
 	})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
-	if j.noForgeToken {
+	if j.isOfPublish {
 		cmd.Env = publish.WithoutForgeToken(cmd.Env)
 	}
 	options := job.Options{Grace: j.grace}
@@ -62,7 +65,7 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 		options.Handling = r.passesSignals.Store
 	}
 	err = job.Run(ctx, cmd, options)
-	if failed, ok := errors.AsType[*job.Error](err); ok && failed.Unsettled {
+	if failed, ok := errors.AsType[*job.Error](err); ok && failed.Unsettled && !j.isOfPublish {
 		return fmt.Errorf("%w; %w", err, client.ErrMaybePublished)
 	}
 	return err
@@ -132,6 +135,9 @@ func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []
 	for field := range strings.FieldsSeq(r.Getenv(checkout.EnclosingVariable)) {
 		text, id, _ := strings.Cut(field, ":")
 		n, _ := strconv.ParseUint(text, 10, 64)
+		if n == 0 { // that job has reserved nothing
+			continue
+		}
 		outer, err := c.VerifyReservation(ctx, n, id)
 		if errors.Is(err, client.ErrNotFound) { // it is in another registry
 			continue

@@ -59,6 +59,12 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 		case check:
 			return r.checkCoverage(ctx, a.checkoutOptions(o, nil, nil).Options, since)
 		}
+		settings, err := r.readFlagDefaults(ctx)
+		if err != nil {
+			return err
+		}
+		settings.useBool("offline", &offline, settings.Offline)
+		settings.useString("preid", &o.Preid, settings.preid)
 		if o = a.checkoutOptions(o, nil, args); !offline {
 			if o.Client, err = r.client(); err != nil {
 				return err

@@ -8,11 +8,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
@@ -20,6 +18,7 @@ import (
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // Publish returns the command that releases a checkout.
@@ -29,12 +28,18 @@ func Publish(a *App) *cobra.Command {
 		Use:   "publish [PACKAGE=SCOPE...] [flags] [-- COMMAND [ARG...]]",
 		Short: "Release this checkout: versions, changelogs, commit, publish, tags",
 		Long: `Releases what "tesd plan" shows. It reserves the versions, writes manifests and changelogs,
-makes one git commit, runs COMMAND in the root, commits the reservation, and creates tags.
-It needs a clean work tree. With --push, it pushes the commit before COMMAND and the tags
-afterwards. Otherwise, run "git push --follow-tags" when it has ended.
+makes one git commit, builds, runs COMMAND in the root, commits the reservation, and creates
+tags. It needs a clean work tree. With --push, it pushes the commit between the build and COMMAND,
+and the tags afterwards. Otherwise, run "git push --follow-tags" when it has ended.
 
-With --upload, the package managers of the workspace replace COMMAND. With --push or
---pull-request, tesd also creates releases on GitHub, GitLab or Gitea, with $TESD_FORGE_TOKEN.
+With --upload, the package managers of the workspace replace COMMAND. tesd then packs and
+inspects every package before it pushes or uploads anything, so a mistake costs no version.
+--dry-run stops after that. With --push or --pull-request, tesd also creates releases on GitHub,
+GitLab or Gitea, with $TESD_FORGE_TOKEN.
+
+The block "publish" in tesd.yaml holds the defaults of --upload, --push, --pull-request, --offline,
+--build, --remote and --preid, so that a plain "tesd publish" is enough. A flag wins, as in
+--upload=false. If HEAD was released without an upload, --upload uploads what the index lacks.
 
 If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
 get the same versions, and --each skips the packages that are done. If another commit has a
@@ -50,8 +55,9 @@ COMMAND gets these environment variables:
 
 With --each, or if only one package moves, it also gets TESD_ENTITY, TESD_VERSION,
 TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
-		Example: `  tesd publish --upload --push
-  tesd publish --upload --pull-request
+		Example: `  tesd publish
+  tesd publish --dry-run
+  tesd publish --upload --push
   tesd publish --snapshot pr-7
   tesd publish --push --each -- cargo publish
   tesd publish ui=minor core=patch`,
@@ -63,25 +69,29 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	c.Flags().BoolVar(&p.each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
 	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit before COMMAND runs, and the tags afterwards")
 	c.Flags().StringVar(&o.Remote, "remote", "", "the `name` of the remote for --push and --pull-request (default origin)")
-	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait while another commit of the branch releases the same packages (default 30m with --push or --pull-request)")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for a rate limit, or while another commit of the branch releases the same packages (default 30m with --push or --pull-request)")
 	c.Flags().DurationVar(&o.Lease, "lease", client.DefaultLease, "how long after this job dies its release counts as abandoned ($TESD_LEASE)")
 	addTakeOverFlag(c, &o.TakeOver)
 	p.addModeFlags(c, &o)
 	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
-	dryRun := c.Flags().Bool("dry-run", false, "")
-	hideFlags(c, "dry-run")
+	dryRun := c.Flags().Bool("dry-run", false, "build, pack and inspect the release, list the archives, and restore the files; change nothing else")
 	a.Command(c, func(ctx context.Context, args []string) (err error) {
 		args, p.command = splitAtDash(c, args)
-		if *dryRun {
-			return Usagef("publish has no --dry-run; to see what it would release, run: %s", planCommandLine(a, c, args))
-		}
 		if len(p.command) == 0 && (p.each || c.ArgsLenAtDash() >= 0) {
 			return Usagef("-- COMMAND is missing")
+		}
+		if err := p.applySettings(ctx, &o); err != nil {
+			return err
 		}
 		if err := cmp.Or(p.checkModes(o), p.readDurations(&o)); err != nil {
 			return err
 		}
-		published, err := p.publish(ctx, a.checkoutOptions(o, nil, args))
+		o = a.checkoutOptions(o, nil, args)
+		o.Terminal = upload.TerminalOf(a.Stdin, a.Stdout)
+		if *dryRun {
+			return p.dryRun(ctx, o)
+		}
+		published, err := p.publish(ctx, o)
 		if published != nil { // a run can complete a release, and fail afterwards
 			err = errors.Join(err, p.writeOutputs(published))
 		}
@@ -95,21 +105,6 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		return arguments("publish [PACKAGE=SCOPE...]")(c, before)
 	}
 	return c
-}
-
-// planCommandLine returns the "tesd plan" that has the arguments of a "tesd publish", and those of its flags that apply.
-func planCommandLine(a *App, command *cobra.Command, args []string) string {
-	words := append([]string{"tesd", "plan"}, args...)
-	planFlags := Plan(a).Flags()
-	command.Flags().Visit(func(f *pflag.Flag) {
-		if planFlags.Lookup(f.Name) != nil {
-			words = append(words, "--"+f.Name+"="+f.Value.String())
-		}
-	})
-	for i, word := range words {
-		words[i] = phrase.ShellQuote(word)
-	}
-	return strings.Join(words, " ")
 }
 
 // defaultPushWait is the default of --wait with --push. Without --push, waiting rarely helps, because the other release
@@ -152,6 +147,8 @@ func (p *publishJob) report(r *publish.Result, remote string) error {
 	case p.given("output"):
 	case released && len(p.command) > 0:
 		return nil // standard output belongs to the command
+	case !released && r.HasMadeUp:
+		return nil
 	case !released && r.PullRequest != "":
 		return p.write([]byte(printable(r.PullRequest) + "\n"))
 	}
@@ -183,6 +180,8 @@ type publishJob struct {
 	pullRequest bool
 	snapshot    string
 	build       string
+
+	choseOffline bool // tesd.yaml has "offline: true", so the user knows what that means
 }
 
 // commandIn returns COMMAND for a folder of the checkout. A relative path of the program is looked up in that folder, in
@@ -241,15 +240,15 @@ func (p *publishJob) Check(ctx context.Context, root string, releases []*plan.Re
 		ids = append(ids, r.EntityID)
 	}
 	p.Graceful()
+	if p.cluster == nil { // in a dry run
+		return nil
+	}
 	return p.refuseNested(ctx, p.cluster, ids)
 }
 
 // Prepare implements [publish.Runner].
 func (p *publishJob) Prepare(ctx context.Context, root, script string, env []string, reserved *client.ReserveResponse) error {
-	if reserved == nil {
-		return p.prepareUnreserved(ctx, root, script, env)
-	}
-	if err := p.runJob(ctx, p.prepareCommand(root, script), jobSpec{reserved: reserved, grace: p.grace, env: env, noForgeToken: true}); err != nil {
+	if err := p.runScript(ctx, p.prepareCommand(root, script), env, reserved); err != nil {
 		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
 	}
 	return nil
@@ -278,7 +277,7 @@ func (p *publishJob) Publish(ctx context.Context, u *publish.Uploads) error {
 
 // specOf returns what the command that uploads releases is told about them.
 func (p *publishJob) specOf(releases []*plan.Release, reserved *client.ReserveResponse) jobSpec {
-	spec := jobSpec{reserved: reserved, grace: p.grace, noForgeToken: true}
+	spec := jobSpec{reserved: reserved, grace: p.grace, isOfPublish: true}
 	if slices.ContainsFunc(releases, func(r *plan.Release) bool { return r.Backport }) {
 		spec.env = []string{"TESD_BACKPORT=1"}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
-	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/offline"
@@ -25,8 +24,8 @@ import (
 // addModeFlags adds the flags with which "tesd publish" finishes a release by itself.
 func (p *publishJob) addModeFlags(c *cobra.Command, o *publish.Options) {
 	c.Flags().BoolVar(&o.Upload, "upload", false, "upload each public package with its package manager, instead of running COMMAND")
-	c.Flags().StringVar(&p.build, "build", "", "run the shell command `SCRIPT` in the root before the uploads, on the commit that is released")
-	c.Flags().IntVar(&o.Jobs, "jobs", upload.DefaultJobs, "how many packages are uploaded at a time")
+	c.Flags().StringVar(&p.build, "build", "", "run the shell command `SCRIPT` in the root, on the release commit, before anything is pushed or uploaded")
+	c.Flags().IntVar(&o.Jobs, "jobs", upload.DefaultJobs, "how many packages are packed or uploaded at a time")
 	c.Flags().BoolVar(&p.pullRequest, "pull-request", false, "publish the release pull request that was merged, and open or update the next one")
 	c.Flags().StringVar(&p.snapshot, "snapshot", "", "upload the planned npm packages as 0.0.0-`NAME`-COMMIT with the dist-tag NAME; change nothing else")
 	c.Flags().BoolVar(&o.Offline, "offline", false, "publish without a cluster; nothing then protects against concurrent jobs")
@@ -48,6 +47,8 @@ func (p *publishJob) checkModes(o publish.Options) error {
 		return nil
 	case o.Push, p.pullRequest, o.Preid != "":
 		return Usagef("--snapshot cannot be combined with --push, --pull-request or --preid")
+	case p.given("dry-run"):
+		return Usagef("--snapshot and --dry-run are mutually exclusive")
 	case !upload.ValidDistTag(p.snapshot):
 		return Usagef("--snapshot %q cannot be a dist-tag; use letters, digits and hyphens, and neither \"latest\" nor a number", p.snapshot)
 	}
@@ -68,7 +69,9 @@ func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *pu
 		defer stop()
 		p.connection = func() (connection, error) { return connection{endpoints: []string{url}}, nil }
 		p.isOffline = true
-		p.warnOfConcurrentJobs()
+		if !p.choseOffline {
+			p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
+		}
 	} else if err := p.checkRegistry(ctx, o.Options); err != nil {
 		return nil, err
 	}
@@ -82,34 +85,41 @@ func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *pu
 	return publish.Publish(ctx, o, p)
 }
 
-// warnOfConcurrentJobs says what an offline run lacks, unless the settings show that the team has chosen to work that way.
-func (p *publishJob) warnOfConcurrentJobs() {
-	if settings, err := config.Find(p.Dir); err == nil && !settings.Publish.Offline { // the release reports an error
-		p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
-	}
-}
-
 // Build implements [publish.Runner].
-func (p *publishJob) Build(ctx context.Context, root string, env []string) error {
+func (p *publishJob) Build(ctx context.Context, root string, env []string, reserved *client.ReserveResponse) error {
 	if p.build == "" {
 		return nil
 	}
-	cmd := p.prepareCommand(root, p.build)
-	cmd.Env = slices.Concat(cmd.Env, env)
-	if err := job.Run(ctx, cmd, job.Options{Grace: p.grace, Handling: p.passesSignals.Store}); err != nil {
+	if err := p.runScript(ctx, p.prepareCommand(root, p.build), env, reserved); err != nil {
 		return fmt.Errorf("the script of --build failed: %w", err)
 	}
 	return nil
 }
 
+// runScript runs the command of prepare or of the build. reserved can be nil.
+func (p *publishJob) runScript(ctx context.Context, cmd *exec.Cmd, env []string, reserved *client.ReserveResponse) error {
+	if reserved != nil {
+		return p.runJob(ctx, cmd, jobSpec{reserved: reserved, grace: p.grace, env: env, isOfPublish: true})
+	}
+	cmd.Env = slices.Concat(cmd.Env, env)
+	return job.Run(ctx, cmd, job.Options{Grace: p.grace, Handling: p.passesSignals.Store})
+}
+
 // Run implements [publish.Runner].
 func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, reserved *client.ReserveResponse) error {
 	if reserved == nil {
+		if r != nil {
+			cmd.Env = append(cmd.Env, "TESD_ENTITY="+r.EntityID, "TESD_VERSION="+r.NewVersion)
+		}
 		cmd.Env = slices.Concat(publish.WithoutForgeToken(p.Environ), cmd.Env)
 		return job.Run(ctx, cmd, job.Options{Grace: p.grace})
 	}
-	spec := p.specOf([]*plan.Release{r}, reserved)
-	spec.env, spec.parallel = append(spec.env, cmd.Env...), true
+	spec := jobSpec{reserved: reserved, grace: p.grace, isOfPublish: true}
+	if r != nil {
+		spec = p.specOf([]*plan.Release{r}, reserved)
+	}
+	spec.env = append(spec.env, cmd.Env...)
+	spec.parallel = true
 	return p.runJob(ctx, cmd, spec)
 }
 

@@ -70,6 +70,14 @@ func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
+// CommitNothing makes a commit with the tree of HEAD, whatever the work tree and the index have, and returns it.
+func (r *Repo) CommitNothing(ctx context.Context, message string) (string, error) {
+	if _, err := r.run(ctx, message, "commit", "--quiet", "--only", "--allow-empty", "--cleanup=whitespace", "--file=-"); err != nil {
+		return "", err
+	}
+	return r.run(ctx, "", "rev-parse", "HEAD")
+}
+
 // MoveTo moves HEAD and the work tree to a commit. It fails rather than overwrite an uncommitted change.
 func (r *Repo) MoveTo(ctx context.Context, commit string) error {
 	if _, err := r.run(ctx, "", "update-index", "-q", "--refresh"); err != nil { // or a file that was only touched counts as changed

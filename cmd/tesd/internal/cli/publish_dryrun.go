@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish"
+)
+
+// A packedArchive is what a dry run prints about an archive.
+type packedArchive struct {
+	EntityID string `json:"entityId"`
+	Name     string `json:"name"`
+	Size     int64  `json:"size"`
+	Files    int    `json:"files"`
+}
+
+// dryRun rehearses the release, and prints the plan and the archives.
+func (p *publishJob) dryRun(ctx context.Context, o publish.Options) (err error) {
+	if !o.Offline {
+		if p.cluster, err = p.client(); err != nil {
+			p.tell("tesd: planning offline, because the cluster cannot be used: %s\n", printable(err.Error()))
+		} else if err := p.checkRegistry(ctx, o.Options); err != nil {
+			o.Logf("%v", err)
+		}
+	}
+	o.Client = p.cluster
+	o.Push = o.Push || p.pullRequest
+	rehearsal, err := publish.DryRun(ctx, o, p)
+	if err != nil {
+		return p.explain(err)
+	}
+	result := struct {
+		*plan.Plan
+		Archives []packedArchive `json:"archives"`
+	}{rehearsal.Plan, []packedArchive{}}
+	var rows [][]string
+	for _, a := range rehearsal.Archives {
+		result.Archives = append(result.Archives, packedArchive{a.Package.ID, a.Name, a.Size, a.Files})
+		rows = append(rows, []string{a.Package.ID, a.Name, byteSize(a.Size), number(uint64(a.Files))})
+	}
+	err = p.Print(p.format, result, func(page *Page) {
+		p.writePlan(page, rehearsal.Plan)
+		if rows != nil {
+			page.out.WriteString("\n")
+			page.Table([]string{"PACKAGE", "ARCHIVE", "SIZE", "FILES"}, rows)
+		}
+	})
+	if len(rehearsal.Releases) > 0 {
+		p.tell("tesd: this was a dry run, so nothing was released%s\n", p.uncheckedByDryRun(o))
+	}
+	return err
+}
+
+// uncheckedByDryRun returns the end of a sentence that says why a dry run has no archives, or "".
+func (p *publishJob) uncheckedByDryRun(o publish.Options) string {
+	switch {
+	case len(p.command) > 0:
+		return ", and COMMAND did not run"
+	case !o.Upload:
+		return "; to pack and inspect the packages too, add --upload"
+	}
+	return ""
+}
+
+// byteSize formats the size of a file as package managers do, in powers of 1,000.
+func byteSize(n int64) string {
+	switch {
+	case n >= 1e6:
+		return fmt.Sprintf("%.1f MB", float64(n)/1e6)
+	case n >= 1e3:
+		return fmt.Sprintf("%.1f kB", float64(n)/1e3)
+	}
+	return fmt.Sprintf("%d B", n)
+}

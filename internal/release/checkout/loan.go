@@ -1,0 +1,109 @@
+package checkout
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
+)
+
+// A Loan is the use of a clean work tree by a run. The journal has the files that the run writes meanwhile.
+type Loan struct {
+	journal Journal
+	record  journalRecord
+}
+
+// Lend starts a loan of the work tree of a commit. It ends with [Loan.Return] or [Loan.Undo].
+func (j Journal) Lend(commit string) (*Loan, error) {
+	l := &Loan{journal: j, record: journalRecord{Source: commit, Files: make(map[string]string), Release: j.reservation}}
+	return l, l.announce(nil)
+}
+
+// announce records edits before they are made.
+func (l *Loan) announce(files []workspace.FileEdit) error {
+	for _, f := range files {
+		l.record.Files[f.Path] = digest(f.New)
+	}
+	text, err := json.Marshal(l.record)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(l.journal.path(journalEdits), text, 0o666)
+}
+
+// Write writes files for the time of the loan.
+func (l *Loan) Write(files []workspace.FileEdit) error {
+	if len(files) == 0 {
+		return nil
+	}
+	if err := l.announce(files); err != nil {
+		return err
+	}
+	return workspace.Write(l.journal.checkout.Repo.Root, files)
+}
+
+// HasEdits reports whether the work tree has versions that its commit lacks.
+func (l *Loan) HasEdits() bool { return len(l.record.Files) > 0 }
+
+// Return restores the files that the loan has written. It keeps whatever else the commands of the run have written.
+func (l *Loan) Return(ctx context.Context) error {
+	if !l.HasEdits() {
+		return l.journal.clear()
+	}
+	ctx = context.WithoutCancel(ctx)
+	changes, err := l.journal.checkout.Repo.Status(ctx)
+	if err != nil {
+		return err
+	}
+	changes = slices.DeleteFunc(changes, func(c git.Change) bool { return l.record.Files[c.Path] == "" })
+	return l.journal.discard(ctx, l.record, changes, func(string) bool { return true })
+}
+
+// Undo restores the whole work tree, except for the files that git ignores. It keeps a copy of each file that a command or a
+// person has changed.
+func (l *Loan) Undo(ctx context.Context) error {
+	return l.journal.undo(context.WithoutCancel(ctx), l.record, func(string) bool { return true })
+}
+
+// Commit applies edits and calls commit. If either fails, it restores the work tree of source, which must have been clean.
+func (j Journal) Commit(ctx context.Context, source string, e Edits, prepare Prepare, commit func() error) error {
+	undo, err := j.apply(ctx, source, e, prepare, func(*Loan) error { return commit() })
+	if err != nil {
+		return errors.Join(err, undo())
+	}
+	return j.clear()
+}
+
+// Borrow is like [Journal.Commit], but restores the work tree also if use succeeds.
+func (j Journal) Borrow(ctx context.Context, source string, e Edits, prepare Prepare, use func(*Loan) error) error {
+	undo, err := j.apply(ctx, source, e, prepare, use)
+	return errors.Join(err, undo())
+}
+
+// apply records edits, applies them, and calls use. The function undo restores the work tree, also after an error.
+func (j Journal) apply(ctx context.Context, source string, e Edits, prepare Prepare, use func(*Loan) error) (undo func() error, err error) {
+	l, err := j.Lend(source)
+	if err == nil {
+		err = l.announce(e.Files)
+	}
+	if err != nil {
+		return j.clear, err
+	}
+	written := false // until then, any other change is a person's
+	stop := func() {}
+	err = j.checkout.apply(e, prepare, func() {
+		written = true
+		stop = j.beat()
+	})
+	if err == nil {
+		err = use(l)
+	}
+	stop()
+	return func() error {
+		return j.undo(context.WithoutCancel(ctx), l.record, func(string) bool { return written })
+	}, err
+}

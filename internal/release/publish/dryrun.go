@@ -1,0 +1,137 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/release/publish/upload"
+)
+
+// A Rehearsal is the result of a dry run.
+type Rehearsal struct {
+	*plan.Plan
+	Archives []upload.Archive
+}
+
+// DryRun takes the steps of [Publish] that come before the first push, without a reservation and without a commit. Then it
+// restores the work tree. A pull request must be able to run it, so it works on any branch and without credentials.
+//
+// [Options.Client] can be nil. [Options.Push] only lets it fetch the tags and the marks.
+func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
+	c, err := checkout.OpenRepository(ctx, o.Options)
+	if err != nil {
+		return nil, err
+	}
+	unlock, err := c.Journal().Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if err := c.RequireClean(ctx); err != nil {
+		return nil, err
+	}
+	r := &rehearser{checkout: c, options: o, ledger: readOnlyLedger(ctx, c, o), uploader: newUploader(c, o, runner)}
+	defer r.uploader.close()
+	d, err := r.decide(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rehearsal := &Rehearsal{Plan: d.released()}
+	if len(d.Releases) == 0 || d.state.isOver() {
+		return rehearsal, nil
+	}
+	if err := r.check(ctx, d); err != nil {
+		return nil, err
+	}
+	if rehearsal.Archives, err = r.build(ctx, d); err != nil {
+		return nil, err
+	}
+	return rehearsal, nil
+}
+
+// readOnlyLedger returns the ledger of a dry run, in which nothing can be reserved.
+func readOnlyLedger(ctx context.Context, c *checkout.Checkout, o Options) ledger {
+	if o.Client == nil {
+		return offlineLedger{}
+	}
+	l, err := openLedger(ctx, c, o)
+	if err != nil {
+		c.Logf("planning offline, because the cluster cannot be used: %v", err)
+		return offlineLedger{}
+	}
+	return l
+}
+
+// A rehearser makes a dry run.
+type rehearser struct {
+	checkout *checkout.Checkout
+	options  Options
+	ledger   ledger
+	uploader uploader
+}
+
+func (r *rehearser) decide(ctx context.Context) (*decision, error) {
+	var remote *git.Remote
+	if r.options.Push {
+		var err error
+		if remote, err = fetchToPlan(ctx, r.checkout); err != nil {
+			r.checkout.Logf("planning from this clone alone: %v", err)
+		}
+	}
+	p := newPlanner(r.checkout, r.options, r.ledger)
+	s, err := p.read(ctx, remote)
+	if err != nil {
+		return nil, err
+	}
+	return p.decide(ctx, s)
+}
+
+// check is [attempt.check] without the refusals that depend on the branch or on credentials.
+func (r *rehearser) check(ctx context.Context, d *decision) error {
+	if err := cmp.Or(r.ledger.checkOwners(ctx, d.project, d.ids()), d.checkInstallable(), d.checkTags()); err != nil {
+		return err
+	}
+	if err := r.uploader.Check(ctx, r.checkout.Root, d.Releases); err != nil {
+		return err
+	}
+	existing, err := r.uploader.checkIndexes(ctx, d)
+	switch {
+	case errors.Is(err, upload.ErrCredentials):
+		r.checkout.Logf("a real run would stop here: %v", err)
+	case err != nil:
+		return err
+	case len(existing) > 0:
+		return d.existingError(existing, r.ledger)
+	}
+	return nil
+}
+
+// build writes the files of the release commit, builds and packs them, and restores the work tree.
+func (r *rehearser) build(ctx context.Context, d *decision) (archives []upload.Archive, err error) {
+	edits, err := localDelivery{r.checkout}.edits(ctx, d, r.options.Now)
+	if err != nil {
+		return nil, err
+	}
+	commands := unreserved(r.checkout, r.uploader, d.Plan)
+	use := func(loan *checkout.Loan) (err error) {
+		if err := commands.fillPlaceholders(loan); err != nil {
+			return err
+		}
+		archives, err = commands.buildAndPack(ctx, r.uploader, edits.Needed || loan.HasEdits())
+		return err
+	}
+	if edits.Needed {
+		err = commands.journal.Borrow(ctx, d.head(), edits, commands.prepare(ctx), use)
+		return archives, err
+	}
+	loan, err := commands.journal.Lend(d.head())
+	if err != nil {
+		return nil, err
+	}
+	err = use(loan)
+	return archives, errors.Join(err, loan.Undo(ctx))
+}
