@@ -12,6 +12,7 @@
 //  5. A job whose commit has left the branch pushes and uploads nothing. Every upload gets a tag or a warning.
 //  6. Exit code 0 means that the release is complete, or that another job will make it.
 //  7. The cluster's record of uploads and failures is true.
+//  8. After a failed build, the next job gets the same versions.
 //
 // The checks know nothing of how versions are computed. They compare what the command says with what the index, the
 // remote, the forge and the cluster have afterwards. One job runs at a time and none is killed, so no lease expires;

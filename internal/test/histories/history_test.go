@@ -103,6 +103,7 @@ type fault int
 const (
 	noFault fault = iota
 	uploadFails
+	buildFails
 	tagRefused  // for good, until a repair
 	pageRefused // likewise
 
@@ -195,6 +196,8 @@ func (d dice) fault(r repository) fault {
 	switch {
 	case d.chance(45):
 		return uploadFails
+	case d.chance(20):
+		return buildFails
 	case d.chance(40):
 		return pick(d, branchLosesCommit, branchRewritten, branchMovesOn, branchMovesOnWithoutJob)
 	case r.forge:

@@ -32,6 +32,7 @@ func (t *team) check(position int) *violation {
 		p.remoteBranchDecides,
 		p.successMeansComplete,
 		p.recordIsTrue,
+		p.failedBuildCostsNoVersion,
 	} {
 		if err := property(j); err != nil {
 			return &violation{i + 1, fmt.Errorf("job %d: %w\n\nThat job has printed:\n%s", position+1, err, j.publish.stderr)}
@@ -142,8 +143,12 @@ func (p past) noChangeNoRelease(j *job) error {
 	if len(earlier) == 0 || !earlier[0].isFinished() {
 		return nil
 	}
-	if j.offline && !earlier[0].offline && lacksRefusedTag(earlier, j.before) {
-		return nil // only the cluster knows that this release has uploaded everything; in git, it has failed
+	var unfinished map[string]bool
+	if j.offline && !earlier[0].offline { // only the cluster knows that these were uploaded; in git, their releases have failed
+		unfinished = packagesWithoutTags(earlier, j.before)
+	}
+	if j.isRerun && len(unfinished) > 0 {
+		return nil
 	}
 	if j.isRerun {
 		repeats := len(j.released) == 0 || slices.Equal(j.released, earlier[0].released)
@@ -167,6 +172,7 @@ func (p past) noChangeNoRelease(j *job) error {
 	for pkg, changes := range j.changes {
 		mayMove[pkg] = len(changes) > len(done[pkg])
 	}
+	maps.Copy(mayMove, unfinished)
 	mayMove[ui] = mayMove[ui] || mayMove[core] || p.group && mayMove[icons]
 	mayMove[icons] = mayMove[icons] || p.group && mayMove[ui]
 	mayMove[app] = mayMove[app] || mayMove[ui]
@@ -181,16 +187,22 @@ func (p past) noChangeNoRelease(j *job) error {
 	return nil
 }
 
-// lacksRefusedTag reports whether the remote still lacks a tag that it has refused to one of the jobs.
-func lacksRefusedTag(jobs []*job, r remote) bool {
+// packagesWithoutTags returns the packages whose last version lacks its tag, because the remote has refused a tag of that
+// release. The latest of the jobs comes first.
+func packagesWithoutTags(jobs []*job, r remote) map[string]bool {
+	lacking := make(map[string]bool)
+	seen := make(map[string]bool)
 	for _, j := range jobs {
-		for _, refusal := range j.newRefusals {
-			if tag, ok := strings.CutPrefix(refusal, "tag "); ok && r.tags[tag] == "" {
-				return true
+		for _, u := range j.uploads {
+			pkg := packageOf(u.version)
+			if !seen[pkg] && j.wasRefused() && r.tags[u.version] == "" {
+				lacking[pkg] = true
+				lacking[app] = true // it may belong to the same release, and has no upload that would tell
 			}
+			seen[pkg] = seen[pkg] || !isPrerelease(u.version)
 		}
 	}
-	return false
+	return lacking
 }
 
 // The exit codes of a job.
@@ -198,6 +210,7 @@ const (
 	exitFailure  = 1
 	exitConflict = 4
 	exitOfUpload = 42
+	exitOfBuild  = 43
 )
 
 // rightExits returns the exit codes that a job may have, given what has happened to its own release.
@@ -205,6 +218,8 @@ func (p past) rightExits(j *job) []int {
 	switch {
 	case j.uploadHasFailed():
 		return []int{exitOfUpload}
+	case j.buildHasFailed():
+		return []int{exitOfBuild}
 	case j.wasRefusedItsOwn():
 		return []int{exitFailure}
 	case j.fault.changesBranch() && j.branch != "main": // no other job knows the arguments of a hotfix
@@ -463,6 +478,19 @@ func (p past) recordIsTrue(j *job) error {
 	listed := regexp.MustCompile(` failed .* upload of ` + j.victim + ` failed with exit status 42.*\n\z`) // in the last row
 	if !listed.MatchString(r.listing) {
 		return fmt.Errorf("the upload of %s has failed, but the list of reservations is:\n%s", j.victim, r.listing)
+	}
+	return nil
+}
+
+// Property 8.
+func (p past) failedBuildCostsNoVersion(j *job) error {
+	switch {
+	case !j.buildHasFailed():
+		return nil
+	case len(j.uploads) > 0:
+		return fmt.Errorf("the build has failed, but %s is uploaded", j.uploads[0].version)
+	case j.plan != nil && !slices.Equal(j.planned, j.plannedAfter):
+		return fmt.Errorf("the plan had %v before the build has failed, but has %v afterwards", j.planned, j.plannedAfter)
 	}
 	return nil
 }

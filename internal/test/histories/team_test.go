@@ -36,11 +36,12 @@ type job struct {
 	changes map[string][]string // that its commit has, by package
 	trees   []string            // of the commits that its commit contains
 
-	plan     *result // nil unless the job plans
-	planned  []string
-	publish  result
-	released []string // according to its JSON
-	outputs  []string // the lines of TESD_OUTPUTS
+	plan         *result // nil unless the job plans
+	planned      []string
+	plannedAfter []string // by a second plan, if the build has failed
+	publish      result
+	released     []string // according to its JSON
+	outputs      []string // the lines of TESD_OUTPUTS
 
 	uploads           []upload // that it has added to the index
 	refused           []string // what the forge refuses when it ends, such as "tag ui@1.1.0"
@@ -222,6 +223,9 @@ func (t *team) runJob(c command, conditions conditions) *job {
 	if t.uploadFlag {
 		uploader = "--upload"
 	}
+	if j.fault == buildFails {
+		uploader = words(fmt.Sprintf("--build 'exit %d'", exitOfBuild), uploader)
+	}
 	earlierUploads := len(t.index())
 	earlierRefusals := len(t.read("refused"))
 	j.before = t.remote()
@@ -237,6 +241,9 @@ func (t *team) runJob(c command, conditions conditions) *job {
 		j.record = t.readRecord(j)
 	}
 
+	if j.plan != nil && j.buildHasFailed() {
+		j.plannedAfter = versionsIn(t.try(words("job plan -o json --remote origin", mode, c.arguments)).stdout)
+	}
 	if j.fault == pageRefused {
 		t.do("refuse_pages")
 	}
@@ -276,6 +283,9 @@ func (t *team) prepareFault(j *job) string {
 
 // uploadHasFailed reports whether the fault of the job had an upload to strike.
 func (j *job) uploadHasFailed() bool { return strings.Contains(j.publish.stderr, secret) }
+
+// buildHasFailed reports whether the fault of the job had a build to strike.
+func (j *job) buildHasFailed() bool { return strings.Contains(j.publish.stderr, "--build failed") }
 
 // hasTried reports whether the job has started an upload of a package.
 func (j *job) hasTried(pkg string) bool {
