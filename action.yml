@@ -18,33 +18,33 @@ inputs:
     description: Allocate one version for this commit, the same in every job and workflow run.
     default: "false"
   publish:
-    description: Release the checkout with "tesd publish". The inputs from upload to offline imply it.
+    description: >-
+      Release the checkout with "tesd publish". The inputs from upload to offline imply it, unless they are false. Where an
+      input is empty, the block "publish" of tesd.yaml decides.
     default: "false"
   upload:
     description: Upload each package with its package manager, instead of running a script.
-    default: "false"
   each:
     description: Run the script in the folder of each public package.
     default: "false"
   push:
     description: Push the release commit and the tags, and create releases on the forge.
-    default: "false"
   pull-request:
     description: Keep a release pull request up to date, and release it once it is merged.
-    default: "false"
   snapshot:
     description: Upload the planned npm packages as a snapshot with this dist-tag.
   offline:
     description: Release without a cluster.
-    default: "false"
   build:
     description: A shell command that runs before the uploads, on the commit that is released.
+  remote:
+    description: The name of the remote that gets the release.
   jobs:
     description: How many packages are uploaded at a time.
   wait:
-    description: How long to wait for the release of an earlier commit, such as 10m.
+    description: How long to wait for the release of an earlier commit, or for a rate limit, such as 10m.
   check:
-    description: In a pull request, fail if a package has changed without a changeset or a conventional commit.
+    description: In a pull request or a merge queue, fail if a package has changed without a changeset or a conventional commit.
     default: "false"
   run:
     description: The bash script that publishes $TESD_VERSION.
@@ -111,9 +111,11 @@ runs:
         TESD_INPUT_SNAPSHOT: ${{ inputs.snapshot }}
         TESD_INPUT_OFFLINE: ${{ inputs.offline }}
         TESD_INPUT_BUILD: ${{ inputs.build }}
+        TESD_INPUT_REMOTE: ${{ inputs.remote }}
         TESD_INPUT_JOBS: ${{ inputs.jobs }}
         TESD_INPUT_WAIT: ${{ inputs.wait }}
         TESD_INPUT_CHECK: ${{ inputs.check }}
+        TESD_QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
         TESD_JOB_TOKEN: ${{ github.token }}
         TESD_INPUT_RUN: ${{ inputs.run }}
         TESD_INPUT_KEY: ${{ inputs.key }}
@@ -121,14 +123,19 @@ runs:
         TESD_MATRIX_JOBS: ${{ strategy.job-total }}
       run: |
         refuse() { echo "::error::$1"; exit 2; }
+        # value_of prints an input.
+        value_of() {
+          local variable=TESD_INPUT_$(tr a-z- A-Z_ <<< "$1")
+          echo "${!variable}"
+        }
         # enabled reports whether a boolean input is true.
         enabled() {
-          local variable=TESD_INPUT_$(tr a-z- A-Z_ <<< "$1")
-          [[ ${!variable} =~ ^(true|false)?$ ]] || refuse "The input $1 must be true or false."
-          [[ ${!variable} == true ]]
+          local value=$(value_of "$1")
+          [[ $value =~ ^(true|false)?$ ]] || refuse "The input $1 must be true or false."
+          [[ $value == true ]]
         }
         job_token=$TESD_JOB_TOKEN
-        unset TESD_JOB_TOKEN # only tesd gets it, and only if it calls the forge
+        unset TESD_JOB_TOKEN # only tesd gets it, and only if it may call the forge
 
         flags=(${TESD_INPUT_SNAPSHOT:+"--snapshot=$TESD_INPUT_SNAPSHOT"})
         for input in upload each push pull-request offline; do
@@ -137,8 +144,8 @@ runs:
         if enabled publish || ((${#flags[@]})); then TESD_INPUT_PUBLISH=true; fi
         if enabled once && enabled publish; then refuse "Set once or publish, not both."; fi
         if enabled check; then
-          [[ -n $GITHUB_BASE_REF ]] || refuse "The input check needs a pull request."
-          tesd plan --check --since "refs/remotes/origin/$GITHUB_BASE_REF"
+          [[ -n $TESD_QUEUE_BASE$GITHUB_BASE_REF ]] || refuse "The input check needs a pull request or a merge queue."
+          tesd plan --check --since "${TESD_QUEUE_BASE:-refs/remotes/origin/$GITHUB_BASE_REF}"
         fi
         [[ -z $TESD_INPUT_ENTITY || -z $TESD_INPUT_TARGETS ]] || refuse "Set entity or targets, not both."
         if [[ -z $TESD_INPUT_ENTITY$TESD_INPUT_TARGETS && $TESD_INPUT_PUBLISH != true ]]; then
@@ -156,12 +163,14 @@ runs:
           echo "version=$version" >> "$GITHUB_OUTPUT"
           TESD_VERSION=$version TESD_ENTITY=$TESD_INPUT_ENTITY TESD_IDENTITY=$TESD_INPUT_IDENTITY exec "${script[@]}"
         fi
-        if [[ $TESD_INPUT_RUN != *[![:space:]]* ]] && ((${#flags[@]} == 0)); then
+        # has_block reports whether tesd.yaml has the block "publish", which can turn on uploads and pushes.
+        has_block() { enabled publish && grep -Eqs '^"?publish"? *:' "$(git rev-parse --show-toplevel)/tesd.yaml"; }
+        if [[ $TESD_INPUT_RUN != *[![:space:]]* ]] && ((${#flags[@]} == 0)) && ! has_block; then
           echo "::warning::The input run is missing: the version is committed, but nothing is published."
         fi
         if enabled publish; then
           # The token of the job is only for the server that runs the job.
-          if { enabled push || enabled pull-request; } && [[ $(git config remote.origin.url) =~ ^([a-z]+://)?([^/@]+@)?"${GITHUB_SERVER_URL#*://}"[/:] ]]; then
+          if { enabled push || enabled pull-request || has_block; } && [[ $(git config "remote.${TESD_INPUT_REMOTE:-origin}.url") =~ ^([a-z]+://)?([^/@]+@)?"${GITHUB_SERVER_URL#*://}"[/:] ]]; then
             export TESD_FORGE_TOKEN=${TESD_FORGE_TOKEN:-$job_token}
             # git reads the token from that variable, which the uploads do not inherit. The empty helper turns off those that store it.
             for helper in '' '!f() { [ -z "$TESD_FORGE_TOKEN" ] || printf "username=tesd\npassword=%s\n" "$TESD_FORGE_TOKEN"; }; f'; do
@@ -172,6 +181,10 @@ runs:
           if ! git config user.email > /dev/null && [[ -z $GIT_COMMITTER_EMAIL ]]; then
             export GIT_{AUTHOR,COMMITTER}_NAME=tesd GIT_{AUTHOR,COMMITTER}_EMAIL=tesd@noreply.invalid
           fi
+          for input in upload push pull-request offline; do
+            if [[ $(value_of $input) == false ]]; then flags+=("--$input=false"); fi
+          done
+          flags+=(${TESD_INPUT_REMOTE:+"--remote=$TESD_INPUT_REMOTE"})
           flags+=(${TESD_INPUT_BUILD:+"--build=$TESD_INPUT_BUILD"} ${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"})
           if [[ $TESD_INPUT_RUN == *[![:space:]]* ]]; then flags+=(-- "${script[@]}"); fi
           TESD_OUTPUTS=$GITHUB_OUTPUT exec tesd publish "${args[@]}" "${flags[@]}"

@@ -21,7 +21,9 @@ spec:
       type: boolean
       default: false
     publish:
-      description: Release the checkout with "tesd publish". The inputs from upload to offline imply it.
+      description: >-
+        Release the checkout with "tesd publish". The inputs from upload to offline imply it. Where an input is false or
+        empty, the block "publish" of tesd.yaml decides.
       type: boolean
       default: false
     upload:
@@ -50,11 +52,14 @@ spec:
     build:
       description: A shell command that runs before the uploads, on the commit that is released.
       default: ""
+    remote:
+      description: The name of the remote that gets the release.
+      default: ""
     jobs:
       description: How many packages are uploaded at a time.
       default: ""
     wait:
-      description: How long to wait for the release of an earlier commit, such as 10m.
+      description: How long to wait for the release of an earlier commit, or for a rate limit, such as 10m.
       default: ""
     run:
       description: The script that publishes $TESD_VERSION.
@@ -93,6 +98,7 @@ spec:
       upload=$[[ inputs.upload ]] each=$[[ inputs.each ]] push=$[[ inputs.push ]]
       pull-request=$[[ inputs.pull-request ]] offline=$[[ inputs.offline ]]
     TESD_INPUT_SNAPSHOT: $[[ inputs.snapshot ]]
+    TESD_INPUT_REMOTE: $[[ inputs.remote ]]
     TESD_INPUT_JOBS: $[[ inputs.jobs ]]
     TESD_INPUT_WAIT: $[[ inputs.wait ]]
     TESD_INPUT_NAME: $[[ inputs.name ]]
@@ -121,6 +127,8 @@ spec:
       done
       if [ -n "$flags$TESD_INPUT_SNAPSHOT" ]; then
         mode="${mode% *} publish=true"
+      elif [ "${mode#* }" = publish=true ] && grep -Eqs '^"?publish"? *:' tesd.yaml; then
+        : # that block can turn on the uploads
       elif [ -z "$TESD_INPUT_RUN" ]; then
         echo "WARNING: the input run is empty: the version is committed, but nothing is published." >&2
       fi
@@ -148,7 +156,7 @@ spec:
             git config --add "credential.$CI_SERVER_URL.helper" '!f() { echo "password=$TESD_FORGE_TOKEN"; }; f'
           fi
           set -- "$@" $flags ${TESD_INPUT_SNAPSHOT:+"--snapshot=$TESD_INPUT_SNAPSHOT"} ${TESD_INPUT_BUILD:+"--build=$TESD_INPUT_BUILD"} \
-            ${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"}
+            ${TESD_INPUT_REMOTE:+"--remote=$TESD_INPUT_REMOTE"} ${TESD_INPUT_JOBS:+"--jobs=$TESD_INPUT_JOBS"} ${TESD_INPUT_WAIT:+"--wait=$TESD_INPUT_WAIT"}
           if [ -n "$TESD_INPUT_RUN" ]; then set -- "$@" -- "$shell" -eo pipefail -c "$TESD_INPUT_RUN"; fi
           outputs=$(mktemp)
           TESD_OUTPUTS=$outputs tesd publish "$@"

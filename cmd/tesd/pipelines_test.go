@@ -171,6 +171,19 @@ func TestPipelineInputs(t *testing.T) {
 			r.want(publish, 0, "got 1.0.1")
 			r.want(r.shell("git -C two.git tag"), 0, "c@1.1.0")
 			r.want(r.shell("cat output || cat two/tesd.env"), 0, `=[{"name":"c","version":"1.1.0"},{"name":"d","version":"1.0.1"}]`)
+
+			// The defaults of the inputs leave the settings alone.
+			r.want(r.shell(`cd two; rm -f tesd.env; echo 'publish: {push: true, offline: true, remote: upstream}' > tesd.yaml
+				git add .; git -c user.name=A -c user.email=a@example.com commit -qm settings`), 0, "")
+			publish = job(r, `publish: true, remote: origin, targets: c=major`)
+			publish.Dir += "/two"
+			r.want(publish, 0, "")
+			r.want(r.shell("git -C two.git tag"), 0, "c@2.0.0")
+			if name == "github" { // GitLab cannot tell false from a missing input
+				publish = job(r, `publish: true, push: false, remote: origin, targets: d=major`)
+				publish.Dir += "/two"
+				r.want(publish, 0, "Now run: git push")
+			}
 		})
 	}
 }

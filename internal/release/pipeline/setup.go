@@ -16,17 +16,19 @@ import (
 type setup struct {
 	Ecosystems map[string]bool
 	Images     []string // one container image for each ecosystem
-	Commands   []string // install the package managers and the dependencies, and log in
+	Commands   []string // log in, and install the package managers and the dependencies
 	Builds     []string // tesd runs them, so that they see the commit that is released and its versions
-	Secrets    []Secret
 
-	root string
+	root     string
+	logins   []login
+	firstNPM workspace.Artifact // the first npm package
+	unpinned []string           // the folders of pnpm workspaces that name no version of pnpm
 }
 
 func newSetup(pr *plan.Project) *setup {
 	s := &setup{Ecosystems: make(map[string]bool), root: pr.Workspace.Root()}
 	checkout := upload.Open(s.root, nil)
-	var logins []string
+	var npmLogins []string
 	for _, p := range pr.Packages {
 		if p.Excluded || pr.Config.Packages[p.ID].Upload != "" {
 			continue
@@ -38,11 +40,11 @@ func newSetup(pr *plan.Project) *setup {
 			tool := checkout.Tool(a)
 			s.add(a, tool, checkout.TokenVariable(a))
 			if a.Ecosystem == workspace.NPM && tool != "yarn" {
-				logins = appendNew(logins, s.npmLogin(a))
+				npmLogins = appendNew(npmLogins, s.npmLogin(a))
 			}
 		}
 	}
-	s.Commands = append(s.Commands, logins...)
+	s.Commands = append(npmLogins, s.Commands...)
 	return s
 }
 
@@ -60,8 +62,23 @@ func (s *setup) use(ecosystem, image string) {
 	s.Ecosystems[ecosystem], s.Images = true, appendNew(s.Images, image)
 }
 
-func (s *setup) needSecret(name, index string) {
-	s.Secrets = appendNew(s.Secrets, Secret{name, "a token for " + index})
+// Secrets returns the variables that have the tokens for uploads.
+func (s *setup) Secrets() (names []string) {
+	for _, l := range s.logins {
+		names = appendNew(names, l.secret)
+	}
+	return names
+}
+
+// InstallVariables returns those of the secrets that the installation of private dependencies reads too. During that
+// step, they have a token that may only read.
+func (s *setup) InstallVariables() (names []string) {
+	for _, l := range s.logins {
+		if l.ecosystem == workspace.NPM {
+			names = appendNew(names, l.secret)
+		}
+	}
+	return names
 }
 
 // run adds a command for a folder.
@@ -88,27 +105,31 @@ func (s *setup) add(a workspace.Artifact, tool, tokenVariable string) {
 	switch tool {
 	case "cargo":
 		s.use(a.Ecosystem, "rust:1")
-		s.needSecret(tokenVariable, "Cargo's registry")
 	case "uv", "poetry":
 		s.use(a.Ecosystem, "python:3")
 		s.run(".", "pip install "+tool)
-		s.needSecret(tokenVariable, "the Python index")
 	default:
 		s.use(a.Ecosystem, "node:24")
 		s.addNode(a.Root, tool)
+		if s.firstNPM.Name == "" {
+			s.firstNPM = a
+		}
+		tokenVariable = "NPM_TOKEN"
+		if tool == "yarn" {
+			tokenVariable = "YARN_NPM_AUTH_TOKEN"
+		}
 	}
+	s.logins = appendNew(s.logins, login{tool, a.Ecosystem, tokenVariable})
 }
 
 // addNode installs the dependencies of a workspace without changing its files, and notes its build script.
 func (s *setup) addNode(root, tool string) {
-	secret := "NPM_TOKEN"
 	switch {
 	case tool == "yarn":
-		secret = "YARN_NPM_AUTH_TOKEN"
 		s.run(".", "corepack enable")
 		s.run(root, "yarn install --immutable")
 	case tool != "npm":
-		s.run(".", "npm install --global "+tool)
+		s.run(".", "npm install --global "+tool+s.versionSuffix(root, tool))
 		s.run(root, tool+" install --frozen-lockfile")
 	case s.read(root, "package-lock.json") != "":
 		s.run(root, "npm ci")
@@ -120,7 +141,21 @@ func (s *setup) addNode(root, tool string) {
 	if regexp.MustCompile(`"build"\s*:\s*"`).MatchString(s.read(root, "package.json")) {
 		s.Builds = appendNew(s.Builds, inFolder(root, tool+" run build"))
 	}
-	s.needSecret(secret, "the npm registry")
+}
+
+// versionSuffix returns "@MAJOR" for a pnpm that writes the format of a workspace's lock file, because the latest
+// pnpm refuses some dependencies that earlier ones accept. It returns "" if the field packageManager exists, since pnpm
+// then switches to that version by itself.
+func (s *setup) versionSuffix(root, tool string) string {
+	if tool != "pnpm" || strings.Contains(s.read(root, "package.json"), `"packageManager"`) {
+		return ""
+	}
+	s.unpinned = appendNew(s.unpinned, root)
+	format := regexp.MustCompile(`(?m)^lockfileVersion: '?(\d+)`).FindStringSubmatch(s.read(root, "pnpm-lock.yaml"))
+	if format == nil {
+		return ""
+	}
+	return map[string]string{"5": "@7", "6": "@8", "9": "@10"}[format[1]]
 }
 
 // npmLogin returns the command that makes npm, pnpm and Bun send $NPM_TOKEN to the registry of a package. The file gets

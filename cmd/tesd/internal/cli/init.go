@@ -35,8 +35,8 @@ setting, comment it out.
 plain "tesd publish" uses them. They replace earlier values. Without these flags and --ci, that
 block is commented out.
 
-With --ci, it also writes a pipeline that checks pull requests and releases, and lists the
-secrets that the pipeline needs.`,
+With --ci, it also writes a pipeline that checks pull requests and releases, and ends with a
+checklist of what to set up on the forge and the index.`,
 		Example: `  tesd init
   tesd init --upload --push --build "pnpm run build"
   tesd init --ci github --action acme/tesd@main --pull-request
@@ -80,9 +80,7 @@ secrets that the pipeline needs.`,
 		if err := a.write([]byte(printable(describeProposal(proposal), '\n'))); err != nil || ci.Kind == "" {
 			return err
 		}
-		ci.PullRequest = isOn(c, "pull-request")
-		ci.Offline = isOn(c, "offline")
-		return a.writePipeline(proposal.Project, ci)
+		return a.writePipeline(ctx, proposal.Project, ci)
 	})
 }
 

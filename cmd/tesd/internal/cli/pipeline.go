@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -36,9 +37,10 @@ func checkPipelineFlags(c *cobra.Command, o pipeline.Options) error {
 }
 
 // writePipeline writes the pipeline of a project, and says what else it needs.
-func (a *App) writePipeline(project *plan.Project, o pipeline.Options) error {
+func (a *App) writePipeline(ctx context.Context, project *plan.Project, o pipeline.Options) error {
 	o.Version = ReadBuild().Version
-	p, err := pipeline.New(project, o)
+	o.Environ = a.Environ
+	p, err := pipeline.New(ctx, project, o)
 	if err != nil {
 		return err
 	}
@@ -48,15 +50,12 @@ func (a *App) writePipeline(project *plan.Project, o pipeline.Options) error {
 		return a.write(fmt.Appendf(nil, "\n%s exists and stays as it is. To get a new one, delete it and run this command again.\n", p.Path))
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "\nThe pipeline is in %s. Commit it too.\n", p.Path)
-	if len(p.Secrets) > 0 {
-		b.WriteString("It needs these secrets:\n")
-	}
-	for _, s := range p.Secrets {
-		fmt.Fprintf(&b, "  %s: %s\n", s.Name, s.Purpose)
-	}
-	for _, advice := range p.Advice {
-		b.WriteString(advice + "\n")
+	fmt.Fprintf(&b, "\nThe pipeline is in %s. Before its first run, go through this checklist.\n", p.Path)
+	for _, section := range p.Checklist {
+		fmt.Fprintf(&b, "\n%s:\n", section.Place)
+		for _, step := range section.Steps {
+			fmt.Fprintf(&b, "  [ ] %s\n", strings.ReplaceAll(step, "\n", "\n      "))
+		}
 	}
 	return a.write([]byte(printable(b.String(), '\n')))
 }
