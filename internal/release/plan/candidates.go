@@ -1,6 +1,9 @@
 package plan
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/tesd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -27,11 +30,34 @@ func (bs *Bases) lastCandidate(b *Base) *Commit {
 // or a dependency moves them.
 func (p *planner) unchangedCandidates() map[*Base]bool {
 	unchanged := make(map[*Base]bool)
+	p.findMergedFinals()
 	for _, b := range p.List {
 		isNamed := p.Arguments.intents[b.Package] != nil
-		unchanged[b] = !isNamed && !p.changedSinceCandidate[b] && p.lastCandidate(b) != nil
+		unchanged[b] = !isNamed && !p.changedSinceCandidate[b] && !p.mergedFinal[b] && p.lastCandidate(b) != nil
 	}
 	return unchanged
+}
+
+// findMergedFinals finds the packages whose last final release has reached this branch after their last pre-release, as
+// when main is merged into beta. Its changes no longer count by themselves, but the users of the pre-release lack them.
+func (p *planner) findMergedFinals() {
+	finals := make(map[*Base]*Commit)
+	for _, b := range p.List {
+		if p.lastCandidate(b) == nil {
+			continue
+		}
+		last := b.LastFinal()
+		for _, r := range b.Past {
+			if r.Version.Compare(last) == 0 && r.Commit != nil {
+				finals[b] = r.Commit
+			}
+		}
+	}
+	contains := p.History.descent(slices.Collect(maps.Values(finals)))
+	p.mergedFinal = make(map[*Base]bool)
+	for b, final := range finals {
+		p.mergedFinal[b] = !contains(p.lastCandidate(b), final)
+	}
 }
 
 // candidateHas reports whether the last pre-release of a package had a changeset with the same level and summary.

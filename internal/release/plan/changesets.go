@@ -106,7 +106,9 @@ func (p *planner) addChangeset(s *changeset) {
 			s.reasons[b], restored = "restored, but already released in "+r.Version.String(), true
 		} else {
 			p.intents[b] = append(p.intents[b], i)
-			if level != intent.None && !p.candidateHas(s, b) {
+			if p.candidateHas(s, b) {
+				p.inCandidate[b] = append(p.inCandidate[b], i.Note)
+			} else if level != intent.None {
 				p.changedSinceCandidate[b] = true
 			}
 		}

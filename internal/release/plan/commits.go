@@ -66,6 +66,9 @@ func (p *planner) addIntents(v *verdict, origin changelog.Origin) {
 			i.Exact = ""
 		}
 		p.intents[b] = append(p.intents[b], i)
+		if v.stage == len(unpushed) && p.changes.Work.frontier.hasCandidate[b] {
+			p.inCandidate[b] = append(p.inCandidate[b], i.Note)
+		}
 		if asksForRelease := i.Level != intent.None || i.Exact != ""; asksForRelease && v.stage > len(unpushed) {
 			p.changedSinceCandidate[b] = true
 		}

@@ -66,8 +66,10 @@ type planner struct {
 	*Plan
 	intents               map[*Base][]intent.Intent // newest first
 	moves                 map[*Base]*move
-	held                  map[*Base]bool // the packages that cannot get the version that their commits ask for
-	changedSinceCandidate map[*Base]bool // see [planner.unchangedCandidates]
+	held                  map[*Base]bool             // the packages that cannot get the version that their commits ask for
+	changedSinceCandidate map[*Base]bool             // see [planner.unchangedCandidates]
+	mergedFinal           map[*Base]bool             // see [planner.findMergedFinals]
+	inCandidate           map[*Base][]changelog.Note // the notes that the last pre-release had
 	links                 changelog.Links
 	merges                func() merges
 }
@@ -76,7 +78,8 @@ type planner struct {
 func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p := &planner{
 		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool), changedSinceCandidate: make(map[*Base]bool),
-		links: changelog.NewLinks(bases.Config.Repository, bases.Config.Forge), merges: sync.OnceValue(bases.History.merges),
+		inCandidate: make(map[*Base][]changelog.Note),
+		links:       changelog.NewLinks(bases.Config.Repository, bases.Config.Forge), merges: sync.OnceValue(bases.History.merges),
 		Plan: &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
 	}
 	if err := p.readIntents(); err != nil {

@@ -133,7 +133,14 @@ func (p *planner) addOwnNotes(r *Release) {
 	}
 	r.Entry = append(r.Entry, changelog.Lacking(r.inherited, notes)...)
 	if r.New.IsPrerelease() && r.Base.Last.IsPrerelease() {
-		r.Entry = changelog.Lacking(p.changes.Published[r.Base.Package], r.Entry)
+		published := p.changes.Published[r.Base.Package]
+		if r.Base.Changelog.Path == "" || r.Base.Changelog.MarkersOnly { // no changelog lists them
+			published = p.inCandidate[r.Base]
+		}
+		r.Entry = changelog.Lacking(published, r.Entry)
+		if p.mergedFinal[r.Base] {
+			r.Entry = append(r.Entry, changelog.Note{Heading: changelog.HeadingOther, Text: "Includes the changes of " + r.Base.LastFinal().String()})
+		}
 	}
 	for _, n := range changelog.SortNotes(r.Entry) {
 		if n.Heading != changelog.HeadingCommits {

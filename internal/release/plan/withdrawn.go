@@ -114,6 +114,6 @@ func (p *planner) warnOfWithdrawals() {
 	}
 	if unreverted != nil {
 		p.Warnings.add(`%s ignores the tag of %s, but the registry lists it as released; run "%s"`,
-			config.FileName, slices.Min(unreverted), phrase.ShellCommand("tesd", "revert", slices.Min(unreverted)))
+			config.FileName, slices.Min(unreverted), phrase.ShellCommand("tesd", "revert", slices.Min(unreverted), "--rest"))
 	}
 }

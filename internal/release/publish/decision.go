@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/config"
@@ -200,7 +201,7 @@ func (p planner) read(ctx context.Context, remote *git.Remote) (*situation, erro
 // decide makes the plan. A rerun gets the versions of the release that it repeats.
 func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 	if s.state == stateFinished {
-		p.checkout.Logf("this commit is already released (%s)", s.earlier)
+		p.checkout.Logf("this commit is already released, as %s", phrase.List(s.earlier.names()))
 		return &decision{situation: s, Plan: plan.Nothing()}, nil
 	}
 	request := plan.Request{Arguments: s.arguments, NextFree: p.nextFree, Now: p.now}

@@ -83,7 +83,9 @@ func (p *pushDelivery) check(ctx context.Context) (err error) {
 		return nil
 	}
 	if p.forge, err = openForge(ctx, p.checkout, p.wait); errors.Is(err, forge.ErrUnavailable) {
-		p.checkout.Logf("creating no releases on a forge, because %v", err)
+		if !errors.Is(err, forge.ErrNoForge) {
+			p.checkout.Logf("creating no releases on a forge, because %v. If you want none, set forge-releases to false", err)
+		}
 		return nil
 	}
 	return err

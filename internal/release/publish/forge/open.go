@@ -26,6 +26,9 @@ type unavailableError string
 func (e unavailableError) Error() string      { return string(e) }
 func (unavailableError) Is(target error) bool { return target == ErrUnavailable }
 
+// ErrNoForge is the kind of [ErrUnavailable] that no setting can resolve, because the remote is a folder or the like.
+var ErrNoForge error = unavailableError("is not on a forge")
+
 // Options describe a repository.
 type Options struct {
 	Remote     string // the URL of the remote, in any form that git accepts
@@ -43,7 +46,7 @@ type Options struct {
 func Open(o Options) (Forge, error) {
 	remote, ok := parseRemote(o.Remote)
 	if !ok {
-		return nil, unavailableError(fmt.Sprintf("the remote %q is not on a forge", cmp.Or(o.RemoteName, "origin")))
+		return nil, fmt.Errorf("the remote %q %w", cmp.Or(o.RemoteName, "origin"), ErrNoForge)
 	}
 	ci := currentCI(o.Getenv)
 	if !remote.isOn(ci.server) {
