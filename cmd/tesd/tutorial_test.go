@@ -39,7 +39,7 @@ func TestTutorial(t *testing.T) {
 // TestSessionsWithExampleData runs the console sessions of the pages that start from "tesd dev".
 func TestSessionsWithExampleData(t *testing.T) {
 	t.Parallel()
-	for _, path := range []string{"README.md", "docs/releases.md", "docs/linked-versions.md"} {
+	for _, path := range []string{"README.md", "docs/api.md", "docs/releases.md", "docs/linked-versions.md"} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
 			testenv.Need(t, "curl", "jq")
