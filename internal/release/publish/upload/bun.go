@@ -1,6 +1,12 @@
 package upload
 
-import "context"
+import (
+	"context"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+)
 
 // bun names the registry of the manifest in every call, because older versions of Bun ignore it.
 type bun struct{ nodePackage }
@@ -14,7 +20,7 @@ func (b bun) check(ctx context.Context) error {
 	if b.scope() != "" {
 		return nil // the scope may have a registry of its own, which "bun pm whoami" cannot ask
 	}
-	return b.checkLogin(ctx, command{dir: b.Root, args: b.args("pm", "whoami")})
+	return b.checkLogin(ctx, b.args("pm", "whoami")...)
 }
 
 func (b bun) exists(ctx context.Context) (bool, error) {
@@ -24,15 +30,30 @@ func (b bun) exists(ctx context.Context) (bool, error) {
 func (b bun) hooks() hookRunner {
 	return hookRunner{
 		nodePackage: b.nodePackage,
-		run:         []string{"bun", "run"},
+		runScript:   []string{"bun", "run"},
 		runOnly: func(name string) []string { // Bun has no flag for this, but it can run a shell as it runs a script
 			return append([]string{"bun", "run"}, shell(b.Manifest.Str("scripts", name))...)
 		},
+		disabled: func(context.Context) (bool, error) { return b.ignoresScripts(), nil },
 	}
 }
 
+// ignoresScripts reads the settings, which Bun cannot print.
+func (b bun) ignoresScripts() bool {
+	if b.settings(b.Root, "bunfig.toml").Str("install", "ignoreScripts") == "true" {
+		return true
+	}
+	for _, name := range []string{b.path(path.Join(b.Root, ".npmrc")), filepath.Join(b.home(), ".npmrc")} {
+		text, _ := os.ReadFile(name) // it may be missing
+		if match := regexp.MustCompile(`(?m)^ignore-scripts *= *(\w+)`).FindSubmatch(text); match != nil {
+			return string(match[1]) == "true"
+		}
+	}
+	return false
+}
+
 func (b bun) pack(ctx context.Context, dir string, o packing) error {
-	if err := b.hooks().runHooks(ctx, o.run, "prepublishOnly"); err != nil {
+	if err := b.hooks().beforePacking(ctx, o, "prepublishOnly"); err != nil {
 		return err
 	}
 	return b.run(ctx, o.run, command{dir: b.Dir, args: []string{"bun", "pm", "pack", "--destination=" + dir}})
@@ -42,8 +63,8 @@ func (b bun) upload(ctx context.Context, files []string, o Options) error {
 	return b.publishAsking(ctx, o, command{dir: b.Dir, args: b.args("publish", files[0])})
 }
 
-func (b bun) finish(ctx context.Context, run runFunc) error {
-	return b.hooks().runHooks(ctx, run, "publish", "postpublish")
+func (b bun) finish(ctx context.Context, o Options) error {
+	return b.hooks().afterUpload(ctx, o)
 }
 
 func (b bun) args(args ...string) []string {

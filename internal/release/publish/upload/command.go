@@ -38,6 +38,8 @@ type command struct {
 	dir  string // from the root of the checkout
 	args []string
 	env  []string // additional variables
+
+	withStderr bool // a query also returns standard error
 }
 
 // A commandError is the failure of a package manager, with everything that it printed.
@@ -74,6 +76,9 @@ func (c *Checkout) query(ctx context.Context, q command) (string, error) {
 	cmd := exec.CommandContext(ctx, q.args[0], q.args[1:]...)
 	cmd.Dir, cmd.Env = c.path(q.dir), slices.Concat(c.environ, q.env)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, outputDelay
+	if q.withStderr {
+		cmd.Stderr = &stdout
+	}
 	err := cmd.Run()
 	if err != nil && ctx.Err() != nil {
 		return "", q.failure(context.Cause(ctx), "")
@@ -83,7 +88,7 @@ func (c *Checkout) query(ctx context.Context, q command) (string, error) {
 
 // sharedQuery is like query, but runs the command only once for all packages.
 func (c *Checkout) sharedQuery(ctx context.Context, q command) (string, error) {
-	key := fmt.Sprintf("%q", q)
+	key := fmt.Sprintf("%#v", q)
 	c.mu.Lock()
 	if c.answers[key] == nil {
 		c.answers[key] = sync.OnceValues(func() (string, error) { return c.query(ctx, q) })

@@ -61,7 +61,7 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 			root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
 			writeFile(t, root, c.file, c.text)
 			environ := append(c.environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
-			b := newBatch(t, root, environ, artifactsOf(t, root)...)
+			b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
 			if err := b.pack(); err != nil {
 				t.Fatal(err)
 			}
@@ -126,7 +126,7 @@ func TestRefusals(t *testing.T) {
 				writeFile(t, root, name, text)
 			}
 			environ := append(c.environ, "CALLS="+os.DevNull, "HOME="+filepath.Join(root, "home"))
-			err := newBatch(t, root, environ, artifactsOf(t, root)...).Check(t.Context())
+			err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).Check(t.Context())
 			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

@@ -10,38 +10,51 @@ import (
 type hookRunner struct {
 	nodePackage
 
-	// run is the command that takes the name of a script. It also runs the scripts preNAME and postNAME.
-	run []string
+	// runScript is the command that takes the name of a script.
+	runScript []string
 
-	// runOnly returns the command that runs no other script. It is the second choice, because the script gets another
-	// environment: npm passes --ignore-scripts on to the calls of npm in it, for example.
+	// runOnly is set if runScript also runs the scripts preNAME and postNAME, and returns a command that does not. That
+	// is the second choice, because it changes the script's environment: npm passes --ignore-scripts on, for example.
 	runOnly func(name string) []string
 
-	// disabled is a command that prints "true" if the user has turned hooks off. It can be nil.
-	disabled []string
+	// disabled reports whether the user has turned hooks off. It can be nil.
+	disabled func(context.Context) (bool, error)
 }
 
 func (p nodePackage) hasScript(name string) bool { return p.Manifest.Str("scripts", name) != "" }
 
+// ignoresScripts returns a function that asks npm or pnpm whether hooks are turned off.
+func (p nodePackage) ignoresScripts(tool string) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		answer, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{tool, "config", "get", "ignore-scripts"}})
+		return answer == "true", err
+	}
+}
+
+func (h hookRunner) beforePacking(ctx context.Context, o packing, names ...string) error {
+	return h.runHooks(ctx, o.run, nil, names)
+}
+
+func (h hookRunner) afterUpload(ctx context.Context, o Options) error {
+	return h.runHooks(ctx, o.Run, o.distTagEnv(h.Version), []string{"publish", "postpublish"})
+}
+
 // runHooks runs those of the named scripts that the package has.
-func (h hookRunner) runHooks(ctx context.Context, run runFunc, names ...string) error {
-	if !slices.ContainsFunc(names, h.hasScript) {
-		return nil
-	}
-	if h.disabled != nil {
-		if answer, err := h.sharedQuery(ctx, command{dir: h.Root, args: h.disabled}); err != nil || answer == "true" {
-			return err
-		}
-	}
+func (h hookRunner) runHooks(ctx context.Context, run runFunc, env, names []string) error {
 	for _, name := range names {
 		if !h.hasScript(name) {
 			continue
 		}
-		args := append(slices.Clone(h.run), name)
-		if h.hasScript("pre"+name) || h.hasScript("post"+name) {
+		if h.disabled != nil {
+			if disabled, err := h.disabled(ctx); disabled || err != nil {
+				return err
+			}
+		}
+		args := append(slices.Clone(h.runScript), name)
+		if h.runOnly != nil && (h.hasScript("pre"+name) || h.hasScript("post"+name)) {
 			args = h.runOnly(name)
 		}
-		if err := h.Checkout.run(ctx, run, command{name: "the script " + name, dir: h.Dir, args: args}); err != nil {
+		if err := h.run(ctx, run, command{name: "the script " + name, dir: h.Dir, args: args, env: env}); err != nil {
 			return err
 		}
 	}

@@ -20,11 +20,11 @@ const (
 const (
 	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
 	nodeDuplicate = `(?i)EPUBLISHCONFLICT|previously published|cannot publish over|package is already present|package version already exists`
-	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication|failed to authenticate`
+	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication`
 
 	nodeOtherVersions = `No match(ing| found for) version` // the registry has the package, but not this version
 	nodeAnonymous     = `GET 200 \S+/-/whoami`             // the registry accepts the token, but names no user
-	nodeSecondFactor  = `(?i)\bEOTP\b|_OTP_|one-time pass|enter OTP`
+	nodeSecondFactor  = `(?i)\bEOTP\b|_OTP_|one-time pass|enter OTP|requires additional authentication`
 	nodeUnpaid        = `\bE402\b|402:? \(?Payment Required`
 )
 
@@ -99,13 +99,17 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 	return err == nil && strings.Contains(output, `"`+p.listedVersion()+`"`), err
 }
 
+// hasIDToken reports whether the job can use trusted publishing, with which the upload itself obtains a token.
+func (p nodePackage) hasIDToken() bool {
+	return p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != ""
+}
+
 // checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.
-func (p nodePackage) checkLogin(ctx context.Context, whoami command) error {
-	if p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != "" {
-		return nil // with trusted publishing, the upload itself obtains the token
-	}
-	if _, err := p.sharedQuery(ctx, whoami); failedWith(err, nodeLoggedOut) && !failedWith(err, nodeAnonymous) {
-		return noCredentials("%s has no valid token for the registry of %s: %w", whoami.args[0], p.Name, err)
+func (p nodePackage) checkLogin(ctx context.Context, args ...string) error {
+	// npm, to which pnpm 10 leaves this command, has one message for a missing token and for an answer without a name.
+	_, err := p.sharedQuery(ctx, command{dir: p.Root, args: args, env: []string{"npm_config_loglevel=http"}})
+	if failedWith(err, nodeLoggedOut) && !failedWith(err, nodeAnonymous) {
+		return noCredentials("%s has no valid token for the registry of %s: %w", args[0], p.Name, err)
 	}
 	return ctx.Err()
 }
@@ -121,7 +125,7 @@ func (p nodePackage) refuseOwnDirectory() error {
 	return p.Manifest.Get("publishConfig", "directory").Errorf("only pnpm uploads from publishConfig.directory; give %s an upload command in tesd.yaml", p.Name)
 }
 
-// selection ignores the ignore files of other folders than the package's own.
+// selection reads only the package's own .npmignore.
 func (p nodePackage) selection([]string) selection {
 	s := selection{dir: path.Join(p.Dir, p.ownDirectory())}
 	s.include = patternsIn(p.settings(s.dir, "package.json").Get("files"))
@@ -151,7 +155,7 @@ func (p nodePackage) mayBecomePrivate() bool {
 
 // publishFlags returns the flags that all four package managers take for an upload.
 func (p nodePackage) publishFlags(o Options) []string {
-	return append(flag("tag", cmp.Or(o.DistTag, DistTag(p.Version, o.Backport))), flag("access", p.access())...)
+	return append(flag("tag", o.distTag(p.Version)), flag("access", p.access())...)
 }
 
 // publishOrAsk uploads with npm or pnpm, which fail at once if they cannot ask for a second factor. So only an upload that

@@ -3,7 +3,11 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,7 +26,30 @@ func (n npm) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return n.checkLogin(ctx, command{dir: n.Root, args: append([]string{"npm", "whoami", "--loglevel=http"}, flag("registry", registry)...)})
+	err = n.checkLogin(ctx, append([]string{"npm", "whoami"}, flag("registry", registry)...)...)
+	if errors.Is(err, ErrCredentials) && n.hasIDToken() {
+		return n.checkTrustedPublisher(ctx, registry)
+	}
+	return err
+}
+
+// checkTrustedPublisher lets npm exchange the ID token of the job, as it does in a dry run of an upload. The dry run gets
+// an empty package of the same name, so that it runs no hook.
+func (n npm) checkTrustedPublisher(ctx context.Context, registry string) error {
+	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"name": %q, "version": %q}`, n.Name, n.Version)})
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	args := []string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}
+	args = slices.Concat(args, flag("registry", registry), flag(n.scope()+":registry", n.ownScopeRegistry()))
+	output, _ := n.query(ctx, command{dir: n.Root, args: args, withStderr: true}) // only a clear refusal is an error
+	if !regexp.MustCompile(`requires you to be logged in|Failed token exchange`).MatchString(output) {
+		return ctx.Err()
+	}
+	reason := regexp.MustCompile(`\nnpm verbose oidc .*`).FindString(output)
+	return noCredentials("npm has no valid token for the registry of %s, and has got none by trusted publishing, which needs npm 11.5.1 or later. "+
+		"Set a token, or add this job to the trusted publishers of the package%s", n.Name, reason)
 }
 
 func (n npm) exists(ctx context.Context) (bool, error) {
@@ -33,14 +60,14 @@ func (n npm) exists(ctx context.Context) (bool, error) {
 func (n npm) hooks() hookRunner {
 	return hookRunner{
 		nodePackage: n.nodePackage,
-		run:         []string{"npm", "run"},
+		runScript:   []string{"npm", "run"},
 		runOnly:     func(name string) []string { return []string{"npm", "run", "--ignore-scripts", name} },
-		disabled:    []string{"npm", "config", "get", "ignore-scripts"},
+		disabled:    n.ignoresScripts("npm"),
 	}
 }
 
 func (n npm) pack(ctx context.Context, dir string, o packing) error {
-	if err := n.hooks().runHooks(ctx, o.run, "prepublishOnly"); err != nil {
+	if err := n.hooks().beforePacking(ctx, o, "prepublishOnly"); err != nil {
 		return err
 	}
 	return n.run(ctx, o.run, command{dir: n.Dir, args: []string{"npm", "pack", "--pack-destination=" + dir}})
@@ -90,8 +117,8 @@ func (n npm) upload(ctx context.Context, files []string, o Options) error {
 	return n.publishOrAsk(ctx, o, command{dir: n.Dir, args: []string{"npm", "publish", files[0]}})
 }
 
-func (n npm) finish(ctx context.Context, run runFunc) error {
-	return n.hooks().runHooks(ctx, run, "publish", "postpublish")
+func (n npm) finish(ctx context.Context, o Options) error {
+	return n.hooks().afterUpload(ctx, o)
 }
 
 // archiveName returns the name that npm gives the archive of an artifact.

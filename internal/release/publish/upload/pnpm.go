@@ -1,17 +1,23 @@
 package upload
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 type pnpm struct{ nodePackage }
 
 func (pnpm) tool() string { return "pnpm" }
 
 func (p pnpm) check(ctx context.Context) error {
+	if p.hasIDToken() {
+		return nil // only an upload shows whether the registry trusts the job
+	}
 	registry, err := p.registry(ctx, "pnpm")
 	if err != nil {
 		return err
 	}
-	return p.checkLogin(ctx, command{dir: p.Root, args: append([]string{"pnpm", "whoami"}, flag("registry", registry)...)})
+	return p.checkLogin(ctx, append([]string{"pnpm", "whoami"}, flag("registry", registry)...)...)
 }
 
 func (p pnpm) exists(ctx context.Context) (bool, error) {
@@ -27,16 +33,16 @@ func (p pnpm) hooks() hookRunner {
 	const noInstall = "--config.verify-deps-before-run=false"
 	return hookRunner{
 		nodePackage: p.nodePackage,
-		run:         []string{"pnpm", noInstall, "run"},
+		runScript:   []string{"pnpm", noInstall, "run"},
 		runOnly: func(name string) []string {
 			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", name}
 		},
-		disabled: []string{"pnpm", "config", "get", "ignore-scripts"},
+		disabled: p.ignoresScripts("pnpm"),
 	}
 }
 
 func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
-	if err := p.hooks().runHooks(ctx, o.run, "prepublishOnly", "prepublish"); err != nil {
+	if err := p.hooks().beforePacking(ctx, o, "prepublishOnly", "prepublish"); err != nil {
 		return err
 	}
 	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + dir}})
@@ -49,9 +55,15 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 	if p.has(p.Dir, ".npmrc") {
 		dir = p.Dir
 	}
-	return p.publishOrAsk(ctx, o, command{dir: dir, args: []string{"pnpm", "publish", files[0], "--no-git-checks"}})
+	// pnpm 12 does not apply every setting in the manifest of an archive.
+	args := []string{"pnpm", "publish", files[0], "--no-git-checks"}
+	if p.Manifest.Str("publishConfig", "provenance") == "true" {
+		args = append(args, "--provenance")
+	}
+	o.DistTag = cmp.Or(o.distTag(p.Version), p.Manifest.Str("publishConfig", "tag"))
+	return p.publishOrAsk(ctx, o, command{dir: dir, args: args})
 }
 
-func (p pnpm) finish(ctx context.Context, run runFunc) error {
-	return p.hooks().runHooks(ctx, run, "publish", "postpublish")
+func (p pnpm) finish(ctx context.Context, o Options) error {
+	return p.hooks().afterUpload(ctx, o)
 }

@@ -26,6 +26,18 @@ type Options struct {
 	Run func(ctx context.Context, cmd *exec.Cmd) error
 }
 
+func (o Options) distTag(version string) string {
+	return cmp.Or(o.DistTag, DistTag(version, o.Backport))
+}
+
+// distTagEnv returns the variable that gives the dist-tag to a script, which may call "npm publish".
+func (o Options) distTagEnv(version string) []string {
+	if tag := o.distTag(version); tag != "" {
+		return []string{"npm_config_tag=" + tag}
+	}
+	return nil
+}
+
 // A fileLister is a [manager] whose index can list a version and still lack some of its files.
 type fileLister interface {
 	// listedFiles returns the names of the files that the index has for the version. The error is
@@ -35,7 +47,7 @@ type fileLister interface {
 
 // A finisher is a [manager] that has hooks to run after an upload.
 type finisher interface {
-	finish(ctx context.Context, run runFunc) error
+	finish(ctx context.Context, o Options) error
 }
 
 // Upload uploads one package that [Batch.Pack] has accepted, and reports that in one line.
@@ -54,7 +66,7 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	for _, a := range p.artifacts {
 		sent, err := b.sendPatiently(ctx, a, o)
 		if f, ok := a.manager.(finisher); ok && sent && err == nil {
-			err = f.finish(ctx, o.Run)
+			err = f.finish(ctx, o)
 		}
 		if err != nil {
 			return fmt.Errorf("uploading %s: %w", p, err)
@@ -136,10 +148,7 @@ func (a *artifact) isListed(ctx context.Context, files []string) (bool, error) {
 }
 
 func (b *Batch) runScript(ctx context.Context, p *Package, o Options) error {
-	script := command{dir: p.Dir, args: shell(p.Script)}
-	if tag := cmp.Or(o.DistTag, DistTag(p.Version, o.Backport)); tag != "" { // the script may call "npm publish"
-		script.env = []string{"npm_config_tag=" + tag}
-	}
+	script := command{dir: p.Dir, args: shell(p.Script), env: o.distTagEnv(p.Version)}
 	if err := b.checkout.run(ctx, o.Run, script); err != nil {
 		return fmt.Errorf("uploading %s: %w", p, err)
 	}

@@ -69,10 +69,20 @@ func (f *fixture) sh(dir, script string) string {
 }
 
 func (f *fixture) batch(environ []string, artifacts ...workspace.Artifact) *batch {
-	return newBatch(f.T, filepath.Join(f.dir, "repo"), environ, artifacts...)
+	return newBatch(f.T, filepath.Join(f.dir, "repo"), environ, packagesOf(artifacts))
 }
 
-// A batch is an [upload.Batch] in which each package depends on the previous one.
+// packagesOf returns packages each of which depends on the previous one.
+func packagesOf(artifacts []workspace.Artifact) (packages []*upload.Package) {
+	var needs []string
+	for _, a := range artifacts {
+		packages = append(packages, &upload.Package{ID: a.Name, Version: a.Version, Dir: a.Dir, Artifacts: []workspace.Artifact{a}, Needs: needs})
+		needs = []string{a.Name}
+	}
+	return packages
+}
+
+// A batch is an [upload.Batch] whose commands get no other environment than environ.
 type batch struct {
 	*upload.Batch
 	t       *testing.T
@@ -82,15 +92,9 @@ type batch struct {
 	log string
 }
 
-func newBatch(t *testing.T, root string, environ []string, artifacts ...workspace.Artifact) *batch {
+func newBatch(t *testing.T, root string, environ []string, packages []*upload.Package) *batch {
 	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
 		t.Fatalf("git init: %v\n%s", err, output)
-	}
-	var packages []*upload.Package
-	var needs []string
-	for _, a := range artifacts {
-		packages = append(packages, &upload.Package{ID: a.Name, Version: a.Version, Dir: a.Dir, Artifacts: []workspace.Artifact{a}, Needs: needs})
-		needs = []string{a.Name}
 	}
 	b := &batch{t: t, environ: environ}
 	var err error

@@ -24,11 +24,11 @@ func (y yarn) check(ctx context.Context) error {
 	} else if strings.HasPrefix(version, "1.") {
 		return fmt.Errorf(`the workspace of %s needs Yarn 2 or later, but yarn is version %s; run "corepack enable"`, y.Name, version)
 	}
-	if y.ownRegistry() != "" {
-		return nil // "yarn npm whoami" cannot ask that registry
+	if y.ownRegistry() != "" || y.hasIDToken() {
+		return nil // "yarn npm whoami" can neither ask that registry nor use trusted publishing
 	}
 	args := append([]string{"yarn", "npm", "whoami", "--publish"}, flag("scope", strings.TrimPrefix(y.scope(), "@"))...)
-	return y.checkLogin(ctx, command{dir: y.Root, args: args})
+	return y.checkLogin(ctx, args...)
 }
 
 // exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads.
@@ -48,9 +48,8 @@ func (y yarn) exists(ctx context.Context) (bool, error) {
 }
 
 func (y yarn) pack(ctx context.Context, dir string, o packing) error {
-	run := func(name string) []string { return []string{"yarn", "run", name} } // Yarn runs no other script with it
-	hooks := hookRunner{nodePackage: y.nodePackage, run: []string{"yarn", "run"}, runOnly: run}
-	if err := hooks.runHooks(ctx, o.run, "prepublish"); err != nil {
+	hooks := hookRunner{nodePackage: y.nodePackage, runScript: []string{"yarn", "run"}}
+	if err := hooks.beforePacking(ctx, o, "prepublish"); err != nil {
 		return err
 	}
 	return y.run(ctx, o.run, command{dir: y.Dir, args: []string{"yarn", "pack", "--out", filepath.Join(dir, archiveName(y.Artifact))}})

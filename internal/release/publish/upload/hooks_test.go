@@ -1,0 +1,69 @@
+package upload_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// TestHooks compares the hooks that tesd runs with those of the package manager's own command.
+func TestHooks(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	index := indextest.NPM(t)
+	for tool, c := range map[string]struct{ lockFile, publish string }{
+		"npm":  {"package-lock.json", "npm publish"},
+		"pnpm": {"pnpm-workspace.yaml", "pnpm publish --no-git-checks"},
+		"bun":  {"bun.lockb", "bun publish"},
+		"yarn": {".yarnrc.yml", "touch yarn.lock; yarn install --no-immutable; yarn npm publish"},
+	} {
+		t.Run(tool, func(t *testing.T) {
+			t.Parallel()
+			testenv.Need(t, tool)
+			f := &fixture{T: t, dir: t.TempDir(), index: index}
+			repo, log := filepath.Join(f.dir, "repo"), filepath.Join(f.dir, "log")
+			scripts := make(map[string]string)
+			for hook := range strings.FieldsSeq("prepublish prepublishOnly prepack prepare postpack publish postpublish") {
+				scripts[hook] = fmt.Sprintf("echo %s $npm_package_name >> %s", hook, log)
+			}
+			setVersion := func(version string) {
+				manifest, _ := json.Marshal(map[string]any{"name": tool + "-kelp", "version": version, "scripts": scripts})
+				writeFile(t, repo, "package.json", string(manifest))
+			}
+			takeLog := func() string {
+				text, err := os.ReadFile(log)
+				if err := errors.Join(err, os.Remove(log)); err != nil {
+					t.Fatal(err)
+				}
+				return string(text)
+			}
+			writeFile(t, repo, c.lockFile, "")
+			setVersion("1.0.0")
+			f.sh("repo", c.publish)
+			want := takeLog()
+			if tool == "yarn" { // it cannot upload an archive, so it packs again
+				want += want
+			}
+
+			setVersion("1.0.1")
+			b := f.batch(index.Environ, artifactsOf(t, repo)...)
+			if err := b.pack(); err != nil {
+				t.Fatal(err)
+			}
+			if err := b.upload(upload.Options{}); err != nil {
+				t.Fatal(err)
+			}
+			if got := takeLog(); got != want {
+				t.Errorf("tesd runs\n%swant\n%s", got, want)
+			}
+		})
+	}
+}
