@@ -18,7 +18,8 @@ import (
 )
 
 // fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
-// $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each.
+// $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
+// $UNPUBLISHED is refused, but not listed.
 const fakeNPM = `#!/bin/sh
 field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" package.json; }
 case $1 in
@@ -26,7 +27,7 @@ case $1 in
   view)
     [ -z "$INDEX_DOWN" ] || { echo E503; exit 1; }
     [ -e "$INDEX/$4" ] || { echo E404; exit 1; }
-    echo "\"${4#*@}\"" ;;
+    echo "\"${4##*@}\"" ;;
   pack)
     [ $# = 2 ] || exit 1 # tesd then packs each workspace alone
     tar -czf "${2#*=}/package.tgz" --exclude .git -C .. "${PWD##*/}" ;;
@@ -34,7 +35,7 @@ case $1 in
     name=$(field name); spec=$name@$(field version)
     sh -c "$DURING" || exit
     [ "$name" != "$FAIL" ] || { echo "over quota"; exit 42; }
-    [ ! -e "$INDEX/$spec" ] || { echo EPUBLISHCONFLICT; exit 1; }
+    [ ! -e "$INDEX/$spec" ] && [ "$spec" != "$UNPUBLISHED" ] || { echo EPUBLISHCONFLICT; exit 1; }
     cp package.json "$INDEX/$spec"
     echo $spec $3 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
 esac

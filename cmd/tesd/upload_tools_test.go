@@ -58,25 +58,66 @@ func (p *project) unpack(tool string) (prepare string) {
 	`
 }
 
-// TestUploadWithRealTools releases new versions, whose lock files tesd has edited, and installs them.
+// nodeMistakes gives the workspace of npm, pnpm, Yarn or Bun every mistake that only such a package can have.
+const nodeMistakes = `mkdir outside; echo '{"name": "outside", "version": "1.0.0"}' > outside/package.json
+	edit p/reef/package.json 's|"dependencies": {|"main": "dist/reef.js", &"outside": "file:../../outside", "linked": "link:../../outside", |'
+	git mv p/reef/index.js p/reef/reef.js
+	echo 'sed s/2.0.0/1.9.0/ package.json > edited; mv edited package.json' > p/kelp/downgrade.sh; hook='"sh downgrade.sh"'
+	edit p/kelp/package.json "s|}|, \"scripts\": {\"prepublishOnly\": $hook, \"prepublish\": $hook}}|"
+`
+
+// commonMistakes puts a pointer of Git LFS and a submodule that is not checked out into the folder $CODE.
+const commonMistakes = `printf 'version https://git-lfs.github.com/spec/v1\noid sha256:%064d\nsize 9\n' 0 > $CODE/model.bin
+	mkdir $CODE/vendor; git update-index --add --cacheinfo 160000,$(git rev-parse HEAD),$CODE/vendor
+	git config -f .gitmodules submodule.vendor.path $CODE/vendor
+`
+
+// TestUploadWithRealTools lets each package manager pack the mistakes that it allows. Once they are repaired, it releases
+// the same versions, whose lock files tesd has edited, and installs them.
 func TestUploadWithRealTools(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	for tool, start := range map[string]func(testing.TB) *indextest.Index{
-		"pnpm": indextest.NPM, "yarn": indextest.NPM, "bun": indextest.NPM, "cargo": indextest.Cargo, "uv": indextest.Python,
-		"poetry": indextest.Python,
+	t.Parallel()
+	npmIndex := indextest.NPM(t) // it is slow to start, and each workspace has its own names
+	sharedIndex := func(testing.TB) *indextest.Index { return npmIndex }
+	nodeRefusals := []string{`the version "1.9.0"`, "has no code", `"link:../../outside", which only the workspace`, `outside", which is outside the archive`}
+	pythonRefusals := []string{"needs outside from"}
+	for tool, c := range map[string]struct {
+		index    func(testing.TB) *indextest.Index
+		code     string // a folder whose files are packed
+		mistakes string
+		refusals []string
+	}{
+		"npm":    {sharedIndex, "p/reef", nodeMistakes, nodeRefusals},
+		"pnpm":   {sharedIndex, "p/reef", nodeMistakes, nodeRefusals},
+		"bun":    {sharedIndex, "p/reef", nodeMistakes, nodeRefusals},
+		"yarn":   {sharedIndex, "p/reef", nodeMistakes + "yarn install --no-immutable\n", nodeRefusals},
+		"cargo":  {indextest.Cargo, "p/reef", "", nil},
+		"uv":     {indextest.Python, "p/reef/src/deep_reef", `edit p/reef/pyproject.toml 's|^dependencies = \[|&"outside @ file:///outside", |'` + "\n", pythonRefusals},
+		"poetry": {indextest.Python, "deep_reef", `printf '[tool.poetry.dependencies]\noutside = {path = "../user"}\n' >> pyproject.toml` + "\n", pythonRefusals},
 	} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
-			p := newProject(t, start(t))
+			p := newProject(t, c.index(t))
+			p.env = append(p.env, "CODE="+c.code)
 			prepare := p.unpack(tool)
 			if tool == "cargo" {
 				prepare += "cargo generate-lockfile; git add -A; git commit -q --amend --no-edit; sed -i.old 's/\"1\"/\"2\"/' ../user/Cargo.toml\n"
 			}
-			if p.sh(prepare); slices.Contains([]string{"pnpm", "yarn", "bun"}, tool) {
+			p.sh(prepare + `edit() { text=$(sed "$2" "$1"); printf '%s\n' "$text" > "$1"; }
+				` + c.mistakes + commonMistakes + `git add -A; git commit -qm 'chore: make mistakes'
+				git init -q --bare ../origin; git remote add origin ../origin; git push -q origin main`)
+			refusals := append([]string{"pointers of Git LFS", "the submodule " + c.code + "/vendor"}, c.refusals...)
+			p.sh(`cd repo; before=$(git ls-remote origin)
+				if tesd publish --upload --push; then exit 1; fi
+				test "$before" = "$(git ls-remote origin)"; git diff --exit-code origin/main`, refusals...)
+
+			// The first run would have taken these versions if it had uploaded anything.
+			p.sh("cd repo; git revert -n HEAD; git commit -qm 'chore: repair'; git push -q origin main")
+			if slices.Contains([]string{"pnpm", "yarn", "bun"}, tool) {
 				p.sh("cd repo; tesd publish --snapshot try; git diff --exit-code")
 				p.sh("cd $(mktemp -d -p .); npm install --prefix . @"+tool+"/reef@try; npm ls --all", "kelp@0.0.0-try-")
 			}
-			p.sh("cd repo; tesd publish --upload", "@2.0.0 with "+tool)
+			p.sh("cd repo; tesd publish --upload --push", "@2.0.0 with "+tool)
 			p.sh("cd user; . ./judge.sh", "reef with kelp")
 		})
 	}

@@ -30,7 +30,7 @@ func (b bun) exists(ctx context.Context) (bool, error) {
 func (b bun) hooks() hookRunner {
 	return hookRunner{
 		nodePackage: b.nodePackage,
-		runScript:   []string{"bun", "run"},
+		runScript:   []string{"bun", "run", "--if-present"},
 		runOnly: func(name string) []string { // Bun has no flag for this, but it can run a shell as it runs a script
 			return append([]string{"bun", "run"}, shell(b.Manifest.Str("scripts", name))...)
 		},
@@ -56,7 +56,7 @@ func (b bun) pack(ctx context.Context, dir string, o packing) error {
 	if err := b.hooks().beforePacking(ctx, o, "prepublishOnly"); err != nil {
 		return err
 	}
-	return b.run(ctx, o.run, command{dir: b.Dir, args: []string{"bun", "pm", "pack", "--destination=" + dir}})
+	return b.run(ctx, o.run, command{name: "bun pm pack", dir: b.Dir, args: []string{"bun", "pm", "pack", "--destination=" + dir}})
 }
 
 func (b bun) upload(ctx context.Context, files []string, o Options) error {

@@ -10,7 +10,7 @@ import (
 type hookRunner struct {
 	nodePackage
 
-	// runScript is the command that takes the name of a script.
+	// runScript is the command that takes the name of a script. An earlier hook may have removed that script.
 	runScript []string
 
 	// runOnly is set if runScript also runs the scripts preNAME and postNAME, and returns a command that does not. That

@@ -60,8 +60,8 @@ func (n npm) exists(ctx context.Context) (bool, error) {
 func (n npm) hooks() hookRunner {
 	return hookRunner{
 		nodePackage: n.nodePackage,
-		runScript:   []string{"npm", "run"},
-		runOnly:     func(name string) []string { return []string{"npm", "run", "--ignore-scripts", name} },
+		runScript:   []string{"npm", "run", "--if-present"},
+		runOnly:     func(name string) []string { return []string{"npm", "run", "--if-present", "--ignore-scripts", name} },
 		disabled:    n.ignoresScripts("npm"),
 	}
 }

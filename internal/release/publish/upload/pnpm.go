@@ -33,9 +33,9 @@ func (p pnpm) hooks() hookRunner {
 	const noInstall = "--config.verify-deps-before-run=false"
 	return hookRunner{
 		nodePackage: p.nodePackage,
-		runScript:   []string{"pnpm", noInstall, "run"},
+		runScript:   []string{"pnpm", noInstall, "run", "--if-present"},
 		runOnly: func(name string) []string {
-			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", name}
+			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", "--if-present", name}
 		},
 		disabled: p.ignoresScripts("pnpm"),
 	}

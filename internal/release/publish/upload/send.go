@@ -55,13 +55,6 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	if p.Script != "" {
 		return b.runScript(ctx, p, o)
 	}
-	if p.artifacts != nil && p.artifacts[0].folder == "" {
-		cleanUp, err := b.packLate(ctx, p, o)
-		defer cleanUp()
-		if err != nil {
-			return err
-		}
-	}
 	uploaded := false
 	for _, a := range p.artifacts {
 		sent, err := b.sendPatiently(ctx, a, o)
