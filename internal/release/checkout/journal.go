@@ -3,6 +3,7 @@ package checkout
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -26,30 +28,37 @@ import (
 //
 // The files that tesd writes are known by their content. Those that prepare and git hooks write are known by their
 // modification time, which lies between that of the journal and that of a heartbeat.
-type Journal struct {
-	checkout    *Checkout
-	reservation string // the id of the reservation that the run holds, if any
-}
+type Journal struct{ checkout *Checkout }
 
 // Journal returns the journal of the work tree.
 func (c *Checkout) Journal() Journal { return Journal{checkout: c} }
 
-// For returns the journal of a run that holds the reservation with an id.
-func (j Journal) For(reservation string) Journal {
-	j.reservation = reservation
-	return j
+// runsVariable lists the ids of the runs that a process belongs to, innermost first, separated by spaces.
+const runsVariable = "_TESD_RUNS"
+
+// AsNewRun returns an environment that gives this process an id of its own. Every script and hook must inherit it, so that
+// [Journal.Begin] can recognize a run that one of them starts.
+func AsNewRun(environ []string) []string {
+	outer := ""
+	for _, pair := range environ {
+		if value, ok := strings.CutPrefix(pair, runsVariable+"="); ok {
+			outer = value
+		}
+	}
+	return append(slices.Clip(environ), runsVariable+"="+rand.Text()+" "+outer)
 }
 
-// EnclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
-const EnclosingVariable = "_TESD_RELEASES"
+// ErrNested means that a script or a hook of the run that has locked the work tree has started another run.
+var ErrNested = errors.New("this command runs inside the release of this checkout")
 
 // The files of a journal.
 const (
+	journalHolder    = "holder" // has the id of the run that holds the lock
 	journalEdits     = "edits.json"
 	journalHeartbeat = "heartbeat"
 	journalDiscarded = "discarded" // keeps the files that were undone without knowing their content
 	journalAside     = "untracked" // keeps the untracked files while a rerun uploads
-	journalBare      = "bare"      // has the last commit that this clone has released without any upload
+	journalNoUpload  = "no-upload" // has the last commit that this clone has released without any upload
 )
 
 const (
@@ -60,8 +69,6 @@ const (
 type journalRecord struct {
 	Source string            `json:"source"` // the commit that was edited
 	Files  map[string]string `json:"files"`  // digests of the new contents, by path
-
-	Release string `json:"release,omitempty"` // the id of the reservation
 }
 
 func (j Journal) path(name string) string { return filepath.Join(j.checkout.Repo.GitDir, "tesd", name) }
@@ -73,17 +80,32 @@ func (j Journal) Lock() (unlock func(), err error) {
 	if err := os.MkdirAll(j.path(""), 0o777); err != nil {
 		return nil, err
 	}
-	if unlock, err = lockedfile.MutexAt(j.path("lock")).Lock(); err != nil {
+	release, err := lockedfile.MutexAt(j.path("lock")).Lock()
+	if err != nil {
 		return nil, err
 	}
-	return sync.OnceFunc(unlock), nil
+	own, _ := j.runs()
+	if err := os.WriteFile(j.path(journalHolder), []byte(own), 0o666); err != nil {
+		release()
+		return nil, err
+	}
+	return sync.OnceFunc(func() {
+		os.Remove(j.path(journalHolder)) // the next holder overwrites what remains
+		release()
+	}), nil
 }
 
-// Begin is [Journal.Lock] for the start of a run: it also undoes the edits of a run that was killed.
+// runs returns the id of this run, and those of the runs that it runs inside.
+func (j Journal) runs() (own string, outer []string) {
+	own, rest, _ := strings.Cut(j.checkout.Repo.Getenv(runsVariable), " ")
+	return own, strings.Fields(rest)
+}
+
+// Begin is [Journal.Lock] for the start of a run: it also undoes the edits of a run that was killed. The error
+// can match [ErrNested].
 func (j Journal) Begin(ctx context.Context) (unlock func(), err error) {
 	if j.isNested() {
-		return nil, plan.Conflictf("this command runs inside the release of this checkout, so nothing was reserved; " +
-			"check whether a publish hook calls the release script again")
+		return nil, fmt.Errorf("%w, %w", ErrNested, plan.Conflictf("so nothing was reserved; check whether a publish hook calls the release script again"))
 	}
 	if unlock, err = j.Lock(); err != nil {
 		return nil, err
@@ -95,15 +117,12 @@ func (j Journal) Begin(ctx context.Context) (unlock func(), err error) {
 	return unlock, nil
 }
 
-// isNested reports whether this process runs inside the release that is editing the work tree. That release keeps the lock
-// until this process has ended.
+// isNested reports whether this process runs inside the run that holds the lock. That run keeps the lock until this process
+// has ended.
 func (j Journal) isNested() bool {
-	var record journalRecord
-	text, _ := os.ReadFile(j.path(journalEdits)) // usually missing
-	if json.Unmarshal(text, &record) != nil || record.Release == "" {
-		return false
-	}
-	return strings.Contains(j.checkout.Repo.Getenv(EnclosingVariable), record.Release)
+	holder, _ := os.ReadFile(j.path(journalHolder)) // usually missing
+	_, outer := j.runs()
+	return slices.Contains(outer, string(holder))
 }
 
 // beat touches the heartbeat until stop is called.
@@ -173,7 +192,7 @@ func (j Journal) discard(ctx context.Context, record journalRecord, changes []gi
 	for _, c := range changes {
 		content, _ := os.ReadFile(filepath.Join(j.checkout.Repo.Root, c.Path)) // nil if deleted, as in a FileEdit
 		if record.Files[c.Path] != digest(content) && !strings.HasSuffix(c.Path, workspace.TempSuffix) {
-			if !prepared(c.Path) {
+			if isRepository := strings.HasSuffix(c.Path, "/"); isRepository || !prepared(c.Path) {
 				kept = append(kept, c.Path)
 				continue
 			}
@@ -260,15 +279,16 @@ func move(from, to string) error {
 	return os.Rename(from, to)
 }
 
-// NoteBareRelease remembers that this clone has released a commit with neither an upload nor a command.
-func (j Journal) NoteBareRelease(commit string) error {
-	return os.WriteFile(j.path(journalBare), []byte(commit), 0o666)
+// NoteNoUpload remembers that this clone has released a commit with neither an upload nor a command. It replaces the
+// earlier note, so an empty commit removes that.
+func (j Journal) NoteNoUpload(commit string) error {
+	return os.WriteFile(j.path(journalNoUpload), []byte(commit), 0o666)
 }
 
-// IsBareRelease reports whether a commit is the last one that was passed to [Journal.NoteBareRelease].
-func (j Journal) IsBareRelease(commit string) bool {
-	noted, err := os.ReadFile(j.path(journalBare))
-	return err == nil && string(noted) == commit
+// HadNoUpload reports whether a commit is the one that [Journal.NoteNoUpload] has noted.
+func (j Journal) HadNoUpload(commit string) bool {
+	noted, _ := os.ReadFile(j.path(journalNoUpload)) // usually missing
+	return commit != "" && string(noted) == commit
 }
 
 func (j Journal) clear() error {

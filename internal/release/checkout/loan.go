@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/checkout/git"
@@ -17,9 +18,9 @@ type Loan struct {
 	record  journalRecord
 }
 
-// Lend starts a loan of the work tree of a commit. It ends with [Loan.Return] or [Loan.Undo].
-func (j Journal) Lend(commit string) (*Loan, error) {
-	l := &Loan{journal: j, record: journalRecord{Source: commit, Files: make(map[string]string), Release: j.reservation}}
+// Borrow starts a loan of the work tree of a commit. It ends with [Loan.Return] or [Loan.Undo].
+func (j Journal) Borrow(commit string) (*Loan, error) {
+	l := &Loan{journal: j, record: journalRecord{Source: commit, Files: make(map[string]string)}}
 	return l, l.announce(nil)
 }
 
@@ -48,6 +49,48 @@ func (l *Loan) Write(files []workspace.FileEdit) error {
 
 // HasEdits reports whether the work tree has versions that its commit lacks.
 func (l *Loan) HasEdits() bool { return len(l.record.Files) > 0 }
+
+// Watch calls a function whose commands write files. If the run is killed later, the next one undoes those files too.
+func (l *Loan) Watch(write func() error) error {
+	defer l.journal.beat()()
+	return write()
+}
+
+// OtherChanges returns the tracked files that differ from the commit, although the loan has not written them.
+func (l *Loan) OtherChanges(ctx context.Context) (paths []string, err error) {
+	changes, err := l.journal.checkout.Repo.Status(ctx)
+	for _, c := range changes {
+		if !c.Untracked && l.record.Files[c.Path] == "" {
+			paths = append(paths, c.Path)
+		}
+	}
+	return paths, err
+}
+
+// Hide calls a function while the files that the loan has written have the content of the commit.
+func (l *Loan) Hide(ctx context.Context, use func() error) error {
+	root := l.journal.checkout.Repo.Root
+	contents := make(map[string][]byte)
+	var changes []git.Change
+	for name := range l.record.Files {
+		content, err := os.ReadFile(filepath.Join(root, name))
+		if err != nil {
+			return err
+		}
+		contents[name] = content
+		changes = append(changes, git.Change{Path: name})
+	}
+	err := l.journal.checkout.Repo.Discard(ctx, changes)
+	if err == nil {
+		err = use()
+	}
+	for name, content := range contents {
+		if writeErr := os.WriteFile(filepath.Join(root, name), content, 0o666); writeErr != nil {
+			return errors.Join(err, writeErr)
+		}
+	}
+	return err
+}
 
 // Return restores the files that the loan has written. It keeps whatever else the commands of the run have written.
 func (l *Loan) Return(ctx context.Context) error {
@@ -78,15 +121,15 @@ func (j Journal) Commit(ctx context.Context, source string, e Edits, prepare Pre
 	return j.clear()
 }
 
-// Borrow is like [Journal.Commit], but restores the work tree also if use succeeds.
-func (j Journal) Borrow(ctx context.Context, source string, e Edits, prepare Prepare, use func(*Loan) error) error {
+// Try is like [Journal.Commit], but restores the work tree also if use succeeds.
+func (j Journal) Try(ctx context.Context, source string, e Edits, prepare Prepare, use func(*Loan) error) error {
 	undo, err := j.apply(ctx, source, e, prepare, use)
 	return errors.Join(err, undo())
 }
 
 // apply records edits, applies them, and calls use. The function undo restores the work tree, also after an error.
 func (j Journal) apply(ctx context.Context, source string, e Edits, prepare Prepare, use func(*Loan) error) (undo func() error, err error) {
-	l, err := j.Lend(source)
+	l, err := j.Borrow(source)
 	if err == nil {
 		err = l.announce(e.Files)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // build builds and packs the release commit before the remote or an index sees it, so that a mistake costs no version.
@@ -16,13 +17,8 @@ func (a *attempt) build(ctx context.Context) error {
 	if a.work.leftovers != nil {
 		a.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(a.work.leftovers))
 	}
-	commands := a.commands()
-	a.stage = &stage{journal: commands.journal}
-	err := a.stage.enter(commands, a.commit, a.work.leftovers)
-	if err == nil {
-		_, err = commands.buildAndPack(ctx, a.uploader, a.stage.hasEdits())
-	}
-	if err != nil {
+	a.stage = &stage{checkout: a.checkout, aside: a.work.leftovers}
+	if _, err := a.stage.build(ctx, a.commands(), a.commit); err != nil {
 		return errors.Join(err, a.dropCommit(ctx))
 	}
 	return nil
@@ -31,56 +27,107 @@ func (a *attempt) build(ctx context.Context) error {
 // A stage is the work tree from the build until the last upload. It has only the release commit and what is built from it,
 // except that the manifests which keep a placeholder have their real versions.
 //
-// The methods that end a stage can be called more than once, and on a nil stage.
+// A stage ends with leave or undo. These can be called more than once. A nil stage is one that has ended.
 type stage struct {
-	journal  checkout.Journal
+	checkout *checkout.Checkout
+	aside    []string // the untracked files that are out of the way meanwhile
+
 	loan     *checkout.Loan // nil once it has ended
-	hasAside bool           // untracked files are set aside
+	position string         // of HEAD, as the run has left it
 }
 
-// enter sets some untracked files aside, and fills in the placeholders.
-func (s *stage) enter(c commands, commit string, untracked []string) error {
-	s.hasAside = untracked != nil
-	if err := s.journal.SetAside(untracked); err != nil {
-		return err
+// errHeadMoved ends a run whose work tree a person has used during the build. Undoing anything would then destroy their work.
+var errHeadMoved = errors.New("HEAD has moved during the build, so nothing was uploaded, and the release commit was not taken back")
+
+// build starts the stage at a commit, which must be HEAD, and builds and packs it.
+func (s *stage) build(ctx context.Context, c commands, commit string) (archives []upload.Archive, err error) {
+	journal := s.checkout.Journal()
+	if err := journal.SetAside(s.aside); err != nil {
+		return nil, err
 	}
-	loan, err := s.journal.Lend(commit)
+	if s.position, err = s.checkout.Repo.Position(ctx); err != nil {
+		return nil, err
+	}
+	if s.loan, err = journal.Borrow(commit); err != nil {
+		return nil, err
+	}
+	err = s.loan.Watch(func() (err error) {
+		archives, err = c.buildAndPack(ctx, s.loan)
+		return err
+	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	s.loan = loan
-	return c.fillPlaceholders(loan)
+	if s.hasHeadMoved(ctx) {
+		return nil, errors.New("the build may have used other files than the release has")
+	}
+	return archives, s.warnOfChanges(ctx, c)
+}
+
+// warnOfChanges names the tracked files that the build has changed.
+func (s *stage) warnOfChanges(ctx context.Context, c commands) error {
+	if !hasUploads(c.uploader, c.plan) {
+		return nil
+	}
+	changed, err := s.loan.OtherChanges(ctx)
+	if changed != nil {
+		s.checkout.Logf("%s changed during the build, so the upload may differ from its tag; change tracked files in prepare", phrase.List(changed))
+	}
+	return err
+}
+
+func (s *stage) isOpen() bool { return s != nil && s.loan != nil }
+
+func (s *stage) hasHeadMoved(ctx context.Context) bool {
+	now, err := s.checkout.Repo.Position(context.WithoutCancel(ctx))
+	return err != nil || now != s.position
+}
+
+// followHead accepts that the run has moved HEAD to another commit with the same tree.
+func (s *stage) followHead(ctx context.Context) (err error) {
+	if s.isOpen() {
+		s.position, err = s.checkout.Repo.Position(ctx)
+	}
+	return err
 }
 
 // hasEdits reports whether the manifests have versions that the release commit lacks.
-func (s *stage) hasEdits() bool { return s.loan != nil && s.loan.HasEdits() }
+func (s *stage) hasEdits() bool { return s.isOpen() && s.loan.HasEdits() }
 
-// returnLoan restores the placeholders.
-func (s *stage) returnLoan(ctx context.Context) error {
-	loan := s.loan
-	if loan == nil {
+// hideEdits calls a function while the manifests have their placeholders, because a hook of git may insist on that.
+func (s *stage) hideEdits(ctx context.Context, push func() error) error {
+	if !s.hasEdits() {
+		return push()
+	}
+	return s.loan.Hide(ctx, push)
+}
+
+// restorePlaceholders ends the loan, but keeps what was built.
+func (s *stage) restorePlaceholders(ctx context.Context) error {
+	if !s.isOpen() {
 		return nil
 	}
-	s.loan = nil
-	return loan.Return(ctx)
+	defer func() { s.loan = nil }()
+	return s.loan.Return(ctx)
 }
 
 // leave restores the placeholders and the untracked files. What was built stays.
 func (s *stage) leave(ctx context.Context) error {
-	if s == nil {
-		return nil
-	}
-	err := s.returnLoan(ctx)
-	if s.hasAside {
-		s.hasAside = false
-		err = errors.Join(err, s.journal.PutBack())
+	err := s.restorePlaceholders(ctx)
+	if s != nil && s.aside != nil {
+		s.aside = nil
+		err = errors.Join(err, s.checkout.Journal().PutBack())
 	}
 	return err
 }
 
 // undo is like leave, but also removes what was built, unless git ignores it. The next run then finds a clean work tree.
 func (s *stage) undo(ctx context.Context) (err error) {
-	if s != nil && s.loan != nil {
+	switch {
+	case !s.isOpen():
+	case s.hasHeadMoved(ctx):
+		err = errHeadMoved
+	default:
 		err = s.loan.Undo(ctx)
 		s.loan = nil
 	}

@@ -2,10 +2,7 @@ package publish
 
 import (
 	"context"
-	"crypto/rand"
-	"fmt"
 	"os/exec"
-	"slices"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/release/checkout"
@@ -15,67 +12,66 @@ import (
 
 // commands starts the scripts and the package managers for one plan.
 type commands struct {
-	runner   Runner
+	uploader uploader
 	root     string
 	plan     *plan.Plan
-	journal  checkout.Journal        // recognizes a "tesd publish" that one of the commands starts
-	reserved *client.ReserveResponse // nil if the job reserves nothing
-	env      []string                // additional variables
+	reserved *client.ReserveResponse
 }
 
 func (a *attempt) commands() commands {
-	return commands{runner: a.uploader, root: a.checkout.Root, plan: a.decision.Plan, journal: a.journal(), reserved: &a.reservation.response}
+	return commands{uploader: a.uploader, root: a.checkout.Root, plan: a.decision.Plan, reserved: &a.reservation.response}
 }
 
-// unreserved returns the commands of a job that reserves nothing. The job counts as the release with the number 0, so that
-// a hook which calls "tesd publish" gets an error instead of waiting for the work tree forever.
-func unreserved(c *checkout.Checkout, runner Runner, p *plan.Plan) commands {
-	id := rand.Text()
-	enclosing := fmt.Sprintf("%s=0:%s %s", checkout.EnclosingVariable, id, c.Repo.Getenv(checkout.EnclosingVariable))
-	return commands{runner: runner, root: c.Root, plan: p, journal: c.Journal().For(id), env: []string{enclosing}}
+// unreserved returns the commands of a job that reserves nothing.
+func unreserved(c *checkout.Checkout, u uploader, p *plan.Plan) commands {
+	return commands{uploader: u, root: c.Root, plan: p, reserved: &client.ReserveResponse{Reserved: changesOf(p)}}
 }
 
 // prepare returns the function that runs the setting "prepare".
 func (c commands) prepare(ctx context.Context) checkout.Prepare {
 	return func(script string, env []string) error {
-		return inStep("prepare", "", c.runner.Prepare(ctx, c.root, script, slices.Concat(env, c.env), c.reserved))
+		return inStep("prepare", "", c.uploader.Prepare(ctx, c.root, script, env, c.reserved))
 	}
 }
 
-// fillPlaceholders gives the manifests that keep a placeholder their real versions, for the time of a loan.
-func (c commands) fillPlaceholders(loan *checkout.Loan) error {
-	if !hasUploads(c.runner, c.plan) {
-		return nil
+// buildAndPack gives the manifests that keep a placeholder their real versions, runs the build script, and lets the uploader
+// pack and inspect the packages.
+func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) ([]upload.Archive, error) {
+	if hasUploads(c.uploader, c.plan) {
+		files, err := checkout.PlaceholderEdits(c.plan)
+		if err != nil {
+			return nil, err
+		}
+		if err := loan.Write(files); err != nil {
+			return nil, err
+		}
 	}
-	files, err := checkout.PlaceholderEdits(c.plan)
-	if err != nil {
-		return err
+	if err := c.build(ctx); err != nil {
+		return nil, err
 	}
-	return loan.Write(files)
+	return c.uploader.pack(ctx, c, loan.HasEdits())
 }
 
-// buildAndPack runs the build script, and then lets the uploader pack and inspect the packages. uncommitted is set if the
-// work tree has versions that HEAD lacks.
-func (c commands) buildAndPack(ctx context.Context, u uploader, uncommitted bool) ([]upload.Archive, error) {
-	env := slices.Concat(checkout.ScriptEnv(c.plan), c.env)
-	if err := c.runner.Build(ctx, c.root, env, c.reserved); err != nil {
-		return nil, inStep("build", "", err)
-	}
-	return u.pack(ctx, c, uncommitted)
+func (c commands) build(ctx context.Context) error {
+	return inStep("build", "", c.uploader.Build(ctx, c.root, checkout.ScriptEnv(c.plan), c.reserved))
 }
 
 // run runs a package manager for a package, or for several if p is nil.
 func (c commands) run(ctx context.Context, p *upload.Package, cmd *exec.Cmd) error {
-	cmd.Env = slices.Concat(cmd.Env, c.env)
-	for _, r := range c.plan.Releases {
-		if p != nil && r.EntityID == p.ID {
-			return c.runner.Run(ctx, cmd, r, c.reserved)
-		}
-	}
-	return c.runner.Run(ctx, cmd, nil, c.reserved)
+	return c.uploader.Run(ctx, cmd, c.releaseOf(p), c.reserved)
 }
 
 // runFor returns [commands.run] for one package.
 func (c commands) runFor(p *upload.Package) func(context.Context, *exec.Cmd) error {
 	return func(ctx context.Context, cmd *exec.Cmd) error { return c.run(ctx, p, cmd) }
+}
+
+// releaseOf returns the release of a package, or nil if p is nil.
+func (c commands) releaseOf(p *upload.Package) *plan.Release {
+	for _, r := range c.plan.Releases {
+		if p != nil && r.EntityID == p.ID {
+			return r
+		}
+	}
+	return nil
 }

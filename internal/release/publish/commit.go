@@ -74,12 +74,16 @@ func (a *attempt) moveTo(ctx context.Context, commit string) error {
 		a.checkout.Logf("replacing the release commit %.7s with %.7s, which another run has pushed", head, commit)
 	}
 	a.commit = commit
-	return a.checkout.Repo.MoveTo(ctx, commit)
+	if err := a.checkout.Repo.MoveTo(ctx, commit); err != nil {
+		return err
+	}
+	return a.stage.followHead(ctx)
 }
 
 // dropCommit takes back a release commit that this run has made, but cannot release, and what it has built from it.
 func (a *attempt) dropCommit(ctx context.Context) error {
 	if err := a.stage.undo(ctx); err != nil {
+		a.reservation.keepsVersions = true // the commit stays, as if the run had been killed
 		return err
 	}
 	return a.checkout.Repo.MoveTo(context.WithoutCancel(ctx), a.decision.head())
@@ -95,7 +99,7 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = a.journal().Commit(ctx, d.source(), edits, a.commands().prepare(ctx), func() (err error) {
+	err = a.checkout.Journal().Commit(ctx, d.source(), edits, a.commands().prepare(ctx), func() (err error) {
 		if edits.Optional {
 			if changes, err := c.Repo.Status(ctx); err != nil || len(changes) == 0 { // prepare has changed nothing either
 				a.commit = d.source()
@@ -109,10 +113,6 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 		return err
 	}
 	return listOtherFiles(ctx, c, edits, git.Commit{ID: a.commit, Parents: []string{d.source()}})
-}
-
-func (a *attempt) journal() checkout.Journal {
-	return a.checkout.Journal().For(a.reservation.response.TransactionID)
 }
 
 // listOtherFiles names the files of a new commit that prepare, a hook or a person has changed.
@@ -135,7 +135,11 @@ func listOtherFiles(ctx context.Context, c *checkout.Checkout, edits checkout.Ed
 
 // sendCommit delivers the release commit. If another run of the release was faster, this run continues with that commit.
 func (a *attempt) sendCommit(ctx context.Context) error {
-	sent, err := a.delivery.sendCommit(ctx, a.decision, a.reservation, a.commit)
+	var sent string
+	err := a.stage.hideEdits(ctx, func() (err error) {
+		sent, err = a.delivery.sendCommit(ctx, a.decision, a.reservation, a.commit)
+		return err
+	})
 	if errors.Is(err, errDone) {
 		return cmp.Or(a.dropCommit(ctx), err)
 	} else if err != nil {

@@ -25,6 +25,8 @@ type situation struct {
 
 	// hasOldMark is set if tesd 0.3 has started to upload HEAD. Its marks do not say which versions.
 	hasOldMark bool
+
+	tip string // of the remote branch; empty if unknown
 }
 
 func (s *situation) head() string { return s.project.History.Head() }
@@ -152,7 +154,7 @@ func (p planner) readProject(ctx context.Context, remote *git.Remote) (*situatio
 		return nil, err
 	}
 	isOldMark := func(t plan.Trace) bool { return t.Commit == pr.History.Head() && t.Versions == nil }
-	return &situation{project: pr, releases: slices.Concat(traced, reserved), hasOldMark: slices.ContainsFunc(traces, isOldMark)}, nil
+	return &situation{project: pr, releases: slices.Concat(traced, reserved), hasOldMark: slices.ContainsFunc(traces, isOldMark), tip: tip}, nil
 }
 
 // findOrphans marks the uploads of the failed releases whose source has left the branch, because of a force-push. tip is

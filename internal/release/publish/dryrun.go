@@ -27,7 +27,10 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 		return nil, err
 	}
 	unlock, err := c.Journal().Begin(ctx)
-	if err != nil {
+	if errors.Is(err, checkout.ErrNested) { // as in a pre-push hook, which must not stop the release
+		c.Logf("skipping the dry run, because %v", checkout.ErrNested)
+		return &Rehearsal{Plan: plan.Nothing()}, nil
+	} else if err != nil {
 		return nil, err
 	}
 	defer unlock()
@@ -42,9 +45,11 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	}
 	rehearsal := &Rehearsal{Plan: d.released()}
 	if len(d.Releases) == 0 || d.state.isOver() {
-		return rehearsal, nil
-	}
-	if err := r.check(ctx, d); err != nil {
+		if d, err = r.findBacklog(ctx, d.situation); err != nil || d == nil {
+			return rehearsal, err
+		}
+		rehearsal.Plan = d.Plan
+	} else if err := r.check(ctx, d); err != nil {
 		return nil, err
 	}
 	if rehearsal.Archives, err = r.build(ctx, d); err != nil {
@@ -90,6 +95,19 @@ func (r *rehearser) decide(ctx context.Context) (*decision, error) {
 	return p.decide(ctx, s)
 }
 
+// findBacklog returns the release of HEAD if a real run would make up for its upload, and otherwise nil.
+func (r *rehearser) findBacklog(ctx context.Context, s *situation) (*decision, error) {
+	m := managersToMakeUp(r.options, r.uploader)
+	if m == nil {
+		return nil, nil
+	}
+	b, err := findBacklog(ctx, newPlanner(r.checkout, r.options, r.ledger), m, s)
+	if b == nil {
+		return nil, err
+	}
+	return b.decision, nil
+}
+
 // check is [attempt.check] without the refusals that depend on the branch or on credentials.
 func (r *rehearser) check(ctx context.Context, d *decision) error {
 	if err := cmp.Or(r.ledger.checkOwners(ctx, d.project, d.ids()), d.checkInstallable(), d.checkTags()); err != nil {
@@ -117,21 +135,14 @@ func (r *rehearser) build(ctx context.Context, d *decision) (archives []upload.A
 		return nil, err
 	}
 	commands := unreserved(r.checkout, r.uploader, d.Plan)
-	use := func(loan *checkout.Loan) (err error) {
-		if err := commands.fillPlaceholders(loan); err != nil {
-			return err
-		}
-		archives, err = commands.buildAndPack(ctx, r.uploader, edits.Needed || loan.HasEdits())
+	if !edits.Needed {
+		s := &stage{checkout: r.checkout}
+		archives, err = s.build(ctx, commands, d.head())
+		return archives, errors.Join(err, s.undo(ctx))
+	}
+	err = r.checkout.Journal().Try(ctx, d.head(), edits, commands.prepare(ctx), func(loan *checkout.Loan) (err error) {
+		archives, err = commands.buildAndPack(ctx, loan)
 		return err
-	}
-	if edits.Needed {
-		err = commands.journal.Borrow(ctx, d.head(), edits, commands.prepare(ctx), use)
-		return archives, err
-	}
-	loan, err := commands.journal.Lend(d.head())
-	if err != nil {
-		return nil, err
-	}
-	err = use(loan)
-	return archives, errors.Join(err, loan.Undo(ctx))
+	})
+	return archives, err
 }

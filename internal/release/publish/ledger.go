@@ -190,7 +190,7 @@ func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveRe
 	default:
 		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
-	response.Reserved = d.changes()
+	response.Reserved = changesOf(d.Plan)
 	if d.earlier.isOnlyInGit() { // with the date of the trace, the run can build the same files
 		response.Timestamp = d.earlier.time.UnixMilli()
 	}
@@ -206,7 +206,7 @@ func (l *clusterLedger) restore(d *decision) *reservation {
 	}
 	l.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
 	r := &reservation{registry: l.registry, logf: l.checkout.Logf, response: client.ReserveResponse{
-		Reservation: earlier.number(), Timestamp: cmp.Or(earlier.time, l.now).UnixMilli(), Reserved: d.changes(), Replayed: true,
+		Reservation: earlier.number(), Timestamp: cmp.Or(earlier.time, l.now).UnixMilli(), Reserved: changesOf(d.Plan), Replayed: true,
 	}}
 	if earlier.reservation != nil {
 		r.response.TransactionID = earlier.reservation.TransactionID
@@ -241,9 +241,9 @@ func (d *decision) releasesByID() []*plan.Release {
 	return slices.SortedFunc(slices.Values(d.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
 }
 
-// changes returns the releases as the command sees them: dependencies first, and with the old versions of this branch.
-func (d *decision) changes() (changes []client.Change) {
-	for _, r := range d.Releases {
+// changesOf returns the releases as a command sees them: dependencies first, and with the old versions of this branch.
+func changesOf(p *plan.Plan) (changes []client.Change) {
+	for _, r := range p.Releases {
 		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
 	}
 	return changes

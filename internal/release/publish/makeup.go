@@ -3,11 +3,14 @@ package publish
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/upload"
 )
@@ -25,15 +28,12 @@ const (
 )
 
 // uploadHistoryOf asks the cluster, the marks and the journal about a finished release.
-func (a *attempt) uploadHistoryOf(s *situation, r *knownRelease) uploadHistory {
+func uploadHistoryOf(c *checkout.Checkout, s *situation, r *knownRelease) uploadHistory {
 	if len(r.uploads) > 0 {
 		return hadUploads
 	}
 	history := uploadsUnknown
-	for _, mark := range s.project.Marks {
-		if mark.Source != r.source || mark.Command != r.command {
-			continue
-		}
+	for _, mark := range s.marksOf(r) {
 		if mark.HasUploads {
 			return hadUploads
 		}
@@ -41,7 +41,7 @@ func (a *attempt) uploadHistoryOf(s *situation, r *knownRelease) uploadHistory {
 	}
 	// A person can commit a release whose command has failed, but only tesd gives its command line as the reason.
 	finishedByTesd := r.isReserved() && !r.isLegacy() && isPublish(r.reservation.Reason)
-	if finishedByTesd || a.checkout.Journal().IsBareRelease(r.commit) {
+	if finishedByTesd || c.Journal().HadNoUpload(r.commit) {
 		return hadNoUploads
 	}
 	return history
@@ -59,107 +59,182 @@ func (s *situation) finishedRelease(headTree string) *knownRelease {
 	return nil
 }
 
-// makeUp uploads what the indexes lack of the release of HEAD, if the run has had nothing else to upload.
+// marksOf returns the marks of a release.
+func (s *situation) marksOf(r *knownRelease) []plan.Trace {
+	return slices.DeleteFunc(slices.Clone(s.project.Marks), func(mark plan.Trace) bool { return mark.Source != r.source || mark.Command != r.command })
+}
+
+// isReverted reports whether somebody has withdrawn a release, in the cluster or on the remote branch.
+func (s *situation) isReverted(ctx context.Context, repo *git.Repo, r *knownRelease) (reverted bool, err error) {
+	for p, v := range r.versions {
+		reverted = reverted || p.Ledger.Get(v).Is(plan.Reverted)
+	}
+	if reverted || s.tip == "" {
+		return reverted, nil
+	}
+	err = repo.Log(ctx, s.head()+".."+s.tip, -1, func(later git.Commit) {
+		reverted = reverted || strings.Contains(later.Message, "reverts commit "+s.head())
+	})
+	return reverted, err
+}
+
+// managersToMakeUp returns the uploader of a run if it is to make up for a forgotten upload, and otherwise nil.
+func managersToMakeUp(o Options, u uploader) *packageManagers {
+	if managers, ok := u.(*packageManagers); ok && o.MakeUp {
+		return managers
+	}
+	return nil
+}
+
+// A backlog is a release that was finished without an upload.
+type backlog struct {
+	*decision
+	missing  []*upload.Package // what the indexes lack
+	scripted []*upload.Package // the packages with a command of their own, whose index tesd cannot ask
+}
+
+// findBacklog returns the release of HEAD if it was finished without an upload, and if an index may lack a part of it.
+// Otherwise it returns nil.
+func findBacklog(ctx context.Context, p planner, m *packageManagers, s *situation) (*backlog, error) {
+	c := p.checkout
+	if s.head() == "" {
+		return nil, nil
+	}
+	r := s.finishedRelease(c.Repo.Tree(ctx, s.head()))
+	if r == nil {
+		return nil, nil
+	}
+	history := uploadHistoryOf(c, s, r)
+	if history == hadUploads {
+		return nil, nil
+	}
+	if reverted, err := s.isReverted(ctx, c.Repo, r); reverted || err != nil {
+		return nil, err
+	}
+	d, err := p.decide(ctx, s.asRestoring(r))
+	if err != nil {
+		return nil, err
+	}
+	if err := m.openBatch(m.uploadsOf(d.Plan)); err != nil {
+		return nil, err
+	}
+	b := &backlog{decision: d}
+	unanswered := b.lookUp(ctx, m.batch)
+	switch {
+	case history == uploadsUnknown && b.missing != nil:
+		return nil, plan.Conflictf("the index lacks %s, but tesd cannot tell whether this release has had an upload or a command, so nothing was uploaded.\n"+
+			"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.", phrase.List(b.missing))
+	case history == uploadsUnknown && unanswered != nil: // probably the ordinary rerun of a job that has uploaded everything
+		c.Logf("cannot tell whether this release was uploaded, so nothing is uploaded now: %v", unanswered)
+		return nil, nil
+	case unanswered != nil:
+		return nil, plan.Conflictf("this commit was released without an upload, but tesd cannot tell what the index lacks, so nothing was uploaded.\n%v", unanswered)
+	case history == uploadsUnknown, b.missing == nil && b.scripted == nil:
+		return nil, nil
+	case b.missing != nil:
+		c.Logf("this commit was released without an upload, and the index lacks %s", phrase.List(b.missing))
+	}
+	return b, nil
+}
+
+// lookUp fills in the lists of the backlog. Its error says which indexes have not answered.
+func (b *backlog) lookUp(ctx context.Context, batch *upload.Batch) error {
+	var errs []error
+	for _, listing := range batch.LookUp(ctx) {
+		switch p := listing.Package; {
+		case p.Script != "":
+			b.scripted = append(b.scripted, p)
+		case listing.Err != nil:
+			errs = append(errs, fmt.Errorf("%s: %w", p, listing.Err))
+		case listing.Missing:
+			b.missing = append(b.missing, p)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// leavesUploadsToMakeUp reports whether the run restores a release for whose uploads [attempt.makeUp] is responsible.
+func (a *attempt) leavesUploadsToMakeUp() bool {
+	d := a.decision
+	return a.lateUploader != nil && d.state == stateRestoring && uploadHistoryOf(a.checkout, d.situation, d.earlier) != hadUploads
+}
+
+// makeUp uploads the backlog, if the run has had nothing else to upload.
 func (a *attempt) makeUp(ctx context.Context) error {
-	managers, ok := a.uploader.(*packageManagers)
-	if d := a.decision; !ok || !a.makesUp || d == nil || len(d.Releases) > 0 && d.state != stateRestoring {
+	if a.lateUploader == nil || a.decision == nil {
+		return nil
+	}
+	if len(a.decision.Releases) > 0 && !a.leavesUploadsToMakeUp() {
 		return nil
 	}
 	if err := a.lock(ctx); err != nil {
 		return err
 	}
 	defer a.unlock()
-	s, err := a.situationOfHead(ctx)
-	if err != nil || s.head() == "" {
-		return err
-	}
-	r := s.finishedRelease(a.checkout.Repo.Tree(ctx, s.head()))
-	if r == nil || r.isReverted() {
-		return nil
-	}
-	history := a.uploadHistoryOf(s, r)
-	if history == hadUploads {
-		return nil
-	}
-	d, err := a.planner.decide(ctx, s.asRestoring(r))
-	if err != nil {
-		return err
-	}
-	missing, unknown, err := managers.lookUp(ctx, d.Plan)
-	switch {
-	case err != nil:
-		return err
-	case history == uploadsUnknown && missing != nil:
-		return plan.Conflictf("the index lacks %s, but tesd cannot tell whether a command has published this release, so nothing was uploaded.\n"+
-			"Run the command in the clone that has made the release, or upload the packages from this commit without tesd.", phrase.List(missing))
-	case history == uploadsUnknown:
-		return nil
-	case unknown != nil:
-		return plan.Conflictf("this commit was released without an upload, but tesd cannot tell what the index lacks, so nothing was uploaded.\n"+
-			"%s\nRun the command again once the index answers, or upload the packages from this commit without tesd.", strings.Join(unknown, "\n"))
-	case missing == nil:
-		return nil
-	}
-	return a.uploadMissing(ctx, managers, d, missing)
-}
-
-// situationOfHead returns the situation of the attempt, or reads it again if the attempt has moved HEAD or created tags.
-func (a *attempt) situationOfHead(ctx context.Context) (*situation, error) {
-	if a.commit == "" && a.tagged == nil {
-		return a.situation, nil
-	}
-	return a.planner.read(ctx, a.remote)
-}
-
-// isReverted reports whether somebody has withdrawn a version of the release.
-func (r *knownRelease) isReverted() bool {
-	for p, v := range r.versions {
-		if p.Ledger.Get(v).Is(plan.Reverted) {
-			return true
+	s := a.situation
+	if hasChangedClone := a.commit != "" || a.tagged != nil; hasChangedClone {
+		var err error
+		if s, err = a.planner.read(ctx, a.remote); err != nil {
+			return err
 		}
 	}
-	return false
-}
-
-// uploadMissing builds and packs a finished release, and uploads some of its packages.
-func (a *attempt) uploadMissing(ctx context.Context, m *packageManagers, d *decision, missing []*upload.Package) error {
-	c := a.checkout
-	if err := errors.Join(c.RequireClean(ctx), m.Check(ctx, c.Root, d.Releases), m.batch.Check(ctx)); err != nil {
+	b, err := findBacklog(ctx, a.planner, a.lateUploader, s)
+	if b == nil {
 		return err
 	}
-	c.Logf("this commit was released without an upload, so the index lacks %s", phrase.List(missing))
-	commands := unreserved(c, m, d.Plan)
-	s := &stage{journal: commands.journal}
-	err := s.enter(commands, d.head(), nil)
-	if err == nil {
-		_, err = commands.buildAndPack(ctx, m, s.hasEdits())
+	if b.missing != nil {
+		if err := a.uploadBacklog(ctx, b); err != nil {
+			return err // nothing is noted yet, so that the next run makes up for the rest
+		}
+		a.noteBacklog(ctx, b)
 	}
-	if err != nil {
+	if b.scripted != nil {
+		return plan.Conflictf("this commit was released without an upload, but tesd cannot tell whether %s is published, because it has an upload command of its own.\n"+
+			"If it is not, run that command yourself.", phrase.List(b.scripted))
+	}
+	return nil
+}
+
+// uploadBacklog builds and packs the whole release, because a package may need the build of another one, and uploads what
+// is missing.
+func (a *attempt) uploadBacklog(ctx context.Context, b *backlog) error {
+	c, m := a.checkout, a.lateUploader
+	if err := errors.Join(c.RequireClean(ctx), m.Check(ctx, c.Root, b.Releases), m.batch.Check(ctx)); err != nil {
+		return err
+	}
+	commands := unreserved(c, m, b.Plan)
+	s := &stage{checkout: c}
+	if _, err := s.build(ctx, commands, b.head()); err != nil {
 		return errors.Join(err, s.undo(ctx))
 	}
-	uploaded := d.Only(func(r *plan.Release) bool {
-		return slices.ContainsFunc(missing, func(p *upload.Package) bool { return p.ID == r.EntityID })
-	})
-	err = m.batch.Each(ctx, func(p *upload.Package) error {
-		i := slices.IndexFunc(uploaded.Releases, func(r *plan.Release) bool { return r.EntityID == p.ID })
-		if i < 0 {
+	err := m.batch.Each(ctx, func(p *upload.Package) error {
+		if !slices.Contains(b.missing, p) {
 			return nil
 		}
-		return m.send(ctx, p, upload.Options{Backport: uploaded.Releases[i].Backport, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
+		return m.send(ctx, p, upload.Options{Backport: commands.releaseOf(p).Backport, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
 	})
-	if err = errors.Join(err, s.leave(ctx)); err != nil {
-		return err // the cluster learns nothing yet, so that the next run makes up for the rest
-	}
+	return errors.Join(err, s.leave(ctx))
+}
+
+// noteBacklog tells the result, and all that [uploadHistoryOf] asks, that a release has had its uploads.
+func (a *attempt) noteBacklog(ctx context.Context, b *backlog) {
+	uploaded := b.Only(func(r *plan.Release) bool {
+		return slices.ContainsFunc(b.missing, func(p *upload.Package) bool { return p.ID == r.EntityID })
+	})
 	a.hasMadeUp = true
-	for _, r := range uploaded.Releases {
-		if len(a.decision.Releases) == 0 { // otherwise the run reports the versions as its own
+	if len(a.decision.Releases) == 0 { // otherwise the run reports the versions as its own
+		for _, r := range uploaded.Releases {
 			a.completed = append(a.completed, Version{r.EntityID, r.NewVersion})
 		}
 	}
-	if err := a.ledger.addUploads(ctx, d.earlier, uploaded, m); err != nil {
-		c.Logf("the packages are uploaded, but the cluster does not know that: %v", err)
+	errs := []error{a.ledger.addUploads(ctx, b.earlier, uploaded, a.uploader), a.checkout.Journal().NoteNoUpload("")}
+	for _, mark := range b.marksOf(b.earlier) {
+		mark.HasUploads = true
+		errs = append(errs, a.delivery.sendMark(ctx, mark))
 	}
-	return nil
+	if err := errors.Join(errs...); err != nil {
+		a.checkout.Logf("the packages are uploaded, but that cannot be recorded: %v", err)
+	}
 }
 
 func (l *clusterLedger) addUploads(ctx context.Context, r *knownRelease, uploaded *plan.Plan, runner Runner) error {

@@ -33,7 +33,7 @@ func (a *attempt) markStart(ctx context.Context) error {
 	if a.uploadsWithoutTags() {
 		outcome = plan.Started
 	}
-	err := a.delivery.sendMark(ctx, a.trace(outcome))
+	err := a.stage.hideEdits(ctx, func() error { return a.delivery.sendMark(ctx, a.trace(outcome)) })
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -51,6 +51,9 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 	if a.commit, err = c.Repo.At(r.date()).CommitNothing(ctx, c.CommitMessage(a.decision.Plan, r.number())); err != nil {
 		return err
 	}
+	if err := a.stage.followHead(ctx); err != nil {
+		return err
+	}
 	return a.sendCommit(ctx)
 }
 
@@ -59,7 +62,7 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 func (a *attempt) markEnd(ctx context.Context) error {
 	d := a.decision
 	if d.state == stateNew && !hasUploads(a.uploader, d.Plan) {
-		a.journal().NoteBareRelease(a.commit) // without the note, makeUp says that it cannot tell
+		a.checkout.Journal().NoteNoUpload(a.commit) // without the note, a later --upload says that it cannot tell
 	}
 	continuesTrace := d.state == stateContinued && d.earlier.isOnlyInGit()
 	continuesWithoutTags := d.state == stateContinued && len(a.ownTags()) == 0 // the first run may have had uploads

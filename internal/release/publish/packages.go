@@ -3,7 +3,6 @@ package publish
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -102,21 +101,6 @@ func (m *packageManagers) pack(ctx context.Context, c commands, uncommitted bool
 func (m *packageManagers) close() {
 	os.RemoveAll(m.archives) // the system cleans up what remains
 	m.archives = ""
-}
-
-// lookUp returns the packages of a plan that their indexes lack, and the reasons why some cannot be looked up.
-func (m *packageManagers) lookUp(ctx context.Context, p *plan.Plan) (missing []*upload.Package, unknown []string, err error) {
-	if err := m.openBatch(m.uploadsOf(p)); err != nil {
-		return nil, nil, err
-	}
-	for _, listing := range m.batch.LookUp(ctx) {
-		if listing.Err != nil {
-			unknown = append(unknown, fmt.Sprintf("%s: %v", listing.Package, listing.Err))
-		} else if listing.Missing {
-			missing = append(missing, listing.Package)
-		}
-	}
-	return missing, unknown, ctx.Err()
 }
 
 // Command implements [Runner].

@@ -38,8 +38,8 @@ type Options struct {
 	HasBuild bool             // the user has said how the packages are built, if only that an earlier step does it
 }
 
-// A Runner runs the user's commands. root is that of the checkout. In reserved, Replayed is set for a rerun. reserved is nil
-// for a job that reserves nothing, such as a snapshot, and for the commit of a release pull request.
+// A Runner runs the user's commands. root is that of the checkout. In reserved, Replayed is set for a rerun. Its number is 0
+// for a job that reserves nothing, such as a dry run, and for the commit of a release pull request.
 type Runner interface {
 	// Check is the last chance to refuse the releases before they cost a number.
 	Check(ctx context.Context, root string, releases []*plan.Release) error

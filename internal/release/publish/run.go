@@ -67,7 +67,9 @@ type run struct {
 	delivery delivery
 	uploader uploader
 	deadline time.Time // of waiting for other releases
-	makesUp  bool      // see [Options.MakeUp]
+
+	// lateUploader makes up for a forgotten upload. It is the uploader, or nil if the user has not asked for that.
+	lateUploader *packageManagers
 
 	attempts  int                      // since the start or the last wait
 	tagged    []checkout.TaggedVersion // the tags that the attempts have created
@@ -75,14 +77,15 @@ type run struct {
 }
 
 func newRun(c *checkout.Checkout, o Options, l ledger, d delivery, runner Runner) *run {
+	u := newUploader(c, o, runner)
 	return &run{
-		checkout: c,
-		planner:  newPlanner(c, o, l),
-		ledger:   l,
-		delivery: d,
-		uploader: newUploader(c, o, runner),
-		deadline: time.Now().Add(o.Wait),
-		makesUp:  o.MakeUp,
+		checkout:     c,
+		planner:      newPlanner(c, o, l),
+		ledger:       l,
+		delivery:     d,
+		uploader:     u,
+		deadline:     time.Now().Add(o.Wait),
+		lateUploader: managersToMakeUp(o, u),
 	}
 }
 

@@ -41,9 +41,9 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err != nil {
 		return nil, err
 	}
-	commands := unreserved(c, runner, p)
+	commands := unreserved(c, m, p)
 	use := func(*checkout.Loan) error { return m.uploadSnapshot(ctx, commands, name) }
-	if err := commands.journal.Borrow(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
+	if err := c.Journal().Try(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
 		return nil, err
 	}
 	return &Result{Plan: p}, nil
@@ -80,7 +80,10 @@ func (m *packageManagers) uploadSnapshot(ctx context.Context, c commands, name s
 	if err := m.batch.Check(ctx); err != nil {
 		return err
 	}
-	if _, err := c.buildAndPack(ctx, m, true); err != nil {
+	if err := c.build(ctx); err != nil {
+		return err
+	}
+	if _, err := m.pack(ctx, c, true); err != nil {
 		return err
 	}
 	return m.batch.Each(ctx, func(u *upload.Package) error {

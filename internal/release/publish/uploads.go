@@ -87,7 +87,7 @@ func (a *attempt) upload(ctx context.Context) error {
 	}
 	// The command may call tesd. But if the work tree has edits, it stays locked, because another run would undo them.
 	if !u.uncommitted {
-		if err := a.stage.returnLoan(ctx); err != nil {
+		if err := a.stage.restorePlaceholders(ctx); err != nil {
 			return err
 		}
 		a.unlock()
@@ -175,7 +175,7 @@ func (u *Uploads) refresh(ctx context.Context, releases []*plan.Release) (curren
 // would otherwise believe that the command has published the packages.
 func (a *attempt) checkCommand(ctx context.Context) error {
 	r := a.reservation
-	if !r.committed.Load() || !r.hasClaim {
+	if !r.committed.Load() || !r.hasClaim || a.leavesUploadsToMakeUp() {
 		return nil
 	}
 	now, err := r.registry.client.Reservation(ctx, r.number())
@@ -183,9 +183,6 @@ func (a *attempt) checkCommand(ctx context.Context) error {
 		return err
 	}
 	uploads := uploadsOf(now.Release)
-	if len(uploads) == 0 && a.makesUp && a.decision.state == stateRestoring && a.uploadHistoryOf(a.situation, a.decision.earlier) != hadUploads {
-		return nil // makeUp follows
-	}
 	for _, own := range a.decision.released().Releases {
 		command := a.uploader.Command(own)
 		// A package without a report was recorded by a person, unless no command has run at all.

@@ -14,17 +14,19 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/publish"
 )
 
+// enclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
+const enclosingVariable = "_TESD_RELEASES"
+
 // A jobSpec is what the command of a release is told about it.
 type jobSpec struct {
-	reserved *client.ReserveResponse
-	change   client.Change // the version to publish; zero if the command publishes all
-	current  string        // the current version of that entity
-	env      []string      // additional variables
-	grace    time.Duration // see job.Options
+	reserved *client.ReserveResponse // its number is 0 if the job reserves nothing
+	change   client.Change           // the version to publish; zero if the command publishes all
+	current  string                  // the current version of that entity
+	env      []string                // additional variables
+	grace    time.Duration           // see job.Options
 
 	parallel bool // other commands run too, so a signal must also cancel the context
 
@@ -35,7 +37,7 @@ type jobSpec struct {
 
 // runJob runs the command of a release. It sets the command's environment, and those of its streams that are nil.
 func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
-	connection, err := r.environ()
+	reservation, err := r.reservationEnviron(j.reserved)
 	if err != nil {
 		return err
 	}
@@ -52,10 +54,8 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 	if err = errors.Join(err, changes.Close()); err != nil {
 		return err
 	}
-	cmd.Env = slices.Concat(slices.DeleteFunc(slices.Clone(r.Environ), describesRelease), connection, j.variables(), []string{
-		"TESD_CHANGES=" + changes.Name(),
-		fmt.Sprintf("%s=%d:%s %s", checkout.EnclosingVariable, j.reserved.Reservation, j.reserved.TransactionID, r.Getenv(checkout.EnclosingVariable)),
-	})
+	inherited := slices.DeleteFunc(slices.Clone(r.Environ), describesRelease)
+	cmd.Env = slices.Concat(inherited, reservation, j.variables(), []string{"TESD_CHANGES=" + changes.Name()})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
 	if j.isOfPublish {
 		cmd.Env = publish.WithoutForgeToken(cmd.Env)
@@ -71,12 +71,21 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 	return err
 }
 
-func (j jobSpec) variables() []string {
-	env := []string{
-		"TESD_RESERVATION=" + number(j.reserved.Reservation),
-		"TESD_RESERVATION_ID=" + j.reserved.TransactionID,
-		"TESD_IDEMPOTENCY_KEY=", // it belongs to the reservation
+// reservationEnviron returns the variables with which a command finds its reservation. There are none without a reservation.
+func (r *remote) reservationEnviron(reserved *client.ReserveResponse) ([]string, error) {
+	if reserved.Reservation == 0 {
+		return nil, nil
 	}
+	connection, err := r.environ()
+	return append(connection,
+		"TESD_RESERVATION="+number(reserved.Reservation),
+		"TESD_RESERVATION_ID="+reserved.TransactionID,
+		"TESD_IDEMPOTENCY_KEY=", // it belongs to the reservation
+		fmt.Sprintf("%s=%d:%s %s", enclosingVariable, reserved.Reservation, reserved.TransactionID, r.Getenv(enclosingVariable)),
+	), err
+}
+
+func (j jobSpec) variables() (env []string) {
 	if j.change.EntityID != "" {
 		env = append(env,
 			"TESD_ENTITY="+j.change.EntityID,
@@ -132,12 +141,9 @@ func (r *remote) reservationID(n uint64) string {
 // refuseNested returns an error if this process runs inside a release of one of the entities. A publish hook that calls
 // the release script would otherwise allocate a version at each level of the recursion.
 func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []string) error {
-	for field := range strings.FieldsSeq(r.Getenv(checkout.EnclosingVariable)) {
+	for field := range strings.FieldsSeq(r.Getenv(enclosingVariable)) {
 		text, id, _ := strings.Cut(field, ":")
 		n, _ := strconv.ParseUint(text, 10, 64)
-		if n == 0 { // that job has reserved nothing
-			continue
-		}
 		outer, err := c.VerifyReservation(ctx, n, id)
 		if errors.Is(err, client.ErrNotFound) { // it is in another registry
 			continue

@@ -15,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
@@ -86,6 +87,7 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		if err := cmp.Or(p.checkModes(o), p.readDurations(&o)); err != nil {
 			return err
 		}
+		a.Environ = checkout.AsNewRun(a.Environ)
 		o = a.checkoutOptions(o, nil, args)
 		o.Terminal = upload.TerminalOf(a.Stdin, a.Stdout)
 		if *dryRun {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
@@ -90,30 +89,23 @@ func (p *publishJob) Build(ctx context.Context, root string, env []string, reser
 	if p.build == "" {
 		return nil
 	}
-	if err := p.runScript(ctx, p.prepareCommand(root, p.build), env, reserved); err != nil {
+	switch err := p.runScript(ctx, p.prepareCommand(root, p.build), env, reserved); {
+	case err == nil:
+		return nil
+	case p.build == "false":
+		return fmt.Errorf(`the script of --build failed: %w; the flag takes a shell command, so "--build true" builds nothing`, err)
+	default:
 		return fmt.Errorf("the script of --build failed: %w", err)
 	}
-	return nil
 }
 
-// runScript runs the command of prepare or of the build. reserved can be nil.
+// runScript runs the command of prepare or of the build.
 func (p *publishJob) runScript(ctx context.Context, cmd *exec.Cmd, env []string, reserved *client.ReserveResponse) error {
-	if reserved != nil {
-		return p.runJob(ctx, cmd, jobSpec{reserved: reserved, grace: p.grace, env: env, isOfPublish: true})
-	}
-	cmd.Env = slices.Concat(cmd.Env, env)
-	return job.Run(ctx, cmd, job.Options{Grace: p.grace, Handling: p.passesSignals.Store})
+	return p.runJob(ctx, cmd, jobSpec{reserved: reserved, grace: p.grace, env: env, isOfPublish: true})
 }
 
 // Run implements [publish.Runner].
 func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, reserved *client.ReserveResponse) error {
-	if reserved == nil {
-		if r != nil {
-			cmd.Env = append(cmd.Env, "TESD_ENTITY="+r.EntityID, "TESD_VERSION="+r.NewVersion)
-		}
-		cmd.Env = slices.Concat(publish.WithoutForgeToken(p.Environ), cmd.Env)
-		return job.Run(ctx, cmd, job.Options{Grace: p.grace})
-	}
 	spec := jobSpec{reserved: reserved, grace: p.grace, isOfPublish: true}
 	if r != nil {
 		spec = p.specOf([]*plan.Release{r}, reserved)

@@ -69,7 +69,7 @@ func (p *publishJob) applySettings(ctx context.Context, o *publish.Options) erro
 	if err != nil {
 		return err
 	}
-	o.MakeUp = o.Upload
+	o.MakeUp = o.Upload // so far, only the flag can have set it
 	o.HasBuild = s.Build != "" || p.given("build")
 	p.choseOffline = s.Offline
 	if !p.given("snapshot") {

@@ -78,6 +78,11 @@ func (r *Repo) CommitNothing(ctx context.Context, message string) (string, error
 	return r.run(ctx, "", "rev-parse", "HEAD")
 }
 
+// Position returns a text that changes whenever HEAD gets another commit or another branch.
+func (r *Repo) Position(ctx context.Context) (string, error) {
+	return r.run(ctx, "", "rev-parse", "HEAD", "--symbolic-full-name", "HEAD")
+}
+
 // MoveTo moves HEAD and the work tree to a commit. It fails rather than overwrite an uncommitted change.
 func (r *Repo) MoveTo(ctx context.Context, commit string) error {
 	if _, err := r.run(ctx, "", "update-index", "-q", "--refresh"); err != nil { // or a file that was only touched counts as changed
