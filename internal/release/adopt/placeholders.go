@@ -42,14 +42,18 @@ func Placeholders(ctx context.Context, repo *git.Repo, pr *plan.Project) ([]conf
 	return settings, nil
 }
 
-// keptPlaceholder reports whether p had its current version at each of the tags, and that version is a placeholder. A
-// version that differs from only one tag may have been forgotten once, unless it is 0.0.0 with or without a suffix.
+// keptPlaceholder reports whether p had its current version at each of the tags, and that version is a placeholder
+// below the latest one. A version that differs from only one tag may have been forgotten once, unless it is 0.0.0 with or
+// without a suffix.
 func (files pastFiles) keptPlaceholder(p *plan.Package, tags []plan.ReleaseTag) bool {
 	for _, tag := range tags {
 		if files.version(p, tag.Commit).Compare(declared(p)) != 0 {
 			return false
 		}
 	}
+	if len(tags) == 0 || declared(p).Compare(tags[len(tags)-1].Version) >= 0 {
+		return false
+	}
 	differences := len(tags) - files.matched(p, tags...)
-	return differences >= precedents || differences > 0 && strings.HasPrefix(p.Version, "0.0.0")
+	return differences >= precedents || strings.HasPrefix(p.Version, "0.0.0")
 }
