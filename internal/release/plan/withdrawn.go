@@ -50,6 +50,17 @@ func (pr *Project) Withdrawn(t Trace, versions map[*Package]version.Version) (wi
 	return append(withdrawn, untagged...)
 }
 
+// IsBelowWithdrawn reports whether a higher final version was withdrawn. The index may still take that one for the latest.
+func (r *Release) IsBelowWithdrawn() bool {
+	isAbove := func(v version.Version) bool { return !v.IsPrerelease() && v.Compare(r.New) > 0 }
+	for _, a := range r.Base.Ledger {
+		if a.Is(Reverted) && isAbove(a.Version) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(r.Base.disowned, func(tag ReleaseTag) bool { return isAbove(tag.Version) })
+}
+
 // sameLine reports whether a range such as ^a accepts versions like b. Below 1.0, each minor version is a line.
 func sameLine(a, b version.Version) bool {
 	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1))

@@ -134,7 +134,8 @@ func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
 			r := current[0]
 			failed = m.send(ctx, pkg, upload.Options{
 				Rerun: u.decision.mayHaveUploaded() || u.reservation.lease.Rejoined(), Backport: r.Backport, Uncommitted: u.uncommitted,
-				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved()) },
+				BelowWithdrawn: r.IsBelowWithdrawn(),
+				Run:            func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved()) },
 			})
 			return failed
 		})

@@ -125,10 +125,16 @@ func (p *publishJob) distTagEnv(releases []*plan.Release) []string {
 		}
 	}
 	chosen := p.Getenv("npm_config_tag") != "" || p.Getenv("NPM_CONFIG_TAG") != ""
-	if tags = slices.Compact(tags); chosen || len(tags) != 1 || tags[0] == "" {
+	if tags = slices.Compact(tags); chosen || len(tags) != 1 {
 		return nil
 	}
-	return []string{"npm_config_tag=" + tags[0]}
+	switch {
+	case tags[0] != "":
+		return []string{"npm_config_tag=" + tags[0]}
+	case slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn): // npm would refuse to move "latest" by itself
+		return []string{"npm_config_tag=" + upload.LatestTag}
+	}
+	return nil
 }
 
 // checkNPMCommand returns an error if the command is "npm publish" and would upload a package that nobody can install. If

@@ -19,7 +19,7 @@ const (
 // What the package managers and the npm registries say.
 const (
 	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
-	nodeDuplicate = `(?i)EPUBLISHCONFLICT|previously published|cannot publish over|package is already present|package version already exists`
+	nodeDuplicate = `(?i)EPUBLISHCONFLICT|the previously published|cannot publish over|package is already present|package version already exists`
 	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication`
 
 	nodeOtherVersions = `No match(ing| found for) version` // the registry has the package, but not this version
@@ -155,6 +155,7 @@ func (p nodePackage) mayBecomePrivate() bool {
 
 // publishFlags returns the flags that all four package managers take for an upload.
 func (p nodePackage) publishFlags(o Options) []string {
+	o.BelowWithdrawn = o.BelowWithdrawn && p.Manifest.Str("publishConfig", "tag") == "" // the manifest's choice stays
 	return append(flag("tag", o.distTag(p.Version)), flag("access", p.access())...)
 }
 
@@ -192,6 +193,9 @@ func explainNodeFailure(err error) error {
 	return asDuplicate(err, nodeDuplicate)
 }
 
+// LatestTag is the dist-tag of the version that npm installs by default.
+const LatestTag = "latest"
+
 // DistTag returns the npm dist-tag of a version, or "" if the version may become "latest".
 func DistTag(version string, backport bool) string {
 	version, _, _ = strings.Cut(version, "+")
@@ -213,5 +217,5 @@ func DistTag(version string, backport bool) string {
 func ValidDistTag(name string) bool {
 	isIdentifier := regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z-]*$`).MatchString(name)
 	isRange := regexp.MustCompile(`^v?([0-9]+|[xX])$`).MatchString(name)
-	return isIdentifier && !isRange && name != "latest"
+	return isIdentifier && !isRange && name != LatestTag
 }

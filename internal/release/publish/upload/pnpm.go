@@ -60,7 +60,7 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {
 		args = append(args, "--provenance")
 	}
-	o.DistTag = cmp.Or(o.distTag(p.Version), p.Manifest.Str("publishConfig", "tag"))
+	o.DistTag = cmp.Or(o.DistTag, DistTag(p.Version, o.Backport), p.Manifest.Str("publishConfig", "tag"))
 	return p.publishOrAsk(ctx, o, command{dir: dir, args: args})
 }
 

@@ -18,6 +18,9 @@ type Options struct {
 	Backport bool   // a higher final version is released
 	DistTag  string // overrides the npm dist-tag that follows from the version and from Backport
 
+	// BelowWithdrawn is set if a higher version was withdrawn. npm then moves "latest" only if it is told to.
+	BelowWithdrawn bool
+
 	Uncommitted bool          // the version is written into the manifest, but not committed
 	Wait        time.Duration // how long the batch may wait in all for indexes that limit the rate
 	Terminal    *Terminal     // on which a package manager can ask for a second factor; can be nil
@@ -27,7 +30,11 @@ type Options struct {
 }
 
 func (o Options) distTag(version string) string {
-	return cmp.Or(o.DistTag, DistTag(version, o.Backport))
+	tag := cmp.Or(o.DistTag, DistTag(version, o.Backport))
+	if tag == "" && o.BelowWithdrawn {
+		return LatestTag
+	}
+	return tag
 }
 
 // distTagEnv returns the variable that gives the dist-tag to a script, which may call "npm publish".
