@@ -139,6 +139,13 @@ func TestLoginOfNPM(t *testing.T) {
 	if err := checkJob("other"); !errors.Is(err, upload.ErrCredentials) || !strings.Contains(err.Error(), "no such publisher") {
 		t.Errorf("another job: %v", err)
 	}
+
+	testenv.Need(t, "pnpm")
+	writeFile(t, f.dir, "repo/pnpm-lock.yaml", "")
+	if err := checkJob("trusted"); err != nil {
+		t.Errorf("a trusted job with pnpm: %v", err)
+	}
+	wantError(t, checkJob("other"), "pnpm has no valid token")
 }
 
 func TestWithoutEmptySecrets(t *testing.T) {
@@ -147,4 +154,20 @@ func TestWithoutEmptySecrets(t *testing.T) {
 	if got := upload.WithoutEmptySecrets(slices.Concat(empty, kept)); !slices.Equal(got, kept) {
 		t.Errorf("got %q, want %q", got, kept)
 	}
+}
+
+// TestPythonIndexThatCannotBeAsked completes a version of which the index has one file, without knowing which.
+func TestPythonIndexThatCannotBeAsked(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	f := newFixture(t, "uv", indextest.Python(t))
+	f.sh("repo", "uv build --package kelp --wheel --out-dir ../built; uv publish ../built/*.whl")
+	b := f.batch(append(slices.Clone(f.index.Environ), "UV_DEFAULT_INDEX=http://127.0.0.1:1/"), f.artifacts[0])
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "cannot confirm") {
+		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+	f.sh("user", "echo kelp | uv pip compile --no-deps --no-binary kelp -")
 }

@@ -19,7 +19,7 @@ const (
 // What the package managers and the npm registries say.
 const (
 	nodeAbsent    = `E404|FETCH_404|404 Not Found|Response Code: 404|No matching version`
-	nodeDuplicate = `(?i)EPUBLISHCONFLICT|the previously published|cannot publish over|package is already present|package version already exists`
+	nodeDuplicate = `(?i)EPUBLISHCONFLICT|cannot\s+publish\s+over|package is already present|package version already exists`
 	nodeLoggedOut = `ENEEDAUTH|E401|WHOAMI_UNAUTHORIZED|401 Unauthorized|YN0033|YN0041|missing authentication`
 
 	nodeOtherVersions = `No match(ing| found for) version` // the registry has the package, but not this version
@@ -99,11 +99,6 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 	return err == nil && strings.Contains(output, `"`+p.listedVersion()+`"`), err
 }
 
-// hasIDToken reports whether the job can use trusted publishing, with which the upload itself obtains a token.
-func (p nodePackage) hasIDToken() bool {
-	return p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != ""
-}
-
 // checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.
 func (p nodePackage) checkLogin(ctx context.Context, args ...string) error {
 	// npm, to which pnpm 10 leaves this command, has one message for a missing token and for an answer without a name.
@@ -170,12 +165,12 @@ func (p nodePackage) publishOrAsk(ctx context.Context, o Options, c command) err
 	return explainNodeFailure(err)
 }
 
-// publishAsking uploads with Yarn or Bun, which ask for a second factor even if nobody can see the question. So they always
-// get the terminal, if there is one.
+// publishAsking uploads with Yarn or Bun, which always get the terminal if there is one. Bun asks for a second factor even
+// if nobody can see the question, and each attempt of Yarn runs the hooks.
 func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) error {
 	c.args = append(c.args, p.publishFlags(o)...)
 	if o.Terminal != nil {
-		return explainNodeFailure(p.runOnTerminal(ctx, o, c))
+		return p.runOnTerminal(ctx, o, c)
 	}
 	return explainNodeFailure(p.run(ctx, o.Run, c))
 }

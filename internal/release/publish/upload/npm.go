@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -28,28 +25,9 @@ func (n npm) check(ctx context.Context) error {
 	}
 	err = n.checkLogin(ctx, append([]string{"npm", "whoami"}, flag("registry", registry)...)...)
 	if errors.Is(err, ErrCredentials) && n.hasIDToken() {
-		return n.checkTrustedPublisher(ctx, registry)
+		return n.checkTrustedPublisher(ctx, "npm", registry)
 	}
 	return err
-}
-
-// checkTrustedPublisher lets npm exchange the ID token of the job, as it does in a dry run of an upload. The dry run gets
-// an empty package of the same name, so that it runs no hook.
-func (n npm) checkTrustedPublisher(ctx context.Context, registry string) error {
-	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"name": %q, "version": %q}`, n.Name, n.Version)})
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	args := []string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}
-	args = slices.Concat(args, flag("registry", registry), flag(n.scope()+":registry", n.ownScopeRegistry()))
-	output, _ := n.query(ctx, command{dir: n.Root, args: args, withStderr: true}) // only a clear refusal is an error
-	if !regexp.MustCompile(`requires you to be logged in|Failed token exchange`).MatchString(output) {
-		return ctx.Err()
-	}
-	reason := regexp.MustCompile(`\nnpm verbose oidc .*`).FindString(output)
-	return noCredentials("npm has no valid token for the registry of %s, and has got none by trusted publishing, which needs npm 11.5.1 or later. "+
-		"Set a token, or add this job to the trusted publishers of the package%s", n.Name, reason)
 }
 
 func (n npm) exists(ctx context.Context) (bool, error) {

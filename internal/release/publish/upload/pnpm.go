@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"context"
+	"errors"
 )
 
 type pnpm struct{ nodePackage }
@@ -10,14 +11,21 @@ type pnpm struct{ nodePackage }
 func (pnpm) tool() string { return "pnpm" }
 
 func (p pnpm) check(ctx context.Context) error {
-	if p.hasIDToken() {
-		return nil // only an upload shows whether the registry trusts the job
-	}
 	registry, err := p.registry(ctx, "pnpm")
 	if err != nil {
 		return err
 	}
-	return p.checkLogin(ctx, append([]string{"pnpm", "whoami"}, flag("registry", registry)...)...)
+	err = p.checkLogin(ctx, append([]string{"pnpm", "whoami"}, flag("registry", registry)...)...)
+	if !errors.Is(err, ErrCredentials) || !p.hasIDToken() {
+		return err
+	}
+	// A dry run of pnpm does not try trusted publishing, so npm asks the same registry.
+	if registry == "" {
+		if registry, err = p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "config", "get", "registry"}}); err != nil {
+			return err
+		}
+	}
+	return p.checkTrustedPublisher(ctx, "pnpm", registry)
 }
 
 func (p pnpm) exists(ctx context.Context) (bool, error) {

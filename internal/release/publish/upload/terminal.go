@@ -1,7 +1,6 @@
 package upload
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"os"
@@ -28,16 +27,14 @@ func asTerminal(stream any) *os.File {
 	return nil
 }
 
-// runOnTerminal runs a command that may ask a question, once no other command has the terminal. Its error has only what
-// the command has written to standard error, because npm asks nothing unless standard output is the terminal itself.
+// runOnTerminal runs a command that may ask a question, once no other command has the terminal. Its error has no output,
+// because the package managers ask nothing if tesd stands between them and the terminal.
 func (c *Checkout) runOnTerminal(ctx context.Context, o Options, q command) error {
 	c.terminal.Lock()
 	defer c.terminal.Unlock()
-	var stderr bytes.Buffer
 	cmd := c.prepare(q)
 	cmd.Stdin = o.Terminal.in
 	cmd.Stdout = o.Terminal.out
-	cmd.Stderr = io.MultiWriter(o.Terminal.out, &stderr)
-	err := o.Run(ctx, cmd)
-	return q.failure(err, stderr.String())
+	cmd.Stderr = o.Terminal.out
+	return q.failure(o.Run(ctx, cmd), "")
 }

@@ -57,7 +57,7 @@ func (y yarn) pack(ctx context.Context, dir string, o packing) error {
 
 // upload packs again, with the hooks, because Yarn cannot upload an archive.
 func (y yarn) upload(ctx context.Context, _ []string, o Options) error {
-	return y.publishAsking(ctx, o, command{dir: y.Dir, args: []string{"yarn", "npm", "publish"}})
+	return y.publishAsking(ctx, o, command{name: "yarn npm publish", dir: y.Dir, args: []string{"yarn", "npm", "publish"}})
 }
 
 // hasModernYarnLock reports whether the workspace has a lock file of Yarn 2 or later.

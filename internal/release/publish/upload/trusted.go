@@ -1,0 +1,50 @@
+package upload
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+)
+
+// What npm says in a dry run of an upload.
+const (
+	npmHasNoToken   = `requires you to be logged in`
+	npmNotTrusted   = `Failed token exchange`
+	npmNoReason     = `body message: Unknown error` // as after a network error
+	npmExchangeLine = `\nnpm verbose oidc .*`
+)
+
+// hasIDToken reports whether the job can use trusted publishing, with which the upload itself obtains a token.
+func (p nodePackage) hasIDToken() bool {
+	return p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != ""
+}
+
+// checkTrustedPublisher lets npm exchange the ID token of the job, as it does in a dry run of an upload. The dry run gets
+// an empty package of the same name, so that it runs no hook. Only a clear refusal is an error.
+//
+// If another tool uploads, npm may be missing, too old, or set up differently. Then only the registry's own words count.
+func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, registry string) error {
+	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"name": %q, "version": %q}`, p.Name, p.Version)})
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	args := slices.Concat([]string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}, flag("registry", registry))
+	if p.scope() != "" {
+		args = append(args, flag(p.scope()+":registry", registry)...)
+	}
+	output, _ := p.query(ctx, command{dir: p.Root, args: args, withStderr: true})
+	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(output) }
+
+	refused := says(npmNotTrusted) && !says(npmNoReason)
+	if tool == "npm" {
+		refused = says(npmNotTrusted) || says(npmHasNoToken)
+	}
+	if !refused {
+		return ctx.Err()
+	}
+	return noCredentials("%s has no valid token for the registry of %s, and gets none by trusted publishing. Set a token, or add this job "+
+		"to the trusted publishers of the package; npm supports them from version 11.5.1%s", tool, p.Name, regexp.MustCompile(npmExchangeLine).FindString(output))
+}
