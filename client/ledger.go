@@ -46,7 +46,6 @@ type ReleaseInfo struct {
 	Uploaded         bool   `json:"uploaded,omitzero" doc:"Whether its release has reported the upload."`
 	Initial          bool   `json:"initial,omitzero" doc:"Only in a list of all registries: the entity was created with this version."`
 	Scheme           string `json:"scheme,omitzero" format:"semver|counter|numeric|pep440|calver" doc:"Only in a list of all registries: the scheme that the entity has now."`
-	Group            string `json:"group,omitzero" doc:"Only in a list of all registries: the group that the entity is in now."`
 	Prerelease       bool   `json:"prerelease,omitzero" doc:"Only in a list of all registries: the version is a pre-release."`
 	PreviousVersion  string `json:"previousVersion,omitzero" doc:"Only in a list of all registries: the highest lower version that was released before."`
 	Step             string `json:"step,omitzero" format:"major|minor|patch" doc:"The size of the step from previousVersion."`

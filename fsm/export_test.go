@@ -1,7 +1,14 @@
 package fsm
 
+import "iter"
+
 // SetMaxKeys sets how many idempotency keys are remembered.
 func SetMaxKeys(m *Machine, n uint64) { m.maxKeys = n }
 
 // SetBackfillStep sets how many versions one Upgrade enters into the ledger.
 func SetBackfillStep(m *Machine, n int) { m.backfillStep = n }
+
+// NewestWithFewRefs is Newest with another value for defaultFewRefs.
+func NewestWithFewRefs(registries []TimedRegistry, f NewestFilter, fewRefs int) iter.Seq2[RegistryVersion, error] {
+	return newest(registries, f, fewRefs)
+}

@@ -144,29 +144,34 @@ func updateTimelines(t rapid.TB, timelines map[string]fsm.Timeline, view fsm.Vie
 	return timed
 }
 
-// checkNewest compares random queries with sorting all ledgers.
-func checkNewest(t rapid.TB, d dice, timed []fsm.TimedRegistry) {
-	sorted := func(f fsm.VersionFilter) (all []fsm.RegistryVersion) {
-		for _, r := range timed {
-			for _, v := range queryLedger(t, r.Registry, f) {
-				if v.Timestamp != 0 {
-					all = append(all, fsm.RegistryVersion{RegistryID: r.Registry.ID(), VersionInfo: v})
-				}
+// sortLedgers returns what Newest should return for a filter, without using the timelines.
+func sortLedgers(t rapid.TB, timed []fsm.TimedRegistry, f fsm.VersionFilter) (all []fsm.RegistryVersion) {
+	for _, r := range timed {
+		for _, v := range queryLedger(t, r.Registry, f) {
+			if v.Timestamp != 0 {
+				all = append(all, fsm.RegistryVersion{RegistryID: r.Registry.ID(), VersionInfo: v})
 			}
 		}
-		slices.SortFunc(all, func(a, b fsm.RegistryVersion) int {
-			return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.RegistryID, b.RegistryID), cmp.Compare(a.EntityID, b.EntityID), cmp.Compare(a.Version, b.Version))
-		})
-		return all
 	}
-	all := sorted(fsm.VersionFilter{})
+	slices.SortFunc(all, func(a, b fsm.RegistryVersion) int {
+		return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.RegistryID, b.RegistryID), cmp.Compare(a.EntityID, b.EntityID), cmp.Compare(a.Version, b.Version))
+	})
+	return all
+}
+
+// checkNewest compares random queries with sorting all ledgers.
+func checkNewest(t rapid.TB, d dice, timed []fsm.TimedRegistry) {
+	all := sortLedgers(t, timed, fsm.VersionFilter{})
 	for i := range min(len(all), 6) {
 		var f fsm.NewestFilter
 		if v := pick(d, all...); i > 0 {
 			f.VersionFilter = fsm.VersionFilter{EntityID: pick(d, "", "", v.EntityID), Ref: pick(d, "", "", v.Ref), State: pick(d, 0, v.State), Details: d.rarely(2)}
 			f.Since, f.SkipInitial = pick(d, 0, v.Timestamp), d.rarely(3)
+			if f.EntityID != "" {
+				f.Version = pick(d, "", v.Version)
+			}
 		}
-		want := slices.DeleteFunc(sorted(f.VersionFilter), func(v fsm.RegistryVersion) bool { return v.Timestamp < f.Since || f.SkipInitial && v.Initial })
+		want := slices.DeleteFunc(sortLedgers(t, timed, f.VersionFilter), func(v fsm.RegistryVersion) bool { return v.Timestamp < f.Since || f.SkipInitial && v.Initial })
 		if i > 0 && d.rarely(2) {
 			schemes := []string{pick(d, fsm.SchemeFamilies()...), pick(d, fsm.SchemeFamilies()...)}
 			f.Schemes = strings.Join(schemes, ",")
@@ -178,15 +183,28 @@ func checkNewest(t rapid.TB, d dice, timed []fsm.TimedRegistry) {
 		if skip := d(len(want) + 1); i > 0 && skip > 0 {
 			f.After, want = new(want[skip-1].Position()), want[skip:]
 		}
+		checkNewestQuery(t, timed, f, want)
+	}
+}
+
+// checkNewestQuery runs a query with several thresholds. If it has a ref, they make it use the timelines, the ref index, or
+// first one and then the other.
+func checkNewestQuery(t rapid.TB, timed []fsm.TimedRegistry, f fsm.NewestFilter, want []fsm.RegistryVersion) {
+	t.Helper()
+	thresholds := []int{512}
+	if f.Ref != "" {
+		thresholds = append(thresholds, 1, 2, 4, 8, 16)
+	}
+	for _, fewRefs := range thresholds {
 		var got []fsm.RegistryVersion
-		for v, err := range fsm.Newest(timed, f) {
+		for v, err := range fsm.NewestWithFewRefs(timed, f, fewRefs) {
 			if err != nil {
 				t.Fatal(err)
 			}
 			got = append(got, v)
 		}
 		if d := diff(want, got); d != "" {
-			t.Fatalf("Newest(%+v): want (-), got (+):\n%s", f, d)
+			t.Fatalf("Newest(%+v) with threshold %d: want (-), got (+):\n%s", f, fewRefs, d)
 		}
 	}
 }

@@ -40,9 +40,17 @@ func (v *RegistryVersion) Position() Position {
 
 // Newest iterates over the versions of several registries, newest first. It omits those whose time is unknown.
 func Newest(registries []TimedRegistry, f NewestFilter) iter.Seq2[RegistryVersion, error] {
+	return newest(registries, f, defaultFewRefs)
+}
+
+// defaultFewRefs is how many keys of the ref index a query sorts without trying the timelines first.
+const defaultFewRefs = 512
+
+// newest is Newest with a parameter that affects only its speed. Tests lower it, so that short histories take every path.
+func newest(registries []TimedRegistry, f NewestFilter, fewRefs int) iter.Seq2[RegistryVersion, error] {
 	return func(yield func(RegistryVersion, error) bool) {
 		annotators := make(map[*registry]*annotator)
-		for m := range f.find(registries) {
+		for m := range f.find(registries, fewRefs) {
 			r := m.registry
 			if annotators[r.r] == nil {
 				annotators[r.r] = &annotator{Registry: r}
@@ -65,58 +73,68 @@ func (m *match) position() Position {
 	return Position{m.entry.timestamp, m.registry.r.id, m.entry.id, m.entry.text}
 }
 
-// fewRefs is how many keys of the ref index a query sorts without trying the timelines first.
-const fewRefs = 512
-
 // find iterates over the matches in order.
 //
 // Timelines know no refs. Walking them is fast if many recent versions have the ref, and sorting what the ref index finds is
-// fast if few versions have it. So a query for a ref walks only until it has skipped half as many versions as it would have to
-// sort. It counts the keys in the index in growing steps, because there can be one for each version.
-func (f *NewestFilter) find(registries []TimedRegistry) iter.Seq[*match] {
+// fast if few versions have it. So a query for a ref walks only until it has skipped more than a quarter as many versions as it
+// would have to sort. It counts the keys in the index in growing steps, because there can be one for each version.
+func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*match] {
 	return func(yield func(*match) bool) {
-		at := *cmp.Or(f.After, &Position{Timestamp: math.MaxInt64})
-		hasFew := func(limit int) bool { return f.Ref != "" && countRefs(registries, f.Ref, limit) < limit }
-		limit := fewRefs
-		if f.Version != "" || hasFew(limit) {
-			slices.Values(f.sorted(registries, at))(yield)
+		// The index takes over after the last match, and not after the last skipped key. That key may be a stale one, whose
+		// version is still to come at the same position in another lane.
+		lastMatch := *cmp.Or(f.After, &Position{Timestamp: math.MaxInt64})
+		yieldFromIndex := func() {
+			for _, m := range f.sorted(registries, lastMatch) {
+				if !yield(m) {
+					return
+				}
+			}
+		}
+		if f.Version != "" || f.hasFewerRefs(registries, fewRefs) {
+			yieldFromIndex()
 			return
 		}
 		skipped := 0
-		for c := range f.walk(registries, at) {
+		skipBudget := fewRefs / 2
+		for c := range f.walk(registries, lastMatch) {
 			if e, found := c.entry(); found && f.selects(c.Registry.r, &e) {
 				if !yield(&match{c.Registry, e}) {
 					return
 				}
+				lastMatch = c.at
 				continue
 			}
 			skipped++
-			if skipped < limit/2 {
+			if skipped < skipBudget {
 				continue
 			}
-			limit *= 2
-			if hasFew(limit) {
-				slices.Values(f.sorted(registries, c.at))(yield)
+			if f.hasFewerRefs(registries, 4*skipped) {
+				yieldFromIndex()
 				return
 			}
+			skipBudget *= 2
 		}
 	}
 }
 
-// countRefs counts the keys for a prefix in the ref indexes, up to a limit.
-func countRefs(registries []TimedRegistry, prefix string, limit int) (n int) {
+// hasFewerRefs reports whether the filter has a ref for which the ref indexes have fewer than limit keys.
+func (f *NewestFilter) hasFewerRefs(registries []TimedRegistry, limit int) bool {
+	if f.Ref == "" {
+		return false
+	}
+	keys := 0
 	for _, t := range registries {
 		if t.Registry.s.level < LedgerLevel {
 			continue
 		}
-		for range t.Registry.r.ledger.records.Scan(tableRefs+abbreviate(prefix), "") {
-			n++
-			if n == limit {
-				return n
+		for range t.Registry.r.ledger.records.Scan(tableRefs+abbreviate(f.Ref), "") {
+			keys++
+			if keys == limit {
+				return false
 			}
 		}
 	}
-	return n
+	return true
 }
 
 // sorted returns the matches after a position, as the indexes of the ledgers find them.

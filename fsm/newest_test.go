@@ -1,13 +1,14 @@
 package fsm_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestNewestByRef uses refs that are too frequent for the model's short histories. A query for such a ref starts with the
+// TestNewestByRef uses refs that are frequent enough for the default threshold. A query for such a ref starts with the
 // timeline, and may change to the ref index after some of its results.
 func TestNewestByRef(t *testing.T) {
 	const versions = 3000
@@ -34,4 +35,91 @@ func TestNewestByRef(t *testing.T) {
 			t.Errorf("ref %s: got %d versions, want %d; want (-), got (+):\n%s", ref, len(got), count, diff(want, got))
 		}
 	}
+}
+
+// checkPages compares the results of Newest with sorting all ledgers, from the start and after several positions.
+func checkPages(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilter) {
+	t.Helper()
+	all := sortLedgers(t, timed, filter)
+	if len(all) == 0 {
+		t.Fatalf("no version matches %+v", filter)
+	}
+	for _, skip := range []int{0, min(1, len(all)-1), len(all) / 3} {
+		f := fsm.NewestFilter{VersionFilter: filter}
+		if skip > 0 {
+			f.After = new(all[skip-1].Position())
+		}
+		checkNewestQuery(t, timed, f, all[skip:])
+	}
+}
+
+// mustApply applies an operation to a registry, in a log entry of its own, and returns its revision.
+func mustApply(t *testing.T, m *fsm.Machine, registry string, op fsm.Op) uint64 {
+	t.Helper()
+	command := fsm.Command{Registry: registry, Actor: "anonymous", Op: op}
+	result := m.Apply(m.View().Index()+1, fsm.Entry{Stamp: m.View().Stamp() + 1, Commands: []fsm.Command{command}})[0]
+	if result.Refusal != nil {
+		t.Fatal(result.Refusal)
+	}
+	return result.Revision
+}
+
+// TestNewestWithStaleKeys reverts and restores versions, so that a query changes to the ref index at a stale key. A
+// version keeps its time when its state changes, so its valid key has the same position.
+func TestNewestWithStaleKeys(t *testing.T) {
+	type transaction struct {
+		registry string
+		revision uint64
+	}
+	m := withVersions(fsm.MaxLevel, 2, 0, nil)
+	mustApply(t, m, "other", manyEntities(2).Op)
+	var transactions []transaction
+	for i := range 24 {
+		registry := []string{defaultRegistry, "other"}[i%2]
+		bump := fsm.Bump{Scope: fsm.Patch, EntityID: fmt.Sprint("component:", i/2%2), Ref: "main"}
+		transactions = append(transactions, transaction{registry, mustApply(t, m, registry, bump)})
+	}
+	timelines := make(map[string]fsm.Timeline)
+	updateTimelines(t, timelines, m.View())
+	for _, state := range []fsm.VersionState{fsm.VersionReverted, fsm.VersionReleased} {
+		slices.Reverse(transactions)
+		for i, tx := range transactions {
+			transactions[i].revision = mustApply(t, m, tx.registry, fsm.Revert{Revision: tx.revision})
+		}
+		timed := updateTimelines(t, timelines, m.View())
+		checkPages(t, timed, fsm.VersionFilter{Ref: "main"})
+		checkPages(t, timed, fsm.VersionFilter{Ref: "main", EntityID: "component:1"})
+		checkPages(t, timed, fsm.VersionFilter{Ref: "main", State: state})
+	}
+}
+
+// TestTimelineOfEarlierState updates a timeline with a state that it has skipped.
+func TestTimelineOfEarlierState(t *testing.T) {
+	m := withVersions(fsm.MaxLevel, 1, 0, nil)
+	timelines := make(map[string]fsm.Timeline)
+	updateTimelines(t, timelines, m.View())
+	reservation := mustApply(t, m, defaultRegistry, fsm.Reserve{Bump: fsm.Bump{Scope: fsm.Patch, EntityID: "component:0"}})
+	earlier := m.View()
+	mustApply(t, m, defaultRegistry, fsm.Commit{Reservation: reservation})
+	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
+	checkPages(t, updateTimelines(t, timelines, earlier), fsm.VersionFilter{})
+}
+
+// TestTimelineAfterCompactedOriginal restores a bump that the history no longer has.
+func TestTimelineAfterCompactedOriginal(t *testing.T) {
+	m := fsm.New()
+	apply(m, founding(2), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, manyEntities(2))
+	oldest := func() uint64 {
+		r, _ := m.View().Registry(defaultRegistry)
+		return r.OldestRevision()
+	}
+	original := mustApply(t, m, defaultRegistry, fsm.Bump{Scope: fsm.Patch, EntityID: "component:0"})
+	last := original
+	for oldest() <= original {
+		last = mustApply(t, m, defaultRegistry, fsm.Revert{Revision: last})
+	}
+	timelines := make(map[string]fsm.Timeline)
+	updateTimelines(t, timelines, m.View())
+	mustApply(t, m, defaultRegistry, fsm.Revert{Revision: last})
+	checkPages(t, updateTimelines(t, timelines, m.View()), fsm.VersionFilter{})
 }

@@ -14,9 +14,10 @@ import (
 // A Timeline orders the versions of one registry by time. It is immutable, and no part of the state: a reader derives it
 // when it needs one, so that bumps need not maintain it. The zero value is an empty timeline.
 //
-// Keys are only added. The ledger has the last word, so a timeline also serves earlier states of its registry.
+// A timeline is complete only for the state that [Timeline.Update] was given. It can also have stale keys, of versions that
+// have since been removed or got another time or state, so a query checks each key against the ledger.
 type Timeline struct {
-	revision uint64     // up to which it is complete
+	revision uint64     // for which it is complete
 	keys     packed.Map // lane, timeKey → nothing
 	lanes    *laneList  // those that have keys, without the lanes of single entities
 }
@@ -110,13 +111,14 @@ func timePrefix(timestamp int64) string {
 	return string(binary.BigEndian.AppendUint64(nil, uint64(math.MaxInt64-timestamp)))
 }
 
-// Update returns a timeline that is complete for r. It reads the transactions that t lacks, or the whole ledger if t is
-// empty or the history no longer has them. Calls on the same timeline must not overlap.
+// Update returns a timeline that is complete for r. It usually reads only the transactions that t lacks. It reads the whole
+// ledger if t is empty or newer than r, or if those transactions do not tell what has changed. Calls on the same timeline must
+// not overlap.
 func (t Timeline) Update(r Registry) (Timeline, error) {
 	switch {
-	case r.s.level < LedgerLevel || t.revision >= r.r.revision:
+	case r.s.level < LedgerLevel || t.revision == r.r.revision:
 		return t, nil
-	case t.revision == 0 || t.revision+1 < r.r.oldest:
+	case t.revision == 0 || t.revision > r.r.revision || t.revision+1 < r.r.oldest:
 		return r.timeline(), nil
 	}
 	next := Timeline{r.r.revision, t.keys.Clone(), t.lanes}
@@ -125,6 +127,9 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 		tx, err := reader.transaction(revision)
 		if err != nil {
 			return t, err
+		}
+		if t.needsRebuild(r.r, &tx) {
+			return r.timeline(), nil
 		}
 		touched, err := r.touchedBy(&tx)
 		if err != nil {
@@ -137,25 +142,44 @@ func (t Timeline) Update(r Registry) (Timeline, error) {
 	return next, nil
 }
 
-// touchedBy returns the entries to which a transaction may have given another time or lane.
+// needsRebuild reports whether a transaction may have moved versions to other lanes that touchedBy cannot find. This is so
+// after a change of scheme, and after a revert whose original transaction the history no longer has.
+func (t Timeline) needsRebuild(r *registry, tx *Transaction) bool {
+	switch tx.Kind {
+	case KindRevert:
+		return r.holds.mark(tx.Revision).original < r.oldest
+	case KindPut, KindApply:
+		return slices.ContainsFunc(tx.Versions(), func(c Change) bool { return t.hasOtherScheme(r.slot(c.EntityID)) })
+	}
+	return false
+}
+
+// hasOtherScheme reports whether the timeline has versions of an entity under a scheme that the entity no longer has.
+func (t Timeline) hasOtherScheme(s *slot) bool {
+	scheme := s.schemeFamily()
+	for _, l := range t.lanes.all() {
+		if l.scheme == scheme {
+			continue
+		}
+		for range t.keys.Scan(l.only(s.def.ID).prefix(), "") {
+			return true
+		}
+	}
+	return false
+}
+
+// touchedBy returns the entries to which a transaction may have given another time or state.
 func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 	changes := tx.Versions()
 	if tx.Kind == KindRevert { // it changes the state of the versions that the original transaction has released
-		revision := r.r.holds.mark(tx.Revision).original
-		if revision < r.r.oldest {
-			return slices.Collect(r.r.search(VersionFilter{})), nil
-		}
-		original, err := r.reader().transaction(revision)
+		original, err := r.reader().transaction(r.r.holds.mark(tx.Revision).original)
 		if err != nil {
 			return nil, err
 		}
 		changes = original.Versions()
 	}
 	for _, c := range changes {
-		switch {
-		case tx.Kind == KindPut || tx.Kind == KindApply: // which can change the scheme
-			entries = slices.AppendSeq(entries, r.r.search(VersionFilter{EntityID: c.EntityID}))
-		case c.NewVersion != "":
+		if c.NewVersion != "" {
 			entries = append(entries, r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion))
 		}
 	}

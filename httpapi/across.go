@@ -75,22 +75,31 @@ type timelines struct {
 	byRegistry map[string]fsm.Timeline
 }
 
-// update returns the registries with complete timelines. It forgets those of deleted registries.
-func (t *timelines) update(newest fsm.View, registries []fsm.Registry) ([]fsm.TimedRegistry, error) {
+// update returns the registries with complete timelines. It omits deleted registries, and forgets their timelines.
+//
+// The results have the state that currentView returns, which can be newer than that of the arguments. Another request may
+// have advanced a timeline since this one has read its view, and taking a timeline back would mean rebuilding it.
+func (t *timelines) update(currentView func() fsm.View, registries []fsm.Registry) ([]fsm.TimedRegistry, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.byRegistry == nil {
 		t.byRegistry = make(map[string]fsm.Timeline)
 	}
-	timed := make([]fsm.TimedRegistry, len(registries))
-	for i, r := range registries {
+	newest := currentView() // under the lock, so that it is at least as new as every timeline
+	timed := make([]fsm.TimedRegistry, 0, len(registries))
+	for _, requested := range registries {
+		r, exists := newest.Registry(requested.ID())
+		if !exists {
+			continue
+		}
 		timeline, err := t.byRegistry[r.ID()].Update(r)
 		if err != nil {
 			return nil, fmt.Errorf("ordering the versions of registry %q: %w", r.ID(), err)
 		}
-		t.byRegistry[r.ID()], timed[i] = timeline, fsm.TimedRegistry{Registry: r, Timeline: timeline}
+		t.byRegistry[r.ID()] = timeline
+		timed = append(timed, fsm.TimedRegistry{Registry: r, Timeline: timeline})
 	}
-	if len(t.byRegistry) > len(registries) {
+	if len(t.byRegistry) > len(timed) {
 		for id := range t.byRegistry {
 			if _, exists := newest.Registry(id); !exists {
 				delete(t.byRegistry, id)
@@ -150,7 +159,7 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 	if p.registryID != "" {
 		registries = slices.DeleteFunc(registries, func(r fsm.Registry) bool { return r.ID() != p.registryID })
 	}
-	timed, err := c.s.timelines.update(c.s.node.View(), registries)
+	timed, err := c.s.timelines.update(c.s.node.View, registries)
 	if err != nil {
 		return nil, err
 	}
@@ -167,15 +176,14 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 		}
 		info := page.add(&v.VersionInfo)
 		info.RegistryID, info.Initial, last = v.RegistryID, v.Initial, v.Position()
-		own, _ := slices.BinarySearchFunc(registries, v.RegistryID, func(r fsm.Registry, id string) int { return strings.Compare(r.ID(), id) })
-		addStep(info, registries[own].StepTo(&v.VersionInfo))
+		own, _ := slices.BinarySearchFunc(timed, v.RegistryID, func(t fsm.TimedRegistry, id string) int { return strings.Compare(t.Registry.ID(), id) })
+		addStep(info, timed[own].Registry.StepTo(&v.VersionInfo))
 	}
 	return jsonResponse(page.ReleasesResponse)
 }
 
 func addStep(info *client.ReleaseInfo, step fsm.VersionStep) {
 	info.Scheme = step.Scheme
-	info.Group = step.Group
 	info.Prerelease = step.Prerelease
 	if step.Previous != "" {
 		info.PreviousVersion = step.Previous

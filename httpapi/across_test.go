@@ -211,6 +211,28 @@ func TestReleasesByScheme(t *testing.T) {
 		"semver 2.0.0-rc.0>2.0.0 major false", "semver 1.4.0>2.0.0-rc.0 major true", "semver >1.4.0  false")
 }
 
+// TestOvertakenReaderOfReleases gives a request a view that is older than the one of the previous request. This happens
+// when a reader is overtaken between its read and its turn at the timelines.
+func TestOvertakenReaderOfReleases(t *testing.T) {
+	node := newFakeNode(0)
+	h := startEmpty(t, node)
+	h.publish("libs", 1, "npm", "ui@1.0.0")
+	h.get("/releases")
+	c := h.clientOf("libs")
+	reserved, err := c.Reserve(t.Context(), client.BumpRequest{EntityID: "ui", Scope: client.Patch})
+	if err != nil {
+		t.Fatal(err)
+	}
+	earlier := node.View()
+	if _, err := c.Commit(t.Context(), reserved.Reservation, client.CommitRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]string{"/releases?state=all": "libs ui@1.0.1, libs ui@1.0.0"}
+	wantPages(h, want)
+	node.set(func() { node.readView = &earlier })
+	wantPages(h, want)
+}
+
 // TestQueriesHideOtherRegistries checks that nothing of an unreadable registry is sent, not even in a cursor or a verdict.
 func TestQueriesHideOtherRegistries(t *testing.T) {
 	h := startWithRepositories(t)

@@ -54,6 +54,7 @@ type fakeNode struct {
 	answer                                  *fsm.Result
 	proposing                               func(context.Context) // what Propose does first, if not nil
 	reading                                 func()                // what Read does first, if not nil
+	readView                                *fsm.View             // what Read returns, if not nil
 	panics                                  any                   // what Read panics with
 }
 
@@ -112,6 +113,9 @@ func (n *fakeNode) Read(ctx context.Context, o cluster.ReadOptions) (fsm.View, e
 	n.reads = append(n.reads, o)
 	if n.panics != nil {
 		panic(n.panics)
+	}
+	if n.readView != nil {
+		return *n.readView, n.readErr
 	}
 	return n.View(), n.readErr // a revision to come is not waited for
 }
