@@ -113,7 +113,7 @@ function showShell() {
   if (menu.value !== choice.id) menu.value = choice.id
 
   const shown = showsOneRegistry && tab !== 'nodes' ? api.registry || store.homeId : ''
-  patch(find('#where'), shown && el('a', { href: href('registry', { registry: shown }) }, shown))
+  patch(find('#where'), shown && el('a', { href: href('registry', { registry: shown }) }, 'Registry ', el('strong', {}, shown)))
   const { frozen, frozenReason = '' } = store.registries.find((r) => r.registryId === shown) ?? {}
   find('#frozen').hidden = !frozen
   patch(find('#frozen'), frozen ? [el('strong', {}, 'This registry is frozen and refuses new releases. '), el('bdi', {}, frozenReason)] : [])

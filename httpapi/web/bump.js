@@ -33,6 +33,7 @@ export class Bump extends View {
     this.append(
       el('h2', {}, 'Bump'),
       el('div', { class: 'form' },
+        el('p', { class: 'quiet' }, 'This form previews the bump. Nothing changes until you confirm it.'),
         field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
         el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,
         field('Reason', this.#reason), field('Ref', this.#ref)),
@@ -89,7 +90,7 @@ export class Bump extends View {
 
   /** Says what the form still needs, or returns "". @param {Entity[]} matches @param {string} scope */
   #missing(matches, scope) {
-    if (!this.query.entity) return 'Choose an entity to preview its bump. Nothing changes until you confirm.'
+    if (!this.query.entity) return 'Choose an entity to preview its bump.'
     if (matches.length === 0) return store.complete ? 'No entity has this name or id.' : 'Loading…'
     if (matches.length > 1) return `Several entities have this name. Enter an id: ${matches.slice(0, 10).map((e) => e.id).join(', ')}`
     return scope === 'exact' && !this.query.version ? 'Enter the version.' : ''

@@ -1,7 +1,7 @@
 // Orders the versions of a release by what caused what, and picks those that matter most.
 
 /** @typedef {import('./feed.js').Release} Release */
-/** @typedef {{release: Release, follows: boolean}} Line follows says that it has a cause in the same release */
+/** @typedef {{release: Release, causes: Release[], follows: boolean}} Line follows says that it comes after a cause in the same release */
 /** @typedef {{release: Release, causes: Link[], effects: Link[]}} Link */
 
 /** Reports whether a version has a new major number, or notes that announce a breaking change, as those of 0.x do. @param {Release} r */
@@ -56,7 +56,7 @@ export function causesFirst(versions) {
   }
   links.filter((link) => link.causes.length === 0).forEach(add)
   links.forEach(add) // what a cycle has left out
-  return Array.from(ordered, ({ release, causes }, i) => ({ release, follows: i > 0 && causes.length > 0 }))
+  return Array.from(ordered, ({ release, causes }, i) => ({ release, causes: causes.map((link) => link.release), follows: i > 0 && causes.length > 0 }))
 }
 
 /**

@@ -41,14 +41,8 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved }, requ
   })
 }
 
-/** Says why an entity has moved. @param {string} name of the cause @param {string} [group] if both are in that one */
-export const becauseText = (name, group) => el('small', {}, 'because of ', el('bdi', {}, name), group && [' (group ', el('bdi', {}, group), ')'])
-
-/** Says why an entity of the open registry has moved. @param {string} id @param {string} cause */
-export function becauseOf(id, cause) {
-  const group = store.entities.get(id)?.group
-  return becauseText(store.name(cause), group === store.entities.get(cause)?.group ? group : undefined)
-}
+/** Says why an entity has moved. @param {string} name of the cause */
+export const becauseOf = (name) => el('small', {}, 'because of ', el('bdi', {}, name))
 
 /** Orders rows depth first, each below its cause. @param {Row[]} rows */
 export function byCause(rows) {
@@ -81,7 +75,7 @@ export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
     const [link, id] = entityLink(entityId, displayName)
     return el('tr', {},
       el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
-        el('div', {}, link, cause ? becauseOf(entityId, cause) : id))),
+        el('div', {}, link, cause ? becauseOf(store.name(cause)) : id))),
       el('td', { class: 'old', title: oldVersion ?? undefined }, oldVersion ?? '–'),
       el('td', { class: 'new version', title: newVersion ?? undefined }, newVersion ?? '–', note && el('small', {}, note)))
   })

@@ -5,7 +5,7 @@ import { api, APIError, queryString } from './api.js'
 import { store } from './store.js'
 
 /**
- * @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string, scheme?: string, group?: string,
+ * @typedef {import('./releases.js').Release & {registryId: string, releaseTimestamp: string, scheme?: string,
  *   previousVersion?: string, step?: string, prerelease?: boolean}} Release
  * @typedef {{registry?: string, kind?: string, since?: string, page?: string}} Filter kind is "versions" or "builds"
  * @typedef {{key: string, time: string, builds: boolean, versions: Release[]}} Entry

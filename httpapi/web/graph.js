@@ -222,13 +222,16 @@ export class GraphView extends View {
     // A major bump is the default, because it moves everything that a smaller one would.
     const scope = [this.query.scope, 'major'].find((wanted) => scopes.includes(wanted ?? '')) ?? scopes[0]
     const { changes, problem } = this.#preview({ entityId: vertex.id, scope }) ?? {}
+    // That default suits only a preview. A form that can bump starts with its own, unless the user has chosen a scope.
+    const mayBump = store.mayBump([vertex.id])
+    const passesScope = scope === this.query.scope || !mayBump
     return {
       reached: changes && new Map(changes.map((c) => [keyOf(vertex.registryId, c.entityId), { version: c.newVersion ?? undefined }])),
       content: [
         el('p', { role: 'status' }, scope === 'next' ? 'A bump of ' : `A ${scope} bump of `, name, outcome(vertex, changes, problem), el('small', {}, 'This is a preview. Nothing has changed.')),
         scopes.length > 1 && el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' }, scopes.map((other) =>
           el('button', { 'aria-pressed': String(other === scope), onclick: () => this.set({ scope: other }, { keepData: true }) }, other))),
-        el('a', { class: 'button', href: href('bump', { entity: vertex.id, scope }) }, store.mayBump([vertex.id]) ? 'Bump…' : 'List all'),
+        el('a', { class: 'button', href: href('bump', { entity: vertex.id, scope: passesScope && scope }) }, mayBump ? 'Bump…' : 'List all'),
       ],
     }
   }

@@ -100,7 +100,7 @@ function row(t, described, steps, entity) {
         el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
           c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
-          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(c.entityId, c.cause)))),
+          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause))))),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
 }

@@ -59,5 +59,7 @@ export function firstNote(notes) {
   const firstIsItem = first !== undefined && first.level > 1
   const more = firstIsItem ? items - 1 : items
   const onlyNames = tokens[0]?.type === 'heading_open' && tokens[1].content === 'Updated Dependencies' // its items are not sentences
-  return first && el('span', { class: 'note' }, onlyNames && 'Updated ', el('bdi', {}, leaf(first)), more > 0 && [' ', el('span', { class: 'quiet' }, `+${more} more`)])
+  return first && el('span', { class: 'note' },
+    el('span', { class: 'first' }, onlyNames && 'Updated ', el('bdi', {}, leaf(first))),
+    more > 0 && [' ', el('span', { class: 'quiet' }, `+${more} more`)])
 }

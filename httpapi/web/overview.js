@@ -1,7 +1,7 @@
 // The start page: the releases that are running or have failed, and the feed of finished ones.
 
 import { abridge, causesFirst, isBreaking } from './causes.js'
-import { becauseText } from './changes.js'
+import { becauseOf } from './changes.js'
 import { all } from './choice.js'
 import { count, el, href, patch, refLink, tag, utc } from './dom.js'
 import { readFeed } from './feed.js'
@@ -100,8 +100,9 @@ export class Overview extends View {
       this.#renderFeed()
     }
     const first = ordered[0].release
+    const severalCauses = ordered.filter(({ follows }) => !follows).length > 1
     return row(`release-${key}`, breaking(ordered) > 0 ? 'breaking' : '', first, [
-      shown.map(({ release, follows }) => versionLine(release, follows, versions)),
+      shown.map((line) => versionLine(line, severalCauses)),
       shown.length < ordered.length && el('button', { class: 'more', onclick: expand },
         `Show ${ordered.length - shown.length} more`, hiddenBreaking > 0 && `, ${hiddenBreaking} of them breaking`)])
   }
@@ -123,18 +124,21 @@ const entityName = (r) => el('a', { class: 'name', href: href('entity', { regist
 /** @param {string | undefined} old @param {Release} r */
 const step = (old, r) => [old && el('span', { class: 'old' }, `${old} → `), el('a', { class: 'version', href: versionHref(r) }, r.version)]
 
-/** Says why a version was released. The line of its cause has the reason. @param {Release} r @param {Release[]} versions of its release */
-function why(r, versions) {
-  if (r.notes || !r.cause) return summaryOf(r)
-  const cause = versions.find((other) => other.entityId === r.cause)
-  return becauseText(r.cause, r.group === cause?.group ? r.group : undefined)
+/** Says why a version was released. The line of its cause has the reason. @param {Release} r */
+const why = (r) => (r.cause && !r.notes ? becauseOf(r.cause) : summaryOf(r))
+
+/** Names the versions of the same release that a version follows. @param {Release} r @param {Release[]} causes */
+function causeText(r, causes) {
+  if (r.cause) return becauseOf(r.cause)
+  return el('small', {}, 'depends on ', el('bdi', {}, causes.map((cause) => cause.entityId).join(', ')))
 }
 
-/** @param {Release} r @param {boolean} follows whether it depends on another version of its release @param {Release[]} versions of that release */
-const versionLine = (r, follows, versions) => el('div', { class: follows ? 'released follows' : 'released' },
+/** @param {import('./causes.js').Line} line @param {boolean} severalCauses if so, indenting a line does not say what it follows */
+const versionLine = ({ release: r, causes, follows }, severalCauses) => el('div', { class: follows ? 'released follows' : 'released' },
   entityName(r),
   el('span', { class: 'step' }, step(r.previousVersion, r)),
-  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ', why(r, versions)))
+  el('div', { class: 'why' }, tag(isBreaking(r) && 'breaking', 'bad'), tag(r.prerelease && 'pre-release', 'warn'), ' ', why(r)),
+  follows && severalCauses && r.notes && el('div', { class: 'cause' }, causeText(r, causes)))
 
 /** @param {Entry} entry */
 function buildsRow({ key, versions }) {

@@ -119,7 +119,7 @@ function stages(r) {
   const uploads = r.release?.uploads?.length ?? 0
   const finished = r.state === 'committed' || r.state === 'reverted'
   const allUploaded = uploads === r.reserved.length
-  const upload = { title: 'Upload', note: `${uploads} of ${r.reserved.length} reported`, done: finished || allUploaded }
+  const upload = { title: 'Upload', note: `${uploads} of ${r.reserved.length} uploads reported`, done: finished || allUploaded }
   const list = [{ title: 'Reserve', note: '', done: true }, upload, { title: 'Finish', note: '', done: finished }]
   const step = r.release?.failure?.step
   if (step && step !== 'upload') list.splice(allUploaded ? 2 : 1, 0, { title: step.charAt(0).toUpperCase() + step.slice(1), note: '', done: false })

@@ -20,9 +20,9 @@ export function versionHref({ registryId: registry = api.registry, entityId, ver
 }
 
 /** Sums a version up by its first note, or else by its reason and its cause in the open registry. @param {Release} r */
-export function summaryOf({ notes, reason, cause, entityId }) {
+export function summaryOf({ notes, reason, cause }) {
   if (notes) return firstNote(notes)
-  return [reason && el('bdi', {}, reason), cause && becauseOf(entityId, cause)]
+  return [reason && el('bdi', {}, reason), cause && becauseOf(store.name(cause))]
 }
 
 export const releaseColumns = ['Version', 'Date (UTC)', 'Ref', 'Reason', 'Links']

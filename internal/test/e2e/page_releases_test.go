@@ -109,9 +109,9 @@ func TestPageOfAllRepositories(t *testing.T) {
 
 	t.Log("where is my package? The search finds it in another registry")
 	p.search("sho" + kb.Enter)
-	p.want("#where, main h2", "apps", "shop")
+	p.want("#where, main h2", "Registry apps", "shop")
 	p.do(chromedp.Reload())
-	p.want("#where, main h2", "apps", "shop")
+	p.want("#where, main h2", "Registry apps", "shop")
 	p.click("nav", "Releases")
 	p.want(".feed .kind, .card", "libs", "libs")
 	p.choose("*")
@@ -132,7 +132,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.wantPart(".bar", "ui reaches 1 package in this graph. 1 user is behind.")
 	p.checkAccessibility()
 	p.click("main", "Continue in libs")
-	p.want("#where", "libs")
+	p.want("#where", "Registry libs")
 	p.click("main", "List")
 	p.want(".edges tbody tr", "ui 2.0.0", "shop in apps 1.0.0 requires ui ^1.0.0 behind")
 	p.click("nav", "Releases")
@@ -144,7 +144,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.checkAccessibility()
 	p.click("main", "Versions and dependents")
 	p.want(".downstream", "Dependents, 1 behind shop 1.0.0 in apps ^1.0.0 behind")
-	p.want(".title .actions", "Graph History")
+	p.want(".title .actions", "What moves with it History")
 	p.wantPart(".owner", "Belongs to git.example/libs.")
 	p.checkAccessibility()
 	p.click(".downstream", "shop")
@@ -183,7 +183,7 @@ func TestPageOfAllRepositories(t *testing.T) {
 	libs.must(reserved, err)
 	libs.must(libs.api.Commit(t.Context(), reserved.Reservation, client.CommitRequest{}))
 	libs.must(libs.api.Describe(t.Context(), client.DescribeRequest{Versions: described}))
-	p.click("main", "libs")
+	p.click("main", "Registry libs")
 	p.click("nav", "History")
 	p.wantPart(".history li:first-child .what", "Release 0b0b0b tokens 1.0.0 → 2.0.0 breaking Rename colors a 1.0.0 → 1.0.1 Updated tokens 2.0.0")
 	p.click(".history", "Release")
@@ -202,6 +202,29 @@ func TestPageOfAllRepositories(t *testing.T) {
 	newPublisher(t, c, "fork").publish("ui", "9.0.0", client.Details{})
 	p.eval(`location.hash = "#/entity?registry=fork&entity=ui"`)
 	p.want(".downstream", "Dependents shop 1.0.0 in apps provided by several registries ^1.0.0")
+
+	t.Log("a long note is cut, but not the number of the other notes")
+	libs.publish("ui", "2.2.0", client.Details{Notes: "- " + strings.Repeat("A long note. ", 40) + "\n- Another one"})
+	p.eval(`location.hash = "#/releases?registry=libs"`)
+	p.wantPart(".why .first", "A long note.")
+	for _, width := range []int64{375, 1280} {
+		p.do(chromedp.EmulateViewport(width, 800))
+		p.until(`innerWidth === %d && ["right", "bottom"].every((side) =>
+			$(".why .quiet").getBoundingClientRect()[side] <= $(".why").getBoundingClientRect()[side] + 1)`, width)
+	}
+
+	t.Log("in a release with several causes, a dependent names its own")
+	targets, described = nil, []client.DescribedVersion{described[0], described[4], {EntityID: "ui"}}
+	for i := range described {
+		v := &described[i]
+		v.Version, v.Commit, v.Notes = "2.3.0", "0c0c0c", "- A note of its own"
+		targets = append(targets, client.Target{EntityID: v.EntityID, Version: v.Version})
+	}
+	reserved, err = libs.api.Reserve(t.Context(), client.BumpRequest{Targets: &targets, Ref: "cccc"})
+	libs.must(reserved, err)
+	libs.must(libs.api.Commit(t.Context(), reserved.Reservation, client.CommitRequest{}))
+	libs.must(libs.api.Describe(t.Context(), client.DescribeRequest{Versions: described}))
+	p.want(".follows .cause", "depends on tokens")
 
 	checkUntrustedNotes(p, libs)
 

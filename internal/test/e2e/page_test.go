@@ -357,13 +357,13 @@ func (s site) followsSchemes() {
 	targets := []client.Target{{EntityID: "core", Scope: client.Minor}, {EntityID: "build", Scope: client.Next}}
 	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
 	s.visit(p, "transaction?revision=3")
-	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core (group sdk) 1.0.0 1.1.0")
+	p.want("tbody tr", "build 41 42", "core 1.0.0 1.1.0", "plugin because of core 1.0.0 1.1.0")
 	p.wantPart("dl", "core minor")
 	p.click("tbody", "core")
 	p.want(".head .tag", "semver", "group sdk")
 	p.want(".peers li", "plugin 1.1.0")
 	s.visit(p, "releases")
-	p.wantPart(".follows", "plugin 1.0.0 → 1.1.0 because of core (group sdk)")
+	p.wantPart(".follows", "plugin 1.0.0 → 1.1.0 because of core")
 
 	s.must(s.api.Record(s.t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{
 		{EntityID: "cli", Version: "0.9.2", Ref: "0ld", ReleasedAt: time.Date(2020, 2, 3, 0, 0, 0, 0, time.UTC)}}}))
@@ -496,7 +496,7 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.wantPart("main", "Preview only")
 	p.want("tes-preview button", "Copy as tesd", "Copy as curl")
 	s.visit(p, "entity?entity=cli")
-	p.want(".title .actions", "Graph History")
+	p.want(".title .actions", "What moves with it History")
 	s.visit(p, "transaction?revision=2")
 	p.want(".title .actions", "Snapshot Compare with now")
 	s.visit(p, "release?reservation=4")

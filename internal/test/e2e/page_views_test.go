@@ -75,8 +75,10 @@ func (s site) drawsALargeGraph() {
 	s.wantVersion("charts", "1.0.0")
 	s.tesd("bump", "major", "charts")
 	p.want(".vertex[aria-pressed=true] .caption", "2.0.0 → 3.0.0")
+	p.until(`$(".bar a.button").hash.endsWith("entity=charts")`) // without a scope, because none was chosen
 	p.click(".bar", "minor")
 	p.want(".vertex[aria-pressed=true] .caption", "2.0.0 → 2.1.0")
+	p.until(`$(".bar a.button").hash.endsWith("entity=charts&scope=minor")`)
 	p.search("onerror")
 	p.want("#matches bdi", hostile)
 	p.checkAccessibility()
