@@ -44,7 +44,7 @@ esac
 // TestUpload runs the scripts in testdata/upload with a fake npm. They have the commands of [TestPublish], and these:
 //
 //	forge KIND             starts a stand-in for github or gitlab that hosts the origin
-//	forge-fails METHOD N   makes it answer such requests with the status N; 0 ends that
+//	forge-fails METHOD N   makes it answer such requests with the status N; 0 ends that. A third argument is the end of their path
 //	forge-draft TAG NOTES  adds a draft to it
 //	forge-state            prints its releases and pull requests
 //	merge N ARGS…          merges a pull request in a new clone with "git merge ARGS…", and pushes
@@ -108,8 +108,9 @@ func (s uploadScript) forge(args ...string) {
 func (s uploadScript) forgeFails(args ...string) {
 	status, err := strconv.Atoi(args[1])
 	s.Check(err)
+	pathEnd := strings.Join(args[2:], "")
 	s.standIn.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-		fails := status != 0 && r.Method == args[0]
+		fails := status != 0 && r.Method == args[0] && strings.HasSuffix(r.URL.Path, pathEnd)
 		if fails {
 			http.Error(w, "<html>", status)
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/config"
@@ -48,13 +49,15 @@ func (p *pushDelivery) wantsPages() bool {
 
 // keepDrafts keeps a forge from publishing the drafts of the tags that this run has just pushed.
 func (p *pushDelivery) keepDrafts(ctx context.Context, pushed []string) error {
-	drafter, ok := p.forge.(forge.Drafter)
+	keeper, ok := p.forge.(forge.DraftKeeper)
 	if !ok || p.checkout.Config.ForgeReleases != config.Draft {
 		return nil
 	}
 	pushed = slices.DeleteFunc(pushed, p.branch.remote.Lacks) // the remote has refused these
-	if err := drafter.KeepDrafts(ctx, pushed); err != nil {
-		return fmt.Errorf("the tags are pushed, but the forge may have published their drafts; check that, and run the command again: %w", err)
+	if err := keeper.KeepDrafts(ctx, pushed); err != nil {
+		// A rerun cannot tell such a release from one that a person has published.
+		return fmt.Errorf("the forge may have published the drafts of %s when the tags were pushed; "+
+			"turn them back into drafts by hand, and then run the command again: %w", phrase.List(pushed), err)
 	}
 	return nil
 }
@@ -110,13 +113,11 @@ func (w pageWriter) write(ctx context.Context, r forge.Release) (bool, error) {
 	}
 	if w.drafter != nil {
 		drafts, err := w.drafts()
+		if err != nil { // a new release might duplicate a draft
+			return false, err
+		}
 		if draft, ok := drafts[r.Tag]; ok {
 			return w.useDraft(ctx, draft, r)
-		}
-		if err != nil && r.Draft { // each run would add another draft
-			return false, err
-		} else if err != nil {
-			w.logf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
 		}
 	}
 	if err := w.forge.CreateRelease(ctx, r); err != nil {

@@ -47,12 +47,15 @@ type Drafter interface {
 	// Drafts returns the drafts by their tags, which need not exist yet.
 	Drafts(ctx context.Context) (map[string]Draft, error)
 
+	// UpdateDraft replaces a draft with a release, and keeps its files. That publishes it, unless r is a draft too.
+	UpdateDraft(ctx context.Context, id int64, r Release) error
+}
+
+// A DraftKeeper is a [Drafter] that publishes a draft by itself when its tag is pushed.
+type DraftKeeper interface {
 	// KeepDrafts makes sure that a push of new tags, which has just ended, publishes none of their drafts. That includes the
 	// drafts that are created next. The tags are in the order of the push.
 	KeepDrafts(ctx context.Context, tags []string) error
-
-	// UpdateDraft replaces a draft with a release, and keeps its files. That publishes it, unless r is a draft too.
-	UpdateDraft(ctx context.Context, id int64, r Release) error
 }
 
 // A Draft is a release that only the people who may write to the repository see.

@@ -197,3 +197,20 @@ func TestGiteaIsGivenTimeAfterTheFirstPush(t *testing.T) {
 		t.Errorf("FindPullRequest() = %v, %v", found, err)
 	}
 }
+
+func TestDraftsAmongManyReleases(t *testing.T) {
+	s := forgetest.GitHub(t)
+	s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.FormValue("page") == "11" {
+			http.Error(w, `{"message": "Only the first 1000 results are available."}`, http.StatusUnprocessableEntity)
+			return true
+		}
+		w.Header().Set("Link", `<next>; rel="next"`)
+		fmt.Fprintf(w, `[%s{"tag_name": "v%s", "draft": true}]`, strings.Repeat("{},", 99), r.FormValue("page"))
+		return true
+	})
+	drafts, err := open(t, forge.GitHub, s.URL, forgetest.Token).(forge.Drafter).Drafts(t.Context())
+	if err != nil || len(drafts) != 10 {
+		t.Errorf("Drafts() = %v, %v; want one draft from each of ten pages", drafts, err)
+	}
+}

@@ -14,6 +14,9 @@ const (
 	githubMaxDescription = 65_536
 )
 
+// githubMaxListed is how many releases GitHub lists. It can refuse a request for the next page.
+const githubMaxListed = 1000
+
 type github struct {
 	*api
 	owner string
@@ -55,10 +58,7 @@ func (g *github) publishedRelease(ctx context.Context, tag string) (*githubRelea
 	return &found, nil
 }
 
-// KeepDrafts has nothing to do, because a push does not change GitHub's drafts.
-func (g *github) KeepDrafts(context.Context, []string) error { return nil }
-
-// Drafts reads all releases, because GitHub has no filter for drafts.
+// Drafts reads the latest releases, because GitHub has no filter for drafts.
 func (g *github) Drafts(ctx context.Context) (map[string]Draft, error) {
 	return g.listDrafts(ctx, url.Values{"per_page": {"100"}})
 }
@@ -66,11 +66,13 @@ func (g *github) Drafts(ctx context.Context) (map[string]Draft, error) {
 // listDrafts returns the latest draft of each tag.
 func (g *github) listDrafts(ctx context.Context, query url.Values) (map[string]Draft, error) {
 	drafts := make(map[string]Draft)
+	listed := 0
 	_, err := find(ctx, g.api, g.repo+"/releases", query, func(r *githubRelease) bool {
 		if _, isKnown := drafts[r.Tag]; r.IsDraft && !isKnown {
 			drafts[r.Tag] = r.Draft
 		}
-		return false
+		listed++
+		return listed == githubMaxListed
 	})
 	return drafts, err
 }
