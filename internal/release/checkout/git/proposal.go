@@ -11,7 +11,8 @@ func (r Repo) OnBranch(name string) *Repo {
 	return &r
 }
 
-// Visit checks out a commit on a detached HEAD. The function back returns to the branch or the commit of before.
+// Visit checks out a commit on a detached HEAD. The function back returns to the branch or the commit of before. The
+// submodules that are checked out follow both moves.
 func (r *Repo) Visit(ctx context.Context, commit string) (back func() error, err error) {
 	origin := []string{"--no-guess", ""}
 	if origin[1], err = r.run(ctx, "", "branch", "--show-current"); err == nil && origin[1] == "" {
@@ -21,11 +22,11 @@ func (r *Repo) Visit(ctx context.Context, commit string) (back func() error, err
 	if err != nil {
 		return nil, err
 	}
-	if _, err := r.run(ctx, "", "switch", "--quiet", "--detach", commit); err != nil {
+	if _, err := r.run(ctx, "", "switch", "--quiet", "--recurse-submodules", "--detach", commit); err != nil {
 		return nil, err
 	}
 	return func() error {
-		_, err := r.run(context.WithoutCancel(ctx), "", "switch", "--quiet", origin[0], origin[1])
+		_, err := r.run(context.WithoutCancel(ctx), "", "switch", "--quiet", "--recurse-submodules", origin[0], origin[1])
 		return err
 	}, nil
 }

@@ -123,7 +123,7 @@ func (r *Repo) OriginContains(ctx context.Context, branch, commit string) bool {
 }
 
 // PushTags pushes tags to the remote. It moves none that exists there. A tag that the remote refuses does not keep back
-// the others.
+// the others, but a remote that cannot be reached is not asked again, because each attempt can take minutes.
 func (r *Repo) PushTags(ctx context.Context, names []string) error {
 	size := smallTagBatch
 	if len(names) > maxInSmallBatches {
@@ -135,11 +135,22 @@ func (r *Repo) PushTags(ctx context.Context, names []string) error {
 		for _, name := range batch {
 			refs = append(refs, "refs/tags/"+name)
 		}
-		if err := r.push(ctx, refs...); err != nil {
-			failures = append(failures, err)
+		err := r.push(ctx, refs...)
+		if err == nil {
+			continue
+		}
+		failures = append(failures, err)
+		if !isRefusal(err) {
+			break
 		}
 	}
 	return errors.Join(slices.CompactFunc(failures, func(a, b error) bool { return a.Error() == b.Error() })...)
+}
+
+// isRefusal reports whether the remote or a hook has refused refs of a push. If git cannot connect, it exits with 128.
+func isRefusal(err error) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && f.code == 1
 }
 
 // push adds the standard output to its error. With --quiet, only the hook pre-push writes there.
