@@ -163,14 +163,24 @@ runs:
           echo "version=$version" >> "$GITHUB_OUTPUT"
           TESD_VERSION=$version TESD_ENTITY=$TESD_INPUT_ENTITY TESD_IDENTITY=$TESD_INPUT_IDENTITY exec "${script[@]}"
         fi
+        settings() { cat "$(git rev-parse --show-toplevel)/tesd.yaml" 2> /dev/null; }
         # has_block reports whether tesd.yaml has the block "publish", which can turn on uploads and pushes.
-        has_block() { enabled publish && grep -Eqs '^"?publish"? *:' "$(git rev-parse --show-toplevel)/tesd.yaml"; }
+        has_block() { enabled publish && grep -Eq '^"?publish"? *:' <<< "$(settings)"; }
+        # releases_here reports whether the remote of the release is on the server that runs the job. If tesd.yaml may choose
+        # the remote, all remotes must be there.
+        releases_here() {
+          local remote remotes=${TESD_INPUT_REMOTE:-origin}
+          if [[ -z $TESD_INPUT_REMOTE && $(settings) == *remote* ]]; then remotes=$(git remote); fi
+          for remote in ${remotes:-origin}; do
+            [[ $(git config "remote.$remote.url") =~ ^([a-z]+://)?([^/@]+@)?"${GITHUB_SERVER_URL#*://}"[/:] ]] || return 1
+          done
+        }
         if [[ $TESD_INPUT_RUN != *[![:space:]]* ]] && ((${#flags[@]} == 0)) && ! has_block; then
           echo "::warning::The input run is missing: the version is committed, but nothing is published."
         fi
         if enabled publish; then
           # The token of the job is only for the server that runs the job.
-          if { enabled push || enabled pull-request || has_block; } && [[ $(git config "remote.${TESD_INPUT_REMOTE:-origin}.url") =~ ^([a-z]+://)?([^/@]+@)?"${GITHUB_SERVER_URL#*://}"[/:] ]]; then
+          if { enabled push || enabled pull-request || has_block; } && releases_here; then
             export TESD_FORGE_TOKEN=${TESD_FORGE_TOKEN:-$job_token}
             # git reads the token from that variable, which the uploads do not inherit. The empty helper turns off those that store it.
             for helper in '' '!f() { [ -z "$TESD_FORGE_TOKEN" ] || printf "username=tesd\npassword=%s\n" "$TESD_FORGE_TOKEN"; }; f'; do

@@ -223,6 +223,26 @@ func TestAction(t *testing.T) {
 	r.want(r.shell("tesd reservations --all --entity b --identity github"), 0, "abandoned")
 }
 
+// TestActionKeepsTokenOnItsServer replaces tesd with a program that prints the token for the forge.
+func TestActionKeepsTokenOnItsServer(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	r := newRunner(t)
+	r.want(r.shell(`git init -q; git remote add origin https://here.example/acme/ui; git remote add upstream https://other.example/acme/ui`), 0, "")
+	r.program("tesd", `echo "token=$TESD_FORGE_TOKEN."`)
+	for _, c := range []struct{ settings, with, want string }{
+		{"push: true", "", "token=job."},
+		{"push: true", "remote: upstream", "token=."},
+		{"push: true, remote: upstream", "", "token=."},
+		{"push: true, remote: upstream", "remote: origin", "token=job."},
+	} {
+		r.want(r.shell("echo 'publish: {"+c.settings+"}' > tesd.yaml"), 0, "")
+		_, release := r.action("publish: true, github.token: job, " + c.with)
+		release.Env = append(release.Env, "GITHUB_SERVER_URL=https://here.example")
+		r.want(release, 0, c.want)
+	}
+}
+
 // TestMatrixRecipe runs the steps of the workflow in docs/releases.md.
 func TestMatrixRecipe(t *testing.T) {
 	t.Parallel()
