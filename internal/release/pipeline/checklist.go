@@ -45,6 +45,10 @@ func (v values) repositorySteps(file string) Section {
 	if v.Publish.Build == config.Off {
 		s.add("%s says that an earlier step builds the packages, so add that step to %s.", config.FileName, file)
 	}
+	if !v.Publish.Push && !v.Publish.PullRequest {
+		s.add("%s turns off push, so the release commit and the tags would be lost when the job ends.\n"+
+			"Run this command again with --push, or add a step that pushes them to %s.", config.FileName, file)
+	}
 	s.add("Commit %s and %s.", config.FileName, file)
 	return s
 }

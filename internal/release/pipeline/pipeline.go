@@ -34,7 +34,7 @@ type Options struct {
 	Kind    string   // of the forge that runs it
 	Version string   // of tesd
 	Action  string   // a copy of tesd's repository, as a workflow names an action; empty for the original
-	Environ []string // for npm, which is asked for the address of its registry
+	Environ []string // for git, and for npm, which is asked for the address of its registry
 }
 
 // A Pipeline is a generated file.
@@ -56,6 +56,9 @@ func New(ctx context.Context, pr *plan.Project, o Options) (p *Pipeline, err err
 	p = new(Pipeline)
 	switch o.Kind {
 	case forge.GitHub, forge.Gitea:
+		if v.UsesLFS, err = usesLFS(ctx, v.root, o.Environ); err != nil {
+			return nil, err
+		}
 		p.Path = "." + o.Kind + "/workflows/tesd.yml"
 		p.Text, err = v.render("actions.tmpl")
 	case forge.GitLab:
@@ -69,6 +72,16 @@ func New(ctx context.Context, pr *plan.Project, o Options) (p *Pipeline, err err
 	return p, err
 }
 
+// usesLFS reports whether a checkout keeps files in Git LFS.
+func usesLFS(ctx context.Context, root string, environ []string) (found bool, err error) {
+	repo, err := git.Open(ctx, root, environ)
+	if err != nil {
+		return false, err
+	}
+	err = repo.Grep(ctx, "^[^#]*filter=lfs", []string{"*.gitattributes"}, func(string, int, string) { found = true })
+	return found, err
+}
+
 // values are what the templates and the checklist refer to.
 type values struct {
 	Options
@@ -77,6 +90,7 @@ type values struct {
 	Branches branches
 	Action   string    // like that of the options, but never empty
 	IDTokens []idToken // only for GitLab
+	UsesLFS  bool      // only for GitHub and Gitea, whose checkout fails if it is asked for Git LFS and the runner lacks it
 
 	byCommits bool // conventional commits decide the versions
 }

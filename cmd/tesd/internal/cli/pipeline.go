@@ -47,7 +47,9 @@ func (a *App) writePipeline(ctx context.Context, project *plan.Project, o pipeli
 	if written, err := p.Write(project.Workspace.Root()); err != nil {
 		return err
 	} else if !written {
-		return a.write(fmt.Appendf(nil, "\n%s exists and stays as it is. To get a new one, delete it and run this command again.\n", p.Path))
+		return a.write(fmt.Appendf(nil, "\nCaution: %s stays as it is, but differs from the pipeline for these settings.\n"+
+			"If you have changed the branches or the block \"publish\", it may lack triggers, permissions or secrets.\n"+
+			"To get a new one, delete it and run this command again.\n", p.Path))
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nThe pipeline is in %s. Before its first run, go through this checklist.\n", p.Path)
