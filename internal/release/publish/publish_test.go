@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/client/clienttest"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -24,7 +25,7 @@ type command struct {
 
 func (command) Check(context.Context, string, []*plan.Release) error { return nil }
 
-func (command) Build(context.Context, string, []string) error { return nil }
+func (command) Build(context.Context, string, []string, *client.ReserveResponse) error { return nil }
 
 func (command) Command(*plan.Release) string { return "upload" }
 
