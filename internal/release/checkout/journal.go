@@ -80,7 +80,9 @@ func (j Journal) Lock() (unlock func(), err error) {
 	if err := os.MkdirAll(j.path(""), 0o777); err != nil {
 		return nil, err
 	}
+	notice := time.AfterFunc(time.Second, func() { j.checkout.Logf("waiting for another run of tesd in this work tree") })
 	release, err := lockedfile.MutexAt(j.path("lock")).Lock()
+	notice.Stop()
 	if err != nil {
 		return nil, err
 	}

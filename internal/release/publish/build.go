@@ -3,6 +3,7 @@ package publish
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
@@ -37,7 +38,7 @@ type stage struct {
 }
 
 // errHeadMoved ends a run whose work tree a person has used during the build. Undoing anything would then destroy their work.
-var errHeadMoved = errors.New("HEAD has moved during the build, so nothing was uploaded, and the release commit was not taken back")
+var errHeadMoved = errors.New("HEAD has moved, so tesd has uploaded nothing, and leaves the commits and the files as they are")
 
 // build starts the stage at a commit, which must be HEAD, and builds and packs it.
 func (s *stage) build(ctx context.Context, c commands, commit string) (archives []upload.Archive, err error) {
@@ -45,10 +46,15 @@ func (s *stage) build(ctx context.Context, c commands, commit string) (archives 
 	if err := journal.SetAside(s.aside); err != nil {
 		return nil, err
 	}
-	if s.position, err = s.checkout.Repo.Position(ctx); err != nil {
+	if s.loan, err = journal.Borrow(commit); err != nil {
 		return nil, err
 	}
-	if s.loan, err = journal.Borrow(commit); err != nil {
+	return s.buildOnLoan(ctx, c, nil)
+}
+
+// buildOnLoan is build for a stage that has its loan. prepared lists the tracked files that have changed before the build.
+func (s *stage) buildOnLoan(ctx context.Context, c commands, prepared []string) (archives []upload.Archive, err error) {
+	if err := s.followHead(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
 	}
 	err = s.loan.Watch(func() (err error) {
@@ -59,18 +65,19 @@ func (s *stage) build(ctx context.Context, c commands, commit string) (archives 
 		return nil, err
 	}
 	if s.hasHeadMoved(ctx) {
-		return nil, errors.New("the build may have used other files than the release has")
+		return nil, errors.New("another commit or branch was checked out during the build, which may have used other files than the release has")
 	}
-	return archives, s.warnOfChanges(ctx, c)
+	return archives, s.warnOfChanges(ctx, c, prepared)
 }
 
 // warnOfChanges names the tracked files that the build has changed.
-func (s *stage) warnOfChanges(ctx context.Context, c commands) error {
+func (s *stage) warnOfChanges(ctx context.Context, c commands, prepared []string) error {
 	if !hasUploads(c.uploader, c.plan) {
 		return nil
 	}
 	changed, err := s.loan.OtherChanges(ctx)
-	if changed != nil {
+	changed = slices.DeleteFunc(changed, func(path string) bool { return slices.Contains(prepared, path) })
+	if len(changed) > 0 {
 		s.checkout.Logf("%s changed during the build, so the upload may differ from its tag; change tracked files in prepare", phrase.List(changed))
 	}
 	return err
@@ -83,7 +90,7 @@ func (s *stage) hasHeadMoved(ctx context.Context) bool {
 	return err != nil || now != s.position
 }
 
-// followHead accepts that the run has moved HEAD to another commit with the same tree.
+// followHead notes where the run has put HEAD.
 func (s *stage) followHead(ctx context.Context) (err error) {
 	if s.isOpen() {
 		s.position, err = s.checkout.Repo.Position(ctx)

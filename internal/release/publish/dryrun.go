@@ -140,8 +140,13 @@ func (r *rehearser) build(ctx context.Context, d *decision) (archives []upload.A
 		archives, err = s.build(ctx, commands, d.head())
 		return archives, errors.Join(err, s.undo(ctx))
 	}
-	err = r.checkout.Journal().Try(ctx, d.head(), edits, commands.prepare(ctx), func(loan *checkout.Loan) (err error) {
-		archives, err = commands.buildAndPack(ctx, loan)
+	err = r.checkout.Journal().Try(ctx, d.head(), edits, commands.prepare(ctx), func(loan *checkout.Loan) error {
+		prepared, err := loan.OtherChanges(ctx)
+		if err != nil {
+			return err
+		}
+		s := &stage{checkout: r.checkout, loan: loan}
+		archives, err = s.buildOnLoan(ctx, commands, prepared)
 		return err
 	})
 	return archives, err

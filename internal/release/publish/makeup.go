@@ -11,6 +11,7 @@ import (
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
+	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/upload"
 )
@@ -89,7 +90,7 @@ func managersToMakeUp(o Options, u uploader) *packageManagers {
 // A backlog is a release that was finished without an upload.
 type backlog struct {
 	*decision
-	missing  []*upload.Package // what the indexes lack
+	missing  []*upload.Package // what the indexes lack, or may lack in part
 	scripted []*upload.Package // the packages with a command of their own, whose index tesd cannot ask
 }
 
@@ -119,7 +120,7 @@ func findBacklog(ctx context.Context, p planner, m *packageManagers, s *situatio
 		return nil, err
 	}
 	b := &backlog{decision: d}
-	unanswered := b.lookUp(ctx, m.batch)
+	unanswered := b.lookUp(ctx, m.batch, history)
 	switch {
 	case history == uploadsUnknown && b.missing != nil:
 		return nil, plan.Conflictf("the index lacks %s, but tesd cannot tell whether this release has had an upload or a command, so nothing was uploaded.\n"+
@@ -138,7 +139,7 @@ func findBacklog(ctx context.Context, p planner, m *packageManagers, s *situatio
 }
 
 // lookUp fills in the lists of the backlog. Its error says which indexes have not answered.
-func (b *backlog) lookUp(ctx context.Context, batch *upload.Batch) error {
+func (b *backlog) lookUp(ctx context.Context, batch *upload.Batch, history uploadHistory) error {
 	var errs []error
 	for _, listing := range batch.LookUp(ctx) {
 		switch p := listing.Package; {
@@ -146,12 +147,15 @@ func (b *backlog) lookUp(ctx context.Context, batch *upload.Batch) error {
 			b.scripted = append(b.scripted, p)
 		case listing.Err != nil:
 			errs = append(errs, fmt.Errorf("%s: %w", p, listing.Err))
-		case listing.Missing:
+		case listing.Missing, history == hadNoUploads && slices.ContainsFunc(p.Artifacts, hasSeveralFiles):
 			b.missing = append(b.missing, p)
 		}
 	}
 	return errors.Join(errs...)
 }
+
+// hasSeveralFiles reports whether an index can list the version of an artifact although it lacks one of its files.
+func hasSeveralFiles(a workspace.Artifact) bool { return a.Ecosystem == workspace.Python }
 
 // leavesUploadsToMakeUp reports whether the run restores a release for whose uploads [attempt.makeUp] is responsible.
 func (a *attempt) leavesUploadsToMakeUp() bool {
@@ -211,7 +215,8 @@ func (a *attempt) uploadBacklog(ctx context.Context, b *backlog) error {
 		if !slices.Contains(b.missing, p) {
 			return nil
 		}
-		return m.send(ctx, p, upload.Options{Backport: commands.releaseOf(p).Backport, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
+		// An earlier attempt may have uploaded some of the files.
+		return m.send(ctx, p, commands.releaseOf(p), upload.Options{Rerun: true, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
 	})
 	return errors.Join(err, s.leave(ctx))
 }

@@ -112,8 +112,10 @@ func (m *packageManagers) Command(r *plan.Release) string {
 	return "--upload " + u.Script
 }
 
-// send uploads a package of the batch. It completes the options with those of the run.
-func (m *packageManagers) send(ctx context.Context, p *upload.Package, o upload.Options) error {
+// send uploads a package of the batch. It completes the options with those of its release and of the run.
+func (m *packageManagers) send(ctx context.Context, p *upload.Package, r *plan.Release, o upload.Options) error {
+	o.Backport = r.Backport
+	o.BelowWithdrawn = r.IsBelowWithdrawn()
 	o.Wait = m.wait
 	o.Terminal = m.terminal
 	return m.batch.Upload(ctx, p, o)
@@ -132,10 +134,9 @@ func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
 		var failed error
 		err := u.do(ctx, []*plan.Release{releases[pkg.ID]}, u.reservation.awaitTurn, func(current []*plan.Release) error {
 			r := current[0]
-			failed = m.send(ctx, pkg, upload.Options{
-				Rerun: u.decision.mayHaveUploaded() || u.reservation.lease.Rejoined(), Backport: r.Backport, Uncommitted: u.uncommitted,
-				BelowWithdrawn: r.IsBelowWithdrawn(),
-				Run:            func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved()) },
+			failed = m.send(ctx, pkg, r, upload.Options{
+				Rerun: u.decision.mayHaveUploaded() || u.reservation.lease.Rejoined(), Uncommitted: u.uncommitted,
+				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.Run(ctx, cmd, r, u.Reserved()) },
 			})
 			return failed
 		})

@@ -88,6 +88,6 @@ func (m *packageManagers) uploadSnapshot(ctx context.Context, c commands, name s
 	}
 	return m.batch.Each(ctx, func(u *upload.Package) error {
 		// The same commit has the same version, so any run may be a rerun.
-		return m.send(ctx, u, upload.Options{Rerun: true, DistTag: name, Uncommitted: true, Run: c.runFor(u)})
+		return m.send(ctx, u, c.releaseOf(u), upload.Options{Rerun: true, DistTag: name, Uncommitted: true, Run: c.runFor(u)})
 	})
 }
