@@ -78,7 +78,11 @@ func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
 		return cmp.Or(result, &Result{Plan: plan.Nothing()}), nil
 	}
 	// If the release cannot succeed, only a pull request with the later commits can replace it.
-	_, next := p.propose(ctx)
+	url, next := p.propose(ctx)
+	if url != "" {
+		p.Logf("the release of commit %.7s has failed with the error below. It is built as it was merged, without the later commits.\n"+
+			"If one of those repairs it, merge the next release pull request, even if that changes no file: %s", merge, url)
+	}
 	return result, errors.Join(err, next)
 }
 

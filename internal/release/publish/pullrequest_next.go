@@ -58,7 +58,7 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 			return "", err
 		}
 	}
-	return p.describeProposal(ctx, open, next)
+	return p.describeProposal(ctx, open, next, p.Repo.Tree(ctx, commit) == p.Repo.Tree(ctx, p.head))
 }
 
 // isEdited reports whether the tip of the release branch has other files than tesd has written.
@@ -114,8 +114,12 @@ func (p *proposer) title(next *decision) string {
 }
 
 // describeProposal updates the open pull request, or else opens one. It returns the URL.
-func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest, next *decision) (url string, err error) {
-	body := "Merge this pull request to release these versions.\n\n" + skipMarker.ReplaceAllString(next.Markdown(), "")
+func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest, next *decision, isEmpty bool) (url string, err error) {
+	body := "Merge this pull request to release these versions."
+	if isEmpty {
+		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."
+	}
+	body += "\n\n" + skipMarker.ReplaceAllString(next.Markdown(), "")
 	verb := "updated"
 	if open != nil {
 		err = p.forge.UpdatePullRequest(ctx, open.Number, p.title(next), body)
