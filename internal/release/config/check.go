@@ -43,7 +43,7 @@ func checkString(test, text string) (string, error) {
 	case "glob":
 		err = checkGlob(text)
 	case "heading":
-		err = checkLine(text, "{version}", "{tag}", "{date}")
+		err = checkLine(text, placeholdersOf(test)...)
 		if err == nil && !strings.Contains(text, "{version}") && !strings.Contains(text, "{tag}") {
 			err = errors.New("the heading needs {version} or {tag}")
 		}
@@ -119,7 +119,7 @@ func checkCommitMessage(text string) error {
 	if line := reservedLine.FindString(body); line != "" {
 		return fmt.Errorf("the line %q looks like one that tesd adds to the message and reads back; remove or reword it", strings.TrimSpace(line))
 	}
-	if err := checkPlaceholders(text, "{versions}", "{version}"); err != nil {
+	if err := checkPlaceholders(text, placeholdersOf("message")...); err != nil {
 		return fmt.Errorf("the text %w", err)
 	}
 	return nil
@@ -138,13 +138,10 @@ func cleanChangelog(text string) (string, error) {
 	if err != nil {
 		return name, err
 	}
-	if strings.HasSuffix(text, "/") {
-		return name, fmt.Errorf("%s is a folder; name a file, such as %s/CHANGELOG.md", text, name)
-	}
 	if !workspace.IsDocument(name) {
 		return name, errors.New("the changelog must be false, or a file in Markdown, reStructuredText or plain text")
 	}
-	if err := checkPlaceholders(name, "{dir}", "{version}"); err != nil {
+	if err := checkPlaceholders(name, placeholdersOf("changelog")...); err != nil {
 		return name, fmt.Errorf("the path %w", err)
 	}
 	return name, nil
@@ -168,14 +165,21 @@ func checkLine(text string, placeholders ...string) error {
 	return nil
 }
 
-// foreignPlaceholder matches ${version}, $version and %s, and the like.
-var foreignPlaceholder = lazyregexp.New(`\$\{[^{}]*\}?|(?i:\$(version|name)\b)|%[sv]\b`)
+// placeholdersOf returns the placeholders that the test with a name allows.
+func placeholdersOf(test string) []string {
+	switch test {
+	case "changelog":
+		return []string{"{dir}", "{version}"}
+	case "heading":
+		return []string{"{version}", "{tag}", "{date}"}
+	case "message":
+		return []string{"{versions}", "{version}"}
+	}
+	return nil
+}
 
 // checkPlaceholders returns an error, phrased as a predicate, if a text has a placeholder that is not among the known ones.
 func checkPlaceholders(text string, known ...string) error {
-	if found := foreignPlaceholder.FindString(text); found != "" {
-		return fmt.Errorf("has %s, which is a placeholder of another tool; use %s", found, phrase.AnyOf(known))
-	}
 	for _, found := range placeholder.FindAllString(text, -1) {
 		if !slices.Contains(known, found) {
 			return fmt.Errorf("has the unknown placeholder %s; use %s", found, phrase.AnyOf(known))

@@ -64,7 +64,7 @@ type Config struct {
 
 	Tag        TagFormat   `key:"tag" or:"false" doc:"The format of release tags, or false for none. It does not apply to Go modules."`
 	OldTags    []TagFormat `key:"old-tags" doc:"Earlier formats, whose tags still count as releases."`
-	IgnoreTags []string    `key:"ignore-tags" check:"refs" doc:"Patterns of tags that are not releases. The full name of a tag that tesd has created withdraws that version."`
+	IgnoreTags []string    `key:"ignore-tags" check:"refs" doc:"Patterns of tags that are not releases. The full name of a tag withdraws that version, once the manifest no longer has it."`
 	CountTags  string      `key:"count-tags" enum:"branch all" doc:"With all, the default branch also counts from release tags on other branches."`
 
 	Changelog     Changelog `key:"changelog" doc:"Where the notes go: a path, false for nowhere, or the keys below."`
@@ -78,9 +78,10 @@ type Config struct {
 
 	Packages map[string]Package `key:"packages" names:"entity" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
 
-	text  []byte
-	lines map[string]int // of each key and list item, by its joined path
-	order map[string]int // the number of each key in the order of the file, by its joined path
+	text   []byte
+	habits []Habit
+	lines  map[string]int // of each key and list item, by its joined path
+	order  map[string]int // the number of each key in the order of the file, by its joined path
 }
 
 // Commits says what conventional commits mean.

@@ -19,6 +19,8 @@ type decoder struct {
 	lines map[string]int
 	order map[string]int
 	errs  []error
+
+	habits []Habit
 }
 
 func (d *decoder) errorf(n *yaml.Node, format string, args ...any) {
@@ -65,6 +67,9 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, tag reflect.StructTag, k
 		if canBeOff := tag.Get("or") == Off; v.Interface() == TagFormat(Off) && !canBeOff {
 			d.errorf(n, "%v", errNoVersion)
 		}
+		if advice := habitAdvice(n.Value, v.Type(), tag); advice != "" {
+			d.habits = append(d.habits, Habit{Key: key[len(key)-1], Value: v.String(), Line: n.Line, Advice: advice})
+		}
 	case reflect.Slice:
 		d.list(n, v, tag, key)
 	case reflect.Map:
@@ -94,11 +99,10 @@ func (d *decoder) string(n *yaml.Node, tag reflect.StructTag, key []string) stri
 				return ""
 			}
 		case "yes", "no", "on", "off": // YAML 1.1 reads these as booleans
-			d.errorf(n, "write true or false instead of %s", n.Value)
-			return ""
-		case "none", "never", "skip", "disable", "disabled":
-			d.errorf(n, "to turn %s off, write false instead of %s", key[len(key)-1], n.Value)
-			return ""
+			if key[0] != "prepare" { // it accepted any text before it could be turned off
+				d.errorf(n, "write true or false instead of %s", n.Value)
+				return ""
+			}
 		}
 	}
 	if choices := strings.Fields(tag.Get("enum")); len(choices) > 0 && !slices.Contains(choices, n.Value) {

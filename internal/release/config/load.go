@@ -74,6 +74,7 @@ func Parse(name string, text []byte) (*Config, error) {
 	if d.errs != nil {
 		return nil, errors.Join(d.errs...)
 	}
+	c.habits = d.habits
 	return c, nil
 }
 

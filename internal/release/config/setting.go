@@ -34,10 +34,14 @@ func (s Setting) String() string {
 // Check returns an error if the file could not have the value of the setting.
 func (s Setting) Check() error {
 	s.Weak = false
-	if _, err := Parse(FileName, []byte(insert("", group([]Setting{s})))); err != nil {
+	c, err := Parse(FileName, []byte(insert("", group([]Setting{s}))))
+	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		_, reason, _ := strings.Cut(first, ": ") // after the position
 		return errors.New(reason)
+	}
+	if c.habits != nil {
+		return errors.New(c.habits[0].Advice)
 	}
 	return nil
 }

@@ -86,9 +86,6 @@ func (f TagFormat) check() error {
 		return nil
 	}
 	prefix, spelling := f.split()
-	if found := foreignPlaceholder.FindString(string(f)); found != "" {
-		return fmt.Errorf("%s is a placeholder of another tool; %w", found, errNoVersion)
-	}
 	if spelling == "" {
 		return errNoVersion
 	}

@@ -4,13 +4,25 @@ import "testing"
 
 func TestWithdrawnLines(t *testing.T) {
 	breaking := since("v1.0.0", "a/x|feat!: x")
+	candidate := since("v1.0.0", "a/x|feat!: x", "tag v2.0.1-rc.0")
 	withdrawn := []string{"a 2.0.0 reverted"}
 	run(t, []scenario{
 		{name: "major", history: breaking, ledger: withdrawn, want: "v3.0.0"},
 		{name: "argument", history: breaking, ledger: withdrawn, args: []string{"major"}, want: "v3.0.0"},
 		{name: "twice", history: breaking, ledger: []string{"a 2.0.0 reverted", "a 3.0.0 reverted"}, want: "v4.0.0"},
 		{name: "inside the line", history: breaking, ledger: []string{"a 2.0.0 abandoned", "a 2.0.1 reverted"}, want: "v3.0.0"},
-		{name: "candidate for the next major", history: breaking, ledger: withdrawn, preid: "rc", want: "v3.0.0-rc.0"},
+		{name: "candidate", history: breaking, ledger: withdrawn, preid: "rc", want: "v2.0.1-rc.0"},
+		{name: "final after a candidate", packages: []string{"a 2.0.1-rc.0"}, history: candidate, ledger: []string{"a 2.0.0 reverted", "a 2.0.1-rc.0 released"}, want: "v3.0.0"},
+		{name: "candidate after a withdrawn one", history: breaking, ledger: []string{"a 2.0.0-rc.0 reverted"}, preid: "rc", want: "v2.0.0-rc.1"},
+		{name: "line in use", branch: "1.x", history: breaking, elsewhere: []string{"v2.0.0"}, ledger: []string{"a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
+		{name: "line in use without its tag", branch: "1.x", history: breaking, ledger: []string{"a 2.0.0 released", "a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
+		{name: "only the tag shows it", settings: "ignore-tags: [v2.0.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"), want: "v3.0.0"},
+		{name: "stray tag", settings: "ignore-tags: [v2.5.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.5.0"), want: "v2.0.0"},
+		{name: "tag of another branch", settings: "ignore-tags: [v2.0.0]", history: breaking, elsewhere: []string{"v2.0.0"}, err: "is taken"},
+		{
+			name: "ignored, but still in the files", settings: "ignore-tags: [v1.1.0]", packages: []string{"a 1.1.0"},
+			history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0"), ledger: []string{"a 1.1.0 released"}, warning: "the tag v1.1.0 still counts",
+		},
 		{name: "below 1.0", packages: []string{"a 0.2.0"}, history: since("v0.2.0", "a/x|feat!: x"), ledger: []string{"a 0.3.0 reverted"}, want: "v0.4.0"},
 		{
 			name: "group", settings: "groups: [[a, b]]", packages: []string{"a 1.0.0", "b 1.0.0"},
@@ -25,6 +37,23 @@ func TestWithdrawnLines(t *testing.T) {
 	})
 }
 
+func TestHabits(t *testing.T) {
+	const fix = "a/x|fix: x"
+	run(t, []scenario{
+		{name: "message", settings: "commit-message: release v${version}", history: since("v1.0.0", fix), want: "v1.0.1", warning: "tesd.yaml:1: ${version} is a placeholder of another tool, so the $ stays in the text; write {version}"},
+		{name: "heading", settings: "changelog: {heading: '%v {version}'}", history: since("v1.0.0"), warning: "write {version}, {tag} or {date}"},
+		{name: "old tags", settings: "old-tags: ['v${version}']", history: since("v$1.0.0", fix), want: "v1.0.1", warning: "write {version}"},
+		{name: "command", settings: "prepare: off", history: since("v1.0.0", fix), want: "v1.0.1", warning: "to turn the setting off, write false"},
+		{name: "upload", settings: "packages: {a: {upload: none}}", history: since("v1.0.0", fix), want: "v1.0.1", warning: "write false"},
+		{name: "first tag", settings: "tag: v${version}", history: since("v1.0.0", fix), err: "tesd.yaml:1: ${version} is a placeholder"},
+		{name: "later tag", settings: "tag: v${version}", history: since("v$1.0.0", fix), want: "v$1.0.1", warning: "write {version}"},
+		{name: "first changelog", settings: "changelog: none", history: since("v1.0.0", fix), err: "write false"},
+		{name: "no changelog yet", settings: "changelog: none", history: since("v1.0.0"), warning: "write false"},
+		{name: "existing changelog", settings: "changelog: none", files: map[string]string{"none": ""}, history: since("v1.0.0", fix), want: "v1.0.1", warning: "write false"},
+		{name: "folder", settings: "changelog: docs/", history: since("v1.0.0", fix), err: "write docs/CHANGELOG.md"},
+	})
+}
+
 func TestNotices(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 	released := since("a@1.0.0 b@1.0.0")
@@ -33,6 +62,7 @@ func TestNotices(t *testing.T) {
 		{name: "new major of a peer", packages: peers, history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x"), want: "a@2.0.0 b@1.0.1", warning: "b@1.0.1 will require the new major version 2.0.0 of its peer a"},
 		{name: "both break", packages: peers, history: since("a@1.0.0 b@1.0.0", "a/x b/x|feat!: x"), want: "a@2.0.0 b@2.0.0"},
 		{name: "excluded package", settings: "exclude: [b, b/docs]", packages: two, history: since("v1.0.0")},
+		{name: "excluded installation", settings: `exclude: ["**/node_modules"]`, history: since("v1.0.0")},
 		{name: "excluded name", settings: `exclude: ["@x/b"]`, packages: []string{"a 1.0.0", "@x/b 1.0.0"}, history: since("a@1.0.0 @x/b@1.0.0"), warning: `tesd.yaml:1: "@x/b" under exclude matches no folder or file; to leave out the package with that name, exclude b`},
 		{name: "pattern in a group", settings: `groups: [[a, "@x/*"]]`, packages: two, history: released, warning: `"@x/*" under groups matches no package`},
 		{name: "negation in a group", settings: `groups: [["*", "!c"]]`, packages: two, history: released, warning: `"!c" under groups matches no package`},

@@ -47,8 +47,8 @@ func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
 		if s.Preid == "" {
 			counted = orElse(announcedPrerelease(scheme, from, counted), counted)
 		}
-		var skipped version.Version
-		v, skipped = skipWithdrawnLines(set, version.Max(counted, floor))
+		var skipped withdrawal
+		v, skipped = s.skipWithdrawnLines(set, version.Max(counted, floor))
 		for _, b := range set {
 			s.moves[b].skipped = skipped
 		}
@@ -151,10 +151,10 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 	const nextFree = "pass --next-free to take the next free version"
 	a := p.Ledger.Get(v)
+	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
+		return p.takenBack.Has(v), Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\nChoose another version, or %s.", p, v, tag.Name, nextFree)
+	}
 	if a == nil {
-		if tag, ok := p.disowned.Find(v); ok {
-			return false, Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\nChoose another version, or %s.", p, v, tag.Name, nextFree)
-		}
 		for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
 			if tag, ok := tags.Find(v); ok {
 				return false, Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\nPull that release, or %s.", p, v, tag.Name, tag.Commit, nextFree)

@@ -28,7 +28,7 @@ func (p *planner) findLateChanges() {
 		}
 		b.outdated = true
 		due, err := b.Last.Increment(version.Step{Scope: level.Scope(), Time: p.Now.UnixMilli()})
-		due, _ = skipWithdrawnLines([]*Base{b}, due)
+		due, _ = p.skipWithdrawnLines([]*Base{b}, due)
 		if err == nil && !exact && due.Compare(b.pending) > 0 {
 			b.due = due
 		}

@@ -97,12 +97,16 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 			p.Releases = append(p.Releases, p.describe(b))
 		}
 	}
+	if err := p.checkHabits(); err != nil {
+		return nil, err
+	}
 	p.checkDependencies()
 	p.warnOfCommits()
 	p.warnOfPins()
 	p.warnOfTags()
 	p.warnOfUnknownUploads()
 	p.warnOfWithdrawals()
+	p.warnOfUnreverted()
 	p.warnOfPeers()
 	p.warnOfWaitingChangesets()
 	p.suggestFirstRelease()

@@ -45,7 +45,8 @@ type Package struct {
 	LacksScheme bool // that entity has no scheme, although the package needs another one than the default
 	Ledger      Ledger
 
-	disowned ReleaseTags // those of IgnoredTags that the settings name in full, and not by a pattern
+	disowned  ReleaseTags // those of IgnoredTags that the settings name in full, unless the files have their version
+	takenBack ReleaseTags // those of disowned that HEAD contains
 
 	index int // in Project.Packages
 }

@@ -89,8 +89,8 @@ func (p *planner) describe(b *Base) *Release {
 	// The level of a candidate has been spent on the first one, and does not describe what is new.
 	if r.New.IsPrerelease() && b.Last.IsPrerelease() && r.New.Final().Compare(b.Last.Final()) == 0 && r.Why == m.level.String() {
 		r.Why = "next pre-release"
-	} else if !m.skipped.IsZero() {
-		r.Why += ", past the withdrawn " + m.skipped.String()
+	} else if !m.skipped.version.IsZero() {
+		r.Why += ", past " + m.skipped.String()
 	}
 	r.OldVersion, r.NewVersion = r.Old.String(), r.New.String()
 	r.compareWithRegistry(p.Facts)

@@ -20,8 +20,8 @@ type move struct {
 	cause   *Base // the package that brought it along
 	why     string
 	version version.Version
-	skipped version.Version // the withdrawn version whose line is left out
-	err     error           // why the package cannot have version; a higher level may still resolve it
+	skipped withdrawal // the withdrawn version whose line is left out
+	err     error      // why the package cannot have version; a higher level may still resolve it
 }
 
 type dependent struct {

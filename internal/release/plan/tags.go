@@ -29,15 +29,7 @@ func (pr *Project) assignTags() error {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
 		for _, tag := range pr.Tags.Of(p, prefixes...) {
-			missed := p.missedRelease(tag.Version) && !pr.IsMarkedFinished(p, tag.Version, p.Ledger.Get(tag.Version).Ref)
-			if pr.IgnoresTag(tag.Name) || missed || pr.isUnrelated(tag.Commit, p) {
-				p.IgnoredTags = append(p.IgnoredTags, tag)
-			} else {
-				p.Tags = append(p.Tags, tag)
-			}
-			if slices.Contains(pr.Config.IgnoreTags, tag.Name) {
-				p.disowned = append(p.disowned, tag)
-			}
+			pr.assignTag(p, tag)
 		}
 		if !p.Untagged && !p.Excluded && !ValidTag(p.TagFormat.Tag("0")) {
 			pr.Warnings.add("%s gets no tags, because git does not allow them to start with %q. To choose another format, set packages.%[1]s.tag in %[3]s",
@@ -46,6 +38,29 @@ func (pr *Project) assignTags() error {
 		}
 	}
 	return nil
+}
+
+// assignTag adds a tag to those lists of a package to which it belongs.
+func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
+	v := tag.Version
+	isNamed := slices.Contains(pr.Config.IgnoreTags, tag.Name)
+	isInFiles := !p.TagsOnly && p.Parse(p.Version).Compare(v) == 0
+	isMarked := func(t Trace) bool { return slices.Contains(t.Versions, p.ID+"@"+v.String()) }
+
+	// A release by tesd stands until the files go back. Otherwise its changes would be released a second time.
+	stands := isNamed && isInFiles && (!pr.ReleasedOutsideTesd(p, v) || slices.ContainsFunc(pr.Marks, isMarked))
+	missed := p.missedRelease(v) && !pr.IsMarkedFinished(p, v, p.Ledger.Get(v).Ref)
+	if pr.IgnoresTag(tag.Name) && !stands || missed || pr.isUnrelated(tag.Commit, p) {
+		p.IgnoredTags = append(p.IgnoredTags, tag)
+	} else {
+		p.Tags = append(p.Tags, tag)
+	}
+	if isNamed && !isInFiles {
+		p.disowned = append(p.disowned, tag)
+		if pr.History.Contains(tag.Commit) {
+			p.takenBack = append(p.takenBack, tag)
+		}
+	}
 }
 
 // IgnoresTag reports whether the settings say that a tag is not a release.

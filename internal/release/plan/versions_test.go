@@ -109,7 +109,7 @@ func TestTakenVersions(t *testing.T) {
 		{name: "abandoned", history: fix, ledger: []string{"a 1.0.1 abandoned"}, want: "v1.0.2"},
 		{name: "abandoned, but named", history: fix, ledger: []string{"a 1.0.1 abandoned"}, args: []string{"1.0.1"}, err: "used up by a failed release"},
 		{name: "reverted", history: fix, ledger: []string{"a 1.0.1 reverted"}, want: "v1.0.2"},
-		{name: "ignored tag", settings: "ignore-tags: [v1.0.1]", history: since("v1.0.0 v1.0.1", "a/x|fix: x"), err: "tag v1.0.1 exists"},
+		{name: "ignored tag", settings: "ignore-tags: [v1.0.1]", history: since("v1.0.0 v1.0.1", "a/x|fix: x"), want: "v1.0.2"},
 	})
 }
 

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tesd/tesd/internal/phrase"
@@ -10,7 +11,10 @@ import (
 
 // A version is withdrawn if it was released and then taken back. Its allocation has the state [Reverted]. The cluster
 // learns of that from "tesd revert". Git shows it too, so that a plan is the same without a cluster: either "ignore-tags"
-// names the tag of a release that tesd has made, or the tag is gone and the commit of the release is reverted.
+// names the tag of a release that tesd has made, or the commit of the release is reverted and has no tag.
+//
+// In the second case, git cannot tell a deleted tag from a release that has failed. The version counts as withdrawn,
+// because the failed job may have uploaded it. If the cluster knows that release, its state decides instead.
 
 // Withdraw gives an allocation the state [Reverted], because git shows that.
 func (a *Allocation) Withdraw() {
@@ -66,9 +70,37 @@ func sameLine(a, b version.Version) bool {
 	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1))
 }
 
+// lineStep returns the step from the line of v to the next one.
+func lineStep(v version.Version) version.Step {
+	if v.Part(0) == 0 {
+		return version.Step{Scope: version.Minor}
+	}
+	return version.Step{Scope: version.Major}
+}
+
+// startsLine reports whether v is the first version of its line, as 2.0.0 and 0.3.0 are.
+func startsLine(v version.Version) bool { return v.Part(2) == 0 && (v.Part(0) == 0 || v.Part(1) == 0) }
+
+// A withdrawal is a final version that closes its line.
+type withdrawal struct {
+	version    version.Version
+	isDoubtful bool // only its reverted commit shows it, so its release may have failed
+}
+
+func (w withdrawal) String() string {
+	if w.isDoubtful {
+		return w.version.String() + ", which may have been released"
+	}
+	return "the withdrawn " + w.version.String()
+}
+
 // skipWithdrawnLines returns v, unless v starts a new line in which one of the packages has withdrawn a final version.
 // Then it returns the start of the next line, and that version. Users of ^2.0.0 would take a 2.0.1 for a harmless patch.
-func skipWithdrawnLines(set []*Base, v version.Version) (next, skipped version.Version) {
+// A pre-release skips nothing, because such a range does not accept it.
+func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
+	if bs.Preid != "" || v.IsPrerelease() {
+		return v, skipped
+	}
 	var current version.Version
 	for _, b := range set {
 		current = version.Max(current, b.LastFinal())
@@ -78,12 +110,9 @@ func skipWithdrawnLines(set []*Base, v version.Version) (next, skipped version.V
 	}
 	for v.HasLines() && !sameLine(current, v) {
 		withdrawn := withdrawnInLine(set, v)
-		step := version.Step{Scope: version.Major}
-		if v.Part(0) == 0 {
-			step.Scope = version.Minor
-		}
-		following, err := v.Final().Increment(step)
-		if withdrawn.IsZero() || err != nil {
+		isInUse := slices.ContainsFunc(set, func(b *Base) bool { return b.hasFinalInLine(v) })
+		following, err := v.Increment(lineStep(v))
+		if withdrawn.version.IsZero() || isInUse || err != nil {
 			break
 		}
 		v = following
@@ -93,38 +122,78 @@ func skipWithdrawnLines(set []*Base, v version.Version) (next, skipped version.V
 }
 
 // withdrawnInLine returns the highest final version in the line of v that one of the packages has withdrawn.
-func withdrawnInLine(set []*Base, v version.Version) (highest version.Version) {
+func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
+	consider := func(w withdrawal) {
+		if !w.version.IsPrerelease() && sameLine(w.version, v) && w.version.Compare(highest.version) > 0 {
+			highest = w
+		}
+	}
 	for _, b := range set {
+		// A clone without the marks has only the tags. One from the middle of a line, such as v2.5.0, may be a stray tag.
+		for _, tag := range b.takenBack {
+			if startsLine(tag.Version) {
+				consider(withdrawal{version: tag.Version})
+			}
+		}
 		for _, a := range b.Ledger {
-			if a.Is(Reverted) && !a.Version.IsPrerelease() && sameLine(a.Version, v) {
-				highest = version.Max(highest, a.Version)
+			if a.Is(Reverted) {
+				consider(withdrawal{version: a.Version, isDoubtful: a.OnlyInGit && !b.disowned.Has(a.Version)})
 			}
 		}
 	}
 	return highest
 }
 
-// warnOfWithdrawals reports the versions that are withdrawn only in the cluster, or only in git.
+// hasFinalInLine reports whether any branch has a final release in the line of v that is not withdrawn. A branch that
+// reaches such a line is behind, and must get a conflict instead of a still higher version.
+func (p *Package) hasFinalInLine(v version.Version) bool {
+	isInLine := func(other version.Version) bool { return !other.IsPrerelease() && sameLine(other, v) }
+	for _, a := range p.Ledger {
+		if p.isRelease(a) && isInLine(a.Version) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.Tags, func(tag ReleaseTag) bool { return isInLine(tag.Version) && !p.Ledger.Get(tag.Version).Is(Reverted) })
+}
+
+// warnOfWithdrawals reports the versions that are withdrawn in the cluster or in the settings, but still count.
 func (p *planner) warnOfWithdrawals() {
-	var unreverted []string
 	for _, b := range p.List {
-		for _, a := range b.Ledger {
-			if a.Unreverted && a.Version.Compare(b.Last) > 0 {
-				unreverted = append(unreverted, b.ID+"@"+a.Version.String())
-			}
-		}
 		current := version.Max(b.Declared, b.Last)
-		if b.Excluded || !b.Ledger.Get(current).Is(Reverted) {
-			continue
-		}
-		if tag, ok := b.Tags.Find(current); ok {
+		tag, isTagged := b.Tags.Find(current)
+		switch {
+		case b.Excluded:
+		case isTagged && p.IgnoresTag(tag.Name):
+			p.Warnings.add("%s: the tag %s still counts, because %s has that version. To withdraw it, revert the commit that wrote it; otherwise remove the entry",
+				p.Config.Position("ignore-tags"), tag.Name, b.versionFile())
+		case !b.Ledger.Get(current).Is(Reverted):
+		case isTagged:
 			p.Warnings.add("%s@%s is withdrawn, but the next version counts from its tag. To go back, add %s to ignore-tags in %s", b, current, tag.Name, config.FileName)
-		} else if !b.TagsOnly {
+		case !b.TagsOnly:
 			p.Warnings.add("%s@%s is withdrawn, but the next version counts from it, because %s has it. To go back, revert the commit that wrote it", b, current, b.versionFile())
 		}
 	}
-	if unreverted != nil {
+}
+
+// warnOfUnreverted reports the newest release that is withdrawn only in git. The cluster reverts the older ones only after it.
+func (p *planner) warnOfUnreverted() {
+	var (
+		newest *Allocation
+		name   string
+	)
+	for _, b := range p.List {
+		for _, a := range b.Ledger {
+			if !a.Unreverted || a.Version.Compare(b.Last) <= 0 {
+				continue
+			}
+			if newest == nil || cmp.Or(cmp.Compare(a.Revision, newest.Revision), a.Version.Compare(newest.Version)) > 0 {
+				newest = a
+				name = b.ID + "@" + a.Version.String()
+			}
+		}
+	}
+	if newest != nil {
 		p.Warnings.add(`%s ignores the tag of %s, but the registry lists it as released; run "%s"`,
-			config.FileName, slices.Min(unreverted), phrase.ShellCommand("tesd", "revert", slices.Min(unreverted), "--rest"))
+			config.FileName, name, phrase.ShellCommand("tesd", "revert", name, "--rest"))
 	}
 }

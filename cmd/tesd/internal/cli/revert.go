@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,7 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 // Revert returns the command that reverts a transaction.
@@ -184,8 +185,8 @@ func indexSteps(v client.ReleaseInfo, restored string) (steps []string) {
 		switch name := p.Name + "@" + v.Version; p.Ecosystem {
 		case workspace.NPM:
 			steps = append(steps, phrase.ShellCommand("npm", "deprecate", name, "Released by mistake"))
-			if previous := version.ParseAny(restored); !previous.IsZero() && !previous.IsPrerelease() {
-				steps = append(steps, phrase.ShellCommand("npm", "dist-tag", "add", p.Name+"@"+restored, "latest"))
+			if restored != "" {
+				steps = append(steps, distTagStep(p.Name, v.Version, restored))
 			}
 		case workspace.Cargo:
 			steps = append(steps, phrase.ShellCommand("cargo", "yank", name))
@@ -196,4 +197,17 @@ func indexSteps(v client.ReleaseInfo, restored string) (steps []string) {
 		}
 	}
 	return steps
+}
+
+// distTagStep returns the step that takes npm's dist-tag away from a withdrawn version.
+func distTagStep(name, withdrawn, restored string) string {
+	tagOf := func(version string) string { return cmp.Or(upload.DistTag(version, false), upload.LatestTag) }
+	switch tag := tagOf(withdrawn); tag {
+	case tagOf(restored):
+		return phrase.ShellCommand("npm", "dist-tag", "add", name+"@"+restored, tag)
+	case upload.LatestTag:
+		return "move the dist-tag latest of " + name + " to its previous final version"
+	default:
+		return phrase.ShellCommand("npm", "dist-tag", "rm", name, tag)
+	}
 }

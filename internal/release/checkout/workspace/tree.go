@@ -29,7 +29,7 @@ type tree struct {
 	documents []string
 	notes     []string // about unreadable directories
 	unmatched []string // the patterns of exclude that the walk has not seen a match for
-	skipped   []string // the excluded directories, in which it has not looked
+	skipped   []string // the excluded and foreign directories, in which it has not looked
 }
 
 // IsManifest reports whether [Load] looks for packages in files with this name.
@@ -57,13 +57,19 @@ func readTree(root string, exclude []string) (*tree, error) {
 			t.ignored[strings.TrimSuffix(name, "/")] = true
 		}
 	}
-	return t, t.walk(".")
+	err := t.walk(".")
+	t.unmatched = slices.DeleteFunc(t.unmatched, t.isNeverSeen)
+	return t, err
 }
 
 func (t *tree) walk(dir string) error {
 	entries, err := os.ReadDir(filepath.Join(t.root, dir))
-	if err != nil || dir != "." && slices.ContainsFunc(entries, t.marksForeignDir) {
+	if err != nil {
 		return err
+	}
+	if dir != "." && slices.ContainsFunc(entries, t.marksForeignDir) {
+		t.skipped = append(t.skipped, dir)
+		return nil
 	}
 	var subdirs []string
 	for _, entry := range entries {
@@ -71,7 +77,7 @@ func (t *tree) walk(dir string) error {
 		name := path.Join(dir, base)
 		t.unmatched = slices.DeleteFunc(t.unmatched, func(pattern string) bool { return isExcludedBy(pattern, name) })
 		switch {
-		case t.ignored[name], manifest.IsVCS(base), base == "node_modules", base == "bower_components", base == "site-packages":
+		case t.ignored[name], isAlwaysSkipped(base):
 		case entry.IsDir():
 			subdirs = append(subdirs, name)
 		case IsManifest(base), strings.Contains(base, "lock"), base == "npm-shrinkwrap.json", base == "version.go", base == pnpmYAML, base == pnpmJSON5:
@@ -92,6 +98,23 @@ func (t *tree) walk(dir string) error {
 		}
 	}
 	return nil
+}
+
+// isAlwaysSkipped reports whether a directory with this name holds installed packages or the data of version control.
+func isAlwaysSkipped(base string) bool {
+	return manifest.IsVCS(base) || base == "node_modules" || base == "bower_components" || base == "site-packages"
+}
+
+// isNeverSeen reports whether a pattern names what the walk would skip anyway, such as the output of a build. A fresh
+// clone lacks these files, so the pattern need not match anything.
+func (t *tree) isNeverSeen(pattern string) bool {
+	if slices.ContainsFunc(strings.Split(pattern, "/"), isAlwaysSkipped) {
+		return true
+	}
+	// A rule such as "dist/" applies only to a directory, so git is asked about a file inside.
+	git := exec.Command("git", "-c", "core.fsmonitor=false", "check-ignore", "--quiet", "--no-index", "--", path.Join(".", pattern, "file"))
+	git.Dir = t.root
+	return t.ignored != nil && git.Run() == nil
 }
 
 // marksForeignDir reports whether a file marks a virtual environment, a cache, a vendored crate or a submodule.

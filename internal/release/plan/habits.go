@@ -1,0 +1,60 @@
+package plan
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/config"
+)
+
+// checkHabits reports the values in tesd.yaml that look like those of another tool. A repository that has released with
+// such a value can go on. But the first tag or file with an odd name is hard to take back, so that is an error.
+func (p *planner) checkHabits() error {
+	for _, h := range p.Config.Habits() {
+		if p.Pinned == nil && (p.createsFirstTag(h) || p.createsFirstChangelog(h)) {
+			return errors.New(h.String())
+		}
+		p.Warnings.add("%s", h)
+	}
+	return nil
+}
+
+// createsFirstTag reports whether the plan has a tag in the format of a habit, and no package has one yet.
+func (p *planner) createsFirstTag(h config.Habit) bool {
+	if !h.NamesTags() {
+		return false
+	}
+	creates := false
+	for _, b := range p.List {
+		if b.Untagged || b.TagFormat != config.TagFormat(h.Value).For(b.ID, b.Dir) {
+			continue
+		}
+		if p.Tags.Of(b.Package, b.TagFormat.Prefix()) != nil {
+			return false
+		}
+		creates = creates || p.moves[b] != nil
+	}
+	return creates
+}
+
+// createsFirstChangelog reports whether the plan writes to the changelog that a habit names, and no package has that file yet.
+func (p *planner) createsFirstChangelog(h config.Habit) bool {
+	if !h.NamesChangelog() {
+		return false
+	}
+	creates := false
+	for _, b := range p.List {
+		name := b.expand(h.Value)
+		if name != b.Changelog.Path && name != b.Changelog.Summary {
+			continue
+		}
+		prefix, _, hasPages := strings.Cut(name, config.WholeVersion)
+		isWritten := func(document string) bool { return document == name || hasPages && strings.HasPrefix(document, prefix) }
+		if slices.ContainsFunc(p.Workspace.Documents, isWritten) {
+			return false
+		}
+		creates = creates || p.moves[b] != nil
+	}
+	return creates
+}
