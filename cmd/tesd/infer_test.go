@@ -75,17 +75,17 @@ func (s checkoutScript) compareWithInit(args []string) {
 		s.git("diff", "--cached", "--", ":!tesd.yaml")
 		return s.ReadFile("stdout")
 	}
-	var before, after string
+	var (
+		before, after   string
+		setsVersionFrom bool // the one setting that only init infers
+	)
 	s.inCopy(func() { before = written() })
 	s.inCopy(func() {
 		if s.Exec(commandName, "init") != nil {
 			after = "an error: " + s.ReadFile("stderr")
 			return
 		}
-		if strings.Contains(s.ReadFile("stdout"), "version-from: tags") { // the one setting that only init infers
-			after = before
-			return
-		}
+		setsVersionFrom = strings.Contains(s.ReadFile("stdout"), "version-from: tags")
 		settings := s.ReadFile("tesd.yaml")
 		if s.Check(s.Exec(commandName, "init")); s.ReadFile("tesd.yaml") != settings {
 			s.Fatalf("the second run of init changed tesd.yaml")
@@ -95,7 +95,7 @@ func (s checkoutScript) compareWithInit(args []string) {
 	// init refuses a shallow clone, and a package that it has left out can no longer be named.
 	refused := strings.HasPrefix(after, "an error") && slices.ContainsFunc([]string{"shallow clone", "excludes"}, func(reason string) bool { return strings.Contains(after, reason) })
 	bothFail := strings.HasPrefix(before, "an error") && strings.HasPrefix(after, "an error")
-	if diff := cmp.Diff(before, after); diff != "" && !refused && !bothFail && before != announced {
+	if diff := cmp.Diff(before, after); diff != "" && !refused && !bothFail && before != announced && !setsVersionFrom {
 		s.Fatalf("init changed what %v writes (-before +after):\n%s", write, diff)
 	}
 }

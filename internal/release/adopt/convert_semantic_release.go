@@ -19,11 +19,19 @@ type semanticReleaseFile struct {
 	usesDefaults bool
 }
 
-// semanticRelease converts the settings of semantic-release, unless they are code.
+// semanticRelease converts the settings of semantic-release, unless they are code. It leaves a complete tesd.yaml alone:
+// that repository has switched already, and the defaults of a leftover file or dependency would change its releases.
 func (c *converter) semanticRelease() error {
+	if !c.config.Infers() || c.project.Changesets != nil {
+		return nil
+	}
 	root, err := c.openSemanticRelease()
-	if err != nil || root.file == "" || c.project.Changesets != nil {
-		return err
+	if err != nil {
+		c.unconverted = append(c.unconverted, err.Error())
+		return nil
+	}
+	if root.file == "" {
+		return nil
 	}
 	f := semanticReleaseFile{converter: c, root: root, usesDefaults: !root.get("extends").exists()}
 	f.convertBranches()
@@ -49,7 +57,7 @@ func (c *converter) openSemanticRelease() (toolOption, error) {
 	for _, base := range []string{".releaserc", "release.config"} {
 		for _, extension := range []string{".js", ".cjs", ".mjs", ".ts"} {
 			if name := base + extension; w.Read(name) != nil {
-				c.unconverted = append(c.unconverted, name+" is code, which tesd does not run. To convert it, write its settings to .releaserc.json, and run this command again")
+				c.unconverted = append(c.unconverted, name+" is code, which tesd does not run. To convert it, write its settings to .releaserc.json, remove \"infer: false\" from "+config.FileName+", and run this command again")
 				return toolOption{}, nil
 			}
 		}

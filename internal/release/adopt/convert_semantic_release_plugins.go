@@ -1,11 +1,13 @@
 package adopt
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
@@ -34,7 +36,7 @@ func (f semanticReleaseFile) convertPlugins() {
 			f.convertNPM(options)
 		case "git":
 			f.convertMessage(f.take(options, "message"))
-			f.take(options, "assets") // tesd commits all that a release changes
+			f.reject(f.take(options, "assets"), "tesd commits every change of a release, including those of prepare, except in files that git ignores")
 		case "github", "gitlab", "@saithodev/semantic-release-gitea":
 			used["forge"] = true
 			if draft := f.take(options, "draftRelease"); draft.is("true") {
@@ -50,6 +52,7 @@ func (f semanticReleaseFile) convertPlugins() {
 	}
 	if all.exists() || f.usesDefaults {
 		f.convertMissingPlugins(all, used)
+		f.convertBelowOne()
 	}
 }
 
@@ -71,15 +74,14 @@ func splitPlugin(o toolOption) (name string, options toolOption) {
 // convertMissingPlugins turns off what semantic-release does only with a plugin. Its default plugins create releases on
 // GitHub, but write no changelog and commit nothing.
 func (f semanticReleaseFile) convertMissingPlugins(all toolOption, used map[string]bool) {
-	if !used["changelog"] && f.packages() != nil {
+	if !used["changelog"] && f.packages() != nil && !slices.ContainsFunc(f.packages(), f.keepsChangelog) {
 		f.addChangelogs(f.forAll(all, config.Off))
 	}
 	if all.exists() && !used["forge"] {
 		f.add(all, all.setting(config.Off, "forge-releases"))
 	}
 	for _, p := range f.packages() {
-		lagsBehind := p.Tags != nil && declared(p).Compare(p.Tags.Highest().Version) < 0
-		if used["git"] || p.TagsOnly || !lagsBehind && !strings.HasPrefix(p.Version, "0.0.0") {
+		if used["git"] || p.TagsOnly {
 			continue
 		}
 		key := keyOfPackage(p.ID, "version-from")
@@ -87,6 +89,23 @@ func (f semanticReleaseFile) convertMissingPlugins(all toolOption, used map[stri
 			key = []string{"version-from"}
 		}
 		f.add(all, all.setting(workspace.FromTags, key...))
+	}
+}
+
+// keepsChangelog reports whether the changelog of a package has its latest release, so that somebody maintains it.
+func (f semanticReleaseFile) keepsChangelog(p *plan.Package) bool {
+	if p.Changelog.Path == "" || p.Tags == nil {
+		return false
+	}
+	file := f.project.Workspace.Read(p.Changelog.Path)
+	return file != nil && changelog.Parse(file.Path, file.Text).Has(p.HighestFinal().String())
+}
+
+// convertBelowOne keeps the rule of semantic-release that a breaking change means the same below 1.0 as above.
+func (f semanticReleaseFile) convertBelowOne() {
+	isBelowOne := func(p *plan.Package) bool { return p.Tags != nil && p.HighestFinal().Part(0) == 0 }
+	if slices.ContainsFunc(f.packages(), isBelowOne) {
+		f.addLevelBelowOne(f.root.get("releaseRules"), "breaking", f.commitOfType("breaking").Level)
 	}
 }
 

@@ -1,6 +1,19 @@
 package adopt_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/release/adopt"
+)
+
+func TestConvertListsAnInvalidReleaserc(t *testing.T) {
+	files := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`, ".releaserc": "{ // comment\n"}
+	settings, unconverted, err := adopt.Convert(projectToConvert(t, files, nil))
+	if err != nil || settings != nil || len(unconverted) != 1 || !strings.Contains(unconverted[0], ".releaserc:") {
+		t.Errorf("got %v, %q, %v; want only a line that names the file", settings, unconverted, err)
+	}
+}
 
 func TestConvertSemanticRelease(t *testing.T) {
 	const usual = `"@semantic-release/changelog", "@semantic-release/git", "@semantic-release/github"`
@@ -37,12 +50,29 @@ func TestConvertSemanticRelease(t *testing.T) {
 		},
 		unconverted: []string{
 			"plugins[0][1].releaseRules[2] is not converted: in tesd, only the type of a commit decides", "plugins[4][1].successCmd has no equivalent",
+			"plugins[5].assets is not converted: tesd commits every change of a release, including those of prepare, except in files that git ignores",
 			"plugins[6][1].assets has no equivalent", "plugins[7] (semantic-release-slack-bot) has no equivalent",
 		},
 	}, {
 		name: "no forge",
 		file: `{"branches": ["main"], "plugins": ["@semantic-release/npm"]}`,
-		want: []string{"branches: [main]", "changelog: false", "forge-releases: false"},
+		want: []string{"branches: [main]", "changelog: false", "forge-releases: false", "version-from: tags"},
+	}, {
+		name: "below 1.0",
+		file: `{"branches": ["main"], "plugins": [` + usual + `]}`,
+		more: map[string]string{"package.json": `{"name": "kelp", "version": "0.4.0"}`},
+		tags: []string{"v0.4.0"},
+		want: []string{"branches: [main]", "commits.below-1.0.breaking: major"},
+	}, {
+		name: "maintained changelog",
+		file: `{"branches": ["main"]}`,
+		more: map[string]string{"CHANGELOG.md": "# Changes\n\n## 1.0.0\n\n- First\n"},
+		tags: []string{"v1.0.0"},
+		want: []string{"branches: [main]", "version-from: tags"},
+	}, {
+		name: "complete settings",
+		file: `{}`,
+		more: map[string]string{"tesd.yaml": "infer: false\n"},
 	}, {
 		name:        "shared settings can replace the defaults",
 		file:        `{"extends": "@acme/release"}`,
@@ -57,11 +87,11 @@ func TestConvertSemanticRelease(t *testing.T) {
 	runConversions(t, "package.json", one, []conversionTest{{
 		name: "in the manifest",
 		file: `{"name": "kelp", "version": "1.0.0", "release": {"branches": ["trunk"]}}`,
-		want: []string{"branches: [trunk]", "changelog: false"},
+		want: []string{"branches: [trunk]", "changelog: false", "version-from: tags"},
 	}})
 	runConversions(t, "release.config.js", one, []conversionTest{{
 		name:        "code",
 		file:        "export default {}",
-		unconverted: []string{"release.config.js is code, which tesd does not run. To convert it, write its settings to .releaserc.json, and run this command again"},
+		unconverted: []string{"release.config.js is code, which tesd does not run. To convert it, write its settings to .releaserc.json, remove \"infer: false\" from tesd.yaml, and run this command again"},
 	}})
 }

@@ -52,13 +52,13 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	return []byte(text), before.verify([]byte(text), settings)
 }
 
-// Without returns the settings of the file without the line of a key, which must be alone on that line. No part of the key
-// may be the name of a package.
+// Without returns the settings of the file without the line of a key, which must be alone on that line. If a comment
+// explains that line, the line is commented out instead. No part of the key may be the name of a package.
 func (c *Config) Without(key []string) (*Config, error) {
 	line := c.lines[joinKey(key)]
 	lines := slices.Collect(strings.Lines(string(c.text)))
 	if line > 0 && line <= len(lines) {
-		rest, err := Parse(c.Path, []byte(strings.Join(slices.Delete(lines, line-1, line), "")))
+		rest, err := Parse(c.Path, []byte(strings.Join(withoutLine(lines, line-1), "")))
 		want := *c
 		want.valueOf(key).SetZero()
 		if err == nil && slices.Equal(flatten(reflect.ValueOf(*rest), ""), flatten(reflect.ValueOf(want), "")) {
@@ -66,6 +66,17 @@ func (c *Config) Without(key []string) (*Config, error) {
 		}
 	}
 	return nil, fmt.Errorf("%s:%d: the layout of the file does not allow tesd to replace %s; edit it by hand", FileName, line, strings.Join(key, "."))
+}
+
+// withoutLine removes the line with an index, or comments it out if it has a comment or follows one.
+func withoutLine(lines []string, i int) []string {
+	followsComment := i > 0 && strings.HasPrefix(strings.TrimSpace(lines[i-1]), "#")
+	if !followsComment && !strings.Contains(lines[i], " #") {
+		return slices.Delete(lines, i, i+1)
+	}
+	setting := strings.TrimLeft(lines[i], " ")
+	lines[i] = strings.TrimSuffix(lines[i], setting) + "# " + setting
+	return lines
 }
 
 // addTo adds lines to a valid text in which each line ends with LF.
