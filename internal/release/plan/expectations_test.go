@@ -17,6 +17,10 @@ func TestWithdrawnLines(t *testing.T) {
 		{name: "line in use", branch: "1.x", history: breaking, elsewhere: []string{"v2.0.0"}, ledger: []string{"a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
 		{name: "line in use without its tag", branch: "1.x", history: breaking, ledger: []string{"a 2.0.0 released", "a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
 		{name: "only the tag shows it", settings: "ignore-tags: [v2.0.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"), want: "v3.0.0"},
+		{
+			name: "forgotten tag", settings: "ignore-tags: [a@2.0.0]", packages: []string{"a 1.0.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x", "tag a@2.0.0 b@1.0.1"), want: "a@3.0.0", warning: "the tag b@1.0.1 still counts",
+		},
 		{name: "stray tag", settings: "ignore-tags: [v2.5.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.5.0"), want: "v2.0.0"},
 		{name: "tag of another branch", settings: "ignore-tags: [v2.0.0]", history: breaking, elsewhere: []string{"v2.0.0"}, err: "is taken"},
 		{
@@ -34,6 +38,22 @@ func TestWithdrawnLines(t *testing.T) {
 		{name: "never released", history: breaking, ledger: []string{"a 2.0.0 abandoned"}, want: "v2.0.1"},
 		{name: "the files still have it", packages: []string{"a 2.0.0"}, history: since("v1.0.0"), ledger: withdrawn, warning: "revert the commit that wrote it"},
 		{name: "the tag still counts", packages: []string{"a 2.0.0"}, history: since("v2.0.0", "a/x|fix: x"), ledger: withdrawn, want: "v2.0.1", warning: "add v2.0.0 to ignore-tags"},
+	})
+}
+
+func TestMaintenanceBranches(t *testing.T) {
+	feature := since("v1.0.0", "a/x|feat: x")
+	two := []string{"a 1.0.0", "b 3.0.0"}
+	run(t, []scenario{
+		{name: "inside", branch: "1.x", history: feature, want: "v1.1.0"},
+		{name: "minor", branch: "1.0.x", history: feature, want: "v1.1.0", warning: "1.0.x is named after a range that does not contain a@1.1.0. For a patch, pass a=patch"},
+		{name: "major", branch: "1.x", history: since("v1.0.0", "a/x|feat!: x"), want: "v2.0.0", warning: "does not contain a@2.0.0"},
+		{name: "pre-release", branch: "1.0.x", history: feature, preid: "rc", want: "v1.1.0-rc.0"},
+		{name: "package of the branch", branch: "1.0.x", packages: two, history: since("a@1.0.0 b@3.0.0", "a/x b/x|feat: x"), want: "a@1.1.0 b@3.1.0", warning: "contain a@1.1.0. For"},
+		{name: "other package", branch: "1.0.x", packages: two, history: since("a@1.0.0 b@3.0.0", "b/x|feat: x"), want: "b@3.1.0"},
+		{name: "tagged", branch: "1.0.x", history: feature, elsewhere: []string{"v1.1.0"}, err: "release a patch: pass a=patch"},
+		{name: "in the registry", branch: "1.0.x", history: feature, ledger: []string{"a 1.1.0 released"}, err: "release a patch: pass a=patch"},
+		{name: "stale", branch: "1.0.x", history: since("v1.0.0", "a/x|fix: x"), elsewhere: []string{"v1.0.1"}, err: "Pull that release"},
 	})
 }
 

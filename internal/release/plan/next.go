@@ -123,7 +123,7 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 	for {
 		skip, taken := version.Step{Scope: version.Next, Time: step.Time}, error(nil)
 		for _, p := range set {
-			spent, err := p.checkFree(version.Adopt(p.Versioning, v.String()))
+			spent, err := p.checkFree(version.Adopt(p.Versioning, v.String()), s.releasedAdvice(p, step))
 			if err != nil && !s.NextFree && (named || !spent) {
 				return v, err
 			}
@@ -147,8 +147,8 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 }
 
 // checkFree returns a [*ConflictError] if the package cannot have a version. spent is set if a release that failed or was
-// reverted has it.
-func (p *Package) checkFree(v version.Version) (spent bool, err error) {
+// reverted has it. ifReleased replaces the advice for a version that has a tag or that tesd has released, unless it is "".
+func (p *Package) checkFree(v version.Version, ifReleased string) (spent bool, err error) {
 	const nextFree = "pass --next-free to take the next free version"
 	a := p.Ledger.Get(v)
 	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
@@ -157,7 +157,8 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 	if a == nil {
 		for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
 			if tag, ok := tags.Find(v); ok {
-				return false, Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\nPull that release, or %s.", p, v, tag.Name, tag.Commit, nextFree)
+				advice := cmp.Or(ifReleased, "Pull that release, or "+nextFree)
+				return false, Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\n%s.", p, v, tag.Name, tag.Commit, advice)
 			}
 		}
 		return false, nil
@@ -173,8 +174,9 @@ func (p *Package) checkFree(v version.Version) (spent bool, err error) {
 			advice = "This branch lacks the commit of its tag. Merge " + tag.Name
 		} else if !a.IsByTesd() {
 			advice = a.revertAdvice()
+			ifReleased = "" // it may be a mistake
 		}
-		return false, Conflictf("%s@%s is already released (%s).\n%s, or %s.", p, v, origin, advice, nextFree)
+		return false, Conflictf("%s@%s is already released (%s).\n%s.", p, v, origin, cmp.Or(ifReleased, advice+", or "+nextFree))
 	case Reserved:
 		return false, Conflictf("%s@%s is reserved by another release (%s).\nWait for it and pull; run \"tesd abandon %d\" if its job has died; or %s.",
 			p, v, origin, a.Reservation, nextFree)

@@ -107,6 +107,8 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfUnknownUploads()
 	p.warnOfWithdrawals()
 	p.warnOfUnreverted()
+	p.warnOfPartialWithdrawals()
+	p.warnOfLeavingRange()
 	p.warnOfPeers()
 	p.warnOfWaitingChangesets()
 	p.suggestFirstRelease()

@@ -46,6 +46,15 @@ func (r *Release) Tag() string {
 // WasPending reports whether the files already had a version that awaited its release.
 func (r *Release) WasPending() bool { return !r.Base.pending.IsZero() }
 
+// ShownOld returns the old version for a table. That is "-" if the files already have the new version, and no release
+// shows which one they had before.
+func (r *Release) ShownOld() string {
+	if r.OldVersion == r.NewVersion && r.Base != nil && r.WasPending() {
+		return "-"
+	}
+	return r.OldVersion
+}
+
 // Understates returns the heading for which the new version is too low, or "". breaking announces breaking changes, and
 // features announces features. Either can be empty. Below 1.0, a patch may have features.
 func (r *Release) Understates(breaking, features string) string {
@@ -185,7 +194,7 @@ func (p *Plan) Markdown() string {
 	var b strings.Builder
 	b.WriteString("| Package | Old | New | Why |\n| --- | --- | --- | --- |\n")
 	for _, r := range p.Releases {
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.EntityID, r.OldVersion, r.NewVersion, r.Why)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", r.EntityID, r.ShownOld(), r.NewVersion, r.Why)
 	}
 	for _, r := range p.Releases {
 		if len(r.Entry) > 0 {

@@ -53,6 +53,14 @@ func (p *planner) addedBy(s *changeset) (c *Commit, hidden bool) {
 	if len(events) == 0 || events[0].Deleted {
 		return nil, false
 	}
+	// The revert of a release restores a changeset, but its note still belongs to the commit that made the change.
+	for len(events) > 2 && events[1].Deleted && !events[2].Deleted && !events[2].Commit.Truncated {
+		old := intent.ParseChangeset(s.Path, p.changes.Old[events[1].Commit.Diff().From+":"+s.Path])
+		if old == nil || old.Summary != s.Summary {
+			break
+		}
+		events = events[2:]
+	}
 	return events[0].Commit, events[0].Commit.Truncated
 }
 

@@ -197,3 +197,22 @@ func (p *planner) warnOfUnreverted() {
 			config.FileName, name, phrase.ShellCommand("tesd", "revert", name, "--rest"))
 	}
 }
+
+// warnOfPartialWithdrawals reports the tags that "ignore-tags" lacks, although their release is withdrawn and their files
+// have gone back. Such a version often requires the withdrawn one, and nothing would replace it.
+func (p *planner) warnOfPartialWithdrawals() {
+	withdrawn := make(map[string]string) // the name of a tag, by its commit
+	for _, b := range p.List {
+		for _, tag := range b.takenBack {
+			withdrawn[tag.Commit] = tag.Name
+		}
+	}
+	for _, b := range p.List {
+		tag, isTagged := b.Tags.Find(b.Last)
+		wentBack := !b.Excluded && b.Declared.Compare(b.Last) < 0
+		isReported := b.Ledger.Get(b.Last).Is(Reverted) // by warnOfWithdrawals
+		if other := withdrawn[tag.Commit]; isTagged && other != "" && wentBack && !isReported {
+			p.Warnings.add("the tag %s still counts, although it was released together with the withdrawn %s. Add it to ignore-tags in %s", tag.Name, other, config.FileName)
+		}
+	}
+}

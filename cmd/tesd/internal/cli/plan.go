@@ -110,7 +110,7 @@ func (r *remote) writePlan(page *Page, p *plan.Plan) {
 		if len(release.Notes) > 1 {
 			why += fmt.Sprintf(" (+%d)", len(release.Notes)-1)
 		}
-		rows = append(rows, []string{release.EntityID, release.OldVersion, "→", release.NewVersion, why})
+		rows = append(rows, []string{release.EntityID, release.ShownOld(), "→", release.NewVersion, why})
 	}
 	page.Table([]string{"PACKAGE", "OLD", "", "NEW", "WHY"}, rows)
 }
