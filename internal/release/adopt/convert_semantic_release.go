@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -87,8 +86,6 @@ func (f semanticReleaseFile) forAll(o toolOption, value string) (choices []packa
 // maintenanceGlob is semantic-release's own pattern for branches such as 1.x and 1.2.x.
 const maintenanceGlob = "+([0-9])?(.{+([0-9]),x}).x"
 
-var maintenanceBranch = lazyregexp.New(`^\d+(\.(\d+|x))?\.x$`)
-
 // convertBranches converts the branches for final versions to "branches", and the others to "publish.preid".
 func (f semanticReleaseFile) convertBranches() {
 	all := f.take(f.root, "branches")
@@ -96,6 +93,7 @@ func (f semanticReleaseFile) convertBranches() {
 		f.add(all, all.setting([]string{"main", "master", "*.x"}, "branches"))
 		f.add(all, all.setting("alpha", "publish", "preid", "alpha"))
 		f.add(all, all.setting("beta", "publish", "preid", "beta"))
+		f.listRanges()
 		return
 	}
 	var patterns []string
@@ -114,7 +112,7 @@ func (f semanticReleaseFile) convertBranches() {
 			f.reject(o, "tesd has no patterns like "+name)
 		case prerelease.exists() && !prerelease.is("false"):
 			f.convertPrerelease(o, name, prerelease)
-		case maintenanceBranch.MatchString(name), o.get("range").exists():
+		case plan.IsMaintenanceBranch(name), o.get("range").exists():
 			patterns = append(patterns, name)
 		case hasMainLine && !isUsual:
 			f.reject(o, "tesd has no channels for final versions; to release pre-releases from "+name+", add it to publish.preid")
@@ -129,6 +127,14 @@ func (f semanticReleaseFile) convertBranches() {
 	if patterns != nil {
 		f.add(all, all.setting(patterns, "branches"))
 	}
+	if slices.Contains(patterns, "*.x") || slices.ContainsFunc(patterns, plan.IsMaintenanceBranch) {
+		f.listRanges()
+	}
+}
+
+// listRanges says that tesd does not enforce the range of a maintenance branch.
+func (f semanticReleaseFile) listRanges() {
+	f.unconverted = append(f.unconverted, f.root.file+": a version outside the range of a branch such as 1.x gets a warning, and is not refused")
 }
 
 // convertPrerelease converts a branch of pre-releases. In tesd, their name is also their dist-tag.

@@ -79,6 +79,13 @@ func Propose(ctx context.Context, o Options) (*Proposal, error) {
 		}
 		p.add(settings)
 	}
+	if c.Repo != nil && c.Config.Infers() {
+		steps, err := adopt.SwitchSteps(ctx, c.Repo, p.config())
+		if err != nil {
+			return nil, err
+		}
+		p.Caveats = append(p.Caveats, steps...)
+	}
 	return p, p.check(ctx, c, s)
 }
 
@@ -150,6 +157,12 @@ func (p *Proposal) addPlaceholders(ctx context.Context, c *Checkout, s *plan.Fac
 	}
 	p.add(settings)
 	return c.readPackages(ctx, NoRegistry{}, s, p.config())
+}
+
+// AddForge proposes the kind of forge that the user has named as the CI system.
+func (p *Proposal) AddForge(kind string) {
+	p.add([]config.Setting{{Key: []string{"forge"}, Value: kind, Evidence: "This forge runs the pipeline. Outside CI, the address alone would not show its kind."}})
+	p.Project.Config = p.config()
 }
 
 // AddPublish proposes the block "publish". chosen has the settings that the user has asked for. The usual settings complete

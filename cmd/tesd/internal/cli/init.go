@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/pipeline"
 	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/internal/release/publish/forge"
 )
 
 // Init returns the command that writes the settings of a checkout.
@@ -70,6 +72,9 @@ checklist of what to set up on the forge and the index.`,
 		}
 		if check {
 			return a.checkSettings(proposal)
+		}
+		if address := proposal.Project.Config.Repository; ci.Kind != "" && address != "" && forge.KindOf(address) == "" {
+			proposal.AddForge(ci.Kind)
 		}
 		if err := proposal.AddPublish(chosen, pipeline.BuildScript(proposal.Project), ci.Kind != ""); err != nil {
 			return checkoutError(err)
@@ -140,6 +145,9 @@ func describeProposal(p *checkout.Proposal) string {
 		}
 	}
 	b.WriteString("\nReview the file, check the result with \"tesd plan --offline\", and commit it.\n")
+	if slices.ContainsFunc(p.Settings, func(s config.Setting) bool { return !s.Weak && s.Key[len(s.Key)-1] == "version-from" }) {
+		b.WriteString("The versions are only in tags, so a clone falls behind unnoticed. \"tesd plan --remote origin\" fetches them first.\n")
+	}
 	return b.String()
 }
 

@@ -173,3 +173,11 @@ func (r remote) locate(kind, ciServer, repository string) (server, project strin
 	}
 	return server + prefix, strings.TrimPrefix(strings.TrimPrefix(web.Path, prefix+"/"), "/")
 }
+
+// KindOf returns the kind of forge that the address of a repository shows, or "".
+func KindOf(address string) string {
+	if r, ok := parseRemote(address); ok {
+		return kindOfHost(r.Hostname())
+	}
+	return ""
+}
