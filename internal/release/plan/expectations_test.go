@@ -21,6 +21,14 @@ func TestWithdrawnLines(t *testing.T) {
 			name: "forgotten tag", settings: "ignore-tags: [a@2.0.0]", packages: []string{"a 1.0.0", "b 1.0.0"},
 			history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x", "tag a@2.0.0 b@1.0.1"), want: "a@3.0.0", warning: "the tag b@1.0.1 still counts",
 		},
+		{
+			name: "second candidate without marks", settings: "ignore-tags: [v2.0.0]\nversion-from: tags", preid: "rc",
+			history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0 v2.0.1-rc.0", "a/x|fix: y"), want: "v2.0.1-rc.1",
+		},
+		{
+			name: "final without marks", settings: "ignore-tags: [v2.0.0]\nversion-from: tags",
+			history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0 v2.0.1-rc.0"), want: "v3.0.0",
+		},
 		{name: "stray tag", settings: "ignore-tags: [v2.5.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.5.0"), want: "v2.0.0"},
 		{name: "tag of another branch", settings: "ignore-tags: [v2.0.0]", history: breaking, elsewhere: []string{"v2.0.0"}, err: "is taken"},
 		{

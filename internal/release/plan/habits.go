@@ -1,7 +1,7 @@
 package plan
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -13,7 +13,7 @@ import (
 func (p *planner) checkHabits() error {
 	for _, h := range p.Config.Habits() {
 		if p.Pinned == nil && (p.createsFirstTag(h) || p.createsFirstChangelog(h)) {
-			return errors.New(h.String())
+			return fmt.Errorf("%s.\nThis release would create the first tag or file with such a name", h)
 		}
 		p.Warnings.add("%s", h)
 	}

@@ -325,7 +325,8 @@ func (l *locator) findOrigin() {
 	}
 	b.byArgument = slices.ContainsFunc(unfinished, Command.namesPackages)
 	b.from = version.Max(b.Declared, b.Last)
-	if b.failed || b.candidate && b.pending.IsZero() {
+	isCandidate := b.candidate || b.previewsAfterWithdrawal()
+	if b.failed || isCandidate && b.pending.IsZero() {
 		b.floor = b.from.Final()
 		b.from = orElse(b.LastFinal(), orElse(b.Last, b.from))
 	}

@@ -65,6 +65,14 @@ func (r *Release) IsBelowWithdrawn() bool {
 	return slices.ContainsFunc(r.Base.disowned, func(tag ReleaseTag) bool { return isAbove(tag.Version) })
 }
 
+// previewsAfterWithdrawal reports whether the last release is a pre-release that has stepped over a withdrawn version, as
+// 2.0.1-rc.0 does. Its number does not show that it has spent a breaking change, and a clone may lack the mark that does.
+func (b *Base) previewsAfterWithdrawal() bool {
+	return b.Last.IsPrerelease() && slices.ContainsFunc(b.takenBack, func(tag ReleaseTag) bool {
+		return !tag.Version.IsPrerelease() && tag.Version.Compare(b.LastFinal()) > 0 && tag.Version.Compare(b.Last) < 0
+	})
+}
+
 // sameLine reports whether a range such as ^a accepts versions like b. Below 1.0, each minor version is a line.
 func sameLine(a, b version.Version) bool {
 	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1))
