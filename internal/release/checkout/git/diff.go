@@ -49,7 +49,7 @@ func (r *Repo) Files(ctx context.Context, diffs []Diff, o DiffOptions, visit fun
 	if len(diffs) == 0 {
 		return nil
 	}
-	args := []string{"diff-tree", "--stdin", "--always", "-r", "-z", "--root", "--no-renames"}
+	args := []string{"diff-tree", "--stdin", "--always", "-r", "-z", "--root", "--no-renames", "--ignore-submodules=none"}
 	if o.Renames {
 		args = append(args, "--find-renames", "-l1000") // the limit must not depend on the user's settings
 	}
@@ -89,7 +89,7 @@ func (r *Repo) Fingerprints(ctx context.Context, diffs []Diff) ([]Fingerprint, e
 	if len(diffs) == 0 {
 		return nil, nil
 	}
-	args := []string{"diff-tree", "--stdin", "--always", "-p", "-U1", "--root", "--no-renames", "--full-index", "--no-color", "--no-ext-diff", "--no-textconv"}
+	args := []string{"diff-tree", "--stdin", "--always", "-p", "-U1", "--root", "--no-renames", "--ignore-submodules=none", "--full-index", "--no-color", "--no-ext-diff", "--no-textconv"}
 	h := patchHasher{seed: maphash.MakeSeed()}
 	err := r.with("GIT_DIFF_OPTS=").stream(ctx, diffLines(diffs), args, func(in *bufio.Reader) error {
 		for {
