@@ -10,14 +10,17 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tesd/tesd/internal/test/loopback"
 )
 
-// A system is a service that runs as a cluster of three nodes.
+// A system is a service that runs as a cluster.
 type system struct {
-	name string
+	name   string
+	binary string // only for tesd
+	alone  bool   // it has one node instead of three
 	// command returns the command line of a node. All nodes know each other as n1, n2 and n3.
 	command func(n node, dir string, peers []string) []string
 	// status says whether a node is the leader, and in which term. It fails while the node is not ready.
@@ -63,7 +66,7 @@ type cluster struct {
 	disconnect func() error // nil without a shared client
 }
 
-// start runs three nodes with empty data directories below dir, and prepares them.
+// start runs the nodes with empty data directories below dir, and prepares them.
 func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 	dir, err := os.MkdirTemp(dir, "data-")
 	if err != nil {
@@ -75,6 +78,9 @@ func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 	}
 	for i := range 3 {
 		c.nodes = append(c.nodes, node{fmt.Sprintf("n%d", i+1), c.ports.Addresses[i], c.ports.Addresses[i+3], s.tls, dir})
+	}
+	if s.alone {
+		c.nodes = c.nodes[:1]
 	}
 	if err = c.launch(ctx); err == nil && s.prepare != nil {
 		err = s.prepare(c.leader)
@@ -110,7 +116,7 @@ func (c *cluster) launch(ctx context.Context) error {
 
 // findLeader waits until all nodes are ready and one of them leads.
 func (c *cluster) findLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute) // a large state takes long to load
 	defer cancel()
 	for {
 		err := c.askForLeader()
@@ -187,13 +193,27 @@ type failures struct {
 	err   error // of one of them
 }
 
+// connectToAll returns a connection to each node.
+func (c *cluster) connectToAll() (conns []*conn) {
+	for _, n := range c.nodes {
+		conns = append(conns, newConn(n))
+	}
+	return conns
+}
+
+// times returns a condition for [cluster.run] that holds n times.
+func times(n int) func() bool {
+	var begun atomic.Int64
+	return func() bool { return begun.Add(1) <= int64(n) }
+}
+
 // run has clients repeat an operation while more returns true.
 func (c *cluster) run(ctx context.Context, clients int, do operation, more func() bool) ([]sample, failures) {
 	samples, failed := make([][]sample, clients), make([]failures, clients)
 	var group sync.WaitGroup
 	for i := range clients {
 		if i == len(c.conns) {
-			c.conns = append(c.conns, []*conn{newConn(c.nodes[0]), newConn(c.nodes[1]), newConn(c.nodes[2])})
+			c.conns = append(c.conns, c.connectToAll())
 		}
 		one := worker{nodes: c.conns[i], requests: i}
 		group.Go(func() {

@@ -38,6 +38,7 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	f.IntVar(&c.rounds, "rounds", 9, "how `many` times to measure each load")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "how long to measure each load in a round")
 	secure := f.Bool("tls", false, "only compare tesd with and without TLS and tokens")
+	grpc := f.Bool("grpc", false, "only compare tesd with etcd over gRPC")
 	against := f.String("against", "", "compare this checkout to tesd at another `commit`")
 	only := f.String("only", "", "run only the loads whose name contains this `text`")
 	short := f.Bool("short", false, "take a quick look: one round of one second for each load")
@@ -55,8 +56,10 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	type builder = func(context.Context, workplace) (system, error)
 	builds := []builder{tesd, raftLibrary, etcd, etcdGRPC, tesdWithTLS}
 	switch {
-	case *secure && *against != "":
-		return errors.New("--tls and --against cannot be combined")
+	case *secure && *grpc, (*secure || *grpc) && *against != "":
+		return errors.New("--tls, --grpc and --against cannot be combined")
+	case *grpc:
+		builds = []builder{tesd, etcdGRPC}
 	case *secure:
 		builds = []builder{tesd, tesdWithTLS}
 	case *against != "":

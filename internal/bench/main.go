@@ -1,6 +1,6 @@
 // Command bench measures clusters of three tesd processes on this machine and compares them with
 // others. It is a module of its own, so that nobody who uses tesd gets the dependencies of etcd. GOGC=400 gives all
-// systems the setting that tesd chooses for itself.
+// systems the setting that tesd chooses for a small state.
 package main
 
 import (
@@ -14,7 +14,7 @@ import (
 	"syscall"
 )
 
-const usage = `Usage: scripts/bench [load|releases|watch|growth] [options]
+const usage = `Usage: scripts/bench [load|releases|watch|sizing] [options]
 
 Measures a cluster of three tesd processes on this machine and prints a table.
 
@@ -25,8 +25,8 @@ Measures a cluster of three tesd processes on this machine and prints a table.
            --short is a quick run, and --against COMMIT compares two builds
   releases reservations compared with bumps, also while 9,900 others are open
   watch    the time from a bump until all watchers have its event
-  growth   the memory that a transaction takes, the time of a restart, and how
-           much snapshots slow bumps down
+  sizing   the memory, disk and restart time that one node needs for many
+           releases or build numbers; --against COMMIT compares two builds
 
 "scripts/bench load --help" lists the options. Data is kept in TMPDIR, or in /tmp,
 while a benchmark runs; that directory must be on a disk.
@@ -45,7 +45,7 @@ func main() {
 
 func run(ctx context.Context, args []string, out io.Writer) error {
 	commands := map[string]func(context.Context, *flag.FlagSet, []string, io.Writer) error{
-		"load": runLoad, "releases": runReleases, "watch": runWatch, "growth": runGrowth, raftCommand: serveRaft,
+		"load": runLoad, "releases": runReleases, "watch": runWatch, "sizing": runSizing, raftCommand: serveRaft,
 	}
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") && args[0] != "--help" && args[0] != "-h" {
 		args = append([]string{"load"}, args...)

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// TestWatchAndGrowth runs both against a real cluster, with few bumps.
-func TestWatchAndGrowth(t *testing.T) {
+// TestWatchAndSizing runs both against real nodes, with few writes.
+func TestWatchAndSizing(t *testing.T) {
 	for _, test := range []struct{ args, row string }{
 		{"watch --watchers 5 --rate 100 --bumps 50", "| 5 watchers of the leader "},
-		{"growth --clients 8 --transactions 200", "| 200 bumps by 8 clients "},
+		{"sizing --releases 200 --build-numbers 200 --rounds 1 --bumps 200", "| 200 releases and 200 build numbers "},
 	} {
 		var out strings.Builder
 		if err := run(t.Context(), strings.Fields(test.args), &out); err != nil {

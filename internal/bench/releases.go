@@ -9,7 +9,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
-	"sync/atomic"
 	"time"
 )
 
@@ -50,11 +49,10 @@ func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Wri
 			return err
 		}
 		for i, step := range steps {
-			var begun atomic.Int64
-			before, begin := cpuTime(c), time.Now()
-			done, failed := c.run(ctx, *clients, step.do, func() bool { return begun.Add(1) <= int64(float64(*requests)/step.calls) })
+			before, begin := c.cpuTime(), time.Now()
+			done, failed := c.run(ctx, *clients, step.do, times(*requests/int(step.calls)))
 			rates[i] = append(rates[i], step.calls*float64(len(done))/time.Since(begin).Seconds())
-			costs[i] = append(costs[i], (cpuTime(c)-before)*1e6/step.calls/float64(len(done)))
+			costs[i] = append(costs[i], (c.cpuTime()-before)*1e6/step.calls/float64(len(done)))
 			if err = errors.Join(failed.err, ctx.Err()); err != nil {
 				break
 			}
@@ -77,15 +75,6 @@ func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Wri
 	printTable(out, rows)
 	fmt.Fprintf(out, "\n%s\n", place.machine)
 	return nil
-}
-
-// cpuTime returns how many seconds of CPU time the nodes have used.
-func cpuTime(c *cluster) (seconds float64) {
-	for _, n := range c.nodes {
-		m, _ := metrics(n)
-		seconds += m["process_cpu_seconds_total"]
-	}
-	return seconds
 }
 
 // reserve reserves the next version of a random entity.

@@ -38,7 +38,8 @@ func tesdAt(ctx context.Context, place workplace, commit string) (system, error)
 
 func tesdSystem(name, binary string) system {
 	return system{
-		name: name,
+		name:   name,
+		binary: binary,
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, "serve", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer,
 				"--peers", fmt.Sprintf("n1=%s,n2=%s,n3=%s", peers[0], peers[1], peers[2]), "--max-websocket-connections", "100000"}
@@ -79,12 +80,11 @@ func tesdWithTLS(ctx context.Context, place workplace) (system, error) {
 		return s, err
 	}
 	dir, plain := filepath.Join(place.dir, "certs"), s.command
-	binary := plain(node{}, "", make([]string, 3))[0]
 	for _, args := range [][]string{{"ca"}, {"node", "n1"}, {"node", "n2"}, {"node", "n3"}} {
 		if args = append([]string{"cert"}, append(args, "--dir", dir)...); args[1] == "node" {
 			args = append(args, "--host", "127.0.0.1")
 		}
-		if out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(ctx, s.binary, args...).CombinedOutput(); err != nil {
 			return s, fmt.Errorf("creating certificates: %w\n%s", err, out)
 		}
 	}
