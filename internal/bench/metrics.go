@@ -49,16 +49,16 @@ func liveHeap(ctx context.Context, n node) (float64, error) {
 	return 0, cmp.Or(err, ctx.Err())
 }
 
-// peakMemory returns the highest resident memory of a process in bytes. It needs Linux.
-func peakMemory(p *os.Process) (float64, error) {
+// processMemory returns a field of /proc/PID/status in bytes, such as VmHWM. It needs Linux.
+func processMemory(p *os.Process, field string) (float64, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid))
 	if err != nil {
 		return 0, err
 	}
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	_, value, _ := strings.Cut(string(status), field+":")
 	var kibibytes float64
-	if _, err := fmt.Sscan(peak, &kibibytes); err != nil {
-		return 0, fmt.Errorf("reading the peak memory of process %d: %w", p.Pid, err)
+	if _, err := fmt.Sscan(value, &kibibytes); err != nil {
+		return 0, fmt.Errorf("reading %s of process %d: %w", field, p.Pid, err)
 	}
 	return kibibytes * 1024, nil
 }

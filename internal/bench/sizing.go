@@ -27,6 +27,7 @@ type sizedNode struct {
 	restart, restartCPU time.Duration
 	disk, backup        float64
 	heap, resident      float64
+	mapped              float64         // resident pages of the program and of the log file, which the kernel can take back
 	took                []time.Duration // by each bump
 }
 
@@ -178,7 +179,11 @@ func (n *sizedNode) measureBumps(ctx context.Context, count int) (err error) {
 	for _, s := range samples {
 		n.took = append(n.took, s.end.Sub(s.begin))
 	}
-	n.resident, err = peakMemory(n.processes[0].Process)
+	process := n.processes[0].Process
+	if n.resident, err = processMemory(process, "VmHWM"); err != nil {
+		return err
+	}
+	n.mapped, err = processMemory(process, "RssFile")
 	return err
 }
 
@@ -233,6 +238,7 @@ func (s sizing) print(out io.Writer, nodes []*sizedNode) {
 	}
 	addRow("live heap", "%.0f MB", func(n *sizedNode) float64 { return n.heap / 1e6 })
 	addRow("peak resident memory under writes", "%.0f MB", func(n *sizedNode) float64 { return n.resident / 1e6 })
+	addRow("resident pages of files, at the end", "%.0f MB", func(n *sizedNode) float64 { return n.mapped / 1e6 })
 	addRow("backup", "%.0f MB", func(n *sizedNode) float64 { return n.backup / 1e6 })
 	addRow("data directory", "%.0f MB", func(n *sizedNode) float64 { return n.disk / 1e6 })
 	addRow("restart after a kill", "%.1f s", func(n *sizedNode) float64 { return n.restart.Seconds() })
