@@ -68,8 +68,9 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: https, scheme: HTTPS}
             periodSeconds: 2
-          resources:
-            requests: {cpu: 500m, memory: 512Mi}
+          resources: # enough for 100,000 releases; see docs/sizing.md
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

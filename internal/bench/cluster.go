@@ -116,7 +116,7 @@ func (c *cluster) launch(ctx context.Context) error {
 
 // findLeader waits until all nodes are ready and one of them leads.
 func (c *cluster) findLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute) // a large state takes long to load
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // a large state takes long to load
 	defer cancel()
 	for {
 		err := c.askForLeader()

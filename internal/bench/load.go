@@ -113,8 +113,8 @@ func (c *comparison) measure(ctx context.Context, dir string) error {
 }
 
 // interleave is like measure, but keeps all systems running and alternates between them for each load. With many short
-// rounds, it resolves small differences on a machine whose speed drifts. It is fair only between clusters of tesd,
-// because an idle one uses more CPU time than an idle etcd.
+// rounds, it resolves small differences on a machine whose speed drifts. It slightly favors tesd over etcd,
+// because an idle cluster of tesd uses more CPU time than an idle etcd.
 func (c *comparison) interleave(ctx context.Context, dir string) error {
 	var clusters []*cluster
 	for _, s := range c.systems {
