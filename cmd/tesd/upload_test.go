@@ -19,9 +19,9 @@ import (
 
 // fakeNPM keeps its index in the folder $INDEX, with a copy of the manifest for each version, and logs each upload in
 // $UPLOADS. Uploads of the package $FAIL fail, and the script $DURING runs before each. The version
-// $UNPUBLISHED is refused, but not listed.
+// $UNPUBLISHED is refused, but not listed. The script $HOOK stands for each hook that tesd runs.
 const fakeNPM = `#!/bin/sh
-field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" package.json; }
+field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" "$manifest"; }
 case $1 in
   whoami) [ -z "$LOGGED_OUT" ] || { echo ENEEDAUTH; exit 1; } ;;
   view)
@@ -30,13 +30,16 @@ case $1 in
     echo "\"${4##*@}\"" ;;
   pack)
     [ $# = 2 ] || exit 1 # tesd then packs each workspace alone
+    cp package.json "${2#*=}"
     tar -czf "${2#*=}/package.tgz" --exclude .git -C .. "${PWD##*/}" ;;
+  run) sh -c "$HOOK" ;;
   publish)
+    manifest=${2%/*}/package.json
     name=$(field name); spec=$name@$(field version)
     sh -c "$DURING" || exit
     [ "$name" != "$FAIL" ] || { echo "over quota"; exit 42; }
     [ ! -e "$INDEX/$spec" ] && [ "$spec" != "$UNPUBLISHED" ] || { echo EPUBLISHCONFLICT; exit 1; }
-    cp package.json "$INDEX/$spec"
+    cp "$manifest" "$INDEX/$spec"
     echo $spec $3 $TESD_FORGE_TOKEN >> "$UPLOADS" ;;
 esac
 `

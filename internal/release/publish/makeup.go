@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
@@ -188,9 +189,8 @@ func (a *attempt) makeUp(ctx context.Context) error {
 	}
 	if b.missing != nil {
 		if err := a.uploadBacklog(ctx, b); err != nil {
-			return err // nothing is noted yet, so that the next run makes up for the rest
+			return err
 		}
-		a.noteBacklog(ctx, b)
 	}
 	if b.scripted != nil {
 		return plan.Conflictf("this commit was released without an upload, but tesd cannot tell whether %s is published, because it has an upload command of its own.\n"+
@@ -200,7 +200,7 @@ func (a *attempt) makeUp(ctx context.Context) error {
 }
 
 // uploadBacklog builds and packs the whole release, because a package may need the build of another one, and uploads what
-// is missing.
+// is missing. It notes nothing until all of that is uploaded, so that the next run makes up for the rest.
 func (a *attempt) uploadBacklog(ctx context.Context, b *backlog) error {
 	c, m := a.checkout, a.lateUploader
 	if err := errors.Join(c.RequireClean(ctx), m.Check(ctx, c.Root, b.Releases), m.batch.Check(ctx)); err != nil {
@@ -211,14 +211,23 @@ func (a *attempt) uploadBacklog(ctx context.Context, b *backlog) error {
 	if _, err := s.build(ctx, commands, b.head()); err != nil {
 		return errors.Join(err, s.undo(ctx))
 	}
+	var uploaded atomic.Int64
 	err := m.batch.Each(ctx, func(p *upload.Package) error {
 		if !slices.Contains(b.missing, p) {
 			return nil
 		}
 		// An earlier attempt may have uploaded some of the files.
-		return m.send(ctx, p, commands.releaseOf(p), upload.Options{Rerun: true, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
+		err := m.send(ctx, p, commands.releaseOf(p), upload.Options{Rerun: true, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
+		if err == nil {
+			uploaded.Add(1)
+		}
+		return errors.Join(err, m.batch.Finish(ctx, p))
 	})
-	return errors.Join(err, s.leave(ctx))
+	err = errors.Join(err, s.leave(ctx))
+	if int(uploaded.Load()) == len(b.missing) { // even if a hook has failed afterwards
+		a.noteBacklog(ctx, b)
+	}
+	return err
 }
 
 // noteBacklog tells the result, and all that [uploadHistoryOf] asks, that a release has had its uploads.

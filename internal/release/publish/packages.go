@@ -70,7 +70,11 @@ func (m *packageManagers) uploadsOf(p *plan.Plan) (packages []*upload.Package) {
 // openBatch finds the package managers of some packages.
 func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
 	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
-	return err
+	if err != nil {
+		return err
+	}
+	m.batch.Wait = m.wait
+	return nil
 }
 
 func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error) {
@@ -113,10 +117,10 @@ func (m *packageManagers) Command(r *plan.Release) string {
 }
 
 // send uploads a package of the batch. It completes the options with those of its release and of the run.
+// [upload.Batch.Finish] must follow.
 func (m *packageManagers) send(ctx context.Context, p *upload.Package, r *plan.Release, o upload.Options) error {
 	o.Backport = r.Backport
 	o.BelowWithdrawn = r.IsBelowWithdrawn()
-	o.Wait = m.wait
 	o.Terminal = m.terminal
 	return m.batch.Upload(ctx, p, o)
 }
@@ -143,6 +147,6 @@ func (m *packageManagers) Publish(ctx context.Context, u *Uploads) error {
 		if err != nil && failed == nil {
 			stop(err)
 		}
-		return err
+		return errors.Join(err, inStep("postpublish", pkg.ID, m.batch.Finish(ctx, pkg)))
 	})
 }

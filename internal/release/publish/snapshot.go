@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -88,6 +89,7 @@ func (m *packageManagers) uploadSnapshot(ctx context.Context, c commands, name s
 	}
 	return m.batch.Each(ctx, func(u *upload.Package) error {
 		// The same commit has the same version, so any run may be a rerun.
-		return m.send(ctx, u, c.releaseOf(u), upload.Options{Rerun: true, DistTag: name, Uncommitted: true, Run: c.runFor(u)})
+		err := m.send(ctx, u, c.releaseOf(u), upload.Options{Rerun: true, DistTag: name, Uncommitted: true, Run: c.runFor(u)})
+		return errors.Join(err, m.batch.Finish(ctx, u))
 	})
 }

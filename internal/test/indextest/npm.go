@@ -25,9 +25,18 @@ log: {type: stdout, format: pretty, level: warn}
 `
 
 // NPM starts verdaccio, an npm registry, for npm, pnpm, Yarn and Bun.
-func NPM(t testing.TB) *Index {
+func NPM(t testing.TB) *Index { return SharedNPM(t)(t) }
+
+// SharedNPM is like [NPM] for several subtests, because verdaccio is slow to start. The indexes that the function returns
+// have the same packages, but each has its own address, interceptor and home folders.
+func SharedNPM(t testing.TB) func(testing.TB) *Index {
 	testenv.Need(t, "verdaccio")
 	backend := &url.URL{Scheme: "http", Host: startVerdaccio(t)}
+	token := addUser(t, backend.String())
+	return func(t testing.TB) *Index { return npmIndex(t, backend, token) }
+}
+
+func npmIndex(t testing.TB, backend *url.URL, token string) *Index {
 	x := serve(t, httputil.NewSingleHostReverseProxy(backend))
 	npmrc := fmt.Sprintf("registry=%s/\nupdate-notifier=false\naudit=false\nfund=false\n", x.URL)
 	yarnrc := fmt.Sprintf("npmRegistryServer: %s\nunsafeHttpWhitelist: [127.0.0.1]\nenableTelemetry: false\nnodeLinker: node-modules\n", x.URL) +
@@ -36,7 +45,6 @@ func NPM(t testing.TB) *Index {
 		return append(newHome(t, map[string]string{".npmrc": npmrc, ".yarnrc.yml": yarnrc}),
 			"npm_config_registry="+x.URL+"/", "pnpm_config_registry="+x.URL+"/", "pnpm_config_update_notifier=false", "YARN_NPM_REGISTRY_SERVER="+x.URL)
 	}
-	token := addUser(t, x.URL)
 	x.LoggedOut = environ(npmrc, yarnrc)
 	x.Environ = environ(npmrc+strings.TrimPrefix(x.URL, "http:")+"/:_authToken="+token+"\n", yarnrc+"npmAuthToken: '"+token+"'\n")
 	return x

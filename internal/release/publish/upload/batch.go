@@ -38,6 +38,8 @@ type artifact struct {
 
 	folder string   // for its archives; set by [Batch.Pack]
 	files  []string // the archives; nil if packing has failed, or if the package manager cannot pack before the upload
+
+	sentWith *Options // of an upload whose hooks [Batch.Finish] has yet to run
 }
 
 func listPackages(artifacts []*artifact) string {
@@ -69,7 +71,8 @@ func (p *Package) provides(name string) bool {
 
 // A Batch uploads the packages of one release in parallel.
 type Batch struct {
-	Packages []*Package // dependencies first
+	Packages []*Package    // dependencies first
+	Wait     time.Duration // how long the batch may wait in all for indexes that limit the rate
 
 	checkout *Checkout
 	jobs     int
@@ -133,7 +136,7 @@ func (b *Batch) Check(ctx context.Context) error {
 func (b *Batch) Existing(ctx context.Context) ([]*Package, error) {
 	found := make([]*Package, len(b.Packages))
 	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
-		switch exists, err := a.exists(ctx); {
+		switch exists, err := b.existsPatiently(ctx, a); {
 		case errors.Is(err, ErrNoIndex):
 			b.logf("cannot tell whether %s is already published: %v", a.pkg, err)
 		case err != nil:
@@ -157,17 +160,14 @@ type Listing struct {
 	Err     error // why an index cannot be asked; Missing is then false
 }
 
-// LookUp returns a listing for each package of the batch.
+// LookUp returns a listing for each package of the batch. That of a package with a script says nothing.
 func (b *Batch) LookUp(ctx context.Context) []Listing {
 	listings := make([]Listing, len(b.Packages))
 	for i, p := range b.Packages {
 		listings[i].Package = p
-		if p.Script != "" {
-			listings[i].Err = errors.New("it has an upload command of its own, whose index tesd does not know")
-		}
 	}
 	b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
-		exists, err := a.exists(ctx)
+		exists, err := b.existsPatiently(ctx, a)
 		l := &listings[i]
 		l.Err = cmp.Or(l.Err, err)
 		l.Missing = l.Err == nil && (l.Missing || !exists)

@@ -3,7 +3,6 @@ package upload
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,13 +52,10 @@ func (c cargo) exists(ctx context.Context) (bool, error) {
 
 func (c cargo) group() string { return fmt.Sprintf("cargo %q %q", c.Root, c.registry()) }
 
-// pack is never called, because every crate is in a group.
-func (c cargo) pack(context.Context, string, packing) error { return errors.ErrUnsupported }
-
 // packGroup also compiles each crate from its archive, against the archives of the others.
 func (c cargo) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
 	if len(members) > 1 {
-		if err := c.checkPacksWorkspaces(ctx); err != nil {
+		if err := c.checkPacksWorkspaces(ctx, members); err != nil {
 			return err
 		}
 	}
@@ -87,7 +83,7 @@ func (c cargo) packGroup(ctx context.Context, members []*artifact, dir string, o
 }
 
 // checkPacksWorkspaces returns an [*uninspectedError] if Cargo is too old to pack several crates.
-func (c cargo) checkPacksWorkspaces(ctx context.Context) error {
+func (c cargo) checkPacksWorkspaces(ctx context.Context, members []*artifact) error {
 	output, err := c.sharedQuery(ctx, command{dir: c.Root, args: []string{"cargo", "--version"}})
 	if err != nil {
 		return err
@@ -97,7 +93,8 @@ func (c cargo) checkPacksWorkspaces(ctx context.Context) error {
 		return fmt.Errorf("cargo --version has printed %q, which is not a version", output)
 	}
 	if semver.Compare("v"+match[1], "v"+cargoPacksWorkspaces) < 0 {
-		return &uninspectedError{fmt.Sprintf("Cargo %s cannot pack a crate before its dependencies are uploaded, as Cargo %s can", match[1], cargoPacksWorkspaces)}
+		reason := fmt.Sprintf("Cargo %s cannot pack a crate before its dependencies are uploaded, as Cargo %s can", match[1], cargoPacksWorkspaces)
+		return &uninspectedError{reason, members}
 	}
 	return nil
 }
@@ -115,16 +112,23 @@ func awaitedDependency(failure error, members []*artifact) error {
 			return nil
 		}
 	}
-	for _, a := range members {
-		if slices.ContainsFunc(a.pkg.awaits, func(p *Package) bool { return p.provides(name) }) {
-			return &uninspectedError{fmt.Sprintf("Cargo cannot pack the dependents of %s before that crate is uploaded", name)}
+	var waiting []*artifact
+	isMissing := func(p *Package) bool {
+		return p.provides(name) || slices.ContainsFunc(waiting, func(a *artifact) bool { return a.pkg == p })
+	}
+	for _, a := range members { // dependencies first
+		if slices.ContainsFunc(a.pkg.awaits, isMissing) {
+			waiting = append(waiting, a)
 		}
 	}
-	return nil
+	if waiting == nil {
+		return nil
+	}
+	return &uninspectedError{fmt.Sprintf("Cargo cannot pack the dependents of %s before that crate is uploaded", name), waiting}
 }
 
 func (c cargo) selection([]string) selection {
-	s := selection{dir: c.Dir, include: patternsIn(c.packageField("include"))}
+	s := selection{dir: c.Dir, include: patternsIn(c.packageField("include")), anyDepth: true}
 	if s.include == nil {
 		s.exclude = patternsIn(c.packageField("exclude"))
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // fakeTool logs its arguments. As "config --list" it prints $SETTINGS, and as "build" or "package" it makes an archive.
@@ -75,6 +76,60 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 				t.Errorf("got %v after the calls\n%swant %q", err, log, c.want)
 			}
 		})
+	}
+}
+
+// TestCallsOfNPM checks where npm uploads an archive, and with which access. npm 10 ignores an archive in the folder of a member.
+func TestCallsOfNPM(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	const tool = `#!/bin/sh
+case $1 in
+  pack) tar -czf "${2#*=}/a.tgz" -C .. "${PWD##*/}" ;;
+  publish) shift 2; echo "${PWD##*/} $*" > "$CALLS" ;;
+esac
+`
+	writeFile(t, bin, "npm", tool)
+	writeFile(t, bin, "pnpm", tool)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	const members, lerna = `{"private": true, "workspaces": ["a"]}`, `{"packages": ["a"]}`
+	for _, c := range []struct{ file, text, access, want string }{
+		{"package.json", members, "", "repo --access=public"},
+		{"package.json", members, "restricted", "repo --access=restricted"},
+		{"lerna.json", lerna, "", "a --access=public"}, // npm reads the .npmrc of this folder
+		{"package.json", `{"private": true, "workspaces": ["a"], "packageManager": "pnpm@10.0.0"}`, "", "a --no-git-checks --prefix=. --access=public"},
+	} {
+		root, calls := filepath.Join(t.TempDir(), "repo"), filepath.Join(t.TempDir(), "calls")
+		writeFile(t, root, "package.json", `{"private": true}`)
+		writeFile(t, root, c.file, c.text)
+		writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+		writeFile(t, root, "a/.npmrc", "")
+		writeFile(t, root, ".changeset/config.json", `{"access": "public"}`)
+		environ := []string{"CALLS=" + calls, "npm_config_access=" + c.access, "PATH=" + os.Getenv("PATH")}
+		b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+		if err := b.pack(); err != nil {
+			t.Fatal(err)
+		}
+		err := b.upload(upload.Options{})
+		if got, _ := os.ReadFile(calls); err != nil || string(got) != c.want+"\n" {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}
+
+func TestEveryMemberIsPackedDespiteFailures(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin, root := t.TempDir(), t.TempDir()
+	writeFile(t, bin, "npm", "#!/bin/sh\ntest -e packs && tar -czf \"${2#*=}/a.tgz\" -C .. \"${PWD##*/}\"\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	writeFile(t, root, "package.json", `{"private": true, "workspaces": ["a", "b", "c"]}`)
+	for _, name := range []string{"a", "b", "c"} {
+		writeFile(t, root, name+"/package.json", `{"name": "`+name+`", "version": "1.0.0", "main": "missing.js"}`)
+	}
+	writeFile(t, root, "c/packs", "")
+	err := newBatch(t, root, []string{"PATH=" + os.Getenv("PATH")}, packagesOf(artifactsOf(t, root))).pack()
+	for _, want := range []string{"packing a@1.0.0", "packing b@1.0.0", "cannot upload c@1.0.0"} {
+		wantError(t, err, want)
 	}
 }
 

@@ -19,11 +19,11 @@ func TestHooks(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	index := indextest.NPM(t)
-	for tool, c := range map[string]struct{ lockFile, publish string }{
-		"npm":  {"package-lock.json", "npm publish"},
-		"pnpm": {"pnpm-workspace.yaml", "pnpm publish --no-git-checks"},
-		"bun":  {"bun.lockb", "bun publish"},
-		"yarn": {".yarnrc.yml", "touch yarn.lock; yarn install --no-immutable; yarn npm publish"},
+	for tool, c := range map[string]struct{ lockFile, dir, publish string }{
+		"npm":  {"package-lock.json", "member", "npm publish"},
+		"pnpm": {"pnpm-workspace.yaml", ".", "pnpm publish --no-git-checks"},
+		"bun":  {"bun.lockb", ".", "bun publish"},
+		"yarn": {".yarnrc.yml", ".", "touch yarn.lock; yarn install --no-immutable; yarn npm publish"},
 	} {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
@@ -36,7 +36,7 @@ func TestHooks(t *testing.T) {
 			}
 			setVersion := func(version string) {
 				manifest, _ := json.Marshal(map[string]any{"name": tool + "-kelp", "version": version, "scripts": scripts})
-				writeFile(t, repo, "package.json", string(manifest))
+				writeFile(t, repo, c.dir+"/package.json", string(manifest))
 			}
 			takeLog := func() string {
 				text, err := os.ReadFile(log)
@@ -46,23 +46,38 @@ func TestHooks(t *testing.T) {
 				return string(text)
 			}
 			writeFile(t, repo, c.lockFile, "")
+			if c.dir != "." {
+				writeFile(t, repo, "package.json", `{"private": true, "workspaces": ["member"]}`)
+			}
 			setVersion("1.0.0")
-			f.sh("repo", c.publish)
+			f.sh("repo/"+c.dir, c.publish)
 			want := takeLog()
 			if tool == "yarn" { // it cannot upload an archive, so it packs again
 				want += want
 			}
 
-			setVersion("1.0.1")
-			b := f.batch(index.Environ, artifactsOf(t, repo)...)
-			if err := b.pack(); err != nil {
-				t.Fatal(err)
+			release := func(version string) {
+				setVersion(version)
+				b := f.batch(index.Environ, artifactsOf(t, repo)...)
+				if err := b.pack(); err != nil {
+					t.Fatal(err)
+				}
+				if err := b.upload(upload.Options{}); err != nil {
+					t.Fatal(err)
+				}
 			}
-			if err := b.upload(upload.Options{}); err != nil {
-				t.Fatal(err)
-			}
+			release("1.0.1")
 			if got := takeLog(); got != want {
 				t.Errorf("tesd runs\n%swant\n%s", got, want)
+			}
+
+			if tool == "npm" {
+				writeFile(t, repo, ".npmrc", "ignore-scripts=true\n")
+				release("1.0.2")
+				got, _ := os.ReadFile(log) // npm 10 runs prepare despite the setting
+				if len(got) > 0 && string(got) != "prepare npm-kelp\n" {
+					t.Errorf("with ignore-scripts, tesd runs\n%s", got)
+				}
 			}
 		})
 	}

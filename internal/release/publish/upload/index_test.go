@@ -29,30 +29,36 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	f := newFixture(t, "cargo", indextest.Cargo(t))
-	refuseOnce := func(status int, detail string) {
+	refuseOnce := func(method string, status int, detail string) {
 		var refused atomic.Bool
 		f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
-			if r.Method != http.MethodPut || refused.Swap(true) {
+			if r.Method != method || refused.Swap(true) {
 				return false
 			}
 			http.Error(w, fmt.Sprintf(`{"errors": [{"detail": %q}]}`, detail), status)
 			return true
 		})
 	}
-	limitUntil := func(next time.Time) {
-		refuseOnce(http.StatusTooManyRequests, "Please try again after "+next.UTC().Format(http.TimeFormat)+" and see the manual.")
+	limitUntil := func(method string, next time.Time) {
+		refuseOnce(method, http.StatusTooManyRequests, "Please try again after "+next.UTC().Format(http.TimeFormat)+" and see the manual.")
 	}
 	b := f.batch(f.index.Environ, f.artifacts[0])
+	b.Wait = 30 * time.Minute
+	limitUntil(http.MethodGet, time.Now())
+	if existing, err := b.Existing(t.Context()); err != nil || len(existing) > 0 || !strings.Contains(b.log, "limits the rate") {
+		t.Fatalf("Existing() = %v, %v after\n%s", existing, err, b.log)
+	}
+	b.log = ""
 	if err := b.pack(); err != nil {
 		t.Fatal(err)
 	}
-	refuseOnce(http.StatusBadRequest, "crate version `1.0.0` is already uploaded")
+	refuseOnce(http.MethodPut, http.StatusBadRequest, "crate version `1.0.0` is already uploaded")
 	wantError(t, b.upload(upload.Options{Rerun: true}), "does not list it")
 
-	limitUntil(time.Now().Add(time.Hour))
-	wantError(t, b.upload(upload.Options{Wait: 30 * time.Minute}), "would exceed --wait 30m")
-	limitUntil(time.Now())
-	if err := b.upload(upload.Options{Wait: 30 * time.Minute}); err != nil || !strings.Contains(b.log, "limits the rate") {
+	limitUntil(http.MethodPut, time.Now().Add(time.Hour))
+	wantError(t, b.upload(upload.Options{}), "would exceed --wait 30m")
+	limitUntil(http.MethodPut, time.Now())
+	if err := b.upload(upload.Options{}); err != nil || !strings.Contains(b.log, "limits the rate") {
 		t.Fatalf("got %v after\n%s", err, b.log)
 	}
 
@@ -66,16 +72,25 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	}
 }
 
-// TestCrateAwaitsScript has a dependency that Cargo can find only after its script has uploaded it.
+// TestCrateAwaitsScript has a dependency that Cargo can find only after its script has uploaded it. The crates
+// that do not need it are still inspected.
 func TestCrateAwaitsScript(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	f := newFixture(t, "cargo", indextest.Cargo(t))
-	packages := packagesOf(f.artifacts)
+	for name, dependency := range map[string]string{"shoal": `reef = {path = "../reef", version = "1.0.0", registry = "local"}`, "tide": ""} {
+		writeFile(t, f.dir, "repo/p/"+name+"/Cargo.toml", "[package]\nname = '"+name+"'\nversion = '1.0.0'\nedition = '2021'\n[dependencies]\n"+dependency)
+		writeFile(t, f.dir, "repo/p/"+name+"/src/lib.rs", "")
+	}
+	packages := packagesOf(artifactsOf(t, f.dir+"/repo"))
 	packages[0].Script = "cargo publish --allow-dirty --no-verify"
+	packages[3].Needs = nil
 	b := newBatch(t, f.dir+"/repo", f.index.Environ, packages)
-	if err := b.pack(); err != nil || !strings.Contains(b.log, "without an inspection: reef@1.0.0") {
+	if err := b.pack(); err != nil || !strings.HasSuffix(b.log, "without an inspection: reef@1.0.0, shoal@1.0.0\n") {
 		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+	if len(b.archives) != 1 || b.archives[0].Name != "tide-1.0.0.crate" {
+		t.Errorf("the inspected archives are %v", b.archives)
 	}
 	if err := b.upload(upload.Options{}); err != nil {
 		t.Fatal(err)
@@ -105,6 +120,12 @@ func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 	if calls, _ := os.ReadFile(root + "/calls"); !strings.HasSuffix(string(calls), "publish --package=b --registry=own --allow-dirty\n") {
 		t.Errorf("the calls are\n%s", calls)
 	}
+
+	// Submodules need no archive. Here, the one that is not checked out is inside another one.
+	f := &fixture{T: t, dir: root, index: &indextest.Index{Environ: testenv.Confine(t, t.TempDir())}}
+	f.sh(".", `submodule() { mkdir $1; touch .gitmodules; git update-index --add --cacheinfo 160000,$(printf %040d 1),$1; }
+		submodule b/vendor; cd b/vendor; git init -q; submodule inner`)
+	wantError(t, withCargo("cargo 1.89.0").pack(), "would include the submodule b/vendor/inner,")
 }
 
 // TestLoginOfNPM has the registries whose answer to "npm whoami" does not say whether an upload will succeed.

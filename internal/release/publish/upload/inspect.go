@@ -31,20 +31,20 @@ type inspection struct {
 	archives []Archive
 }
 
-// inspect inspects the artifacts that were packed, logs the warnings, and returns the refusals.
+// inspect inspects the artifacts, logs the warnings, and returns the refusals. Without an archive, it checks only the submodules.
 func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
-	packed := slices.DeleteFunc(b.artifacts(), func(a *artifact) bool { return a.files == nil })
-	if len(packed) == 0 {
+	artifacts := b.artifacts()
+	if len(artifacts) == 0 {
 		return nil, nil
 	}
 	tree, err := b.checkout.readWorkTree(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	results := make([]inspection, len(packed))
+	results := make([]inspection, len(artifacts))
 	var g errgroup.Group
 	g.SetLimit(b.jobs)
-	for i, a := range packed {
+	for i, a := range artifacts {
 		g.Go(func() error {
 			results[i] = tree.inspect(ctx, a)
 			return nil
@@ -54,7 +54,7 @@ func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
 
 	var archives []Archive
 	var errs []error
-	for i, a := range packed {
+	for i, a := range artifacts {
 		archives = append(archives, results[i].archives...)
 		subject := fmt.Sprintf("%s (%s)", a.pkg, a.Manifest.File.Path)
 		for _, warning := range distinct(results[i].Warnings) {
@@ -83,16 +83,36 @@ func (c *Checkout) readWorkTree(ctx context.Context, o PackOptions) (*workTree, 
 			return nil, err
 		}
 	}
-	if !c.has(".", ".gitmodules") {
-		return tree, nil
+	tree.emptySubmodules, err = c.emptySubmodulesIn(ctx, ".")
+	return tree, err
+}
+
+// emptySubmodulesIn returns the submodules that are not checked out, at any depth below the repository in dir.
+func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string) (empty []string, err error) {
+	if !c.has(dir, ".gitmodules") {
+		return nil, nil
 	}
-	submodules, err := repo.Submodules(ctx)
-	for _, dir := range submodules {
-		if entries, _ := os.ReadDir(c.path(dir)); len(entries) == 0 {
-			tree.emptySubmodules = append(tree.emptySubmodules, dir)
+	repo, err := git.Open(ctx, c.path(dir), c.environ)
+	if err != nil {
+		return nil, err
+	}
+	names, err := repo.Submodules(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		submodule := path.Join(dir, name)
+		if entries, _ := os.ReadDir(c.path(submodule)); len(entries) == 0 {
+			empty = append(empty, submodule)
+		} else if c.has(submodule, ".git") {
+			nested, err := c.emptySubmodulesIn(ctx, submodule)
+			if err != nil {
+				return nil, err
+			}
+			empty = append(empty, nested...)
 		}
 	}
-	return tree, err
+	return empty, nil
 }
 
 func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection) {

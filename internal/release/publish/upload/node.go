@@ -120,14 +120,21 @@ func (p nodePackage) refuseOwnDirectory() error {
 	return p.Manifest.Get("publishConfig", "directory").Errorf("only pnpm uploads from publishConfig.directory; give %s an upload command in tesd.yaml", p.Name)
 }
 
-// selection reads only the package's own .npmignore.
 func (p nodePackage) selection([]string) selection {
-	s := selection{dir: path.Join(p.Dir, p.ownDirectory())}
+	s := selection{dir: path.Join(p.Dir, p.ownDirectory()), excludeIn: p.ignoreFile}
 	s.include = patternsIn(p.settings(s.dir, "package.json").Get("files"))
 	if s.include == nil {
-		s.exclude = p.lines(s.dir, ".npmignore")
+		s.exclude = p.ignoreFile(s.dir)
 	}
 	return s
+}
+
+// ignoreFile returns the patterns by which a folder keeps files out of the archive.
+func (p nodePackage) ignoreFile(dir string) []string {
+	if p.has(dir, ".npmignore") {
+		return p.lines(dir, ".npmignore")
+	}
+	return p.lines(dir, ".gitignore")
 }
 
 // access returns the access that a package gets unless its manifest has one, or "". Repositories that come from Changesets
@@ -136,10 +143,11 @@ func (p nodePackage) access() string {
 	if p.Manifest.Get("publishConfig", "access") != nil {
 		return ""
 	}
-	if p.settings(".changeset", "config.json").Str("access") == "public" {
+	access := cmp.Or(p.getenv("npm_config_access"), p.getenv("NPM_CONFIG_ACCESS")) // only npm reads these by itself
+	if access == "" && p.settings(".changeset", "config.json").Str("access") == "public" {
 		return "public"
 	}
-	return cmp.Or(p.getenv("npm_config_access"), p.getenv("NPM_CONFIG_ACCESS")) // only npm reads these by itself
+	return access
 }
 
 // mayBecomePrivate reports whether the upload creates a package with a scope, and tesd knows of no access for it.

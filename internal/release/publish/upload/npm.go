@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -51,11 +52,15 @@ func (n npm) pack(ctx context.Context, dir string, o packing) error {
 	return n.run(ctx, o.run, command{dir: n.Dir, args: []string{"npm", "pack", "--pack-destination=" + dir}})
 }
 
+// isMember reports whether npm sees the package as a member of a workspace. It knows nothing of Lerna's packages.
+func (p nodePackage) isMember() bool {
+	return p.Dir != p.Root && p.settings(p.Root, "package.json").Get("workspaces") != nil
+}
+
 // group joins the members of a workspace that have no hooks, because starting npm takes longer than packing. A hook needs
 // the variables of its own package, and its dependencies packed.
 func (n npm) group() string {
-	isMember := n.Dir != n.Root && n.settings(n.Root, "package.json").Get("workspaces") != nil
-	if !isMember || slices.ContainsFunc([]string{"prepublishOnly", "prepack", "prepare", "postpack"}, n.hasScript) {
+	if !n.isMember() || slices.ContainsFunc([]string{"prepublishOnly", "prepack", "prepare", "postpack"}, n.hasScript) {
 		return ""
 	}
 	return "npm " + n.Root
@@ -66,12 +71,11 @@ func (n npm) packGroup(ctx context.Context, members []*artifact, dir string, o p
 	if len(members) > 1 && n.packWorkspaces(ctx, members, dir, o) == nil {
 		return nil
 	}
+	var errs []error
 	for _, a := range members {
-		if err := a.pack(ctx, a.folder, o); err != nil {
-			return packFailure(a.pkg, err)
-		}
+		errs = append(errs, a.packAlone(ctx, o))
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 func (n npm) packWorkspaces(ctx context.Context, members []*artifact, dir string, o packing) error {
@@ -91,8 +95,27 @@ func (n npm) packWorkspaces(ctx context.Context, members []*artifact, dir string
 	return nil
 }
 
+// selection adds the ignore files above a member. npm applies their patterns as if they were in the member's folder.
+func (n npm) selection(packed []string) selection {
+	s := n.nodePackage.selection(packed)
+	if s.include != nil || !n.isMember() {
+		return s
+	}
+	for dir := n.Dir; dir != n.Root && dir != "."; {
+		dir = path.Dir(dir)
+		s.exclude = append(n.ignoreFile(dir), s.exclude...)
+	}
+	return s
+}
+
+// upload runs in the folder whose .npmrc applies to the package. In the folder of a member, npm 10 would ignore the archive
+// and publish that folder.
 func (n npm) upload(ctx context.Context, files []string, o Options) error {
-	return n.publishOrAsk(ctx, o, command{dir: n.Dir, args: []string{"npm", "publish", files[0]}})
+	dir := n.Dir
+	if n.isMember() {
+		dir = n.Root
+	}
+	return n.publishOrAsk(ctx, o, command{dir: dir, args: []string{"npm", "publish", files[0]}})
 }
 
 func (n npm) finish(ctx context.Context, o Options) error {

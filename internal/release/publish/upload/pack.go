@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/tesd/tesd/internal/release/publish/upload/archive"
@@ -52,9 +53,15 @@ func (e *PackError) Error() string { return e.Err.Error() }
 
 func (e *PackError) Unwrap() error { return e.Err }
 
+// A packer is a [manager] that can pack one artifact by itself.
+type packer interface {
+	// pack writes the archives into an empty folder, after the hooks that precede an upload.
+	pack(ctx context.Context, dir string, o packing) error
+}
+
 // A groupPacker is a [manager] that can pack several artifacts in one call.
 type groupPacker interface {
-	// group returns a text that is equal for the artifacts of one call, or "" if this one needs a call of its own.
+	// group returns a text that is equal for the artifacts of one call, or "" if this one needs a call of a [packer].
 	group() string
 
 	// packGroup writes the archive of each member into the folder of that member. It can use the empty folder dir.
@@ -62,7 +69,10 @@ type groupPacker interface {
 }
 
 // An uninspectedError means that a package manager can upload some artifacts, but cannot pack them beforehand.
-type uninspectedError struct{ reason string }
+type uninspectedError struct {
+	reason    string
+	artifacts []*artifact
+}
 
 func (e *uninspectedError) Error() string { return e.reason }
 
@@ -79,7 +89,7 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 		}
 	}
 	// The groups come last, because a hook of another package may write their files.
-	errs := []error{b.Each(ctx, func(p *Package) error { return packAlone(ctx, p, o) })}
+	errs := []error{b.Each(ctx, func(p *Package) error { return packUngrouped(ctx, p, o) })}
 	for _, members := range b.groups() {
 		errs = append(errs, b.packGroup(ctx, members, o))
 	}
@@ -90,20 +100,24 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 	return archives, errors.Join(append(errs, err)...)
 }
 
-// packAlone packs the artifacts of a package that are in no group.
-func packAlone(ctx context.Context, p *Package, o PackOptions) error {
+// packUngrouped packs the artifacts of a package that are in no group.
+func packUngrouped(ctx context.Context, p *Package, o PackOptions) error {
 	for _, a := range p.artifacts {
 		if a.group() != "" {
 			continue
 		}
-		if err := a.pack(ctx, a.folder, o.forPackage(p)); err != nil {
-			return packFailure(p, err)
-		}
-		if err := a.findArchives(); err != nil {
+		if err := a.packAlone(ctx, o.forPackage(p)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (a *artifact) packAlone(ctx context.Context, o packing) error {
+	if err := a.manager.(packer).pack(ctx, a.folder, o); err != nil {
+		return packFailure(a.pkg, err)
+	}
+	return a.findArchives()
 }
 
 func packFailure(p *Package, err error) error {
@@ -138,9 +152,13 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 		only = members[0].pkg
 	}
 	err = members[0].manager.(groupPacker).packGroup(ctx, members, dir, o.forPackage(only))
-	if _, ok := errors.AsType[*uninspectedError](err); ok {
-		b.logf("%v, so these are uploaded without an inspection: %s", err, listPackages(members))
-		return nil
+	if skipped, ok := errors.AsType[*uninspectedError](err); ok {
+		b.logf("%v, so these are uploaded without an inspection: %s", err, listPackages(skipped.artifacts))
+		rest := slices.DeleteFunc(slices.Clone(members), func(a *artifact) bool { return slices.Contains(skipped.artifacts, a) })
+		if len(rest) == 0 {
+			return nil
+		}
+		return b.packGroup(ctx, rest, o)
 	} else if _, namesPackage := errors.AsType[*PackError](err); namesPackage {
 		return err
 	} else if err != nil {
@@ -154,8 +172,8 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 }
 
 func (a *artifact) group() string {
-	if packer, ok := a.manager.(groupPacker); ok {
-		return packer.group()
+	if m, ok := a.manager.(groupPacker); ok {
+		return m.group()
 	}
 	return ""
 }
@@ -166,6 +184,7 @@ func (a *artifact) findArchives() error {
 	if err != nil {
 		return packFailure(a.pkg, err)
 	}
+	a.files = nil
 	for _, entry := range entries {
 		if archive.IsArchive(entry.Name()) {
 			a.files = append(a.files, filepath.Join(a.folder, entry.Name()))

@@ -58,13 +58,16 @@ func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
 
 // upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
+	args := []string{"pnpm", "publish", files[0], "--no-git-checks"}
 	// Up to version 10, pnpm hands an archive to npm, which does not find the .npmrc of the workspace from a member.
 	dir := p.Root
 	if p.has(p.Dir, ".npmrc") {
 		dir = p.Dir
+		if p.isMember() { // npm would ignore that .npmrc, and npm 10 the archive too
+			args = append(args, "--prefix=.")
+		}
 	}
 	// pnpm 12 does not apply every setting in the manifest of an archive.
-	args := []string{"pnpm", "publish", files[0], "--no-git-checks"}
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {
 		args = append(args, "--provenance")
 	}

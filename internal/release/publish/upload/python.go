@@ -50,6 +50,8 @@ func (p pythonPackage) selection(packed []string) selection {
 			dir:     p.Dir,
 			include: patternsIn(cmp.Or(sdist.Get("only-include"), sdist.Get("include"), build.Get("only-include"), build.Get("include"))),
 			exclude: patternsIn(cmp.Or(sdist.Get("exclude"), build.Get("exclude"))),
+
+			anyDepth: cmp.Or(sdist.Get("only-include"), build.Get("only-include")) == nil,
 		}
 	}
 	uvBuild := tool.Get("uv", "build-backend")

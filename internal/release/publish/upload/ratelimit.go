@@ -9,37 +9,55 @@ import (
 )
 
 // rateLimited is how the package managers report the status 429. The number alone could be the size of a file.
-const rateLimited = `(?i)\bE429\b|\b429:?\s+\(?Too\s+Many\s+Requests|(status|code:?|error)\s+429\b`
+const rateLimited = `(?i)\bE429\b|\b429:?\s+\(?Too\s+Many\s+Requests|(status|code:?|error|got)\s+429\b`
 
 // defaultPause is the time until the next attempt if the index names none.
 const defaultPause = time.Minute
 
-// sendPatiently is like send, but waits while the index limits the rate.
-func (b *Batch) sendPatiently(ctx context.Context, a *artifact, o Options) (sent bool, err error) {
+// patiently sends a request about a package to its index, and repeats it while the index limits the rate.
+func (b *Batch) patiently(ctx context.Context, p *Package, request func() error) error {
 	for {
-		sent, err = b.send(ctx, a, o)
+		err := request()
 		if !failedWith(err, rateLimited) {
-			return sent, err
+			return err
 		}
 		pause := pauseAfter(err)
-		if time.Now().Add(pause).After(b.waitDeadline(o.Wait)) {
-			return sent, fmt.Errorf("%w\nThe index limits the rate of uploads, and waiting another %v would exceed --wait %v. "+
-				"Run the command again later, or with a longer --wait", err, pause, o.Wait)
+		if time.Now().Add(pause).After(b.waitDeadline()) {
+			return fmt.Errorf("%w\nThe index limits the rate of requests, and waiting another %v would exceed --wait %v. "+
+				"Run the command again later, or with a longer --wait", err, pause, b.Wait)
 		}
-		b.logf("the index limits the rate of uploads; trying %s again in %v", a.pkg, pause)
+		b.logf("the index limits the rate of requests; trying %s again in %v", p, pause)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return sent, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
-		o.Rerun = o.Rerun || len(a.files) > 1 // the index may have accepted the first file
 	}
 }
 
+// sendPatiently is like send, but waits while the index limits the rate.
+func (b *Batch) sendPatiently(ctx context.Context, a *artifact, o Options) (sent bool, err error) {
+	err = b.patiently(ctx, a.pkg, func() error {
+		sent, err = b.send(ctx, a, o)
+		o.Rerun = o.Rerun || len(a.files) > 1 // the index may have accepted the first file
+		return err
+	})
+	return sent, err
+}
+
+// existsPatiently is like exists, but waits while the index limits the rate.
+func (b *Batch) existsPatiently(ctx context.Context, a *artifact) (exists bool, err error) {
+	err = b.patiently(ctx, a.pkg, func() error {
+		exists, err = a.exists(ctx)
+		return err
+	})
+	return exists, err
+}
+
 // waitDeadline returns when the batch stops waiting. The time runs from the first refusal of any package.
-func (b *Batch) waitDeadline(wait time.Duration) time.Time {
+func (b *Batch) waitDeadline() time.Time {
 	b.limitedOnce.Do(func() { b.limitedSince = time.Now() })
-	return b.limitedSince.Add(wait)
+	return b.limitedSince.Add(b.Wait)
 }
 
 // pauseAfter returns how long an index wants to be left alone. Cargo's registry names the time in its message.

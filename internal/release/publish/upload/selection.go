@@ -15,6 +15,9 @@ type selection struct {
 	dir     string   // that is packed, from the root of the checkout
 	include []string // patterns from dir; nil includes everything, and "!" starts an exception
 	exclude []string // in the syntax of .gitignore
+
+	anyDepth  bool                      // include has the syntax of .gitignore too
+	excludeIn func(dir string) []string // returns the patterns of a folder below dir; can be nil
 }
 
 // reaches reports whether files in a folder of the checkout could be selected.
@@ -25,23 +28,47 @@ func (s selection) reaches(folder string) bool {
 			return false
 		}
 	}
+	return s.includes(folder) && !s.excludes(folder)
+}
+
+func (s selection) includes(folder string) bool {
 	included := s.include == nil
 	for _, line := range s.include {
 		if pattern, isException := strings.CutPrefix(line, "!"); isException {
 			included = included && !covers(pattern, folder)
-		} else {
-			included = included || leadsInto(pattern, folder)
+		} else if leadsInto(pattern, folder) || s.anyDepth && matchesAtDepth(pattern, folder) {
+			included = true
 		}
 	}
-	excluded := false
-	for _, line := range s.exclude {
-		if pattern, isException := strings.CutPrefix(line, "!"); isException {
-			excluded = excluded && !leadsInto(pattern, folder)
-		} else {
-			excluded = excluded || covers(pattern, folder)
+	return included
+}
+
+// excludes applies the patterns of each folder on the way down. A later pattern overrides an earlier one.
+func (s selection) excludes(folder string) (excluded bool) {
+	dir, lines := s.dir, s.exclude
+	for {
+		for _, line := range lines {
+			if pattern, isException := strings.CutPrefix(line, "!"); isException {
+				excluded = excluded && !leadsInto(pattern, folder)
+			} else {
+				excluded = excluded || covers(pattern, folder)
+			}
 		}
+		child, rest, ok := strings.Cut(folder, "/")
+		if !ok || s.excludeIn == nil {
+			return excluded
+		}
+		dir = path.Join(dir, child)
+		lines = s.excludeIn(dir)
+		folder = rest
 	}
-	return included && !excluded
+}
+
+// matchesAtDepth reports whether a pattern of .gitignore selects a folder, or a kind of file in it, as "*.c" does. A name
+// such as "README.md" could match there too, but it is meant for the package's own file.
+func matchesAtDepth(pattern, folder string) bool {
+	isKind := strings.HasPrefix(pattern, "*") && !strings.Contains(pattern, "/")
+	return isKind || covers(pattern, folder)
 }
 
 // leadsInto reports whether a pattern can match a folder, one of its parents, or something in it.

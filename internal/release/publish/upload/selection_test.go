@@ -32,10 +32,19 @@ func TestSelectionReachesSubmodule(t *testing.T) {
 		{files{"package.json": node + `, "files": ["deps", "!deps/core"]}`}, "deps/core", false},
 		{files{"package.json": node + `, "files": ["deps", "!**/*.md"]}`}, "deps/core", true},
 		{files{"package.json": `{"private": true, "workspaces": ["a"]}`, "a/package.json": node + "}"}, "a-data", false},
+		{files{"package.json": node + "}", ".gitignore": "deps\n"}, "deps/core", false},
+		{files{"package.json": node + "}", ".gitignore": "deps\n", ".npmignore": ""}, "deps/core", true},
+		{files{"package.json": node + `, "files": ["deps"]}`, ".gitignore": "deps\n"}, "deps/core", true},
+		{files{"package.json": node + `, "files": ["deps"]}`, "deps/.npmignore": "/core\n"}, "deps/core", false},
+		{files{"package.json": node + "}", ".npmignore": "core\n", "deps/.npmignore": "!core\n"}, "deps/core", true},
+		{files{"package.json": `{"private": true, "workspaces": ["a"]}`, ".npmignore": "deps\n", "a/package.json": node + "}"}, "a/deps/core", false},
 
 		{files{"Cargo.toml": crate}, "deps/core", true},
 		{files{"Cargo.toml": crate + "exclude = ['/deps/**']\n"}, "deps/core", false},
-		{files{"Cargo.toml": crate + "include = ['/src']\n"}, "deps/core", false},
+		{files{"Cargo.toml": crate + "include = ['src', 'README.md', 'LICENSE*']\n"}, "deps/core", false},
+		{files{"Cargo.toml": crate + "include = ['/src', '/*.c']\n"}, "deps/core", false},
+		{files{"Cargo.toml": crate + "include = ['/src', '*.c']\n"}, "deps/core", true},
+		{files{"Cargo.toml": crate + "include = ['/src', 'core/']\n"}, "deps/core", true},
 
 		{files{"pyproject.toml": python}, "deps/core", false},
 		{files{"pyproject.toml": python}, "src/a/data", true},
@@ -43,6 +52,8 @@ func TestSelectionReachesSubmodule(t *testing.T) {
 		{files{"pyproject.toml": python + "[tool.poetry]\ninclude = [{path = 'deps'}]\n"}, "deps/core", true},
 		{files{"pyproject.toml": hatch}, "deps/core", true},
 		{files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['/src']\n"}, "deps/core", false},
+		{files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\ninclude = ['*.c']\n"}, "deps/core", true},
+		{files{"pyproject.toml": hatch + "[tool.hatch.build.targets.sdist]\nonly-include = ['core']\n"}, "deps/core", false},
 	} {
 		root := t.TempDir()
 		for name, text := range c.files {

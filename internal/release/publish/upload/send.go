@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"time"
 )
 
 // Options configure one upload.
@@ -21,9 +20,8 @@ type Options struct {
 	// BelowWithdrawn is set if a higher version was withdrawn. npm then moves "latest" only if it is told to.
 	BelowWithdrawn bool
 
-	Uncommitted bool          // the version is written into the manifest, but not committed
-	Wait        time.Duration // how long the batch may wait in all for indexes that limit the rate
-	Terminal    *Terminal     // on which a package manager can ask for a second factor; can be nil
+	Uncommitted bool      // the version is written into the manifest, but not committed
+	Terminal    *Terminal // on which a package manager can ask for a second factor; can be nil
 
 	// Run runs a command that uploads, or a hook. It adds the environment of the release to the variables in cmd.Env.
 	Run func(ctx context.Context, cmd *exec.Cmd) error
@@ -57,7 +55,8 @@ type finisher interface {
 	finish(ctx context.Context, o Options) error
 }
 
-// Upload uploads one package that [Batch.Pack] has accepted, and reports that in one line.
+// Upload uploads one package that [Batch.Pack] has accepted, and reports that in one line. [Batch.Finish] must follow,
+// even after an error.
 func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	if p.Script != "" {
 		return b.runScript(ctx, p, o)
@@ -65,18 +64,36 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 	uploaded := false
 	for _, a := range p.artifacts {
 		sent, err := b.sendPatiently(ctx, a, o)
-		if f, ok := a.manager.(finisher); ok && sent && err == nil {
-			err = f.finish(ctx, o)
-		}
 		if err != nil {
 			return fmt.Errorf("uploading %s: %w", p, err)
 		}
-		uploaded = uploaded || sent
+		if sent {
+			a.sentWith = &o
+			uploaded = true
+		}
 	}
 	if uploaded {
 		b.logf("uploaded %s with %s", p, p.Method())
 	} else {
 		b.logf("%s is already in the index", p)
+	}
+	return nil
+}
+
+// Finish runs the hooks that follow what [Batch.Upload] has just uploaded. It is a step of its own, so that the caller can
+// record the upload first.
+func (b *Batch) Finish(ctx context.Context, p *Package) error {
+	for _, a := range p.artifacts {
+		o := a.sentWith
+		a.sentWith = nil
+		f, hasHooks := a.manager.(finisher)
+		if o == nil || !hasHooks {
+			continue
+		}
+		if err := f.finish(ctx, *o); err != nil {
+			return fmt.Errorf("%s is uploaded, but a hook has failed afterwards: %w\n"+
+				"Running the command again finishes the release, but skips the scripts publish and postpublish of this package. Run them yourself", p, err)
+		}
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ var (
 	ErrCredentials = errors.New("the credentials are missing or invalid")
 )
 
-// A manager is the package manager of one artifact.
+// A manager is the package manager of one artifact. It is also a [packer], a [groupPacker], or both.
 type manager interface {
 	// tool returns the name of its program.
 	tool() string
@@ -38,13 +38,10 @@ type manager interface {
 	// exists reports whether the index lists the version. The error can be [ErrNoIndex].
 	exists(ctx context.Context) (bool, error)
 
-	// pack writes the archives into an empty folder, after the hooks that precede an upload.
-	pack(ctx context.Context, dir string, o packing) error
-
-	// selection returns the rules by which pack chooses files. Its argument lists the files that were chosen.
+	// selection returns the rules by which the package manager chooses files. Its argument lists the files that were chosen.
 	selection(packed []string) selection
 
-	// upload uploads archives that pack has written, in one call. The error can be [ErrExists].
+	// upload uploads archives that were packed, in one call. The error can be [ErrExists].
 	upload(ctx context.Context, files []string, o Options) error
 }
 

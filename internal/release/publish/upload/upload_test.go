@@ -88,6 +88,8 @@ type batch struct {
 	t       *testing.T
 	environ []string
 
+	archives []upload.Archive // set by pack
+
 	mu  sync.Mutex
 	log string
 }
@@ -114,16 +116,18 @@ func (b *batch) run(_ context.Context, cmd *exec.Cmd) error {
 	return cmd.Run()
 }
 
-func (b *batch) pack() error {
+func (b *batch) pack() (err error) {
 	run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
-	_, err := b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, Started: time.Now(), Run: run})
+	b.archives, err = b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, Started: time.Now(), Run: run})
 	return err
 }
 
 func (b *batch) upload(o upload.Options) error {
 	o.Run = b.run
 	o.Uncommitted = true
-	return b.Each(b.t.Context(), func(p *upload.Package) error { return b.Upload(b.t.Context(), p, o) })
+	return b.Each(b.t.Context(), func(p *upload.Package) error {
+		return errors.Join(b.Upload(b.t.Context(), p, o), b.Finish(b.t.Context(), p))
+	})
 }
 
 func (b *batch) wantMissing(want bool) {
@@ -135,11 +139,13 @@ func (b *batch) wantMissing(want bool) {
 	}
 }
 
-// TestRealPackageManagers uploads a workspace with each package manager, and installs the result.
+// TestRealPackageManagers checks that tesd understands the answers of each package manager. TestUploadWithRealTools in
+// cmd/tesd installs what they upload.
 func TestRealPackageManagers(t *testing.T) {
 	testenv.SkipUnlessLong(t)
+	npm := indextest.SharedNPM(t)
 	for tool, start := range map[string]func(testing.TB) *indextest.Index{
-		"npm": indextest.NPM, "pnpm": indextest.NPM, "yarn": indextest.NPM, "bun": indextest.NPM,
+		"npm": npm, "pnpm": npm, "yarn": npm, "bun": npm,
 		"cargo": indextest.Cargo, "uv": indextest.Python, "poetry": indextest.Python,
 	} {
 		t.Run(tool, func(t *testing.T) {
@@ -162,9 +168,6 @@ func TestRealPackageManagers(t *testing.T) {
 			b.wantMissing(false)
 			if err := b.upload(upload.Options{}); !errors.Is(err, upload.ErrExists) {
 				t.Errorf("the second upload gives %v", err)
-			}
-			if got := f.sh("user", ". ./judge.sh"); !strings.Contains(got, "reef with kelp") {
-				t.Errorf("the installed packages print %q", got)
 			}
 
 			next := f.artifacts[0]

@@ -94,6 +94,7 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "."`, "index.js", good},
 		{`"main": "../a.js"`, "a.js", noCode},
 		{`"main": "dist/a.js"`, "index.js", partial + "dist/a.js"},
+		{`"main": "dist/a.js", "exports": "./dist/a.js"`, "index.js", noCode + "dist/a.js"},
 		{`"main": "./index.js"`, "", good},
 		{`"main": "index.js", "bin": "cli.js"`, "", noCode + "cli.js"},
 		{`"main": "", "bin": {}, "exports": null`, "", good},
@@ -120,6 +121,7 @@ func TestNodePackages(t *testing.T) {
 		{`"dependencies": {"a": "file:vendor/a.tgz"}`, "", "refusal: .*outside the archive"},
 		{`"dependencies": {"a": "file:vendor/a.tgz", "b": "./vendor/b"}`, "vendor/a.tgz vendor/b/package.json", good},
 		{`"dependencies": {"a": "file:../a"}, "bundleDependencies": ["a"]`, "node_modules/a/package.json", good},
+		{`"dependencies": {"a": "link:../a"}, "bundleDependencies": ["a"]`, "node_modules/a/package.json", good},
 
 		{`,`, "", "refusal: the package.json in the archive is not valid"},
 	} {

@@ -62,7 +62,9 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 		if found := a.resolves(main); found || main != "index.js" {
 			note(main, found)
 		}
-		usable = usable || a.resolves(".") // Node.js falls back to the index of the package
+		if m["exports"] == nil && a.resolves(".") { // Node.js then falls back to the index of the package
+			usable = true
+		}
 	}
 	for _, target := range textsIn(m["exports"]) {
 		// Even a package without code has a match for these.
@@ -137,17 +139,18 @@ func (a *Archive) inspectRanges(m nodeManifest, f *Findings) {
 		ranges := m.object(field)
 		for _, name := range slices.Sorted(maps.Keys(ranges)) {
 			switch spec := ranges.text(name); {
+			case a.hasFolder("node_modules/" + name): // it is bundled, so nobody resolves its range
 			case workspaceRange.MatchString(spec):
 				f.refuse("the archive needs %s with the range %q, which only the workspace understands. Use a range of versions", name, spec)
-			case localPath.MatchString(spec) && !a.hasDependency(name, spec):
+			case localPath.MatchString(spec) && !a.hasDependency(spec):
 				f.refuse("the archive needs %s from %q, which is outside the archive. Use a range of versions", name, spec)
 			}
 		}
 	}
 }
 
-// hasDependency reports whether the archive contains a dependency that is given as a path, or bundles it.
-func (a *Archive) hasDependency(name, spec string) bool {
+// hasDependency reports whether the archive contains a dependency that is given as a path.
+func (a *Archive) hasDependency(spec string) bool {
 	target := path.Clean(strings.TrimPrefix(spec, "file:"))
-	return target == "." || a.has(target) || a.hasFolder(target) || a.hasFolder("node_modules/"+name)
+	return target == "." || a.has(target) || a.hasFolder(target)
 }
