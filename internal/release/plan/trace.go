@@ -2,8 +2,8 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -60,7 +60,8 @@ func TraceAt(c *Commit, p *Package) Trace {
 	return t
 }
 
-// warnOfUnknownUploads names the versions of the failed releases that the plan supersedes, if only git shows them.
+// warnOfUnknownUploads names the versions of the failed releases that the plan supersedes, if only git shows them. The
+// list is never shortened, because no command can show the rest.
 func (p *planner) warnOfUnknownUploads() {
 	if p.Pinned != nil {
 		return
@@ -86,6 +87,6 @@ func (p *planner) warnOfUnknownUploads() {
 	}
 	if names != nil {
 		slices.Sort(names)
-		p.Warnings.add("a failed release may have uploaded %s, but git cannot tell. If the index has such a version, tag the commit that it came from", phrase.List(names))
+		p.Warnings.add("a failed release may have uploaded %s, but git cannot tell. If the index has such a version, tag the commit that it came from", strings.Join(names, ", "))
 	}
 }

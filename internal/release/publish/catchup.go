@@ -253,7 +253,7 @@ func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) 
 			c.Logf(`tags of the release at commit %.7s are missing (%s). Fetch them, or repeat its "tesd publish" there and push them`, commit, phrase.List(names))
 		default:
 			c.Logf("a failed release has uploaded %s from commit %.7s, which %s no longer has. No commit of the branch has the same files, so there is no tag",
-				phrase.List(names), r.commit, r.branch)
+				strings.Join(names, ", "), r.commit, r.branch) // in full, because this warning comes only once
 		}
 	}
 }
