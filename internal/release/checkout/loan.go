@@ -147,6 +147,12 @@ func (j Journal) apply(ctx context.Context, source string, e Edits, prepare Prep
 	}
 	stop()
 	return func() error {
-		return j.undo(context.WithoutCancel(ctx), l.record, func(string) bool { return written })
+		ctx := context.WithoutCancel(ctx)
+		head, err := j.checkout.Repo.Resolve(ctx, "HEAD")
+		if err != nil {
+			return err
+		}
+		isInUse := head != source // by a person, whose changes must stay
+		return j.undo(ctx, l.record, func(string) bool { return written && !isInUse })
 	}, err
 }

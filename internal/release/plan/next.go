@@ -52,6 +52,9 @@ func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
 		for _, b := range set {
 			s.moves[b].skipped = skipped
 		}
+		if err := s.checkLineIsNotShared(set, v); err != nil {
+			return v, err
+		}
 	}
 	v, err = s.firstFree(set, v, step, want.named)
 	if err != nil || s.Preid == "" || v.IsPrerelease() {

@@ -109,13 +109,7 @@ func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next versio
 	if bs.Preid != "" || v.IsPrerelease() {
 		return v, skipped
 	}
-	var current version.Version
-	for _, b := range set {
-		current = version.Max(current, b.LastFinal())
-		if !b.from.IsPrerelease() && b.pending.IsZero() {
-			current = version.Max(current, b.from)
-		}
-	}
+	current := currentFinal(set)
 	for v.HasLines() && !sameLine(current, v) {
 		withdrawn := withdrawnInLine(set, v)
 		isInUse := slices.ContainsFunc(set, func(b *Base) bool { return b.hasFinalInLine(v) })
@@ -127,6 +121,33 @@ func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next versio
 		skipped = withdrawn
 	}
 	return v, skipped
+}
+
+// currentFinal returns the final version in whose line some packages are.
+func currentFinal(set []*Base) (current version.Version) {
+	for _, b := range set {
+		current = version.Max(current, b.LastFinal())
+		if !b.from.IsPrerelease() && b.pending.IsZero() {
+			current = version.Max(current, b.from)
+		}
+	}
+	return current
+}
+
+// checkLineIsNotShared returns a [*ConflictError] if the final version v enters a line that has both a withdrawn version and
+// a release of another branch. The withdrawn version would otherwise be stepped over, into the line of that other release.
+func (bs *Bases) checkLineIsNotShared(set []*Base, v version.Version) error {
+	isFinal := bs.Preid == "" && !v.IsPrerelease()
+	if !isFinal || bs.NextFree || !v.HasLines() || sameLine(currentFinal(set), v) {
+		return nil
+	}
+	i := slices.IndexFunc(set, func(b *Base) bool { return b.hasFinalInLine(v) })
+	withdrawn := withdrawnInLine(set, v)
+	if i < 0 || withdrawn.version.IsZero() {
+		return nil
+	}
+	return Conflictf("%s@%s would enter a line that has a release of another branch, and %s.\nPull that release, or name a version for this branch with %s.",
+		set[i], v, withdrawn, phrase.ShellQuote(set[i].ID+"=VERSION"))
 }
 
 // withdrawnInLine returns the highest final version in the line of v that one of the packages has withdrawn.

@@ -134,7 +134,7 @@ func findBacklog(ctx context.Context, p planner, m *packageManagers, s *situatio
 	case history == uploadsUnknown, b.missing == nil && b.scripted == nil:
 		return nil, nil
 	case b.missing != nil:
-		c.Logf("this commit was released without an upload, and the index lacks %s", phrase.List(b.missing))
+		c.Logf("this commit was released without an upload; making up for that with %s", phrase.List(b.missing))
 	}
 	return b, nil
 }

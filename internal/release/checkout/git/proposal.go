@@ -2,6 +2,8 @@ package git
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 )
 
@@ -22,13 +24,29 @@ func (r *Repo) Visit(ctx context.Context, commit string) (back func() error, err
 	if err != nil {
 		return nil, err
 	}
-	if _, err := r.run(ctx, "", "switch", "--quiet", "--recurse-submodules", "--detach", commit); err != nil {
+	changes, err := r.Status(ctx)
+	if err != nil {
 		return nil, err
+	}
+	if _, err := r.run(ctx, "", "switch", "--quiet", "--recurse-submodules", "--detach", commit); err != nil {
+		if len(changes) == 0 { // git stops halfway if the clone lacks a submodule of that commit
+			err = errors.Join(err, r.discardAll(context.WithoutCancel(ctx)))
+		}
+		return nil, fmt.Errorf("checking out commit %.7s with its submodules: %w", commit, err)
 	}
 	return func() error {
 		_, err := r.run(context.WithoutCancel(ctx), "", "switch", "--quiet", "--recurse-submodules", origin[0], origin[1])
 		return err
 	}, nil
+}
+
+// discardAll makes the work tree match HEAD again, except for the files that git ignores.
+func (r *Repo) discardAll(ctx context.Context) error {
+	changes, err := r.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return r.Discard(ctx, changes)
 }
 
 // Reword replaces the message of HEAD, without running the hooks again, and returns the new commit.
