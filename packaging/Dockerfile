@@ -1,5 +1,5 @@
 # An image that contains only tesd. Build it in a checkout, or in an unpacked Linux archive:
-#   docker build --file packaging/Dockerfile --tag tesd:0.3.0 .
+#   docker build --file packaging/Dockerfile --tag tesd:0.4.0 .
 FROM golang:1.26-alpine AS build
 WORKDIR /src
 COPY . .

@@ -117,7 +117,7 @@ spec:
       if [ -n "$mirror" ] || ! command -v tesd > /dev/null; then
         bin=$(mktemp -d)
         export PATH="$bin:$PATH" TESD_DOWNLOADS="${mirror:-https://github.com/tesd/tesd/releases/download}"
-        curl -fsSL -o "$bin/install.sh" "$TESD_DOWNLOADS/v${TESD_RELEASE:-0.3.0}/install.sh"
+        curl -fsSL -o "$bin/install.sh" "$TESD_DOWNLOADS/v${TESD_RELEASE:-0.4.0}/install.sh"
         sh "$bin/install.sh" "$bin"
       fi
     - |

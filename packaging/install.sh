@@ -4,12 +4,12 @@
 # Usage: install.sh [DIR]    default /usr/local/bin
 #
 # Variables:
-#   TESD_RELEASE    the release; default 0.3.0
+#   TESD_RELEASE    the release; default 0.4.0
 #   TESD_DOWNLOADS  the URL of a mirror of the releases
 set -eu
 
 dir=${1:-/usr/local/bin}
-release=${TESD_RELEASE:-0.3.0}
+release=${TESD_RELEASE:-0.4.0}
 from=${TESD_DOWNLOADS:-https://github.com/tesd/tesd/releases/download}/v$release
 
 fail() { printf 'install.sh: %s\n' "$1" >&2; exit 1; }

@@ -101,12 +101,12 @@ func (r *runner) gitlab(with string) *exec.Cmd {
 func newPipelineRunner(t *testing.T) *runner {
 	r := newRunner(t)
 	testenv.Need(t, "curl", "jq", "git")
-	name := fmt.Sprintf("tesd_0.3.0_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH)
+	name := fmt.Sprintf("tesd_0.4.0_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH)
 	archive := packed(t, "tesd", "#!/bin/sh\nexec "+commandName+` "$@"`)
 	github, identity := newGitHub(t, map[string][]byte{
-		"/v0.3.0/install.sh":    []byte(r.source("packaging/install.sh")),
-		"/v0.3.0/" + name:       archive,
-		"/v0.3.0/checksums.txt": fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), name),
+		"/v0.4.0/install.sh":    []byte(r.source("packaging/install.sh")),
+		"/v0.4.0/" + name:       archive,
+		"/v0.4.0/checksums.txt": fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), name),
 	})
 	r.want(r.shell(`echo '[{"id":"a","currentVersion":"1.0.0"},{"id":"b","currentVersion":"1.0.0"}]' | tesd apply -`), 0, "")
 	tesd(t, r.env, "trust", "add", "ci", "--issuer", github, "--claim", "repository=harbor/ui", "--allow", "admin")
