@@ -10,11 +10,10 @@ import (
 )
 
 // A node allocates quickly. While its heap is small, the default of Go's garbage collector takes a tenth of a busy leader's
-// CPU time, and memory is cheap. Once the heap is large, memory is what matters. A collection is still cheap then, because
-// most of a large heap is history blocks and ledger pages, which contain no pointers.
+// CPU time, and memory is cheap. Once the heap is large, the collector runs rarely anyway, and memory is what matters.
 const (
 	garbageAllowance = 128 << 20 // bytes between two collections, within the following percentages of the live heap
-	minGCPercent     = 40
+	minGCPercent     = 75
 	maxGCPercent     = 400
 
 	// The soft limit leaves a part of the container's memory to the program's code and to the log file. If the state is too
@@ -30,7 +29,7 @@ const (
 
 // gcPercent returns GOGC for a live heap. It changes in steps, because each change briefly stops the program.
 func gcPercent(live uint64) int {
-	const step = 20
+	const step = 25
 	percent := min(garbageAllowance*100/max(live, 1), maxGCPercent)
 	return max(int(percent)/step*step, minGCPercent)
 }
