@@ -183,7 +183,11 @@ func isPublished(pr *plan.Project, merge *plan.Commit) bool {
 // publishMerge publishes the versions in the files of a merge. Without a merge, it only finishes earlier releases.
 func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, err error) {
 	if merge != "" && merge != p.head {
-		p.Logf("checking out commit %.7s, which has merged the release pull request; ignored files stay as they are, so build with --build", merge)
+		advice := "; ignored files stay as they are, so build with --build"
+		if p.options.HasBuild {
+			advice = ""
+		}
+		p.Logf("checking out commit %.7s, which has merged the release pull request%s", merge, advice)
 		back, visitErr := p.Repo.Visit(ctx, merge)
 		if visitErr != nil {
 			return nil, visitErr
