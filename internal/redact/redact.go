@@ -57,6 +57,9 @@ func withoutUsers(url string) string {
 func withoutUser(url string) string {
 	authority := url[:indexOfAnyOrEnd(url, "/?#")]
 	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
+		if authority[:at] == "git" { // the public login of forges, without which the URL would not work
+			return "git@" + withoutUser(url[at+1:])
+		}
 		return withoutUser(url[at+1:])
 	}
 	// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. Some harmless

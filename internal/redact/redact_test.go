@@ -15,6 +15,8 @@ func TestURLs(t *testing.T) {
 		"https://bot:SEC/RE+T=@h.example/x":                       "https://h.example/x",
 		"https://bot:/SECRET@h.example/x":                         "https://h.example/x",
 		"HTTPS://bot:SECRET/@h.example/x":                         "HTTPS://h.example/x",
+		"git+ssh://git@h.example/a/b":                             "git+ssh://git@h.example/a/b",
+		"ssh://git:SECRET@h.example/a/b":                          "ssh://h.example/a/b",
 		"ssh://bot:SEC?RET@h.example/x":                           "ssh://h.example/x",
 		"https://h.example/?accountKey=SECRET&oauth=SECRET":       "https://h.example/?accountKey=&oauth=",
 		"https://bot:SEC@RET@h.example":                           "https://h.example",

@@ -81,7 +81,7 @@ func (f semanticReleaseFile) convertMissingPlugins(all toolOption, used map[stri
 		f.add(all, all.setting(config.Off, "forge-releases"))
 	}
 	for _, p := range f.packages() {
-		if used["git"] || p.TagsOnly || !tagsHaveVersion(p) {
+		if used["git"] || p.TagsOnly || !f.tagsHaveVersion(p) {
 			continue
 		}
 		key := keyOfPackage(p.ID, "version-from")
@@ -92,11 +92,13 @@ func (f semanticReleaseFile) convertMissingPlugins(all toolOption, used map[stri
 	}
 }
 
-// tagsHaveVersion reports whether a package would keep its version if only its tags counted.
-func tagsHaveVersion(p *plan.Package) bool {
+// tagsHaveVersion reports whether a package would keep its version if only the tags of this branch counted.
+func (f semanticReleaseFile) tagsHaveVersion(p *plan.Package) bool {
 	v := declared(p)
 	isPlaceholder := v.Part(0)+v.Part(1)+v.Part(2) == 0
-	return isPlaceholder || slices.ContainsFunc(p.Tags, func(tag plan.ReleaseTag) bool { return tag.Version.Compare(v) >= 0 })
+	return isPlaceholder || slices.ContainsFunc(p.Tags, func(tag plan.ReleaseTag) bool {
+		return f.project.History.Contains(tag.Commit) && tag.Version.Compare(v) >= 0
+	})
 }
 
 // keepsChangelog reports whether the changelog of a package has its latest release, so that somebody maintains it.

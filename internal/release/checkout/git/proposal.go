@@ -42,6 +42,10 @@ func (r *Repo) Visit(ctx context.Context, commit string) (back func() error, err
 
 // discardAll makes the work tree match HEAD again, except for the files that git ignores.
 func (r *Repo) discardAll(ctx context.Context) error {
+	// The tracked files come first, because they say which of the others are ignored.
+	if _, err := r.run(ctx, "", "restore", "--source=HEAD", "--staged", "--worktree", "--", ":/"); err != nil {
+		return err
+	}
 	changes, err := r.Status(ctx)
 	if err != nil {
 		return err
