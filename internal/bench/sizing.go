@@ -17,7 +17,6 @@ import (
 // cluster holds the whole state.
 type sizing struct {
 	releases, buildNumbers int
-	historyKeep            int
 	rounds, bumps          int
 }
 
@@ -35,7 +34,6 @@ func runSizing(ctx context.Context, f *flag.FlagSet, args []string, out io.Write
 	var s sizing
 	f.IntVar(&s.releases, "releases", 0, "how `many` releases to make, each with 2 KB of notes and 10 requirements")
 	f.IntVar(&s.buildNumbers, "build-numbers", 0, "how `many` build numbers to allocate, each for a commit")
-	f.IntVar(&s.historyKeep, "history-keep", 0, "how `many` transactions each of the 200 registries keeps; 0 for all")
 	f.IntVar(&s.rounds, "rounds", 20, "how `many` rounds of bumps follow the restart")
 	f.IntVar(&s.bumps, "bumps", 10_000, "how `many` bumps a round has")
 	against := f.String("against", "", "compare this checkout to tesd at another `commit`, which writes the data for both")
@@ -84,8 +82,7 @@ func runSizing(ctx context.Context, f *flag.FlagSet, args []string, out io.Write
 func (s sizing) oneNode(tesd system) system {
 	tesd.alone = true
 	tesd.command = func(n node, dir string, _ []string) []string {
-		return []string{tesd.binary, "serve", "--init", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer,
-			"--history-keep", fmt.Sprint(s.historyKeep)}
+		return []string{tesd.binary, "serve", "--init", "--node-id", n.id, "--data-dir", dir, "--http", n.api, "--raft", n.peer}
 	}
 	return tesd
 }
