@@ -60,6 +60,7 @@ func TestConvertSemanticRelease(t *testing.T) {
 	}, {
 		name: "no forge",
 		file: `{"branches": ["main"], "plugins": ["@semantic-release/npm"]}`,
+		tags: []string{"v1.0.0"},
 		want: []string{"branches: [main]", "changelog: false", "forge-releases: false", "version-from: tags"},
 	}, {
 		name: "below 1.0",
@@ -91,7 +92,7 @@ func TestConvertSemanticRelease(t *testing.T) {
 	runConversions(t, "package.json", one, []conversionTest{{
 		name: "in the manifest",
 		file: `{"name": "kelp", "version": "1.0.0", "release": {"branches": ["trunk"]}}`,
-		want: []string{"branches: [trunk]", "changelog: false", "version-from: tags"},
+		want: []string{"branches: [trunk]", "changelog: false"}, // no tag has the version
 	}})
 	runConversions(t, "release.config.js", one, []conversionTest{{
 		name:        "code",

@@ -146,6 +146,9 @@ func (bs *Bases) checkLineIsNotShared(set []*Base, v version.Version) error {
 	if i < 0 || withdrawn.version.IsZero() {
 		return nil
 	}
+	if b := set[i]; b.isRelease(b.Ledger.Get(v)) || b.Tags.Has(v) && !b.Ledger.Get(v).Is(Reverted) {
+		return nil // v itself is released, which is the plainer conflict
+	}
 	return Conflictf("%s@%s would enter a line that has a release of another branch, and %s.\nPull that release, or name a version for this branch with %s.",
 		set[i], v, withdrawn, phrase.ShellQuote(set[i].ID+"=VERSION"))
 }

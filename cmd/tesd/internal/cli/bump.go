@@ -28,10 +28,10 @@ version. Versions that are already allocated are skipped. SCOPE works as in npm:
   release                       1.3.0-rc.1 becomes 1.3.0
   next                          the next build number, calendar version or patch
 
-If a linked entity has a pre-release version, it gets another pre-release, unless
-SCOPE is release. An exact VERSION and --from do not cascade. To bump several
-entities, each at most once, list them as ENTITY=SCOPE, ENTITY=VERSION or
-ENTITY=SCOPE@FROM.`,
+If a linked entity has a pre-release version, it gets another pre-release,
+unless SCOPE is release. An exact VERSION and --from do not cascade. To bump
+several entities, each at most once, list them as ENTITY=SCOPE, ENTITY=VERSION
+or ENTITY=SCOPE@FROM.`,
 		Example: `  tesd bump patch component:booking-service
   tesd bump @harbor/ui=minor component:booking-service=patch --dry-run
   tesd bump preminor @harbor/ui --preid rc --reason "new tariff model"
