@@ -275,8 +275,9 @@ func (p past) remoteBranchDecides(j *job) error {
 	for _, earlier := range p.onBranch(j.branch) {
 		isSuperseded := slices.ContainsFunc(released, func(version string) bool { return earlier.hasTried(packageOf(version)) })
 		for _, u := range earlier.uploads {
-			// Git has no place to note a warning. So without a cluster, only the job that supersedes a lost release gives it.
-			awaitsSuccessor := j.offline && !slices.Contains(j.trees, u.tree) && !isSuperseded
+			// Git has no place to note a warning. So if only git shows a lost release, only the job that supersedes it warns.
+			isOnlyInGit := j.offline || earlier.offline
+			awaitsSuccessor := isOnlyInGit && !slices.Contains(j.trees, u.tree) && !isSuperseded
 			if j.after.tags[u.version] != "" || awaitsSuccessor {
 				continue
 			}
