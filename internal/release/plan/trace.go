@@ -19,6 +19,10 @@ type Trace struct {
 	// HasUploads is set if a mark says that a run has had a package manager or a command for some of the versions.
 	HasUploads bool `json:"hasUploads,omitempty"`
 
+	// RanWithoutRecord is set if a run has continued the release without knowing its reservation. The cluster may then lack
+	// some uploads.
+	RanWithoutRecord bool `json:"ranWithoutRecord,omitempty"`
+
 	// Outcome is empty if the tags tell how the release has ended.
 	Outcome string `json:"outcome,omitempty"`
 
@@ -41,6 +45,13 @@ func (s *Facts) IsMarkedFinished(p *Package, v version.Version, source string) b
 	})
 }
 
+// mayHaveUnknownUpload reports whether a run that has told no cluster of its uploads has worked on a version.
+func (s *Facts) mayHaveUnknownUpload(p *Package, a *Allocation) bool {
+	return a.OnlyInGit || slices.ContainsFunc(s.Marks, func(t Trace) bool {
+		return t.RanWithoutRecord && t.Source == a.Ref && slices.Contains(t.Versions, p.ID+"@"+a.Version.String())
+	})
+}
+
 // IsSameRelease reports whether two traces have the same source, command and versions.
 func (t Trace) IsSameRelease(other Trace) bool {
 	return t.Source == other.Source && t.Command == other.Command && t.Lists(other.Versions)
@@ -60,8 +71,8 @@ func TraceAt(c *Commit, p *Package) Trace {
 	return t
 }
 
-// warnOfUnknownUploads names the versions of the failed releases that the plan supersedes, if only git shows them. The
-// list is never shortened, because no command can show the rest.
+// warnOfUnknownUploads names the versions of the failed releases that the plan supersedes, if no cluster knows their
+// uploads. The list is never shortened, because no command can show the rest.
 func (p *planner) warnOfUnknownUploads() {
 	if p.Pinned != nil {
 		return
@@ -70,7 +81,7 @@ func (p *planner) warnOfUnknownUploads() {
 	superseded := make(map[string]bool)
 	for _, b := range p.List {
 		for _, a := range b.Ledger {
-			if !a.OnlyInGit || !a.Is(Abandoned) || a.Version.Compare(b.Last) <= 0 {
+			if !a.Is(Abandoned) || a.Version.Compare(b.Last) <= 0 || !p.mayHaveUnknownUpload(b.Package, a) {
 				continue
 			}
 			if p.moves[b] != nil {

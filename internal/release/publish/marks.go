@@ -12,7 +12,7 @@ func (a *attempt) trace(outcome string) plan.Trace {
 	return plan.Trace{
 		Commit: a.commit, Source: d.source(), Command: d.arguments.Command,
 		Reservation: r.number(), Time: r.date().Unix(), Versions: d.Names(), Outcome: outcome,
-		HasUploads: hasUploads(a.uploader, d.Plan),
+		HasUploads: hasUploads(a.uploader, d.Plan), RanWithoutRecord: d.earlier.isOnlyInGit(),
 	}
 }
 
