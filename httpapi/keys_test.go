@@ -56,9 +56,12 @@ func TestReceiptWithOpenSSL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, after, _ := strings.Cut(string(page), "Then verify the `publicSignature`")
-	_, after, _ = strings.Cut(after, "```sh\n")
-	script, _, _ := strings.Cut(after, "```\n")
+	var script string
+	for _, after := range strings.Split(string(page), "```sh\n") {
+		if block, _, _ := strings.Cut(after, "```\n"); strings.Contains(block, "openssl pkeyutl") {
+			script = block
+		}
+	}
 	h := start(t)
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, "http://127.0.0.1:8001", h.url))
 	cmd.Dir = t.TempDir()
