@@ -37,7 +37,7 @@ func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
 	if len(artifacts) == 0 {
 		return nil, nil
 	}
-	tree, err := b.checkout.readWorkTree(ctx, o)
+	tree, err := b.readWorkTree(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,8 @@ func distinct(findings []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(findings)))
 }
 
-func (c *Checkout) readWorkTree(ctx context.Context, o PackOptions) (*workTree, error) {
+func (b *Batch) readWorkTree(ctx context.Context, o PackOptions) (*workTree, error) {
+	c := b.checkout
 	repo, err := git.Open(ctx, c.root, c.environ)
 	if err != nil {
 		return nil, err
@@ -83,12 +84,12 @@ func (c *Checkout) readWorkTree(ctx context.Context, o PackOptions) (*workTree, 
 			return nil, err
 		}
 	}
-	tree.emptySubmodules, err = c.emptySubmodulesIn(ctx, ".")
+	tree.emptySubmodules, err = c.emptySubmodulesIn(ctx, ".", b.logf)
 	return tree, err
 }
 
 // emptySubmodulesIn returns the submodules that are not checked out, at any depth below the repository in dir.
-func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string) (empty []string, err error) {
+func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, logf func(format string, args ...any)) (empty []string, err error) {
 	if !c.has(dir, ".gitmodules") {
 		return nil, nil
 	}
@@ -105,9 +106,9 @@ func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string) (empty []s
 		if entries, _ := os.ReadDir(c.path(submodule)); len(entries) == 0 {
 			empty = append(empty, submodule)
 		} else if c.has(submodule, ".git") {
-			nested, err := c.emptySubmodulesIn(ctx, submodule)
-			if err != nil {
-				return nil, err
+			nested, err := c.emptySubmodulesIn(ctx, submodule, logf)
+			if err != nil { // git may refuse a submodule that belongs to another user
+				logf("cannot check the submodules within %s: %v", submodule, err)
 			}
 			empty = append(empty, nested...)
 		}

@@ -61,10 +61,12 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 	args := []string{"pnpm", "publish", files[0], "--no-git-checks"}
 	// Up to version 10, pnpm hands an archive to npm, which does not find the .npmrc of the workspace from a member.
 	dir := p.Root
+	var env []string
 	if p.has(p.Dir, ".npmrc") {
 		dir = p.Dir
 		if p.isMember() { // npm would ignore that .npmrc, and npm 10 the archive too
 			args = append(args, "--prefix=.")
+			env = p.keepGlobalConfig(ctx)
 		}
 	}
 	// pnpm 12 does not apply every setting in the manifest of an archive.
@@ -72,7 +74,17 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 		args = append(args, "--provenance")
 	}
 	o.DistTag = cmp.Or(o.DistTag, DistTag(p.Version, o.Backport), p.Manifest.Str("publishConfig", "tag"))
-	return p.publishOrAsk(ctx, o, command{dir: dir, args: args})
+	return p.publishOrAsk(ctx, o, command{dir: dir, args: args, env: env})
+}
+
+// keepGlobalConfig returns the variable that names the global settings of npm, which --prefix would hide. They may choose
+// the registry.
+func (p pnpm) keepGlobalConfig(ctx context.Context) []string {
+	file, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"npm", "config", "get", "globalconfig"}})
+	if err != nil || file == "" { // a pnpm that works without npm does not read that file
+		return nil
+	}
+	return []string{"npm_config_globalconfig=" + file}
 }
 
 func (p pnpm) finish(ctx context.Context, o Options) error {
