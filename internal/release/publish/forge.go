@@ -113,8 +113,10 @@ func (w pageWriter) write(ctx context.Context, r forge.Release) (bool, error) {
 	}
 	if w.drafter != nil {
 		drafts, err := w.drafts()
-		if err != nil { // a new release might duplicate a draft
+		if err != nil && r.Draft { // each run would add another draft
 			return false, err
+		} else if err != nil { // a repository without drafts must not depend on their list
+			w.logf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
 		}
 		if draft, ok := drafts[r.Tag]; ok {
 			return w.useDraft(ctx, draft, r)
