@@ -179,7 +179,9 @@ func (p *Proposal) AddPublish(chosen []config.Setting, build string, forPipeline
 	for _, s := range adopt.UsualPublish(build) {
 		isChosen := slices.ContainsFunc(chosen, func(other config.Setting) bool { return slices.Equal(other.Key, s.Key) })
 		isReplaced := s.Key[1] == "push" && settings.Publish.PullRequest
-		if isChosen || isReplaced || settings.Has(s) || wasSuggested && !forPipeline {
+		isDecided := isChosen || isReplaced || settings.Has(s)
+		repeatsSuggestion := wasSuggested && !forPipeline
+		if isDecided || repeatsSuggestion {
 			continue
 		}
 		if forPipeline {

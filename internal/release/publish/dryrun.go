@@ -37,7 +37,8 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	if err := c.RequireClean(ctx); err != nil {
 		return nil, err
 	}
-	r := &rehearser{checkout: c, options: o, ledger: readOnlyLedger(ctx, c, o), uploader: newUploader(c, o, runner)}
+	l := readOnlyLedger(ctx, c, o)
+	r := &rehearser{checkout: c, options: o, ledger: l, planner: newPlanner(c, o, l), uploader: newUploader(c, o, runner)}
 	defer r.uploader.close()
 	d, err := r.decide(ctx)
 	if err != nil {
@@ -76,6 +77,7 @@ type rehearser struct {
 	checkout *checkout.Checkout
 	options  Options
 	ledger   ledger
+	planner  planner
 	uploader uploader
 }
 
@@ -87,12 +89,11 @@ func (r *rehearser) decide(ctx context.Context) (*decision, error) {
 			r.checkout.Logf("planning from this clone alone: %v", err)
 		}
 	}
-	p := newPlanner(r.checkout, r.options, r.ledger)
-	s, err := p.read(ctx, remote)
+	s, err := r.planner.read(ctx, remote)
 	if err != nil {
 		return nil, err
 	}
-	return p.decide(ctx, s)
+	return r.planner.decide(ctx, s)
 }
 
 // findBacklog returns the release of HEAD if a real run would make up for its upload, and otherwise nil.
@@ -101,7 +102,7 @@ func (r *rehearser) findBacklog(ctx context.Context, s *situation) (*decision, e
 	if m == nil {
 		return nil, nil
 	}
-	b, err := findBacklog(ctx, newPlanner(r.checkout, r.options, r.ledger), m, s)
+	b, err := findBacklog(ctx, r.planner, m, s)
 	if b == nil {
 		return nil, err
 	}

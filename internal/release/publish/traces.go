@@ -49,7 +49,8 @@ func addTraces(pr *plan.Project, traces []plan.Trace, stateOf func(plan.Trace) (
 				}
 			}
 		}
-		if !reserved && withdrawn == nil && r.source != "" && (state == "" || state == plan.Abandoned) {
+		leftToGit := !reserved && (state == "" || state == plan.Abandoned)
+		if leftToGit && withdrawn == nil && r.source != "" {
 			releases = append(releases, r)
 		}
 	}
