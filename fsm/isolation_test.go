@@ -34,6 +34,7 @@ func TestBackupOfScopedKeys(t *testing.T) {
 	m := atLevel(7, "a")
 	apply(m, fsm.Command{Registry: "other", Op: fsm.Put{Entity: valid("a", "")}})
 	apply(m, older, fsm.Command{Op: fsm.Upgrade{Level: 8}}, older, newer)
+	apply(m, bump("misspelled", "new"), bump("misspelled", "retried"), bump(defaultRegistry, "retried"))
 	if level := restored(m).View().Level(); level > 7 {
 		t.Errorf("a backup in which no registries share a key has level %d", level)
 	}

@@ -33,17 +33,23 @@ func nameOfKey(key string) (n keyName) {
 	return n
 }
 
+// scopedNameOfKey returns the name that the key of a command has in its registry alone.
+func scopedNameOfKey(c *Command) keyName {
+	return nameOfKey(c.Registry + separator + c.Key) // no key contains the separator
+}
+
 // keyNameFor returns the name under which the key of a command is stored, or will be, and whether that name is scoped.
 //
 // The first registry that uses a key gets its plain name. Below isolationLevel, the key is then taken for all others.
 // From that level on, they get a scoped name. So a request that is repeated across an upgrade is not applied twice, and
-// older releases can read a backup unless two registries have used the same key.
+// older releases can read a backup unless two registries have used the same key. [Machine.keepKeyOfNoRegistry] is the
+// exception for a registry that does not exist.
 func (m *Machine) keyNameFor(c *Command, request [16]byte) (name keyName, isScoped bool) {
 	plain := nameOfKey(c.Key)
 	if m.level < isolationLevel || m.keyConcerns(plain, c.Registry, request) {
 		return plain, false
 	}
-	scoped := nameOfKey(c.Registry + separator + c.Key) // no key contains the separator
+	scoped := scopedNameOfKey(c)
 	if m.hasKey(plain) || m.hasKey(scoped) {
 		return scoped, true
 	}
@@ -56,8 +62,8 @@ func (m *Machine) hasKey(name keyName) bool {
 	return ofReservation || ofCommand
 }
 
-// keyConcerns reports whether a key is stored, and was used in the given registry. If that registry did not exist at the
-// time, only the same request shows it.
+// keyConcerns reports whether a plain name is stored, and was used in the given registry. If that registry did not exist
+// at the time, as is possible below isolationLevel, only the same request shows it.
 func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte) bool {
 	if reservation, ok := m.reservationKeys[name]; ok {
 		return m.names[reservation.registry] == registryID
@@ -73,7 +79,7 @@ func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte)
 	return m.names[k.Registry] == registryID
 }
 
-// noteScopedKey records that the state has a key that older releases would not find. Every later backup needs
+// noteScopedKey records that a registry has a key that older releases would not find. Every later backup needs
 // isolationLevel, even after that key has expired.
 func (m *Machine) noteScopedKey() {
 	if !m.scopedKeys {
@@ -167,6 +173,21 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 		}
 	}
 	m.addKey(k)
+}
+
+// keepKeyOfNoRegistry remembers the refusal of a command whose registry does not exist, from isolationLevel on. The entry
+// cannot refer to that registry, so only a scoped name ties the key to it.
+//
+// Such a key does not raise the level of backups, or a single misspelled registry would do that for good. An older release
+// that restores the backup does not find the key, and executes a repeated request. The request has had no effect so far,
+// so it is still applied at most once.
+func (m *Machine) keepKeyOfNoRegistry(request [16]byte, c *Command, refusal *Refusal) {
+	m.keepKey(scopedNameOfKey(c), request, c, &Result{}, refusal)
+}
+
+func (m *Machine) hasRegistry(id string) bool {
+	_, ok := m.registries.Get(id)
+	return ok
 }
 
 func (m *Machine) addKey(k keyEntry) {

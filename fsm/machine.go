@@ -21,7 +21,7 @@ type state struct {
 	registries tree.Map[string, *registry]
 	names      []string // ids of the registries, by ordinal
 	keys       keylog.Log[savedResult]
-	scopedKeys bool // a key has been stored under its registry; see [Machine.keyNameFor]
+	scopedKeys bool // a registry has stored a key under a scoped name; see [Machine.keyNameFor]
 	access     *access
 	replaced   []ReplacedKey // oldest first
 	auditLog   []AuditEntry
@@ -177,7 +177,11 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	case refusal == nil && c.Kind() == KindReserve:
 		m.keepReservationKey(name, hash, c.Registry, result.Revision)
 	case refusal == nil && result.Replayed: // the reservation or the ledger remembers the result
-	case refusal == nil || refusal.kept():
+	case refusal != nil && !refusal.kept(): // the same key may succeed later
+	case m.level >= isolationLevel && !m.hasRegistry(c.Registry):
+		m.keepKeyOfNoRegistry(hash, c, refusal)
+		return result, refusal
+	default:
 		m.keepKey(name, hash, c, &result, refusal)
 	}
 	if isScoped && m.hasKey(name) {

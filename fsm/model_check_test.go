@@ -72,11 +72,11 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 			return
 		}
 		last, m.before, m.after, m.result = s.command, before, machine.View(), outcomeOf(result)
+		want := m.apply(s.command)
 		var key string
 		if _, leads := s.command.Op.(fsm.Lead); s.command.Key != "" && !leads {
 			key = m.keyName(s.command)
 		}
-		want := m.apply(s.command)
 		if d := diff(want, m.result); d != "" {
 			t.Fatalf("model (-) and machine (+) differ (refusal: %v):\n%s", result.Refusal, d)
 		}

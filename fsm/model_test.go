@@ -231,6 +231,9 @@ func (m *model) executeOnce(c fsm.Command) outcome {
 		answer.Code == fsm.CodeInvalidRequest && !put
 	if !answer.Replayed && !forgotten {
 		exists := m.registries[c.Registry] != nil || slices.Contains(m.deleted, c.Registry)
+		if !exists && m.level >= 8 {
+			name = c.Registry + "\n" + c.Key
+		}
 		m.keys[name] = modelKey{c.Registry, request, m.age, answer, answer.Kind == "reserve", exists}
 	}
 	return answer
