@@ -8,7 +8,8 @@ import (
 )
 
 // A process can write to a deleted file without any error. So a node regularly checks that its log is still in the data
-// directory. Doing that with every write would cost time, and would still miss a deletion right after the write.
+// directory. Doing that with every write would cost time, and would still miss a deletion right after the write. Only the
+// check that the file still has the last entry of the log also runs before each append, which would otherwise hide the gap.
 
 const dataDirCheckEvery = time.Second
 

@@ -45,6 +45,14 @@ var (
 // errNotLeader means that the request should be retried on the leader.
 var errNotLeader = errors.New("not the leader")
 
+// errBacklog means that raft did not accept a request in time, as happens while a leader replays a long log.
+var errBacklog = fmt.Errorf("%w: the leader is still busy with earlier work", ErrNotReady)
+
+// isTurnedAway reports whether raft has refused a request for a reason that has nothing to do with the request.
+func isTurnedAway(err error) bool {
+	return errors.Is(err, errNotLeader) || errors.Is(err, errBacklog)
+}
+
 func notReady(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrNotReady, fmt.Sprintf(format, args...))
 }

@@ -124,7 +124,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	}
 	if n.servingProblem() == "" {
 		if err := n.seed(ctx, c); err != nil {
-			if !errors.Is(err, errNotLeader) && !errors.Is(err, ErrUnknownOutcome) {
+			if !isTurnedAway(err) && !errors.Is(err, ErrUnknownOutcome) {
 				n.seedError.Store(&err)
 			}
 			return err

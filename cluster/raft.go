@@ -171,9 +171,10 @@ func (n *Node) await(ctx context.Context, request func() raft.Future) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
-		errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrAbortedByRestore):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrAbortedByRestore):
 		return errNotLeader
+	case errors.Is(err, raft.ErrEnqueueTimeout):
+		return errBacklog
 	case errors.Is(err, raft.ErrLeadershipLost):
 		return unknown(errors.New("leadership was lost before the entry was known to be committed"))
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -34,6 +35,32 @@ func TestFuturesCanBeAbandoned(t *testing.T) {
 			t.Errorf("the future of %s is a %T", name, future)
 		} else if end := v.Elem().FieldByName("ShutdownCh"); !end.IsValid() || end.Interface() != any(f.abandoned) {
 			t.Errorf("the wait for %s cannot be ended: %T has no channel ShutdownCh", name, future)
+		}
+	}
+}
+
+type failedFuture struct{ err error }
+
+func (f failedFuture) Error() error { return f.err }
+
+// TestRequestsThatRaftTurnsAway checks that they are retried, and what a caller is told in the end, also by another node.
+func TestRequestsThatRaftTurnsAway(t *testing.T) {
+	for cause, want := range map[error]error{
+		raft.ErrNotLeader:      ErrNoLeader,
+		raft.ErrEnqueueTimeout: ErrNotReady,
+	} {
+		n := &Node{futures: &futures{}}
+		local := n.await(t.Context(), func() raft.Future { return failedFuture{cause} })
+		if !isTurnedAway(local) {
+			t.Errorf("%v: %v counts as a failure of the request", cause, local)
+		}
+		for _, err := range []error{local, codeOf(local).err(local.Error())} {
+			if !n.mayRetry(err) {
+				t.Errorf("%v: %v is not retried", cause, err)
+			}
+			if got := (retry{}).wait(t.Context(), err); !errors.Is(got, want) {
+				t.Errorf("%v: got %v, want %v", cause, got, want)
+			}
 		}
 	}
 }

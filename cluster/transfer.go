@@ -102,7 +102,7 @@ func (m *membership) transfer(ctx context.Context, id string) error {
 	switch err := m.n.await(ctx, request); {
 	case err == nil:
 		return m.awaitLeader(ctx, to.ID, anyone)
-	case errors.Is(err, errNotLeader):
+	case isTurnedAway(err):
 		return err
 	case errors.Is(err, ErrShuttingDown), errors.Is(err, raft.ErrRaftShutdown):
 		return ErrShuttingDown
