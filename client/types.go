@@ -198,7 +198,7 @@ type AbandonRequest struct {
 	Run       string `json:"run,omitzero" doc:"End only the lease of this run. The release is abandoned if no other run has one."`
 
 	Failure *Failure `json:"failure,omitzero" doc:"With run: where it has failed. Needs feature level 8."`
-	URL     string   `json:"url,omitzero" doc:"With failure: the CI job of the run. Credentials are removed."`
+	URL     string   `json:"url,omitzero" doc:"With failure: the CI job of the run. Credentials are removed. If it is omitted, the release keeps its URL unless that is of another run."`
 }
 
 // A RevertRequest reverts a bump, a batch, a commit, a record or another revert.

@@ -170,7 +170,9 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
 	d.r.ledger.grant(r, op.Lease)
-	d.r.ledger.setOutcome(v.number, Outcome{URL: op.URL})
+	if d.m.level >= OutcomeLevel {
+		d.r.ledger.setOutcome(v.number, Outcome{Run: op.Lease.Run, URL: op.URL})
+	}
 	reopened := *v
 	reopened.state, reopened.end, reopened.born = Open, 0, 0
 	d.share(&reopened)

@@ -150,7 +150,9 @@ func (m *model) join(r *modelRegistry, op fsm.Join) outcome {
 	if m.level >= fsm.OutcomeLevel && r.freeze.Frozen && v.state == fsm.Abandoned {
 		return outcome{Code: fsm.CodeRegistryFrozen, Actual: r.freeze.Reason}
 	}
-	v.outcome = fsm.Outcome{URL: op.URL}
+	if m.level >= fsm.OutcomeLevel {
+		v.outcome = fsm.Outcome{Run: op.Lease.Run, URL: op.URL}
+	}
 	v.grant(op.Lease)
 	v.state, v.end, v.exclusive = fsm.Open, 0, false
 	r.reservations[op.Reservation] = v
@@ -178,14 +180,19 @@ func (r *modelRegistry) renew(op fsm.Renew) outcome {
 // outcomeAfter returns the outcome of a reservation if an abandon takes effect.
 func (m *model) outcomeAfter(v modelReservation, op fsm.Abandon) fsm.Outcome {
 	o := v.outcome
+	ofOtherRun := o.Run != "" && o.Run != op.Run
 	switch {
 	case !v.claimed || m.level < fsm.OutcomeLevel:
 	case op.Run == "":
 		o.Dismissed = o.Dismissed || !op.Reuse
 	case op.Failure == nil:
-	case v.leases[op.Run].Serial != 0, o.Failure.Step == "" && v.state != fsm.Open:
+	case v.leases[op.Run].Serial != 0, o.Failure.Step == "" && v.state != fsm.Open && !ofOtherRun:
+		if ofOtherRun {
+			o.URL = ""
+		}
+		o.Run = op.Run
 		o.Failure = *op.Failure
-		o.URL = op.URL
+		o.URL = cmp.Or(op.URL, o.URL)
 	}
 	return o
 }

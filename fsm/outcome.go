@@ -56,7 +56,8 @@ func (f Failure) appendJSON(dst []byte) []byte {
 // Outcomes have a table of their own, in which an empty one has no record. So a backup needs [OutcomeLevel] only while a
 // release has an outcome.
 type Outcome struct {
-	URL       string // of the CI job that has failed, or else of the one that has joined last
+	Run       string // that has failed, or else that has joined last; empty for the run that made the reservation
+	URL       string // of the CI job of that run
 	Failure   Failure
 	Dismissed bool // a person has abandoned the release, so it no longer asks for attention
 }
@@ -71,7 +72,7 @@ func (l *ledger) outcome(number uint64) Outcome {
 		return Outcome{}
 	}
 	d := codec.Decoder{Buf: l.records.Get(outcomeKey(number))}
-	return Outcome{URL: d.String(), Failure: decodeFailure(&d), Dismissed: d.Bool()}
+	return Outcome{Run: d.String(), URL: d.String(), Failure: decodeFailure(&d), Dismissed: d.Bool()}
 }
 
 func (l *ledger) setOutcome(number uint64, o Outcome) {
@@ -80,6 +81,7 @@ func (l *ledger) setOutcome(number uint64, o Outcome) {
 		return
 	}
 	e := codec.Encoder{}
+	e.String(o.Run)
 	e.String(o.URL)
 	o.Failure.encode(&e)
 	e.Bool(o.Dismissed)
@@ -96,13 +98,19 @@ func (d *draft) outcomeAfter(op Abandon) Outcome {
 	if op.Run == "" && !op.Reuse {
 		o.Dismissed = true
 	}
-	// A run that has lost its lease must not speak for a later run, whether that one is running or has failed.
+	// A run that has lost its lease must not speak for a later run, whether that one is running, has failed or was killed.
 	_, hasLease := l.lease(op.Reservation, op.Run)
+	isSameRun := o.Run == "" || o.Run == op.Run
 	isUnexplained := o.Failure == Failure{} && len(l.runs(op.Reservation)) == 0
-	if op.Failure != nil && (hasLease || isUnexplained) {
-		o.Failure = *op.Failure
+	mayReport := hasLease || isSameRun && isUnexplained
+	if op.Failure == nil || !mayReport {
+		return o
+	}
+	if op.URL != "" || !isSameRun { // a run need not repeat its URL
 		o.URL = op.URL
 	}
+	o.Run = op.Run
+	o.Failure = *op.Failure
 	return o
 }
 

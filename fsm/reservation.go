@@ -39,7 +39,7 @@ type Abandon struct {
 	Serial uint64 // unless 0, the command does nothing if the lease has another one; see [HeldLease.Expiry]
 
 	Failure *Failure // why the run gives up; may be nil
-	URL     string   // of the CI job that has the failure; may be empty
+	URL     string   // of the CI job that has the failure; if empty, a URL of the same run stays
 }
 
 // MaxOpen is how many reservations of a registry can be open.
