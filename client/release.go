@@ -248,12 +248,16 @@ func (c *Client) finishRelease(ctx context.Context, r *ReserveResponse, lease Jo
 	return done, nil
 }
 
-// giveUp abandons a reservation, without the failure if the cluster cannot store it.
+// giveUp abandons a reservation, without the failure or the URL if the cluster cannot store them.
 func (c *Client) giveUp(ctx context.Context, r *ReserveResponse, req AbandonRequest) error {
 	id := ReservationID(r.TransactionID)
 	_, err := c.Abandon(ctx, r.Reservation, req, id)
 	if rejectsField(err, "failure") {
 		req.Failure = nil
+		req.URL = ""
+		_, err = c.Abandon(ctx, r.Reservation, req, id)
+	}
+	if rejectsField(err, "url") {
 		req.URL = ""
 		_, err = c.Abandon(ctx, r.Reservation, req, id)
 	}

@@ -84,7 +84,8 @@ func (lease JoinRequest) withDefaults() JoinRequest {
 }
 
 // rejectsField reports whether a request was invalid because of a field. A cluster below feature level 8 rejects the URL
-// and the failure of a run. They only inform people, so the run repeats its request without them.
+// and the failure of a run, and every cluster rejects a URL that is too long. They only inform people, so the run repeats
+// its request without them.
 func rejectsField(err error, path string) bool {
 	e, ok := errors.AsType[*Error](err)
 	if !ok || !errors.Is(e, ErrInvalid) {

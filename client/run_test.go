@@ -138,6 +138,17 @@ func TestRunReportsItsUploadAndItsFailureAfterItWasSuperseded(t *testing.T) {
 	}
 }
 
+func TestRunWithRejectedURLReportsItsFailure(t *testing.T) {
+	b := newBranch(t)
+	claim := client.Claim{Source: client.Source{Commit: "c1"}, Basis: 99, URL: "https://ci.example/" + strings.Repeat("x", 5000)}
+	r, err := b.StartRun(t.Context(), client.BumpRequest{Scope: client.Patch, EntityID: "a"}, claim)
+	b.want(err, "")
+	r.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, &client.StepError{Step: "build", Err: exitStatus(1)})
+	if v := b.reservation(r); v.Status() != client.StatusFailed || v.Release.Failure == nil {
+		t.Errorf("the release is %+v", v.Release)
+	}
+}
+
 func TestFrozenRegistryRepeatsNoFailedRelease(t *testing.T) {
 	b := newBranch(t)
 	failed := b.mustStart("c1")
