@@ -138,6 +138,9 @@ function verdict(r) {
   const say = (happened, next) => [el('p', { class: 'happened' }, happened), el('h3', {}, 'What to do'), el('p', { class: 'next' }, next)]
   const failure = r.release?.failure && [failureText(r), ' ']
   const successor = r.release?.supersededBy
+  const freed = r.release?.uploads?.length
+    ? 'Its uploaded versions stay allocated. Any others can be allocated again.'
+    : 'No upload was reported, and its versions can be allocated again.'
   switch (statusOf(r)) {
     case 'failed':
       return say(failureText(r), [`${findTheCause} `, el('code', {}, 'tesd publish'),
@@ -150,9 +153,10 @@ function verdict(r) {
       return say([failure, el('a', { class: 'link', href: href('release', { reservation: successor }) }, `Release ${successor}`), ' has taken its place.'],
         'Nothing. That release includes what this one has not finished.')
     case 'overtaken':
-      return say([failure, 'All its packages have been released since.'], 'Nothing.')
+      return say([failure, 'Each of its versions has been recorded since, or has been followed by a higher one.'],
+        'Nothing, unless this is a hotfix whose versions are still missing. A release of a higher line does not replace it, so run its job again.')
     case 'freed':
-      return say([failure, 'Nothing was published, so its versions can be allocated again.'], failure ? findTheCause : 'Nothing.')
+      return say([failure, freed], failure ? findTheCause : 'Nothing.')
     case 'abandoned':
       return say([failure, 'It was abandoned.'], 'Nothing.')
     case 'reverted':

@@ -249,6 +249,27 @@ func TestPageOfAllRepositories(t *testing.T) {
 	p.click("dialog[open]", "Abandon")
 	p.want(".title .tag", "abandoned")
 
+	t.Log("the page does not call a release harmless if it has uploads, or if it may be a hotfix")
+	failPatch := func(uploaded bool) uint64 {
+		owners, err := libs.api.Owners(t.Context())
+		libs.must(owners, err)
+		claim := client.Claim{Source: libs.source(), Basis: owners.Revision}
+		run, err := libs.api.StartRun(t.Context(), client.BumpRequest{EntityID: "e", Scope: client.Patch}, claim)
+		libs.must(run, err)
+		if uploaded {
+			uploads := []client.Upload{{EntityID: "e", Version: run.Reserved.Version(), Command: "x"}}
+			libs.must(nil, run.Report(t.Context(), client.ProgressRequest{Commit: "c", Tree: "t", Uploads: uploads}))
+		}
+		run.Finish(t.Context(), client.CommitRequest{}, client.ReleaseOptions{}, failure.Err)
+		p.eval(`location.hash = "#/release?registry=libs&reservation=%d"`, run.Reserved.Reservation)
+		return run.Reserved.Reservation
+	}
+	libs.must(libs.api.Abandon(t.Context(), failPatch(true), client.AbandonRequest{Reuse: true}))
+	p.wantPart(".happened", "Its uploaded versions stay allocated.")
+	failPatch(false)
+	libs.must(libs.api.Bump(t.Context(), client.BumpRequest{EntityID: "e", Scope: client.Major}))
+	p.wantPart(".next", "unless this is a hotfix")
+
 	t.Log("a token for one registry sees that one, without an error")
 	token, _ := c.Run("token", "create", "team", "--allow", "read", "--registry", "apps")
 	otherToken, _ := c.Run("token", "create", "other", "--allow", "read", "--registry", "fork")
