@@ -216,13 +216,18 @@ func (p *Plan) staleError(r *Release) error {
 		"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, highest)
 }
 
-// CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.
+// CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch, or
+// if the branch is unknown and may be one to which "publish.preid" gives pre-releases.
 func (p *Plan) CheckBranch() error {
 	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return !r.New.IsPrerelease() })
 	if i < 0 {
 		return nil
 	}
 	settings, name := p.Bases.Config, p.Bases.Branch.Name
+	if name == "" && len(settings.Publish.Preid) > 0 {
+		return Conflictf("%s: the branch decides whether %s is a pre-release, but HEAD is detached from any branch.\n"+
+			"Switch to the branch, or pass --preid for a pre-release.", settings.Position("publish", "preid"), p.Releases[i].EntityID)
+	}
 	if settings.Branches == nil || name != "" && matchesAny(settings.Branches, name) {
 		return nil
 	}

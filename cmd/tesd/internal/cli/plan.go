@@ -65,6 +65,9 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 		}
 		settings.useBool("offline", &offline, settings.Offline)
 		settings.useString("preid", &o.Preid, settings.preid)
+		if settings.lacksBranch {
+			r.tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
+		}
 		if o = a.checkoutOptions(o, nil, args); !offline {
 			if o.Client, err = r.client(); err != nil {
 				return err

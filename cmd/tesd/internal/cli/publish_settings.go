@@ -14,7 +14,8 @@ import (
 // flagDefaults gives the flags that the user has left out their values from the block "publish" of tesd.yaml.
 type flagDefaults struct {
 	config.Publish
-	preid string // of the current branch
+	preid       string // of the current branch
+	lacksBranch bool   // the branch would choose the preid, but it is unknown
 
 	remote *remote
 	used   []string // as flags
@@ -37,6 +38,7 @@ func (r *remote) readFlagDefaults(ctx context.Context) (*flagDefaults, error) {
 	}
 	branch, err := c.Branch(ctx)
 	s.preid = file.PreidOf(branch.Name)
+	s.lacksBranch = branch.Name == ""
 	return s, err
 }
 
