@@ -86,7 +86,11 @@ type merges struct {
 	brought map[*Commit][]*Commit // the inverse
 }
 
+// merges returns the merges of the history, which it finds only once.
 func (h *History) merges() merges {
+	if h.merged != nil {
+		return *h.merged
+	}
 	m := merges{make(map[*Commit]*Commit), make(map[*Commit][]*Commit)}
 	seen := make([]bool, len(h.Commits))
 	var visit func(tip, merge *Commit)
@@ -105,6 +109,7 @@ func (h *History) merges() merges {
 		}
 	}
 	visit(h.Get(h.Head()), nil)
+	h.merged = &m
 	return m
 }
 

@@ -33,6 +33,7 @@ type History struct {
 
 	byID    map[string]*Commit
 	written map[string]*Commit // the release commits, by each "ID@VERSION" that they wrote
+	merged  *merges            // see [History.merges]; nil until it is needed
 }
 
 // Add appends a commit, which must come after its children. A release commit has the list of what it wrote, each as
@@ -41,6 +42,7 @@ func (h *History) Add(c *Commit, wrote ...string) {
 	if h.byID == nil {
 		h.byID, h.written = make(map[string]*Commit), make(map[string]*Commit)
 	}
+	h.merged = nil
 	c.position = int32(len(h.Commits))
 	h.Commits, h.byID[c.ID] = append(h.Commits, c), c
 	for _, release := range wrote {
@@ -68,16 +70,16 @@ func (h *History) ReleaseCommit(p *Package, v version.Version) *Commit {
 }
 
 // isReverted reports whether a later commit reverts c; see [History.isRevertedAfter].
-func (h *History) isReverted(c *Commit) bool { return h.isRevertedAfter(c, c, h.merges()) }
+func (h *History) isReverted(c *Commit) bool { return h.isRevertedAfter(c, c) }
 
 // isRevertedAfter reports whether a commit after since reverts c, or a merge that brought c in. A revert that has been
 // reverted itself does not count.
-func (h *History) isRevertedAfter(c, since *Commit, m merges) bool {
-	for ; c != nil; c = m.of[c] {
+func (h *History) isRevertedAfter(c, since *Commit) bool {
+	for ; c != nil; c = h.merges().of[c] {
 		namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
 		for _, later := range h.Commits[:since.position] {
 			reverts := later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit)
-			if reverts && !h.isRevertedAfter(later, later, m) {
+			if reverts && !h.isRevertedAfter(later, later) {
 				return true
 			}
 		}

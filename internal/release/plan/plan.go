@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
@@ -71,7 +70,6 @@ type planner struct {
 	mergedFinal           map[*Base]bool             // see [planner.findMergedFinals]
 	inCandidate           map[*Base][]changelog.Note // the notes that the last pre-release had
 	links                 changelog.Links
-	merges                func() merges
 }
 
 // Make returns the plan for the changes since the bases.
@@ -79,8 +77,8 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p := &planner{
 		Bases: bases, intents: make(map[*Base][]intent.Intent), held: make(map[*Base]bool), changedSinceCandidate: make(map[*Base]bool),
 		inCandidate: make(map[*Base][]changelog.Note),
-		links:       changelog.NewLinks(bases.Config.Repository, bases.Config.Forge), merges: sync.OnceValue(bases.History.merges),
-		Plan: &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
+		links:       changelog.NewLinks(bases.Config.Repository, bases.Config.Forge),
+		Plan:        &Plan{Releases: []*Release{}, Bases: bases, changes: changes, unpushedNotes: make(map[*PastRelease][]changelog.Note)},
 	}
 	if err := p.readIntents(); err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func (p *planner) releaseOf(s *changeset, b *Base) *PastRelease {
 		if old == nil || old.Summary != s.Summary || !maps.Equal(p.levelsOf(old), s.levels) {
 			continue
 		}
-		isReverted := func(added Event) bool { return p.History.isRevertedAfter(added.Commit, e.Commit, p.merges()) }
+		isReverted := func(added Event) bool { return p.History.isRevertedAfter(added.Commit, e.Commit) }
 		if slices.ContainsFunc(events[i+1:], isReverted) {
 			return nil
 		}
