@@ -135,7 +135,8 @@ func (c *Checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffO
 	return files, g.Wait()
 }
 
-// readChangesets reads the changesets, and the commits that added and deleted files with their names.
+// readChangesets reads the changesets, the commits that added and deleted files with their names, and how their folder has
+// changed since the last pre-releases.
 func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
 	folder := bases.Changesets.Dir
 	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil || changes.Changesets == nil {
@@ -153,9 +154,13 @@ func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 			changes.Lives[f.Path] = append(changes.Lives[f.Path], plan.Event{Commit: bases.History.Get(d.To), Deleted: f.Status == plan.Deleted})
 		}
 	})
-	if err == nil {
-		changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{})
+	if err != nil {
+		return err
 	}
+	if changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{}); err != nil {
+		return err
+	}
+	changes.SinceCandidates, err = c.readFiles(ctx, bases.CandidateDiffs(), git.DiffOptions{Dir: folder})
 	return err
 }
 

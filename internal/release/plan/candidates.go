@@ -2,7 +2,9 @@ package plan
 
 import (
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/version"
@@ -68,4 +70,52 @@ func (p *planner) candidateHas(s *changeset, b *Base) bool {
 	}
 	old := intent.ParseChangeset(s.Path, p.changes.Old[candidate.ID+":"+s.Path])
 	return old != nil && old.Summary == s.Summary && p.levelsOf(old)[b] == s.levels[b]
+}
+
+// CandidateDiffs returns the diffs from the last pre-releases to HEAD.
+func (bs *Bases) CandidateDiffs() (diffs []Diff) {
+	for _, b := range bs.List {
+		candidate := bs.lastCandidate(b)
+		if candidate == nil {
+			continue
+		}
+		if d := (Diff{From: candidate.ID, To: bs.History.Head()}); !slices.Contains(diffs, d) {
+			diffs = append(diffs, d)
+		}
+	}
+	return diffs
+}
+
+// changesetsOfCandidates names the changesets of the last pre-releases that have since been edited or deleted.
+func (c *Changes) changesetsOfCandidates() (names []string) {
+	for d, files := range c.SinceCandidates {
+		for _, f := range files {
+			if f.Status != Added && intent.MayBeChangeset(path.Base(f.Path)) {
+				names = append(names, d.From+":"+f.Path)
+			}
+		}
+	}
+	return names
+}
+
+// findRetractions marks a package as changed if its last pre-release had a changeset that is gone, or that no longer names
+// the package. The change was probably reverted, and the users of the pre-release still have it.
+func (p *planner) findRetractions() {
+	current := make(map[string]map[*Base]intent.Level) // by path
+	for _, s := range p.changesets {
+		current[s.Path] = s.levels
+	}
+	for _, name := range p.changes.changesetsOfCandidates() {
+		commit, file, _ := strings.Cut(name, ":")
+		old := intent.ParseChangeset(file, p.changes.Old[name])
+		if old == nil {
+			continue
+		}
+		for b, level := range p.levelsOf(old) {
+			isRetracted := level != intent.None && current[file][b] == intent.None
+			if candidate := p.lastCandidate(b); isRetracted && candidate != nil && candidate.ID == commit {
+				p.changedSinceCandidate[b] = true
+			}
+		}
+	}
 }

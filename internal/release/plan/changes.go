@@ -26,6 +26,9 @@ type Changes struct {
 	// Files has the files of the diffs that [Changes.Deletions] returns.
 	Files map[Diff][]FileChange
 
+	// SinceCandidates has the files of the diffs that [Bases.CandidateDiffs] returns, within the folder of the changesets.
+	SinceCandidates map[Diff][]FileChange
+
 	// Old has the files that [Bases.OldFiles] names.
 	Old OldFiles
 
@@ -60,7 +63,7 @@ func (c *Changes) Deletions() (diffs []Diff) {
 
 // OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that [Make] needs.
 func (bs *Bases) OldFiles(c *Changes) []string {
-	names := slices.Concat(bs.oldChangesets(c), bs.oldManifestsOfNewMembers(), bs.manifestsAtJumps())
+	names := slices.Concat(bs.oldChangesets(c), c.changesetsOfCandidates(), bs.oldManifestsOfNewMembers(), bs.manifestsAtJumps())
 	slices.Sort(names)
 	return slices.Compact(names)
 }

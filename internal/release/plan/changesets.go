@@ -88,6 +88,7 @@ func (p *planner) readChangesets() error {
 		}
 		p.addChangeset(s)
 	}
+	p.findRetractions()
 	return nil
 }
 
