@@ -71,14 +71,20 @@ func splitPlugin(o toolOption) (name string, options toolOption) {
 	return strings.TrimPrefix(name, "@semantic-release/"), options
 }
 
-// convertMissingPlugins turns off what semantic-release does only with a plugin. Its default plugins create releases on
-// GitHub, but write no changelog and commit nothing.
+// convertMissingPlugins turns off what semantic-release does only with a plugin. Its default plugins upload to npm and
+// create releases on GitHub, but write no changelog and commit nothing.
 func (f semanticReleaseFile) convertMissingPlugins(all toolOption, used map[string]bool) {
 	if !used["changelog"] && f.packages() != nil && !slices.ContainsFunc(f.packages(), f.keepsChangelog) {
 		f.addChangelogs(f.forAll(all, config.Off))
 	}
 	if all.exists() && !used["forge"] {
 		f.add(all, all.setting(config.Off, "forge-releases"))
+	}
+	for _, p := range f.packages() {
+		isForNPM := p.Ecosystem == workspace.NPM && !p.Private
+		if all.exists() && !used["npm"] && isForNPM {
+			f.add(all, all.setting(config.Off, keyOfPackage(p.ID, "upload")...))
+		}
 	}
 	for _, p := range f.packages() {
 		if used["git"] || p.TagsOnly || !f.tagsHaveVersion(p) {

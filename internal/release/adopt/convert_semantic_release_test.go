@@ -16,7 +16,7 @@ func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 }
 
 func TestConvertSemanticRelease(t *testing.T) {
-	const usual = `"@semantic-release/changelog", "@semantic-release/git", "@semantic-release/github"`
+	const usual = `"@semantic-release/changelog", "@semantic-release/npm", "@semantic-release/git", "@semantic-release/github"`
 	const ranges = "a version outside the range of a branch such as 1.x gets a warning, and is not refused"
 	one := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`}
 	runConversions(t, ".releaserc.json", one, []conversionTest{{
@@ -62,6 +62,10 @@ func TestConvertSemanticRelease(t *testing.T) {
 		file: `{"branches": ["main"], "plugins": ["@semantic-release/npm"]}`,
 		tags: []string{"v1.0.0"},
 		want: []string{"branches: [main]", "changelog: false", "forge-releases: false", "version-from: tags"},
+	}, {
+		name: "no npm",
+		file: `{"branches": ["main"], "plugins": ["@semantic-release/git", "@semantic-release/github"]}`,
+		want: []string{"branches: [main]", "changelog: false", "packages.kelp.upload: false"},
 	}, {
 		name: "below 1.0",
 		file: `{"branches": ["main"], "plugins": [` + usual + `]}`,
