@@ -19,7 +19,7 @@ import (
 // UsualPublish returns the block "publish" that most repositories want. build is the command that builds the packages, or "".
 func UsualPublish(build string) []config.Setting {
 	settings := []config.Setting{
-		{Key: []string{"publish", "upload"}, Value: true, Evidence: `These are the defaults of the flags of "tesd publish". To release without a cluster, add "offline: true".`},
+		{Key: []string{"publish", "upload"}, Value: true, Evidence: `This block holds the defaults of the flags of "tesd publish", such as --upload, or --offline for no cluster.`},
 		{Key: []string{"publish", "push"}, Value: true, Evidence: `A protected branch needs "pull-request: true" instead.`},
 	}
 	if build != "" {

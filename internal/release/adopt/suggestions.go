@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"path"
@@ -64,7 +63,7 @@ func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) (settin
 // mentionsKey reports whether the file has the key of a single value at the top level, if only in a comment. A person may
 // have edited the suggested value there.
 func mentionsKey(c *config.Config, s config.Setting) bool {
-	return len(s.Key) == 1 && !s.Item && bytes.Contains(c.Text(), []byte(s.Key[0]+":"))
+	return len(s.Key) == 1 && !s.Item && c.Mentions(s.Key[0])
 }
 
 // defaultTag states the default format if neither a tag nor another tool has given one. The format then stays the same

@@ -167,7 +167,7 @@ func (p *Proposal) AddForge(kind string) {
 
 // AddPublish proposes the block "publish". chosen has the settings that the user has asked for. The usual settings complete
 // them: for a pipeline as values, and otherwise as comments, which change no behavior. build is the command that builds
-// the packages, or "".
+// the packages, or "". A pipeline does not get a value that the user has commented out.
 func (p *Proposal) AddPublish(chosen []config.Setting, build string, forPipeline bool) error {
 	for _, s := range chosen {
 		if err := p.choose(s); err != nil {
@@ -175,21 +175,22 @@ func (p *Proposal) AddPublish(chosen []config.Setting, build string, forPipeline
 		}
 	}
 	settings := p.config()
-	wasSuggested := bytes.Contains(p.old.Text(), []byte("publish:"))
+	wasSuggested := p.old.Mentions("publish")
 	for _, s := range adopt.UsualPublish(build) {
 		isChosen := slices.ContainsFunc(chosen, func(other config.Setting) bool { return slices.Equal(other.Key, s.Key) })
 		isReplaced := s.Key[1] == "push" && settings.Publish.PullRequest
-		isDecided := isChosen || isReplaced || settings.Has(s)
-		repeatsSuggestion := wasSuggested && !forPipeline
-		if isDecided || repeatsSuggestion {
-			continue
+		if isChosen || forPipeline {
+			p.old = p.old.WithoutSuggestion(s)
 		}
-		if forPipeline {
-			s.Evidence = "" // it would be wrong after a later choice
-		} else {
+		switch {
+		case isChosen, isReplaced, settings.Has(s):
+		case forPipeline && !p.old.Declines(s):
+			s.Evidence = "" // it would be wrong after a later choice, and make a declined setting look like a suggestion
+			p.Settings = append(p.Settings, s)
+		case !wasSuggested:
 			s.Weak = true
+			p.Settings = append(p.Settings, s)
 		}
-		p.Settings = append(p.Settings, s)
 	}
 	p.Project.Config = p.config()
 	return nil
@@ -247,7 +248,7 @@ func (p *Proposal) Write() error {
 	if _, err := os.Lstat(filepath.Join(p.Root, config.FileName)); err == nil && p.old.Path == "" {
 		return fmt.Errorf(`%s configures "tesd serve"; give that file another name, and run this command again`, config.FileName)
 	}
-	text, err := p.old.Extend(p.Settings)
+	text, err := p.old.WithBlocksFor(p.Settings).Extend(p.Settings)
 	if err != nil {
 		return err
 	}

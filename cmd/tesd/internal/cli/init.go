@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -110,7 +109,7 @@ func publishSettings(c *cobra.Command) (settings []config.Setting, err error) {
 		}
 	}
 	if build := flags.Lookup("build"); build.Changed {
-		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: cmp.Or(build.Value.String(), config.Off)})
+		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build.Value.String()})
 	}
 	return settings, nil
 }
