@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/publish/upload"
@@ -56,7 +57,8 @@ nothing (exit code 4).`,
 			}
 			published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
 			if resp, err = c.Revert(ctx, req, key); err == nil && !req.DryRun {
-				remaining = remainingSteps(published, resp, req.Reuse)
+				w := r.withdrawalOf(ctx, c, published, resp, req.Reuse)
+				remaining = w.remainingSteps(r.releaseRemote())
 			}
 			return resp, err
 		}, (*Page).moved)
@@ -122,57 +124,130 @@ func (r *remote) publishedIn(ctx context.Context, c *client.Client, revision uin
 	return published
 }
 
-// remainingSteps says what a revert leaves to be done in git and in the indexes, or returns "".
-func remainingSteps(published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) string {
-	restored := make(map[string]string) // the current versions that the revert has changed, by entity
-	for _, change := range resp.Changes {
-		restored[change.EntityID] = optional(change.NewVersion)
+// releaseRemote returns the remote that gets the releases of the working directory. It serves only as advice, so a mistake
+// in tesd.yaml gives the default.
+func (r *remote) releaseRemote() string {
+	file, err := config.Find(cmp.Or(r.Dir, "."))
+	if err != nil {
+		return git.DefaultRemote
 	}
-	var (
-		reverted []client.ReleaseInfo
-		index    []string
-	)
+	return cmp.Or(file.Publish.Remote, git.DefaultRemote)
+}
+
+// A withdrawal is what a revert has done to the versions of a release.
+type withdrawal struct {
+	reverted  []client.ReleaseInfo
+	allocated []client.ReleaseInfo // those of the reverted versions that were not freed
+	skipped   []client.ReleaseInfo // by --rest
+	restored  map[string]string    // the current versions that the revert has changed, by entity
+	reuse     bool
+}
+
+// withdrawalOf finds out what a revert has done to the versions that its transaction had published.
+func (r *remote) withdrawalOf(ctx context.Context, c *client.Client, published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) withdrawal {
+	w := withdrawal{restored: make(map[string]string), reuse: reuse}
+	for _, change := range resp.Changes {
+		w.restored[change.EntityID] = optional(change.NewVersion)
+	}
 	for _, v := range published {
 		isVersion := func(change client.Change) bool {
 			return change.EntityID == v.EntityID && optional(change.OldVersion) == v.Version
 		}
-		if slices.ContainsFunc(resp.Changes, isVersion) || slices.ContainsFunc(resp.Allocated, isVersion) {
-			reverted = append(reverted, v)
-			index = append(index, indexSteps(v, restored[v.EntityID])...)
+		if !slices.ContainsFunc(resp.Changes, isVersion) && !slices.ContainsFunc(resp.Allocated, isVersion) {
+			w.skipped = append(w.skipped, v)
+			continue
+		}
+		w.reverted = append(w.reverted, v)
+		if !reuse || r.staysAllocated(ctx, c, v) {
+			w.allocated = append(w.allocated, v)
 		}
 	}
-	if reverted == nil {
+	return w
+}
+
+// staysAllocated reports whether the registry has kept a version despite --reuse, as it does if it knows of an upload.
+func (r *remote) staysAllocated(ctx context.Context, c *client.Client, v client.ReleaseInfo) bool {
+	now, err := r.findRelease(ctx, c, v.EntityID, v.Version)
+	if err != nil {
+		return v.Uploaded
+	}
+	return now.State == "reverted"
+}
+
+// remainingSteps says what a revert leaves to be done in git and in the indexes, or returns "".
+func (w withdrawal) remainingSteps(remote string) string {
+	if w.reverted == nil {
 		return ""
 	}
-	text := "\nOnly the registry has changed. In git:\n" + indented(gitSteps(reverted, reuse))
-	if index != nil && !reuse {
+	text := "\n"
+	if w.reuse && w.allocated != nil {
+		text += "--reuse has not freed " + listReleases(w.allocated) + ", which may have been published.\n"
+	}
+	text += "Only the registry has changed. In git:\n" + indented(w.gitSteps(remote))
+	var index []string
+	for _, v := range w.allocated {
+		index = append(index, indexSteps(v, w.restored[v.EntityID])...)
+	}
+	if index != nil {
 		text += "In the package index:\n" + indented(index)
 	}
 	return text
 }
 
-// gitSteps returns the steps that take versions out of a repository.
-func gitSteps(reverted []client.ReleaseInfo, reuse bool) (steps []string) {
-	if first := reverted[0]; first.Commit != first.Ref {
-		steps = append(steps, phrase.ShellCommand("git", "revert", first.Commit[:min(len(first.Commit), 12)]))
-	} else {
-		steps = append(steps, "if a pull request has written these versions into files, revert it")
-	}
-	var tags, quoted []string
-	for _, v := range reverted {
-		if v.Tag != "" && !slices.Contains(tags, v.Tag) {
-			tags = append(tags, v.Tag)
-			quoted = append(quoted, strconv.Quote(v.Tag))
+// gitSteps returns the steps that take the reverted versions out of a repository.
+func (w withdrawal) gitSteps(remote string) []string {
+	steps := []string{w.fileStep()}
+	ignored := tagsOf(w.allocated)
+	inUse := tagsOf(w.skipped) // a group shares its tag
+	var deleted, quoted []string
+	for _, tag := range tagsOf(w.reverted) {
+		switch {
+		case slices.Contains(inUse, tag):
+		case slices.Contains(ignored, tag):
+			quoted = append(quoted, strconv.Quote(tag))
+		default: // the next release needs its name
+			deleted = append(deleted, tag)
 		}
 	}
-	switch {
-	case tags == nil:
-	case reuse: // the next release needs their names
-		steps = append(steps, "git tag --delete "+phrase.ShellCommand(tags...), "git push origin --delete "+phrase.ShellCommand(tags...))
-	default:
+	if deleted != nil {
+		names := phrase.ShellCommand(deleted...)
+		steps = append(steps, "git tag --delete "+names, "git push "+phrase.ShellQuote(remote)+" --delete "+names)
+	}
+	if quoted != nil {
 		steps = append(steps, "add to "+config.FileName+": ignore-tags: ["+strings.Join(quoted, ", ")+"]")
 	}
 	return append(steps, `correct the changesets or commits, which count again, and check "tesd plan" before you push`)
+}
+
+// fileStep returns the step that takes the reverted versions out of the manifests and the changelogs.
+func (w withdrawal) fileStep() string {
+	first := w.reverted[0]
+	switch {
+	case w.skipped != nil: // "git revert" would also undo their release
+		return "take " + listReleases(w.reverted) + " out of the manifests and changelogs, but keep " + listReleases(w.skipped)
+	case first.Commit == first.Ref:
+		return "if a pull request has written these versions into files, revert it"
+	}
+	return phrase.ShellCommand("git", "revert", first.Commit[:min(len(first.Commit), 12)])
+}
+
+// tagsOf returns the tags of versions, each once.
+func tagsOf(versions []client.ReleaseInfo) (tags []string) {
+	for _, v := range versions {
+		if v.Tag != "" && !slices.Contains(tags, v.Tag) {
+			tags = append(tags, v.Tag)
+		}
+	}
+	return tags
+}
+
+// listReleases names versions in a sentence.
+func listReleases(versions []client.ReleaseInfo) string {
+	var names []string
+	for _, v := range versions {
+		names = append(names, v.EntityID+"@"+v.Version)
+	}
+	return phrase.List(names)
 }
 
 // indexSteps returns the steps that keep users from installing a version. restored is the version that has become current
