@@ -82,13 +82,16 @@ func hasInvalidPort(authority string) bool {
 // closers are the characters that end a URL in Markdown or in a quotation.
 const closers = ")>\"'`"
 
-// withoutSecretValues removes the values of secret parameters from the query and the fragment of a URL.
+// withoutSecretValues removes the values of secret parameters from a URL. Parameters are in its query and its fragment, or
+// follow a semicolon, as in "jdbc:sqlserver://db;password=abc".
 func withoutSecretValues(url string) string {
-	const separators = "?&#"
-	var b strings.Builder
 	endOfPath := indexOfAnyOrEnd(url, "?#")
-	b.WriteString(url[:endOfPath])
-	url = url[endOfPath:]
+	return withoutValues(url[:endOfPath], ";") + withoutValues(url[endOfPath:], "?&#")
+}
+
+// withoutValues removes the values of the secret parameters, each of which follows one of the separators.
+func withoutValues(url, separators string) string {
+	var b strings.Builder
 	for {
 		start := strings.IndexAny(url, separators) + 1
 		if start == 0 {

@@ -19,6 +19,8 @@ func TestURLs(t *testing.T) {
 		"ssh://git:SECRET@h.example/a/b":                          "ssh://h.example/a/b",
 		"ssh://bot:SEC?RET@h.example/x":                           "ssh://h.example/x",
 		"https://h.example/?accountKey=SECRET&oauth=SECRET":       "https://h.example/?accountKey=&oauth=",
+		"jdbc:sqlserver://db:1433;password=SEC&RET;user=sa":       "jdbc:sqlserver://db:1433;password=;user=sa",
+		"https://bot:SECRET@h.example/@scope/name":                "https://h.example/@scope/name",
 		"https://bot:SEC@RET@h.example":                           "https://h.example",
 		`parse "https://bot:SEC/RET@h.example/x": invalid port`:   `parse "https://h.example/x": invalid port`,
 		"https://h.example/y.tgz?sv=1&sig=SECRET&se=2":            "https://h.example/y.tgz?sv=1&sig=&se=2",
@@ -55,7 +57,7 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 
 func TestURLsIsIdempotent(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	pieces := []string{"https://", "git+ssh://", "a", "80", ":", "@", "/", "?", "&", "#", "key=", "=", ")", " "}
+	pieces := []string{"https://", "git+ssh://", "a", "80", ":", "@", "/", "?", "&", "#", ";", "key=", "=", ")", " "}
 	for range 50_000 {
 		var text strings.Builder
 		for range 12 {
