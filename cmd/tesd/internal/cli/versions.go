@@ -220,13 +220,13 @@ func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.Releas
 }
 
 // releases writes the versions of one registry. People look for the tagged commit, so on a terminal it replaces the ref.
-// Scripts rely on the ref and on the order of the columns, so they get both.
+// Scripts rely on the ref and on the position of each column, so for them the commit comes last.
 func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 	hasCommits := slices.ContainsFunc(list, func(v client.ReleaseInfo) bool { return v.Commit != "" })
 	replacesRef := hasCommits && p.isTerminal()
 	addsColumn := hasCommits && !p.isTerminal()
 
-	header := []string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", "REF", "ACTOR"}
+	header := []string{"ENTITY", "VERSION", "STATE", "REVISION", "TIME", "REF", "ACTOR", "REASON"}
 	if replacesRef {
 		header[slices.Index(header, "REF")] = "COMMIT"
 	}
@@ -250,11 +250,13 @@ func (p *Page) releases(list []client.ReleaseInfo, o client.ReleasesOptions) {
 		}
 		row := []string{v.EntityID, v.Version, v.State, number(v.Revision), when, p.ref(v.Ref), cmp.Or(v.Actor, "-")}
 		if addsColumn {
-			row = append(row, p.ref(v.Commit))
+			row = append(row, cmp.Or(summary(v), "-"), p.ref(v.Commit))
+		} else {
+			row = append(row, summary(v))
 		}
-		rows = append(rows, append(row, summary(v)))
+		rows = append(rows, row)
 	}
-	p.Table(append(header, "REASON"), rows, "ACTOR", "REASON", "REVISION")
+	p.Table(header, rows, "ACTOR", "REASON", "REVISION")
 }
 
 // allReleases writes a part of the versions of all registries. On a terminal, each part is a table that fits the width. Otherwise
