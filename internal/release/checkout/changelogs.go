@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -79,7 +78,14 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 	for i, f := range files {
 		d.index[f.Path] = i
 	}
-	stale, err := p.readStaleNotes(ctx, d, entries)
+	var withNotes []*plan.Base // under "Unreleased"
+	for pkg := range entries {
+		name := pkg.Changelog.Path
+		if name != "" && len(changelog.Parse(name, d.Read(name)).Unreleased()) > 0 {
+			withNotes = append(withNotes, p.Bases.Of(pkg))
+		}
+	}
+	stale, err := p.checkout.readStaleNotes(ctx, withNotes)
 	if err != nil {
 		return nil, err
 	}
@@ -100,25 +106,6 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 	added := slices.DeleteFunc(d.files[len(files):], func(e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
 	slices.SortFunc(added, func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) })
 	return d.files[:len(files)+len(added)], d.err
-}
-
-// readStaleNotes returns the notes that were already under "Unreleased" at the last final release of each package. They
-// were forgotten there, and do not describe the next release.
-func (p editor) readStaleNotes(ctx context.Context, d *drafts, entries map[*plan.Package][]changelog.Entry) (map[*plan.Package][]string, error) {
-	names := make(map[*plan.Package]string)
-	for pkg := range entries {
-		name := pkg.Changelog.Path
-		tag, tagged := pkg.Tags.Find(p.Bases.Of(pkg).LastFinal())
-		if tagged && name != "" && len(changelog.Parse(name, d.Read(name)).Unreleased()) > 0 {
-			names[pkg] = tag.Commit + ":" + name
-		}
-	}
-	files, err := p.checkout.Repo.Blobs(ctx, slices.Collect(maps.Values(names)))
-	stale := make(map[*plan.Package][]string)
-	for pkg, name := range names {
-		stale[pkg] = changelog.Parse(name, string(files[name])).Unreleased()
-	}
-	return stale, err
 }
 
 // drafts implements [changelog.Drafts] for the files of a checkout.

@@ -3,6 +3,7 @@ package checkout
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/plan"
@@ -40,12 +41,24 @@ func (c *Checkout) checkUnreleased(ctx context.Context, p *plan.Plan) (warnings 
 
 // hasOnlyStaleNotes reports whether all notes under "Unreleased" were there at the last final release, so that they stay.
 func (c *Checkout) hasOnlyStaleNotes(ctx context.Context, b *plan.Base, log changelog.Log) (bool, error) {
-	tag, tagged := b.Tags.Find(b.LastFinal())
-	if !tagged {
-		return false, nil
+	stale, err := c.readStaleNotes(ctx, []*plan.Base{b})
+	isFresh := func(item string) bool { return !slices.Contains(stale[b.Package], item) }
+	return !slices.ContainsFunc(log.Unreleased(), isFresh), err
+}
+
+// readStaleNotes returns the notes that were already under "Unreleased" at the last final release of each package. They
+// were forgotten there, and do not describe the next release.
+func (c *Checkout) readStaleNotes(ctx context.Context, bases []*plan.Base) (map[*plan.Package][]string, error) {
+	names := make(map[*plan.Package]string)
+	for _, b := range bases {
+		if tag, tagged := b.Tags.Find(b.LastFinal()); tagged {
+			names[b.Package] = tag.Commit + ":" + b.Changelog.Path
+		}
 	}
-	name := tag.Commit + ":" + b.Changelog.Path
-	files, err := c.Repo.Blobs(ctx, []string{name})
-	stale := changelog.Parse(name, string(files[name])).Unreleased()
-	return !slices.ContainsFunc(log.Unreleased(), func(item string) bool { return !slices.Contains(stale, item) }), err
+	files, err := c.Repo.Blobs(ctx, slices.Collect(maps.Values(names)))
+	stale := make(map[*plan.Package][]string)
+	for pkg, name := range names {
+		stale[pkg] = changelog.Parse(name, string(files[name])).Unreleased()
+	}
+	return stale, err
 }

@@ -40,9 +40,13 @@ type Remote struct {
 // Lacks reports whether the remote lacks a tag. A remote that was not read, which is nil, lacks none.
 func (r *Remote) Lacks(tag string) bool { return r != nil && r.Tags[tag] == "" }
 
-// HasChangedSince reports whether the branch or the number of tags differs from an earlier reading. Both can be nil.
+// HasChangedSince reports whether the branch or the number of tags differs from an earlier reading. A remote that was not
+// read, which is nil, shows no change.
 func (r *Remote) HasChangedSince(old *Remote) bool {
-	return r != nil && (r.Tip != old.Tip || len(r.Tags) != len(old.Tags))
+	if r == nil || old == nil {
+		return false
+	}
+	return r.Tip != old.Tip || len(r.Tags) != len(old.Tags)
 }
 
 // ReadRemote lists a branch, the tags and the marks of the remote, and fetches what the clone lacks of them. It changes no
