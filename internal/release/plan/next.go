@@ -7,20 +7,21 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/version"
 )
 
 // next returns the version for those members of a group that share one.
 func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
-	want, err := s.combinedMove(set)
-	if err != nil {
-		return version.Version{}, err
-	}
 	// All schemes with pre-releases read the spelling of SemVer, so a mixed group counts in SemVer.
 	scheme := set[max(0, slices.IndexFunc(set, func(b *Base) bool { return b.Versioning == version.SemVer{} }))].Versioning
 	var from, floor, last, peak version.Version
 	for _, p := range g.Members {
 		from = version.Max(from, s.Of(p).from)
+	}
+	want, err := s.combinedMove(set, from)
+	if err != nil {
+		return version.Version{}, err
 	}
 	for _, b := range set {
 		floor = version.Max(floor, b.floor)
@@ -67,8 +68,8 @@ func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
 }
 
 // combinedMove returns the highest level and the exact version that any of the packages asks for. An argument wins over
-// other exact versions.
-func (s *solver) combinedMove(set []*Base) (want move, err error) {
+// other exact versions. from is the version that their group counts from.
+func (s *solver) combinedMove(set []*Base, from version.Version) (want move, err error) {
 	for _, b := range set {
 		m := s.moves[b]
 		if m.named && want.named && m.exact.Compare(want.exact) != 0 {
@@ -77,9 +78,23 @@ func (s *solver) combinedMove(set []*Base) (want move, err error) {
 		if m.named || !want.named && m.exact.Compare(want.exact) > 0 {
 			want.exact, want.named = m.exact, m.named
 		}
-		want.level = max(want.level, m.level)
+		want.level = max(want.level, s.remainingLevel(b, from))
 	}
 	return want, nil
+}
+
+// remainingLevel returns the level that a package adds to the version from, which its group counts from. If a release has
+// failed for the package but not for the whole group, then from has already taken the step for the package's changes.
+func (s *solver) remainingLevel(b *Base, from version.Version) intent.Level {
+	level := s.moves[b].level
+	if !b.failed || from.Compare(b.floor) < 0 {
+		return level
+	}
+	asked, err := b.from.Increment(version.Step{Scope: level.Scope(), Time: s.Now.UnixMilli()})
+	if err != nil || asked.Compare(from) > 0 {
+		return level
+	}
+	return min(level, intent.Patch)
 }
 
 // startsMajorModule reports whether v is the first version of a Go module that was never released, such as 2.0.0 for a
