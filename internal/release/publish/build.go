@@ -15,9 +15,6 @@ func (a *attempt) build(ctx context.Context) error {
 	if a.reservation.committed.Load() {
 		return nil
 	}
-	if a.work.leftovers != nil {
-		a.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(a.work.leftovers))
-	}
 	a.stage = &stage{checkout: a.checkout, aside: a.work.leftovers}
 	if _, err := a.stage.build(ctx, a.commands(), a.commit); err != nil {
 		return errors.Join(err, a.dropCommit(ctx))
@@ -42,6 +39,9 @@ var errHeadMoved = errors.New("HEAD has moved, so tesd has uploaded nothing, and
 
 // build starts the stage at a commit, which must be HEAD, and builds and packs it.
 func (s *stage) build(ctx context.Context, c commands, commit string) (archives []upload.Archive, err error) {
+	if s.aside != nil {
+		s.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(s.aside))
+	}
 	journal := s.checkout.Journal()
 	if err := journal.SetAside(s.aside); err != nil {
 		return nil, err

@@ -26,8 +26,8 @@ func (a *attempt) catchUp(ctx context.Context) error {
 	}
 	created := createMissingTags(ctx, a.checkout, d.situation, a.remote)
 	a.tagged = append(a.tagged, created...)
-	if d.state == stateFinished {
-		if _, err := a.delivery.sendCommit(ctx, d, nil, d.head()); err != nil {
+	if d.onlyCompletesHead() {
+		if err := a.delivery.sendFinished(ctx, d.head()); err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,8 @@ func (a *attempt) check(ctx context.Context) (err error) {
 		return err
 	}
 	// The command of an earlier run may have left files behind. They do no harm unless they would be committed.
-	acceptsLeftovers := d.state != stateNew && !a.work.edits.Needed
+	followsRun := d.state != stateNew || d.onlyCompletesHead()
+	acceptsLeftovers := followsRun && !a.work.edits.Needed
 	a.work.leftovers, err = c.RequireCleanExcept(ctx, func(change git.Change) bool { return acceptsLeftovers && d.isLeftover(change) })
 	if err != nil {
 		return err
@@ -45,6 +46,7 @@ func (a *attempt) check(ctx context.Context) (err error) {
 	if err := a.delivery.check(ctx); err != nil || d.state.isOver() {
 		return err
 	}
+	a.warnOfDroppedUploads()
 	return a.checkIndexes(ctx)
 }
 

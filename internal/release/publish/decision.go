@@ -23,6 +23,9 @@ type situation struct {
 	state   state
 	earlier *knownRelease // the release that the run repeats; nil for stateNew
 
+	// finished is the committed and tagged release of HEAD, with whatever arguments, or nil.
+	finished *knownRelease
+
 	// hasOldMark is set if tesd 0.3 has started to upload HEAD. Its marks do not say which versions.
 	hasOldMark bool
 
@@ -80,6 +83,12 @@ type decision struct {
 // released returns the part of the plan that gets tags. A later release has taken over what a superseded one has not uploaded.
 func (d *decision) released() *plan.Plan {
 	return d.Only(func(r *plan.Release) bool { return d.state != stateSuperseded || d.earlier.uploads[r.EntityID] != "" })
+}
+
+// onlyCompletesHead reports whether HEAD is released, with whatever arguments, and the run plans no further release.
+func (d *decision) onlyCompletesHead() bool {
+	isReleased := d.state == stateFinished || d.finished != nil
+	return isReleased && len(d.Releases) == 0
 }
 
 // ids returns those of the planned packages.
@@ -195,7 +204,9 @@ func (p planner) read(ctx context.Context, remote *git.Remote) (*situation, erro
 		p.checkout.Logf(`the settings are inferred anew on each run; run "tesd init" to write them to %s`, config.FileName)
 	}
 	if s.head() != "" {
-		s.state, s.earlier = classify(s.project, p.checkout.Repo.Tree(ctx, s.head()), s.arguments.Command, s.releases)
+		headTree := p.checkout.Repo.Tree(ctx, s.head())
+		s.state, s.earlier = classify(s.project, headTree, s.arguments.Command, s.releases)
+		s.finished = finishedRelease(&s.project.History, headTree, s.releases)
 	}
 	return s, nil
 }

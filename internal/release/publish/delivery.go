@@ -30,9 +30,14 @@ type delivery interface {
 	// findCommit returns the commit that an earlier run of the release has delivered, or "".
 	findCommit(ctx context.Context, d *decision) (string, error)
 
-	// sendCommit delivers a release commit, and returns the one to release. That differs if another run was faster. r is
-	// nil for a finished release.
+	// sendCommit delivers a release commit, and returns the one to release. That differs if another run was faster.
 	sendCommit(ctx context.Context, d *decision, r *reservation, commit string) (string, error)
+
+	// sendFinished delivers the commit of a finished release, if the remote branch lacks it and can still take it.
+	sendFinished(ctx context.Context, commit string) error
+
+	// checkNotLost asks the remote again, and returns an error if its branch has lost a commit of HEAD.
+	checkNotLost(ctx context.Context) error
 
 	// sendMark tells later runs that the uploads of a release have started, or how they have ended.
 	sendMark(ctx context.Context, t plan.Trace) error
@@ -47,6 +52,8 @@ type localDelivery struct{ checkout *checkout.Checkout }
 func (localDelivery) fetch(context.Context) (*git.Remote, error)            { return nil, nil }
 func (localDelivery) reachesRemote() bool                                   { return false }
 func (localDelivery) check(context.Context) error                           { return nil }
+func (localDelivery) sendFinished(context.Context, string) error            { return nil }
+func (localDelivery) checkNotLost(context.Context) error                    { return nil }
 func (localDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
 
 func (localDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {

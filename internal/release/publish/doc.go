@@ -38,9 +38,11 @@
 //   - A tag is created only for a released version, names the tree that was uploaded, and never moves.
 //   - Only the changes made during a run are ever discarded, and those that tesd has not written are kept as copies.
 //
+// After its last step, a run with [Options.MakeUp] uploads a release of HEAD that was finished without its uploads
+// (makeup.go). That needs no reservation, because the versions and their contents are fixed by then.
+//
 // The other commands reuse the parts: pullrequest.go finds the merge to publish, pullrequest_next.go writes the next pull
-// request, dryrun.go stops before the push, snapshot.go uploads without a release, makeup.go uploads a release that was
-// finished without its uploads, and record.go records tags.
+// request, dryrun.go stops before the push, snapshot.go uploads without a release, and record.go records tags.
 //
 // docs/decisions/0028-a-release-in-the-cluster.md has the reasons, and the cluster's side.
 package publish

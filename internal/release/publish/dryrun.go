@@ -106,7 +106,7 @@ func (r *rehearser) findBacklog(ctx context.Context, s *situation) (*decision, e
 	if b == nil {
 		return nil, err
 	}
-	return b.decision, nil
+	return b.decision, r.tolerateCredentials(b.check(ctx, m))
 }
 
 // check is [attempt.check] without the refusals that depend on the branch or on credentials.
@@ -118,14 +118,18 @@ func (r *rehearser) check(ctx context.Context, d *decision) error {
 		return err
 	}
 	existing, err := r.uploader.checkIndexes(ctx, d)
-	switch {
-	case errors.Is(err, upload.ErrCredentials):
-		r.checkout.Logf("a real run would stop here: %v", err)
-	case err != nil:
+	if err := r.tolerateCredentials(err); err != nil || len(existing) == 0 {
 		return err
-	case len(existing) > 0:
-		return d.existingError(existing, r.ledger)
 	}
+	return d.existingError(existing, r.ledger)
+}
+
+// tolerateCredentials turns an error about missing credentials into a warning, and returns any other error.
+func (r *rehearser) tolerateCredentials(err error) error {
+	if !errors.Is(err, upload.ErrCredentials) {
+		return err
+	}
+	r.checkout.Logf("a real run would stop here: %v", err)
 	return nil
 }
 

@@ -41,8 +41,8 @@ type ledger interface {
 	// recordUploads marks the versions that earlier releases have uploaded before they failed as released.
 	recordUploads(ctx context.Context, s *situation) error
 
-	// addUploads notes that a runner has uploaded a part of a release that was committed without it.
-	addUploads(ctx context.Context, r *knownRelease, uploaded *plan.Plan, runner Runner) error
+	// addUpload notes that a command has uploaded a package of a release that was committed without that upload.
+	addUpload(ctx context.Context, r *knownRelease, uploaded *plan.Release, command string) error
 
 	// reserve returns the reservation for a new or continued release, and restore that of a release that is over.
 	reserve(ctx context.Context, d *decision) (*reservation, error)

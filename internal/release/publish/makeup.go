@@ -10,7 +10,6 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
-	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/checkout/git"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -20,45 +19,69 @@ import (
 // This file makes up for a forgotten --upload. That an index lacks a version is not reason enough to upload it: a command
 // may have sent the package elsewhere, or somebody may have withdrawn it. So tesd must know that nothing was uploaded.
 
-// An uploadHistory says whether a finished release has had a package manager or a command.
+// An uploadHistory says whether the run that has finished a release has had a package manager or a command.
 type uploadHistory int
 
 const (
 	uploadsUnknown uploadHistory = iota
 	hadUploads
-	hadNoUploads
+	hadNoUploads // an earlier run, or a late upload, may still have uploaded some of the packages
 )
 
 // uploadHistoryOf asks the cluster, the marks and the journal about a finished release.
-func uploadHistoryOf(c *checkout.Checkout, s *situation, r *knownRelease) uploadHistory {
-	if len(r.uploads) > 0 {
+func (m *packageManagers) uploadHistoryOf(s *situation, r *knownRelease) uploadHistory {
+	if !m.lacksUploads(r) {
 		return hadUploads
 	}
-	history := uploadsUnknown
-	for _, mark := range s.marksOf(r) {
-		if mark.HasUploads {
-			return hadUploads
-		}
-		history = hadNoUploads
-	}
-	// A person can commit a release whose command has failed, but only tesd gives its command line as the reason.
-	finishedByTesd := r.isReserved() && !r.isLegacy() && isPublish(r.reservation.Reason)
-	if finishedByTesd || c.Journal().HadNoUpload(r.commit) {
+	// A run reports all its uploads before it commits the reservation. A person can commit one whose command has failed,
+	// but only tesd gives its command line as the reason.
+	if r.isReserved() && !r.isLegacy() && isPublish(r.reservation.Reason) {
 		return hadNoUploads
 	}
-	return history
+	marks := s.marksOf(r)
+	switch {
+	case r.hasTriedUploads(marks):
+		return hadUploads
+	case len(marks) > 0, m.checkout.Journal().HadNoUpload(r.commit):
+		return hadNoUploads
+	}
+	return uploadsUnknown
 }
 
-// finishedRelease returns the last committed release of HEAD, with whatever arguments, or nil.
-func (s *situation) finishedRelease(headTree string) *knownRelease {
-	history := &s.project.History
-	for _, r := range slices.Backward(s.releases) {
-		isOfHead := r.source == s.head() || r.hasWrittenHead(history)
-		if isOfHead && r.status == statusCommitted && !r.isAmended(history, headTree) && r.isWrittenAndTagged(history) {
-			return r
+// lacksUploads reports whether a package of a release needs an upload of which the cluster does not know.
+func (m *packageManagers) lacksUploads(r *knownRelease) bool {
+	for p, v := range r.versions {
+		if r.uploads[p.ID] == "" && needsUpload(m.uploadOfVersion(p, v.String())) {
+			return true
 		}
 	}
-	return nil
+	return false
+}
+
+// hasTriedUploads reports whether the cluster or the marks of a release show that a run has started to upload it.
+func (r *knownRelease) hasTriedUploads(marks []plan.Trace) bool {
+	if len(r.uploads) > 0 || slices.ContainsFunc(marks, func(mark plan.Trace) bool { return mark.HasUploads }) {
+		return true
+	}
+	if !r.isReserved() || r.isLegacy() {
+		return false
+	}
+	failure := r.reservation.Release.Failure
+	return failure != nil && failure.Step == "upload"
+}
+
+// warnOfDroppedUploads names the packages that a run without uploads is about to release, although an earlier run has not
+// finished uploading them. That is no error, because the user may have uploaded them by hand.
+func (a *attempt) warnOfDroppedUploads() {
+	d := a.decision
+	if d.state != stateContinued || hasUploads(a.uploader, d.Plan) || !d.earlier.hasTriedUploads(d.marksOf(d.earlier)) {
+		return
+	}
+	dropped := d.Only(func(r *plan.Release) bool { return !r.Private && d.earlier.uploads[r.EntityID] == "" })
+	if len(dropped.Releases) > 0 {
+		a.checkout.Logf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+
+			`To upload what the index lacks, run "tesd publish --upload" on the release commit`, phrase.List(dropped.Releases))
+	}
 }
 
 // marksOf returns the marks of a release.
@@ -99,14 +122,11 @@ type backlog struct {
 // Otherwise it returns nil.
 func findBacklog(ctx context.Context, p planner, m *packageManagers, s *situation) (*backlog, error) {
 	c := p.checkout
-	if s.head() == "" {
-		return nil, nil
-	}
-	r := s.finishedRelease(c.Repo.Tree(ctx, s.head()))
+	r := s.finished
 	if r == nil {
 		return nil, nil
 	}
-	history := uploadHistoryOf(c, s, r)
+	history := m.uploadHistoryOf(s, r)
 	if history == hadUploads {
 		return nil, nil
 	}
@@ -144,6 +164,7 @@ func (b *backlog) lookUp(ctx context.Context, batch *upload.Batch, history uploa
 	var errs []error
 	for _, listing := range batch.LookUp(ctx) {
 		switch p := listing.Package; {
+		case b.earlier.uploads[p.ID] != "": // if the index lacks it, somebody has withdrawn it
 		case p.Script != "":
 			b.scripted = append(b.scripted, p)
 		case listing.Err != nil:
@@ -161,7 +182,7 @@ func hasSeveralFiles(a workspace.Artifact) bool { return a.Ecosystem == workspac
 // leavesUploadsToMakeUp reports whether the run restores a release for whose uploads [attempt.makeUp] is responsible.
 func (a *attempt) leavesUploadsToMakeUp() bool {
 	d := a.decision
-	return a.lateUploader != nil && d.state == stateRestoring && uploadHistoryOf(a.checkout, d.situation, d.earlier) != hadUploads
+	return a.lateUploader != nil && d.state == stateRestoring && a.lateUploader.uploadHistoryOf(d.situation, d.earlier) != hadUploads
 }
 
 // makeUp uploads the backlog, if the run has had nothing else to upload.
@@ -199,66 +220,79 @@ func (a *attempt) makeUp(ctx context.Context) error {
 	return nil
 }
 
+// check returns an error if an upload of the backlog is certain to fail.
+func (b *backlog) check(ctx context.Context, m *packageManagers) error {
+	if err := m.Check(ctx, m.checkout.Root, b.Releases); err != nil {
+		return err
+	}
+	return m.batch.Check(ctx)
+}
+
 // uploadBacklog builds and packs the whole release, because a package may need the build of another one, and uploads what
-// is missing. It notes nothing until all of that is uploaded, so that the next run makes up for the rest.
+// is missing.
 func (a *attempt) uploadBacklog(ctx context.Context, b *backlog) error {
 	c, m := a.checkout, a.lateUploader
-	if err := errors.Join(c.RequireClean(ctx), m.Check(ctx, c.Root, b.Releases), m.batch.Check(ctx)); err != nil {
+	leftovers, err := c.RequireCleanExcept(ctx, b.isLeftover)
+	if err != nil {
+		return err
+	}
+	if err := b.check(ctx, m); err != nil {
 		return err
 	}
 	commands := unreserved(c, m, b.Plan)
-	s := &stage{checkout: c}
-	if _, err := s.build(ctx, commands, b.head()); err != nil {
+	s := &stage{checkout: c, aside: leftovers}
+	if _, err = s.build(ctx, commands, b.head()); err == nil {
+		err = a.delivery.checkNotLost(ctx)
+	}
+	if err != nil {
 		return errors.Join(err, s.undo(ctx))
 	}
 	var uploaded atomic.Int64
-	err := m.batch.Each(ctx, func(p *upload.Package) error {
+	err = m.batch.Each(ctx, func(p *upload.Package) error {
 		if !slices.Contains(b.missing, p) {
 			return nil
 		}
 		// An earlier attempt may have uploaded some of the files.
-		err := m.send(ctx, p, commands.releaseOf(p), upload.Options{Rerun: true, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
+		release := commands.releaseOf(p)
+		err := m.send(ctx, p, release, upload.Options{Rerun: true, Uncommitted: s.hasEdits(), Run: commands.runFor(p)})
 		if err == nil {
 			uploaded.Add(1)
+			if err := a.ledger.addUpload(ctx, b.earlier, release, m.Command(release)); err != nil {
+				c.Logf("%s is uploaded, but the cluster has not recorded that: %v", release, err)
+			}
 		}
 		return errors.Join(err, m.batch.Finish(ctx, p))
 	})
 	err = errors.Join(err, s.leave(ctx))
 	if int(uploaded.Load()) == len(b.missing) { // even if a hook has failed afterwards
-		a.noteBacklog(ctx, b)
+		a.closeBacklog(ctx, b)
 	}
 	return err
 }
 
-// noteBacklog tells the result, and all that [uploadHistoryOf] asks, that a release has had its uploads.
-func (a *attempt) noteBacklog(ctx context.Context, b *backlog) {
-	uploaded := b.Only(func(r *plan.Release) bool {
-		return slices.ContainsFunc(b.missing, func(p *upload.Package) bool { return p.ID == r.EntityID })
-	})
+// closeBacklog notes in the result, the journal and the marks that a release has had all its uploads.
+func (a *attempt) closeBacklog(ctx context.Context, b *backlog) {
 	a.hasMadeUp = true
-	if len(a.decision.Releases) == 0 { // otherwise the run reports the versions as its own
-		for _, r := range uploaded.Releases {
-			a.completed = append(a.completed, Version{r.EntityID, r.NewVersion})
+	isOwn := len(a.decision.Releases) > 0 // the run then reports the versions anyway
+	for _, r := range b.Releases {
+		if v := (Version{r.EntityID, r.NewVersion}); !isOwn && !slices.Contains(a.completed, v) {
+			a.completed = append(a.completed, v)
 		}
 	}
-	errs := []error{a.ledger.addUploads(ctx, b.earlier, uploaded, a.uploader), a.checkout.Journal().NoteNoUpload("")}
+	errs := []error{a.checkout.Journal().NoteNoUpload("")}
 	for _, mark := range b.marksOf(b.earlier) {
 		mark.HasUploads = true
 		errs = append(errs, a.delivery.sendMark(ctx, mark))
 	}
 	if err := errors.Join(errs...); err != nil {
-		a.checkout.Logf("the packages are uploaded, but that cannot be recorded: %v", err)
+		a.checkout.Logf("the packages are uploaded, but git has not recorded that: %v", err)
 	}
 }
 
-func (l *clusterLedger) addUploads(ctx context.Context, r *knownRelease, uploaded *plan.Plan, runner Runner) error {
+func (l *clusterLedger) addUpload(ctx context.Context, r *knownRelease, uploaded *plan.Release, command string) error {
 	if !r.isReserved() || r.isLegacy() {
 		return nil
 	}
-	progress := client.ProgressRequest{Commit: r.commit, Tree: r.tree}
-	for _, own := range uploaded.Releases {
-		command := commandDigest(r.reservation.TransactionID, runner.Command(own))
-		progress.Uploads = append(progress.Uploads, client.Upload{EntityID: own.EntityID, Version: own.NewVersion, Command: command})
-	}
-	return l.client.ReportUploads(ctx, r.reservation, progress)
+	report := client.Upload{EntityID: uploaded.EntityID, Version: uploaded.NewVersion, Command: commandDigest(r.reservation.TransactionID, command)}
+	return l.client.ReportUploads(ctx, r.reservation, client.ProgressRequest{Commit: r.commit, Tree: r.tree, Uploads: []client.Upload{report}})
 }

@@ -46,10 +46,14 @@ func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edi
 
 func (mergedDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
 
-// sendCommit only checks that the remote branch still has the merge.
 func (m mergedDelivery) sendCommit(ctx context.Context, _ *decision, _ *reservation, commit string) (string, error) {
+	return commit, m.sendFinished(ctx, commit)
+}
+
+// sendFinished only checks that the remote branch still has the merge.
+func (m mergedDelivery) sendFinished(ctx context.Context, _ string) error {
 	if _, err := m.fetch(ctx); err != nil {
-		return "", err
+		return err
 	}
-	return commit, m.branch.checkNotLost(ctx, false)
+	return m.branch.checkNotLost(ctx, false)
 }

@@ -22,7 +22,9 @@ func (offlineLedger) hasChanged(context.Context) bool                           
 func (offlineLedger) isDurable() bool                                            { return false }
 func (offlineLedger) recordUploads(context.Context, *situation) error            { return nil }
 
-func (offlineLedger) addUploads(context.Context, *knownRelease, *plan.Plan, Runner) error { return nil }
+func (offlineLedger) addUpload(context.Context, *knownRelease, *plan.Release, string) error {
+	return nil
+}
 
 func (offlineLedger) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 

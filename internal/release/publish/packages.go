@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -46,10 +47,13 @@ func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *package
 
 // uploadOf describes the upload of a release.
 func (m *packageManagers) uploadOf(r *plan.Release) *upload.Package {
-	p := r.Base.Package
-	u := &upload.Package{ID: p.ID, Version: r.NewVersion, Dir: p.Dir}
+	return m.uploadOfVersion(r.Base.Package, r.NewVersion)
+}
+
+func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *upload.Package {
+	u := &upload.Package{ID: p.ID, Version: version, Dir: p.Dir}
 	if script := m.checkout.Config.Packages[p.ID].Upload; script == "" {
-		u.Artifacts = p.Artifacts(r.NewVersion)
+		u.Artifacts = p.Artifacts(version)
 	} else if script != config.Off {
 		u.Script = script
 	}
@@ -81,10 +85,13 @@ func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upl
 	if err := m.openBatch(m.uploadsOf(d.Plan)); err != nil {
 		return nil, err
 	}
-	if err := m.batch.Check(ctx); err != nil || d.mayHaveUploaded() {
+	err := m.batch.Check(ctx)
+	canAsk := err == nil || errors.Is(err, upload.ErrCredentials) // a dry run goes on without credentials
+	if !canAsk || d.mayHaveUploaded() {
 		return nil, err
 	}
-	return m.batch.Existing(ctx)
+	existing, askErr := m.batch.Existing(ctx)
+	return existing, cmp.Or(err, askErr)
 }
 
 func (m *packageManagers) pack(ctx context.Context, c commands, uncommitted bool) (_ []upload.Archive, err error) {
@@ -110,11 +117,13 @@ func (m *packageManagers) close() {
 // Command implements [Runner].
 func (m *packageManagers) Command(r *plan.Release) string {
 	u := m.uploadOf(r)
-	if u.Script == "" && u.Artifacts == nil {
+	if !needsUpload(u) {
 		return ""
 	}
 	return "--upload " + u.Script
 }
+
+func needsUpload(p *upload.Package) bool { return p.Script != "" || p.Artifacts != nil }
 
 // send uploads a package of the batch. It completes the options with those of its release and of the run.
 // [upload.Batch.Finish] must follow.

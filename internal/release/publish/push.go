@@ -27,12 +27,12 @@ func (p *pushDelivery) fetch(ctx context.Context) (*git.Remote, error) { return 
 func (*pushDelivery) reachesRemote() bool { return true }
 
 // decide ends the run if the remote branch has lost HEAD, or has moved on without the commit of its release. In the second
-// case, the tags of a release that is over can still be pushed.
+// case, a release that is over can still get its tags and a forgotten upload.
 func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation) (*decision, error) {
 	if err := p.branch.checkNotLost(ctx, s.arguments.NamePackages()); err != nil {
 		return nil, err
 	}
-	if s.state.isOver() || p.branch.leadsTo(ctx, s.head()) {
+	if s.state.isOver() || s.finished != nil || p.branch.leadsTo(ctx, s.head()) {
 		return planner.decide(ctx, s)
 	}
 	if s.state == stateContinued {
@@ -100,12 +100,6 @@ func (p *pushDelivery) findCommit(ctx context.Context, d *decision) (string, err
 
 func (p *pushDelivery) sendCommit(ctx context.Context, d *decision, r *reservation, commit string) (string, error) {
 	b := p.branch
-	if d.state == stateFinished { // an earlier run without --push may have left the commit in this clone
-		if b.contains(ctx, commit) || !b.leadsTo(ctx, commit) {
-			return commit, nil
-		}
-		return commit, b.push(ctx, commit)
-	}
 	if commit == d.source() { // there may be nothing to push, and then no push would notice that the branch has changed
 		if _, err := b.fetch(ctx); err != nil {
 			return "", err
@@ -158,6 +152,22 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 		return commit, nil
 	}
 	return "", b.leaveToTip(ctx, d.arguments.NamePackages())
+}
+
+// sendFinished pushes a commit that a run without --push has left in this clone.
+func (p *pushDelivery) sendFinished(ctx context.Context, commit string) error {
+	if p.branch.contains(ctx, commit) || !p.branch.leadsTo(ctx, commit) {
+		return nil
+	}
+	return p.branch.push(ctx, commit)
+}
+
+// checkNotLost leaves nothing to the job of another commit, because that job would not know what this run was asked for.
+func (p *pushDelivery) checkNotLost(ctx context.Context) error {
+	if _, err := p.fetch(ctx); err != nil {
+		return err
+	}
+	return p.branch.checkNotLost(ctx, true)
 }
 
 // sendMark also marks a release commit, because the mark stays if a force-push removes the commit.

@@ -106,11 +106,26 @@ func classify(pr *plan.Project, headTree string, command plan.Command, releases 
 // latestOf returns the last release of a command whose source or release commit is HEAD, or nil.
 func latestOf(h *plan.History, command plan.Command, releases []*knownRelease) *knownRelease {
 	for _, r := range slices.Backward(releases) {
-		if r.command == command && (r.source == h.Head() || r.hasWrittenHead(h)) {
+		if r.command == command && r.isOfHead(h) {
 			return r
 		}
 	}
 	return nil
+}
+
+// finishedRelease returns the last release of HEAD that is committed and tagged, with whatever arguments, or nil.
+func finishedRelease(h *plan.History, headTree string, releases []*knownRelease) *knownRelease {
+	for _, r := range slices.Backward(releases) {
+		if r.isOfHead(h) && r.status == statusCommitted && !r.isAmended(h, headTree) && r.isWrittenAndTagged(h) {
+			return r
+		}
+	}
+	return nil
+}
+
+// isOfHead reports whether HEAD is the source or the release commit.
+func (r *knownRelease) isOfHead(h *plan.History) bool {
+	return r.source == h.Head() || r.hasWrittenHead(h)
 }
 
 // hasWrittenHead reports whether HEAD is a release commit on top of the source that lists a version of the release.

@@ -20,7 +20,7 @@ type uploader interface {
 	Runner
 
 	// checkIndexes returns an error if an upload is certain to fail. It also returns the planned versions that somebody
-	// else has uploaded.
+	// else has uploaded, even together with an [upload.ErrCredentials].
 	checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error)
 
 	// pack creates and inspects the archives that Publish uploads. It follows checkIndexes.
@@ -185,7 +185,7 @@ func (a *attempt) checkCommand(ctx context.Context) error {
 	uploads := uploadsOf(now.Release)
 	for _, own := range a.decision.released().Releases {
 		command := a.uploader.Command(own)
-		// A package without a report was recorded by a person, unless no command has run at all.
+		// A person has finished a package without a report, unless no command has run at all.
 		reported, ok := uploads[own.EntityID]
 		wasRecorded := !ok && len(uploads) > 0
 		if command == "" || reported == r.digest(command) || wasRecorded {
