@@ -20,11 +20,11 @@ func (b bun) check(ctx context.Context) error {
 	if b.scope() != "" {
 		return nil // the scope may have a registry of its own, which "bun pm whoami" cannot ask
 	}
-	return b.checkLogin(ctx, b.args("pm", "whoami")...)
+	return b.checkLogin(ctx, command{dir: b.settingsDir(), args: b.args("pm", "whoami")})
 }
 
 func (b bun) exists(ctx context.Context) (bool, error) {
-	return b.lookUp(ctx, command{dir: b.Root, args: b.args("info", b.spec(), "version", "--json", "--no-cache")})
+	return b.lookUp(ctx, command{dir: b.settingsDir(), args: b.args("info", b.spec(), "version", "--json", "--no-cache")})
 }
 
 func (b bun) hooks() hookRunner {
@@ -40,10 +40,10 @@ func (b bun) hooks() hookRunner {
 
 // ignoresScripts reads the settings, which Bun cannot print.
 func (b bun) ignoresScripts() bool {
-	if b.settings(b.Root, "bunfig.toml").Str("install", "ignoreScripts") == "true" {
+	if b.settings(b.settingsDir(), "bunfig.toml").Str("install", "ignoreScripts") == "true" {
 		return true
 	}
-	for _, name := range []string{b.path(path.Join(b.Root, ".npmrc")), filepath.Join(b.home(), ".npmrc")} {
+	for _, name := range []string{b.path(path.Join(b.settingsDir(), ".npmrc")), filepath.Join(b.home(), ".npmrc")} {
 		text, _ := os.ReadFile(name) // it may be missing
 		if match := regexp.MustCompile(`(?m)^ignore-scripts *= *(\w+)`).FindSubmatch(text); match != nil {
 			return string(match[1]) == "true"

@@ -41,9 +41,11 @@ func (c cargo) check(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// exists always names the registry. Otherwise Cargo would describe the crate in the checkout.
+// exists always names the registry. Otherwise Cargo would describe the crate in the checkout. Without --locked,
+// Cargo would create or update the lock file; with it, a missing or outdated one is no error.
 func (c cargo) exists(ctx context.Context) (bool, error) {
-	_, err := c.query(ctx, command{dir: c.Dir, args: []string{"cargo", "info", "--color=never", "--registry=" + c.registry(), c.Name + "@" + c.Version}})
+	args := []string{"cargo", "info", "--locked", "--color=never", "--registry=" + c.registry(), c.Name + "@" + c.Version}
+	_, err := c.query(ctx, command{dir: c.Dir, args: args})
 	if failedWith(err, cargoAbsent) {
 		return false, nil
 	}

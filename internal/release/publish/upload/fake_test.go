@@ -117,6 +117,72 @@ esac
 	}
 }
 
+// TestLookUpsAskTheIndexOfTheUpload guards reruns, which cannot finish if another index is asked, and private names.
+func TestLookUpsAskTheIndexOfTheUpload(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	for _, name := range []string{"npm", "pnpm", "bun", "yarn", "poetry"} {
+		writeFile(t, bin, name, `#!/bin/sh
+case $* in
+  "config get npmScopes --json") echo "$SCOPES" ;;
+  "config get npmPublishRegistry --json") echo null ;;
+  "config get npmRegistryServer --json") echo '"general"' ;;
+  "config get @co:registry") echo "$SCOPES" ;;
+  config* | --version) ;;
+  *) echo "${PWD##*/}: $* $YARN_NPM_REGISTRY_SERVER" >> "$CALLS" ;;
+esac
+`)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	const (
+		members = `{"private": true, "workspaces": ["a"]}`
+		lerna   = `{"packages": ["a"]}`
+		scoped  = `{"name": "@co/a", "version": "1.0.0"}`
+	)
+	type files = map[string]string
+	yarn := files{"package.json": members, ".yarnrc.yml": "", "a/package.json": scoped}
+	for name, c := range map[string]struct {
+		files  files
+		scopes string
+		want   string // matches the calls, each with its folder, and then the error
+	}{
+		"a member of npm": {files{"package.json": members}, "", `^repo: whoami.*\nrepo: view`},
+		"npm with Lerna":  {files{"lerna.json": lerna}, "", `^a: whoami.*\na: view`},
+		"Bun with Lerna":  {files{"lerna.json": lerna, "bun.lockb": ""}, "", `^a: pm whoami.*\na: info`},
+		"pnpm with a member's settings": {
+			files{"package.json": members, "pnpm-lock.yaml": "", "a/.npmrc": ""}, "", `^a: whoami --prefix=\. \na: view .* --prefix=\.`,
+		},
+		"pnpm with two registries": {
+			files{"package.json": `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "own"}}`, "pnpm-lock.yaml": ""}, "scope's", `view .* --registry=own`,
+		},
+		"Yarn with a member's settings": {
+			files{"package.json": members, ".yarnrc.yml": "", "a/.yarnrc.yml": ""}, "", `^a: npm whoami.*\na: npm info .* general`,
+		},
+		"Yarn with one registry for a scope":   {yarn, `{"co": {"npmRegistryServer": "up/", "npmPublishRegistry": "up"}}`, `npm info .* up\n<nil>`},
+		"Yarn with two registries for a scope": {yarn, `{"co": {"npmRegistryServer": "down", "npmPublishRegistry": "up"}}`, `whoami.*\nthe settings allow no look-up`},
+		"Yarn with a scope for downloads":      {yarn, `{"co": {"npmRegistryServer": "down"}}`, `whoami.*\nthe settings allow no look-up`},
+		"Poetry with a pre-release":            {files{"pyproject.toml": "[tool.poetry]\nname = 'a'\nversion = '1.0.0rc0'\n"}, "", ` a a==1.0.0rc0 `},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := filepath.Join(t.TempDir(), "repo")
+			calls := filepath.Join(t.TempDir(), "calls")
+			if c.files["package.json"] == members || c.files["lerna.json"] != "" {
+				writeFile(t, root, "package.json", `{"private": true}`)
+				writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+			}
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			b := newBatch(t, root, []string{"CALLS=" + calls, "SCOPES=" + c.scopes}, packagesOf(artifactsOf(t, root)))
+			err := errors.Join(b.Check(t.Context()), b.LookUp(t.Context())[0].Err)
+			log, _ := os.ReadFile(calls)
+			if got := fmt.Sprint(string(log), err); !regexp.MustCompile(c.want).MatchString(got) {
+				t.Errorf("got\n%s\nwant %q", got, c.want)
+			}
+		})
+	}
+}
+
 func TestEveryMemberIsPackedDespiteFailures(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin, root := t.TempDir(), t.TempDir()

@@ -23,10 +23,10 @@ type hookRunner struct {
 
 func (p nodePackage) hasScript(name string) bool { return p.Manifest.Str("scripts", name) != "" }
 
-// ignoresScripts returns a function that asks npm or pnpm whether hooks are turned off.
-func (p nodePackage) ignoresScripts(tool string) func(context.Context) (bool, error) {
+// ignoresScripts returns a function that asks npm or pnpm whether hooks are turned off in a folder.
+func (p nodePackage) ignoresScripts(tool, dir string) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
-		answer, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{tool, "config", "get", "ignore-scripts"}})
+		answer, err := p.sharedQuery(ctx, command{dir: dir, args: []string{tool, "config", "get", "ignore-scripts"}})
 		return answer == "true", err
 	}
 }

@@ -48,6 +48,9 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	if existing, err := b.Existing(t.Context()); err != nil || len(existing) > 0 || !strings.Contains(b.log, "limits the rate") {
 		t.Fatalf("Existing() = %v, %v after\n%s", existing, err, b.log)
 	}
+	if _, err := os.Stat(f.dir + "/repo/Cargo.lock"); err == nil {
+		t.Error("the look-up has written a lock file")
+	}
 	b.log = ""
 	if err := b.pack(); err != nil {
 		t.Fatal(err)

@@ -74,6 +74,15 @@ func (p nodePackage) scope() string {
 	return ""
 }
 
+// settingsDir returns the folder whose settings npm and Bun apply to the package. Every command that talks to the registry
+// must see the same settings as the upload, or it would ask another registry.
+func (p nodePackage) settingsDir() string {
+	if p.isMember() {
+		return p.Root
+	}
+	return p.Dir
+}
+
 // ownRegistry returns the registry that the manifest names for uploads, or "". Look-ups do not read it by themselves.
 func (p nodePackage) ownRegistry() string { return p.Manifest.Str("publishConfig", "registry") }
 
@@ -100,11 +109,12 @@ func (p nodePackage) lookUp(ctx context.Context, c command) (bool, error) {
 }
 
 // checkLogin runs a "whoami" command. Many registries lack that route, so only a clear refusal is an error.
-func (p nodePackage) checkLogin(ctx context.Context, args ...string) error {
+func (p nodePackage) checkLogin(ctx context.Context, c command) error {
 	// npm, to which pnpm 10 leaves this command, has one message for a missing token and for an answer without a name.
-	_, err := p.sharedQuery(ctx, command{dir: p.Root, args: args, env: []string{"npm_config_loglevel=http"}})
+	c.env = append(c.env, "npm_config_loglevel=http")
+	_, err := p.sharedQuery(ctx, c)
 	if failedWith(err, nodeLoggedOut) && !failedWith(err, nodeAnonymous) {
-		return noCredentials("%s has no valid token for the registry of %s: %w", args[0], p.Name, err)
+		return noCredentials("%s has no valid token for the registry of %s: %w", c.args[0], p.Name, err)
 	}
 	return ctx.Err()
 }

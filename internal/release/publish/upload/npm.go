@@ -20,20 +20,20 @@ func (n npm) check(ctx context.Context) error {
 	if err := n.refuseOwnDirectory(); err != nil {
 		return err
 	}
-	registry, err := n.registry(ctx, "npm")
+	registry, err := n.registry(ctx, "npm", n.settingsDir())
 	if err != nil {
 		return err
 	}
-	err = n.checkLogin(ctx, append([]string{"npm", "whoami"}, flag("registry", registry)...)...)
+	err = n.checkLogin(ctx, command{dir: n.settingsDir(), args: append([]string{"npm", "whoami"}, flag("registry", registry)...)})
 	if errors.Is(err, ErrCredentials) && n.hasIDToken() {
-		return n.checkTrustedPublisher(ctx, "npm", registry)
+		return n.checkTrustedPublisher(ctx, "npm", n.settingsDir(), registry)
 	}
 	return err
 }
 
 func (n npm) exists(ctx context.Context) (bool, error) {
 	args := slices.Concat([]string{"npm", "view", "--json"}, flag("registry", n.ownRegistry()), flag(n.scope()+":registry", n.ownScopeRegistry()))
-	return n.lookUp(ctx, command{dir: n.Root, args: append(args, "--", n.spec(), "version")})
+	return n.lookUp(ctx, command{dir: n.settingsDir(), args: append(args, "--", n.spec(), "version")})
 }
 
 func (n npm) hooks() hookRunner {
@@ -41,7 +41,7 @@ func (n npm) hooks() hookRunner {
 		nodePackage: n.nodePackage,
 		runScript:   []string{"npm", "run", "--if-present"},
 		runOnly:     func(name string) []string { return []string{"npm", "run", "--if-present", "--ignore-scripts", name} },
-		disabled:    n.ignoresScripts("npm"),
+		disabled:    n.ignoresScripts("npm", n.settingsDir()),
 	}
 }
 
@@ -108,14 +108,9 @@ func (n npm) selection(packed []string) selection {
 	return s
 }
 
-// upload runs in the folder whose .npmrc applies to the package. In the folder of a member, npm 10 would ignore the archive
-// and publish that folder.
+// upload must not run in the folder of a member, where npm 10 would ignore the archive and publish that folder.
 func (n npm) upload(ctx context.Context, files []string, o Options) error {
-	dir := n.Dir
-	if n.isMember() {
-		dir = n.Root
-	}
-	return n.publishOrAsk(ctx, o, command{dir: dir, args: []string{"npm", "publish", files[0]}})
+	return n.publishOrAsk(ctx, o, command{dir: n.settingsDir(), args: []string{"npm", "publish", files[0]}})
 }
 
 func (n npm) finish(ctx context.Context, o Options) error {
@@ -134,11 +129,11 @@ func (p nodePackage) ownScopeRegistry() string {
 
 // registry returns the registry to which npm or pnpm uploads the package, or "" for the tool's default. A setting for the
 // scope beats every other.
-func (p nodePackage) registry(ctx context.Context, tool string) (string, error) {
+func (p nodePackage) registry(ctx context.Context, tool, dir string) (string, error) {
 	if p.scope() == "" || p.ownScopeRegistry() != "" {
 		return cmp.Or(p.ownScopeRegistry(), p.ownRegistry()), nil
 	}
-	scoped, err := p.sharedQuery(ctx, command{dir: p.Root, args: []string{tool, "config", "get", p.scope() + ":registry"}})
+	scoped, err := p.sharedQuery(ctx, command{dir: dir, args: []string{tool, "config", "get", p.scope() + ":registry"}})
 	if scoped == "undefined" {
 		scoped = ""
 	}

@@ -11,29 +11,49 @@ type pnpm struct{ nodePackage }
 func (pnpm) tool() string { return "pnpm" }
 
 func (p pnpm) check(ctx context.Context) error {
-	registry, err := p.registry(ctx, "pnpm")
+	registry, err := p.registry(ctx, "pnpm", p.settingsDir())
 	if err != nil {
 		return err
 	}
-	err = p.checkLogin(ctx, append([]string{"pnpm", "whoami"}, flag("registry", registry)...)...)
+	err = p.checkLogin(ctx, p.registryCommand(ctx, append([]string{"whoami"}, flag("registry", registry)...)...))
 	if !errors.Is(err, ErrCredentials) || !p.hasIDToken() {
 		return err
 	}
 	// A dry run of pnpm does not try trusted publishing, so npm asks the same registry.
 	if registry == "" {
-		if registry, err = p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "config", "get", "registry"}}); err != nil {
+		// Without a location, pnpm 10 leaves this question to npm, which refuses it in the folder of a member.
+		c := command{dir: p.settingsDir(), args: []string{"pnpm", "config", "get", "registry", "--location=project"}}
+		if registry, err = p.sharedQuery(ctx, c); err != nil {
 			return err
 		}
 	}
-	return p.checkTrustedPublisher(ctx, "pnpm", registry)
+	return p.checkTrustedPublisher(ctx, "pnpm", p.Root, registry)
 }
 
+// exists names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of
+// pnpm, which decides for --registry as it does for the upload.
 func (p pnpm) exists(ctx context.Context) (bool, error) {
-	registry, err := p.registry(ctx, "pnpm")
-	if err != nil {
-		return false, err
+	args := append([]string{"view", p.spec(), "version", "--json"}, flag("registry", cmp.Or(p.ownScopeRegistry(), p.ownRegistry()))...)
+	return p.lookUp(ctx, p.registryCommand(ctx, args...))
+}
+
+// settingsDir returns the folder whose .npmrc applies to the package. Up to version 10, pnpm leaves the registry to npm,
+// which does not find the .npmrc of the workspace from a member.
+func (p pnpm) settingsDir() string {
+	if p.has(p.Dir, ".npmrc") {
+		return p.Dir
 	}
-	return p.lookUp(ctx, command{dir: p.Root, args: append([]string{"pnpm", "view", p.spec(), "version", "--json"}, flag("registry", registry)...)})
+	return p.Root
+}
+
+// registryCommand returns a call of pnpm that talks to the registry of the package.
+func (p pnpm) registryCommand(ctx context.Context, args ...string) command {
+	c := command{dir: p.settingsDir(), args: append([]string{"pnpm"}, args...)}
+	if c.dir == p.Dir && p.isMember() { // npm would ignore the .npmrc of a member, and npm 10 an archive too
+		c.args = append(c.args, "--prefix=.")
+		c.env = p.keepGlobalConfig(ctx)
+	}
+	return c
 }
 
 // hooks keeps "pnpm run" from installing the workspace first, which would run prepare once more.
@@ -45,7 +65,7 @@ func (p pnpm) hooks() hookRunner {
 		runOnly: func(name string) []string {
 			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", "--if-present", name}
 		},
-		disabled: p.ignoresScripts("pnpm"),
+		disabled: p.ignoresScripts("pnpm", p.Root),
 	}
 }
 
@@ -58,23 +78,13 @@ func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
 
 // upload turns off pnpm's checks of the branch, which fail on a detached HEAD.
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
-	args := []string{"pnpm", "publish", files[0], "--no-git-checks"}
-	// Up to version 10, pnpm hands an archive to npm, which does not find the .npmrc of the workspace from a member.
-	dir := p.Root
-	var env []string
-	if p.has(p.Dir, ".npmrc") {
-		dir = p.Dir
-		if p.isMember() { // npm would ignore that .npmrc, and npm 10 the archive too
-			args = append(args, "--prefix=.")
-			env = p.keepGlobalConfig(ctx)
-		}
-	}
+	c := p.registryCommand(ctx, "publish", files[0], "--no-git-checks")
 	// pnpm 12 does not apply every setting in the manifest of an archive.
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {
-		args = append(args, "--provenance")
+		c.args = append(c.args, "--provenance")
 	}
 	o.DistTag = cmp.Or(o.DistTag, DistTag(p.Version, o.Backport), p.Manifest.Str("publishConfig", "tag"))
-	return p.publishOrAsk(ctx, o, command{dir: dir, args: args, env: env})
+	return p.publishOrAsk(ctx, o, c)
 }
 
 // keepGlobalConfig returns the variable that names the global settings of npm, which --prefix would hide. They may choose

@@ -24,6 +24,9 @@ func (poetry) tool() string { return "poetry" }
 // poetryDefaultRepository is Poetry's name for the repository that it uses without any setting.
 const poetryDefaultRepository = "pypi"
 
+// poetryUnanswered is what Poetry logs about an index that it cannot search, before it reports success without a result.
+const poetryUnanswered = `Authorization error accessing|Unable to retrieve package listing`
+
 func poetryTokenVariable(repository string) string {
 	return "POETRY_PYPI_TOKEN_" + inVariable(cmp.Or(repository, poetryDefaultRepository))
 }
@@ -92,12 +95,17 @@ func (p poetry) exists(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer os.RemoveAll(dir)
-	table, err := p.query(ctx, command{dir: p.Dir, args: []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name}})
+	// A source of the project is searched by name. The default index shows a pre-release only for an exact requirement.
+	args := []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name, p.Name + "==" + p.Version}
+	table, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
 	for line := range strings.Lines(table) {
 		row := strings.Fields(line) // name, version, source and description
 		if len(row) >= 2 && pypi.CanonPackageName(row[0]) == pypi.CanonPackageName(p.Name) && p.isVersion(row[1]) {
 			return true, nil
 		}
+	}
+	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
+		return false, fmt.Errorf("%w; the source %q wants other credentials for reading, or has no list of its projects", ErrNoIndex, repository)
 	}
 	return false, err
 }

@@ -25,7 +25,7 @@ func (p nodePackage) hasIDToken() bool {
 // an empty package of the same name, so that it runs no hook. Only a clear refusal is an error.
 //
 // If another tool uploads, npm may be missing, too old, or set up differently. Then only the registry's own words count.
-func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, registry string) error {
+func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDir, registry string) error {
 	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"name": %q, "version": %q}`, p.Name, p.Version)})
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, registry s
 	if p.scope() != "" {
 		args = append(args, flag(p.scope()+":registry", registry)...)
 	}
-	output, _ := p.query(ctx, command{dir: p.Root, args: args, withStderr: true})
+	output, _ := p.query(ctx, command{dir: settingsDir, args: args, withStderr: true})
 	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(output) }
 
 	refused := says(npmNotTrusted) && !says(npmNoReason)

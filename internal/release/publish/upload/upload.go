@@ -20,8 +20,8 @@ var (
 	// ErrExists means that an upload failed because the index has, or once had, the version.
 	ErrExists = errors.New("the index already has this version")
 
-	// ErrNoIndex means that the settings say where to upload a package, but not where to look it up.
-	ErrNoIndex = errors.New("no index is configured for look-ups")
+	// ErrNoIndex means that the settings say where to upload a package, but do not let its package manager look it up there.
+	ErrNoIndex = errors.New("the settings allow no look-up")
 
 	// ErrCredentials matches the errors of [Batch.Check] that are about missing or invalid credentials.
 	ErrCredentials = errors.New("the credentials are missing or invalid")

@@ -178,7 +178,7 @@ func TestRealPackageManagers(t *testing.T) {
 				http.Error(w, "{}", http.StatusUnauthorized)
 				return true
 			})
-			if l := b.LookUp(t.Context())[0]; l.Err == nil && tool != "poetry" { // Poetry takes it for an empty index
+			if l := b.LookUp(t.Context())[0]; l.Err == nil {
 				t.Errorf("after status 401, LookUp() = %+v", l)
 			}
 		})

@@ -2,7 +2,9 @@ package upload
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path"
@@ -28,23 +30,72 @@ func (y yarn) check(ctx context.Context) error {
 		return nil // "yarn npm whoami" can neither ask that registry nor use trusted publishing
 	}
 	args := append([]string{"yarn", "npm", "whoami", "--publish"}, flag("scope", strings.TrimPrefix(y.scope(), "@"))...)
-	return y.checkLogin(ctx, args...)
+	return y.checkLogin(ctx, command{dir: y.settingsDir(), args: args})
 }
 
-// exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads.
+// settingsDir returns the highest folder that has the same settings as the package, so that packages can share a query.
+// Yarn reads the .yarnrc.yml of the current folder and of all folders above it.
+func (y yarn) settingsDir() string {
+	for dir := y.Dir; dir != y.Root && dir != "."; dir = path.Dir(dir) {
+		if y.has(dir, ".yarnrc.yml") {
+			return dir
+		}
+	}
+	return y.Root
+}
+
+// setting decodes a setting into value, which stays as it is if the setting is empty.
+func (y yarn) setting(ctx context.Context, name string, value any) error {
+	output, err := y.sharedQuery(ctx, command{dir: y.settingsDir(), args: []string{"yarn", "config", "get", name, "--json"}})
+	if err != nil || output == "undefined" {
+		return err
+	}
+	if err := json.Unmarshal([]byte(output), value); err != nil {
+		return fmt.Errorf("reading Yarn's setting %s: %w", name, err)
+	}
+	return nil
+}
+
+// A yarnScope is an entry of the setting npmScopes.
+type yarnScope struct {
+	Downloads string `json:"npmRegistryServer"`
+	Uploads   string `json:"npmPublishRegistry"`
+}
+
+// uploadRegistry returns the registry that "yarn npm publish" chooses, which ignores the scope's registry for downloads.
+func (y yarn) uploadRegistry(ctx context.Context, scope yarnScope) (string, error) {
+	registry := cmp.Or(y.ownRegistry(), scope.Uploads)
+	for _, name := range []string{"npmPublishRegistry", "npmRegistryServer"} {
+		if registry != "" {
+			break
+		}
+		if err := y.setting(ctx, name, &registry); err != nil {
+			return "", err
+		}
+	}
+	return strings.TrimSuffix(registry, "/"), nil
+}
+
+// exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads. A variable overrides
+// the general setting for downloads, but nothing overrides that of a scope.
 func (y yarn) exists(ctx context.Context) (bool, error) {
-	registry := y.ownRegistry()
-	if registry == "" {
-		var err error
-		if registry, err = y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "config", "get", "npmPublishRegistry"}}); err != nil {
+	var scopes map[string]yarnScope
+	name := strings.TrimPrefix(y.scope(), "@")
+	if name != "" {
+		if err := y.setting(ctx, "npmScopes", &scopes); err != nil {
 			return false, err
 		}
 	}
-	c := command{dir: y.Root, args: []string{"yarn", "npm", "info", y.spec(), "--json", "--fields", "versions"}}
-	if strings.Contains(registry, "://") {
-		c.env = []string{"YARN_NPM_REGISTRY_SERVER=" + registry}
+	scope, hasSettings := scopes[name]
+	registry, err := y.uploadRegistry(ctx, scope)
+	if err != nil {
+		return false, err
 	}
-	return y.lookUp(ctx, c)
+	if hasSettings && strings.TrimSuffix(scope.Downloads, "/") != registry {
+		return false, fmt.Errorf("%w; Yarn can only ask npmScopes.%s.npmRegistryServer, which is not the registry for uploads", ErrNoIndex, name)
+	}
+	args := []string{"yarn", "npm", "info", y.spec(), "--json", "--fields", "versions"}
+	return y.lookUp(ctx, command{dir: y.settingsDir(), args: args, env: []string{"YARN_NPM_REGISTRY_SERVER=" + registry}})
 }
 
 func (y yarn) pack(ctx context.Context, dir string, o packing) error {
