@@ -118,23 +118,19 @@ func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, r *plan.Release, re
 // distTagEnv returns the variable that keeps "npm publish" in a command from moving "latest" to a pre-release or a backport.
 // It returns none if the npm packages need different dist-tags, or if the user has chosen one.
 func (p *publishJob) distTagEnv(releases []*plan.Release) []string {
+	belowWithdrawn := slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn)
 	var tags []string
 	for _, r := range releases {
 		if r.Base.Ecosystem == workspace.NPM && !r.Private {
-			tags = append(tags, upload.DistTag(r.NewVersion, r.Backport))
+			o := upload.Options{Backport: r.Backport, BelowWithdrawn: belowWithdrawn}
+			tags = append(tags, o.DistTagOf(r.NewVersion, ""))
 		}
 	}
-	chosen := p.Getenv("npm_config_tag") != "" || p.Getenv("NPM_CONFIG_TAG") != ""
-	if tags = slices.Compact(tags); chosen || len(tags) != 1 {
+	tags = slices.Compact(tags)
+	if len(tags) != 1 || upload.ChosenDistTag(p.Getenv) != "" {
 		return nil
 	}
-	switch {
-	case tags[0] != "":
-		return []string{"npm_config_tag=" + tags[0]}
-	case slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn): // npm would refuse to move "latest" by itself
-		return []string{"npm_config_tag=" + upload.LatestTag}
-	}
-	return nil
+	return upload.DistTagEnv(tags[0])
 }
 
 // checkNPMCommand returns an error if the command is "npm publish" and would upload a package that nobody can install. If

@@ -79,7 +79,8 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 	}
 }
 
-// TestCallsOfNPM checks where npm uploads an archive, and with which access. npm 10 ignores an archive in the folder of a member.
+// TestCallsOfNPM checks where npm uploads an archive, and with which access and dist-tag. npm 10 ignores an archive in
+// the folder of a member.
 func TestCallsOfNPM(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin := t.TempDir()
@@ -93,11 +94,14 @@ esac
 	writeFile(t, bin, "pnpm", tool)
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 	const members, lerna = `{"private": true, "workspaces": ["a"]}`, `{"packages": ["a"]}`
-	for _, c := range []struct{ file, text, access, want string }{
-		{"package.json", members, "", "repo --access=public"},
-		{"package.json", members, "restricted", "repo --access=restricted"},
-		{"lerna.json", lerna, "", "a --access=public"}, // npm reads the .npmrc of this folder
-		{"package.json", `{"private": true, "workspaces": ["a"], "packageManager": "pnpm@10.0.0"}`, "", "a --no-git-checks --prefix=. --access=public"},
+	for _, c := range []struct{ file, text, variable, want string }{
+		{"package.json", members, "npm_config_access=", "repo --tag=latest --access=public"},
+		{"package.json", members, "npm_config_access=restricted", "repo --tag=latest --access=restricted"},
+		{"lerna.json", lerna, "npm_config_tag=edge", "a --tag=edge --access=public"}, // npm reads the .npmrc of this folder
+		{
+			"package.json", `{"private": true, "workspaces": ["a"], "packageManager": "pnpm@10.0.0"}`, "NPM_CONFIG_TAG=edge",
+			"a --no-git-checks --prefix=. --tag=edge --access=public",
+		},
 	} {
 		root, calls := filepath.Join(t.TempDir(), "repo"), filepath.Join(t.TempDir(), "calls")
 		writeFile(t, root, "package.json", `{"private": true}`)
@@ -105,12 +109,12 @@ esac
 		writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
 		writeFile(t, root, "a/.npmrc", "")
 		writeFile(t, root, ".changeset/config.json", `{"access": "public"}`)
-		environ := []string{"CALLS=" + calls, "npm_config_access=" + c.access, "PATH=" + os.Getenv("PATH")}
+		environ := []string{"CALLS=" + calls, c.variable, "PATH=" + os.Getenv("PATH")}
 		b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
 		if err := b.pack(); err != nil {
 			t.Fatal(err)
 		}
-		err := b.upload(upload.Options{})
+		err := b.upload(upload.Options{BelowWithdrawn: true})
 		if got, _ := os.ReadFile(calls); err != nil || string(got) != c.want+"\n" {
 			t.Errorf("%+v: got %q, %v", c, got, err)
 		}

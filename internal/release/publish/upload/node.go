@@ -166,10 +166,14 @@ func (p nodePackage) mayBecomePrivate() bool {
 	return p.isNew.Load() && p.scope() != "" && !hasAccess
 }
 
+// distTag prefers the choice of the manifest to that of the environment, as npm does.
+func (p nodePackage) distTag(o Options) string {
+	return o.DistTagOf(p.Version, cmp.Or(p.Manifest.Str("publishConfig", "tag"), ChosenDistTag(p.getenv)))
+}
+
 // publishFlags returns the flags that all four package managers take for an upload.
 func (p nodePackage) publishFlags(o Options) []string {
-	o.BelowWithdrawn = o.BelowWithdrawn && p.Manifest.Str("publishConfig", "tag") == "" // the manifest's choice stays
-	return append(flag("tag", o.distTag(p.Version)), flag("access", p.access())...)
+	return append(flag("tag", p.distTag(o)), flag("access", p.access())...)
 }
 
 // publishOrAsk uploads with npm or pnpm, which fail at once if they cannot ask for a second factor. So only an upload that

@@ -83,7 +83,6 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 	if p.Manifest.Str("publishConfig", "provenance") == "true" {
 		c.args = append(c.args, "--provenance")
 	}
-	o.DistTag = cmp.Or(o.DistTag, DistTag(p.Version, o.Backport), p.Manifest.Str("publishConfig", "tag"))
 	return p.publishOrAsk(ctx, o, c)
 }
 

@@ -27,20 +27,27 @@ type Options struct {
 	Run func(ctx context.Context, cmd *exec.Cmd) error
 }
 
-func (o Options) distTag(version string) string {
-	tag := cmp.Or(o.DistTag, DistTag(version, o.Backport))
+// DistTagOf returns the npm dist-tag of an upload, or "" to leave it to the package manager. The dist-tag that the user has
+// chosen, if any, replaces only "latest", so that no setting can make a pre-release or a backport the default version.
+func (o Options) DistTagOf(version, chosen string) string {
+	tag := cmp.Or(o.DistTag, DistTag(version, o.Backport), chosen)
 	if tag == "" && o.BelowWithdrawn {
 		return LatestTag
 	}
 	return tag
 }
 
-// distTagEnv returns the variable that gives the dist-tag to a script, which may call "npm publish".
-func (o Options) distTagEnv(version string) []string {
-	if tag := o.distTag(version); tag != "" {
-		return []string{"npm_config_tag=" + tag}
+// ChosenDistTag returns the dist-tag that the environment gives to npm, or "".
+func ChosenDistTag(getenv func(string) string) string {
+	return cmp.Or(getenv("npm_config_tag"), getenv("NPM_CONFIG_TAG"))
+}
+
+// DistTagEnv returns the variable that gives a dist-tag to a script, which may call "npm publish".
+func DistTagEnv(tag string) []string {
+	if tag == "" {
+		return nil
 	}
-	return nil
+	return []string{"npm_config_tag=" + tag}
 }
 
 // A fileLister is a [manager] whose index can list a version and still lack some of its files.
@@ -165,7 +172,8 @@ func (a *artifact) isListed(ctx context.Context, files []string) (bool, error) {
 }
 
 func (b *Batch) runScript(ctx context.Context, p *Package, o Options) error {
-	script := command{dir: p.Dir, args: shell(p.Script), env: o.distTagEnv(p.Version)}
+	tag := o.DistTagOf(p.Version, ChosenDistTag(b.checkout.getenv))
+	script := command{dir: p.Dir, args: shell(p.Script), env: DistTagEnv(tag)}
 	if err := b.checkout.run(ctx, o.Run, script); err != nil {
 		return fmt.Errorf("uploading %s: %w", p, err)
 	}
