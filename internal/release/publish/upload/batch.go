@@ -134,23 +134,29 @@ func (b *Batch) Check(ctx context.Context) error {
 // Existing returns the packages whose version is already in an index. It warns about those that are new to their index
 // and may become private there.
 func (b *Batch) Existing(ctx context.Context) ([]*Package, error) {
-	found := make([]*Package, len(b.Packages))
-	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
-		switch exists, err := b.existsPatiently(ctx, a); {
-		case errors.Is(err, ErrNoIndex):
-			b.logf("cannot tell whether %s is already published: %v", a.pkg, err)
-		case err != nil:
+	listings, err := b.lookUp(ctx, func(a *artifact, err error) error {
+		if !errors.Is(err, ErrNoIndex) {
 			return fmt.Errorf("asking the index for %s: %w", a.pkg, err)
-		case exists:
-			found[i] = a.pkg
 		}
+		b.logf("cannot tell whether %s is already published: %v", a.pkg, err)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range b.artifacts() {
 		if p, ok := a.manager.(interface{ mayBecomePrivate() bool }); ok && p.mayBecomePrivate() {
 			b.logf("%s is new and has a scope, so the index may make it private or refuse it. "+
 				`Set publishConfig.access in %s to "public" or "restricted"`, a.Name, a.Manifest.File.Path)
 		}
-		return nil
-	})
-	return slices.DeleteFunc(found, func(p *Package) bool { return p == nil }), err
+	}
+	var existing []*Package
+	for _, l := range listings {
+		if l.found {
+			existing = append(existing, l.Package)
+		}
+	}
+	return existing, nil
 }
 
 // A Listing is what the indexes say about the version of a package.
@@ -158,22 +164,34 @@ type Listing struct {
 	Package *Package
 	Missing bool  // an index lacks it
 	Err     error // why an index cannot be asked; Missing is then false
+
+	found bool // an index has it; a package in several ecosystems can be both found and missing
 }
 
 // LookUp returns a listing for each package of the batch. That of a package with a script says nothing.
 func (b *Batch) LookUp(ctx context.Context) []Listing {
+	listings, _ := b.lookUp(ctx, func(*artifact, error) error { return nil }) // the listings have the errors
+	return listings
+}
+
+// lookUp asks the indexes in parallel. It calls failed for each look-up that fails, and stops if that returns an error.
+func (b *Batch) lookUp(ctx context.Context, failed func(*artifact, error) error) ([]Listing, error) {
 	listings := make([]Listing, len(b.Packages))
 	for i, p := range b.Packages {
 		listings[i].Package = p
 	}
-	b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
+	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
 		exists, err := b.existsPatiently(ctx, a)
 		l := &listings[i]
 		l.Err = cmp.Or(l.Err, err)
 		l.Missing = l.Err == nil && (l.Missing || !exists)
+		l.found = l.found || exists
+		if err != nil {
+			return failed(a, err)
+		}
 		return nil
 	})
-	return listings
+	return listings, err
 }
 
 // eachArtifact visits the packages in parallel, until the first error. The index is that of the package.
