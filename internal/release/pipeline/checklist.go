@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/publish/forge"
@@ -41,6 +42,9 @@ func (v values) repositorySteps(file string) Section {
 	}
 	for _, dir := range v.unpinned {
 		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies.", path.Join(dir, "package.json"))
+	}
+	if v.Publish.Upload && v.scripted != nil {
+		s.add("%s has upload commands for %s.\nAdd the secrets and the other tools that they need to %s.", config.FileName, phrase.List(v.scripted), file)
 	}
 	if v.Publish.Build == config.Off {
 		s.add("%s says that an earlier step builds the packages, so add that step to %s.", config.FileName, file)

@@ -7,49 +7,107 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
-// A setup is what a job needs before it can upload the packages of a checkout.
+// A setup is what a job needs before it can build and upload the packages of a checkout.
 type setup struct {
 	Ecosystems map[string]bool
 	Images     []string // one container image for each ecosystem
 	Commands   []string // log in, and install the package managers and the dependencies
-	Builds     []string // tesd runs them, so that they see the commit that is released and its versions
 
 	root     string
+	checkout *upload.Checkout
 	logins   []login
-	firstNPM workspace.Artifact // the first npm package
+	firstNPM workspace.Artifact // the first npm package that tesd uploads
 	unpinned []string           // the folders of pnpm workspaces that name no version of pnpm
+	scripted []string           // the IDs of the packages that have an upload command
 }
 
 func newSetup(pr *plan.Project) *setup {
-	s := &setup{Ecosystems: make(map[string]bool), root: pr.Workspace.Root()}
-	checkout := upload.Open(s.root, nil)
+	root := pr.Workspace.Root()
+	s := &setup{Ecosystems: make(map[string]bool), root: root, checkout: upload.Open(root, nil)}
 	var npmLogins []string
 	for _, p := range pr.Packages {
-		if p.Excluded || pr.Config.Packages[p.ID].Upload != "" {
+		if isUploadOff(pr, p) {
 			continue
 		}
 		if p.Ecosystem == workspace.Go {
 			s.use(workspace.Go, "golang:1")
 		}
+		for _, a := range uploadedManifests(pr, p) {
+			s.install(a)
+		}
+		if hasUploadCommand(pr, p) { // only its author knows which credentials it reads
+			s.scripted = append(s.scripted, p.ID)
+			continue
+		}
 		for _, a := range p.Artifacts(p.Version) {
-			tool := checkout.Tool(a)
-			s.add(a, tool, checkout.TokenVariable(a))
-			if a.Ecosystem == workspace.NPM && tool != "yarn" {
+			s.addLogin(a)
+			if a.Ecosystem == workspace.NPM && s.checkout.Tool(a) != "yarn" {
 				npmLogins = appendNew(npmLogins, s.npmLogin(a))
 			}
 		}
+	}
+	hasBuild := pr.Config.Publish.Build != "" && pr.Config.Publish.Build != config.Off
+	if hasBuild || pr.Config.Prepares() {
+		s.installRoot(pr)
 	}
 	s.Commands = append(npmLogins, s.Commands...)
 	return s
 }
 
-// BuildScript returns the shell command that runs the build scripts of a project, or "" if it has none.
-func BuildScript(pr *plan.Project) string { return newSetup(pr).BuildScript() }
+func isUploadOff(pr *plan.Project, p *plan.Package) bool {
+	return p.Excluded || pr.Config.Packages[p.ID].Upload == config.Off
+}
+
+func hasUploadCommand(pr *plan.Project, p *plan.Package) bool {
+	return !isUploadOff(pr, p) && pr.Config.Packages[p.ID].Upload != ""
+}
+
+// uploadedManifests returns what tesd or a command uploads for a package. A command also runs for a private package.
+func uploadedManifests(pr *plan.Project, p *plan.Package) []workspace.Artifact {
+	switch {
+	case isUploadOff(pr, p):
+		return nil
+	case hasUploadCommand(pr, p):
+		return p.Manifests()
+	}
+	return p.Artifacts(p.Version)
+}
+
+// BuildScript returns the shell command that runs the build scripts of the npm workspaces with uploads, or "" if they have none.
+func BuildScript(pr *plan.Project) string {
+	root := pr.Workspace.Root()
+	checkout := upload.Open(root, nil)
+	var builds []string
+	for _, p := range pr.Packages {
+		for _, a := range uploadedManifests(pr, p) {
+			if a.Ecosystem == workspace.NPM && readPackageJSON(root, a.Root).Str("scripts", "build") != "" {
+				builds = appendNew(builds, inFolder(a.Root, checkout.Tool(a)+" run build"))
+			}
+		}
+	}
+	return strings.Join(builds, " && ")
+}
+
+// readPackageJSON returns the manifest in a folder of a checkout, or nil if it is missing or invalid.
+func readPackageJSON(root, dir string) *manifest.Value {
+	const base = "package.json"
+	raw, err := os.ReadFile(filepath.Join(root, dir, base))
+	if err != nil {
+		return nil
+	}
+	f, err := manifest.Decode(base, raw)
+	if err != nil || f.Parse() != nil {
+		return nil
+	}
+	return f.Root
+}
 
 func appendNew[T comparable](list []T, item T) []T {
 	if slices.Contains(list, item) {
@@ -93,37 +151,53 @@ func inFolder(dir, command string) string {
 	return "(cd " + shellQuote(dir) + " && " + command + ")"
 }
 
-// BuildScript returns the builds as one shell command.
-func (s *setup) BuildScript() string { return strings.Join(s.Builds, " && ") }
-
 func (s *setup) read(dir, base string) string {
 	text, _ := os.ReadFile(filepath.Join(s.root, dir, base))
 	return string(text)
 }
 
-func (s *setup) add(a workspace.Artifact, tool, tokenVariable string) {
-	switch tool {
-	case "cargo":
+// installRoot installs the workspaces at the root, where the build and prepare run, even if nothing of them is uploaded.
+func (s *setup) installRoot(pr *plan.Project) {
+	for _, p := range pr.Packages {
+		for _, a := range p.Manifests() {
+			if a.Root == "." {
+				s.install(a)
+			}
+		}
+	}
+}
+
+// install adds the package manager of an artifact, and for npm the dependencies of its workspace.
+func (s *setup) install(a workspace.Artifact) {
+	switch tool := s.checkout.Tool(a); a.Ecosystem {
+	case workspace.Cargo:
 		s.use(a.Ecosystem, "rust:1")
-	case "uv", "poetry":
+	case workspace.Python:
 		s.use(a.Ecosystem, "python:3")
 		s.run(".", "pip install "+tool)
 	default:
 		s.use(a.Ecosystem, "node:24")
-		s.addNode(a.Root, tool)
+		s.installNode(a.Root, tool)
+	}
+}
+
+// addLogin notes the secret with which tesd uploads an artifact.
+func (s *setup) addLogin(a workspace.Artifact) {
+	l := login{tool: s.checkout.Tool(a), ecosystem: a.Ecosystem, secret: s.checkout.TokenVariable(a)}
+	if a.Ecosystem == workspace.NPM {
 		if s.firstNPM.Name == "" {
 			s.firstNPM = a
 		}
-		tokenVariable = "NPM_TOKEN"
-		if tool == "yarn" {
-			tokenVariable = "YARN_NPM_AUTH_TOKEN"
+		l.secret = "NPM_TOKEN"
+		if l.tool == "yarn" {
+			l.secret = "YARN_NPM_AUTH_TOKEN"
 		}
 	}
-	s.logins = appendNew(s.logins, login{tool, a.Ecosystem, tokenVariable})
+	s.logins = appendNew(s.logins, l)
 }
 
-// addNode installs the dependencies of a workspace without changing its files, and notes its build script.
-func (s *setup) addNode(root, tool string) {
+// installNode installs the dependencies of a workspace without changing its files.
+func (s *setup) installNode(root, tool string) {
 	switch {
 	case tool == "yarn":
 		s.run(".", "corepack enable")
@@ -135,19 +209,25 @@ func (s *setup) addNode(root, tool string) {
 		s.run(root, "npm ci")
 	case s.read(root, "yarn.lock") != "":
 		s.run(root, "npx --yes yarn@1 install --frozen-lockfile")
-	case regexp.MustCompile(`"(workspaces|\w*[dD]ependencies)"`).MatchString(s.read(root, "package.json")):
+	case needsInstallation(readPackageJSON(s.root, root)):
 		s.run(root, "npm install --no-package-lock")
 	}
-	if regexp.MustCompile(`"build"\s*:\s*"`).MatchString(s.read(root, "package.json")) {
-		s.Builds = appendNew(s.Builds, inFolder(root, tool+" run build"))
-	}
+}
+
+func needsInstallation(packageJSON *manifest.Value) bool {
+	fields := []string{"workspaces", "dependencies", "devDependencies", "peerDependencies", "optionalDependencies"}
+	return slices.ContainsFunc(fields, func(field string) bool { return packageJSON.Get(field) != nil })
 }
 
 // versionSuffix returns "@MAJOR" for a pnpm that writes the format of a workspace's lock file, because the latest
 // pnpm refuses some dependencies that earlier ones accept. It returns "" if the field packageManager exists, since pnpm
 // then switches to that version by itself.
 func (s *setup) versionSuffix(root, tool string) string {
-	if tool != "pnpm" || strings.Contains(s.read(root, "package.json"), `"packageManager"`) {
+	if tool != "pnpm" {
+		return ""
+	}
+	packageJSON := readPackageJSON(s.root, root)
+	if packageJSON.Get("packageManager") != nil || packageJSON.Get("devEngines", "packageManager") != nil {
 		return ""
 	}
 	s.unpinned = appendNew(s.unpinned, root)

@@ -25,16 +25,33 @@ func (p *Package) Artifacts(version string) (artifacts []Artifact) {
 		return nil
 	}
 	for _, m := range p.members {
-		if m.ecosystem == nil || m.ecosystem == (golang{}) || m.private {
+		if !m.hasPackageManager() || m.private {
 			continue
 		}
 		spelled, err := m.spell(version)
 		if err != nil {
 			continue // [Workspace.Edit] refuses the version
 		}
-		artifacts = append(artifacts, Artifact{m.ecosystem.String(), m.name, spelled, m.dir, m.root, m.at.File.Root})
+		artifacts = append(artifacts, m.artifact(spelled))
 	}
 	return artifacts
+}
+
+// Manifests is like [Package.Artifacts], but includes what is private, and leaves the versions empty. It tells which package
+// managers build the package.
+func (p *Package) Manifests() (artifacts []Artifact) {
+	for _, m := range p.members {
+		if m.hasPackageManager() {
+			artifacts = append(artifacts, m.artifact(""))
+		}
+	}
+	return artifacts
+}
+
+func (m *member) hasPackageManager() bool { return m.ecosystem != nil && m.ecosystem != (golang{}) }
+
+func (m *member) artifact(version string) Artifact {
+	return Artifact{m.ecosystem.String(), m.name, version, m.dir, m.root, m.at.File.Root}
 }
 
 // KeepsPlaceholder reports whether a manifest of the package has a version that tesd never changes.
