@@ -3,6 +3,7 @@ package indextest
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -33,11 +34,23 @@ func SharedNPM(t testing.TB) func(testing.TB) *Index {
 	testenv.Need(t, "verdaccio")
 	backend := &url.URL{Scheme: "http", Host: startVerdaccio(t)}
 	token := addUser(t, backend.String())
-	return func(t testing.TB) *Index { return npmIndex(t, backend, token) }
+	return func(t testing.TB) *Index { return npmIndex(t, token, httputil.NewSingleHostReverseProxy(backend)) }
 }
 
-func npmIndex(t testing.TB, backend *url.URL, token string) *Index {
-	x := serve(t, httputil.NewSingleHostReverseProxy(backend))
+// EmptyNPM starts an npm registry that accepts every upload and keeps none. It needs no verdaccio.
+func EmptyNPM(t testing.TB) *Index {
+	return npmIndex(t, "npm-token-of-the-test", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		w.Header().Set("Content-Type", "application/json")
+		if r.Method != http.MethodPut {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		io.WriteString(w, "{}")
+	}))
+}
+
+func npmIndex(t testing.TB, token string, registry http.Handler) *Index {
+	x := serve(t, registry)
 	npmrc := fmt.Sprintf("registry=%s/\nupdate-notifier=false\naudit=false\nfund=false\n", x.URL)
 	yarnrc := fmt.Sprintf("npmRegistryServer: %s\nunsafeHttpWhitelist: [127.0.0.1]\nenableTelemetry: false\nnodeLinker: node-modules\n", x.URL) +
 		"networkSettings: {127.0.0.1: {httpProxy: ''}}\n"

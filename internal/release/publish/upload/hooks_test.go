@@ -18,7 +18,6 @@ import (
 func TestHooks(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
-	index := indextest.NPM(t)
 	for tool, c := range map[string]struct{ lockFile, dir, publish string }{
 		"npm":  {"package-lock.json", "member", "npm publish"},
 		"pnpm": {"pnpm-workspace.yaml", ".", "pnpm publish --no-git-checks"},
@@ -28,7 +27,7 @@ func TestHooks(t *testing.T) {
 		t.Run(tool, func(t *testing.T) {
 			t.Parallel()
 			testenv.Need(t, tool)
-			f := &fixture{T: t, dir: t.TempDir(), index: index}
+			f := &fixture{T: t, dir: t.TempDir(), index: indextest.EmptyNPM(t)}
 			repo, log := filepath.Join(f.dir, "repo"), filepath.Join(f.dir, "log")
 			scripts := make(map[string]string)
 			for hook := range strings.FieldsSeq("prepublish prepublishOnly prepack prepare postpack publish postpublish") {
@@ -58,7 +57,7 @@ func TestHooks(t *testing.T) {
 
 			release := func(version string) {
 				setVersion(version)
-				b := f.batch(index.Environ, artifactsOf(t, repo)...)
+				b := f.batch(f.index.Environ, artifactsOf(t, repo)...)
 				if err := b.pack(); err != nil {
 					t.Fatal(err)
 				}

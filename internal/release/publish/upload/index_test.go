@@ -135,7 +135,7 @@ func TestOldCargoUploadsWithoutInspection(t *testing.T) {
 func TestLoginOfNPM(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
-	f := newFixture(t, "npm", indextest.NPM(t))
+	f := newFixture(t, "npm", indextest.EmptyNPM(t))
 	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		isExchange := strings.Contains(r.URL.Path, "/oidc/token/exchange/")
 		switch {

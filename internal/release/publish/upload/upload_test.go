@@ -85,8 +85,9 @@ func packagesOf(artifacts []workspace.Artifact) (packages []*upload.Package) {
 // A batch is an [upload.Batch] whose commands get no other environment than environ.
 type batch struct {
 	*upload.Batch
-	t       *testing.T
-	environ []string
+	t        *testing.T
+	checkout *upload.Checkout
+	environ  []string
 
 	archives []upload.Archive // set by pack
 
@@ -98,17 +99,22 @@ func newBatch(t *testing.T, root string, environ []string, packages []*upload.Pa
 	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
 		t.Fatalf("git init: %v\n%s", err, output)
 	}
-	b := &batch{t: t, environ: environ}
+	b := &batch{t: t, checkout: upload.Open(root, environ), environ: environ}
+	b.open(packages)
+	return b
+}
+
+// open replaces the packages. The checkout still knows the settings, for which it has had to start the package manager.
+func (b *batch) open(packages []*upload.Package) {
 	var err error
-	b.Batch, err = upload.Open(root, environ).NewBatch(packages, 0, func(format string, args ...any) {
+	b.Batch, err = b.checkout.NewBatch(packages, 0, func(format string, args ...any) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.log += fmt.Sprintf(format+"\n", args...)
 	})
 	if err != nil {
-		t.Fatal(err)
+		b.t.Fatal(err)
 	}
-	return b
 }
 
 func (b *batch) run(_ context.Context, cmd *exec.Cmd) error {
@@ -139,10 +145,11 @@ func (b *batch) wantMissing(want bool) {
 	}
 }
 
-// TestRealPackageManagers checks that tesd understands the answers of each package manager. TestUploadWithRealTools in
-// cmd/tesd installs what they upload.
+// TestRealPackageManagers checks that tesd understands the answers of each package manager that an ordinary release does not
+// get. TestUploadWithRealTools in cmd/tesd has those that it gets: a valid login, and a package that is new to the index.
 func TestRealPackageManagers(t *testing.T) {
 	testenv.SkipUnlessLong(t)
+	t.Parallel()
 	npm := indextest.SharedNPM(t)
 	for tool, start := range map[string]func(testing.TB) *indextest.Index{
 		"npm": npm, "pnpm": npm, "yarn": npm, "bun": npm,
@@ -154,12 +161,12 @@ func TestRealPackageManagers(t *testing.T) {
 			if err := f.batch(f.index.LoggedOut, f.artifacts[0]).Check(t.Context()); !errors.Is(err, upload.ErrCredentials) {
 				t.Errorf("without a token, Check gives %v", err)
 			}
-			b := f.batch(f.index.Environ, f.artifacts...)
-			if got := b.Packages[0].Method(); got != tool {
-				t.Fatalf("the packages are uploaded with %s", got)
+			artifact := f.artifacts[len(f.artifacts)-1] // its name has a scope, or needs to be normalized
+			if tool == "cargo" {
+				artifact = f.artifacts[0] // the other crate needs this one in the index
 			}
-			b.wantMissing(true)
-			if err := errors.Join(b.Check(t.Context()), b.pack()); err != nil {
+			b := f.batch(f.index.Environ, artifact)
+			if err := b.pack(); err != nil {
 				t.Fatal(err)
 			}
 			if err := b.upload(upload.Options{}); err != nil {
@@ -170,9 +177,8 @@ func TestRealPackageManagers(t *testing.T) {
 				t.Errorf("the second upload gives %v", err)
 			}
 
-			next := f.artifacts[0]
-			next.Version = "1.0.1"
-			b = f.batch(f.index.Environ, next)
+			artifact.Version = "1.0.1"
+			b.open(packagesOf([]workspace.Artifact{artifact}))
 			b.wantMissing(true)
 			f.index.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 				http.Error(w, "{}", http.StatusUnauthorized)
@@ -195,6 +201,8 @@ func TestCargoIndexThatIsDown(t *testing.T) {
 }
 
 func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
 	f := newFixture(t, "uv", indextest.Python(t))
 	b := f.batch(f.index.Environ, f.artifacts[0])
 	var uploads atomic.Int32
