@@ -28,6 +28,12 @@ func TestScopes(t *testing.T) {
 		{name: "prefix", settings: `commits: {prefix: 'T-\d+'}`, history: since("v1.0.0", "a/x|T-12 feat: x"), want: "v1.1.0"},
 		{name: "Release-As", history: since("v1.0.0", "a/x|chore: x\n\nRelease-As: 3.0.0"), want: "v3.0.0"},
 		{name: "Release-As too low", history: since("v1.0.0", "a/x|fix: x\n\nRelease-As: 0.9.0"), want: "v1.0.1", warning: `ignoring "Release-As: 0.9.0"`},
+		{name: "newest Release-As", history: since("v1.0.0", "a/x|chore: x\n\nRelease-As: 3.0.0", "a/x|chore: y\n\nRelease-As: 2.0.0"), want: "v2.0.0"},
+		{
+			name: "Release-As without a version", history: since("v1.0.0", "a/x|chore: x\n\nRelease-As: 2.0.0", "a/x|chore: y\n\nRelease-As: soon"),
+			want: "v2.0.0", warning: `ignoring "Release-As: soon"`,
+		},
+		{name: "patch-types", settings: "patch-types: [docs]", history: since("v1.0.0", "a/x|docs: x"), want: "v1.0.1"},
 		{name: "argument wins", history: since("v1.0.0", "a/x|feat!: x"), args: []string{"patch"}, want: "v1.0.1"},
 		{name: "exact argument", history: since("v1.0.0"), args: []string{"a=1.5.0"}, want: "v1.5.0"},
 		{name: "argument too low", history: since("v1.0.0"), args: []string{"a=0.5.0"}, err: "already released 1.0.0"},
@@ -42,6 +48,46 @@ func TestScopes(t *testing.T) {
 			name: "commits beside changesets", settings: "intents: commits", files: map[string]string{".changeset/x.md": "---\na: minor\n---\nNew.\n"},
 			history: since("v1.0.0", "a/x|fix: x"), want: "v1.0.1",
 		},
+	})
+}
+
+func TestRepeatedSquashes(t *testing.T) {
+	const (
+		first  = "a/x|Develop (#1)\n\n* feat: one\n\n* test: two"
+		second = "a/x|Develop (#2)\n\n* feat: one\n\n* test: two\n\n* fix: three"
+		revert = "a/x|Revert \"Develop (#1)\"\n\nThis reverts commit 1111111."
+	)
+	run(t, []scenario{
+		{name: "old titles do not count", packages: []string{"a 1.1.0"}, history: since("v1.0.0", first, "tag v1.1.0", second), want: "v1.1.1"},
+		{name: "reverted titles count again", history: since("v1.0.0", first, revert, second), want: "v1.1.0"},
+	})
+}
+
+func TestSettingsOfChangesets(t *testing.T) {
+	packages := []string{"core 1.0.0", "app 1.0.0 needs:core:^1.0.0", "icons 0.3.0"}
+	released := since("core@1.0.0 app@1.0.0 icons@0.3.0")
+	with := func(settings string) map[string]string {
+		return map[string]string{
+			".changeset/config.json": settings,
+			".changeset/x.md":        "---\nicons: minor\n---\nArrows.\n",
+			"site/package.json":      `{"name": "site", "version": "0.0.1", "private": true, "dependencies": {"icons": "workspace:*"}}`,
+		}
+	}
+	run(t, []scenario{
+		{name: "none", files: with("{}"), packages: packages, history: released, want: "icons@0.4.0 (site@0.0.2)"},
+		{
+			name: "fixed, without private packages", files: with(`{"privatePackages": false, "fixed": [["{icons,app}"]], "other": 1}`),
+			packages: packages, history: released, want: "app@1.1.0 icons@1.1.0",
+		},
+		{
+			name: "linked, and the rest ignored", files: with(`{"ignore": ["!(icons|app)"], "linked": [["icons", "app"]]}`),
+			packages: packages, history: released, want: "icons@1.1.0",
+		},
+		{
+			name: "dependents always", files: with(`{"___experimentalUnsafeOptions_WILL_CHANGE_IN_PATCH": {"updateInternalDependents": "always"}}`),
+			packages: packages, history: released, args: []string{"core=patch"}, want: "core@1.0.1 app@1.0.1",
+		},
+		{name: "wrong type", files: with("{\n" + `"fixed": ["core"]}`), packages: packages, history: released, err: "config.json:2: "},
 	})
 }
 
@@ -76,6 +122,7 @@ func TestGroups(t *testing.T) {
 		{name: "highest scope", settings: "groups: [[a, b]]", packages: packages, history: since(tags, "a/x|fix: x", "b/x|feat: y"), want: "a@1.3.0 b@1.3.0"},
 		{name: "overlap", settings: "groups: [[a, b], [b, c]]", packages: packages, history: fix, want: "a@3.0.1 b@3.0.1 c@3.0.1"},
 		{name: "pattern", settings: "groups: [['*', '!c']]", packages: packages, history: fix, want: "a@1.2.1 b@1.2.1"},
+		{name: "argument", settings: "groups: [[a, b]]", packages: packages, history: since(tags), args: []string{"a=major"}, want: "a@2.0.0 b@2.0.0"},
 		{name: "member not released", settings: "groups: [[a, b]]\npackages: {b: {release: false}}", packages: packages, history: fix, want: "a@1.2.1"},
 		{name: "two exact versions", settings: "groups: [[a, b]]", packages: packages, history: fix, args: []string{"a=2.0.0", "b=2.1.0"}, err: "share a version"},
 		{name: "unknown member", settings: "groups:\n- [a, bb]", packages: packages, err: `tesd.yaml:2: the group names an unknown package, "bb"; `},
@@ -90,12 +137,31 @@ func TestPrereleases(t *testing.T) {
 	candidate := []string{"a 1.1.0-rc.0"}
 	history := since("v1.0.0", "a/x|feat: x", "tag v1.1.0-rc.0")
 	ours := []string{"a 1.1.0-rc.0 released"}
+	two := []string{"a 1.1.0-rc.0", "b 0.4.0-rc.0"}
+	both := []string{"a 1.1.0-rc.0 released", "b 0.4.0-rc.0 released"}
+	oneChanged := since("a@1.0.0 b@0.3.0", "a/x b/x|feat: x", "tag a@1.1.0-rc.0 b@0.4.0-rc.0", "a/x|chore: y", "b/x|fix: z")
 	run(t, []scenario{
 		{name: "first", history: since("v1.0.0", "a/x|feat: x"), preid: "rc", want: "v1.1.0-rc.0"},
 		{name: "second", packages: candidate, history: append(history[:3:3], "a/x|fix: y"), ledger: ours, preid: "rc", want: "v1.1.0-rc.1"},
 		{name: "higher scope", packages: candidate, history: append(history[:3:3], "a/x|fix!: y"), ledger: ours, preid: "rc", want: "v2.0.0-rc.0"},
 		{name: "final", packages: candidate, history: history, ledger: ours, want: "v1.1.0"},
 		{name: "without a name", args: []string{"preminor"}, err: "--preid"},
+		{name: "unchanged", packages: candidate, history: append(history[:3:3], "a/x|chore: y"), ledger: ours, preid: "rc"},
+		{
+			name: "revert of what a candidate has", packages: candidate, ledger: ours, preid: "rc", want: "v1.1.0-rc.1",
+			history: append(history[:3:3], "a/x|Revert \"feat: x\"\n\nThis reverts commit 1111111."),
+		},
+		{name: "one of two has changed", packages: two, history: oneChanged, ledger: both, preid: "rc", want: "b@0.4.0-rc.1"},
+		{name: "group", settings: "groups: [[a, b]]", packages: two, history: oneChanged, ledger: both, preid: "rc", want: "a@1.1.0-rc.1 b@1.1.0-rc.1"},
+		{name: "development version", packages: []string{"a 1.1.0-pre"}, history: since("v1.0.0")},
+		{
+			name: "final that depends on a candidate", packages: []string{"a 1.0.0-rc.1 needs:b:1.0.0-rc.1", "b 1.0.0-rc.1"},
+			history: since("a@1.0.0-rc.1 b@1.0.0-rc.1"), args: []string{"a=minor"}, want: "a@1.0.0", warning: "a@1.0.0 depends on the pre-release b@1.0.0-rc.1",
+		},
+		{
+			name: "development version beside an argument", packages: []string{"a 1.0.0", "b 1.1.0-pre"},
+			history: since("a@1.0.0 b@1.0.0"), args: []string{"a=minor"}, want: "a@1.1.0",
+		},
 	})
 }
 
