@@ -139,7 +139,11 @@ func (c *Checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffO
 // changed since the last pre-releases.
 func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
 	folder := bases.Changesets.Dir
-	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil || changes.Changesets == nil {
+	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil {
+		return err
+	}
+	changes.SinceCandidates, err = c.readFiles(ctx, bases.CandidateDiffs(), git.DiffOptions{Dir: folder})
+	if err != nil || changes.Changesets == nil {
 		return err
 	}
 	var diffs []git.Diff
@@ -157,10 +161,7 @@ func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 	if err != nil {
 		return err
 	}
-	if changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{}); err != nil {
-		return err
-	}
-	changes.SinceCandidates, err = c.readFiles(ctx, bases.CandidateDiffs(), git.DiffOptions{Dir: folder})
+	changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{})
 	return err
 }
 

@@ -98,7 +98,7 @@ func (c *Changes) changesetsOfCandidates() (names []string) {
 	return names
 }
 
-// findRetractions marks a package as changed if its last pre-release had a changeset that is gone, or that no longer names
+// findRetractions moves a package if its last pre-release had a changeset that is gone, or that no longer names
 // the package. The change was probably reverted, and the users of the pre-release still have it.
 func (p *planner) findRetractions() {
 	current := make(map[string]map[*Base]intent.Level) // by path
@@ -115,6 +115,7 @@ func (p *planner) findRetractions() {
 			isRetracted := level != intent.None && current[file][b] == intent.None
 			if candidate := p.lastCandidate(b); isRetracted && candidate != nil && candidate.ID == commit {
 				p.changedSinceCandidate[b] = true
+				p.intents[b] = append(p.intents[b], intent.Intent{Level: intent.Patch})
 			}
 		}
 	}
