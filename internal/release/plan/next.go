@@ -84,17 +84,31 @@ func (s *solver) combinedMove(set []*Base, from version.Version) (want move, err
 }
 
 // remainingLevel returns the level that a package adds to the version from, which its group counts from. If a release has
-// failed for the package but not for the whole group, then from has already taken the step for the package's changes.
+// failed for the package, but not for the whole group, then from has already taken the step for the package's changes.
 func (s *solver) remainingLevel(b *Base, from version.Version) intent.Level {
 	level := s.moves[b].level
-	if !b.failed || from.Compare(b.floor) < 0 {
+	last := b.LastFinal()
+	missed := b.lastMissedWithGroup()
+	if last.IsZero() || missed.Compare(last) <= 0 || missed.Compare(from) > 0 {
 		return level
 	}
-	asked, err := b.from.Increment(version.Step{Scope: level.Scope(), Time: s.Now.UnixMilli()})
-	if err != nil || asked.Compare(from) > 0 {
+	asked, err := last.Increment(version.Step{Scope: level.Scope(), Time: s.Now.UnixMilli()})
+	if err != nil || asked.Compare(missed) > 0 {
 		return level
 	}
 	return min(level, intent.Patch)
+}
+
+// lastMissedWithGroup returns the highest final version that has failed for a package, although another member of its
+// group has released it.
+func (p *Package) lastMissedWithGroup() (missed version.Version) {
+	for _, a := range p.Ledger {
+		hasReleased := func(member *Package) bool { return member.Ledger.Get(a.Version).Is(Released) }
+		if a.Is(Abandoned) && !a.Version.IsPrerelease() && slices.ContainsFunc(p.Peers.Members, hasReleased) {
+			missed = version.Max(missed, a.Version)
+		}
+	}
+	return missed
 }
 
 // startsMajorModule reports whether v is the first version of a Go module that was never released, such as 2.0.0 for a
