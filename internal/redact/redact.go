@@ -56,6 +56,9 @@ func withoutUsers(url string) string {
 // withoutUser removes the user and the password from a URL that has no scheme.
 func withoutUser(url string) string {
 	authority := url[:indexOfAnyOrEnd(url, "/?#")]
+	if hasParametersAfterHost(authority) { // an "@" belongs to one of their values
+		return url
+	}
 	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
 		if authority[:at] == "git" { // the public login of forges, without which the URL would not work
 			return "git@" + withoutUser(url[at+1:])
@@ -68,6 +71,13 @@ func withoutUser(url string) string {
 		return withoutUser(url[at+1:])
 	}
 	return url
+}
+
+// hasParametersAfterHost reports whether the authority of a URL starts like "db:1433;user=".
+func hasParametersAfterHost(authority string) bool {
+	host, parameters, _ := strings.Cut(authority, ";")
+	name, _, found := strings.Cut(parameters, "=")
+	return found && !strings.Contains(host, "@") && !hasInvalidPort(host) && !strings.ContainsAny(name, ":@")
 }
 
 // hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
