@@ -84,6 +84,7 @@ func (f semanticReleaseFile) convertMissingPlugins(all toolOption, used map[stri
 		isForNPM := p.Ecosystem == workspace.NPM && !p.Private
 		if all.exists() && !used["npm"] && isForNPM {
 			f.add(all, all.setting(config.Off, keyOfPackage(p.ID, "upload")...))
+			f.report(all, "lacks the plugin npm, so tesd uploads nothing to npm; if another plugin did, remove upload: false")
 		}
 	}
 	for _, p := range f.packages() {

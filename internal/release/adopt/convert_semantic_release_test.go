@@ -63,9 +63,10 @@ func TestConvertSemanticRelease(t *testing.T) {
 		tags: []string{"v1.0.0"},
 		want: []string{"branches: [main]", "changelog: false", "forge-releases: false", "version-from: tags"},
 	}, {
-		name: "no npm",
-		file: `{"branches": ["main"], "plugins": ["@semantic-release/git", "@semantic-release/github"]}`,
-		want: []string{"branches: [main]", "changelog: false", "packages.kelp.upload: false"},
+		name:        "no npm",
+		file:        `{"branches": ["main"], "plugins": ["@semantic-release/git", "@semantic-release/github"]}`,
+		want:        []string{"branches: [main]", "changelog: false", "packages.kelp.upload: false"},
+		unconverted: []string{"plugins lacks the plugin npm, so tesd uploads nothing to npm; if another plugin did, remove upload: false"},
 	}, {
 		name: "below 1.0",
 		file: `{"branches": ["main"], "plugins": [` + usual + `]}`,

@@ -49,6 +49,9 @@ func (v values) repositorySteps(file string) Section {
 	if v.Publish.Build == config.Off {
 		s.add("%s says that an earlier step builds the packages, so add that step to %s.", config.FileName, file)
 	}
+	if !v.Publish.Upload {
+		s.add("%s turns off upload, so the job only tags the releases.\nIf it should upload them, run this command again with --upload.", config.FileName)
+	}
 	if !v.Publish.Push && !v.Publish.PullRequest {
 		s.add("%s turns off push, so the release commit and the tags would be lost when the job ends.\n"+
 			"Run this command again with --push, or add a step that pushes them to %s.", config.FileName, file)
