@@ -115,7 +115,7 @@ func TestUploadWithRealTools(t *testing.T) {
 			p.sh("cd repo; git revert -n HEAD; git commit -qm 'chore: repair'; git push -q origin main")
 			if slices.Contains([]string{"pnpm", "yarn", "bun"}, tool) {
 				p.sh("cd repo; tesd publish --snapshot try; git diff --exit-code")
-				p.sh("npm view @"+tool+"/reef@try dependencies", "-kelp': '0.0.0-try-")
+				p.sh("npm view @"+tool+"/reef@try dependencies | grep -F $(npm view "+tool+"-kelp@try version)", "-kelp': '0.0.0-try-")
 			}
 			p.sh("cd repo; tesd publish --upload --push", "@2.0.0 with "+tool)
 			p.sh("cd user; . ./judge.sh", "reef with kelp")
