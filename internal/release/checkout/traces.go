@@ -74,7 +74,7 @@ func (c *Checkout) Mark(ctx context.Context, t plan.Trace) error {
 	}
 	if i := slices.IndexFunc(traces, t.IsSameRelease); i >= 0 {
 		traces[i].Outcome = t.Outcome
-		traces[i].HasUploads = traces[i].HasUploads || t.HasUploads
+		traces[i].HasUploads = t.HasUploads || traces[i].HasUploads && t.Outcome != plan.Finished
 		traces[i].RanWithoutRecord = traces[i].RanWithoutRecord || t.RanWithoutRecord
 	} else {
 		traces = append(traces, t)

@@ -74,6 +74,7 @@ type Allocation struct {
 	State       string
 	Ref         string // the source commit
 	Actor       string
+	Reason      string // of the transaction that has released it, or else reserved it
 	Branch      string // of the source; empty if unknown
 	Revision    uint64
 	Reservation uint64    // zero if the version was bumped or recorded

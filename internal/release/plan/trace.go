@@ -16,7 +16,8 @@ type Trace struct {
 	Time        int64    `json:"time"`        // of the reservation, in Unix seconds
 	Versions    []string `json:"versions"`    // each is "ID@VERSION"
 
-	// HasUploads is set if a mark says that a run has had a package manager or a command for some of the versions.
+	// HasUploads is set if a mark says that a run has had a package manager or a command for some of the versions. With the
+	// outcome [Finished], it is about the run that has finished the release.
 	HasUploads bool `json:"hasUploads,omitempty"`
 
 	// RanWithoutRecord is set if a run has continued the release without knowing its reservation. The cluster may then lack

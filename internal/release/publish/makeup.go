@@ -33,12 +33,19 @@ func (m *packageManagers) uploadHistoryOf(s *situation, r *knownRelease) uploadH
 	if !m.lacksUploads(r) {
 		return hadUploads
 	}
-	// A run reports all its uploads before it commits the reservation. A person can commit one whose command has failed,
-	// but only tesd gives its command line as the reason.
+	// Such a mark comes from an offline rerun or from a late upload, of which the cluster may know nothing.
+	marks := s.marksOf(r)
+	if i := slices.IndexFunc(marks, func(mark plan.Trace) bool { return mark.Outcome == plan.Finished }); i >= 0 {
+		if marks[i].HasUploads {
+			return hadUploads
+		}
+		return hadNoUploads
+	}
+	// A run with uploads commits the reservation only when no upload is missing. A person can commit one whose command has
+	// failed, but only tesd gives its command line as the reason.
 	if r.isReserved() && !r.isLegacy() && isPublish(r.reservation.Reason) {
 		return hadNoUploads
 	}
-	marks := s.marksOf(r)
 	switch {
 	case r.hasTriedUploads(marks):
 		return hadUploads
@@ -51,11 +58,25 @@ func (m *packageManagers) uploadHistoryOf(s *situation, r *knownRelease) uploadH
 // lacksUploads reports whether a package of a release needs an upload of which the cluster does not know.
 func (m *packageManagers) lacksUploads(r *knownRelease) bool {
 	for p, v := range r.versions {
-		if r.uploads[p.ID] == "" && needsUpload(m.uploadOfVersion(p, v.String())) {
+		if !r.isUploaded(p) && needsUpload(m.uploadOfVersion(p, v.String())) {
 			return true
 		}
 	}
 	return false
+}
+
+// isUploaded reports whether a run has reported the upload of a package, or a person has recorded its reserved version.
+func (r *knownRelease) isUploaded(p *plan.Package) bool {
+	if r.uploads[p.ID] != "" {
+		return true
+	}
+	a := p.Ledger.Get(r.versions[p])
+	if !r.isReserved() || !a.Is(plan.Released) {
+		return false
+	}
+	// The versions that the commit of the reservation has released have the reason of that commit.
+	wasReleasedEarlier := r.reservation.State == reservationCommitted && a.Reason != r.reservation.Reason
+	return wasReleasedEarlier || r.status != statusCommitted
 }
 
 // hasTriedUploads reports whether the cluster or the marks of a release show that a run has started to upload it.
@@ -77,7 +98,7 @@ func (a *attempt) warnOfDroppedUploads() {
 	if d.state != stateContinued || hasUploads(a.uploader, d.Plan) || !d.earlier.hasTriedUploads(d.marksOf(d.earlier)) {
 		return
 	}
-	dropped := d.Only(func(r *plan.Release) bool { return !r.Private && d.earlier.uploads[r.EntityID] == "" })
+	dropped := d.Only(func(r *plan.Release) bool { return !r.Private && !d.earlier.isUploaded(r.Base.Package) })
 	if len(dropped.Releases) > 0 {
 		a.checkout.Logf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+
 			`To upload what the index lacks, run "tesd publish --upload" on the release commit`, phrase.List(dropped.Releases))
@@ -164,7 +185,7 @@ func (b *backlog) lookUp(ctx context.Context, batch *upload.Batch, history uploa
 	var errs []error
 	for _, listing := range batch.LookUp(ctx) {
 		switch p := listing.Package; {
-		case b.earlier.uploads[p.ID] != "": // if the index lacks it, somebody has withdrawn it
+		case b.earlier.isUploaded(b.project.Package(p.ID)): // if the index lacks it, somebody has withdrawn it
 		case p.Script != "":
 			b.scripted = append(b.scripted, p)
 		case listing.Err != nil:
@@ -281,6 +302,7 @@ func (a *attempt) closeBacklog(ctx context.Context, b *backlog) {
 	}
 	errs := []error{a.checkout.Journal().NoteNoUpload("")}
 	for _, mark := range b.marksOf(b.earlier) {
+		mark.Outcome = plan.Finished
 		mark.HasUploads = true
 		errs = append(errs, a.delivery.sendMark(ctx, mark))
 	}

@@ -67,7 +67,7 @@ func (a *attempt) markEnd(ctx context.Context) error {
 	continuesTrace := d.state == stateContinued && d.earlier.isOnlyInGit()
 	continuesWithoutTags := d.state == stateContinued && len(a.ownTags()) == 0 // the first run may have had uploads
 	needsMark := continuesTrace || continuesWithoutTags || a.uploadsWithoutTags()
-	if d.state == stateSuperseded || !needsMark {
+	if d.state == stateSuperseded || a.leavesUploadsToMakeUp() || !needsMark {
 		return nil
 	}
 	if err := a.delivery.sendMark(context.WithoutCancel(ctx), a.trace(plan.Finished)); err != nil {

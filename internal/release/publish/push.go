@@ -32,8 +32,13 @@ func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation
 	if err := p.branch.checkNotLost(ctx, s.arguments.NamePackages()); err != nil {
 		return nil, err
 	}
-	if s.state.isOver() || s.finished != nil || p.branch.leadsTo(ctx, s.head()) {
+	if s.state.isOver() || p.branch.leadsTo(ctx, s.head()) {
 		return planner.decide(ctx, s)
+	}
+	if s.finished != nil { // with other arguments, so this run may plan a further release, which is up to the tip
+		if d, err := planner.decide(ctx, s); err == nil && d.onlyCompletesHead() {
+			return d, nil
+		}
 	}
 	if s.state == stateContinued {
 		if commit, err := p.pushedCommit(ctx, s, s.earlier.names()); err != nil {
@@ -148,7 +153,7 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 		return other, err
 	}
 	if r.committed.Load() {
-		p.checkout.Logf("%s has moved on at %s without the release commit; the next release will catch up with it", b.name, b.repo.RemoteName())
+		p.warnOfLeftCommit()
 		return commit, nil
 	}
 	return "", b.leaveToTip(ctx, d.arguments.NamePackages())
@@ -156,10 +161,19 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 
 // sendFinished pushes a commit that a run without --push has left in this clone.
 func (p *pushDelivery) sendFinished(ctx context.Context, commit string) error {
-	if p.branch.contains(ctx, commit) || !p.branch.leadsTo(ctx, commit) {
-		return nil
+	switch {
+	case p.branch.contains(ctx, commit):
+	case p.branch.leadsTo(ctx, commit):
+		return p.branch.push(ctx, commit)
+	default:
+		p.warnOfLeftCommit()
 	}
-	return p.branch.push(ctx, commit)
+	return nil
+}
+
+func (p *pushDelivery) warnOfLeftCommit() {
+	b := p.branch
+	p.checkout.Logf("%s has moved on at %s without the release commit; the next release will catch up with it", b.name, b.repo.RemoteName())
 }
 
 // checkNotLost leaves nothing to the job of another commit, because that job would not know what this run was asked for.
