@@ -1,7 +1,6 @@
 package histories
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -9,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/internal/phrase"
@@ -16,17 +16,33 @@ import (
 )
 
 var (
-	count      = flag.Uint64("histories.count", 0, "number of histories (default 1, or 8 with TESD_TEST_LONG=1)")
+	count      = flag.Uint64("histories.count", 8, "number of histories")
 	firstSeed  = flag.Uint64("histories.first", 1, "seed of the first history")
 	binary     = flag.String("histories.binary", "", "absolute path of the command to test (default built from this checkout)")
 	reduces    = flag.Bool("histories.reduce", true, "remove the events that a failing history does not need")
 	scriptFile = flag.String("histories.script", "", "absolute path of a script for TestScript to run")
 )
 
+// isWanted reports whether the run is long, or a flag asks for histories. Building the command alone takes several seconds.
+func isWanted() bool {
+	wanted := testenv.Long()
+	flag.Visit(func(f *flag.Flag) { wanted = wanted || strings.HasPrefix(f.Name, "histories.") })
+	return wanted
+}
+
+// begin starts a test that plays histories.
+func begin(t *testing.T) {
+	if !isWanted() {
+		testenv.SkipUnlessLong(t)
+	}
+	testenv.Need(t, "sh", "git", "curl")
+	t.Parallel()
+}
+
 // TestMain builds the command, unless a flag names one.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if *binary != "" {
+	if *binary != "" || !isWanted() {
 		m.Run()
 		return
 	}
@@ -43,10 +59,9 @@ func TestMain(m *testing.M) {
 }
 
 func TestHistories(t *testing.T) {
-	testenv.Need(t, "sh", "git", "curl")
-	t.Parallel()
+	begin(t)
 	dependOnSources(t)
-	for i := range cmp.Or(*count, testenv.Pick[uint64](1, 8)) {
+	for i := range *count {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
 			t.Parallel()
@@ -122,8 +137,7 @@ func report(t *testing.T, found *violation, teams []*team) {
 
 // TestScript checks that the script of a history does the same again. With a flag, it runs a given script instead.
 func TestScript(t *testing.T) {
-	testenv.Need(t, "sh", "git", "curl")
-	t.Parallel()
+	begin(t)
 	again := newWorld(t, *binary)
 	if *scriptFile != "" {
 		t.Log(again.shell("sh 2>&1 " + phrase.ShellQuote(*scriptFile)).stdout)
