@@ -78,12 +78,29 @@ func (b Batch) check(c *checker) {
 	})
 }
 
+// The flags of an encoded Bump.
+const (
+	bumpCascade codec.Flags = 1 << iota
+	bumpHasMore             // Preid, Version and Ref
+	bumpHasFrom
+	bumpOnce
+	bumpHasTargets
+
+	bumpFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (b Bump) encode(e *codec.Encoder) {
 	e.Byte(byte(b.Scope))
 	e.Since(4, b.Scope > Patch)
 	e.Since(6, b.Scope == Next || b.From != "" || b.Once || b.Targets != nil)
 	more := e.Since(4, b.Preid != "" || b.Version != "" || b.Ref != "")
-	e.Flags(b.Cascade, more, b.From != "", b.Once, b.Targets != nil)
+	e.Flags(
+		bumpCascade.If(b.Cascade),
+		bumpHasMore.If(more),
+		bumpHasFrom.If(b.From != ""),
+		bumpOnce.If(b.Once),
+		bumpHasTargets.If(b.Targets != nil),
+	)
 	e.String(b.EntityID)
 	e.String(b.ExpectedVersion)
 	e.String(b.Reason)
@@ -108,13 +125,20 @@ func (b Bump) encode(e *codec.Encoder) {
 }
 
 func decodeBump(d *codec.Decoder) Op {
-	scope, flags := Scope(d.Byte()), d.Flags(5)
-	b := Bump{Scope: scope, Cascade: flags&1 != 0, Once: flags&8 != 0, EntityID: d.String(), ExpectedVersion: d.String(), Reason: d.String()}
-	if flags&2 != 0 {
-		b.Preid, b.Version, b.Ref = d.String(), d.String(), d.String()
+	b := Bump{Scope: Scope(d.Byte())}
+	flags := d.Flags(bumpFlags)
+	b.Cascade = flags.Has(bumpCascade)
+	b.Once = flags.Has(bumpOnce)
+	b.EntityID = d.String()
+	b.ExpectedVersion = d.String()
+	b.Reason = d.String()
+	if flags.Has(bumpHasMore) {
+		b.Preid = d.String()
+		b.Version = d.String()
+		b.Ref = d.String()
 	}
-	b.From = d.Optional(flags&4 != 0)
-	if flags&16 != 0 {
+	b.From = d.Optional(flags.Has(bumpHasFrom))
+	if flags.Has(bumpHasTargets) {
 		b.Targets = new(codec.List(d, func() Target { return Target{d.String(), Scope(d.Byte()), d.String(), d.String(), d.String()} }))
 	}
 	return b

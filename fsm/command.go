@@ -79,6 +79,14 @@ func (c *Command) checkAt(level uint64) []Problem {
 // EncodeCommand appends the command in the binary form that the log contains and nodes send each other.
 func EncodeCommand(dst []byte, c Command) []byte { return c.encode(dst).Buf }
 
+// The flags of an encoded Command.
+const (
+	commandHasIfMatch codec.Flags = 1 << iota
+	commandHasGrant
+
+	commandFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (c *Command) encode(dst []byte) codec.Encoder {
 	e := codec.Encoder{Buf: dst, Level: c.Kind().spec().level}
 	if dst == nil {
@@ -88,7 +96,7 @@ func (c *Command) encode(dst []byte) codec.Encoder {
 	e.String(c.Registry)
 	e.String(c.Actor)
 	e.String(c.Key)
-	e.Flags(c.IfMatch != nil, e.Since(5, c.Grant != 0))
+	e.Flags(commandHasIfMatch.If(c.IfMatch != nil), commandHasGrant.If(e.Since(5, c.Grant != 0)))
 	if c.IfMatch != nil {
 		e.Uint(*c.IfMatch)
 	}
@@ -108,12 +116,12 @@ func DecodeCommand(b []byte) (Command, error) {
 		d.Text = string(b)
 	}
 	c := Command{Registry: d.String(), Actor: d.String(), Key: d.String()}
-	flags := d.Flags(2)
-	if flags&1 != 0 {
+	flags := d.Flags(commandFlags)
+	if flags.Has(commandHasIfMatch) {
 		revision := d.Uint()
 		c.IfMatch = &revision
 	}
-	if flags&2 != 0 {
+	if flags.Has(commandHasGrant) {
 		c.Grant = d.Uint()
 	}
 	if decode := kind.spec().decode; decode != nil {

@@ -181,6 +181,25 @@ func (f *File) appendJSON(dst []byte) []byte {
 	return o.Close()
 }
 
+// The flags of an encoded Entity.
+const (
+	entityDisplayInUI codec.Flags = 1 << iota
+	entityHasDependencies
+	entityHasMoreFiles
+	entityHasScheme
+	entityHasGroup
+
+	entityFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
+// The flags of an encoded File.
+const (
+	fileRequired codec.Flags = 1 << iota
+	fileHasFrom
+
+	fileFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (x *Entity) encode(e *codec.Encoder) {
 	e.String(x.ID)
 	e.String(string(x.Type))
@@ -190,7 +209,13 @@ func (x *Entity) encode(e *codec.Encoder) {
 	// Files above the limit of the first release follow in a list of their own. So a log in which it refused a longer list
 	// keeps its meaning.
 	more := e.Since(5, len(x.Files) > MaxFiles)
-	e.Flags(x.DisplayInUI, e.Since(5, len(x.DependsOn) > 0), more, e.Since(6, x.Scheme != ""), e.Since(6, x.Group != nil))
+	e.Flags(
+		entityDisplayInUI.If(x.DisplayInUI),
+		entityHasDependencies.If(e.Since(5, len(x.DependsOn) > 0)),
+		entityHasMoreFiles.If(more),
+		entityHasScheme.If(e.Since(6, x.Scheme != "")),
+		entityHasGroup.If(e.Since(6, x.Group != nil)),
+	)
 	e.String(x.DisplayName)
 	e.String(x.Description)
 	e.String(x.APIEndpointPrefix)
@@ -224,7 +249,9 @@ func encodeFiles(e *codec.Encoder, files []File) {
 		e.String(f.Replacement)
 		e.String(f.Description)
 		e.String(f.DefaultVersion)
-		if e.Flags(f.Required, e.Since(5, f.From != "")); f.From != "" {
+		hasFrom := e.Since(5, f.From != "")
+		e.Flags(fileRequired.If(f.Required), fileHasFrom.If(hasFrom))
+		if hasFrom {
 			e.String(f.From)
 		}
 	}
@@ -235,18 +262,18 @@ func decodeEntity(d *codec.Decoder) Entity {
 		ID: d.String(), Type: EntityType(d.String()), CurrentVersion: d.String(), UpdateStrategy: Strategy(d.String()),
 		ParentVersionID: d.String(),
 	}
-	flags := d.Flags(5)
-	x.DisplayInUI = flags&1 != 0
+	flags := d.Flags(entityFlags)
+	x.DisplayInUI = flags.Has(entityDisplayInUI)
 	x.DisplayName, x.Description, x.APIEndpointPrefix, x.CLICommandName = d.String(), d.String(), d.String(), d.String()
 	x.Files = decodeFiles(d, MaxFiles)
-	if flags&4 != 0 {
+	if flags.Has(entityHasMoreFiles) {
 		more := decodeFiles(d, MaxPlaces-MaxFiles)
 		if len(x.Files) < MaxFiles || len(more) == 0 {
 			d.Fail()
 		}
 		x.Files = append(x.Files, more...)
 	}
-	if flags&2 != 0 {
+	if flags.Has(entityHasDependencies) {
 		x.DependsOn = make([]Dependency, d.CountTo(MaxDependencies))
 		for i := range x.DependsOn {
 			x.DependsOn[i] = Dependency{ID: d.String(), From: d.String()}
@@ -255,8 +282,8 @@ func decodeEntity(d *codec.Decoder) Entity {
 			d.Fail()
 		}
 	}
-	x.Scheme = d.Optional(flags&8 != 0)
-	if flags&16 != 0 {
+	x.Scheme = d.Optional(flags.Has(entityHasScheme))
+	if flags.Has(entityHasGroup) {
 		x.Group = new(d.String())
 	}
 	return x
@@ -271,9 +298,9 @@ func decodeFiles(d *codec.Decoder, limit int) []File {
 	for i := range files {
 		f := &files[i]
 		*f = File{Path: d.String(), Pattern: d.String(), Replacement: d.String(), Description: d.String(), DefaultVersion: d.String()}
-		flags := d.Flags(2)
-		f.Required = flags&1 != 0
-		f.From = d.Optional(flags&2 != 0)
+		flags := d.Flags(fileFlags)
+		f.Required = flags.Has(fileRequired)
+		f.From = d.Optional(flags.Has(fileHasFrom))
 	}
 	return files
 }

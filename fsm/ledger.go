@@ -198,11 +198,28 @@ func invert(key string) string {
 	return string(b)
 }
 
+// The flags of an encoded ledgerEntry.
+const (
+	ledgerRecorded codec.Flags = 1 << iota
+	ledgerInitial
+	ledgerImplied
+	ledgerHasUpload
+	ledgerHasDetails
+
+	ledgerFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (e *ledgerEntry) value() []byte {
 	w := codec.Encoder{Buf: make([]byte, 0, 32+len(e.ref))}
 	w.Uint(uint64(len(e.text)))
 	w.Byte(byte(e.state))
-	w.Flags(e.recorded, e.initial, e.implied, e.upload != "", e.details.commit != "")
+	w.Flags(
+		ledgerRecorded.If(e.recorded),
+		ledgerInitial.If(e.initial),
+		ledgerImplied.If(e.implied),
+		ledgerHasUpload.If(e.upload != ""),
+		ledgerHasDetails.If(e.details.commit != ""),
+	)
 	w.Uint(e.revision)
 	w.Uint(uint64(e.timestamp))
 	w.Uint(e.reservation)
@@ -230,12 +247,13 @@ func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 			id, rest, _ := strings.Cut(prefix+key, separator)
 			d := codec.Decoder{Buf: value}
 			split := len(rest) - int(min(d.Uint(), uint64(len(rest))))
-			state, flags := VersionState(d.Byte()), d.Flags(5)
+			state := VersionState(d.Byte())
+			flags := d.Flags(ledgerFlags)
 			e := ledgerEntry{
 				id: id, key: invert(rest[:split]), text: rest[split:],
-				state: state, recorded: flags&1 != 0, initial: flags&2 != 0, implied: flags&4 != 0,
+				state: state, recorded: flags.Has(ledgerRecorded), initial: flags.Has(ledgerInitial), implied: flags.Has(ledgerImplied),
 				revision: d.Uint(), timestamp: int64(d.Uint()), reservation: d.Uint(), cause: d.Uint(), signature: d.String(),
-				upload: d.Optional(flags&8 != 0), details: decodeStoredDetails(&d, flags&16 != 0), ref: d.String(),
+				upload: d.Optional(flags.Has(ledgerHasUpload)), details: decodeStoredDetails(&d, flags.Has(ledgerHasDetails)), ref: d.String(),
 			}
 			if e.ref += hex.EncodeToString(d.Buf); !yield(e) {
 				return

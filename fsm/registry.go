@@ -66,8 +66,8 @@ type slot struct {
 func newSlot(registryID string, e *Entity, revs revisions.List) *slot {
 	def := *e
 	def.CurrentVersion = ""
-	digest := digest.New("tesd entity").Bytes(def.AppendJSON(nil)).Hash()
-	s := &slot{def: &def, digest: digest, scheme: e.scheme(), version: e.CurrentVersion, revs: revs}
+	defHash := digest.New("tesd entity").Bytes(def.AppendJSON(nil)).Hash()
+	s := &slot{def: &def, digest: defHash, scheme: e.scheme(), version: e.CurrentVersion, revs: revs}
 	s.sum = s.hash(registryID)
 	return s
 }

@@ -137,11 +137,26 @@ func (op Commit) encode(e *codec.Encoder) {
 
 func decodeCommit(d *codec.Decoder) Op { return Commit{d.Uint(), d.String(), d.String()} }
 
+// The flags of an encoded Abandon.
+const (
+	abandonReuse codec.Flags = 1 << iota
+	abandonExclusive
+	abandonHasRun
+	abandonHasFailure
+
+	abandonFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (op Abandon) encode(e *codec.Encoder) {
 	e.Uint(op.Reservation)
 	hasRun := e.Since(ReleaseLevel, op.Run != "" || op.Serial != 0)
 	hasFailure := e.Since(OutcomeLevel, op.Failure != nil)
-	e.Flags(op.Reuse, e.Since(6, op.Exclusive), hasRun, hasFailure)
+	e.Flags(
+		abandonReuse.If(op.Reuse),
+		abandonExclusive.If(e.Since(6, op.Exclusive)),
+		abandonHasRun.If(hasRun),
+		abandonHasFailure.If(hasFailure),
+	)
 	e.String(op.Reason)
 	if hasRun {
 		e.String(op.Run)
@@ -154,25 +169,19 @@ func (op Abandon) encode(e *codec.Encoder) {
 }
 
 func decodeAbandon(d *codec.Decoder) Op {
-	const ( // in the order in which encode writes them
-		reuse = 1 << iota
-		exclusive
-		hasRun
-		hasFailure
-	)
 	op := Abandon{Reservation: d.Uint()}
-	flags := d.Flags(4)
-	op.Reuse = flags&reuse != 0
-	op.Exclusive = flags&exclusive != 0
+	flags := d.Flags(abandonFlags)
+	op.Reuse = flags.Has(abandonReuse)
+	op.Exclusive = flags.Has(abandonExclusive)
 	op.Reason = d.String()
-	if flags&hasRun != 0 {
+	if flags.Has(abandonHasRun) {
 		op.Run = d.String()
 		op.Serial = d.Uint()
 		if op.Run == "" && op.Serial == 0 {
 			d.Fail()
 		}
 	}
-	if flags&hasFailure != 0 {
+	if flags.Has(abandonHasFailure) {
 		op.Failure = new(decodeFailure(d))
 	}
 	op.URL = decodeURL(d)

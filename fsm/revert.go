@@ -56,16 +56,25 @@ func (k revertMark) hash(registryID string, revision uint64) Hash {
 	return digest.New("tesd revert").String(registryID).Uint(revision).Uint(k.original).Bool(k.final).Uint(k.last).Bool(k.undone).Hash()
 }
 
+// The flags of an encoded revertMark.
+const (
+	markFinal codec.Flags = 1 << iota
+	markUndone
+
+	markFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (k revertMark) encode(e *codec.Encoder) {
 	e.Uint(k.original)
 	e.Uint(k.last)
-	e.Flags(k.final, k.undone)
+	e.Flags(markFinal.If(k.final), markUndone.If(k.undone))
 }
 
 func decodeRevertMark(d *codec.Decoder) revertMark {
 	k := revertMark{original: d.Uint(), last: d.Uint()}
-	flags := d.Flags(2)
-	k.final, k.undone = flags&1 != 0, flags&2 != 0
+	flags := d.Flags(markFlags)
+	k.final = flags.Has(markFinal)
+	k.undone = flags.Has(markUndone)
 	return k
 }
 

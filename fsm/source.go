@@ -28,19 +28,29 @@ func (s *Source) check(c *checker, path string) {
 	c.revision(path+".checked", s.Checked)
 }
 
+// The flags of an encoded Source.
+const (
+	sourceSide codec.Flags = 1 << iota
+	sourceTakeOver
+
+	sourceFlags codec.Flags = 1<<iota - 1 // all of them
+)
+
 func (s *Source) encode(e *codec.Encoder) {
 	e.Since(ReleaseLevel, true)
 	e.String(s.Repository)
 	e.String(s.Branch)
 	e.String(s.Commit)
-	e.Flags(s.Side, s.TakeOver)
+	e.Flags(sourceSide.If(s.Side), sourceTakeOver.If(s.TakeOver))
 	e.Uint(s.Checked)
 }
 
 func decodeSource(d *codec.Decoder) Source {
 	s := Source{Repository: d.String(), Branch: d.String(), Commit: d.String()}
-	flags := d.Flags(2)
-	s.Side, s.TakeOver, s.Checked = flags&1 != 0, flags&2 != 0, d.Uint()
+	flags := d.Flags(sourceFlags)
+	s.Side = flags.Has(sourceSide)
+	s.TakeOver = flags.Has(sourceTakeOver)
+	s.Checked = d.Uint()
 	return s
 }
 

@@ -36,18 +36,30 @@ func (e *Encoder) Bytes(b []byte) {
 func (e *Encoder) Fixed(b []byte) { e.Buf = append(e.Buf, b...) }
 
 // Bool writes a byte with one flag.
-func (e *Encoder) Bool(b bool) { e.Flags(b) }
+func (e *Encoder) Bool(b bool) { e.Flags(Flags(1).If(b)) }
 
-// Flags writes up to eight booleans in one byte. A record gets an optional field by giving one of its
-// booleans a second flag, which says that the field follows: records without it keep their bytes.
-func (e *Encoder) Flags(flags ...bool) {
-	var b byte
-	for i, set := range flags {
-		if set {
-			b |= 1 << i
-		}
+// Flags are up to eight booleans in one byte. Each record names its bits with constants. A record gets an optional field
+// with a new flag, which says that the field follows: records without it keep their bytes.
+type Flags byte
+
+// If returns f if set is true, and otherwise no flags.
+func (f Flags) If(set bool) Flags {
+	if set {
+		return f
 	}
-	e.Byte(b)
+	return 0
+}
+
+// Has reports whether a flag is set.
+func (f Flags) Has(flag Flags) bool { return f&flag != 0 }
+
+// Flags writes the union of flags as one byte.
+func (e *Encoder) Flags(flags ...Flags) {
+	var union Flags
+	for _, f := range flags {
+		union |= f
+	}
+	e.Byte(byte(union))
 }
 
 // Since notes that a build must support this level to read the next part, if that part is present. It returns
@@ -93,14 +105,14 @@ func (d *Decoder) Byte() byte {
 // Bool reads a byte with one flag.
 func (d *Decoder) Bool() bool { return d.Flags(1) == 1 }
 
-// Flags reads n booleans as the lowest bits of a byte.
-func (d *Decoder) Flags(n int) byte {
-	b := d.Byte()
-	if b>>n != 0 {
+// Flags reads a byte in which only the known flags may be set.
+func (d *Decoder) Flags(known Flags) Flags {
+	flags := Flags(d.Byte())
+	if flags&^known != 0 {
 		d.Fail()
 		return 0
 	}
-	return b
+	return flags
 }
 
 // Uint reads a varint.

@@ -9,12 +9,18 @@ import (
 	"github.com/tesd/tesd/fsm/internal/codec"
 )
 
+const (
+	first codec.Flags = 1 << iota
+	second
+	third
+)
+
 // TestFormat pins the bytes, which released logs contain.
 func TestFormat(t *testing.T) {
 	var e codec.Encoder
 	e.Uint(300)
 	e.String("ab")
-	e.Flags(false, e.Since(7, true), e.Since(8, false))
+	e.Flags(first.If(false), second.If(e.Since(7, true)), third.If(e.Since(8, false)))
 	e.Uint(2)
 	e.Uint(0)
 	e.Uint(math.MaxUint64)
@@ -24,8 +30,8 @@ func TestFormat(t *testing.T) {
 	}
 	for _, shared := range []string{"", want} {
 		d := codec.Decoder{Buf: e.Buf, Text: shared}
-		n, s, flags, list := d.Uint(), d.String(), d.Flags(3), codec.List(&d, d.Uint)
-		if err := d.Finish(); err != nil || n != 300 || s != "ab" || flags != 2 || !slices.Equal(list, []uint64{0, math.MaxUint64}) {
+		n, s, flags, list := d.Uint(), d.String(), d.Flags(first|second|third), codec.List(&d, d.Uint)
+		if err := d.Finish(); err != nil || n != 300 || s != "ab" || flags != second || !slices.Equal(list, []uint64{0, math.MaxUint64}) {
 			t.Errorf("decoded %d, %q, %d, %v, %v", n, s, flags, list, err)
 		}
 	}
@@ -42,7 +48,7 @@ func TestMalformed(t *testing.T) {
 		"cut number":            {"\x81", func(d *codec.Decoder) { d.Uint() }},
 		"cut string":            {"\x03ab", func(d *codec.Decoder) { d.Bytes() }},
 		"cut skipped string":    {"\x01a\x03ab", func(d *codec.Decoder) { d.SkipStrings(2) }},
-		"unknown flag":          {"\x04", func(d *codec.Decoder) { d.Flags(2) }},
+		"unknown flag":          {"\x04", func(d *codec.Decoder) { d.Flags(first | second) }},
 		"empty optional string": {"\x00", func(d *codec.Decoder) { d.Optional(true) }},
 		"forged length":         {"\xff\xff\xff\x7f\x01", func(d *codec.Decoder) { codec.List(d, d.Uint) }},
 		"list above its limit":  {"\x02\x01\x01", func(d *codec.Decoder) { d.Fixed(uint64(d.CountTo(1))) }},
