@@ -54,7 +54,7 @@ async function readWholeReleases(parameters) {
 const openRegistry = async () => api.registry || store.homeId || (await api.json('/version/health')).registryId
 
 /**
- * Returns the versions that the open registry released during some transactions, for their steps and pre-release marks.
+ * Returns the versions that the open registry allocated during some transactions, for their steps and pre-release marks.
  * An older node knows neither.
  * @param {{timestamp: number}[]} transactions @param {string} [entityId] @returns {Promise<Release[]>}
  */
@@ -65,18 +65,22 @@ export async function readSteps(transactions, entityId) {
   const since = new Date(Math.min(...times)).toISOString()
   const after = [Math.max(...times) + 1, registry, '', ''].join(',')
   try {
-    return (await read({ registry, entityId, since, after, scheme: versionSchemes, limit: maxPageSize })).releases
+    return (await read({ registry, entityId, since, after, state: 'all', scheme: versionSchemes, limit: maxPageSize })).releases
   } catch (error) {
     if (error instanceof APIError && error.unknownParameter) return []
     throw error
   }
 }
 
-/** Returns the versions of the open registry that have a ref. @param {string} ref @returns {Promise<Release[]>} */
-export async function readByRef(ref) {
-  const page = await read({ registry: await openRegistry(), ref, details: true, limit: maxPageSize }).catch((error) => {
+/**
+ * Returns the versions of the open registry that have a ref, even if they were reverted.
+ * @param {string} ref @param {string} [entityId] @returns {Promise<Release[]>}
+ */
+export async function readByRef(ref, entityId) {
+  const filter = { ref, entityId, state: 'all', details: true }
+  const page = await read({ ...filter, registry: await openRegistry(), limit: maxPageSize }).catch((error) => {
     if (!(error instanceof APIError && error.unknownParameter)) throw error
-    return api.get('releases', { ref, details: true })
+    return api.get('releases', filter)
   })
   return page.releases
 }

@@ -7,12 +7,13 @@ import { Drawing } from './drawing.js'
 import { keyOf, maxWhole, Network, readRecentUses, splitKey, Uses } from './network.js'
 import { registryCards } from './registries.js'
 import { scopesOf } from './schemes.js'
+import { readOwners } from './source.js'
 import { store } from './store.js'
 import { View } from './view.js'
 
 /** @typedef {import('./network.js').Graph} Graph */
 /** @typedef {import('./network.js').Vertex} Vertex */
-/** @typedef {{network: Network, drawable: boolean}} Data */
+/** @typedef {{network: Network, owned: Set<string>, drawable: boolean}} Data owned has the ids of the entities that belong to a repository */
 /** @typedef {{request: string, revision: number, changes?: import('./store.js').Change[], problem?: string, retryAt?: number}} DryRun */
 
 const retryAfter = 2000 // milliseconds after a dry run that got no answer
@@ -88,9 +89,10 @@ export class GraphView extends View {
   }
 
   async load() {
-    const [network, library] = await Promise.all([this.#loadNetwork(), import('./layout.js').catch(() => {})])
+    const [network, owners, library] = await Promise.all([
+      this.#loadNetwork(), this.#ofAll ? [] : readOwners(), import('./layout.js').catch(() => {})])
     if (library) this.#drawing ??= this.#canvas.appendChild(new Drawing(library.place, (vertex) => this.#select(vertex)))
-    return { network, drawable: Boolean(library) }
+    return { network, owned: new Set(owners.flatMap((owner) => owner.entities)), drawable: Boolean(library) }
   }
 
   async #loadNetwork() {
@@ -199,7 +201,7 @@ export class GraphView extends View {
   #explain(vertex, graph) {
     const target = { registry: vertex.registryId, entity: vertex.id }
     const name = el('a', { class: 'kind link', href: href('entity', target) }, el('bdi', {}, vertex.name))
-    const followsRanges = !vertex.own || this.#uses.isPackage(vertex.id)
+    const followsRanges = !vertex.own || this.data?.owned.has(vertex.id) || this.#uses.isPackage(vertex.id)
     if (!followsRanges) return this.#explainBump(vertex, name)
     const reached = new Map([[vertex.key, {}]])
     for (const key of reached.keys()) for (const edge of graph.edges) if (edge.from === key && edge.kind !== 'independent') reached.set(edge.to, {})

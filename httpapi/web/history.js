@@ -37,22 +37,45 @@ function listed(t, described, entity) {
 const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.kind === 'bump' && Boolean(t.request.ref))
 
 /**
- * Returns the versions with details that rows may list. A release of several packages is read as a whole, by its ref.
- * @param {Transaction[]} transactions @param {string} [entity] @param {Release[]} [known] an earlier result @returns {Promise<Release[]>}
+ * @typedef {object} Details
+ * @property {Release[]} releases the versions with details that rows may list
+ * @property {number} revision of the newest transaction that was looked up
+ * @property {number} described store.described at that time
  */
-export async function describedIn(transactions, entity, known = []) {
+
+/**
+ * Reads the details that rows may list. A release is read as a whole, by its ref, and other versions by their entity.
+ * @param {Transaction[]} transactions newest first @param {string} [entity] @param {Details} [earlier] the previous result
+ * @returns {Promise<Details>}
+ */
+export async function readDetails(transactions, entity, earlier) {
+  const { described } = store
+  const known = earlier?.releases ?? []
   const knownAt = Map.groupBy(known, (r) => r.revision)
-  const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).length
-  const missing = transactions.filter((t) => mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
-  const whole = missing.filter((t) => !entity && t.kind === 'commit' && t.request.ref && size(t) > 1).slice(0, maxDescribed)
-  const ids = new Set(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], entity).map((c) => c.entityId)))
+  // Many versions never get details, so asking again is useful only after a describe.
+  const askedUpTo = earlier?.described === described ? earlier.revision : 0
+  const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !entity || c.entityId === entity).length
+  const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
+  const whole = missing.filter((t) => t.kind === 'commit' && t.request.ref).slice(0, maxDescribed)
+  const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], entity)), (c) => c.entityId)
   const pages = await Promise.all([
-    ...whole.map((t) => readByRef(t.request.ref)),
-    ...[...ids].slice(0, maxDescribed).map(async (entityId) => (await api.get('releases', { entityId, details: true, limit: pageSize })).releases),
+    ...whole.map((t) => readByRef(t.request.ref, entity)),
+    ...[...others.values()].slice(0, maxDescribed).map(readVersions),
   ])
   const revisions = new Set(transactions.map((t) => t.revision))
   const found = [...pages.flat(), ...known].filter((r) => r.commit && revisions.has(r.revision))
-  return Array.from(Map.groupBy(found, (r) => `${r.entityId} ${r.version}`).values(), ([first]) => first)
+  const releases = Array.from(Map.groupBy(found, (r) => `${r.entityId} ${r.version}`).values(), ([first]) => first)
+  return { releases, revision: transactions[0]?.revision ?? 0, described }
+}
+
+/**
+ * Reads versions of one entity with one request, which can name a single version or else returns the highest ones.
+ * @param {import('./store.js').Change[]} changes @returns {Promise<Release[]>}
+ */
+async function readVersions(changes) {
+  const [{ entityId, newVersion }] = changes
+  const version = changes.length === 1 && newVersion
+  return (await api.get('releases', { entityId, version, state: 'all', details: true, limit: pageSize })).releases
 }
 
 /**
@@ -61,11 +84,15 @@ export async function describedIn(transactions, entity, known = []) {
  */
 export function historyRows(transactions, described, steps, entity) {
   const stepsAt = Map.groupBy(steps, (r) => r.revision)
+  // A transaction has the state that its reservation had when the page read it, so the newest one knows best.
+  const states = new Map(transactions.toReversed().map((t) => [reservationOf(t), t.state]))
   const seen = new Set()
   return transactions.filter((t) => {
     if (stepKinds.includes(t.kind)) return false
+    const state = t.state && states.get(reservationOf(t))
+    if (state === 'open') return t.kind === 'reserve' // a rerun opens a failed release again
     const key = reservationOf(t) ?? t.revision
-    const superseded = seen.has(key) || t.state === 'committed' || (t.kind === 'reserve' && t.state !== 'open')
+    const superseded = seen.has(key) || state === 'committed' || t.kind === 'reserve'
     seen.add(key)
     return !superseded
   }).map((t) => row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], entity))
@@ -117,7 +144,7 @@ async function after(point) {
   return (r) => r.revision > (events[0]?.revision ?? 0)
 }
 
-/** @typedef {{transactions?: Transaction[], described?: Release[], steps?: Release[], releases?: Release[], next?: string | number}} Data */
+/** @typedef {{transactions?: Transaction[], details?: Details, steps?: Release[], releases?: Release[], next?: string | number}} Data */
 
 /** @extends {View<Data>} */
 export class History extends View {
@@ -153,8 +180,8 @@ export class History extends View {
     const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
     const transactions = [...fresh, ...known].slice(0, pageSize)
     const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
-    const [described, steps] = await Promise.all([describedIn(transactions, entityId, this.data?.described), readSteps(transactions, entityId)])
-    return { transactions, described, steps, next }
+    const [details, steps] = await Promise.all([readDetails(transactions, entityId, this.data?.details), readSteps(transactions, entityId)])
+    return { transactions, details, steps, next }
   }
 
   render() {
@@ -164,8 +191,8 @@ export class History extends View {
       !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
-    const { transactions = [], described = [], steps = [], releases = [], next } = this.data
-    const rows = historyRows(transactions, described, steps, entity)
+    const { transactions = [], details, steps = [], releases = [], next } = this.data
+    const rows = historyRows(transactions, details?.releases ?? [], steps, entity)
     const onlySteps = transactions.length > 0 && 'This page has only the steps of releases, such as uploads.'
     patch(this.#results,
       el('ol', { class: 'history' }, rows),

@@ -4,7 +4,7 @@ import { api } from './api.js'
 import { byCause, changeList } from './changes.js'
 import { el, entities, entityLink, field, href, patch } from './dom.js'
 import { readSteps } from './feed.js'
-import { describedIn, historyRows } from './history.js'
+import { historyRows, readDetails } from './history.js'
 import { List } from './list.js'
 import { pageSize, readHistory } from './receipts.js'
 import { store } from './store.js'
@@ -103,7 +103,7 @@ export class Compare extends View {
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const transactions = period.since < period.until ? await readHistory(period) : []
     const caveats = [caveat(this.query.from, from), caveat(this.query.to, to)]
-    const [described, steps] = await Promise.all([describedIn(transactions), readSteps(transactions)])
+    const [{ releases: described }, steps] = await Promise.all([readDetails(transactions), readSteps(transactions)])
     return { from: from.revision, to: to.revision, changes: difference(from, to), period, transactions, described, steps, caveats }
   }
 

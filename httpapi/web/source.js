@@ -5,15 +5,18 @@ import { el, externalLink } from './dom.js'
 
 /** @typedef {{repository?: string, commit: string, entities: string[]}} Owner */
 
-/** Returns the repository that an entity of the selected registry belongs to. @param {string} id @returns {Promise<Owner | undefined>} */
-export async function ownerOf(id) {
+/** Returns the repositories that entities of the selected registry belong to. @returns {Promise<Owner[]>} */
+export async function readOwners() {
   /** @type {{owners: Owner[]}} */
   const { owners } = await api.get('owners').catch((error) => {
     if (error.code !== 'NOT_FOUND') throw error
     return { owners: [] } // an older node knows none
   })
-  return owners.find((owner) => owner.entities.includes(id))
+  return owners
 }
+
+/** Returns the repository that an entity of the selected registry belongs to. @param {string} id @returns {Promise<Owner | undefined>} */
+export const ownerOf = async (id) => (await readOwners()).find((owner) => owner.entities.includes(id))
 
 /** @param {string} repository */
 export const repositoryLink = (repository) => externalLink(repository, repository.replace(/^https?:\/\//, ''))

@@ -4,7 +4,7 @@ import { api } from './api.js'
 import { causesFirst, isBreaking } from './causes.js'
 import { byCause, changeList, named, parts, versionsOf } from './changes.js'
 import { el, field, href, patch, tag, utc, when } from './dom.js'
-import { describedIn } from './history.js'
+import { readDetails } from './history.js'
 import { Preview } from './preview.js'
 import { statusTone } from './progress.js'
 import { proof, reservationOf, titleOf, transactionsOf, valuesOf } from './receipts.js'
@@ -30,14 +30,14 @@ const requested = (t) => parts(t.request).filter((part) => part.scope || (part.v
 const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
-/** @typedef {{t: Transaction, reverted: boolean, details: import('./feed.js').Release[]}} Data */
+/** @typedef {{t: Transaction, reverted: boolean, details?: import('./history.js').Details}} Data */
 
 /** Returns the versions of a transaction. If all have details, those tell which are causes and which are breaking. @param {Data} data */
 function rowsOf({ t, details }) {
   const rows = versionsOf(t, t.request)
-  if (t.kind !== 'commit' || details.length !== rows.length) return byCause(rows)
+  if (t.kind !== 'commit' || details?.releases.length !== rows.length) return byCause(rows)
   const byId = new Map(rows.map((row) => [row.entityId, row]))
-  return byCause(causesFirst(details).flatMap(({ release }) => {
+  return byCause(causesFirst(details.releases).flatMap(({ release }) => {
     const row = byId.get(release.entityId)
     return row ? { ...row, note: row.note ?? (isBreaking(release) ? 'breaking' : undefined) } : []
   }))
@@ -67,10 +67,10 @@ export class TransactionView extends View {
     const known = this.data?.t.state ? undefined : this.data?.t // only the state of a reservation can change
     const t = known ?? (await transactionsOf([await api.get(`receipts/${encodeURIComponent(this.query.revision ?? 'last')}`)]))[0]
     const [first] = t.allocated ?? t.changes
-    if (!first || !['bump', 'batch', 'commit', 'record'].includes(t.kind)) return { t, reverted: false, details: [] }
+    if (!first || !['bump', 'batch', 'commit', 'record'].includes(t.kind)) return { t, reverted: false }
     const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
     const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
-    const details = await describedIn([t], undefined, this.data?.details).catch(() => [])
+    const details = await readDetails([t], undefined, this.data?.details).catch(() => undefined)
     return { t, reverted: ledger?.releases.length > 0, details }
   }
 
@@ -107,7 +107,7 @@ export class TransactionView extends View {
       values.length > maxFacts && el('dd', { class: 'quiet' }, `and ${values.length - maxFacts} more`)]
     const link = (/** @type {number | undefined} */ revision) =>
       (revision ? [el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`)] : [])
-    const tagged = t.kind !== 'record' && commitLink(this.data?.details[0] ?? {}, 12) // a record has versions of many commits
+    const tagged = t.kind !== 'record' && commitLink(this.data?.details?.releases[0] ?? {}, 12) // a record has versions of many commits
     return [
       fact('Reason', valuesOf(t, 'reason')),
       fact('Request', requested(t)),

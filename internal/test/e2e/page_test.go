@@ -80,6 +80,8 @@ func TestPageViews(t *testing.T) {
 		{"bidi", site.isolatesText},
 		{"navigation", site.keepsScrollAndFocus},
 		{"reservations", site.showsEachReleaseOnce},
+		{"rerun", site.followsARerun},
+		{"details", site.findsDetailsOnce},
 		{"schemes", site.followsSchemes},
 		{"past", site.answersQuestionsAboutThePast},
 		{"paging", site.pages},

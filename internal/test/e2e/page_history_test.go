@@ -1,0 +1,80 @@
+package e2e_test
+
+import (
+	"errors"
+	"net/http"
+	"path"
+	"sync/atomic"
+
+	"github.com/tesd/tesd/client"
+)
+
+// followsARerun starts the first release of an entity, which has an owner from then on but no details yet.
+func (s site) followsARerun() {
+	ctx := s.t.Context()
+	source := client.Source{Repository: "https://git.example/cli", Branch: "main", Commit: "abc123"}
+	run, err := s.api.StartRun(ctx, client.BumpRequest{EntityID: "cli", Scope: client.Patch}, client.Claim{Source: source, Basis: 1})
+	s.must(run, err)
+	failure := errors.New("refused")
+	if _, err := run.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{}, failure); !errors.Is(err, failure) {
+		s.t.Fatal(err)
+	}
+	p := s.open("history", nil)
+	p.want(".kind", "Failed release", "Apply")
+
+	failed, err := s.api.Reservation(ctx, run.Reserved.Reservation)
+	s.must(failed, err)
+	rerun, err := s.api.JoinRun(ctx, failed, client.JoinRequest{})
+	s.must(rerun, err)
+	p.want(".kind", "Reservation", "Apply")
+	s.visit(p, "history?entity=cli")
+	p.want(".kind", "Reservation", "Apply")
+	s.must(rerun.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{}, nil))
+	p.want(".kind", "Release", "Apply")
+
+	s.visit(p, "graph?entity=cli")
+	p.wantPart(".bar", "In its checkout, tesd plan says")
+	p.want(".bar .button")
+}
+
+// findsDetailsOnce shows the details of reverted versions that are not among the highest of their entity.
+func (s site) findsDetailsOnce() {
+	ctx := s.t.Context()
+	describe := func(id, version, notes string) {
+		details := client.Details{Commit: "7a9d", Notes: notes}
+		s.must(s.api.Describe(ctx, client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: id, Version: version, Details: details}}}))
+	}
+	reserved, err := s.api.Reserve(ctx, client.BumpRequest{EntityID: "cli", Scope: client.Major, Ref: "50c0"})
+	s.must(reserved, err)
+	released, err := s.api.Commit(ctx, reserved.Reservation, client.CommitRequest{})
+	s.must(released, err)
+	describe("cli", "2.0.0", "- Rename flags")
+	s.must(s.api.Revert(ctx, client.RevertRequest{Revision: released.Revision}))
+	var later client.BatchRequest
+	for range 100 {
+		later.Requests = append(later.Requests, client.BumpRequest{EntityID: "cli", Scope: client.Major})
+	}
+	s.must(s.api.Batch(ctx, later))
+	s.must(s.api.Bump(ctx, client.BumpRequest{EntityID: "charts", Scope: client.Patch, Ref: "50c1"}))
+
+	var lookups atomic.Int32
+	p := s.open("history", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if path.Base(r.URL.Path) == "releases" && r.URL.Query().Has("details") {
+			lookups.Add(1)
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.want("#revision-3 .what", "Release 7a9d Command Line 1.0.0 → 2.0.0 breaking Rename flags")
+
+	// The first transaction ends any load that began before the page knew its revision.
+	s.tesd("bump", "patch", "cli")
+	p.want("#revision-8 .kind", "Bump")
+	lookups.Store(0)
+	s.tesd("bump", "patch", "cli")
+	p.want("#revision-9 .kind", "Bump")
+	if n := lookups.Load(); n != 0 {
+		s.t.Errorf("the page asked for details %d times, although none were added", n)
+	}
+	describe("charts", "1.0.1", "- Fix axes")
+	p.want("#revision-7 .why", "Fix axes")
+}
