@@ -16,11 +16,16 @@ export const unhealthy = (node) => Boolean(node.problem) || stateOf(node) !== 'r
 /** @param {Member[]} nodes @param {Intl.ListFormatType} [type] */
 const names = (nodes, type = 'conjunction') => new Intl.ListFormat('en', { type }).format(nodes.map((node) => node.id))
 
-/** Explains why there is no leader, by the rules of "tesd status". @param {Member[]} voters */
+/**
+ * Explains why there is no leader, by the rules of "tesd status". Returns "" if the problem of the only voter says it all.
+ * @param {Member[]} voters
+ */
 function explainNoLeader(voters) {
   const up = voters.filter((node) => node.reachable)
   const down = voters.filter((node) => !node.reachable && !node.problem)
   const missing = Math.floor(voters.length / 2) + 1 - up.length
+  const alone = voters.length === 1 && up.length === 1 // it has nobody to reach
+  if (alone) return up[0].problem ? '' : `No leader, although ${names(up)} is the only voter. If this lasts, read its log.`
   if (missing <= 0) return `No leader, although ${names(up)} can be reached. If this lasts, check the network between the nodes.`
   const summary = `No quorum: ${up.length > 0 ? `only ${names(up)}` : 'no voter'} can be reached.`
   if (missing > down.length) return `${summary} Start the others with their data, or restore a backup if it is lost.`
@@ -42,5 +47,5 @@ export function diagnose() {
     else if (node.voter) problems.push(`${node.id} is unreachable. Start it before another node fails.`)
     else problems.push(`${node.id} is unreachable and not yet a voter. Start it, or run: tesd node remove ${node.id}`)
   }
-  return problems
+  return problems.filter(Boolean)
 }

@@ -151,6 +151,7 @@ func (d *diagnosis) say(format string, args ...any) {
 func (d *diagnosis) explainNoLeader() {
 	var answer, addresses, down []string
 	voters := 0
+	explained := false // by a problem of a voter
 	for _, n := range d.Nodes {
 		switch {
 		case !n.Voter:
@@ -161,6 +162,13 @@ func (d *diagnosis) explainNoLeader() {
 			down = append(down, n.ID)
 		}
 		voters++
+		explained = explained || n.Problem != ""
+	}
+	if voters == 1 && len(answer) == 1 { // it has nobody to reach
+		if !explained {
+			d.say("No leader, although %s is the only voter. If this lasts longer than a few seconds, read its log.", answer[0])
+		}
+		return
 	}
 	only := "no voter answers"
 	if len(answer) > 0 {
