@@ -36,7 +36,7 @@ groups:
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space, and will soon reject writes"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesddisknearlyfull
 
-      # A cluster can have 10,000 open reservations. Then nobody can reserve a version.
+      # A registry can have 10,000 open reservations. Then nobody can reserve a version in it.
       - alert: TesdOldReservation
         expr: >
           max by (job, registry) (tesd_oldest_open_reservation_age_seconds) > 86400
