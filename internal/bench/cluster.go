@@ -66,6 +66,9 @@ type cluster struct {
 	disconnect func() error // nil without a shared client
 }
 
+// leaderTimeout is how long nodes that have no state to load may take to elect a leader.
+const leaderTimeout = time.Minute
+
 // start runs the nodes with empty data directories below dir, and prepares them.
 func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 	dir, err := os.MkdirTemp(dir, "data-")
@@ -82,7 +85,7 @@ func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 	if s.alone {
 		c.nodes = c.nodes[:1]
 	}
-	if err = c.launch(ctx); err == nil && s.prepare != nil {
+	if err = c.launch(ctx, leaderTimeout); err == nil && s.prepare != nil {
 		err = s.prepare(c.leader)
 	}
 	if err == nil && s.connect != nil {
@@ -96,7 +99,7 @@ func (s system) start(ctx context.Context, dir string) (*cluster, error) {
 }
 
 // launch starts the processes and waits until they have a leader.
-func (c *cluster) launch(ctx context.Context) error {
+func (c *cluster) launch(ctx context.Context, timeout time.Duration) error {
 	for _, n := range c.nodes {
 		args := c.command(n, filepath.Join(c.dir, n.id), c.ports.Addresses[3:])
 		log, err := os.Create(filepath.Join(c.dir, n.id+".log"))
@@ -111,12 +114,12 @@ func (c *cluster) launch(ctx context.Context) error {
 		}
 		c.processes = append(c.processes, p)
 	}
-	return c.findLeader(ctx)
+	return c.findLeader(ctx, timeout)
 }
 
 // findLeader waits until all nodes are ready and one of them leads.
-func (c *cluster) findLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // a large state takes long to load
+func (c *cluster) findLeader(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		err := c.askForLeader()

@@ -162,7 +162,7 @@ func (c *comparison) measureLoad(ctx context.Context, running *cluster, l load) 
 	if failed.count > 0 {
 		c.incidents = append(c.incidents, fmt.Sprintf("%s: %d requests failed, one of them with: %v", name, failed.count, failed.err))
 	}
-	if err := running.findLeader(ctx); err != nil {
+	if err := running.findLeader(ctx, leaderTimeout); err != nil {
 		return err
 	}
 	if running.term != term {

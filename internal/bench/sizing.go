@@ -149,8 +149,9 @@ func (n *sizedNode) measureState(ctx context.Context) (err error) {
 	if n.disk, err = directorySize(n.dataDir()); err != nil {
 		return err
 	}
+	const restartTimeout = 10 * time.Minute // a large state takes long to load
 	begin := time.Now()
-	if err := n.launch(ctx); err != nil {
+	if err := n.launch(ctx, restartTimeout); err != nil {
 		return fmt.Errorf("restarting: %w", err)
 	}
 	n.restart = time.Since(begin)
