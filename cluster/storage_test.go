@@ -34,6 +34,7 @@ func alone(t *testing.T, dir, id string, settings ...func(*cluster.Config)) (*cl
 	cfg := cluster.Config{
 		NodeID: id, RaftAddress: address, Peers: []cluster.Peer{{ID: id, Address: address}},
 		RegistryID: clustertest.Registry, Seed: clustertest.Seed, Storage: storage,
+		Timing: cluster.Timing{Heartbeat: 30 * time.Millisecond}, // each start waits for an election
 	}
 	for _, set := range settings {
 		set(&cfg)
