@@ -2,54 +2,78 @@ package archtest
 
 import (
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
-	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 )
 
-// TestLazyExpressionsCompile compiles each literal that is passed to lazyregexp.New. An invalid one would otherwise
+// TestLazyExpressionsCompile compiles each expression that is passed to lazyregexp.New. An invalid one would otherwise
 // panic only in the rare run that uses it.
 func TestLazyExpressionsCompile(t *testing.T) {
+	fset, packages := sources(t)
 	found := 0
-	err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") {
-			return err
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		for node := range ast.Preorder(file) {
-			if expression, ok := lazyLiteral(node); ok {
+	for _, files := range packages {
+		values := packageValues(files)
+		for _, file := range files {
+			for node := range ast.Preorder(file) {
+				call, ok := node.(*ast.CallExpr)
+				if !ok || !isLazyRegexp(call) {
+					continue
+				}
 				found++
-				if _, err := regexp.Compile(expression); err != nil {
-					t.Errorf("%s: %v", path, err)
+				if expression, ok := evaluate(call, values); !ok {
+					t.Errorf("%s: build the expression from literals, constants and other lazy expressions", fset.Position(call.Pos()))
+				} else if _, err := regexp.Compile(expression); err != nil {
+					t.Errorf("%s: %v", fset.Position(call.Pos()), err)
 				}
 			}
 		}
-		return nil
-	})
-	if err != nil || found == 0 {
-		t.Errorf("found %d expressions, and the error %v", found, err)
+	}
+	if found == 0 {
+		t.Error("found no expressions")
 	}
 }
 
-// lazyLiteral returns the argument of a call of lazyregexp.New, if that is a literal.
-func lazyLiteral(node ast.Node) (string, bool) {
-	call, ok := node.(*ast.CallExpr)
-	if !ok || types.ExprString(call.Fun) != "lazyregexp.New" {
-		return "", false
+func isLazyRegexp(call *ast.CallExpr) bool { return types.ExprString(call.Fun) == "lazyregexp.New" }
+
+// packageValues returns the initial values of a package's constants and variables, by name.
+func packageValues(files []*ast.File) map[string]ast.Expr {
+	values := make(map[string]ast.Expr)
+	for _, file := range files {
+		ast.Inspect(file, func(node ast.Node) bool {
+			if spec, ok := node.(*ast.ValueSpec); ok {
+				for i, value := range spec.Values {
+					values[spec.Names[i].Name] = value
+				}
+			}
+			_, isFunction := node.(*ast.FuncDecl)
+			return !isFunction
+		})
 	}
-	literal, ok := call.Args[0].(*ast.BasicLit)
-	if !ok {
-		return "", false
+	return values
+}
+
+// evaluate returns the text of a lazy expression, or of a part of it. It reports false if only a run could tell.
+func evaluate(expr ast.Expr, values map[string]ast.Expr) (string, bool) {
+	switch expr := expr.(type) {
+	case *ast.BasicLit:
+		text, err := strconv.Unquote(expr.Value)
+		return text, err == nil
+	case *ast.Ident:
+		return evaluate(values[expr.Name], values)
+	case *ast.BinaryExpr:
+		left, leftOK := evaluate(expr.X, values)
+		right, rightOK := evaluate(expr.Y, values)
+		return left + right, leftOK && rightOK && expr.Op == token.ADD
+	case *ast.CallExpr:
+		if isLazyRegexp(expr) {
+			return evaluate(expr.Args[0], values)
+		}
+		if method, ok := expr.Fun.(*ast.SelectorExpr); ok && method.Sel.Name == "String" {
+			return evaluate(method.X, values)
+		}
 	}
-	expression, err := strconv.Unquote(literal.Value)
-	return expression, err == nil
+	return "", false
 }
