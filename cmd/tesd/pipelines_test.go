@@ -23,7 +23,10 @@ import (
 // commandName runs tesd in a process of its own.
 const commandName = "tesd-of-the-tests"
 
-func TestMain(m *testing.M) { testscript.Main(m, map[string]func(){commandName: main}) }
+func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
+	testscript.Main(m, map[string]func(){commandName: main})
+}
 
 // A step is a script of a GitHub workflow or action.
 type step struct {

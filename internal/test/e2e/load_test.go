@@ -14,12 +14,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 var binary string // immutable: set once by TestMain
 
 // TestMain builds the command that the tests run.
 func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "tesd-e2e-")
 		if err != nil {

@@ -3,7 +3,10 @@
 package testenv
 
 import (
+	"flag"
 	"os"
+	"runtime"
+	"strconv"
 	"testing"
 )
 
@@ -23,6 +26,15 @@ func SkipUnlessLong(t testing.TB) {
 	t.Helper()
 	if !Long() {
 		t.Skip("slow; set TESD_TEST_LONG=1")
+	}
+}
+
+// OverlapWaits lets a quick run have twice as many parallel tests as processors, unless -parallel says otherwise. TestMain calls
+// it in a package whose tests spend much of their time waiting for timers or for other processes. A long run keeps the default,
+// because its tests under load need the processors.
+func OverlapWaits() {
+	if !Long() {
+		flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0)))
 	}
 }
 

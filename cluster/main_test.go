@@ -1,0 +1,12 @@
+package cluster_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
+	m.Run()
+}
