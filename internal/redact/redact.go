@@ -56,10 +56,10 @@ func withoutUsers(url string) string {
 // withoutUser removes the user and the password from a URL that has no scheme.
 func withoutUser(url string) string {
 	authority := url[:indexOfAnyOrEnd(url, "/?#")]
-	if hasParametersAfterHost(authority) { // an "@" belongs to one of their values
-		return url
-	}
 	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
+		if endsInSecretParameter(authority[:at]) { // the "@" is a part of its value, which is removed as a whole
+			return url
+		}
 		if authority[:at] == "git" { // the public login of forges, without which the URL would not work
 			return "git@" + withoutUser(url[at+1:])
 		}
@@ -73,11 +73,12 @@ func withoutUser(url string) string {
 	return url
 }
 
-// hasParametersAfterHost reports whether the authority of a URL starts like "db:1433;user=".
-func hasParametersAfterHost(authority string) bool {
-	host, parameters, _ := strings.Cut(authority, ";")
-	name, _, found := strings.Cut(parameters, "=")
-	return found && !strings.Contains(host, "@") && !hasInvalidPort(host) && !strings.ContainsAny(name, ":@")
+// endsInSecretParameter reports whether the start of an authority is like "db:1433;user=sa;password=abc".
+func endsInSecretParameter(start string) bool {
+	parts := strings.Split(start, ";")
+	host, last := parts[0], parts[len(parts)-1]
+	name, _, found := strings.Cut(last, "=")
+	return len(parts) > 1 && found && isSecret(name) && !strings.Contains(host, "@") && !hasInvalidPort(host)
 }
 
 // hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
