@@ -101,11 +101,20 @@ func (s *solver) remainingLevel(b *Base, from version.Version) intent.Level {
 
 // lastMissedWithGroup returns the highest final version that has failed for a package, although another member of its
 // group has released it.
-func (p *Package) lastMissedWithGroup() (missed version.Version) {
-	for _, a := range p.Ledger {
-		hasReleased := func(member *Package) bool { return member.Ledger.Get(a.Version).Is(Released) }
-		if a.Is(Abandoned) && !a.Version.IsPrerelease() && slices.ContainsFunc(p.Peers.Members, hasReleased) {
-			missed = version.Max(missed, a.Version)
+func (b *Base) lastMissedWithGroup() (missed version.Version) {
+	var failed []version.Version
+	if b.failed { // the ledger lacks it if somebody has freed it
+		failed = append(failed, b.Declared)
+	}
+	for _, a := range b.Ledger {
+		if a.Is(Abandoned) {
+			failed = append(failed, a.Version)
+		}
+	}
+	for _, v := range failed {
+		hasReleased := func(member *Package) bool { return member.Ledger.Get(v).Is(Released) || member.Tags.Has(v) }
+		if !v.IsPrerelease() && slices.ContainsFunc(b.Peers.Members, hasReleased) {
+			missed = version.Max(missed, v)
 		}
 	}
 	return missed
