@@ -33,7 +33,7 @@ func (m *packageManagers) uploadHistoryOf(s *situation, r *knownRelease) uploadH
 	if !m.lacksUploads(r) {
 		return hadUploads
 	}
-	// Such a mark comes from an offline rerun or from a late upload, of which the cluster may know nothing.
+	// The cluster may know nothing of an offline rerun, or of an offline late upload.
 	marks := s.marksOf(r)
 	if i := slices.IndexFunc(marks, func(mark plan.Trace) bool { return mark.Outcome == plan.Finished }); i >= 0 {
 		if marks[i].HasUploads {
@@ -91,13 +91,19 @@ func (r *knownRelease) hasTriedUploads(marks []plan.Trace) bool {
 	return failure != nil && failure.Step == "upload"
 }
 
+// dropsUploads reports whether a run without uploads continues a release that another run has started to upload.
+func (a *attempt) dropsUploads() bool {
+	d := a.decision
+	return d.state == stateContinued && !hasUploads(a.uploader, d.Plan) && d.earlier.hasTriedUploads(d.marksOf(d.earlier))
+}
+
 // warnOfDroppedUploads names the packages that a run without uploads is about to release, although an earlier run has not
 // finished uploading them. That is no error, because the user may have uploaded them by hand.
 func (a *attempt) warnOfDroppedUploads() {
-	d := a.decision
-	if d.state != stateContinued || hasUploads(a.uploader, d.Plan) || !d.earlier.hasTriedUploads(d.marksOf(d.earlier)) {
+	if !a.dropsUploads() {
 		return
 	}
+	d := a.decision
 	dropped := d.Only(func(r *plan.Release) bool { return !r.Private && !d.earlier.isUploaded(r.Base.Package) })
 	if len(dropped.Releases) > 0 {
 		a.checkout.Logf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"slices"
 
 	"github.com/tesd/tesd/internal/release/plan"
 )
@@ -57,17 +58,29 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 	return a.sendCommit(ctx)
 }
 
-// markEnd says in the mark that the release is finished, if its tags cannot. They cannot if there are none, or if a cluster
-// that this run does not see may have the release as failed.
+// needsEndMark reports whether the tags cannot show how the release has ended.
+func (a *attempt) needsEndMark() bool {
+	d := a.decision
+	switch d.state {
+	case stateNew:
+		return a.uploadsWithoutTags()
+	case stateContinued:
+		// A cluster that this run does not see may have the release as failed, and the first run may have had uploads.
+		return d.earlier.isOnlyInGit() || len(a.ownTags()) == 0 || a.dropsUploads()
+	case stateRestoring: // this run has uploaded nothing, so it only ends the mark of a run that has
+		isStarted := func(mark plan.Trace) bool { return mark.Outcome == plan.Started }
+		return a.uploadsWithoutTags() && slices.ContainsFunc(d.marksOf(d.earlier), isStarted)
+	}
+	return false
+}
+
+// markEnd says in the mark that the release is finished, and whether this run has had uploads.
 func (a *attempt) markEnd(ctx context.Context) error {
 	d := a.decision
 	if d.state == stateNew && !hasUploads(a.uploader, d.Plan) {
 		a.checkout.Journal().NoteNoUpload(a.commit) // without the note, a later --upload says that it cannot tell
 	}
-	continuesTrace := d.state == stateContinued && d.earlier.isOnlyInGit()
-	continuesWithoutTags := d.state == stateContinued && len(a.ownTags()) == 0 // the first run may have had uploads
-	needsMark := continuesTrace || continuesWithoutTags || a.uploadsWithoutTags()
-	if d.state == stateSuperseded || a.leavesUploadsToMakeUp() || !needsMark {
+	if !a.needsEndMark() {
 		return nil
 	}
 	if err := a.delivery.sendMark(context.WithoutCancel(ctx), a.trace(plan.Finished)); err != nil {
