@@ -22,6 +22,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/loopback"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // Cluster is three initial voters, and those that were added later.
@@ -72,6 +73,7 @@ func New(t *testing.T, binary string, args ...string) *Cluster {
 // NewOn starts a cluster with one node on each host.
 func NewOn(t *testing.T, hosts []*Host, binary string, args ...string) *Cluster {
 	t.Helper()
+	testenv.DependOnSources(t)
 	c := &Cluster{Trusted: x509.NewCertPool(), t: t, dir: t.TempDir(), binary: binary, args: args}
 	transport := &http.Transport{MaxIdleConnsPerHost: 64, TLSClientConfig: &tls.Config{RootCAs: c.Trusted}}
 	c.http = &http.Client{Transport: transport}

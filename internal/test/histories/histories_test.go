@@ -3,7 +3,6 @@ package histories
 import (
 	"flag"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,6 +35,7 @@ func begin(t *testing.T) {
 		testenv.SkipUnlessLong(t)
 	}
 	testenv.Need(t, "sh", "git", "curl")
+	testenv.DependOnSources(t)
 	t.Parallel()
 }
 
@@ -60,7 +60,6 @@ func TestMain(m *testing.M) {
 
 func TestHistories(t *testing.T) {
 	begin(t)
-	dependOnSources(t)
 	for i := range *count {
 		seed := *firstSeed + i
 		t.Run(fmt.Sprint("seed-", seed), func(t *testing.T) {
@@ -82,16 +81,6 @@ func TestHistories(t *testing.T) {
 			}
 			report(t, found, teams)
 		})
-	}
-}
-
-// dependOnSources reads the folders of the release tool. This package does not import them, so "go test" would otherwise
-// repeat a cached result after they have changed.
-func dependOnSources(t *testing.T) {
-	for _, dir := range []string{"../../../cmd/tesd", "../../release"} {
-		if err := filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
-			t.Fatal(err)
-		}
 	}
 }
 

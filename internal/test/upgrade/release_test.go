@@ -51,6 +51,7 @@ const (
 // forEachRelease runs test for each release. Building them is slow, so it needs a long run.
 func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
 	testenv.SkipUnlessLong(t)
+	testenv.DependOnSources(t)
 	t.Parallel()
 	for _, r := range releases() {
 		t.Run(r.commit[:7], func(t *testing.T) {
