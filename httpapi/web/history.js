@@ -56,7 +56,8 @@ export async function readDetails(transactions, entity, earlier) {
   const askedUpTo = earlier?.described === described ? earlier.revision : 0
   const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !entity || c.entityId === entity).length
   const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
-  const whole = missing.filter((t) => t.kind === 'commit' && t.request.ref).slice(0, maxDescribed)
+  const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
+  const whole = [...releasesOf.several ?? [], ...releasesOf.one ?? []].slice(0, maxDescribed) // a single version can be read by its entity
   const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], entity)), (c) => c.entityId)
   const pages = await Promise.all([
     ...whole.map((t) => readByRef(t.request.ref, entity)),
@@ -86,11 +87,13 @@ export function historyRows(transactions, described, steps, entity) {
   const stepsAt = Map.groupBy(steps, (r) => r.revision)
   // A transaction has the state that its reservation had when the page read it, so the newest one knows best.
   const states = new Map(transactions.toReversed().map((t) => [reservationOf(t), t.state]))
+  // A rerun opens a failed release again. If its reservation is on an older page, the oldest join on this one stands for it.
+  const openings = new Map(transactions.filter((t) => ['reserve', 'join'].includes(t.kind)).map((t) => [reservationOf(t), t]))
   const seen = new Set()
   return transactions.filter((t) => {
-    if (stepKinds.includes(t.kind)) return false
     const state = t.state && states.get(reservationOf(t))
-    if (state === 'open') return t.kind === 'reserve' // a rerun opens a failed release again
+    if (state === 'open') return t === openings.get(reservationOf(t))
+    if (stepKinds.includes(t.kind)) return false
     const key = reservationOf(t) ?? t.revision
     const superseded = seen.has(key) || state === 'committed' || t.kind === 'reserve'
     seen.add(key)
