@@ -68,7 +68,9 @@ func (a *attempt) needsEndMark() bool {
 		// A cluster that this run does not see may have the release as failed, and the first run may have had uploads.
 		return d.earlier.isOnlyInGit() || len(a.ownTags()) == 0 || a.dropsUploads()
 	case stateRestoring: // this run has uploaded nothing, so it can only pass on what the cluster knows
-		lacksUpload := func(r *plan.Release) bool { return a.uploader.Command(r) != "" && !d.earlier.isUploaded(r.Base.Package) }
+		lacksUpload := func(r *plan.Release) bool {
+			return a.uploader.Command(r) != "" && !d.earlier.isUploaded(r.Base.Package)
+		}
 		return a.uploadsWithoutTags() && !slices.ContainsFunc(d.Releases, lacksUpload)
 	}
 	return false
