@@ -82,31 +82,16 @@ func uploadedManifests(pr *plan.Project, p *plan.Package) []workspace.Artifact {
 
 // BuildScript returns the shell command that runs the build scripts of the npm workspaces with uploads, or "" if they have none.
 func BuildScript(pr *plan.Project) string {
-	root := pr.Workspace.Root()
-	checkout := upload.Open(root, nil)
+	checkout := upload.Open(pr.Workspace.Root(), nil)
 	var builds []string
 	for _, p := range pr.Packages {
 		for _, a := range uploadedManifests(pr, p) {
-			if a.Ecosystem == workspace.NPM && readPackageJSON(root, a.Root).Str("scripts", "build") != "" {
+			if a.Ecosystem == workspace.NPM && checkout.PackageJSON(a.Root).Str("scripts", "build") != "" {
 				builds = appendNew(builds, inFolder(a.Root, checkout.Tool(a)+" run build"))
 			}
 		}
 	}
 	return strings.Join(builds, " && ")
-}
-
-// readPackageJSON returns the manifest in a folder of a checkout, or nil if it is missing or invalid.
-func readPackageJSON(root, dir string) *manifest.Value {
-	const base = "package.json"
-	raw, err := os.ReadFile(filepath.Join(root, dir, base))
-	if err != nil {
-		return nil
-	}
-	f, err := manifest.Decode(base, raw)
-	if err != nil || f.Parse() != nil {
-		return nil
-	}
-	return f.Root
 }
 
 func appendNew[T comparable](list []T, item T) []T {
@@ -209,7 +194,7 @@ func (s *setup) installNode(root, tool string) {
 		s.run(root, "npm ci")
 	case s.read(root, "yarn.lock") != "":
 		s.run(root, "npx --yes yarn@1 install --frozen-lockfile")
-	case needsInstallation(readPackageJSON(s.root, root)):
+	case needsInstallation(s.checkout.PackageJSON(root)):
 		s.run(root, "npm install --no-package-lock")
 	}
 }
@@ -226,7 +211,7 @@ func (s *setup) versionSuffix(root, tool string) string {
 	if tool != "pnpm" {
 		return ""
 	}
-	packageJSON := readPackageJSON(s.root, root)
+	packageJSON := s.checkout.PackageJSON(root)
 	if packageJSON.Get("packageManager") != nil || packageJSON.Get("devEngines", "packageManager") != nil {
 		return ""
 	}

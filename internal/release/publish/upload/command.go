@@ -138,6 +138,9 @@ func (c *Checkout) settings(dir, base string) *manifest.Value {
 	return readSettings(c.path(path.Join(dir, base)), base)
 }
 
+// PackageJSON returns the manifest of npm in a folder, or nil if it is missing or invalid.
+func (c *Checkout) PackageJSON(dir string) *manifest.Value { return c.settings(dir, "package.json") }
+
 // readSettings parses a file in the format that the name like implies.
 func readSettings(name, like string) *manifest.Value {
 	raw, err := os.ReadFile(name)
