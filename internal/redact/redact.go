@@ -76,9 +76,13 @@ func withoutUser(url string) string {
 // endsInSecretParameter reports whether the start of an authority is like "db:1433;user=sa;password=abc".
 func endsInSecretParameter(start string) bool {
 	parts := strings.Split(start, ";")
-	host, last := parts[0], parts[len(parts)-1]
-	name, _, found := strings.Cut(last, "=")
-	return len(parts) > 1 && found && isSecret(name) && !strings.Contains(host, "@") && !hasInvalidPort(host)
+	host := parts[0]
+	isHost := !strings.Contains(host, "@") && !hasInvalidPort(host)
+	if len(parts) == 1 || !isHost {
+		return false
+	}
+	name, _, found := strings.Cut(parts[len(parts)-1], "=")
+	return found && isSecret(name)
 }
 
 // hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
