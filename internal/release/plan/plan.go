@@ -214,8 +214,8 @@ func (p *Plan) staleError(r *Release) error {
 		"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, highest)
 }
 
-// CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch, or
-// if the branch is unknown and may be one to which "publish.preid" gives pre-releases.
+// CheckBranch returns an error if this branch must not publish the final versions of the plan. That is so if the setting
+// "branches" does not list it. It is also so if the branch is unknown, because "publish.preid" may give it pre-releases.
 func (p *Plan) CheckBranch() error {
 	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return !r.New.IsPrerelease() })
 	if i < 0 {
