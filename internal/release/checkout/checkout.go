@@ -57,7 +57,7 @@ func Open(ctx context.Context, o Options) (*Checkout, error) {
 	case errors.Is(err, git.ErrNoRepository):
 	case err != nil:
 		return nil, err
-	case c.Config.Path != "" && c.Root != c.Repo.Root:
+	case c.Config.Path != "" && !isSameFolder(c.Root, c.Repo.Root):
 		return nil, fmt.Errorf("%s: the file belongs in the root of the checkout, %s", c.Config.Path, c.Repo.Root)
 	default:
 		c.Root = c.Repo.Root
@@ -69,6 +69,13 @@ func Open(ctx context.Context, o Options) (*Checkout, error) {
 		return c, c.chooseRemote(ctx, o.Remote)
 	}
 	return c, nil
+}
+
+// isSameFolder reports whether two paths lead to one folder. On macOS and Windows, they can differ in case.
+func isSameFolder(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 func (c *Checkout) chooseRemote(ctx context.Context, name string) error {

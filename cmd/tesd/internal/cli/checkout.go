@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // addPlanFlags adds the flags that plan and publish share.
@@ -72,10 +72,7 @@ func checkoutError(err error) error {
 
 // prepareCommand returns the command for "prepare" in tesd.yaml. Its output must not mix with that of tesd.
 func (a *App) prepareCommand(dir, script string) *exec.Cmd {
-	cmd := exec.Command("sh", "-ec", script)
-	if cmd.Err != nil && runtime.GOOS == "windows" {
-		cmd = exec.Command("cmd", "/c", script)
-	}
+	cmd := shell.Command(script, "-e")
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, publish.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
 	return cmd
 }

@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // watchOptions are the flags of watch.
@@ -74,6 +74,11 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 			return Usagef("--limit must be positive, not %d", o.limit)
 		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.given("signing-key-env")):
 			return Usagef("a key is given without --verify")
+		}
+		if o.exec != "" {
+			if err := shell.Command(o.exec).Err; err != nil {
+				return Usagef("--exec: %v", err)
+			}
 		}
 		if o.verify {
 			v, err := r.verifier()
@@ -163,7 +168,7 @@ func (r *remote) showEvent(e client.Event, o watchOptions) error {
 // execute runs a shell command for a transaction. An interrupted watch waits for it, so that no transaction is left half
 // handled.
 func (a *App) execute(command string, revision uint64, event []byte) error {
-	cmd := exec.Command("/bin/sh", "-c", command)
+	cmd := shell.Command(command)
 	cmd.Env = append(a.Environ, "TESD_REVISION="+number(revision))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
 	a.Graceful()

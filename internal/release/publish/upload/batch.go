@@ -13,6 +13,7 @@ import (
 
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/shell"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -83,7 +84,7 @@ type Batch struct {
 }
 
 // NewBatch returns the batch for packages, which must be listed with dependencies first. It returns an error if a package
-// manager is not installed. The batch reports its progress to logf, from several goroutines.
+// manager or a shell is not installed. The batch reports its progress to logf, from several goroutines.
 func (c *Checkout) NewBatch(packages []*Package, jobs int, logf func(format string, args ...any)) (*Batch, error) {
 	earlier := make(map[string]*Package)
 	for _, p := range packages {
@@ -96,6 +97,9 @@ func (c *Checkout) NewBatch(packages []*Package, jobs int, logf func(format stri
 		}
 		earlier[p.ID] = p
 		if p.Script != "" {
+			if err := shell.Command(p.Script).Err; err != nil {
+				return nil, fmt.Errorf("the upload command of %s cannot run: %w", p.ID, err)
+			}
 			continue
 		}
 		for _, a := range p.Artifacts {

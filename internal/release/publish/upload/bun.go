@@ -6,6 +6,8 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // bun names the registry of the manifest in every call, because older versions of Bun ignore it.
@@ -32,7 +34,7 @@ func (b bun) hooks() hookRunner {
 		nodePackage: b.nodePackage,
 		runScript:   []string{"bun", "run", "--if-present"},
 		runOnly: func(name string) []string { // Bun has no flag for this, but it can run a shell as it runs a script
-			return append([]string{"bun", "run"}, shell(b.Manifest.Str("scripts", name))...)
+			return []string{"bun", "run", shell.Sh(), "-ec", b.Manifest.Str("scripts", name)}
 		},
 		disabled: func(context.Context) (bool, error) { return b.ignoresScripts(), nil },
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tesd/tesd/internal/release/checkout/manifest"
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // queryTimeout limits a command that only reads. Packing and uploading have no limit, because they can include a build.
@@ -32,14 +33,15 @@ type target struct {
 	workspace.Artifact
 }
 
-// A command is a call of a package manager. No shell is involved.
+// A command is a call of a package manager, which needs no shell, or a script of the user.
 type command struct {
 	name string // for errors; by default, the first two arguments
 	dir  string // from the root of the checkout
 	args []string
 	env  []string // additional variables
 
-	withStderr bool // a query also returns standard error
+	script     string // replaces args; not for a query
+	withStderr bool   // a query also returns standard error
 }
 
 // A commandError is the failure of a package manager, with everything that it printed.
@@ -65,7 +67,10 @@ func (c command) failure(err error, output string) error {
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}
-	return &commandError{name: cmp.Or(c.name, strings.Join(c.args[:2], " ")), output: output, err: err}
+	if c.name == "" {
+		c.name = strings.Join(c.args[:2], " ")
+	}
+	return &commandError{name: c.name, output: output, err: err}
 }
 
 // query runs a command that changes nothing, and returns its standard output.
@@ -79,6 +84,7 @@ func (c *Checkout) query(ctx context.Context, q command) (string, error) {
 	if q.withStderr {
 		cmd.Stderr = &stdout
 	}
+	shell.AdaptBatchFile(cmd)
 	err := cmd.Run()
 	if err != nil && ctx.Err() != nil {
 		return "", q.failure(context.Cause(ctx), "")
@@ -111,7 +117,12 @@ func (c *Checkout) run(ctx context.Context, run runFunc, q command) error {
 
 // prepare returns the process for a [runFunc].
 func (c *Checkout) prepare(q command) *exec.Cmd {
-	cmd := exec.Command(q.args[0], q.args[1:]...)
+	var cmd *exec.Cmd
+	if q.script != "" {
+		cmd = shell.Command(q.script, "-e")
+	} else {
+		cmd = exec.Command(q.args[0], q.args[1:]...)
+	}
 	cmd.Dir = c.path(q.dir)
 	cmd.Env = q.env
 	cmd.WaitDelay = outputDelay

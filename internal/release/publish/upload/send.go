@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 )
 
@@ -173,18 +172,10 @@ func (a *artifact) isListed(ctx context.Context, files []string) (bool, error) {
 
 func (b *Batch) runScript(ctx context.Context, p *Package, o Options) error {
 	tag := o.DistTagOf(p.Version, ChosenDistTag(b.checkout.getenv))
-	script := command{dir: p.Dir, args: shell(p.Script), env: DistTagEnv(tag)}
+	script := command{name: "its command", dir: p.Dir, script: p.Script, env: DistTagEnv(tag)}
 	if err := b.checkout.run(ctx, o.Run, script); err != nil {
 		return fmt.Errorf("uploading %s: %w", p, err)
 	}
 	b.logf("uploaded %s with its command", p)
 	return nil
-}
-
-// shell returns the arguments that run a script.
-func shell(script string) []string {
-	if _, err := exec.LookPath("sh"); err != nil && runtime.GOOS == "windows" {
-		return []string{"cmd", "/c", script}
-	}
-	return []string{"sh", "-ec", script}
 }

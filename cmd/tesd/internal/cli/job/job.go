@@ -15,6 +15,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // DefaultGrace is how long a canceled command has to exit. GitHub Actions and Docker kill a job 10 s after the first
@@ -68,6 +70,7 @@ func Run(ctx context.Context, cmd *exec.Cmd, o Options) error {
 	}
 	marker := "_TESD_JOB_" + rand.Text() + "=1" // the name is unique, so that a nested job keeps the outer marker
 	cmd.Env = append(cmd.Environ(), marker)
+	shell.AdaptBatchFile(cmd)
 	if err := cmd.Start(); err != nil {
 		return err
 	}
