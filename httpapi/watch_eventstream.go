@@ -13,7 +13,12 @@ import (
 	"github.com/tesd/tesd/cluster"
 )
 
-const eventStream = "text/event-stream"
+const (
+	eventStream = "text/event-stream"
+
+	// heartbeatComment is also at the start of a stream, so that a client knows at once that it can expect more.
+	heartbeatComment = ": heartbeat\n"
+)
 
 // events returns the transactions of a registry as server-sent events. The guarantees are those of a
 // WebSocket. The id of an event is its revision.
@@ -47,10 +52,10 @@ func (n *session) stream() error {
 		cancel()
 	})()
 	// This has no data, so it is not an event, but the client learns from which revision it can resume.
-	if err := out.write(fmt.Appendf(nil, ": %s\nid: %d\n\n", n.id, n.watch.since)); err != nil {
+	if err := out.write(fmt.Appendf(nil, ": %s\n%sid: %d\n\n", n.id, heartbeatComment, n.watch.since)); err != nil {
 		return err
 	}
-	err := n.tell(ctx, nil, out.events, out.beat)
+	err := n.tell(ctx, nil, out)
 	switch {
 	case isGap(err):
 		text, err := json.Marshal(n.call.gapMessage(n.call.errorBody(err)))
@@ -102,7 +107,7 @@ func (e eventWriter) write(text []byte) error {
 	return nil
 }
 
-func (e eventWriter) events(events []*encodedEvent) error {
+func (e eventWriter) writeEvents(events []*encodedEvent) error {
 	var text []byte
 	for _, event := range events {
 		text = fmt.Appendf(text, "id: %d\nevent: event\ndata: %s\n\n", event.revision, event.text)
@@ -110,11 +115,13 @@ func (e eventWriter) events(events []*encodedEvent) error {
 	return e.write(text)
 }
 
-// beat writes a comment. If events are filtered, it writes the current revision instead, so that the client
-// can resume from there.
+// keepAlive writes a comment. The client of a stream cannot send a ping, so only silence tells it that the node hangs.
+func (e eventWriter) keepAlive() error { return e.write([]byte(heartbeatComment + "\n")) }
+
+// beat writes the current revision if events are filtered, so that the client can resume from there.
 func (e eventWriter) beat() error {
 	if !e.n.watch.filtered() {
-		return e.write([]byte(": heartbeat\n\n"))
+		return nil
 	}
 	after := e.n.cursor.After()
 	return e.write(fmt.Appendf(nil, "id: %d\nevent: bookmark\ndata: {\"type\":\"bookmark\",\"revision\":%d}\n\n", after, after))

@@ -22,6 +22,9 @@ const (
 	eventsAtOnce   = 256         // written to a client together
 	closingTime    = time.Second // for the client to take the last data and to close its side
 	confirmTimeout = time.Second // for a leader to say whether a revision exists
+
+	// checkEvery is how often a session checks its node. Two checks are further apart than an election takes.
+	checkEvery = 3 * time.Second
 )
 
 // session is a client that watches a registry.
@@ -39,7 +42,7 @@ type session struct {
 	revoked   chan error   // gets the reason when the caller may no longer watch
 
 	unconfirmed bool // no leader has confirmed yet that the revision exists after which the watch begins
-	leaderless  bool // the node knew no leader at the last heartbeat
+	stalled     bool // the node had no leader or was behind at the last check, and has had no transaction since
 }
 
 // openSession admits a client that wants to watch. Unless there is an error, the caller must call close.
@@ -73,6 +76,10 @@ func (n *session) close() {
 func (n *session) begin() (view fsm.View, err error) {
 	c, w := n.call, &n.watch
 	view = n.server.node.View()
+	// A restored cluster often lacks the revision or the whole registry, so this check comes first.
+	if err := n.checkCluster(view); err != nil {
+		return view, err
+	}
 	r, known := view.Registry(c.registry)
 	if !w.given || !known || w.since > r.Revision() { // this node may not have the newest state
 		fresh, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
@@ -84,17 +91,14 @@ func (n *session) begin() (view fsm.View, err error) {
 		default:
 			n.unconfirmed = true // the revision may exist, so the client waits for it
 		}
+		if err := n.checkCluster(view); err != nil { // a new node may have learned its cluster only now
+			return view, err
+		}
 		if r, known = view.Registry(c.registry); !known {
 			return view, unknownRegistry(c.registry)
 		}
 		if err := n.checkExists(r); err != nil && !n.unconfirmed {
 			return view, err
-		}
-	}
-	if id := view.Cluster().ClusterID; w.cluster != "" && w.cluster != id {
-		return view, &failure{
-			code:    client.CodeClusterChanged,
-			message: fmt.Sprintf("this is cluster %s, not %s: it was restored from a backup, or is another one", id, w.cluster),
 		}
 	}
 	if !w.given {
@@ -105,6 +109,18 @@ func (n *session) begin() (view fsm.View, err error) {
 	}
 	n.cursor = n.server.node.Feed().Open(c.registry, w.since)
 	return view, nil
+}
+
+// checkCluster returns an error if the watch belongs to another cluster than view does.
+func (n *session) checkCluster(view fsm.View) error {
+	id, wanted := view.Cluster().ClusterID, n.watch.cluster
+	if !view.Founded() || wanted == "" || wanted == id {
+		return nil
+	}
+	return &failure{
+		code:    client.CodeClusterChanged,
+		message: fmt.Sprintf("this is cluster %s, not %s: it was restored from a backup, or is another one", id, wanted),
+	}
 }
 
 // checkExists returns an error if the watch begins after a revision that does not exist. r must be from a
@@ -126,11 +142,20 @@ func isGap(err error) bool {
 	return ok && slices.Contains([]client.Code{client.CodeRevisionCompacted, client.CodeRevisionAhead, client.CodeClusterChanged}, f.code)
 }
 
+// An outlet writes the messages of a watch in the format of one protocol.
+type outlet interface {
+	writeEvents([]*encodedEvent) error
+	beat() error      // writes the heartbeat
+	keepAlive() error // is called after each check that the node has passed
+}
+
 // tell writes events as they come, and heartbeats, until ctx ends or something fails. When pending has a
-// token, it calls write without events.
-func (n *session) tell(ctx context.Context, pending <-chan struct{}, write func([]*encodedEvent) error, beat func() error) error {
-	ticker := time.NewTicker(n.server.heartbeat)
-	defer ticker.Stop()
+// token, it calls writeEvents without events.
+func (n *session) tell(ctx context.Context, pending <-chan struct{}, out outlet) error {
+	heartbeats := time.NewTicker(n.server.heartbeat)
+	defer heartbeats.Stop()
+	checks := time.NewTicker(min(checkEvery, n.server.heartbeat))
+	defer checks.Stop()
 	ready := make(chan struct{}) // always closed; used when more events are ready
 	close(ready)
 	for {
@@ -150,21 +175,25 @@ func (n *session) tell(ctx context.Context, pending <-chan struct{}, write func(
 		if err != nil {
 			return err
 		}
-		if err := write(events); err != nil {
+		if err := out.writeEvents(events); err != nil {
 			return err
 		}
 		n.sent.Store(n.cursor.After())
 		if len(items) > 0 {
-			changed = ready
+			changed, n.stalled = ready, false
 		}
 		select {
 		case <-changed:
 		case <-pending:
-		case <-ticker.C:
+		case <-checks.C:
 			if err := n.checkNode(ctx); err != nil {
 				return err
 			}
-			if err := beat(); err != nil {
+			if err := out.keepAlive(); err != nil {
+				return err
+			}
+		case <-heartbeats.C:
+			if err := out.beat(); err != nil {
 				return err
 			}
 		case err := <-n.revoked:
@@ -193,31 +222,29 @@ func isRefused(err error) bool {
 	return ok
 }
 
-// checkNode returns an error if the client should watch at another node. Either this node is no longer a
-// member and gets no events, or it has known no leader for two heartbeats and may be cut off from the others.
-// A node that is only late keeps its clients.
+// checkNode returns an error if the client should watch at another node. Either this node is no longer a member, or it
+// has been without a leader or behind at two checks in a row, with no transaction between them. The node has to end such a
+// watch itself, because a client behind a load balancer cannot ask this particular node whether it is ready.
 func (n *session) checkNode(ctx context.Context) error {
-	leaderless := false
+	stalled := false
 	for _, check := range n.server.node.Ready() {
-		switch {
-		case check.OK:
-		case check.Name == "member":
-			return fmt.Errorf("%w: %s", cluster.ErrNotReady, check.Detail)
-		case check.Name == "leader":
-			leaderless = true
+		if check.OK {
+			continue
 		}
+		stalls := check.Name == "leader" || check.Name == "applied"
+		if check.Name == "member" || stalls && n.stalled {
+			return fmt.Errorf("%w: %s", cluster.ErrNotReady, check.Detail)
+		}
+		stalled = stalled || stalls
 	}
-	if leaderless && n.leaderless {
-		return fmt.Errorf("%w: no leader is known to this node", cluster.ErrNotReady)
-	}
-	if n.leaderless = leaderless; leaderless || !n.unconfirmed {
+	if n.stalled = stalled; stalled || !n.unconfirmed {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	view, err := n.server.node.Read(ctx, cluster.ReadOptions{Mode: cluster.Linearizable, Registry: n.call.registry})
 	if err != nil {
-		return nil // the next heartbeat asks again
+		return nil // the next check asks again
 	}
 	n.unconfirmed = false
 	r, ok := view.Registry(n.call.registry)

@@ -150,7 +150,7 @@ func (n *socket) run(life context.Context) {
 	ctx, done := context.WithCancelCause(life)
 	var reader sync.WaitGroup
 	reader.Go(func() { done(n.read(ctx)) })
-	err := n.tell(ctx, n.out.filled, n.writeEvents, n.beat)
+	err := n.tell(ctx, n.out.filled, n)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
@@ -184,6 +184,9 @@ func (n *socket) beat() error {
 	}
 	return n.ws.WriteControl(websocket.PingMessage, nil, time.Time{})
 }
+
+// keepAlive sends nothing, because the client of a WebSocket can test its connection with a ping.
+func (n *socket) keepAlive() error { return nil }
 
 // heard notes that the client sent something. It must do so again within two and a half heartbeats.
 func (n *socket) heard() {
@@ -299,7 +302,7 @@ func (n *socket) sayGoodbye(err error) {
 	default:
 		n.server.log.Error("ws_error", "connectionId", n.id, "registryId", n.call.registry, "error", err)
 	}
-	text = text[:min(len(text), 120)] // what fits into the message
+	text = strings.ToValidUTF8(text[:min(len(text), 120)], "") // what fits into the message
 	n.mu.Lock()
 	n.ws.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(code, text), time.Time{})
 	n.mu.Unlock()
