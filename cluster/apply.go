@@ -32,8 +32,7 @@ type stateMachine struct {
 	snapshots snapshotState
 }
 
-// published is a state visible to readers. A reader that waited for an index must use the view that
-// satisfied the wait, because a late snapshot can roll the machine back.
+// published is a state visible to readers. Each one is at least as new as the one before.
 type published struct {
 	view  fsm.View
 	newer chan struct{} // closed when the next state is published
@@ -49,12 +48,18 @@ func newStateMachine(life context.Context, fail func(error), m *metrics) *stateM
 
 func (s *stateMachine) view() fsm.View { return s.published.Load().view }
 
-// publish lets readers see the state of the machine.
-func (s *stateMachine) publish() fsm.View {
+// publish lets readers see the state of the machine, and reports whether it did.
+//
+// A snapshot that arrives late takes the machine back, and raft then applies the following entries again. Until the
+// machine has caught up, readers keep the newer state. Otherwise they could miss a write, or accept a revoked token.
+func (s *stateMachine) publish() bool {
 	view := s.machine.View()
+	if view.Index() < s.view().Index() {
+		return false
+	}
 	old := s.published.Swap(&published{view, make(chan struct{})})
 	close(old.newer)
-	return view
+	return true
 }
 
 // wait returns the first view that satisfies enough, or ctx's error, or [ErrShuttingDown].
@@ -92,7 +97,9 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 			s.configured.Store(l.Index)
 		}
 	}
-	s.feed.Publish(s.publish(), news...)
+	if s.publish() {
+		s.feed.Publish(s.view(), news...)
+	}
 	s.metrics.applied(time.Since(began))
 	return responses
 }
@@ -158,5 +165,7 @@ func (s *stateMachine) become(m *fsm.Machine, size int64) {
 	s.snapshots.logged.Store(0)
 	s.snapshots.size.Store(size)
 	s.snapshots.replaced.Add(1)
-	s.feed.Reset(s.publish())
+	if s.publish() {
+		s.feed.Reset(s.view())
+	}
 }

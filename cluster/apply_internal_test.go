@@ -11,9 +11,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestWaitReturnsTheViewThatSatisfiedIt: a late snapshot takes the machine back right after a
-// reader has seen the index that it waited for.
-func TestWaitReturnsTheViewThatSatisfiedIt(t *testing.T) {
+// TestReadersNeverGoBack installs a snapshot that is older than the state, and then applies the log again.
+func TestReadersNeverGoBack(t *testing.T) {
 	a := newStateMachine(t.Context(), func(err error) { t.Error(err) }, newMetrics())
 	var old bytes.Buffer
 	if _, err := a.view().WriteTo(&old); err != nil {
@@ -23,22 +22,24 @@ func TestWaitReturnsTheViewThatSatisfiedIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Apply(&raft.Log{Index: 7, Type: raft.LogCommand, Data: entry})
-	view, err := a.wait(t.Context(), func(v fsm.View) bool {
-		if v.Index() < 7 {
-			return false
+	apply := func(index, visible uint64) {
+		t.Helper()
+		a.Apply(&raft.Log{Index: index, Type: raft.LogCommand, Data: entry})
+		if got := a.view().Index(); got != visible {
+			t.Errorf("after entry %d, readers see index %d, want %d", index, got, visible)
 		}
-		if err := a.Restore(io.NopCloser(&old)); err != nil {
-			t.Error(err)
-		}
-		return true
-	})
-	if err != nil || view.Index() != 7 {
-		t.Errorf("who waited for index 7 was given the state at %d, %v", view.Index(), err)
 	}
-	if got := a.view().Index(); got != 0 {
-		t.Errorf("the machine is at index %d: it was not taken back", got)
+	apply(6, 6)
+	apply(7, 7)
+	if err := a.Restore(io.NopCloser(&old)); err != nil {
+		t.Fatal(err)
 	}
+	if machine, visible := a.machine.View().Index(), a.view().Index(); machine != 0 || visible != 7 {
+		t.Errorf("after the snapshot, the machine is at index %d and readers see %d, want 0 and 7", machine, visible)
+	}
+	apply(6, 7)
+	apply(7, 7)
+	apply(8, 8)
 }
 
 // TestNewerSnapshotStopsTheNode: the leader would send it again and again.

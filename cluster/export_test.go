@@ -47,6 +47,9 @@ func (n *Node) LastLogIndex() uint64 { return n.started().raft.LastIndex() }
 // LastSnapshot returns the index of the newest snapshot that raft knows.
 func (n *Node) LastSnapshot() string { return n.started().raft.Stats()["last_snapshot_index"] }
 
+// SnapshotsInstalled returns how often a snapshot has replaced the state since the node started.
+func (n *Node) SnapshotsInstalled() int64 { return n.state.snapshots.replaced.Load() }
+
 // Campaign makes the node a candidate at once, like a transfer of leadership to it.
 func (n *Node) Campaign() error {
 	c := n.started()

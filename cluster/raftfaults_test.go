@@ -49,10 +49,15 @@ func TestSnapshotComesTwice(t *testing.T) {
 		if sent != 2 {
 			t.Fatalf("the schedule was not reached: %d snapshots were sent", sent)
 		}
-		before := f.View().Index()
 		release()
-		c.Wait("the machine was not taken back", time.Second, func() bool { return f.View().Index() < before })
-		readsNot(t, f, "1.0.21", time.Second)
+		c.Wait("the late snapshot was not installed", time.Second, func() bool { return f.Current().SnapshotsInstalled() == 2 })
+		synctest.Wait()
+		if got := versionIn(t, f.View(), "api:a"); got != "1.0.21" {
+			t.Errorf("the local state went back to %s", got)
+		}
+		if !readsNot(t, f, "1.0.21", time.Second) {
+			t.Error("no read is served")
+		}
 		mustBump(t, leader, "api:a", "")
 		if !readsNot(t, f, "1.0.22", time.Second) {
 			t.Error("after another write no read is served")

@@ -44,7 +44,8 @@ type ReadOptions struct {
 	Level uint64
 }
 
-// View returns the local state without blocking. The cluster may not be bootstrapped yet.
+// View returns the local state without blocking. It is never older than one that View or [Node.Read] has returned
+// before. The cluster may not be bootstrapped yet.
 func (n *Node) View() fsm.View { return n.state.view() }
 
 // Feed returns the stream of transactions that this node applies. It may be called at any time.

@@ -75,9 +75,9 @@ type timelines struct {
 	byRegistry map[string]fsm.Timeline
 }
 
-// update returns the registries with complete timelines. It omits deleted registries, and forgets their timelines.
+// update returns the registries with complete timelines. It forgets the timelines of deleted registries.
 //
-// The results have the state that currentView returns, which can be newer than that of the arguments. Another request may
+// A result is never older than its argument, but it has the state of currentView if that is newer. Another request may
 // have advanced a timeline since this one has read its view, and taking a timeline back would mean rebuilding it.
 func (t *timelines) update(currentView func() fsm.View, registries []fsm.Registry) ([]fsm.TimedRegistry, error) {
 	t.mu.Lock()
@@ -87,10 +87,9 @@ func (t *timelines) update(currentView func() fsm.View, registries []fsm.Registr
 	}
 	newest := currentView() // under the lock, so that it is at least as new as every timeline
 	timed := make([]fsm.TimedRegistry, 0, len(registries))
-	for _, requested := range registries {
-		r, exists := newest.Registry(requested.ID())
-		if !exists {
-			continue
+	for _, r := range registries {
+		if newer, exists := newest.Registry(r.ID()); exists && newer.Revision() > r.Revision() {
+			r = newer
 		}
 		timeline, err := t.byRegistry[r.ID()].Update(r)
 		if err != nil {
@@ -99,11 +98,9 @@ func (t *timelines) update(currentView func() fsm.View, registries []fsm.Registr
 		t.byRegistry[r.ID()] = timeline
 		timed = append(timed, fsm.TimedRegistry{Registry: r, Timeline: timeline})
 	}
-	if len(t.byRegistry) > len(timed) {
-		for id := range t.byRegistry {
-			if _, exists := newest.Registry(id); !exists {
-				delete(t.byRegistry, id)
-			}
+	for id := range t.byRegistry {
+		if _, exists := newest.Registry(id); !exists {
+			delete(t.byRegistry, id)
 		}
 	}
 	return timed, nil

@@ -165,6 +165,9 @@ func (r *run) start(n *clustertest.Node) {
 }
 
 func (r *run) serve(n *clustertest.Node, node httpapi.Node) {
+	if r.o.Web > 0 {
+		node = &laggingNode{Node: node}
+	}
 	api, err := httpapi.New(httpapi.Config{
 		Node: node, DefaultRegistry: clustertest.Registry, AlarmTimeout: 5 * time.Minute, Log: hclog.NewNullLogger(),
 		MaxConnections: 1000, Heartbeat: heartbeat, Patience: 2 * time.Second,

@@ -7,6 +7,7 @@
 //   - users.go: clients that bump, put, delete and read; reach.go: their transports
 //   - releasers.go and release_requests.go: release jobs
 //   - teams.go: clients that use the same idempotency keys in several registries
+//   - witness.go: a client that reads its own writes through every route
 //   - watchers.go and watch_connections.go: watch clients
 //   - history.go: the committed history, replayed from the Raft logs
 //
@@ -87,6 +88,7 @@ func Run(t *testing.T, o Options) *Report {
 	defer users.stop()
 	jobs := r.release()
 	finishTeams := r.startTeams()
+	finishWitness := r.startWitness()
 
 	in := &injector{run: r, rng: rand.New(rand.NewPCG(o.Seed, 1))}
 	stormy, calm := context.WithCancel(context.Background())
@@ -103,6 +105,7 @@ func Run(t *testing.T, o Options) *Report {
 
 	jobs.stop()
 	finishTeams()
+	finishWitness()
 	users.stop()
 	streams := watchers.finish(users)
 	record := users.record()

@@ -110,9 +110,13 @@ func (t *team) repeat(b keyedBump) error {
 	return err
 }
 
-// send repeats a command at random nodes until its outcome is known.
+// send submits an operation to the team's registry.
 func (t *team) send(key string, op fsm.Op) (fsm.Result, error) {
-	command := fsm.Command{Registry: t.registry, Actor: fsm.Anonymous, Key: key, Op: op}
+	return t.submit(fsm.Command{Registry: t.registry, Actor: fsm.Anonymous, Key: key, Op: op})
+}
+
+// submit repeats a command at random nodes until its outcome is known.
+func (t *team) submit(command fsm.Command) (fsm.Result, error) {
 	for deadline := time.Now().Add(time.Hour); time.Now().Before(deadline); <-time.After(upTo(t.rng, t.unit)) {
 		ctx, cancel := context.WithTimeout(context.Background(), upTo(t.rng, 10*t.unit))
 		result, err := t.node(t.Nodes[t.rng.IntN(len(t.Nodes))]).Propose(ctx, command)
@@ -121,5 +125,5 @@ func (t *team) send(key string, op fsm.Op) (fsm.Result, error) {
 			return result, err
 		}
 	}
-	return fsm.Result{}, fmt.Errorf("the key %q gets no response", key)
+	return fsm.Result{}, fmt.Errorf("the key %q gets no response", command.Key)
 }
