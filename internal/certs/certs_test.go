@@ -3,6 +3,7 @@ package certs_test
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -114,4 +115,39 @@ func TestReload(t *testing.T) {
 			t.Errorf("after it expired: warning %q", k.Warning())
 		}
 	})
+}
+
+// TestDeferTo gives the HTTP port a certificate from another CA, which only the raft port can recognize.
+func TestDeferTo(t *testing.T) {
+	for name, shared := range map[string]bool{"links to the same files": true, "files of its own": false} {
+		synctest.Test(t, func(t *testing.T) {
+			made := must[certs.PEM](t)
+			authority, other := made(certs.NewAuthority()), made(certs.NewAuthority())
+			raftFiles, httpFiles := newFiles(t, authority), newFiles(t, authority)
+			raftFiles.put(made(authority.NewNode("n1", nil)))
+			if shared {
+				if err := errors.Join(os.Symlink(raftFiles.Cert, httpFiles.Cert), os.Symlink(raftFiles.Key, httpFiles.Key)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			httpFiles.put(made(authority.NewNode("n1", nil)))
+			httpFiles.CA = ""
+			http := must[*certs.Keeper](t)(certs.Load(httpFiles.Files, ""))
+			http.DeferTo(must[*certs.Keeper](t)(certs.Load(raftFiles.Files, "n1")))
+			told := make(chan error)
+			go http.Follow(t.Context(), func(err error) { told <- err })
+
+			raftFiles.put(made(other.NewNode("n1", nil)))
+			httpFiles.put(made(other.NewNode("n1", nil)))
+			if err := <-told; (err != nil) != shared {
+				t.Errorf("%s: the result of the change is %v", name, err)
+			}
+			raftFiles.write(raftFiles.CA, append(authority.Cert, other.Cert...))
+			if shared {
+				if err := <-told; err != nil {
+					t.Errorf("%s: once the CA is trusted: %v", name, err)
+				}
+			}
+		})
+	}
 }

@@ -27,6 +27,7 @@ type Files struct {
 type Keeper struct {
 	files   Files
 	node    string
+	other   *Keeper // see [Keeper.DeferTo]; may be nil
 	current atomic.Pointer[content]
 	fault   atomic.Pointer[string] // why the last reload failed, or ""
 }
@@ -46,6 +47,10 @@ func Load(files Files, node string) (*Keeper, error) {
 	k.current.Store(c)
 	return k, err
 }
+
+// DeferTo makes k refuse a new certificate that other refuses, whenever both read it from the same file. Call it before
+// [Keeper.Follow].
+func (k *Keeper) DeferTo(other *Keeper) { k.other = other }
 
 // Current returns the certificate and the trusted CAs.
 func (k *Keeper) Current() (*tls.Certificate, *x509.CertPool) {
@@ -71,6 +76,11 @@ func (k *Keeper) read() (*content, error) {
 	if !changed {
 		return old, nil
 	}
+	if k.other != nil && sameFile(k.files.Cert, k.other.files.Cert) {
+		if _, err := k.other.read(); err != nil {
+			return nil, err
+		}
+	}
 	var err error
 	if c.cert, err = tls.X509KeyPair(c.raw[0], c.raw[1]); err != nil {
 		return nil, fmt.Errorf("%s with %s: %w", k.files.Cert, k.files.Key, err)
@@ -95,6 +105,12 @@ func (k *Keeper) read() (*content, error) {
 		}
 	}
 	return c, nil
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // reloadEvery is how often a keeper looks at its files.

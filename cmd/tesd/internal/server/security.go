@@ -63,6 +63,9 @@ func (s *security) load(o *options) (errs []error) {
 	load("raft", s.raft, o.cluster.NodeID, "--raft-tls-cert, --raft-tls-key and --raft-tls-ca", s.raft.Cert != "" && s.raft.Key != "" && s.raft.CA != "")
 	if k := s.keepers["raft"]; k != nil {
 		o.cluster.Credentials = k.Current
+		if http := s.keepers["http"]; http != nil {
+			http.DeferTo(k) // only the raft port knows the CA
+		}
 	} else if o.cluster.RequireTLS && len(errs) == 0 {
 		errs = append(errs, errors.New("--raft-tls-required needs --raft-tls-cert, --raft-tls-key and --raft-tls-ca"))
 	}
