@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/hashicorp/go-hclog"
 )
 
 // A node allocates quickly. While its heap is small, the default of Go's garbage collector takes a tenth of a busy leader's
@@ -40,12 +41,37 @@ func softLimit(live, container uint64) int64 {
 	return int64(min(max(needed, containerShare*float64(container)), maxShare*float64(container)))
 }
 
-// tuneCollector adapts the garbage collector to the live heap until ctx is done. It leaves alone what the user has set
-// through GOGC or GOMEMLIMIT.
-func tuneCollector(ctx context.Context, getenv func(string) string) {
+// A memoryAlarm warns when the live heap takes half of the memory limit, and again with each further tenth. From half on,
+// the node has no room for a snapshot from the leader beside its own state.
+type memoryAlarm struct {
+	log    hclog.Logger
+	limit  uint64 // in bytes
+	warned uint64 // tenths of the limit that were live at the last warning
+}
+
+func (a *memoryAlarm) observe(live uint64) {
+	const half = 5
+	switch tenths := live * 10 / a.limit; {
+	case tenths >= half && tenths > a.warned:
+		a.warned = tenths
+		a.log.Warn("memory_low", "liveBytes", live, "limitBytes", a.limit,
+			"advice", "raise the memory limit of every node, before the state outgrows it and the kernel kills the nodes")
+	case tenths < half-1: // a heap that hovers around half must not fill the log
+		a.warned = 0
+	}
+}
+
+// tuneCollector adapts the garbage collector to the live heap until ctx is done, and warns if memory runs low. It leaves
+// alone what the user has set through GOGC or GOMEMLIMIT.
+func tuneCollector(ctx context.Context, getenv func(string) string, log hclog.Logger) {
 	container, err := memlimit.FromCgroup() // which fails if there is no limit
 	setsLimit := err == nil && getenv("GOMEMLIMIT") == ""
 	setsPercent := getenv("GOGC") == ""
+
+	alarm := memoryAlarm{log: log, limit: uint64(max(debug.SetMemoryLimit(-1), 1))} // GOMEMLIMIT, which is huge by default
+	if err == nil {
+		alarm.limit = min(alarm.limit, container)
+	}
 
 	ticker := time.NewTicker(tuneEvery)
 	defer ticker.Stop()
@@ -54,6 +80,7 @@ func tuneCollector(ctx context.Context, getenv func(string) string) {
 	for {
 		metrics.Read(sample)
 		live := sample[0].Value.Uint64()
+		alarm.observe(live)
 		if wanted := gcPercent(live); setsPercent && wanted != percent {
 			percent = wanted
 			debug.SetGCPercent(percent)

@@ -1,6 +1,12 @@
 package server
 
-import "testing"
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+)
 
 func TestCollectorSettings(t *testing.T) {
 	const mib, container = 1 << 20, 1000 << 20
@@ -18,6 +24,26 @@ func TestCollectorSettings(t *testing.T) {
 	} {
 		if percent, limit := gcPercent(c.live), softLimit(c.live, container); percent != c.percent || limit != c.limit {
 			t.Errorf("for %d MiB: GOGC is %d and the limit %d MiB, want %d and %d MiB", c.live/mib, percent, limit/mib, c.percent, c.limit/mib)
+		}
+	}
+}
+
+func TestMemoryAlarm(t *testing.T) {
+	var log bytes.Buffer
+	alarm := memoryAlarm{log: hclog.New(&hclog.LoggerOptions{Output: &log}), limit: 1000}
+	for i, step := range []struct {
+		live  uint64
+		warns bool
+	}{
+		{0, false}, {499, false}, {500, true}, {590, false},
+		{450, false}, {510, false}, // hovering
+		{600, true}, {950, true}, {700, false},
+		{300, false}, {500, true},
+	} {
+		log.Reset()
+		alarm.observe(step.live)
+		if warned := strings.Contains(log.String(), "memory_low"); warned != step.warns {
+			t.Errorf("step %d, with %d bytes: the log has %q", i, step.live, &log)
 		}
 	}
 }

@@ -106,11 +106,11 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHU
 
 // serve runs a node until ctx ends.
 func serve(ctx context.Context, a *cli.App, o options, remembered map[string]string) error {
-	tuning, stopTuning := context.WithCancel(ctx)
-	defer stopTuning()
-	go tuneCollector(tuning, a.Getenv)
 	surviveHangups()
 	return withLog(a.Stderr, o.logJSON, o.logLevel, func(log hclog.Logger) error {
+		tuning, stopTuning := context.WithCancel(ctx)
+		defer stopTuning()
+		go tuneCollector(tuning, a.Getenv, log)
 		defer watchLogLevel(log, o.logLevel)()
 		warnings(log, o)
 		if o.registryFile != "" { // it is read only if the cluster has no registry yet, and may disappear later
