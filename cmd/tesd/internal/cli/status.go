@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -61,6 +62,11 @@ func (r *remote) checks(ctx context.Context) error {
 		return err
 	}
 	report, err := c.Ready(ctx)
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		for _, e := range append([]*client.Error{refused}, refused.Others...) {
+			e.Message = cmp.Or(failedChecks(e.Message), e.Message)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -69,6 +75,17 @@ func (r *remote) checks(ctx context.Context) error {
 			p.line("%s", strings.TrimSpace(line))
 		}
 	})
+}
+
+// failedChecks returns the checks that have failed according to a node's report, or "".
+func failedChecks(report string) string {
+	var failed []string
+	for line := range strings.Lines(report) {
+		if check, ok := strings.CutPrefix(line, "[-]"); ok {
+			failed = append(failed, strings.TrimSpace(check))
+		}
+	}
+	return strings.Join(failed, "; ")
 }
 
 func (p *Page) diagnosis(d *diagnosis) {

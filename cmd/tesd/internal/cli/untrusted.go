@@ -17,8 +17,13 @@ import (
 
 // printable returns untrusted text in a form that is only displayed. It replaces the characters that could move the cursor of a
 // terminal or disguise other text, except for those in allowed. It escapes the commands of CI runners with a backslash, which
-// Markdown does not show.
+// Markdown does not show. Unless line breaks are allowed, it joins the lines of the text.
 func printable(s string, allowed ...rune) string {
+	if slices.Contains(allowed, '\n') {
+		s = strings.ReplaceAll(s, "\r\n", "\n")
+	} else if strings.Contains(strings.TrimSpace(s), "\n") {
+		s = joinLines(s)
+	}
 	s = strings.Map(func(r rune) rune {
 		unsafe := unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || r == '\u2028' || r == '\u2029'
 		if unsafe && !slices.Contains(allowed, r) {
@@ -39,6 +44,24 @@ func printable(s string, allowed ...rune) string {
 		guard.Write([]byte(line)) // a builder cannot fail
 	}
 	return b.String()
+}
+
+// joinLines returns a text as one line. A semicolon follows each line that has no punctuation at its end.
+func joinLines(text string) string {
+	var joined strings.Builder
+	separator := ""
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if line == "" {
+			continue
+		}
+		joined.WriteString(separator + line)
+		separator = "; "
+		if strings.ContainsAny(line[len(line)-1:], ".,:;!?") {
+			separator = " "
+		}
+	}
+	return joined.String()
 }
 
 func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }

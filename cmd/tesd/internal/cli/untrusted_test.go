@@ -42,3 +42,20 @@ func TestJSONGuard(t *testing.T) {
 		t.Errorf("%s still has a command", &out)
 	}
 }
+
+func TestPrintableJoinsLines(t *testing.T) {
+	for text, want := range map[string]string{
+		"one\ntwo\r\n\n\tthree\n":  "one; two; three",
+		"2 errors:\n  one.\n  two": "2 errors: one. two",
+		"one\n::error::two":        "one; ::error::two",
+		"\n::error::one\ntwo":      `\::error::one; two`,
+		"a name\n":                 "a name\ufffd", // the line break is probably the mistake that a message is about
+	} {
+		if got := printable(text); got != want {
+			t.Errorf("printable(%q) = %q, want %q", text, got, want)
+		}
+	}
+	if got := printable("one\r\ntwo", '\n'); got != "one\ntwo" {
+		t.Errorf("with Windows line endings: got %q", got)
+	}
+}
