@@ -1,17 +1,20 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
+	"golang.org/x/sync/errgroup"
 )
 
 // Backup returns the command that writes the state of the cluster to a file.
@@ -23,6 +26,7 @@ func Backup(a *App) *cobra.Command {
 		Short: "Back up the cluster to a file",
 		Long: `Writes all registries, their history and the idempotency keys to FILE, without blocking writes;
 "-" is standard output. FILE is readable only by its owner, because it may contain the signing key.
+If FILE is a pipe or a device, tesd writes into it. Discard that output unless the exit code is 0.
 
 A normal backup needs a leader and includes every acknowledged write. If the quorum is permanently
 lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
@@ -53,17 +57,34 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 		case check:
 			view, err = readBackup(a, args[0], checkBackup)
 		case args[0] == "-":
-			return write(a.Stdout)
+			_, err = copyBackup(a.Stdout, write)
+			return err
 		default:
-			view, err = writeBackup(args[0], write)
+			view, err = a.writeBackup(args[0], write)
 		}
 		if err != nil {
 			return err
 		}
 		state := newBackupState(view)
 		state.File = args[0]
-		return a.Print(r.format, state, func(p *Page) { p.backup(state) })
+		summary := a
+		if check {
+			a.warnOfWrongKey(state)
+		} else {
+			summary = a.printingBeside(args[0])
+		}
+		return summary.Print(r.format, state, func(p *Page) { p.backup(state) })
 	})
+}
+
+// printingBeside returns an App whose output does not end up in the file at path.
+func (a *App) printingBeside(path string) *App {
+	for _, w := range []io.Writer{a.Stdout, a.Stderr} {
+		if !writesTo(w, path) {
+			return &App{Environ: a.Environ, Stdout: w}
+		}
+	}
+	return &App{Stdout: io.Discard}
 }
 
 // backup writes the state of the cluster, or that in a data directory, to w.
@@ -83,15 +104,39 @@ func (r *remote) backup(ctx context.Context, w io.Writer, dataDir string) error 
 	return err
 }
 
-// writeBackup replaces the file at path with a backup, after verifying it.
-func writeBackup(path string, write func(io.Writer) error) (view fsm.View, err error) {
-	err = fillFile(path, func(f *os.File) (err error) {
-		if err = write(f); err == nil {
-			view, err = checkBackup(io.NewSectionReader(f, 0, math.MaxInt64))
-		}
+// writeBackup writes a backup into the stream at path, or replaces the file at path once the backup is verified.
+func (a *App) writeBackup(path string, write func(io.Writer) error) (view fsm.View, err error) {
+	if !isStream(path) {
+		err = fillFile(path, func(f *os.File) (err error) {
+			view, err = copyBackup(f, write)
+			return err
+		})
+		return view, err
+	}
+	if writesTo(a.Stdout, path) { // it may be a socket, or another user's pipe, which cannot be opened again
+		return copyBackup(a.Stdout, write)
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return view, err
+	}
+	view, err = copyBackup(f, write)
+	return view, errors.Join(err, f.Close())
+}
+
+// copyBackup writes a backup to w, and verifies it on the way. A proxy can cut a download short without any error.
+func copyBackup(w io.Writer, write func(io.Writer) error) (view fsm.View, err error) {
+	toCheck, copied := io.Pipe()
+	var checking errgroup.Group
+	checking.Go(func() (err error) {
+		view, err = checkBackup(toCheck)
+		io.Copy(io.Discard, toCheck) // the check may stop early, and must not block the download
 		return err
 	})
-	return view, err
+	writeErr := write(io.MultiWriter(w, copied))
+	copied.Close()
+	checkErr := checking.Wait()
+	return view, cmp.Or(writeErr, checkErr)
 }
 
 // checkBackup verifies a backup as a restore does, and returns its state.
@@ -99,6 +144,9 @@ func checkBackup(backup io.Reader) (fsm.View, error) {
 	m, err := fsm.Restore(backup)
 	if err != nil {
 		return fsm.View{}, fmt.Errorf("checking the backup: %w", err)
+	}
+	if !m.View().Founded() {
+		return fsm.View{}, fmt.Errorf("checking the backup: %w: it is of a node that had not yet joined a cluster", fsm.ErrBadSnapshot)
 	}
 	return m.View(), nil
 }
@@ -111,6 +159,10 @@ type backupState struct {
 	AppliedIndex uint64           `json:"appliedIndex"`
 	StateHash    string           `json:"stateHash"`
 	Registries   []backupRegistry `json:"registries"`
+
+	DefaultRegistry string `json:"defaultRegistry"`
+	KeyID           string `json:"keyId"`
+	KeyIncluded     bool   `json:"keyIncluded"` // the cluster has generated the signing key
 }
 
 type backupRegistry struct {
@@ -123,7 +175,8 @@ func newBackupState(view fsm.View) backupState {
 	hash := view.StateHash()
 	s := backupState{
 		ClusterID: view.Cluster().ClusterID, AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]),
-		Registries: []backupRegistry{},
+		Registries: []backupRegistry{}, DefaultRegistry: view.Cluster().RegistryID,
+		KeyID: view.Cluster().KeyID, KeyIncluded: view.Cluster().Key != nil,
 	}
 	for r := range view.Registries() {
 		s.Registries = append(s.Registries, backupRegistry{r.ID(), r.Revision(), r.Len()})
@@ -138,5 +191,36 @@ func (p *Page) backup(s backupState) {
 	}
 	p.Table([]string{"REGISTRY", "REVISION", "ENTITIES"}, rows)
 	p.gap()
-	p.facts("cluster", s.ClusterID, "applied index", number(s.AppliedIndex), "state hash", s.StateHash)
+	key := s.KeyID + ", which restored nodes need in " + DefaultKeyEnv
+	if s.KeyIncluded {
+		key = s.KeyID + ", which the cluster has generated; it is in the backup"
+	}
+	registry := ""
+	if s.DefaultRegistry != client.DefaultRegistry {
+		registry = s.DefaultRegistry + ", which restored nodes need as --registry-id"
+	}
+	p.facts("cluster", s.ClusterID, "applied index", number(s.AppliedIndex), "state hash", s.StateHash,
+		"signing key", key, "default registry", registry)
+}
+
+// warnOfWrongKey warns if a restored node would not serve with the signing keys of this environment. It cannot be an
+// error, because the nodes may have another environment.
+func (a *App) warnOfWrongKey(s backupState) {
+	key, next := a.Getenv(DefaultKeyEnv), a.Getenv(DefaultKeyEnv+NextKeyEnv)
+	if client.KeyID([]byte(key)) == s.KeyID || client.KeyID([]byte(next)) == s.KeyID {
+		return
+	}
+	variable := DefaultKeyEnv
+	if key == "" && !s.KeyIncluded { // after a rotation, a node may have only the next key
+		key, variable = next, DefaultKeyEnv+NextKeyEnv
+	}
+	if key == "" {
+		return
+	}
+	advice := "Start the restored nodes with the key that was in use when the backup was taken."
+	if s.KeyIncluded {
+		advice = "Start the restored nodes without that variable, because the backup contains its key."
+	}
+	a.tell("tesd: warning: the backup needs the signing key %s, but %s has the key %s. %s\n",
+		printable(s.KeyID), variable, client.KeyID([]byte(key)), advice)
 }

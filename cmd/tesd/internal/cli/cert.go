@@ -147,6 +147,9 @@ func (f *certFlags) copyCA(cert []byte) error {
 func (f *certFlags) write(a *App, name string, c certs.PEM, next func(*Page)) error {
 	cert, key := filepath.Join(f.dir, name+".crt"), filepath.Join(f.dir, name+".key")
 	for _, path := range []string{cert, key} {
+		if err := CheckReplaceable(path); err != nil { // before the key is replaced without its certificate
+			return err
+		}
 		if _, err := os.Lstat(path); err == nil && !f.force {
 			return fmt.Errorf("%s already exists; --force replaces it", path)
 		}

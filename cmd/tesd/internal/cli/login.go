@@ -136,7 +136,11 @@ The token stays valid until "tesd token revoke".`,
 func saveLogins(f *logins.File) error {
 	if f.Path == "" {
 		return errors.New("neither XDG_CONFIG_HOME nor HOME is set to an absolute path")
-	} else if len(f.Logins) == 0 {
+	}
+	if err := CheckReplaceable(f.Path); err != nil {
+		return err
+	}
+	if len(f.Logins) == 0 {
 		return os.Remove(f.Path)
 	}
 	text, err := encodeJSON(f, "  ")

@@ -98,6 +98,9 @@ Receipts form a hash chain, so the key that signed the last one is enough.
 
 // readSeen reads the result of an earlier check. It is empty if there was none.
 func readSeen(path string) (client.Verified, error) {
+	if err := CheckReplaceable(path); err != nil { // reading a pipe could block forever
+		return client.Verified{}, fmt.Errorf("the --seen file %w", err)
+	}
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return client.Verified{}, nil

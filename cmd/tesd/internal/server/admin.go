@@ -12,12 +12,16 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
 )
 
 // newAdmin generates an admin token and writes it to admin-token in the data directory.
 func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 	token, path := "tesd_"+rand.Text(), filepath.Join(dataDir, "admin-token")
+	if err := cli.CheckReplaceable(path); err != nil {
+		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
+	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) { // the old file may have a different mode
 		return fsm.Grant{}, fmt.Errorf("replacing the admin token: %w", err)
 	}

@@ -1,0 +1,151 @@
+//go:build unix
+
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+)
+
+func mustDo(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantType checks that a command has not replaced a pipe or a link.
+func wantType(t *testing.T, path string, want fs.FileMode) {
+	t.Helper()
+	if info, err := os.Lstat(path); err != nil || info.Mode().Type() != want {
+		t.Errorf("%s was replaced: %v, %v", path, info, err)
+	}
+}
+
+func TestBackupIntoPipe(t *testing.T) {
+	env := []string{"TESD_ENDPOINTS=" + newFake(t).URL}
+	want := tesd(t, env, "backup", "-")
+	pipe, link := filepath.Join(t.TempDir(), "pipe"), filepath.Join(t.TempDir(), "link")
+	mustDo(t, syscall.Mkfifo(pipe, 0o600))
+	mustDo(t, os.Symlink(pipe, link))
+	for path, kind := range map[string]fs.FileMode{pipe: fs.ModeNamedPipe, link: fs.ModeSymlink} {
+		reader, err := os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0) // the backup fits into the pipe's buffer
+		mustDo(t, err)
+		summary := tesd(t, env, "backup", path)
+		var got bytes.Buffer
+		_, err = got.ReadFrom(reader)
+		reader.Close()
+		if err != nil || got.String() != want || !strings.Contains(summary, "state hash") {
+			t.Errorf("%s: the reader got %d of %d bytes and the error %v; the summary is %q", path, got.Len(), len(want), err, summary)
+		}
+		wantType(t, path, kind)
+	}
+}
+
+// TestBackupIntoDescriptor uses a link like /dev/stdout, whose descriptor is redirected to a regular file.
+func TestBackupIntoDescriptor(t *testing.T) {
+	env := []string{"TESD_ENDPOINTS=" + newFake(t).URL}
+	want := tesd(t, env, "backup", "-")
+	for _, c := range []struct{ stdout, stderr, summary string }{
+		{"saved", "other", "other"},
+		{"other", "saved", "other"},
+		{"other", "other", "other"},
+		{"saved", "saved", ""},
+	} {
+		dir := t.TempDir()
+		files := make(map[string]*os.File)
+		for _, name := range []string{"saved", "other"} {
+			f, err := os.Create(filepath.Join(dir, name))
+			mustDo(t, err)
+			defer f.Close()
+			files[name] = f
+		}
+		link := filepath.Join(dir, "link")
+		mustDo(t, os.Symlink(fmt.Sprintf("/dev/fd/%d", files["saved"].Fd()), link))
+
+		code := run(t.Context(), []string{"backup", link}, env, nil, files[c.stdout], files[c.stderr])
+		saved, err := os.ReadFile(files["saved"].Name())
+		mustDo(t, err)
+		other, err := os.ReadFile(files["other"].Name())
+		mustDo(t, err)
+		if code != cli.ExitDone || string(saved) != want || bytes.Contains(other, []byte("state hash")) != (c.summary != "") {
+			t.Errorf("%+v: exit code %d, %d of %d bytes, and the other output %q", c, code, len(saved), len(want), other)
+		}
+		wantType(t, link, fs.ModeSymlink)
+	}
+}
+
+func TestBackupReplacesOtherLinks(t *testing.T) {
+	target, link := filepath.Join(t.TempDir(), "target"), filepath.Join(t.TempDir(), "link")
+	mustDo(t, os.WriteFile(target, []byte("older"), 0o600))
+	mustDo(t, os.Symlink(target, link))
+	tesd(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, "backup", link)
+	tesd(t, nil, "backup", "--check", link)
+	if text, err := os.ReadFile(target); string(text) != "older" {
+		t.Errorf("the target of the link has %q, %v", text, err)
+	}
+}
+
+// TestBackupCutShort has a proxy that ends the download early, without an error of HTTP.
+func TestBackupCutShort(t *testing.T) {
+	whole := tesd(t, []string{"TESD_ENDPOINTS=" + newFake(t).URL}, "backup", "-")
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Tes-Request-Id", "r1")
+		fmt.Fprint(w, whole[:len(whole)/2])
+	}))
+	defer proxy.Close()
+	null := filepath.Join(t.TempDir(), "null")
+	mustDo(t, os.Symlink(os.DevNull, null))
+	for _, path := range []string{"-", null} {
+		var out bytes.Buffer
+		if code := run(t.Context(), []string{"backup", path, "--endpoints", proxy.URL}, nil, nil, &out, &out); code != cli.ExitVerification {
+			t.Errorf("%s: the exit code is %d", path, code)
+		}
+	}
+}
+
+// TestCommandsRefuseStreams puts a link to a device where a command keeps a file.
+func TestCommandsRefuseStreams(t *testing.T) {
+	dir := t.TempDir()
+	env := []string{"TESD_ENDPOINTS=" + newFake(t).URL}
+	for file, args := range map[string][]string{
+		"ca.crt": {"cert", "ca", "--force", "--dir", dir},
+		"seen":   {"verify", "--history", "--seen", filepath.Join(dir, "seen")},
+	} {
+		mustDo(t, os.Symlink(os.DevNull, filepath.Join(dir, file)))
+		var out bytes.Buffer
+		if code := run(t.Context(), args, env, nil, &out, &out); code != cli.ExitFailed || !strings.Contains(out.String(), file+" is a pipe, a device") {
+			t.Errorf("%v exits with %d:\n%s", args, code, &out)
+		}
+		wantType(t, filepath.Join(dir, file), fs.ModeSymlink)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "ca.key")); err == nil {
+		t.Error("the key was written without its certificate")
+	}
+}
+
+func TestAdminTokenKeepsPipe(t *testing.T) {
+	dir, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
+	tesd(t, nil, "cert", "ca", "--dir", dir)
+	tesd(t, nil, "cert", "node", "n1", "--dir", dir, "--host", "127.0.0.1")
+	args := []string{"serve", "--init", "--data-dir", data, "--http", "127.0.0.1:0", "--raft", freeAddress(t), "--tls-dir", dir}
+	node := start(t, nil, args...)
+	node.log.await(t, `"admin_appointed"`)
+	node.stop()
+
+	file := filepath.Join(data, "admin-token")
+	mustDo(t, os.Remove(file))
+	mustDo(t, syscall.Mkfifo(file, 0o600))
+	start(t, nil, append(args, "--new-admin-token")...).log.await(t, `admin-token is a pipe`)
+	wantType(t, file, fs.ModeNamedPipe)
+}
