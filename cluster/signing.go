@@ -152,7 +152,12 @@ func (n *Node) keyProblem(want string) string {
 	if len(n.keyring().used) > 0 {
 		return ""
 	}
-	advice := "give it the key of the other nodes and restart it"
+	advice := "give it the cluster's key and restart it"
+	if n.state.view().Cluster().Key != nil {
+		advice = "the cluster has generated and stored its key, so restart the node without a signing key"
+	} else if id, _ := n.bootstrap.state(); id.Restored {
+		advice += "; a restored cluster needs the key that was in use when its backup was taken"
+	}
 	if len(n.ownKeys) == 0 {
 		return fmt.Sprintf("the cluster signs with key %s, but this node was started without a key; %s", want, advice)
 	}
@@ -167,7 +172,7 @@ func (n *Node) keyProblem(want string) string {
 			{fmt.Appendf(nil, `"%s"`, own), "with double quotes around it"},
 		} {
 			if signing.ID(other.key) == want {
-				advice = "it would match " + other.fits + ", as the other nodes have it: correct that and restart the node"
+				advice = "it would match " + other.fits + ": correct that and restart the node"
 			}
 		}
 	}

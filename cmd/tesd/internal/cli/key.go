@@ -46,6 +46,7 @@ func keyRotate(a *App) *cobra.Command {
 		Short: "Rotate the signing key",
 		Long: `Switches the cluster to the next signing key. First do a rolling restart with that key in
 VERSION_SIGNING_KEY_NEXT (the --signing-key-env variable plus _NEXT). Old signatures stay valid.
+Earlier backups still need the old key, so take a new backup afterwards.
 
 The command fails if a node lacks the key or is unreachable. With --force, such nodes serve
 nothing until they are restarted with the key.`,
@@ -55,7 +56,11 @@ nothing until they are restarted with the key.`,
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&req.Force, "force", false, "proceed even if some nodes lack the key or are unreachable")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
+		err := show(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
+		if err == nil {
+			a.tell("Earlier backups still need the old key. Take a new backup now, and keep the old key as long as you keep them.\n")
+		}
+		return err
 	})
 }
 

@@ -25,6 +25,7 @@ func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.V
 		}
 	}
 	var first, last *client.HistoryResponse // pages
+	var newest *client.Event                // nil unless the whole chain is intact
 	whole, err = v.VerifyEvents(func(yield func(client.Event, error) bool) {
 		for page, err := range c.HistoryPages(ctx, client.HistoryOptions{Receipts: true}, r.freshness()...) {
 			if err != nil {
@@ -39,9 +40,14 @@ func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.V
 				}
 			}
 		}
+		if last != nil && len(last.Events) > 0 {
+			newest = &last.Events[len(last.Events)-1]
+		}
 	})
 	wanted := r.registryID()
 	switch {
+	case err != nil && newest != nil && whole.Receipts == 0: // the given keys have signed none of it
+		return whole, cmp.Or(r.checkReplacedKey(ctx, c, v, *newest), err)
 	case err != nil:
 		return whole, err
 	case wanted != "" && whole.Receipts > 0 && whole.RegistryID != wanted:

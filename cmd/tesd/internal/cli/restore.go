@@ -48,8 +48,8 @@ run "tesd record --tags" in each checkout, or "tesd record ENTITY VERSION", to s
 and move each counter ahead.
 With --frozen, a registry rejects bumps and reservations until "tesd registry unfreeze".
 
-Revisions, receipts and idempotency keys are preserved; only the cluster id changes. If the old
-nodes had a signing key, the new ones need the same key.`,
+Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
+need the signing key that was in use when the backup was taken. The output names that key.`,
 		Example: `  tesd restore tesd.backup --frozen --data-dir data
   tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
@@ -95,6 +95,7 @@ nodes had a signing key, the new ones need the same key.`,
 			"tesd record --tags", "tesd record ENTITY VERSION")
 		state := newBackupState(view)
 		state.DataDir = dataDir
+		a.warnOfWrongKey(state)
 		return a.Print(format, state, func(p *Page) {
 			p.backup(state)
 			p.gap()

@@ -110,3 +110,30 @@ func (r *remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 	}
 	return nil
 }
+
+// checkReplacedKey returns an error if the newest transaction of a registry was signed with a key that the cluster has
+// replaced, and that the user has not given. Every registry looks like that from a rotation until its next write. It is
+// still a failure, because a thief of the old key can make such a history.
+func (r *remote) checkReplacedKey(ctx context.Context, c *client.Client, v *verifier, newest client.Event) error {
+	signedBy := func(keys client.Verifier) bool {
+		keys.Seen = client.Verified{}
+		_, err := keys.VerifyHistory([]client.Event{newest})
+		return err == nil
+	}
+	if signedBy(v.Verifier) {
+		return nil
+	}
+	resp, err := c.Keys(ctx, r.freshness()...)
+	if err != nil {
+		return nil // the caller has a failure to report anyway
+	}
+	signer := slices.IndexFunc(resp.Keys, func(k client.PublicKey) bool {
+		return signedBy(client.Verifier{PublicKeys: []ed25519.PublicKey{k.PublicKey}})
+	})
+	if signer <= 0 {
+		return nil
+	}
+	return &client.VerificationError{Revision: newest.Revision, Reason: fmt.Sprintf(
+		"the registry has had no write since its key %s was replaced, so the new key has signed none of its history; "+
+			"bump one of its entities and verify again, or give the old key if it has not leaked", resp.Keys[signer].KeyID)}
+}
