@@ -1,0 +1,158 @@
+//go:build linux
+
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+var packagesDir = flag.String("packages", "", "upload and install the packages that scripts/package has put into this `directory`")
+
+// installLauncher wraps the command of the tests in npm packages, and unpacks them as a package manager would.
+func (r *runner) installLauncher() {
+	wrap, err := filepath.Abs("../../scripts/wrap")
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	programs := "programs/linux_" + runtime.GOARCH
+	r.want(r.shell(`mkdir -p `+programs+`; cp tesd `+programs+`; touch `+programs+`/LICENSES-OF-LIBRARIES
+		'`+wrap+`' 1.2.3 programs dist
+		for file in dist/npm/*; do
+			folder=node_modules/$(tar -xzOf $file package/package.json | node -p 'JSON.parse(fs.readFileSync(0)).name')
+			mkdir -p $folder; tar -xzf $file -C $folder --strip-components 1
+		done`), 0, "")
+}
+
+// TestLauncher runs each case without the launcher too, so that the program itself confirms the exit code.
+func TestLauncher(t *testing.T) {
+	t.Parallel()
+	testenv.Need(t, "node", "git", "openssl", "script")
+	r := newRunner(t)
+	r.installLauncher()
+	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
+	r.program("upload", `echo started; exec sleep 600`)
+	const launcher = "node_modules/tesd/tesd.js"
+	const release = "$TESD release patch @harbor/ui --reuse -- "
+	for _, tesd := range []string{"tesd", launcher} {
+		for _, c := range []struct {
+			command string
+			signal  syscall.Signal
+			input   string
+			code    int
+			want    string
+		}{
+			{release + `sh -c 'echo started; read line; printf "[%s]" "$line" "$@"; exit 5' sh 'a b' '' --help`, 0, "input\n", 5, "[input][a b][][--help]"},
+			{release + "upload", syscall.SIGTERM, "", 143, "Other releases will skip it"},
+			{release + "upload", syscall.SIGINT, "", 130, "Other releases will skip it"},
+			{release + "upload", syscall.SIGHUP, "", 129, "Other releases will skip it"},
+			{`script -qec "exec ` + release + `prompt" /dev/null`, 0, "123456\n", 0, "got 123456"},
+			{`script -qec "exec ` + release + `upload" /dev/null`, 0, "\x03", 130, "Other releases will skip it"},
+			{`bash -c "` + release + `sh -c 'echo started; kill -KILL \$PPID'; exit"`, 0, "", 137, "Killed"},
+		} {
+			cmd := r.shell("TESD=" + tesd + "; exec env --default-signal " + c.command)
+			stdin, err := cmd.StdinPipe()
+			if err != nil {
+				t.Fatal(err)
+			}
+			finish := r.background(cmd, "started")
+			cmd.Process.Signal(c.signal)
+			io.WriteString(stdin, c.input)
+			finish(c.code, c.want)
+		}
+	}
+
+	r.want(r.shell("rm -r node_modules/@tesd; "+launcher+" version"), 1, "Install again without --omit=optional")
+	r.want(r.shell("sed -i s/linux-/other-/ node_modules/tesd/package.json; "+launcher+" version"), 1, "has no program for linux")
+}
+
+// TestPackages uploads the packages as release.yml does, and installs them with each package manager.
+func TestPackages(t *testing.T) {
+	if *packagesDir == "" {
+		t.Skip("-packages is not set")
+	}
+	for _, c := range []struct {
+		kind     string
+		start    func(testing.TB) *indextest.Index
+		commands []string
+	}{
+		{"npm", indextest.NPM, []string{"npx --yes", "pnpm dlx", "yarn dlx", "bun x"}},
+		{"pypi", indextest.Python, []string{"uvx"}},
+	} {
+		t.Run(c.kind, func(t *testing.T) {
+			index := c.start(t)
+			uploadPackages(t, index, c.kind)
+			for _, command := range c.commands {
+				t.Run(command, func(t *testing.T) { startFromIndex(t, index, command) })
+			}
+		})
+	}
+}
+
+// uploadPackages lets the index refuse the last file, and then repeats the upload twice.
+func uploadPackages(t *testing.T, index *indextest.Index, kind string) {
+	files, _ := filepath.Glob(filepath.Join(*packagesDir, kind, "*"))
+	var uploads atomic.Int64
+	index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodGet || uploads.Add(1) != int64(len(files)) {
+			return false
+		}
+		if kind == "npm" && r.URL.Path != "/tesd" {
+			t.Errorf("the last upload is %s; want the launcher", r.URL.Path)
+		}
+		io.Copy(io.Discard, r.Body)
+		http.Error(w, "not now", http.StatusForbidden)
+		return true
+	})
+	for _, want := range []struct{ code, skipped int }{{1, 0}, {0, len(files) - 1}, {0, len(files)}} {
+		cmd := exec.Command("../../scripts/upload", kind, *packagesDir)
+		cmd.Env = index.Environ
+		output, err := cmd.CombinedOutput()
+		result := fmt.Sprintf("exit code %d, %d of %d files skipped", want.code, want.skipped, len(files))
+		if cmd.ProcessState.ExitCode() != want.code || strings.Count(string(output), "the index already has") != want.skipped {
+			t.Fatalf("got %v; want %s:\n%s", err, result, output)
+		}
+		t.Log("upload:", result)
+	}
+}
+
+// startFromIndex installs tesd and starts three nodes with one command, on a PATH without Go. Then it bumps a version.
+func startFromIndex(t *testing.T, index *indextest.Index, command string) {
+	testenv.Need(t, strings.Fields(command)[0])
+	path := slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, "go"))
+		return err == nil
+	})
+	out := newTranscript()
+	cmd := exec.Command("sh", "-c", command+" tesd dev --port-base 0")
+	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), out, out
+	cmd.Env = append(slices.Clone(index.LoggedOut), "PATH="+strings.Join(path, ":"), "TMPDIR="+t.TempDir())
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	started := time.Now()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+	nodes := strings.Fields(out.awaitWithin(t, `three nodes is ready:\n(.*)\n`, 2*time.Minute)[1])
+	version := tesd(t, []string{"TESD_ENDPOINTS=" + strings.Join(nodes, ",")}, "bump", "patch", "@harbor/ui", "-o", "version")
+	if len(nodes) != 3 || version != "5.0.3\n" {
+		t.Fatalf("the nodes %v have given the version %q", nodes, version)
+	}
+	t.Logf("%s tesd dev: first bump after %.1f s", command, time.Since(started).Seconds())
+}
