@@ -113,10 +113,10 @@ spec:
     reports: {dotenv: tesd.env}
   script:
     - |
-      mirror=${TESD_INPUT_DOWNLOADS:-${TESD_DOWNLOADS:-}}
-      if [ -n "$mirror" ] || ! command -v tesd > /dev/null; then
+      if [ -n "$TESD_INPUT_DOWNLOADS" ]; then export TESD_DOWNLOADS="$TESD_INPUT_DOWNLOADS"; fi
+      if [ -n "${TESD_DOWNLOADS:-}" ] || ! command -v tesd > /dev/null; then
         bin=$(mktemp -d)
-        export PATH="$bin:$PATH" TESD_DOWNLOADS="${mirror:-https://github.com/tesd/tesd/releases/download}"
+        export PATH="$bin:$PATH" TESD_DOWNLOADS="${TESD_DOWNLOADS:?must be the URL of your downloads of tesd}"
         curl -fsSL -o "$bin/install.sh" "$TESD_DOWNLOADS/v${TESD_RELEASE:-0.4.0}/install.sh"
         sh "$bin/install.sh" "$bin"
       fi

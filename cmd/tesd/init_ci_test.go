@@ -35,6 +35,18 @@ func TestGeneratedWorkflowsPassActionlint(t *testing.T) {
 	p.sh("tesd init --ci gitea --pull-request --offline; actionlint .gitea/workflows/tesd.yml; ! grep TESD_TOKEN .gitea/workflows/tesd.yml")
 }
 
+// TestPipelineBesideDevEngines has a project in which npm refuses its commands, because pnpm is the package manager.
+func TestPipelineBesideDevEngines(t *testing.T) {
+	t.Parallel()
+	testenv.Need(t, "npm")
+	p := newProject(t, indextest.Python(t))
+	p.sh(`git init -qb main; touch pnpm-lock.yaml; echo '@acme:registry=https://index.example/' > .npmrc
+		echo '{"name": "@acme/ui", "version": "1.0.0", "devEngines": {"packageManager": {"name": "pnpm"}}}' > package.json
+		git add -A; git commit -qm start`)
+	p.sh("tesd init --ci gitlab; cat .gitlab-ci.yml", `{aud: "npm:index.example"}`)
+	p.sh("grep ' url=' .gitlab-ci.yml | npm_config_update_notifier=false sh -e; cat ~/.npmrc", "//index.example/:_authToken=${NPM_TOKEN}")
+}
+
 // newPipelineProject returns an npm workspace in repo with a generated pipeline, and an origin at URL/ada/ui.git in Gitea.
 // The job gets its tokens only as secrets, and downloads tesd from a server of the test. The index exchanges the ID token
 // of the job only if isTrusted is set; otherwise the file npm-secret has its token.

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/test/testenv"
 	"go.yaml.in/yaml/v4"
 )
@@ -104,12 +105,13 @@ func (r *runner) gitlab(with string) *exec.Cmd {
 func newPipelineRunner(t *testing.T) *runner {
 	r := newRunner(t)
 	testenv.Need(t, "curl", "jq", "git")
-	name := fmt.Sprintf("tesd_0.4.0_%s_%s.tar.gz", runtime.GOOS, runtime.GOARCH)
+	version := cli.ReadBuild().Version
+	name := fmt.Sprintf("tesd_%s_%s_%s.tar.gz", version, runtime.GOOS, runtime.GOARCH)
 	archive := packed(t, "tesd", "#!/bin/sh\nexec "+commandName+` "$@"`)
 	github, identity := newGitHub(t, map[string][]byte{
-		"/v0.4.0/install.sh":    []byte(r.source("packaging/install.sh")),
-		"/v0.4.0/" + name:       archive,
-		"/v0.4.0/checksums.txt": fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), name),
+		"/v" + version + "/install.sh":    []byte(r.source("packaging/install.sh")),
+		"/v" + version + "/" + name:       archive,
+		"/v" + version + "/checksums.txt": fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(archive), name),
 	})
 	r.want(r.shell(`echo '[{"id":"a","currentVersion":"1.0.0"},{"id":"b","currentVersion":"1.0.0"}]' | tesd apply -`), 0, "")
 	tesd(t, r.env, "trust", "add", "ci", "--issuer", github, "--claim", "repository=harbor/ui", "--allow", "admin")
@@ -224,6 +226,30 @@ func TestAction(t *testing.T) {
 	release.Process.Signal(syscall.SIGTERM)
 	finish(143, "canceled")
 	r.want(r.shell("tesd reservations --all --entity b --identity github"), 0, "abandoned")
+}
+
+// TestActionChoosesItsSource replaces Go and the installer with programs that only report their use.
+func TestActionChoosesItsSource(t *testing.T) {
+	t.Parallel()
+	r := newRunner(t)
+	r.program("go", "echo compiled")
+	r.want(r.shell("mkdir packaging"), 0, "")
+	r.program("packaging/install.sh", `echo "release $TESD_RELEASE from ${TESD_DOWNLOADS:-the default}."`)
+	r.env = append(r.env, "GITHUB_ACTION_PATH="+r.dir, "GITHUB_PATH="+r.dir+"/path", "GITHUB_SERVER_URL=https://forge.example",
+		"TESD_DOWNLOADS=", "TESD_RELEASE=", "GITEA_ACTIONS=")
+	for _, c := range []struct{ ref, install, variable, want string }{
+		{ref: "v1.2.3", want: "release 1.2.3 from https://forge.example/harbor/tools/releases/download."},
+		{ref: "v1.2.3", variable: "TESD_DOWNLOADS=https://mirror.example", want: "release 1.2.3 from https://mirror.example."},
+		{ref: "v1.2.3", variable: "GITEA_ACTIONS=true", want: "release 1.2.3 from the default."},
+		{ref: "v1.2.3", install: "source", want: "compiled"},
+		{ref: "v1.2.x", want: "compiled"},
+		{ref: "main", want: "compiled"},
+		{ref: "main", variable: "TESD_DOWNLOADS=https://mirror.example", want: "from https://mirror.example."},
+	} {
+		install, _ := r.action(fmt.Sprintf("github.action_repository: harbor/tools, github.action_ref: %s, install: %q", c.ref, c.install))
+		install.Env = append(install.Env, strings.Fields(c.variable)...)
+		r.want(install, 0, c.want)
+	}
 }
 
 // TestActionKeepsTokenOnItsServer replaces tesd with a program that prints the token for the forge.

@@ -32,8 +32,13 @@ func (v values) repositorySteps(file string) Section {
 	s := Section{Place: "In the repository"}
 	if v.Kind == forge.GitLab {
 		v.addGitLabFileSteps(&s, file)
-	} else if v.Options.Action == "" {
-		s.add("%s is not public yet.\nReplace it in both jobs with your copy of tesd's repository, as --action does.", v.Action)
+	} else if v.Action.isPlaceholder() {
+		s.add("tesd is not public yet, so %s is only a placeholder.\n"+
+			"Replace it with your copy of tesd's repository, or delete %s and run this command again with --action.", v.Action, file)
+	}
+	if v.Kind != forge.GitLab && v.Action.IsRelease() && (v.Options.Action != "" || v.Action.isPlaceholder()) {
+		s.add("At a version tag, the action downloads tesd from the release of that tag.\n" +
+			"If your copy of tesd's repository has no such release, set the variable TESD_DOWNLOADS to the URL of your downloads.")
 	}
 	for _, pattern := range v.Branches {
 		if strings.ContainsAny(pattern, `?+[{\`) {
@@ -117,7 +122,9 @@ func (v values) addGitLabSteps(s *Section) {
 	s.add("Add the secret %s: a token with the scopes api and write_repository, and the role %s.\n"+
 		"Use a project access token, or a personal one if your plan has none.", forge.TokenVariable, role)
 	s.add("Mark all secrets as masked and protected, so that the jobs of merge requests do not get them.\nProtect each branch that releases, so that its jobs do.")
-	s.add("Set the variable TESD_DOWNLOADS to the URL of your downloads of tesd, or choose an image that has tesd.\nDo not protect it, because the jobs of merge requests need it.")
+	if v.Action.isPlaceholder() {
+		s.add("Set the variable TESD_DOWNLOADS to the URL of your downloads of tesd, or choose an image that has tesd.\nDo not protect it, because the jobs of merge requests need it.")
+	}
 	if slices.ContainsFunc(v.IDTokens, func(t idToken) bool { return strings.Contains(t.Audience, npmHostVariable) }) {
 		s.add("For trusted publishing, set the variable %s to the host that \"npm config get registry\" prints.", npmHostVariable)
 	}
@@ -142,9 +149,13 @@ func (v values) indexSteps(file string) Section {
 			s.add("On %s, create %s, and add it as the secret %s.", index, token, l.secret)
 			continue
 		}
-		step := fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.\nOr create %s, and add it as the secret %s.", index, publisher, token, l.secret)
+		step := fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.\n", index, publisher)
+		if l.ecosystem == workspace.NPM {
+			step += "Allow that publisher to run \"npm publish\", because tesd cannot stage a version.\n"
+		}
+		step += fmt.Sprintf("Or create %s, and add it as the secret %s.", token, l.secret)
 		if l.ecosystem != workspace.Python {
-			step += "\nThe first version of a new package needs that token."
+			step += "\nOnly a package that exists can have a trusted publisher, so upload its first version from a terminal or with that token."
 		}
 		s.add("%s", step)
 	}

@@ -5,7 +5,6 @@ package pipeline
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -48,7 +47,7 @@ type Pipeline struct {
 func New(ctx context.Context, pr *plan.Project, o Options) (p *Pipeline, err error) {
 	v := values{
 		Options: o, setup: newSetup(pr), Publish: pr.Config.Publish, Branches: releaseBranches(pr),
-		Action: cmp.Or(o.Action, "tesd/tesd@v"+o.Version), byCommits: pr.Changesets == nil,
+		Action: chooseAction(o), byCommits: pr.Changesets == nil,
 	}
 	if !v.Publish.Upload {
 		v.logins = nil
@@ -88,7 +87,7 @@ type values struct {
 	*setup
 	Publish  config.Publish
 	Branches branches
-	Action   string    // like that of the options, but never empty
+	Action   action    // like that of the options, but never empty
 	IDTokens []idToken // only for GitLab
 	UsesLFS  bool      // only for GitHub and Gitea, whose checkout fails if it is asked for Git LFS and the runner lacks it
 
@@ -131,7 +130,8 @@ func (p *Pipeline) Write(root string) (bool, error) {
 	}
 	defer checkout.Close()
 	if old, err := checkout.ReadFile(p.Path); !errors.Is(err, fs.ErrNotExist) {
-		return bytes.Equal(old, p.Text), err
+		// Git for Windows converts the line endings of a checkout.
+		return bytes.Equal(bytes.ReplaceAll(old, []byte("\r\n"), []byte("\n")), p.Text), err
 	}
 	if err := checkout.MkdirAll(path.Dir(p.Path), 0o777); err != nil {
 		return false, err

@@ -225,10 +225,12 @@ func (s *setup) versionSuffix(root, tool string) string {
 
 // npmLogin returns the command that makes npm, pnpm and Bun send $NPM_TOKEN to the registry of a package. The file gets
 // the name of the variable, and not the token.
+//
+// Without --force, npm refuses every command in a project whose field devEngines names another package manager or runtime.
 func (s *setup) npmLogin(a workspace.Artifact) string {
-	registry := "$(npm config get registry)"
+	registry := "$(npm config get registry --force --silent)"
 	if scope, _, ok := strings.Cut(a.Name, "/"); ok && strings.Contains(s.read(a.Root, ".npmrc"), scope+":registry") {
-		registry = "$(npm config get " + shellQuote(scope+":registry") + ")"
+		registry = "$(npm config get " + shellQuote(scope+":registry") + " --force --silent)"
 	} else if own := a.Manifest.Str("publishConfig", "registry"); own != "" {
 		registry = shellQuote(own)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tesd/tesd/internal/release/checkout/workspace"
 	"github.com/tesd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // npmHostVariable stands for the host of the npm registry in a pipeline if that host is not known.
@@ -73,14 +74,15 @@ func (v values) npmHost(ctx context.Context) string {
 }
 
 // npmSetting returns a setting of npm in a folder, or "". It leaves out the settings of this user and of this machine, such
-// as a mirror, because a job lacks them.
+// as a mirror, because a job lacks them. It passes --force for the same reason as [setup.npmLogin].
 func (v values) npmSetting(ctx context.Context, dir, key string) string {
-	cmd := exec.CommandContext(ctx, "npm", "config", "get", key, "--no-update-notifier", "--logs-max=0",
+	cmd := exec.CommandContext(ctx, "npm", "config", "get", key, "--force", "--no-update-notifier", "--logs-max=0",
 		"--userconfig="+os.DevNull, "--globalconfig="+filepath.Join(os.DevNull, "none"))
 	cmd.Dir = filepath.Join(v.root, dir)
 	cmd.Env = slices.DeleteFunc(slices.Clone(v.Environ), func(variable string) bool {
 		return strings.HasPrefix(strings.ToLower(variable), "npm_config_")
 	})
+	shell.AdaptBatchFile(cmd)
 	output, _ := cmd.Output() // npm need not be installed
 	return strings.TrimSpace(string(output))
 }

@@ -40,7 +40,7 @@ With --ci, it also writes a pipeline that checks pull requests and releases, and
 checklist of what to set up on the forge and the index.`,
 		Example: `  tesd init
   tesd init --upload --push --build "pnpm run build"
-  tesd init --ci github --action acme/tesd@main --pull-request
+  tesd init --ci github --action YOUR_ORG/tesd@main --pull-request
   tesd init --check
   tesd init --schema > tesd.schema.json`,
 	}

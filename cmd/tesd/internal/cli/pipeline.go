@@ -25,7 +25,7 @@ func checkPipelineFlags(c *cobra.Command, o pipeline.Options) error {
 	case given("action") && (!given("ci") || o.Kind == forge.GitLab):
 		return Usagef("--action needs --ci github or --ci gitea")
 	case given("action") && !regexp.MustCompile(action).MatchString(o.Action):
-		return Usagef("--action is %q; want OWNER/NAME@REF, such as acme/tesd@main", o.Action)
+		return Usagef("--action is %q; want OWNER/NAME@REF, such as YOUR_ORG/tesd@main", o.Action)
 	case !given("ci"):
 		return nil
 	case given("check"), given("schema"):

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// releaseVersion is the newest release in CHANGELOG.md. Builds of later commits have the same version and another revision.
+// releaseVersion is the newest release in CHANGELOG.md, and "tesd publish" writes it. Builds of later commits have the same
+// version and another revision.
 const releaseVersion = "0.4.0"
 
 // build describes how the binary was built.
