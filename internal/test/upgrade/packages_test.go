@@ -30,7 +30,7 @@ func testExportedNamesStay(t *testing.T, b *builds) {
 		`fsm\.(Version|ParseVersion|ParseScope): changed from .*`,
 	}, "|") + `)$`)
 	for _, name := range public {
-		path := "github.com/tesd/tesd/" + name
+		path := modulePath + "/" + name
 		for _, change := range apidiff.Changes(old[path].Types, current[path].Types).Changes {
 			if !change.Compatible && !harmless.MatchString(name+"."+change.Message) {
 				t.Errorf("%s: %s", name, change.Message)
@@ -68,7 +68,7 @@ func load(t *testing.T, dir string, buildFlags ...string) map[string]*packages.P
 	t.Helper()
 	var patterns []string
 	for _, name := range public {
-		patterns = append(patterns, "github.com/tesd/tesd/"+name)
+		patterns = append(patterns, modulePath+"/"+name)
 	}
 	loaded, err := packages.Load(&packages.Config{Dir: dir, BuildFlags: buildFlags, Mode: packages.LoadTypes}, patterns...)
 	if err != nil {
@@ -104,7 +104,7 @@ func TestReleasedProgram(t *testing.T) {
 func TestReleasedExamples(t *testing.T) { forEachRelease(t, testReleasedExamples) }
 
 func testReleasedExamples(t *testing.T, b *builds) {
-	root, err := output(".", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/tesd/tesd")
+	root, err := output(".", "go", "list", "-m", "-f", "{{.Dir}}", modulePath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func testReleasedExamples(t *testing.T, b *builds) {
 		copyFile(t, filepath.Join(b.source, file), filepath.Join(dir, filepath.Base(filepath.Dir(file)), filepath.Base(file)))
 	}
 	for _, args := range [][]string{
-		{"mod", "edit", "-module=example.com/program", "-require=github.com/tesd/tesd@v0.0.0", "-replace=github.com/tesd/tesd=" + root},
+		{"mod", "edit", "-module=example.com/program", "-require=" + modulePath + "@v0.0.0", "-replace=" + modulePath + "=" + root},
 		{"test", "-mod=mod", "-vet=off", "./..."},
 	} {
 		if _, err := output(dir, append([]string{"go"}, args...)...); err != nil {

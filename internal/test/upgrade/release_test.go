@@ -93,22 +93,25 @@ func TestMain(m *testing.M) {
 }
 
 // unoptimized makes a release compile faster. It leaves the libraries alone, which the build cache already has.
-const unoptimized = "-gcflags=github.com/tesd/tesd/...=-N -l -dwarf=false"
+const unoptimized = "-gcflags=" + modulePath + "/...=-N -l -dwarf=false"
 
 func build(module, binary string, flags ...string) error {
 	command := append([]string{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary}, flags...)
-	_, err := output(module, append(command, "github.com/tesd/tesd/cmd/tesd")...)
+	_, err := output(module, append(command, modulePath+"/cmd/tesd")...)
 	return err
 }
 
-// unpack returns the directory of the released module. It stays there for later runs: the go command would
-// compile the same files again in another directory.
+// modulePath is that of this checkout. A release can have another, if tesd has moved since.
+const modulePath = "github.com/tesd/tesd"
+
+// unpack returns the directory of the released module, with the module path of this checkout. It stays there for later
+// runs: the go command would compile the same files again in another directory.
 func unpack(dir, commit string) (source string, err error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()
 	}
-	source = filepath.Join(cache, "tesd-test", commit)
+	source = filepath.Join(cache, "tesd-test", modulePath, commit)
 	if _, err := os.Stat(source); err == nil {
 		return source, nil
 	}
@@ -131,10 +134,31 @@ func unpack(dir, commit string) (source string, err error) {
 	if _, err := output(unfinished, "tar", "-xf", archive); err != nil {
 		return "", err
 	}
+	if err := renameModule(unfinished); err != nil {
+		return "", err
+	}
 	if err := os.Rename(unfinished, source); err != nil && !errors.Is(err, fs.ErrExist) { // another run was faster
 		return "", err
 	}
 	return source, nil
+}
+
+// renameModule gives the module in a directory the path of this checkout.
+func renameModule(dir string) error {
+	old, err := output(dir, "go", "list", "-m")
+	if err != nil || old == modulePath {
+		return err
+	}
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" && entry.Name() != "go.mod" {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(path, bytes.ReplaceAll(text, []byte(old), []byte(modulePath)), 0o644)
+	})
 }
 
 // output runs a command in a directory and returns what it prints, without the last line end.
