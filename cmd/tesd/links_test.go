@@ -10,10 +10,13 @@ import (
 )
 
 // TestLinks checks that each relative link in the documents leads to an existing file and heading.
-func TestLinks(t *testing.T) {
+func TestLinks(t *testing.T) { checkLinks(t, "../..") }
+
+// checkLinks does that for the documents of a checkout.
+func checkLinks(t *testing.T, root string) {
 	link, code := regexp.MustCompile(`\]\(([^):]+)\)`), regexp.MustCompile("`[^`\n]*`")
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "packaging/*.md", "internal/bench/*.md"} {
-		pages, _ := filepath.Glob("../../" + pattern)
+		pages, _ := filepath.Glob(filepath.Join(root, pattern))
 		if len(pages) == 0 {
 			t.Errorf("no page matches %s", pattern)
 		}
