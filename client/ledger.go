@@ -67,12 +67,17 @@ type ReleasesOptions struct {
 	State    string // reserved, abandoned, reverted or all; empty means released
 	Limit    int    // at most this many, unless 0
 	Details  bool   // with all details; older nodes refuse this as invalid
+
+	// Range selects the versions of EntityID that satisfy a constraint, such as "^1.4" or ">=2 <3", unless it is empty.
+	// Older nodes and [Client.AllReleases] refuse it as invalid.
+	Range string
 }
 
 func (o *ReleasesOptions) query(after string, limit int) url.Values {
 	q := url.Values{}
 	set(q, "entityId", o.EntityID)
 	set(q, "version", o.Version)
+	set(q, "range", o.Range)
 	set(q, "ref", o.Ref)
 	set(q, "state", o.State)
 	set(q, "after", after)

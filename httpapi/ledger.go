@@ -28,11 +28,17 @@ func parseRecord(in *input) (fsm.Op, bool) {
 
 type releaseFilter struct {
 	fsm.VersionFilter
-	limit int
+	within string // a constraint; "" for any version
+	limit  int
 }
 
 func parseReleases(in *input) (p releaseFilter) {
 	p.VersionFilter = parseVersionFilter(in)
+	p.within = in.checked("range", "string", "Only versions of entityId that satisfy this constraint of up to 512 bytes, such as ^1.4. "+
+		"A page can then be empty and have next.", checkRange)
+	if p.within != "" && p.EntityID == "" {
+		in.Add("?range", "requires entityId")
+	}
 	p.After = in.checked("after", "string", "The value of next in the previous page.", func(after string) error {
 		if _, _, ok := splitRelease(after); !ok {
 			return errNotCursor
@@ -69,6 +75,9 @@ func notEmpty(value string) error {
 func (c *call) releases(r fsm.Registry, p releaseFilter) (*response, error) {
 	if p.EntityID != "" && !r.Knows(p.EntityID) {
 		return nil, unknownEntity(p.EntityID, r.ID())
+	}
+	if p.within != "" {
+		return c.releasesInRange(r, p)
 	}
 	if c.isKnown(r.Revision()) {
 		return notModified(), nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -118,6 +119,15 @@ func (c *call) entities(r fsm.Registry, p filter) (*response, error) {
 	}
 	head := fmt.Sprintf(`{"registryId":"%s","revision":%d,"lifecycle":"%s","entities":[`, r.ID(), r.Revision(), lifecycle)
 	return inParts(c.s.entityParts(r, p, head, tail))
+}
+
+// redirectToEntities sends a caller who has guessed /version/entities to the list. The location is relative, so that it keeps
+// the registry, and any path that a proxy has removed.
+func (c *call) redirectToEntities() (*response, error) {
+	location := url.URL{Path: "registry", RawQuery: c.r.URL.RawQuery}
+	c.w.Header().Set("Location", location.String())
+	body := []byte("The list of entities is at /version/registry.\n")
+	return &response{status: http.StatusTemporaryRedirect, contentType: "text/plain; charset=utf-8", body: body}, nil
 }
 
 // entityParts returns an object with the selected entities, part by part. head ends with the beginning of their

@@ -257,7 +257,7 @@ func badPaths() []refusal {
 		"/", "/version", "/version/", "/version//bump", "//version/bump", "/version/bump/", "/version/./bump", "/version/x/../bump",
 		"/version/%2e%2e/version/bump", "/version%2Fbump", "/Version/bump", "/version/bump/x", "/registries/a", "/registries/a/version",
 		"/registries//version/bump", "/registries/tes-registry-v1/cluster", "/registries/a/livez",
-		"/version/entities", "/version/entities/", "/version/entities/a/", "/version/entities//a", "/version/entities/a//b", "/version/entities/a/../b",
+		"/version/entities/", "/version/entities/a/", "/version/entities//a", "/version/entities/a//b", "/version/entities/a/../b",
 		"/version/entities/a%2F..%2Fb/..", "/version/receipts", "/version/receipts/1/2", "/metrics2", "/cluster/", "/livez/x",
 	} {
 		for _, method := range []string{"GET", "POST", "DELETE"} {

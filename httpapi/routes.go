@@ -87,7 +87,7 @@ func routes() []route {
 				"The errors of the validation are NO_ENTITIES, DUPLICATE_ID, MISSING_PARENT, CYCLE, NO_PARENT, BAD_VERSION, BAD_PATTERN and BAD_PATH. " +
 				"Its warnings are NO_GLOBAL_ANCESTOR, NO_ENDPOINT_PREFIX and NO_COMMAND_NAME, and its notes NO_GROUP and NOT_STRICT_SEMVER.", "REGISTRY_INVALID"},
 		{"GET", "/version/registry", "registry", fsm.VerbRead, readRegistry[client.RegistryResponse](parseFilter, (*call).entities),
-			"List entities. Sorted by id, and paginated if there is a limit. " +
+			"List entities. Sorted by id, and paginated if there is a limit. GET /version/entities redirects here. " +
 				"The lifecycle is the first that applies: ERROR (this node rejects writes), BLOCKED (no leader is known), CREATED (no entities), " +
 				"TERMINATED (no transaction within the alarm timeout), RUNNING.", ""},
 		{"PUT", "/version/registry", "apply", fsm.VerbWrite, writeRegistry[client.ApplyResponse](parseApply, (*call).apply),
@@ -213,7 +213,7 @@ func newMux(serve func(http.ResponseWriter, *http.Request, []route)) *http.Serve
 	}
 	byPattern := map[string][]route{
 		"/":                 nil,
-		"/version/entities": nil, // without it, the mux would redirect to /version/entities/
+		"/version/entities": {{method: "GET", operation: "route", verb: open, handler: handler{serve: (*call).redirectToEntities}}},
 	}
 	for _, r := range routes() {
 		byPattern[r.pattern] = append(byPattern[r.pattern], r)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli/constraint"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/constraint"
 )
 
 const (

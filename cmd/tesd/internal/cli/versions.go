@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/constraint"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -158,7 +159,7 @@ func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery)
 func (r *remote) eachRelease(ctx context.Context, c *client.Client, q versionQuery, visit func(client.ReleaseInfo) error) error {
 	o := q.ReleasesOptions
 	if filtersByTime := !q.since.IsZero() && !r.allRegistries; filtersByTime || q.within != "" {
-		o.Limit = 0 // the node does not apply these filters
+		o.Limit = 0 // older nodes cannot apply these filters, so this command does
 	}
 	versions := c.Releases(ctx, o, r.freshness()...)
 	if r.allRegistries {
@@ -213,8 +214,8 @@ func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.Releas
 		scheme = resp.Entity.Scheme
 	} else if !hasCode(err, client.CodeEntityNotFound) {
 		return nil, err
-	} else if !fsm.IsStrict(v.Version) {
-		scheme = "pep440"
+	} else {
+		scheme = constraint.SchemeFor(v.Version)
 	}
 	return parseConstraint("--range", within, scheme)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"deps.dev/util/semver"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -40,6 +41,15 @@ func Parse(text, schemeName string) (func(string) bool, error) {
 		fails := func(term predicate) bool { return !term(v) }
 		return slices.ContainsFunc(alternatives, func(terms []predicate) bool { return !slices.ContainsFunc(terms, fails) })
 	}, nil
+}
+
+// SchemeFor returns the scheme in which to parse constraints for a deleted entity, given the highest version of a list.
+// PEP 440 can read the versions of every scheme but semver.
+func SchemeFor(highest string) string {
+	if fsm.IsStrict(highest) {
+		return "semver"
+	}
+	return "pep440"
 }
 
 func npmTerms(text string) (terms []predicate, err error) {

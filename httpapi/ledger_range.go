@@ -1,0 +1,68 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/constraint"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// These limits bound the work for one page of versions in a range.
+const (
+	maxRangeBytes = 512
+	maxExamined   = 5 * maxPage // versions
+)
+
+func checkRange(text string) error {
+	if len(text) > maxRangeBytes {
+		return fmt.Errorf("has %d bytes; the limit is %d", len(text), maxRangeBytes)
+	}
+	return notEmpty(text)
+}
+
+// releasesInRange returns a page of the versions of one entity that satisfy a constraint.
+func (c *call) releasesInRange(r fsm.Registry, p releaseFilter) (*response, error) {
+	defer c.s.readHistory()()
+	matches, err := constraint.Parse(p.within, rangeScheme(r, p.VersionFilter))
+	if err != nil {
+		message := fmt.Sprintf("%q is not a satisfiable version range for %q, such as >=1.4.0 or ^2", wire.Shorten(p.within), p.EntityID)
+		return nil, failureAt(client.CodeInvalidRequest, "?range", message)
+	}
+	if c.isKnown(r.Revision()) {
+		return notModified(), nil
+	}
+	candidates := p.VersionFilter
+	candidates.State = 0 // versions in other states count as work too
+	page := releasePage{limit: p.limit}
+	examined, last := 0, ""
+	for v, err := range r.Versions(candidates) {
+		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
+			return nil, fmt.Errorf("reading the ledger: %w", err)
+		}
+		selected := (p.State == 0 || v.State == p.State) && matches(v.Version)
+		if examined == maxExamined || selected && page.full() {
+			page.Next = p.EntityID + "@" + last
+			break
+		}
+		if selected {
+			page.add(&v)
+		}
+		examined, last = examined+1, v.Version
+	}
+	return jsonResponse(page.ReleasesResponse)
+}
+
+// rangeScheme returns the scheme in which to parse a constraint for the versions that f selects. It is the same for all pages.
+func rangeScheme(r fsm.Registry, f fsm.VersionFilter) string {
+	if e, ok := r.Entity(f.EntityID); ok {
+		return e.Scheme
+	}
+	f.After = ""
+	for v := range r.Versions(f) { // an error still comes with the version
+		return constraint.SchemeFor(v.Version)
+	}
+	return constraint.SchemeFor("")
+}

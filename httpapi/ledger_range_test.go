@@ -1,0 +1,144 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/client"
+)
+
+func (h *harness) recordVersions(id string, versions ...string) {
+	h.t.Helper()
+	var req client.RecordRequest
+	for _, version := range versions {
+		req.Versions = append(req.Versions, client.RecordedVersion{EntityID: id, Version: version})
+	}
+	body, _ := json.Marshal(req)
+	decodeAs[client.BumpResponse](h.post("/version/record", string(body)))
+}
+
+// versionPages follows a list to its end, and returns the versions of each page, separated by spaces.
+func (h *harness) versionPages(query string) (pages []string) {
+	h.t.Helper()
+	for after := ""; ; {
+		page := decodeAs[client.ReleasesResponse](h.get("/version/releases?" + query + after))
+		var versions []string
+		for _, v := range page.Releases {
+			versions = append(versions, v.Version)
+		}
+		if pages = append(pages, strings.Join(versions, " ")); page.Next == "" {
+			return pages
+		}
+		after = "&after=" + url.QueryEscape(page.Next)
+	}
+}
+
+func TestRange(t *testing.T) {
+	h, _ := startSchemes(t, 0)
+	h.recordVersions("@harbor/ui", "1.10.0", "1.3.0", "2.0.0", "1.9.0", "1.11.0-rc.1")
+	h.recordVersions("build", "9", "100")
+	h.recordVersions("py", "1.0", "1.0.post1", "2.0.0", "0.9")
+	h.recordVersions("cal", "2025.10.0", "2024.12.1")
+	decodeAs[client.ReserveResponse](h.post("/version/reservations", `{"scope":"minor","entityId":"@harbor/ui","cascade":false}`))
+	decodeAs[client.BumpResponse](h.post("/version/bump", `{"scope":"patch","entityId":"@harbor/ui","from":"1.9","ref":"abc"}`))
+	for _, test := range []struct{ id, constraint, more, want string }{
+		{"@harbor/ui", "^1.4", "", "1.10.0 1.9.1 1.9.0 1.4.2"},
+		{"@harbor/ui", "^1.4", "&limit=2", "1.10.0 1.9.1|1.9.0 1.4.2"},
+		{"@harbor/ui", ">=1.11.0-0", "", "2.0.0 1.11.0-rc.1"},
+		{"@harbor/ui", "^2", "&state=all", "2.1.0 2.0.0"},
+		{"@harbor/ui", "^2", "&state=reserved", "2.1.0"},
+		{"@harbor/ui", "^1", "&ref=ab&details=true", "1.9.1"},
+		{"@harbor/ui", "^1", "&version=1.9.0", "1.9.0"},
+		{"@harbor/ui", "^2", "&version=1.9.0", ""},
+		{"build", ">9", "", "100 41"},
+		{"py", "==1.0.*", "", "1.0.post1 1.0"},
+		{"cal", "2025", "&limit=1", "2025.10.0|2025.01.3"},
+	} {
+		query := url.Values{"entityId": {test.id}, "range": {test.constraint}}.Encode() + test.more
+		if got := strings.Join(h.versionPages(query), "|"); got != test.want {
+			t.Errorf("%s: got %q, want %q", query, got, test.want)
+		}
+	}
+
+	tag := h.get("/version/releases?entityId=build&range=*").header.Get("ETag")
+	if r := h.get("/version/releases?entityId=build&range=*", "If-None-Match: "+tag); r.status != 304 {
+		t.Errorf("an unchanged list has status %d", r.status)
+	}
+	for _, query := range []string{"range=1", "entityId=build&range=", "entityId=build&range=latest", "entityId=build&range=" + strings.Repeat("1+", 257)} {
+		e := h.get("/version/releases?"+query, "If-None-Match: "+tag).wantFailure(400, client.CodeInvalidRequest)
+		if len(e.Details) != 1 || e.Details[0].Path != "?range" {
+			t.Errorf("%s: the details are %v", query, e.Details)
+		}
+	}
+	h.get("/version/releases?entityId=missing&range=1").wantFailure(404, client.CodeEntityNotFound)
+}
+
+// TestRangeOfDeletedEntity checks that later pages keep the scheme of the first, although they start at a version that is strict SemVer.
+func TestRangeOfDeletedEntity(t *testing.T) {
+	h, _ := startSchemes(t, 0)
+	h.recordVersions("py", "3.0", "2.0.0", "1.0.post1")
+	decodeAs[client.EntityWriteResponse](h.do("DELETE", "/version/entities/py", ""))
+	if got, want := h.versionPages("entityId=py&limit=1&range=%3E%3D1.0.post1"), []string{"3.0", "2.0.0", "1.0.post1"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRangeBoundsWorkOfPage(t *testing.T) {
+	h, c := startSchemes(t, 0)
+	var versions []string
+	for n := range 5000 {
+		versions = append(versions, fmt.Sprint(100+n))
+	}
+	h.recordVersions("build", versions...)
+	for query, want := range map[string][]string{
+		"range=41":               {"", "41"},
+		"range=41||100":          {"100", "41"},
+		"range=*&state=reserved": {"", ""},
+	} {
+		if got := h.versionPages("entityId=build&" + query); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", query, got, want)
+		}
+	}
+
+	o := client.ReleasesOptions{EntityID: "build", Range: "<100", Limit: 1}
+	var got []string
+	for v, err := range c.Releases(t.Context(), o) {
+		got = append(got, fmt.Sprint(v.Version, " ", err))
+	}
+	if !slices.Equal(got, []string{"41 <nil>"}) {
+		t.Errorf("the client got %q", got)
+	}
+	for v, err := range c.AllReleases(t.Context(), client.AllReleasesOptions{ReleasesOptions: o}) {
+		if err == nil {
+			t.Fatalf("the list of all registries ignored the range, and has %s", v.Version)
+		}
+	}
+}
+
+func TestEntitiesRedirectToList(t *testing.T) {
+	h := start(t)
+	h.migrate("/registries/shop", `[{"id":"cart","currentVersion":"1.0.0"},{"id":"checkout","currentVersion":"1.0.0"}]`)
+	proxy := httptest.NewServer(http.StripPrefix("/tesd", h.server.Handler()))
+	defer proxy.Close()
+	for target, want := range map[string]string{
+		h.url + "/version/entities?q=babel":                          "@babel/core",
+		proxy.URL + "/tesd/registries/shop/version/entities?q=check": "checkout",
+	} {
+		resp, err := http.Get(target)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var list client.RegistryResponse
+		err = json.NewDecoder(resp.Body).Decode(&list)
+		resp.Body.Close()
+		if err != nil || len(list.Entities) != 1 || list.Entities[0].ID != want {
+			t.Errorf("%s: got %+v, %v; want only %s", target, list, err, want)
+		}
+	}
+}
