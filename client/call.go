@@ -20,6 +20,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // A call is one request to the cluster, however many attempts it takes.
@@ -373,12 +375,23 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 }
 
 // open sends a call to one endpoint, once, and returns a successful response whose body has not been read.
+// If tesd does not respond, the error names the proxy that the call went through, because the proxy may be the cause.
 func (c *Client) open(ctx context.Context, endpoint string, call *call) (*http.Response, *Error) {
+	resp, failed := c.exchange(ctx, endpoint, call)
+	if failed != nil && failed.Status == 0 && failed.Endpoint != "" {
+		if proxy := transport.Proxy(c.http, endpoint); proxy != "" {
+			failed.Message += " (through the proxy " + proxy + ")"
+		}
+	}
+	return resp, failed
+}
+
+// exchange does the work of open.
+func (c *Client) exchange(ctx context.Context, endpoint string, call *call) (*http.Response, *Error) {
 	// A request that never got a connection was not sent. Only net/http's transport is known to trace
 	// connections; with others, only a failed dial proves it.
-	_, reports := c.http.Transport.(*http.Transport)
 	var wanted, got atomic.Bool
-	wanted.Store(reports || c.http.Transport == nil)
+	wanted.Store(transport.Of(c.http) != nil)
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { wanted.Store(true) },
 		GotConn: func(httptrace.GotConnInfo) { got.Store(true) },
@@ -495,6 +508,8 @@ func (call *call) broken(ctx context.Context, endpoint string, start time.Time, 
 	}
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		message = strings.TrimPrefix(dial.Err.Error(), "connect: ") // without the address
+	} else if ok && dial.Op == "proxyconnect" {
+		message = "the proxy cannot be reached: " + dial.Err.Error()
 	}
 	switch {
 	case ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))):

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/transport"
 )
 
 const (
@@ -113,7 +114,7 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 		return nil, fmt.Errorf("making a tesd client: %w", err)
 	}
 	if c.http == nil {
-		c.http = newHTTPClient(c.tls.Clone())
+		c.http = transport.NewClient(c.tls.Clone())
 	}
 	return c, nil
 }
@@ -138,6 +139,9 @@ func parseEndpoint(endpoint string) (string, error) {
 		return "", fmt.Errorf("endpoint %q: %w", endpoint, errors.Unwrap(err))
 	case u.Scheme != "http" && u.Scheme != "https" || u.Opaque != "":
 		return "", fmt.Errorf("endpoint %q: begins with neither http:// nor https://", endpoint)
+	case u.User != nil:
+		u.User = nil
+		return "", fmt.Errorf("endpoint %q: must not have credentials; pass a token instead", u)
 	case u.Hostname() == "":
 		return "", fmt.Errorf("endpoint %q: names no host", endpoint)
 	case u.Port() != "" && !isPort(u.Port()):
@@ -155,24 +159,6 @@ func isLoopback(host string) bool {
 func isPort(text string) bool {
 	n, err := strconv.ParseUint(text, 10, 16)
 	return err == nil && n > 0
-}
-
-// newHTTPClient returns the default for WithHTTPClient.
-func newHTTPClient(config *tls.Config) *http.Client {
-	return &http.Client{
-		Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment,
-			// A dead machine drops packets instead of refusing connections, so fail over quickly.
-			DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
-			TLSClientConfig:     config,
-			TLSHandshakeTimeout: 3 * time.Second,
-			ForceAttemptHTTP2:   true,
-			MaxIdleConnsPerHost: 64, // there are many callers, but only three hosts
-			IdleConnTimeout:     90 * time.Second,
-		},
-		// tesd never redirects, and following another server's redirect would turn a POST into a GET.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
 }
 
 // path returns the path of a route in the client's registry.

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/jobtoken"
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // NewFromEnv returns a client that the environment configures, as it does the command line. A program that
@@ -22,6 +22,7 @@ import (
 //	TESD_CA_FILE         a file with the CA certificates to trust instead of the system's
 //	TESD_INSECURE_TOKEN  true allows sending the token over plain HTTP
 //
+// The client reads the CA file again when the file changes.
 // The options override the environment. NewFromEnv reads neither tesd.yaml nor the logins that "tesd login" saves.
 func NewFromEnv(options ...Option) (*Client, error) {
 	list := os.Getenv("TESD_ENDPOINTS")
@@ -57,7 +58,7 @@ func NewFromEnv(options ...Option) (*Client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("making a tesd client: TESD_CA_FILE: %w", err)
 		}
-		defaults = append(defaults, WithTLS(&tls.Config{RootCAs: pool}))
+		defaults = append(defaults, WithHTTPClient(transport.NewClientForCAFile(file, pool)))
 	}
 	return New(endpoints, append(defaults, options...)...)
 }

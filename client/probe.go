@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -105,16 +104,16 @@ func (c *Client) openOrSkip(ctx context.Context, endpoint string, call *call, ab
 }
 
 // A quiet watch means either that nothing is being written, or that the node does not learn of it. The node's heartbeat is too
-// slow to tell them apart in time, so a watcher asks /readyz.
+// slow to tell them apart in time.
 const (
-	quietPeriod  = 3 * time.Second
-	readyTimeout = 4 * time.Second
+	pingEvery    = 3 * time.Second
+	silenceLimit = 10 * time.Second // for a connection to bring anything, be it only a pong or a comment
 )
 
-// probeWhileQuiet probes an endpoint after each quietPeriod in which heard was not set. It returns why the watch should
-// leave the endpoint, or the error of ctx.
-func (c *Client) probeWhileQuiet(ctx context.Context, endpoint string, heard *atomic.Bool) error {
-	ticker := time.NewTicker(quietPeriod)
+// monitor calls ping regularly while the watch is connected to a node, and checks the node's readiness if no message has come.
+// It returns why the watch should leave the node, or the error of ctx.
+func (w *watcher) monitor(ctx context.Context, node string, ping func()) error {
+	ticker := time.NewTicker(pingEvery)
 	defer ticker.Stop()
 	for {
 		select {
@@ -122,23 +121,25 @@ func (c *Client) probeWhileQuiet(ctx context.Context, endpoint string, heard *at
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if heard.Swap(false) {
+		ping()
+		if w.heard.Swap(false) {
 			continue
 		}
-		if err := c.checkReady(ctx, endpoint); err != nil {
+		if err := w.c.checkReady(ctx, w.endpoint(), node); err != nil {
 			return err
 		}
 	}
 }
 
-// checkReady returns an error if a node does not respond in time, or says that it does not get new transactions. A node that
-// is not ready for another reason, such as a full disk, still serves its watchers. The response of a proxy proves nothing.
-func (c *Client) checkReady(ctx context.Context, endpoint string) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+// checkReady returns an error if a node says that it does not get new transactions. Nodes up to 0.4.0 keep their watchers for a
+// minute or longer in that state. A node that is not ready for another reason, such as a full disk, still serves its watchers.
+// Only a response of that very node counts, because a load balancer may send the probe elsewhere.
+func (c *Client) checkReady(ctx context.Context, endpoint, node string) error {
+	ctx, cancel := context.WithTimeout(ctx, pingEvery)
 	defer cancel()
 	header, checks := c.probe(ctx, endpoint, "/readyz?verbose")
-	if header == nil {
-		return errors.New("the node does not respond")
+	if header.Get("Tes-Node") != node {
+		return nil
 	}
 	for line := range strings.Lines(checks) { // a check that fails has the line "[-]NAME: REASON"
 		name, reason, _ := strings.Cut(strings.TrimSpace(line), ": ")

@@ -1,13 +1,20 @@
 package client_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,19 +24,8 @@ import (
 
 // TestCertificates calls servers with and without TLS, with what people mix up.
 func TestCertificates(t *testing.T) {
-	authority, err := certs.NewAuthority()
-	if err != nil {
-		t.Fatal(err)
-	}
-	node, err := authority.NewNode("n1", []string{"127.0.0.1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(node.Cert, node.Key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	trusted, err := certs.Authorities(authority.Cert)
+	ca, config := newAuthority(t)
+	trusted, err := certs.Authorities(ca)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +34,7 @@ func TestCertificates(t *testing.T) {
 			w.Header().Set("Tes-Request-Id", "r1")
 			io.WriteString(w, `{}`)
 		}))
-		server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+		server.TLS = config
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)
 		start(server)
 		t.Cleanup(server.Close)
@@ -75,4 +71,96 @@ func TestCertificates(t *testing.T) {
 	if _, err := client.New([]string{secure}, client.WithTLS(&tls.Config{}), client.WithHTTPClient(http.DefaultClient)); err == nil {
 		t.Error("WithTLS and WithHTTPClient are accepted together")
 	}
+}
+
+// TestWatchFollowsCAFile gives a server a certificate of a new CA while a watch runs. The CA file follows a little later.
+func TestWatchFollowsCAFile(t *testing.T) {
+	srv, bump := shop(t)
+	target, err := url.Parse(srv.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	oldCA, oldConfig := newAuthority(t)
+	newCA, newConfig := newAuthority(t)
+	var config atomic.Pointer[tls.Config]
+	config.Store(oldConfig)
+	disconnect := make(chan struct{})
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	front := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		go func() {
+			select {
+			case <-disconnect:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+		proxy.ServeHTTP(w, r.WithContext(ctx))
+	}))
+	front.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return config.Load(), nil }}
+	front.Config.ErrorLog = log.New(io.Discard, "", 0)
+	front.StartTLS()
+	defer front.Close()
+
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	write := func(pem []byte) {
+		if err := os.WriteFile(file, pem, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(oldCA)
+	t.Setenv("TESD_ENDPOINTS", front.URL)
+	t.Setenv("TESD_CA_FILE", file)
+	c, err := client.NewFromEnv()
+	if err != nil {
+		t.Fatal(err)
+	}
+	refusals := 0
+	trouble := func(err error) {
+		if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); !untrusted {
+			return
+		}
+		switch refusals++; refusals {
+		case 1:
+			write(nil) // as in the middle of a copy
+		case 2:
+			write(newCA)
+			bump(1)
+		default:
+			t.Fatal("the watch keeps the old CA")
+		}
+	}
+	for e, err := range c.Watch(t.Context(), client.WatchOptions{Trouble: trouble}) {
+		if err != nil {
+			t.Fatal(err)
+		} else if e.Revision == 2 {
+			break
+		}
+		config.Store(newConfig)
+		disconnect <- struct{}{}
+	}
+
+	config.Store(oldConfig)
+	if _, err := c.Health(t.Context()); err == nil || !strings.Contains(err.Error(), "does not trust") {
+		t.Errorf("with a certificate of the old CA: %v", err)
+	}
+}
+
+// newAuthority returns the certificate of a new CA, and the configuration of a server on loopback that this CA has certified.
+func newAuthority(t *testing.T) (pem []byte, server *tls.Config) {
+	t.Helper()
+	authority, err := certs.NewAuthority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := authority.NewNode("n1", []string{"127.0.0.1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair(node.Cert, node.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return authority.Cert, &tls.Config{Certificates: []tls.Certificate{pair}}
 }

@@ -8,7 +8,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -19,6 +21,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // WatchOptions select the transactions that [Client.Watch] returns.
@@ -65,7 +68,8 @@ func (e *GapError) Error() string {
 func (e *GapError) Is(target error) bool { return target == ErrGap }
 
 // Watch yields the registry's transactions as they commit: exactly once and in order, even if connections and nodes fail.
-// After a failure it resumes at another endpoint. It also does so within fifteen seconds if its node hangs or has no leader.
+// After a failure it resumes at another endpoint. It also does so within fifteen seconds if its node hangs or has no leader,
+// even behind a load balancer. The time that the caller spends on an event does not count as silence of the node.
 //
 // The sequence ends with the context's error, a [*GapError], a [*VerificationError], or an [*Error] if a node permanently
 // rejects the watch or no endpoint turns out to be tesd. Watch keeps retrying unreachable nodes, and falls back to
@@ -103,8 +107,7 @@ type watcher struct {
 	failed   int    // connections since one brought more than a hello
 	foreign  int    // endpoints in a row where something other than tesd responded
 
-	patience time.Duration // how long the current connection may be silent
-	heard    atomic.Bool   // a message has come since the last look; see [Client.probeWhileQuiet]
+	heard atomic.Bool // a message has come since the last look; see [watcher.monitor]
 }
 
 // run uses one connection after the other until something ends the watch.
@@ -116,7 +119,7 @@ func (w *watcher) run(ctx context.Context, yield func(Event, error) bool) error 
 			return err
 		} else if ctx.Err() != nil {
 			return ctx.Err()
-		} else if w.o.Trouble != nil {
+		} else if w.o.Trouble != nil && !errors.Is(failure.err, errIdle) {
 			w.o.Trouble(failure.err)
 		}
 		if !w.started && w.foreign >= len(w.c.endpoints) {
@@ -149,46 +152,61 @@ func (w *watcher) endpoint() string { return w.c.endpoints[w.at] }
 
 // connect watches with one connection.
 func (w *watcher) connect(ctx context.Context, yield func(Event, error) bool) error {
-	connection, end := context.WithCancelCause(ctx)
-	var prober sync.WaitGroup
-	defer prober.Wait()
+	ctx, end := context.WithCancelCause(ctx)
+	var monitors sync.WaitGroup
+	defer monitors.Wait()
 	defer end(nil)
-	endpoint := w.endpoint()
-	prober.Go(func() { end(w.c.probeWhileQuiet(connection, endpoint, &w.heard)) })
-
-	err := w.read(connection, yield)
+	opened := func(node string, ping func()) {
+		monitors.Go(func() { end(w.monitor(ctx, node, ping)) })
+	}
+	err := w.read(ctx, opened, yield)
+	if errors.Is(err, errNoUpgrade) {
+		err = w.stream(ctx, opened, yield)
+	}
 	_, isLost := errors.AsType[*lostConnection](err)
-	if isLost && connection.Err() != nil { // the probe has closed the connection, and knows why
-		return w.lost("%w", context.Cause(connection))
+	if isLost && ctx.Err() != nil { // the monitor has closed the connection, and knows why
+		return w.lost("%w", context.Cause(ctx))
 	}
 	return err
 }
 
-// read opens a connection and reads it until it ends.
-func (w *watcher) read(ctx context.Context, yield func(Event, error) bool) error {
-	ws, err := w.dial(ctx)
-	if errors.Is(err, errNoUpgrade) {
-		return w.stream(ctx, yield)
-	} else if err != nil {
+var (
+	// errNoUpgrade says that a proxy does not support WebSockets.
+	errNoUpgrade = errors.New("no WebSocket")
+
+	// errIdle says that a stream of an older node was quiet. That is no trouble, but only a new connection can prove it.
+	errIdle = errors.New("the event stream is idle")
+)
+
+// read opens a WebSocket, calls opened, and reads the WebSocket until it ends.
+func (w *watcher) read(ctx context.Context, opened func(node string, ping func()), yield func(Event, error) bool) error {
+	ws, node, err := w.dial(ctx)
+	if err != nil {
 		return err
 	}
-	defer func() {
-		goodbye := websocket.FormatCloseMessage(websocket.CloseNormalClosure, "")
-		_ = ws.WriteControl(websocket.CloseMessage, goodbye, time.Now().Add(time.Second)) // the connection may be gone
-		ws.Close()
-	}()
+	control := func(kind int, data []byte) {
+		_ = ws.WriteControl(kind, data, time.Now().Add(time.Second)) // the next read notices a broken connection
+	}
+	defer ws.Close()
+	defer control(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""))
 	stop := context.AfterFunc(ctx, func() { ws.Close() })
 	defer stop()
-	w.patience = 10 * time.Second // until the hello says how often the server sends something
-	alive := func() { ws.SetReadDeadline(time.Now().Add(w.patience)) }
-	ws.SetPingHandler(func(data string) error {
-		alive()
-		return ws.WriteControl(websocket.PongMessage, []byte(data), time.Now().Add(time.Second))
+	opened(node, func() { control(websocket.PingMessage, nil) })
+	extend := func() { ws.SetReadDeadline(time.Now().Add(silenceLimit)) }
+	ws.SetPongHandler(func(string) error {
+		extend()
+		return nil
 	})
 	for {
-		alive()
-		_, text, err := ws.ReadMessage()
-		if err != nil {
+		extend()
+		var text []byte
+		_, r, err := ws.NextReader()
+		if err == nil {
+			text, err = io.ReadAll(timedReader{r, extend})
+		}
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+			return w.lost("the node has not answered a ping for %v", silenceLimit)
+		} else if err != nil {
 			return w.lost("%w", err)
 		}
 		if err := w.receive(text, yield); err != nil {
@@ -197,16 +215,14 @@ func (w *watcher) read(ctx context.Context, yield func(Event, error) bool) error
 	}
 }
 
-// errNoUpgrade says that a proxy does not support WebSockets.
-var errNoUpgrade = errors.New("no WebSocket")
-
-// stream watches with server-sent events. They bring the same messages, but headers instead of the hello.
-func (w *watcher) stream(ctx context.Context, yield func(Event, error) bool) error {
-	const limit = 75 * time.Second // two and a half heartbeats
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	silent := time.AfterFunc(limit, func() { cancel(errors.New("the event stream timed out; a proxy may be buffering it")) })
-	defer silent.Stop()
+// stream watches with server-sent events. They bring the same messages, but headers instead of the hello, and comments
+// instead of pongs.
+func (w *watcher) stream(ctx context.Context, opened func(node string, ping func()), yield func(Event, error) bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	limit := silenceLimit
+	silence := time.AfterFunc(limit, cancel)
+	defer silence.Stop()
 	call := w.call("/events")
 	call.header = http.Header{"Accept": {"text/event-stream"}}
 	resp, failed := w.c.open(ctx, w.endpoint(), &call)
@@ -214,16 +230,34 @@ func (w *watcher) stream(ctx context.Context, yield func(Event, error) bool) err
 		return w.refused(failed)
 	}
 	defer resp.Body.Close()
+	if gap := w.checkCluster(resp); gap != nil {
+		return gap
+	}
 	if revision, err := strconv.ParseUint(resp.Header.Get("Tes-Revision"), 10, 64); err == nil { // else an error follows
 		w.hello(resp.Header.Get("Tes-Cluster"), revision)
 	}
-	lines := bufio.NewReader(resp.Body)
+	opened(resp.Header.Get("Tes-Node"), func() {})
+	lines := bufio.NewReader(timedReader{resp.Body, func() { silence.Reset(limit) }})
+	timedOut := errors.New("the event stream timed out; the node may hang, or a proxy may be buffering the stream")
+	// Nodes up to 0.4.0 do not start a stream with a heartbeat, and send one only every 30 s.
+	olderNode := true
 	for {
 		line, err := lines.ReadBytes('\n')
-		if err != nil {
-			return w.lost("%w", cmp.Or(context.Cause(ctx), err))
+		silence.Stop()
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return w.lost("%w", timedOut)
+		case err != nil:
+			return w.lost("%w", err)
+		case string(line) == ": heartbeat\n":
+			olderNode = false
+		case olderNode && bytes.HasPrefix(line, []byte("id: ")):
+			if w.filtered() {
+				limit = 75 * time.Second // without bookmarks, the history would eventually lose the watch's revision
+			} else {
+				timedOut = errIdle
+			}
 		}
-		silent.Reset(limit)
 		if text, ok := bytes.CutPrefix(line, []byte("data: ")); ok {
 			if err := w.receive(text, yield); err != nil {
 				return err
@@ -231,6 +265,20 @@ func (w *watcher) stream(ctx context.Context, yield func(Event, error) bool) err
 		}
 	}
 }
+
+// A timedReader restarts a time limit before each read. A large message can thus take long, as long as parts of it arrive.
+type timedReader struct {
+	io.Reader
+	restart func()
+}
+
+// Read restarts the time limit, and reads.
+func (r timedReader) Read(b []byte) (int, error) {
+	r.restart()
+	return r.Reader.Read(b)
+}
+
+func (w *watcher) filtered() bool { return w.o.Entity != "" || w.o.Type != "" }
 
 // call returns the request that starts to watch.
 func (w *watcher) call(route string) call {
@@ -245,12 +293,12 @@ func (w *watcher) call(route string) call {
 	return call{path: w.c.path(route), query: q}
 }
 
-// dial opens a WebSocket to the current endpoint.
-func (w *watcher) dial(ctx context.Context) (*websocket.Conn, error) {
+// dial opens a WebSocket to the current endpoint, and returns the id of the node that has it.
+func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ error) {
 	call := w.call("/ws")
 	target := strings.Replace(w.endpoint(), "http", "ws", 1) + call.path + "?" + call.query.Encode()
 	if err := w.c.authorize(ctx, &call); err != nil {
-		return nil, w.lost("%w", err)
+		return nil, "", w.lost("%w", err)
 	}
 	if w.failed < len(w.c.endpoints)-1 {
 		// The dialer ignores cancellation once it is connected, so a stall also closes the connection.
@@ -263,15 +311,26 @@ func (w *watcher) dial(ctx context.Context) (*websocket.Conn, error) {
 			keep = context.AfterFunc(stall, func() { got.Conn.Close() })
 		}})
 	}
-	ws, resp, err := w.c.dialer().DialContext(ctx, target, call.header)
-	if err == nil {
-		return ws, nil
-	}
+	ws, resp, err := w.c.handshake(ctx, target, call.header)
 	if resp == nil {
-		if w.foreign = 0; ctx.Err() != nil {
-			return nil, w.lost("no response")
+		w.foreign = 0
+		switch {
+		case ctx.Err() != nil:
+			return nil, "", w.lost("no response")
+		case transport.Proxy(w.c.http, w.endpoint()) != "":
+			// The proxy may refuse only tunnels. If it refuses the stream too, that error describes the refusal.
+			return nil, "", errNoUpgrade
 		}
-		return nil, w.lost("%w", err)
+		return nil, "", w.lost("%w", err)
+	}
+	if gap := w.checkCluster(resp); gap != nil {
+		if ws != nil {
+			ws.Close()
+		}
+		return nil, "", gap
+	}
+	if err == nil {
+		return ws, resp.Header.Get("Tes-Node"), nil
 	}
 	body := make([]byte, 4<<10) // the library keeps no more than this
 	n, _ := resp.Body.Read(body)
@@ -279,7 +338,29 @@ func (w *watcher) dial(ctx context.Context) (*websocket.Conn, error) {
 	if w.foreign++; !refused.notTesd || resp.StatusCode >= 500 { // which a gateway sends while no node is up
 		w.foreign = 0
 	}
-	return nil, w.refused(refused)
+	return nil, "", w.refused(refused)
+}
+
+// handshake opens a WebSocket. It recovers from a panic of the library, which a proxy causes by refusing the connection with
+// a status line that has no text.
+func (c *Client) handshake(ctx context.Context, target string, header http.Header) (_ *websocket.Conn, _ *http.Response, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("opening a WebSocket: %v", p)
+		}
+	}()
+	return c.dialer().DialContext(ctx, target, header)
+}
+
+// checkCluster returns a gap if a response comes from another cluster than the watch belongs to. Nodes up to 0.4.0 would
+// report a consequence of the restore instead, such as a revision or a registry that they lack.
+func (w *watcher) checkCluster(resp *http.Response) error {
+	id := resp.Header.Get("Tes-Cluster")
+	if id == "" || w.cluster == "" || id == w.cluster || resp.StatusCode >= 500 {
+		return nil
+	}
+	message := fmt.Sprintf("this is cluster %s, not %s: it was restored from a backup, or is another one", id, w.cluster)
+	return &GapError{Code: CodeClusterChanged, Message: message, Revision: w.after}
 }
 
 // refused returns the error of an endpoint that did not let the watch start.
@@ -295,8 +376,8 @@ func (w *watcher) refused(e *Error) error {
 
 // dialer opens WebSockets with the same settings as the client's HTTP connections.
 func (c *Client) dialer() *websocket.Dialer {
-	d := &websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: 10 * time.Second, Subprotocols: []string{"tes-subproto-v1"}}
-	if t, ok := c.http.Transport.(*http.Transport); ok {
+	d := &websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: silenceLimit, Subprotocols: []string{"tes-subproto-v1"}}
+	if t := transport.Of(c.http); t != nil {
 		t = t.Clone() // the first request initializes the TLS settings, and Clone synchronizes with that
 		d.Proxy, d.NetDialContext, d.NetDialTLSContext = t.Proxy, t.DialContext, t.DialTLSContext
 		if t.TLSClientConfig != nil {
@@ -312,7 +393,6 @@ type message struct {
 	Type           string     `json:"type"`
 	ClusterID      string     `json:"clusterId"`
 	Revision       uint64     `json:"revision"`
-	HeartbeatMS    int64      `json:"heartbeatMs"`
 	OldestRevision uint64     `json:"oldestRevision"`
 	Error          *ErrorBody `json:"error"`
 }
@@ -337,9 +417,6 @@ func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
 	}
 	switch m.Type {
 	case "hello":
-		if m.HeartbeatMS > 0 {
-			w.patience = 5 * time.Duration(m.HeartbeatMS) * time.Millisecond / 2
-		}
 		w.hello(m.ClusterID, m.Revision)
 	case "ping":
 		w.failed = 0
@@ -367,9 +444,9 @@ func (w *watcher) receive(text []byte, yield func(Event, error) bool) error {
 
 // event checks that an event is the next one, and returns it to the caller of Watch.
 func (w *watcher) event(e Event, yield func(Event, error) bool) error {
-	if filtered := w.o.Entity != "" || w.o.Type != ""; e.Revision <= w.after || !filtered && e.Revision != w.after+1 {
+	if e.Revision <= w.after || !w.filtered() && e.Revision != w.after+1 {
 		return w.lost("revision %d came after revision %d", e.Revision, w.after)
-	} else if filtered && w.chain != nil {
+	} else if w.filtered() && w.chain != nil {
 		w.chain.done, w.chain.Seen = Verified{}, Verified{}
 	}
 	if w.chain != nil {

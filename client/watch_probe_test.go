@@ -3,8 +3,11 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,74 +17,180 @@ import (
 	"github.com/tesd/tesd/internal/test/memnet"
 )
 
-// TestWatchProbesQuietNode watches a node that sends revision 1 and then nothing. Only the second endpoint has revision 2.
-func TestWatchProbesQuietNode(t *testing.T) {
-	for _, test := range []struct {
-		name   string
-		readyz http.HandlerFunc
-		leaves bool
-	}{
-		{"frozen", func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, true},
-		{"without a leader", unavailable("[+]member ok\n[-]leader: no leader is known\n"), true},
-		{"with a full disk", unavailable("[+]leader ok\n[-]storage: the disk is nearly full\n"), false},
-		{"idle", func(http.ResponseWriter, *http.Request) {}, false},
-		{"behind a proxy without the route", http.NotFound, false},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				network := memnet.New()
-				defer network.Close()
-				for i, address := range []string{"n1:80", "n2:80"} {
-					l, err := network.Listen(address)
-					if err != nil {
-						t.Fatal(err)
-					}
-					mux := http.NewServeMux()
-					mux.Handle("/readyz", test.readyz)
-					mux.Handle("/version/ws", sendOneEvent(t, i+1))
-					server := &http.Server{Handler: mux}
-					go server.Serve(l)
-					defer server.Close()
-				}
-				transport := &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-					return network.Dial(ctx, "user", address)
-				}}
-				defer transport.CloseIdleConnections()
-				c := newClient(t, []string{"http://n1:80", "http://n2:80"}, client.WithHTTPClient(&http.Client{Transport: transport}))
+// A fakeWatch serves one watch. It first sends the event with a revision.
+type fakeWatch func(w http.ResponseWriter, r *http.Request, revision int)
 
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				defer cancel()
-				start, left := time.Now(), false
-				for e := range c.Watch(ctx, client.WatchOptions{}) {
-					if left = e.Revision == 2; left {
-						break
-					}
-				}
-				if took := time.Since(start); left != test.leaves || left && took > 15*time.Second {
-					t.Errorf("after %v, the watch has left the node: %v", took, left)
-				}
-			})
-		})
-	}
-}
-
-func unavailable(checks string) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) { http.Error(w, checks, http.StatusServiceUnavailable) }
-}
-
-// sendOneEvent serves a watch that must start right before a revision, and gets only that one.
-func sendOneEvent(t *testing.T, revision int) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if since := r.URL.Query().Get("since"); since != fmt.Sprint(revision-1) {
-			t.Errorf("the watch for revision %d starts after %s", revision, since)
-		}
-		ws, err := (&websocket.Upgrader{Subprotocols: []string{"tes-subproto-v1"}}).Upgrade(w, r, nil)
+// socketThen returns a WebSocket that calls a function after its first event.
+func socketThen(then func(ws *websocket.Conn, testEnded <-chan struct{})) fakeWatch {
+	return func(w http.ResponseWriter, r *http.Request, revision int) {
+		ws, err := (&websocket.Upgrader{Subprotocols: []string{"tes-subproto-v1"}}).Upgrade(w, r, w.Header())
 		if err != nil {
 			return
 		}
 		defer ws.Close()
 		ws.WriteMessage(websocket.TextMessage, []byte(`{"type":"hello","clusterId":"c","heartbeatMs":30000}`))
 		ws.WriteMessage(websocket.TextMessage, fmt.Appendf(nil, `{"type":"event","revision":%d}`, revision))
-		ws.ReadMessage() // until the client leaves
+		then(ws, r.Context().Done())
+	}
+}
+
+func answerPings(ws *websocket.Conn, _ <-chan struct{}) { ws.ReadMessage() }
+
+func freeze(_ *websocket.Conn, testEnded <-chan struct{}) { <-testEnded }
+
+// sendSlowly sends an event in parts, which take a minute together.
+func sendSlowly(ws *websocket.Conn, _ <-chan struct{}) {
+	w, _ := ws.NextWriter(websocket.TextMessage)
+	for range 12 {
+		io.WriteString(w, strings.Repeat(" ", 16<<10))
+		<-time.After(5 * time.Second)
+	}
+	io.WriteString(w, `{"type":"event","revision":2}`)
+	w.Close()
+	ws.ReadMessage()
+}
+
+// eventStream returns a watch behind a proxy without WebSockets. It starts with a text, and has a heartbeat at an interval.
+func eventStream(start string, interval time.Duration) fakeWatch {
+	return func(w http.ResponseWriter, r *http.Request, revision int) {
+		fmt.Fprintf(w, "%sid: %d\n\ndata: {\"type\":\"event\",\"revision\":%d}\n\n", start, revision-1, revision)
+		for {
+			w.(http.Flusher).Flush()
+			select {
+			case <-time.After(interval):
+				io.WriteString(w, ": heartbeat\n\n")
+			case <-r.Context().Done():
+				return
+			}
+		}
+	}
+}
+
+func notReady(node, checks string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Tes-Node", node)
+		http.Error(w, checks, http.StatusServiceUnavailable)
+	}
+}
+
+// TestWatchLeavesUselessNode watches through a load balancer. The first connection reaches n1, which has only revision 1.
+// Unless a test says otherwise, probes reach a healthy node.
+func TestWatchLeavesUselessNode(t *testing.T) {
+	const never, heartbeat = time.Hour, ": heartbeat\n"
+	for _, test := range []struct {
+		name            string
+		socket, stream  fakeWatch
+		readyz          http.HandlerFunc
+		filter          string
+		busy            time.Duration // how long the caller handles the first event
+		leaves, quietly bool
+	}{
+		{name: "idle", socket: socketThen(answerPings)},
+		{name: "frozen", socket: socketThen(freeze), leaves: true},
+		{name: "slow caller", socket: socketThen(answerPings), busy: 40 * time.Second},
+		{name: "slow message", socket: socketThen(sendSlowly)},
+		{name: "no leader", socket: socketThen(answerPings), readyz: notReady("n1", "[+]member ok\n[-]leader: unknown\n"), leaves: true},
+		{name: "behind", socket: socketThen(answerPings), readyz: notReady("n1", "[-]applied: too slow\n"), leaves: true},
+		{name: "full disk", socket: socketThen(answerPings), readyz: notReady("n1", "[+]leader ok\n[-]storage: nearly full\n")},
+		{name: "another node without a leader", socket: socketThen(answerPings), readyz: notReady("n2", "[-]leader: unknown\n")},
+		{name: "another node frozen", socket: socketThen(answerPings), readyz: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }},
+
+		{name: "idle stream", stream: eventStream(heartbeat, 3*time.Second)},
+		{name: "frozen stream", stream: eventStream(heartbeat, never), leaves: true},
+		{name: "frozen stream with a filter", stream: eventStream(heartbeat, never), filter: "app", leaves: true},
+		{name: "slow caller of a stream", stream: eventStream(heartbeat, 3*time.Second), busy: 40 * time.Second},
+		{name: "stream of an older node", stream: eventStream("", never), leaves: true, quietly: true},
+		{name: "stream of an older node with a filter", stream: eventStream("", never), filter: "app"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var connections atomic.Int64
+				serve := func(watch fakeWatch) http.HandlerFunc {
+					return func(w http.ResponseWriter, r *http.Request) {
+						w.Header().Set("Tes-Request-Id", "r1")
+						w.Header().Set("Tes-Node", "n1")
+						if watch == nil {
+							http.Error(w, `{"error":{"code":"INVALID_REQUEST","details":[{"path":"Upgrade"}]}}`, http.StatusBadRequest)
+							return
+						}
+						revision := int(connections.Add(1))
+						if since := r.URL.Query().Get("since"); since != fmt.Sprint(revision-1) {
+							t.Errorf("connection %d starts after revision %s", revision, since)
+						}
+						watch(w, r, revision)
+					}
+				}
+				mux := http.NewServeMux()
+				mux.Handle("/version/ws", serve(test.socket))
+				mux.Handle("/version/events", serve(test.stream))
+				if test.readyz != nil {
+					mux.Handle("/readyz", test.readyz)
+				}
+				c := clientInMemory(t, mux)
+
+				ctx, cancel := context.WithTimeout(t.Context(), 70*time.Second)
+				defer cancel()
+				var trouble error
+				start := time.Now()
+				for e := range c.Watch(ctx, client.WatchOptions{Entity: test.filter, Trouble: func(err error) { trouble = err }}) {
+					if e.Revision != 1 {
+						break
+					}
+					<-time.After(test.busy)
+				}
+				if took, left := time.Since(start), connections.Load() > 1; left != test.leaves || left && took > 15*time.Second {
+					t.Errorf("after %v, the watch has left the node: %v", took, left)
+				}
+				if (trouble != nil) != (test.leaves && !test.quietly) {
+					t.Errorf("the reported trouble is %v", trouble)
+				}
+			})
+		})
+	}
+}
+
+// clientInMemory returns a client whose one endpoint is served by a handler, over a network that works in virtual time.
+func clientInMemory(t *testing.T, handler http.Handler) *client.Client {
+	network := memnet.New()
+	t.Cleanup(func() { network.Close() })
+	l, err := network.Listen("balancer:80")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: handler, BaseContext: func(net.Listener) context.Context { return t.Context() }}
+	go server.Serve(l)
+	t.Cleanup(func() { server.Close() })
+	transport := &http.Transport{DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+		return network.Dial(ctx, "user", address)
+	}}
+	t.Cleanup(transport.CloseIdleConnections)
+	return newClient(t, []string{"http://balancer:80"}, client.WithHTTPClient(&http.Client{Transport: transport}))
+}
+
+// TestWatchOfRestoredOlderNode watches a node that reports a consequence of its restore, as nodes up to 0.4.0 do.
+func TestWatchOfRestoredOlderNode(t *testing.T) {
+	for name, serve := range map[string]http.HandlerFunc{
+		"without the revision": func(w http.ResponseWriter, r *http.Request) {
+			if ws, err := new(websocket.Upgrader).Upgrade(w, r, w.Header()); err == nil {
+				ws.WriteMessage(websocket.TextMessage, []byte(`{"type":"error","error":{"code":"REVISION_AHEAD"}}`))
+				ws.Close()
+			}
+		},
+		"without the registry": func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"error":{"code":"REGISTRY_NOT_FOUND"}}`, http.StatusNotFound)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := clientInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Tes-Request-Id", "r1")
+				w.Header().Set("Tes-Cluster", "new")
+				serve(w, r)
+			}))
+			for _, err := range c.Watch(t.Context(), client.WatchOptions{Since: 50, ClusterID: "old"}) {
+				if gap, ok := err.(*client.GapError); !ok || gap.Code != client.CodeClusterChanged || gap.Revision != 50 {
+					t.Errorf("the watch ended with %v", err)
+				}
+			}
+		})
 	}
 }

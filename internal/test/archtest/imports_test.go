@@ -23,20 +23,21 @@ const (
 // the nearest one above it, and every directory may import what shares its row. Files that end in _test.go may import
 // anything.
 var mayImport = map[string][]string{
-	"fsm":               {"internal/glob", "internal/version"},
-	"internal/version":  {},
-	"internal/glob":     {},
-	"internal/signing":  {},
-	"internal/jobtoken": {},
-	"internal/redact":   {},
-	"client":            {"internal/jobtoken", "internal/redact", "internal/signing"}, // whoever imports it must not get the server, too
-	"client/clienttest": {"client", "cluster", "fsm", "httpapi", "internal"},
-	"cluster":           {"fsm", "internal", "internal/signing"},
-	"httpapi":           {"client", "cluster", "fsm", "internal", "internal/glob", "internal/redact", "internal/signing", "internal/version"},
-	"internal":          {"client", "cluster", "fsm", "internal/glob", "internal/redact", "internal/signing", "internal/version"},
-	"internal/test":     {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing", "internal/version"}, // no other row has it: the product does without
-	"internal/bench":    {"client", "internal", "internal/test"},                                                     // a module of its own
-	"cmd":               {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/redact", "internal/release", "internal/release/publish/offline", "internal/version"},
+	"fsm":                {"internal/glob", "internal/version"},
+	"internal/version":   {},
+	"internal/glob":      {},
+	"internal/signing":   {},
+	"internal/jobtoken":  {},
+	"internal/redact":    {},
+	"internal/transport": {},
+	"client":             {"internal/jobtoken", "internal/redact", "internal/signing", "internal/transport"}, // whoever imports it must not get the server, too
+	"client/clienttest":  {"client", "cluster", "fsm", "httpapi", "internal"},
+	"cluster":            {"fsm", "internal", "internal/signing"},
+	"httpapi":            {"client", "cluster", "fsm", "internal", "internal/glob", "internal/redact", "internal/signing", "internal/version"},
+	"internal":           {"client", "cluster", "fsm", "internal/glob", "internal/redact", "internal/signing", "internal/version"},
+	"internal/test":      {"client", "cluster", "fsm", "httpapi", "internal", "internal/signing", "internal/version"}, // no other row has it: the product does without
+	"internal/bench":     {"client", "internal", "internal/test"},                                                     // a module of its own
+	"cmd":                {"client", "cluster", "fsm", "httpapi", "internal", "internal/glob", "internal/jobtoken", "internal/redact", "internal/release", "internal/release/publish/offline", "internal/transport", "internal/version"},
 
 	// The release tool is a client of the registry. The exception is --offline, which runs a registry in the process.
 	"internal/release":                 {"client", "fsm", "internal", "internal/glob", "internal/redact", "internal/release/publish/offline", "internal/version"},
@@ -53,10 +54,11 @@ var onlyFor = map[string][]string{
 // elsewhere lists all packages of other modules that some directories may import. The state machine and the client
 // library keep theirs few: the first for its purity, the second for its users.
 var elsewhere = map[string][]string{
-	"fsm":              {"github.com/klauspost/compress/s2", "github.com/tidwall/btree"},
-	"internal/glob":    {},
-	"internal/version": {},
-	"client":           {"github.com/gorilla/websocket"},
+	"fsm":                {"github.com/klauspost/compress/s2", "github.com/tidwall/btree"},
+	"internal/glob":      {},
+	"internal/version":   {},
+	"internal/transport": {},
+	"client":             {"github.com/gorilla/websocket"},
 }
 
 // impure lists the packages of the standard library that the state machine must not import: by a clock, by chance, by

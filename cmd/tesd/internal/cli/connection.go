@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/internal/jobtoken"
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // DefaultEndpoints are the nodes that the Procfile and "tesd dev" start.
@@ -151,7 +152,10 @@ func (r *remote) security() (options []client.Option, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA certificate: %s: %w", cmp.Or(c.caFile, c.logins.Path), err)
 	}
-	return append(options, client.WithTLS(&tls.Config{RootCAs: pool})), nil
+	if c.caFile == "" || c.caFile == "-" {
+		return append(options, client.WithTLS(&tls.Config{RootCAs: pool})), nil
+	}
+	return append(options, client.WithHTTPClient(transport.NewClientForCAFile(c.caFile, pool))), nil
 }
 
 // environ returns the variables that give a nested tesd the same connection in any directory. It finds a saved login itself.

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/transport"
 )
 
 // The exit codes.
@@ -197,6 +199,8 @@ func refusalText(e *client.Error) string {
 	case e.Endpoint == "" || errors.Is(e, context.Canceled):
 	case untrusted:
 		b.WriteString("If the cluster uses a private CA, pass its certificate with --ca-file or TESD_CA_FILE.\n")
+	case e.Status == 0 && transport.Proxy(http.DefaultClient, e.Endpoint) != "":
+		b.WriteString("HTTPS_PROXY or HTTP_PROXY names that proxy. To connect without it, add the hosts of the nodes to NO_PROXY.\n")
 	case e.Status == 0:
 		b.WriteString("No node has responded. \"tesd dev\" starts a local cluster; use --endpoints or TESD_ENDPOINTS for another one.\n")
 	case e.Code == client.CodeUnauthenticated:
