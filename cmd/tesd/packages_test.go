@@ -42,7 +42,7 @@ func (r *runner) installLauncher() {
 // TestLauncher runs each case without the launcher too, so that the program itself confirms the exit code.
 func TestLauncher(t *testing.T) {
 	t.Parallel()
-	testenv.Need(t, "node", "git", "openssl", "script")
+	testenv.Need(t, "node", "openssl", "script", "zip")
 	r := newRunner(t)
 	r.installLauncher()
 	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
@@ -100,6 +100,10 @@ func TestPackages(t *testing.T) {
 			for _, command := range c.commands {
 				t.Run(command, func(t *testing.T) { startFromIndex(t, index, command) })
 			}
+			if c.kind == "npm" {
+				t.Run("development dependency", func(t *testing.T) { releaseWithDevDependency(t, index) })
+				t.Run("older release", func(t *testing.T) { uploadOlderRelease(t, index) })
+			}
 		})
 	}
 }
@@ -131,6 +135,19 @@ func uploadPackages(t *testing.T, index *indextest.Index, kind string) {
 	}
 }
 
+// uploadOlderRelease is a rerun of release.yml after a later release.
+func uploadOlderRelease(t *testing.T, index *indextest.Index) {
+	scripts, err := filepath.Abs("../../scripts")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newProject(t, index)
+	p.env = append(p.env, "SCRIPTS="+scripts)
+	p.sh(`mkdir -p programs/linux_amd64; touch programs/linux_amd64/tesd programs/linux_amd64/LICENSES-OF-LIBRARIES
+		"$SCRIPTS/wrap" 0.0.1 programs dist; "$SCRIPTS/upload" npm dist
+		test "$(npm view tesd version)" != 0.0.1; npm dist-tag ls tesd`, "previous: 0.0.1")
+}
+
 // startFromIndex installs tesd and starts three nodes with one command, on a PATH without Go. Then it bumps a version.
 func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 	testenv.Need(t, strings.Fields(command)[0])
@@ -142,6 +159,7 @@ func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 	cmd := exec.Command("sh", "-c", command+" tesd dev --port-base 0")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), out, out
 	cmd.Env = append(slices.Clone(index.LoggedOut), "PATH="+strings.Join(path, ":"), "TMPDIR="+t.TempDir())
+	cmd.Env = append(cmd.Env, "YARN_NPM_MINIMAL_AGE_GATE=0") // or Yarn refuses a version that is this new
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	started := time.Now()
 	if err := cmd.Start(); err != nil {
@@ -155,4 +173,34 @@ func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 		t.Fatalf("the nodes %v have given the version %q", nodes, version)
 	}
 	t.Logf("%s tesd dev: first bump after %.1f s", command, time.Since(started).Seconds())
+}
+
+// releaseWithDevDependency runs the scripts of the manual's workflow for a team that has tesd in its lock file.
+func releaseWithDevDependency(t *testing.T, index *indextest.Index) {
+	testenv.Need(t, "actionlint")
+	page, err := os.ReadFile("../../docs/pipelines.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "## tesd as a development dependency")
+	text := codeBlocks(section, "yaml")[0]
+	workflow := parseYAML[struct {
+		Jobs map[string]struct{ Steps []step }
+	}](t, text)
+
+	p := newProject(t, index)
+	p.env = append(p.env, "WORKFLOW="+text, "GITHUB_BASE_REF=main", "GITHUB_SERVER_URL=https://forge.example", "GITHUB_OUTPUT="+p.dir+"/output")
+	p.sh(`printf %s "$WORKFLOW" | actionlint -
+		git init -q --bare -b main origin; git init -qb main repo; cd repo; git remote add origin ../origin
+		echo node_modules > .gitignore; echo '{"name": "kelp", "version": "1.0.0"}' > package.json
+		npm install --save-dev tesd; git add -A; git commit -qm start; git tag v1.0.0
+		npm exec --no -- tesd init --upload --push --offline; git add -A; git commit -qm 'chore: set up tesd'; git push -qu --tags origin main
+		echo 1 > index.js; git add -A; git commit -qm 'feat: add the code'`)
+	for _, job := range []string{"check", "release"} {
+		for _, s := range workflow.Jobs[job].Steps {
+			p.sh("cd repo\n" + s.Run)
+		}
+		p.sh("cd repo; rm -r node_modules; git push -q")
+	}
+	p.sh("cat output; git -C origin tag; npm view kelp@1.1.0 name", "released=true", "v1.1.0\nkelp")
 }

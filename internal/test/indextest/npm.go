@@ -21,6 +21,7 @@ import (
 const verdaccioConfig = `storage: ./storage
 auth: {htpasswd: {file: ./htpasswd}}
 packages: {"**": {access: $all, publish: $authenticated}}
+max_body_size: 100mb
 web: {enable: false}
 log: {type: stdout, format: pretty, level: warn}
 `
