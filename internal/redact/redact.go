@@ -44,56 +44,6 @@ func withoutCredentials(url string) string {
 	}
 }
 
-// withoutUsers removes the users and the passwords from a URL that starts with the marker, and from the URLs within it.
-func withoutUsers(url string) string {
-	parts := strings.Split(url, marker)
-	for i := 1; i < len(parts); i++ {
-		parts[i] = withoutUser(parts[i])
-	}
-	return strings.Join(parts, marker)
-}
-
-// withoutUser removes the user and the password from a URL that has no scheme.
-func withoutUser(url string) string {
-	authority := url[:indexOfAnyOrEnd(url, "/?#")]
-	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
-		if endsInSecretParameter(authority[:at]) { // the "@" is a part of its value, which is removed as a whole
-			return url
-		}
-		if authority[:at] == "git" { // the public login of forges, without which the URL would not work
-			return "git@" + withoutUser(url[at+1:])
-		}
-		return withoutUser(url[at+1:])
-	}
-	// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. Some harmless
-	// URLs look the same. They lose their beginning, which is better than a password in the history.
-	if at := strings.IndexByte(url, '@'); at >= 0 && hasInvalidPort(authority) {
-		return withoutUser(url[at+1:])
-	}
-	return url
-}
-
-// endsInSecretParameter reports whether the start of an authority is like "db:1433;user=sa;password=abc".
-func endsInSecretParameter(start string) bool {
-	parts := strings.Split(start, ";")
-	host := parts[0]
-	isHost := !strings.Contains(host, "@") && !hasInvalidPort(host)
-	if len(parts) == 1 || !isHost {
-		return false
-	}
-	name, _, found := strings.Cut(parts[len(parts)-1], "=")
-	return found && isSecret(name)
-}
-
-// hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
-func hasInvalidPort(authority string) bool {
-	_, port, found := strings.Cut(authority, ":")
-	isIPv6 := strings.HasPrefix(authority, "[")
-	isVariable := strings.HasPrefix(port, "${")
-	isNumber := port != "" && strings.Trim(port, "0123456789"+closers) == ""
-	return found && !isIPv6 && !isVariable && !isNumber
-}
-
 // closers are the characters that end a URL in Markdown or in a quotation.
 const closers = ")>\"'`"
 
@@ -115,12 +65,16 @@ func withoutValues(url, separators string) string {
 		b.WriteString(url[:start])
 		url = url[start:]
 		parameter := url[:indexOfAnyOrEnd(url, separators+closers)]
+		parameter = parameter[:indexOrEnd(parameter, isWidePunctuation)]
 		if name, _, found := strings.Cut(parameter, "="); found && isSecret(name) {
 			b.WriteString(name + "=")
 			url = url[len(parameter):]
 		}
 	}
 }
+
+// isWidePunctuation reports whether a character is punctuation such as "，", which no space follows in Chinese and Japanese.
+func isWidePunctuation(r rune) bool { return r > unicode.MaxLatin1 && unicode.IsPunct(r) }
 
 // isSecret reports whether a parameter has a name such as access_token, apiKey or X-Amz-Signature.
 func isSecret(name string) bool {

@@ -36,6 +36,15 @@ func TestURLs(t *testing.T) {
 		"http://a:SECRET@one.example,http://b:SECRET@two.example": "http://one.example,http://two.example",
 		"https://h.example/?to=https://a:SECRET@b.example&sig=X":  "https://h.example/?to=https://b.example&sig=",
 		"https://h.example/?token=SECRET\nnext line":              "https://h.example/?token=\nnext line",
+
+		"https://bot:SECRET@h.example，感谢@alice":                    "https://h.example，感谢@alice",
+		"https://bot:SECRET@h.example,@alice":                      "https://h.example,@alice",
+		"https://h.example/?token=SECRET，感谢":                       "https://h.example/?token=，感谢",
+		"https://h.example/?password=SEC§密码":                       "https://h.example/?password=",
+		"见https://a.example，或https://bot:SECRET@b.example":         "见https://a.example，或https://b.example",
+		"jdbc:sqlserver://db:1433;password=SECRET;user=ada@server": "jdbc:sqlserver://db:1433;password=;user=ada@server",
+		"jdbc:sqlserver://db;user=ada@server;password=SEC@RET":     "jdbc:sqlserver://db;user=ada@server;password=",
+		"docker://bot:SECRET@h.example/app@sha256:abc":             "docker://h.example/app@sha256:abc",
 	} {
 		if got := redact.URLs(text); got != want {
 			t.Errorf("URLs(%q) = %q, want %q", text, got, want)
@@ -54,6 +63,17 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 		"[docs](http://localhost:3000)/thanks@ada",
 		"https://h.example/?projectKey=shop&sortKey=name&bypass=1",
 		"https://h.example and ada@example.com",
+		"ssh://git@h.example，感谢@alice",
+		"jdbc:sqlserver://db.example:1433;databaseName=shop;user=ada@server.example",
+		"docker://alpine:3.20@sha256:abc",
+		`{"url":"https://h.example","mail":"ada@example.com"}`,
+		"[docs](https://h.example),[mail](mailto:ada@example.com)",
+		"https://h.example，邮箱:ada@example.com",
+		"http://localhost:3000，见/docs@alice",
+		"https://host,@alice",
+		"https://host,ada@example.com",
+		"http://wiki:8080，感谢@alice",
+		"https://пример.рф,@alice",
 	} {
 		if got := redact.URLs(text); got != text {
 			t.Errorf("URLs(%q) = %q", text, got)
@@ -61,9 +81,57 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 	}
 }
 
+func TestURLsKeepsProseAfterALink(t *testing.T) {
+	links := []string{"https://docs.example.com", "http://localhost:3000", "http://10.0.0.1:8080", "http://[::1]:8080", "https://例え.jp"}
+	mentions := []string{"@alice", "@alice.", "@alice、@bob", "@scope/name", "@アリス"}
+	for _, link := range links {
+		var texts []string
+		for _, prose := range []string{"，感谢", "を見てください", "ขอบคุณ", "에서", "شكرا", "ＯＫ", "（", "🎉", "❤️", "—", "](x)", ">", `">`} {
+			texts = append(texts, link+prose+"ada@example.com")
+			for _, mention := range mentions {
+				texts = append(texts, link+prose+mention)
+			}
+		}
+		for _, punctuation := range []string{",", ".", ";", "!", ")", "),cc:", "(", "**", "|", "'"} {
+			for _, mention := range mentions {
+				texts = append(texts, link+punctuation+mention)
+			}
+		}
+		for _, text := range texts {
+			if got := redact.URLs(text); got != text {
+				t.Errorf("URLs(%q) = %q", text, got)
+			}
+		}
+	}
+}
+
+// TestURLsRemovesAnyPassword puts each unusual character at each position of a password.
+func TestURLsRemovesAnyPassword(t *testing.T) {
+	passwords := []string{""}
+	for _, r := range "!\"$%&'()*+,-.:;<=>@[\\]^_`{|}~é§€，密ж🎉" {
+		c := string(r)
+		passwords = append(passwords, c+"SECRET", "SEC"+c+"RET", "SECRET"+c)
+	}
+	users := []string{"", "bot", "ada.king", "ada@example.com", "o'brien", "josé", "иван", "用户", `DOMAIN\bot`, "${USER}"}
+	for _, host := range []string{"h.example", "h.example/x", "db", "db/shop", "db:5432", "localhost", "[::1]"} {
+		userinfos := []string{"SECRET", "SEC.RE-T_=", "josé", "иван", "bot:42,SECRET", "bot:42)", "bot:SEC@R,ET"}
+		for _, user := range users {
+			for _, password := range passwords {
+				userinfos = append(userinfos, user+":"+password)
+			}
+		}
+		for _, userinfo := range userinfos {
+			text := "https://" + userinfo + "@" + host
+			if got := redact.URLs(text); got != "https://"+host {
+				t.Errorf("URLs(%q) = %q", text, got)
+			}
+		}
+	}
+}
+
 func TestURLsIsIdempotent(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	pieces := []string{"https://", "git+ssh://", "a", "80", ":", "@", "/", "?", "&", "#", ";", "key=", "=", ")", " "}
+	pieces := []string{"https://", "git+ssh://", "a", "80", ":", "@", "/", "?", "&", "#", ";", "key=", "=", ")", " ", ",", ".", "，", "を", "git@"}
 	for range 50_000 {
 		var text strings.Builder
 		for range 12 {

@@ -1,0 +1,147 @@
+package redact
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// withoutUsers removes the users and the passwords from a URL that starts with the marker, and from the URLs within it.
+func withoutUsers(url string) string {
+	parts := strings.Split(url, marker)
+	for i := 1; i < len(parts); i++ {
+		parts[i] = withoutUser(parts[i])
+	}
+	return strings.Join(parts, marker)
+}
+
+// withoutUser removes the user and the password from a URL that has no scheme.
+func withoutUser(url string) string {
+	authority := url[:indexOfAnyOrEnd(url, "/?#")]
+	at := strings.LastIndexByte(authority, '@')
+	if at < 0 && hasInvalidPort(authority) {
+		// A password with an unescaped slash makes a URL invalid, and so it tends to end up in an error message. Some
+		// harmless URLs look the same. They lose their beginning, which is better than a password in the history.
+		at = strings.IndexByte(url, '@')
+	}
+	if at < 0 || endsInParameter(url[:at]) || strings.HasPrefix(url[at:], "@sha256:") { // the last is the digest of an image
+		return url
+	}
+	start := startOfHost(url[:at], url[at+1:])
+	rest := url[start:]
+	if start > at {
+		rest = withoutUser(rest)
+	}
+	if url[:start] == "git@" { // the public login of forges, without which the URL would not work
+		return "git@" + rest
+	}
+	return rest
+}
+
+// startOfHost returns the offset of the host in a URL without a scheme, given the text before and after its last "@".
+//
+// By RFC 3986, the host follows the "@". But prose need not have a space after a link, and so the link may end before a
+// mention or an e-mail address, as in "example.com,@alice". If the text can be read both ways and may have a password,
+// it counts as prose only with further evidence.
+func startOfHost(before, after string) int {
+	afterUser := len(before) + len("@")
+	name, rest := cutName(after)
+	isMention := !isDomain(name)
+	hasPort := len(rest) > 1 && rest[0] == ':' && unicode.IsDigit(rune(rest[1]))
+	hasPath := !isMention && strings.HasPrefix(rest, "/") // unlike the package @scope/name
+	if hasPort || hasPath {
+		return afterUser
+	}
+	mayHavePassword := strings.Contains(before, ":")
+	isInvalid := strings.ContainsFunc(before, notInUserinfo)
+
+	offset := 0
+	for part := range strings.SplitSeq(before, "@") {
+		host, next, ends := endOfLink(part)
+		switch {
+		case !ends:
+		case !mayHavePassword:
+			return offset
+		case isDomain(host) && (isMention || isInvalid): // as in "example.com:8080,@alice"
+			return offset
+		case isMention && next > unicode.MaxASCII: // as in "wiki:8080，@alice"
+			return offset
+		}
+		offset += len(part) + len("@")
+	}
+	return afterUser
+}
+
+// endOfLink reports whether a text starts with a host and an optional port that prose follows. next is the first
+// character of the prose.
+func endOfLink(text string) (host string, next rune, ends bool) {
+	host, rest := cutName(text)
+	if end := strings.IndexByte(text, ']'); strings.HasPrefix(text, "[") && end > 0 { // an IPv6 address
+		host, rest = text[:end+1], text[end+1:]
+	}
+	if port, found := strings.CutPrefix(rest, ":"); found {
+		if rest = strings.TrimLeft(port, digits); rest == port {
+			return "", 0, false
+		}
+	}
+	next, _ = utf8.DecodeRuneInString(rest)
+	isProse := next > unicode.MaxASCII || strings.ContainsRune(",;.!*|([]<"+closers, next)
+	return host, next, host != "" && rest != "" && isProse
+}
+
+// cutName splits a text after the name of a host or a user. A change from ASCII to another script also ends the name,
+// because languages such as Japanese and Thai need not put anything between two words.
+func cutName(text string) (name, rest string) {
+	afterASCII := false
+	end := indexOrEnd(text, func(r rune) bool {
+		if r <= unicode.MaxASCII && !isAlphanumeric(r) {
+			return !strings.ContainsRune(".-_", r)
+		}
+		isLatin := r <= unicode.MaxASCII || unicode.In(r, unicode.Latin, unicode.Inherited) && r < firstSymbol
+		changesScript := afterASCII && !isLatin
+		afterASCII = r <= unicode.MaxASCII
+		return changesScript || !isAlphanumeric(r)
+	})
+	name = strings.TrimRight(text[:end], ".") // the end of a sentence
+	return name, text[len(name):]
+}
+
+// firstSymbol is where Unicode's alphabets end. The Latin letters above it are symbols and full-width forms.
+const firstSymbol = '\u2000'
+
+func isAlphanumeric(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit) }
+
+// isDomain reports whether a name is more likely that of a server than that of a user.
+func isDomain(name string) bool {
+	return name == "localhost" || strings.Contains(name, ".") || strings.HasPrefix(name, "[")
+}
+
+// notInUserinfo reports whether RFC 3986 forbids a character in a user name and a password.
+func notInUserinfo(r rune) bool {
+	return r > unicode.MaxASCII || strings.ContainsRune("\"<>[]\\^`{|}/?#", r)
+}
+
+// endsInParameter reports whether the start of an authority is like "db:1433;user=sa;password=abc". An "@" after it is
+// a part of the last value.
+func endsInParameter(start string) bool {
+	parts := strings.Split(start, ";")
+	host := parts[0]
+	isHost := !strings.Contains(host, "@") && !hasInvalidPort(host)
+	if len(parts) == 1 || !isHost {
+		return false
+	}
+	name, _, found := strings.Cut(strings.ToLower(parts[len(parts)-1]), "=")
+	isLogin := name == "user" || name == "username" || name == "uid"
+	return found && (isLogin || isSecret(name))
+}
+
+// hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
+func hasInvalidPort(authority string) bool {
+	_, port, found := strings.Cut(authority, ":")
+	isIPv6 := strings.HasPrefix(authority, "[")
+	isVariable := strings.HasPrefix(port, "${")
+	isNumber := port != "" && strings.Trim(port, digits+closers) == ""
+	return found && !isIPv6 && !isVariable && !isNumber
+}
+
+const digits = "0123456789"
