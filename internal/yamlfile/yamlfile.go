@@ -85,9 +85,12 @@ func check(n *yaml.Node, depth int, merged bool, budget *int) error {
 func syntaxError(text []byte, err error) error {
 	why, hint, place := err.Error(), "", wire.Place{}
 	if e, ok := errors.AsType[*yaml.LoadError](err); ok {
+		if cause := blameHidden(text, e); cause != nil {
+			return cause
+		}
 		why, place = e.Message, wire.Place{Line: e.Mark.Line, Column: e.Mark.Column}
 	}
-	lines := bytes.Split(text, []byte("\n"))
+	lines := splitLines(text)
 	for n := max(1, place.Line-1); n <= min(place.Line, len(lines)); n++ { // the cause may be on the previous line
 		if i := bytes.IndexFunc(lines[n-1], wire.Hidden); i >= 0 {
 			r, _ := utf8.DecodeRune(lines[n-1][i:])

@@ -42,14 +42,24 @@ func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {
 		r.Errors = append(r.Errors, Finding{client.Finding{Code: Malformed, Message: message}, place.Line, place.Column, problem.Path})
 	}
 	f.locate(r.Errors)
+	for i, found := range r.Errors {
+		if !isJSON(text) {
+			r.Errors[i].Message = yamlfile.Explain(found.Message, text, found.Line)
+		}
+	}
 	slices.SortStableFunc(r.Errors, func(a, b Finding) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
 	return r
 }
 
-// parse reports whether the file can be read. Text that starts with { or [ is JSON, whose syntax the reader checks.
-func (f *file) parse(text []byte) bool {
+// isJSON reports whether a text is empty, or starts with { or [.
+func isJSON(text []byte) bool {
 	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || wire.Hidden(r) })
-	if len(start) == 0 || start[0] == '{' || start[0] == '[' {
+	return len(start) == 0 || start[0] == '{' || start[0] == '['
+}
+
+// parse reports whether the file can be read. The reader checks the syntax of JSON.
+func (f *file) parse(text []byte) bool {
+	if isJSON(text) {
 		f.json = text
 		return true
 	}

@@ -162,5 +162,6 @@ func (s *Changeset) readFrontMatter(text string, offset int) {
 }
 
 func (s *Changeset) fail(line int, format string, args ...any) {
-	s.Errors = append(s.Errors, fmt.Errorf("%s:%d: %s", s.Path, line, fmt.Sprintf(format, args...)))
+	message := yamlfile.Explain(fmt.Sprintf(format, args...), s.Content, line)
+	s.Errors = append(s.Errors, fmt.Errorf("%s:%d: %s", s.Path, line, message))
 }
