@@ -62,8 +62,8 @@ func Open(ctx context.Context, o Options) (*Checkout, error) {
 	default:
 		c.Root = c.Repo.Root
 	}
-	if _, err := os.Stat(filepath.Join(c.Root, "tesd.yml")); err == nil && c.Config.Path == "" {
-		return nil, fmt.Errorf("tesd.yml: rename the file to %s", config.FileName)
+	if misnamed := config.MisnamedIn(c.Root); misnamed != nil && c.Config.Path == "" {
+		return nil, misnamed
 	}
 	if o.Remote != "" {
 		return c, c.chooseRemote(ctx, o.Remote)

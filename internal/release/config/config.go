@@ -39,7 +39,8 @@ const (
 
 // Config is the content of tesd.yaml. The zero value stands for a checkout without that file.
 type Config struct {
-	Path string // of the file
+	Path     string    // of the file
+	Misnamed *Misnamed // what stands in the place of the file if there is none, or nil
 
 	Infer      *bool    `key:"infer" doc:"With false, this file is complete, and tesd learns nothing from the history."`
 	Endpoints  []string `key:"endpoints" doc:"The URLs of the cluster's nodes."`

@@ -16,6 +16,7 @@ import (
 // A decoder converts YAML nodes to the values of a [Config], and collects the errors.
 type decoder struct {
 	file  string
+	text  []byte
 	lines map[string]int
 	order map[string]int
 	errs  []error
@@ -24,7 +25,8 @@ type decoder struct {
 }
 
 func (d *decoder) errorf(n *yaml.Node, format string, args ...any) {
-	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s", d.file, n.Line, fmt.Sprintf(format, args...)))
+	message := yamlfile.Explain(fmt.Sprintf(format, args...), d.text, n.Line)
+	d.errs = append(d.errs, fmt.Errorf("%s:%d: %s", d.file, n.Line, message))
 }
 
 func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,13 +21,15 @@ func Find(dir string) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	var misnamed *Misnamed
 	for ; ; dir = filepath.Dir(dir) {
 		c, err := Load(dir)
 		if err != nil || c.Path != "" {
 			return c, err
 		}
+		misnamed = cmp.Or(misnamed, c.Misnamed)
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil || dir == filepath.Dir(dir) {
-			return c, nil
+			return &Config{Misnamed: misnamed}, nil
 		}
 	}
 }
@@ -36,7 +39,7 @@ func Load(dir string) (*Config, error) {
 	name := filepath.Join(dir, FileName)
 	info, err := os.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &Config{}, nil
+		return &Config{Misnamed: MisnamedIn(dir)}, nil
 	} else if err != nil {
 		return nil, err
 	}
@@ -60,7 +63,7 @@ func Parse(name string, text []byte) (*Config, error) {
 		return nil, fmt.Errorf("%s:%d: the file %s", name, e.Line, e.Message)
 	}
 	c := &Config{Path: name, text: text, lines: make(map[string]int), order: make(map[string]int)}
-	d := &decoder{file: name, lines: c.lines, order: c.order}
+	d := &decoder{file: name, text: text, lines: c.lines, order: c.order}
 	for i, document := range documents {
 		switch root := document.Content[0]; {
 		case configuresNode(root):

@@ -44,6 +44,7 @@ type App struct {
 
 	interrupted   <-chan struct{} // closed when the command's context is canceled
 	telling       sync.Mutex      // slow calls are reported from other goroutines
+	misnamed      sync.Once       // see warnMisnamed
 	passesSignals atomic.Bool     // signals are forwarded to a child process, which decides what they mean
 	graceful      atomic.Bool     // see [App.Graceful]
 }

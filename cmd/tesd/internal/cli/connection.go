@@ -50,6 +50,9 @@ func (r *remote) settings() (c connection, err error) {
 		if err != nil {
 			return c, err
 		}
+		if err := r.checkMisnamed(file.Misnamed, c.registry); err != nil {
+			return c, err
+		}
 		c.registry = cmp.Or(c.registry, file.Registry)
 		if c.endpoints == nil && len(file.Endpoints) > 0 {
 			c.endpoints, c.file = file.Endpoints, file.Path

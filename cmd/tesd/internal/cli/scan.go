@@ -49,6 +49,7 @@ fields, and the "files" that are not manifests or have a description. It deletes
 		if err != nil {
 			return err
 		}
+		a.warnMisnamed(cfg.Misnamed)
 		cfg.Exclude = append(cfg.Exclude, exclude...)
 		checkout := stamp.Checkout{Dir: dir, Config: cfg, Env: a.Environ}
 		if update != "" {

@@ -75,6 +75,7 @@ func (r *remote) stamp(ctx context.Context, dir string, o stamp.Options) error {
 	if err != nil {
 		return err
 	}
+	r.warnMisnamed(cfg.Misnamed)
 	result, err := stamp.Run(ctx, c, stamp.Checkout{Dir: dir, Config: cfg, Env: r.Environ}, o)
 	if _, ok := errors.AsType[*stamp.UnknownError](err); ok {
 		return &codeError{ExitNotFound, err.Error()}
