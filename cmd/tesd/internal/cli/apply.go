@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )
 
@@ -49,12 +50,42 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 		}
 		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.ApplyResponse, error) {
 			resp, err := c.Apply(ctx, req, key)
-			if errors.Is(err, client.ErrInvalid) {
+			if err == nil {
+				r.warnOfRaisedVersions(ctx, c, req.Entities)
+			} else if errors.Is(err, client.ErrInvalid) {
 				err = cmp.Or(locateBadVersions(ctx, c, args[0], source), err)
 			}
 			return resp, err
 		}, (*Page).applied)
 	})
+}
+
+// warnOfRaisedVersions warns of each entity whose version is higher in a file than in the registry. Somebody has probably
+// edited the file to change that version. The write has already succeeded, so a failure to read the registry is ignored.
+func (r *remote) warnOfRaisedVersions(ctx context.Context, c *client.Client, listed []client.Entity) {
+	resp, err := c.Registry(ctx, client.RegistryOptions{})
+	if err != nil {
+		return
+	}
+	stored := make(map[string]client.Entity, len(resp.Entities))
+	for _, e := range resp.Entities {
+		stored[e.ID] = e
+	}
+	for _, e := range listed {
+		current, exists := stored[e.ID]
+		scheme, err := version.ParseScheme(cmp.Or(e.Scheme, current.Scheme))
+		if !exists || err != nil || e.CurrentVersion == "" {
+			continue
+		}
+		if version.Adopt(scheme, e.CurrentVersion).Compare(version.Adopt(scheme, current.CurrentVersion)) > 0 {
+			command := "tesd bump " + e.CurrentVersion + " " + e.ID
+			if r.given("registry") {
+				command += " --registry " + r.registry
+			}
+			r.tell("tesd: warning: %s stays at %s, because apply does not change versions. To give it the version in the file, run %q.\n",
+				e.ID, printable(current.CurrentVersion), command)
+		}
+	}
 }
 
 // locateBadVersions returns an error with the lines of new entities that lack a valid version, or nil if it finds none.
