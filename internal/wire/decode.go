@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // JSON libraries stop at the first error, or cannot tell whether a field was absent. This decoder reports every error
@@ -92,8 +94,8 @@ func (r *Reader) members(t reflect.Type) []member {
 }
 
 // Read decodes text into the struct or slice that v points to, and adds every validation error to f. It returns false if
-// the text is not valid JSON, or is the wrong kind of value. Otherwise v holds whatever could be decoded, so that the
-// caller can check the rest and report all errors together.
+// the text is not valid JSON, is the wrong kind of value, or has too many errors or elements to be read to its end.
+// Otherwise v holds whatever could be decoded, so that the caller can check the rest and report all errors together.
 func (r *Reader) Read(text []byte, v any, f *Faults) (readable bool) { return r.read(text, "", v, f) }
 
 // decode is [Reader.Read] for a single text. at is the path of v.
@@ -111,6 +113,10 @@ func (r *Reader) read(text []byte, at string, v any, f *Faults) (readable bool) 
 	kind := d.json.PeekKind()
 	readable = kind == '{' && target.Kind() != reflect.Slice || kind == '[' && target.Kind() == reflect.Slice
 	err := d.value(target)
+	if d.faults.stopped {
+		f.addAll(&d.faults)
+		return false
+	}
 	end := len(text) - len(bytes.TrimLeft(text[d.json.InputOffset():], " \t\r\n"))
 	if err == nil {
 		if _, err = d.json.ReadToken(); err == nil {
@@ -164,6 +170,7 @@ type decoder struct {
 	json   *jsontext.Decoder
 	path   []byte // of the value that is being read
 	faults Faults
+	found  int // errors, including those that faults leaves out as repetitions
 }
 
 func newDecoder(text []byte, at string) *decoder {
@@ -176,7 +183,7 @@ func (d *decoder) value(v reflect.Value) error {
 		v.Set(reflect.New(v.Type().Elem()))
 		return d.value(v.Elem())
 	}
-	want, got := "", d.json.PeekKind()
+	want, form, got := "", "", d.json.PeekKind()
 	switch v.Kind() {
 	case reflect.String:
 		if got == '"' {
@@ -202,6 +209,7 @@ func (d *decoder) value(v reflect.Value) error {
 			return d.array(v)
 		}
 		want = "an array"
+		form = d.form(v.Type())
 	case reflect.Struct:
 		if t, ok := v.Addr().Interface().(*time.Time); ok {
 			return d.time(t)
@@ -210,6 +218,7 @@ func (d *decoder) value(v reflect.Value) error {
 			return d.object(v)
 		}
 		want = "an object"
+		form = d.form(v.Type())
 		if list := d.requiredList(v.Type()); list != "" && got == '[' && len(d.path) == 0 {
 			return d.refuse("must be an object, not an array; put the array into the field " + list)
 		}
@@ -226,8 +235,40 @@ func (d *decoder) value(v reflect.Value) error {
 		return d.refuse("must not be null")
 	case v.Kind() == reflect.String && strings.ContainsRune("0tf", rune(got)):
 		return d.refuse("must be a string, not " + kindName(got) + "; put it in quotes")
+	case form != "":
+		return d.refuse("must be " + want + ", not " + kindName(got) + "; write " + form)
 	}
 	return d.refuse("must be " + want + ", not " + kindName(got))
+}
+
+// form returns an outline of an object or an array with the required fields, such as [{"id": ...}].
+func (d *decoder) form(t reflect.Type) string {
+	if t.Kind() == reflect.Slice {
+		return "[" + d.form(t.Elem()) + "]"
+	}
+	var fields []string
+	if t.Kind() == reflect.Struct {
+		for _, m := range d.reader.members(t) {
+			if !m.optional {
+				fields = append(fields, strconv.Quote(m.name)+": ...")
+			}
+		}
+		return "{" + cmp.Or(strings.Join(fields, ", "), "...") + "}"
+	}
+	return "..."
+}
+
+// suggestField returns the end of the error for an unknown field: the similar fields, or else all of them.
+func suggestField(typed string, members []member) string {
+	typed = Shorten(typed)
+	var names, qualified []string
+	for _, m := range members {
+		names = append(names, m.name)
+		if strings.HasSuffix(strings.ToLower(m.name), strings.ToLower(typed)) { // currentVersion, but not parentVersionId
+			qualified = append(qualified, m.name)
+		}
+	}
+	return cmp.Or(phrase.DidYouMean(typed, qualified), phrase.DidYouMean(typed, names), "; the fields are "+strings.Join(names, ", "))
 }
 
 // requiredList returns the name of a struct's first required member that is a list, or "".
@@ -298,10 +339,9 @@ func (d *decoder) array(v reflect.Value) error {
 	limit, end := MaxElements(v.Type().Elem()), len(d.path)
 	for i := 0; d.more(); i++ {
 		if i >= limit {
-			if err := d.refuse(fmt.Sprintf("has more than %d elements", limit)); err != nil {
-				return err
-			}
-			continue
+			d.fault(fmt.Sprintf("has more than %d elements", limit))
+			d.faults.stopped = true
+			break
 		}
 		d.path = AppendIndex(d.path, i)
 		v.Grow(1)
@@ -333,7 +373,7 @@ func (d *decoder) object(v reflect.Value) error {
 		d.path = AppendName(d.path, name)
 		switch {
 		case i == len(members):
-			err = d.refuse("is not a known field")
+			err = d.refuse("is not a known field" + suggestField(name, members))
 		case given&(1<<i) != 0:
 			err = d.refuse("is given more than once")
 		default:
@@ -394,10 +434,10 @@ func (d *decoder) anyObject(members *map[string]jsontext.Value) error {
 }
 
 // more reports whether the array or object has another element. After invalid JSON it returns true, and
-// reading the element returns the error.
+// reading the element returns the error. Once decoding has stopped, it returns false.
 func (d *decoder) more() bool {
 	kind := d.json.PeekKind()
-	return kind != ']' && kind != '}'
+	return kind != ']' && kind != '}' && !d.faults.stopped
 }
 
 // refuse skips the next value and adds the reason as an error.
@@ -418,13 +458,13 @@ func (d *decoder) refuse(why string) error {
 	}
 }
 
-// fault adds an error at the current path.
+// fault adds an error at the current path. After maxFaults errors it stops decoding, because a large text can have
+// millions of them.
 func (d *decoder) fault(message string) {
-	path := ""
-	if !d.faults.Full() { // else the path is not used, and a large text may have many errors
-		path = string(d.path)
+	d.faults.Add(string(d.path), "%s", message)
+	if d.found++; d.found > maxFaults && !d.faults.stopped {
+		d.faults.more, d.faults.stopped = true, true
 	}
-	d.faults.Add(path, "%s", message)
 }
 
 // Shorten truncates user input for use in a message.

@@ -2,6 +2,7 @@ package wire
 
 import (
 	stdjson "encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 // TestDecodeFaults checks where faults are found, and that the rest is read.
 func TestDecodeFaults(t *testing.T) {
+	const unknown = "is not a known field; the fields are requests, dryRun"
 	for _, c := range []struct {
 		name, body string
 		readable   bool
@@ -29,10 +31,10 @@ func TestDecodeFaults(t *testing.T) {
 		{"trailing", `{} {}`, false, []fsm.Problem{{Path: "", Message: "is not valid JSON: another value begins here; put all into one array (line 1, column 4)"}}},
 		{"syntax hides the rest", `{"x":1,"requests":[}`, false, []fsm.Problem{{Path: "requests", Message: "is not valid JSON: invalid character '}' at start of value (line 1, column 20)"}}},
 		{"kinds", `{"requests":[1,"a",true,[],{"scope":{},"reason":[],"cascade":"x","entityId":false}]}`, true, []fsm.Problem{
-			{Path: "requests[0]", Message: "must be an object, not a number"},
-			{Path: "requests[1]", Message: "must be an object, not a string"},
-			{Path: "requests[2]", Message: "must be an object, not true or false"},
-			{Path: "requests[3]", Message: "must be an object, not an array"},
+			{Path: "requests[0]", Message: `must be an object, not a number; write {"scope": ...}`},
+			{Path: "requests[1]", Message: `must be an object, not a string; write {"scope": ...}`},
+			{Path: "requests[2]", Message: `must be an object, not true or false; write {"scope": ...}`},
+			{Path: "requests[3]", Message: `must be an object, not an array; write {"scope": ...}`},
 			{Path: "requests[4].scope", Message: "must be a string, not an object"},
 			{Path: "requests[4].reason", Message: "must be a string, not an array"},
 			{Path: "requests[4].cascade", Message: "must be true or false, not a string"},
@@ -44,19 +46,18 @@ func TestDecodeFaults(t *testing.T) {
 			{Path: "dryRun", Message: "must not be null"},
 		}},
 		{"names", `{"a.b":1,"":2,"dryRun":true,"dryRun":false,"\u00e4":{"x":[1,{}]},"DryRun":0}`, true, []fsm.Problem{
-			{Path: `["a.b"]`, Message: "is not a known field"},
-			{Path: `[""]`, Message: "is not a known field"},
+			{Path: `["a.b"]`, Message: unknown},
+			{Path: `[""]`, Message: unknown},
 			{Path: "dryRun", Message: "is given more than once"},
-			{Path: `["ä"]`, Message: "is not a known field"},
-			{Path: "DryRun", Message: "is not a known field"},
+			{Path: `["ä"]`, Message: unknown},
+			{Path: "DryRun", Message: "is not a known field; did you mean dryRun?"},
 			{Path: "requests", Message: "is required"},
 		}},
-		{"long name", `{"` + strings.Repeat(".", 1<<20) + `":1}`, true, []fsm.Problem{{Path: `["` + strings.Repeat(".", 64) + `…"]`, Message: "is not a known field"}, {Path: "requests", Message: "is required"}}},
-		{"too many", `{"requests":[` + strings.Repeat(`{"scope":"patch"},`, 256) + `1,"x",{"a":[]}],"a":1}`, true, []fsm.Problem{
+		{"long name", `{"` + strings.Repeat(".", 1<<20) + `":1}`, true, []fsm.Problem{{Path: `["` + strings.Repeat(".", 64) + `…"]`, Message: unknown}, {Path: "requests", Message: "is required"}}},
+		{"too many", `{"requests":[` + strings.Repeat(`{"scope":"patch"},`, 256) + `1,"x",{"a":[]}],"a":1}`, false, []fsm.Problem{
 			{Path: "requests", Message: "has more than 256 elements"},
-			{Path: "a", Message: "is not a known field"},
 		}},
-		{"depth 32", `{"x":` + strings.Repeat("[", 31) + strings.Repeat("]", 31) + `}`, true, []fsm.Problem{{Path: "x", Message: "is not a known field"}, {Path: "requests", Message: "is required"}}},
+		{"depth 32", `{"x":` + strings.Repeat("[", 31) + strings.Repeat("]", 31) + `}`, true, []fsm.Problem{{Path: "x", Message: unknown}, {Path: "requests", Message: "is required"}}},
 		{"depth 33", `{"x":` + strings.Repeat("[", 32) + strings.Repeat("]", 32) + `}`, true, []fsm.Problem{{Path: "x", Message: "is nested deeper than 32"}, {Path: "requests", Message: "is required"}}},
 		{"depth of an excess", `{"requests":` + strings.Repeat(`[`, 100000), false, []fsm.Problem{{Path: "requests[0]", Message: "is not valid JSON: exceeded max depth (line 1, column 10012)"}}},
 	} {
@@ -80,6 +81,27 @@ func TestDecodeKeepsTheRest(t *testing.T) {
 	decode([]byte(`{"requests":[{"scope":"patch","x":1},7,{"scope":"minor","cascade":false}],"dryRun":true}`), "", &b, &f)
 	if len(b.Requests) != 3 || b.Requests[0].Scope != "patch" || b.Requests[2].Scope != "minor" || *b.Requests[2].Cascade || !b.DryRun {
 		t.Errorf("read %+v", b)
+	}
+}
+
+// TestDecodeStopsEarly uses texts that are cut off. A decoder that read them to the end would report the syntax error.
+func TestDecodeStopsEarly(t *testing.T) {
+	const more = "has more errors than are listed"
+	const entity = `{"id":"a","currentVersion":"1"`
+	for _, c := range []struct{ start, element, want string }{
+		{`{"entities":[`, `{},`, more},
+		{`{"entities":[`, `1,`, more},
+		{`{`, `"x":1,`, more},
+		{`{"entities":[` + entity + `,"files":[`, `{},`, more},
+		{`{"entities":[` + entity + `,"dependsOn":[`, `{"id":"b"},`, fmt.Sprintf("has more than %d elements", fsm.MaxDependencies)},
+	} {
+		var m MigrateInput
+		var f Faults
+		readable := decode([]byte(c.start+strings.Repeat(c.element, 20_000)), "", &m, &f)
+		f.Add("source", "follows from the missing rest")
+		if list := f.List(); readable || list[len(list)-1].Message != c.want {
+			t.Errorf("%s%s: readable is %t, and the last error is %v", c.start, c.element, readable, list[len(list)-1])
+		}
 	}
 }
 

@@ -17,6 +17,8 @@ type Faults struct {
 	list []fsm.Problem
 	at   map[string]Place // the paths in list, with the place in the text where it is known already
 	more bool             // some were left out
+
+	stopped bool // decoding ended early, so any further error could be a result of that
 }
 
 // Place is a 1-based position in a text. The zero value means unknown.
@@ -30,7 +32,7 @@ func (f *Faults) Add(path, format string, args ...any) {
 // AddAt is Add with a known position.
 func (f *Faults) AddAt(place Place, path, format string, args ...any) {
 	if f.Full() {
-		f.more = true
+		f.more = f.more || !f.stopped
 		return
 	}
 	for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
@@ -50,6 +52,7 @@ func (f *Faults) addAll(others *Faults) {
 		f.AddAt(others.at[p.Path], p.Path, "%s", p.Message)
 	}
 	f.more = f.more || others.more
+	f.stopped = f.stopped || others.stopped
 }
 
 // has reports whether there is an error at this path.
@@ -58,8 +61,8 @@ func (f *Faults) has(path string) bool {
 	return known
 }
 
-// Full reports whether the limit on errors has been reached.
-func (f *Faults) Full() bool { return len(f.list) >= maxFaults }
+// Full reports whether f takes no further errors.
+func (f *Faults) Full() bool { return f.stopped || len(f.list) >= maxFaults }
 
 // List returns the errors. Syntax errors end with their position. If the list was truncated, a final entry says so.
 func (f *Faults) List() []fsm.Problem {
