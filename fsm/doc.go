@@ -19,7 +19,7 @@
 //
 //	commands     kind.go is the table; bump.go, reservation.go, revert.go, record.go, put.go and others implement them
 //	execution    entry.go, machine.go; check.go, authorize.go (with access.go) and keys.go admit a command
-//	planning     plan.go, then target.go, cascade.go and allocate.go
+//	planning     plan.go, then target.go, cascade.go and allocate.go; oversize.go refuses without planning
 //	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
 //	releases     release.go and outcome.go have their state, source.go their owners;
 //	             lease.go and progress.go have their commands

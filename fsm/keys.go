@@ -62,6 +62,21 @@ func (m *Machine) hasKey(name keyName) bool {
 	return ofReservation || ofCommand
 }
 
+// mayHaveKey reports whether the log of keys has the key of a command under either name. It reads the whole log,
+// because only the machine has an index.
+func (s *state) mayHaveKey(c *Command) bool {
+	if c.Key == "" {
+		return false
+	}
+	plain, scoped := nameOfKey(c.Key), scopedNameOfKey(c)
+	for n := s.keys.Oldest(); n < s.keys.End(); n++ {
+		if name := keyName(s.keys.At(n).Name); name == plain || name == scoped {
+			return true
+		}
+	}
+	return false
+}
+
 // keyConcerns reports whether a plain name is stored, and was used in the given registry. If that registry did not exist
 // at the time, as is possible below isolationLevel, only the same request shows it.
 func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte) bool {

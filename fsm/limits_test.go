@@ -180,6 +180,53 @@ func TestTransactionLimit(t *testing.T) {
 	}
 }
 
+// TestEarlyRefusal checks that a batch is found too large without planning only if the machine refuses it, too.
+func TestEarlyRefusal(t *testing.T) {
+	cascade := fsm.Bump{Scope: fsm.Patch, EntityID: "global:main", Cascade: true}
+	for _, c := range []struct {
+		name     string
+		bump     fsm.Bump
+		requests int
+		change   func(e *fsm.Entity)
+		want     fsm.Code
+		isSlow   bool
+	}{
+		{name: "all entities", bump: fsm.Bump{Scope: fsm.Patch, Cascade: true}, requests: 206, want: fsm.CodeTooLarge},
+		{name: "cascade", bump: cascade, requests: 206, want: fsm.CodeTooLarge},
+		{name: "just below the limit", bump: cascade, requests: 204, isSlow: true},
+		{name: "no cascade", bump: fsm.Bump{Scope: fsm.Patch, EntityID: "global:main"}, requests: 256},
+		{name: "hotfix", bump: fsm.Bump{Scope: fsm.Patch, EntityID: "global:main", Cascade: true, From: "1.0.0"}, requests: 256},
+		{name: "independent children", bump: cascade, requests: 256, change: func(e *fsm.Entity) { e.UpdateStrategy = fsm.Independent }},
+		{name: "dependents without a next version", bump: cascade, requests: 256, change: func(e *fsm.Entity) {
+			e.CurrentVersion = "1.0.9223372036854775807"
+			e.DependsOn = []fsm.Dependency{{ID: "global:main", From: "patch"}}
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if c.isSlow {
+				testenv.SkipUnlessLong(t)
+			}
+			migrate := manyEntities(300)
+			children := migrate.Op.(fsm.Migrate).Entities[1:]
+			for i := range children {
+				children[i].DisplayName = strings.Repeat("x", fsm.MaxText)
+				if c.change != nil {
+					c.change(&children[i])
+				}
+			}
+			m := fsm.New()
+			apply(m, founding(0), fsm.Command{Op: fsm.Upgrade{Level: fsm.MaxLevel}}, migrate)
+			batch := fsm.Command{Registry: defaultRegistry, Op: fsm.Batch{Requests: slices.Repeat([]fsm.Bump{c.bump}, c.requests)}}
+			if early := m.View().Reach(batch) == 0; early != (c.want != "") {
+				t.Errorf("refused early: %t", early)
+			}
+			if result := apply(m, batch)[0]; refusalCode(result) != c.want {
+				t.Errorf("the machine's refusal is %v, want %q", result.Refusal, c.want)
+			}
+		})
+	}
+}
+
 // TestReach compares the estimate of how many entities a command changes with the real number.
 func TestReach(t *testing.T) {
 	m := fsm.New()

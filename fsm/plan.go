@@ -51,6 +51,10 @@ const (
 	changeWeight = 256
 )
 
+func refusePlanSize() *Refusal {
+	return refuse(CodeTooLarge, "", "256 MiB of changes in one transaction", "")
+}
+
 // A planner plans bumps without changing the registry. It resolves their targets (target.go), finds the entities that
 // move with them (cascade.go), and picks a free version for each (allocate.go).
 type planner struct {
@@ -184,7 +188,7 @@ func (p *planner) add(s *slot, from, next version.Version, cause string) *Refusa
 	c := s.change(next.String())
 	c.OldVersion, c.Cause = p.version(s), cause
 	if p.weight += changeWeight + len(c.EntityID) + len(c.OldVersion) + len(c.NewVersion) + len(c.DisplayName); p.weight > maxPlan {
-		return refuse(CodeTooLarge, "", "256 MiB of changes in one transaction", "")
+		return refusePlanSize()
 	}
 	p.weight += len(cause)
 	if !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0 {

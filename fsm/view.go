@@ -71,7 +71,8 @@ type planningOp interface {
 	plan(r Registry) (*Plan, *Refusal)
 }
 
-// Plan returns what a command would do, or why it would be refused. It ignores the idempotency key.
+// Plan returns what a command would do, or why it would be refused. It ignores the idempotency key. It refuses a batch
+// with far too many changes without planning it, so the machine may find another error in that batch first.
 func (v View) Plan(c Command) (Plan, *Refusal) {
 	plan, refusal := v.s.plan(&c)
 	if refusal != nil {
@@ -87,6 +88,11 @@ func (s *state) plan(c *Command) (*Plan, *Refusal) {
 	r, refusal := s.lookup(c)
 	if refusal != nil {
 		return nil, refusal
+	}
+	if batch, ok := c.Op.(Batch); ok {
+		if refusal := batch.oversize(r); refusal != nil {
+			return nil, refusal
+		}
 	}
 	plan := &Plan{}
 	if op, ok := c.Op.(planningOp); ok {

@@ -84,13 +84,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	var plan fsm.Plan
-	var refusal *fsm.Refusal
-	if cmd.Kind() == fsm.KindApply {
-		plan.Revision, plan.Changes, refusal = view.PlanApply(cmd)
-	} else {
-		plan, refusal = view.WithTime(c.s.now().UnixMilli()).Plan(cmd)
-	}
+	plan, refusal := view.WithTime(c.s.now().UnixMilli()).Plan(cmd)
 	if refusal != nil {
 		return wire.Result{}, refusal
 	}
@@ -108,6 +102,9 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 // committed: the client can retry with the same key on any node.
 func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.may(verb, c.registry); err != nil { // or a read-only caller could fill the log
+		return wire.Result{}, err
+	}
+	if err := c.refuseOversized(cmd); err != nil {
 		return wire.Result{}, err
 	}
 	result, err := c.propose(cmd)
@@ -130,6 +127,23 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	done.Seal = wire.Seal{TransactionID: t.ID, Signature: key.Sign(t.Payload()), KeyID: t.KeyID, Timestamp: t.Timestamp}
 	c.w.Header().Set("Tes-Sig", done.Signature)
 	return done, nil
+}
+
+// refuseOversized keeps a batch out of the log if it has far too many changes. Every node would take seconds to refuse it,
+// and all other writes would wait.
+func (c *call) refuseOversized(cmd fsm.Command) error {
+	if cmd.Kind() != fsm.KindBatch || c.s.node.View().Reach(cmd) > 0 {
+		return nil
+	}
+	// This node may not know yet that the registry has shrunk, or that the idempotency key has a result.
+	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
+	if err != nil || view.Reach(cmd) > 0 {
+		return err
+	}
+	if _, refusal := view.Plan(cmd); refusal != nil {
+		return refusal
+	}
+	return nil
 }
 
 // propose submits a command to the cluster. A refusal by the state machine is returned as an [*fsm.Refusal].

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
@@ -87,5 +88,38 @@ func TestLargeEntities(t *testing.T) {
 	rest := decodeAs[client.RegistryResponse](h.get("/version/registry?limit=20&after=" + first.Next))
 	if len(first.Entities) == 0 || len(rest.Entities) == 0 || len(first.Entities)+len(rest.Entities) != entities || rest.Next != "" {
 		t.Errorf("%d entities, next %q, and %d entities, next %q", len(first.Entities), first.Next, len(rest.Entities), rest.Next)
+	}
+}
+
+// TestOversizedBatch checks that a batch with far too many changes stays out of the log, unless its key has a result.
+func TestOversizedBatch(t *testing.T) {
+	node := newFakeNode(0)
+	h := startEmpty(t, node)
+	h.http.Transport = nil
+	h.migrate("", `[{"id":"root","currentVersion":"1.0.0"}]`)
+	const cascade, all = `{"scope":"patch","entityId":"root"}`, `{"scope":"patch"}`
+	batch := func(request string, dryRun bool) string {
+		return fmt.Sprintf(`{"requests":[%s],"dryRun":%t}`, strings.Repeat(","+request, fsm.MaxBatch)[1:], dryRun)
+	}
+	first := decodeAs[client.BatchResponse](h.post("/version/batch", batch(all, false), "Idempotency-Key: first"))
+
+	children := make([]string, 300)
+	for i := range children {
+		children[i] = fmt.Sprintf(`{"id":"c%d","currentVersion":"1.0.0","parentVersionId":"root","displayName":%q}`, i, strings.Repeat("x", fsm.MaxText))
+	}
+	if got := decodeAs[client.ApplyResponse](h.do("PUT", "/version/registry", `{"entities":[`+strings.Join(children, ",")+`]}`)); len(got.Created) != len(children) {
+		t.Fatalf("created %d entities", len(got.Created))
+	}
+	before := node.proposals
+	for _, body := range []string{batch(all, false), batch(all, true), batch(cascade, false), batch(cascade, true)} {
+		h.post("/version/batch", body, "Idempotency-Key: second").wantFailure(413, client.CodePayloadTooLarge)
+	}
+	if node.proposals != before {
+		t.Errorf("%d of the batches went into the log", node.proposals-before)
+	}
+
+	again := decodeAs[client.BatchResponse](h.post("/version/batch", batch(all, false), "Idempotency-Key: first"))
+	if again.TransactionID == "" || again.TransactionID != first.TransactionID {
+		t.Errorf("the repeated batch has transaction %q, want %q", again.TransactionID, first.TransactionID)
 	}
 }
