@@ -66,6 +66,11 @@ class API {
     return !this.#proxied && !this.#advertised.includes(new URL(address.includes('://') ? address : `http://${address}`).origin)
   }
 
+  /** The URL of this page at the node that responds, or "" if that node has served the page. */
+  get pageElsewhere() {
+    return this.nodes[0] === this.#base ? '' : `${this.nodes[0]}/${location.hash}`
+  }
+
   /** Contacts the other nodes so that they learn this page's origin, which they cannot look up once its node is down. */
   greet() {
     for (const node of this.nodes.slice(1)) fetch(`${node}/livez`).catch(() => {})

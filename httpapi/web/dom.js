@@ -115,6 +115,12 @@ export function externalLink(address, ...children) {
   return el('a', { class: 'link', href: url.href, rel: 'noopener noreferrer nofollow', title: url.href }, children)
 }
 
+/** Returns the start of a sentence that advises a reload. If the page has failed over, a reload could lose it, so this is a link. */
+export function reloadAdvice() {
+  const url = api.pageElsewhere
+  return url ? el('a', { class: 'link', href: url }, `Open the page at ${new URL(url).host}`) : 'Reload the page'
+}
+
 /** Returns a small label such as "reverted". @param {string | false | undefined} text @param {string} [tone] good, bad, warn or busy */
 export const tag = (text, tone = '') => text && el('span', { class: `tag ${tone}`.trim() }, text)
 

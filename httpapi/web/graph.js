@@ -2,7 +2,7 @@
 
 import { api, APIError } from './api.js'
 import { all } from './choice.js'
-import { columns, count, el, entities, href, patch, svg, tag } from './dom.js'
+import { columns, count, el, entities, href, patch, reloadAdvice, svg, tag } from './dom.js'
 import { Drawing } from './drawing.js'
 import { keyOf, maxWhole, Network, readRecentUses, splitKey, Uses } from './network.js'
 import { registryCards } from './registries.js'
@@ -125,6 +125,7 @@ export class GraphView extends View {
     const waiting = !this.#ofAll && !store.complete
     const allPackages = this.#ofAll && this.#asList // the list has room for everything
     const graph = waiting ? undefined : this.data?.network.select(this.#whole, this.#expanded, allPackages)
+    if (this.#ofAll && graph?.vertices.length === 0) this.#openHome()
     this.#renderTitle(graph)
     this.status.hidden = waiting
     patch(this.#registries, this.#ofAll && graph && [
@@ -134,6 +135,14 @@ export class GraphView extends View {
     else if (!graph) this.#renderMessage() // the status says why
     else if (graph.vertices.length === 0) this.#renderMessage(el('p', { class: 'empty' }, this.#whyEmpty()))
     else this.#renderGraph(graph)
+  }
+
+  /** Replaces the empty graph of all registries with that of the default one, if that has entities. The menu keeps its choice. */
+  #openHome() {
+    const home = store.registries.find((r) => r.registryId === store.homeId)
+    if (!home?.entities || !this.isConnected) return
+    history.replaceState({ choice: all }, '', href('graph', { registry: home.registryId }))
+    queueMicrotask(() => dispatchEvent(new HashChangeEvent('hashchange'))) // this view may be in the middle of a navigation
   }
 
   /** @param {Graph} [graph] */
@@ -161,7 +170,7 @@ export class GraphView extends View {
     patch(this.#bar, content)
     if (this.#asList) {
       patch(this.#below,
-        !this.data?.drawable && el('p', { class: 'notice' }, 'The node that served this page did not send the code for drawing. Reload the page to try again.'),
+        !this.data?.drawable && el('p', { class: 'notice' }, 'The node that served this page did not send the code for drawing. ', reloadAdvice(), ' to try again.'),
         table(graph, reached, (vertex) => this.#select(vertex)))
     } else {
       this.#drawing?.show(graph, { selected: selected?.key, reached })

@@ -2,7 +2,7 @@
 
 import { api } from './api.js'
 import { diagnose, stateOf, unhealthy } from './diagnosis.js'
-import { count, el, patch, shorten, svg, tag, utc, when } from './dom.js'
+import { count, el, patch, reloadAdvice, shorten, svg, tag, utc, when } from './dom.js'
 import { leads, store } from './store.js'
 import { View } from './view.js'
 
@@ -64,7 +64,7 @@ const card = (node) => el('li', { class: 'card node', id: `node-${node.id}` },
   factLine(releaseOf(node)),
   factLine(diskOf(node)),
   node.warning && el('small', { class: 'warn' }, node.warning),
-  node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, 'Reload the page to let it fail over to this node.'))
+  node.httpAddress && api.needsReload(node.httpAddress) && el('small', {}, reloadAdvice(), ' to let it fail over to this node.'))
 
 /** Says what the cluster can do now. */
 function outlook() {

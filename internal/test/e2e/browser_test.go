@@ -59,7 +59,8 @@ func newTab(t *testing.T, browser context.Context, url string) tab {
 		case *log.EventEntryAdded:
 			// Tests provoke failed API requests, and a node rejects the origin of a peer that it has yet to reach.
 			isProbe := strings.Contains(e.Entry.Text, "/livez") || strings.Contains(e.Entry.Text, "/readyz")
-			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || isProbe
+			isNodeDown := strings.Contains(e.Entry.Text, "ERR_CONNECTION_REFUSED")
+			expected := e.Entry.Source == "network" && !strings.Contains(e.Entry.URL, "/web/") || isProbe || isNodeDown
 			if !expected {
 				t.Errorf("console: %s (%s)", e.Entry.Text, e.Entry.URL)
 			}

@@ -63,6 +63,28 @@ func TestPage(t *testing.T) {
 	second.want("#trouble", "The cluster is unreachable. Retrying.")
 }
 
+// TestPageGraph opens the graph in a cluster without packages, after the node that served the page has died.
+func TestPageGraph(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := newCluster(t)
+	c.Run("migrate", "../../../cmd/tesd/example-registry.json", "--registry", "shop")
+	p := newTab(t, browser, c.Nodes[0].URL)
+	p.until(`$("#registries").options.length === 3`)
+	for _, other := range c.Nodes[1:] {
+		p.until(`performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other.URL+"/livez")
+	}
+	c.Kill(c.Nodes[0])
+	c.Leader()
+	p.click("nav", "Graph")
+	p.want("#where", "Registry "+client.DefaultRegistry)
+	p.wantPart(".edges tbody", "Hot")
+	p.until(`$("#registries").value === "*"`)
+	p.checkAccessibility()
+	p.reloadsAfter(c, func() { p.click(".notice", "Open the page at") })
+	p.wantPart(".vertex .name", "Hot")
+}
+
 // TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
 func TestPageViews(t *testing.T) {
 	testenv.SkipUnlessLong(t)
