@@ -65,10 +65,9 @@ func withoutValues(url, separators string) string {
 		b.WriteString(url[:start])
 		url = url[start:]
 		parameter := url[:indexOfAnyOrEnd(url, separators+closers)]
-		parameter = parameter[:indexOrEnd(parameter, isWidePunctuation)]
-		if name, _, found := strings.Cut(parameter, "="); found && isSecret(name) {
+		if name, value, found := strings.Cut(parameter, "="); found && isSecret(name) {
 			b.WriteString(name + "=")
-			url = url[len(parameter):]
+			url = url[len(name+"=")+indexOrEnd(value, isWidePunctuation):]
 		}
 	}
 }

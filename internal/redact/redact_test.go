@@ -40,6 +40,7 @@ func TestURLs(t *testing.T) {
 		"https://bot:SECRET@h.example，感谢@alice":                    "https://h.example，感谢@alice",
 		"https://bot:SECRET@h.example,@alice":                      "https://h.example,@alice",
 		"https://h.example/?token=SECRET，感谢":                       "https://h.example/?token=，感谢",
+		"https://h.example/#安装，token=SECRET":                       "https://h.example/#安装，token=",
 		"https://h.example/?password=SEC§密码":                       "https://h.example/?password=",
 		"见https://a.example，或https://bot:SECRET@b.example":         "见https://a.example，或https://b.example",
 		"jdbc:sqlserver://db:1433;password=SECRET;user=ada@server": "jdbc:sqlserver://db:1433;password=;user=ada@server",
