@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -130,5 +131,27 @@ func TestDevNamesOtherPorts(t *testing.T) {
 	dev := start(t, nil, "dev", "--port-base", port)
 	if code := <-dev.code; code != cli.ExitFailed || !strings.Contains(dev.log.String(), "address already in use; choose other ports with --port-base\n") {
 		t.Errorf("the exit code is %d and the message %q", code, dev.log)
+	}
+}
+
+// TestDevInContainer reaches dev at another address than 127.0.0.1, as a published port does.
+func TestDevInContainer(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has the address 127.0.0.2")
+	}
+	for address, isExposed := range map[string]bool{"0.0.0.0:8001": true, "127.0.0.1:8001": false, "": false} {
+		t.Run(address, func(t *testing.T) {
+			t.Parallel()
+			dev := start(t, []string{"TESD_HTTP=" + address}, "dev", "--port-base", "0")
+			port := dev.out.await(t, `ready:\n  http://127\.0\.0\.1:(\d+) `)[1]
+			conn, err := net.Dial("tcp", "127.0.0.2:"+port)
+			if err == nil {
+				conn.Close()
+			}
+			warned := strings.Contains(dev.log.String(), "has full control")
+			if (err == nil) != isExposed || warned != isExposed {
+				t.Errorf("connecting gave the error %v, and dev said %q", err, dev.log)
+			}
+		})
 	}
 }
