@@ -7,6 +7,7 @@ package shell
 
 import (
 	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -76,9 +77,15 @@ func isInPath(program string) bool {
 func AdaptBatchFile(cmd *exec.Cmd) {
 	extension := strings.ToLower(filepath.Ext(cmd.Path))
 	isBatchFile := extension == ".cmd" || extension == ".bat"
-	if runtime.GOOS == "windows" && isBatchFile && cmd.Err == nil {
-		runInCmd(cmd, batchLine(filepath.Clean(cmd.Path), cmd.Args[1:]))
+	if runtime.GOOS != "windows" || !isBatchFile || cmd.Err != nil {
+		return
 	}
+	line := batchLine(filepath.Clean(cmd.Path), cmd.Args[1:])
+	if strings.Contains(line, "\n") {
+		cmd.Err = fmt.Errorf("an argument has a line break, at which the batch file %s would lose the rest", cmd.Path)
+		return
+	}
+	runInCmd(cmd, line)
 }
 
 // runInCmd makes a process run one line in cmd. With /s, cmd removes the outer quotes and keeps all others.

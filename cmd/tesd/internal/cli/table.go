@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 
@@ -40,7 +41,7 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 			}
 		}
 		trimmed := strings.TrimRight(line.String(), " ")
-		if p.colour && n == 0 && header != nil {
+		if p.colour && n == 0 && header != nil && runtime.GOOS != "windows" { // its old console prints escape codes as text
 			trimmed = "\x1b[1m" + trimmed + "\x1b[0m"
 		}
 		p.out.WriteString(trimmed + "\n")

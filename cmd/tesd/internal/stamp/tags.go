@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/checkout/git"
@@ -33,14 +32,13 @@ func readTags(ctx context.Context, c Checkout, w *workspace.Workspace) (tags map
 	if len(packages) == 0 {
 		return nil, false, nil
 	}
-	repo, err := git.Open(ctx, c.Dir, c.Env)
+	repo, err := git.Open(ctx, w.Root(), c.Env)
 	if errors.Is(err, git.ErrNoRepository) || errors.Is(err, exec.ErrNotFound) {
 		return nil, false, nil
 	} else if err != nil {
 		return nil, false, err
 	}
-	below, _ := filepath.Rel(repo.Root, w.Root()) // both are absolute
-	dirOf := func(p *workspace.Package) string { return path.Join(filepath.ToSlash(below), p.Dir) }
+	dirOf := func(p *workspace.Package) string { return path.Join(repo.Opened, p.Dir) }
 	for _, p := range packages {
 		if p.Ecosystem == workspace.Go { // the checkout can be a subfolder of the repository
 			p.TagPrefix = workspace.GoTagPrefix(p.Name, dirOf(p))

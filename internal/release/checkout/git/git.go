@@ -29,6 +29,7 @@ var ErrNoRepository = errors.New("not a git repository")
 type Repo struct {
 	Root   string
 	GitDir string // private to this work tree
+	Opened string // the directory that was given to [Open]; empty for the root
 
 	shallowFile  string
 	env          []string
@@ -39,7 +40,7 @@ type Repo struct {
 // Open finds the work tree that contains dir. git runs with the environment env.
 func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
 	probe := (&Repo{Root: dir, env: env}).with("LC_ALL=C")
-	out, err := probe.run(ctx, "", "rev-parse", "--show-toplevel", "--absolute-git-dir", "--git-path", "shallow")
+	out, err := probe.run(ctx, "", "rev-parse", "--show-prefix", "--show-toplevel", "--absolute-git-dir", "--git-path", "shallow")
 	if err != nil {
 		if strings.Contains(err.Error(), "not a git repository") {
 			return nil, ErrNoRepository
@@ -47,13 +48,14 @@ func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
 		return nil, err
 	}
 	paths := strings.Split(out, "\n")
-	if len(paths) != 3 {
+	if len(paths) != 4 {
 		return nil, fmt.Errorf("git rev-parse: unexpected output %q", out)
 	}
-	if !filepath.IsAbs(paths[2]) {
-		paths[2] = filepath.Join(dir, paths[2])
+	r := &Repo{Opened: paths[0], Root: filepath.Clean(paths[1]), GitDir: paths[2], shallowFile: paths[3], env: env, remote: DefaultRemote}
+	if !filepath.IsAbs(r.shallowFile) {
+		r.shallowFile = filepath.Join(dir, r.shallowFile)
 	}
-	return &Repo{Root: filepath.Clean(paths[0]), GitDir: paths[1], shallowFile: paths[2], env: env, remote: DefaultRemote}, nil
+	return r, nil
 }
 
 // with returns the repository with more variables in the environment of git.
