@@ -75,14 +75,20 @@ func isInPath(program string) bool {
 // AdaptBatchFile makes a process get its arguments unchanged if its program is a batch file, as npm is on Windows.
 // Without it, the process fails if both its path and an argument have spaces, and "&" in an argument starts a command.
 func AdaptBatchFile(cmd *exec.Cmd) {
-	extension := strings.ToLower(filepath.Ext(cmd.Path))
-	isBatchFile := extension == ".cmd" || extension == ".bat"
-	if runtime.GOOS != "windows" || !isBatchFile || cmd.Err != nil {
+	if runtime.GOOS != "windows" || cmd.Err != nil {
 		return
 	}
-	line := batchLine(filepath.Clean(cmd.Path), cmd.Args[1:])
+	path := cmd.Path
+	if !filepath.IsAbs(path) {
+		path, _ = filepath.Abs(filepath.Join(cmd.Dir, path)) // the look-up fails too if this does
+	}
+	path, err := exec.LookPath(path) // adds the extension
+	if err != nil || !slices.Contains([]string{".cmd", ".bat"}, strings.ToLower(filepath.Ext(path))) {
+		return
+	}
+	line := batchLine(filepath.Clean(path), cmd.Args[1:])
 	if strings.Contains(line, "\n") {
-		cmd.Err = fmt.Errorf("an argument has a line break, at which the batch file %s would lose the rest", cmd.Path)
+		cmd.Err = fmt.Errorf("an argument has a line break, at which the batch file %s would lose the rest", path)
 		return
 	}
 	runInCmd(cmd, line)
