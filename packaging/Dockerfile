@@ -1,16 +1,25 @@
-# An image that contains only tesd. Build it in a checkout, or in an unpacked Linux archive:
-#   docker build --file packaging/Dockerfile --tag tesd:0.4.0 .
-FROM golang:1.26-alpine AS build
-WORKDIR /src
+# An image that contains only tesd. docs/containers.md says how to build it in a clone, or in an unpacked Linux archive.
+# scripts/image replaces the first stage by a directory with the same files.
+FROM --platform=$BUILDPLATFORM golang:1.26-alpine AS build
+ARG TARGETARCH
+WORKDIR /files
 COPY . .
-RUN if [ -f go.mod ]; then CGO_ENABLED=0 GOTOOLCHAIN=auto go build -trimpath -buildvcs=false -o tesd ./cmd/tesd; fi
+RUN if [ -f go.mod ]; then \
+      export CGO_ENABLED=0 GOTOOLCHAIN=auto GOARCH=$TARGETARCH && \
+      go build -trimpath -buildvcs=false -ldflags='-s -w' -o tesd ./cmd/tesd && \
+      sh scripts/licenses > LICENSES-OF-LIBRARIES; \
+    fi
+RUN cp /etc/ssl/certs/ca-certificates.crt . && mkdir -p empty root && mkdir -m 1777 root/tmp
 
 FROM scratch
-COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build --chmod=755 /src/tesd /usr/bin/tesd
-USER 65532:65532
+COPY --from=build /files/root /
 # New volumes at these paths inherit this owner.
-WORKDIR /etc/tesd
+COPY --from=build --chown=65532:65532 /files/empty /etc/tesd
+COPY --from=build --chown=65532:65532 /files/empty /var/lib/tesd
+COPY --from=build /files/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /files/LICENSE /files/LICENSES-OF-LIBRARIES /usr/share/doc/tesd/
+COPY --from=build --chmod=755 /files/tesd /usr/bin/tesd
+USER 65532:65532
 WORKDIR /var/lib/tesd
 ENV PATH=/usr/bin \
     TESD_DATA_DIR=/var/lib/tesd \

@@ -1,8 +1,8 @@
-# Three nodes with TLS on one machine. docs/install.md says how to start them.
+# Three nodes with TLS on one machine. docs/containers.md says how to start them.
 name: tesd
 
 x-tesd: &tesd
-  image: tesd:0.4.0
+  image: localhost/tesd:0.4.0
   restart: unless-stopped
   stop_grace_period: 20s
   read_only: true
@@ -49,7 +49,7 @@ services:
     volumes: ["certs:/etc/tesd:ro", "n3:/var/lib/tesd"]
   # Creates the certificates. Only this service mounts the volume with ca.key.
   cert:
-    image: tesd:0.4.0
+    image: localhost/tesd:0.4.0
     profiles: [setup]
     entrypoint: [tesd, cert]
     working_dir: /var/lib/tesd

@@ -1,4 +1,4 @@
-# Three nodes with TLS. docs/install.md says how to create the secrets.
+# Three nodes with TLS. docs/containers.md says how to create the secrets.
 apiVersion: v1
 kind: Service
 metadata:
@@ -48,7 +48,7 @@ spec:
               labelSelector: {matchLabels: {app.kubernetes.io/name: tesd}}
       containers:
         - name: tesd
-          image: tesd:0.4.0
+          image: localhost/tesd:0.4.0
           env:
             - name: TESD_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
