@@ -142,6 +142,9 @@ func (c *Checkout) readFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer root.Close()
+	if info, err := root.Stat(name); err == nil && info.Mode()&fs.ModeNamedPipe != 0 { // reading it could block forever
+		return nil, fmt.Errorf("%s is not a regular file", name)
+	}
 	text, err := root.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
