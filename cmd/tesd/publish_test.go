@@ -74,7 +74,7 @@ func runCheckoutScripts(t *testing.T, dir string) {
 			command(checkoutScript{ts}, args...)
 		}
 	}
-	testscript.Run(t, testscript.Params{
+	runScripts(t, testscript.Params{
 		Dir:           dir,
 		Cmds:          commands,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",

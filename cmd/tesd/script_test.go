@@ -32,7 +32,7 @@ import (
 //	asked          prints the requests that the fake got since the last "asked"
 //	alter FROM TO OLD NEW  copies a file, and replaces the first OLD in it with NEW
 func TestScripts(t *testing.T) {
-	testscript.Run(t, testscript.Params{
+	runScripts(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,
 		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",

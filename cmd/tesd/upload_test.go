@@ -72,7 +72,7 @@ func TestUpload(t *testing.T) {
 			command(uploadScript{checkoutScript{ts}, ts.Value("state").(*uploadState)}, args...)
 		}
 	}
-	testscript.Run(t, testscript.Params{Dir: "testdata/upload", Cmds: commands, Condition: isLong, Setup: func(e *testscript.Env) error {
+	runScripts(t, testscript.Params{Dir: "testdata/upload", Cmds: commands, Condition: isLong, Setup: func(e *testscript.Env) error {
 		tb := e.T().(testing.TB)
 		e.Values["state"] = &uploadState{tb: tb}
 		e.Vars = append(append(e.Vars, testenv.Confine(tb, e.WorkDir)...), gitEnviron()...)
