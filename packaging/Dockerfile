@@ -9,7 +9,7 @@ RUN if [ -f go.mod ]; then \
       go build -trimpath -buildvcs=false -ldflags='-s -w' -o tesd ./cmd/tesd && \
       sh scripts/licenses > LICENSES-OF-LIBRARIES; \
     fi
-RUN cp /etc/ssl/certs/ca-certificates.crt . && mkdir -p empty root && mkdir -m 1777 root/tmp
+RUN cp /etc/ssl/certs/ca-certificates.crt . && mkdir -p empty root/etc root/var/lib && mkdir -m 1777 root/tmp
 
 FROM scratch
 COPY --from=build /files/root /
