@@ -129,6 +129,9 @@ func (p *Pipeline) Write(root string) (bool, error) {
 		return false, err
 	}
 	defer checkout.Close()
+	if info, err := checkout.Stat(p.Path); err == nil && !info.Mode().IsRegular() {
+		return false, fmt.Errorf("%s is not a regular file", p.Path) // reading a pipe could block forever
+	}
 	if old, err := checkout.ReadFile(p.Path); !errors.Is(err, fs.ErrNotExist) {
 		// Git for Windows converts the line endings of a checkout.
 		return bytes.Equal(bytes.ReplaceAll(old, []byte("\r\n"), []byte("\n")), p.Text), err
