@@ -1,0 +1,67 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// TestMoveAndRelease moves a copy of this repository, and lets the copy release itself. packaging/test-release also builds
+// such a copy.
+func TestMoveAndRelease(t *testing.T) {
+	t.Parallel()
+	testenv.Need(t, "bash", "git", "perl")
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if exec.Command("git", "ls-files", "--error-unmatch", "main.go").Run() != nil {
+		testenv.Missing(t, "a git checkout")
+	}
+	environ := append(gitEnviron(), "PATH="+os.Getenv("PATH"), "HOME="+t.TempDir(), "GOTOOLCHAIN=local", "ROOT="+root, "VERSION="+cli.ReadBuild().Version)
+	p := &project{t, t.TempDir(), environ}
+
+	// To save time, the copy lacks the test data, and most of its Go files are empty.
+	p.sh(`git init -qb main copy; git init -q --bare origin; cd copy; git remote add origin ../origin
+		git -C "$ROOT" ls-files '*.go' > ../files; sed -n 's|/[^/]*$||p' ../files | sort -u | xargs mkdir -p; xargs touch < ../files
+		{
+			git -C "$ROOT" ls-files ':!*.go' ':!*/testdata/*'
+			git -C "$ROOT" grep -lE 'releaseVersion =|@v" \+|spf13/cobra/doc' '*.go'
+		} | (cd "$ROOT"; tar -cf - -T -) | tar -xf -
+		git add -A; git commit -qm start`)
+
+	p.sh(`cd copy; for name in '' harbor harbor/ui/x harbor/ui.git 'har bor/ui' https://github.com/harbor/ui; do
+			if scripts/move "$name"; then exit 1; fi
+		done
+		git diff --exit-code`)
+
+	// The first owner sorts before the other imports, and the second after them. The brackets in the patterns keep a move from
+	// editing this file.
+	for _, home := range []string{"Abyss-Inc/Tesd.Next", "zebra-fish/versions"} {
+		p.sh(`cd copy; old=$(sed -n 's|^module github.com/||p' go.mod); scripts/move ` + home + `
+			if git grep -inE "(github\.com|registry\.example)/$old\b|$old@v|YOUR_ORG/tesd@[v]|localhost/[t]esd|TESD_DOWNLOADS:[?]|before the [m]ove:|<!-- [e]nd -->" \
+				':!scripts/move'; then exit 1; fi
+			test -z "$(find . -name '*.go' -size +0 -exec "$(go env GOROOT)/bin/gofmt" -l {} +)"
+			git commit -qam 'all: move'`)
+		for _, text := range []string{
+			"module github.com/" + home, "uses: " + home + "@v", "IMAGE: registry.example/" + strings.ToLower(home),
+			"${TESD_DOWNLOADS:-https://github.com/" + home + "/releases/download}", "go install github.com/" + home + "/cmd/tesd@latest",
+			"--config /etc/tesd/tesd.json",
+		} {
+			p.sh("git -C copy grep -qF -e '" + text + "'")
+		}
+	}
+	p.sh(`cd copy; ! git grep -niE 'not (yet )?(public|published)( as a module)? yet|no public (downloads|home)' '*.md' ':!CHANGELOG.md'`)
+	checkLinks(t, filepath.Join(p.dir, "copy"))
+
+	p.sh(`cd copy; git push -qu origin main; tesd publish
+		new=$(git -C ../origin tag | sed s/^v//); test "$new" != "$VERSION"
+		test "$(sed -n 's/^## \[\([^]]*\)\].*/\1/p' CHANGELOG.md | head -n 2 | xargs)" = "$new $VERSION"
+		git grep -qF "releaseVersion = \"$new\""
+		! git grep -nE "(versions@v|versions:|TESD_RELEASE:-)$VERSION"`)
+}
