@@ -33,7 +33,8 @@ func TestMoveAndRelease(t *testing.T) {
 			git -C "$ROOT" ls-files ':!*.go' ':!*/testdata/*'
 			git -C "$ROOT" grep -lE 'releaseVersion =|@v" \+|spf13/cobra/doc' '*.go'
 		} | (cd "$ROOT"; tar -cf - -T -) | tar -xf -
-		git add -A; git commit -qm start`)
+		git add -A; git commit -qm start
+		grep -qF "baseline: {version: $VERSION}" tesd.yaml || git tag "v$VERSION"`)
 
 	p.sh(`cd copy; for name in '' harbor harbor/ui/x harbor/ui.git 'har bor/ui' https://github.com/harbor/ui; do
 			if scripts/move "$name"; then exit 1; fi
@@ -59,8 +60,8 @@ func TestMoveAndRelease(t *testing.T) {
 	p.sh(`cd copy; ! git grep -niE 'not (yet )?(public|published)( as a module)? yet|no public (downloads|home)' '*.md' ':!CHANGELOG.md'`)
 	checkLinks(t, filepath.Join(p.dir, "copy"))
 
-	p.sh(`cd copy; git push -qu origin main; tesd publish
-		new=$(git -C ../origin tag | sed s/^v//); test "$new" != "$VERSION"
+	p.sh(`cd copy; git push -qu --tags origin main; tesd publish
+		new=$(git -C ../origin tag --points-at main | sed s/^v//); test "$new" != "$VERSION"
 		test "$(sed -n 's/^## \[\([^]]*\)\].*/\1/p' CHANGELOG.md | head -n 2 | xargs)" = "$new $VERSION"
 		git grep -qF "releaseVersion = \"$new\""
 		! git grep -nE "(versions@v|versions:|TESD_RELEASE:-)$VERSION"`)
