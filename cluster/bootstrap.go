@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -317,6 +318,18 @@ func (id *identity) initialised() bool { return id.Joined || len(id.Founders) > 
 // wasMember reports whether the node has been in a configuration that it has read.
 func (id *identity) wasMember() bool { return id.Member || len(id.Founders) > 0 }
 
+// checkSnapshot returns an error if a node with this identity cannot start from the snapshot that it has found.
+func (id *identity) checkSnapshot(s *disk.State) error {
+	if id.Restored && s.Snapshot == 0 { // the node would start an empty cluster
+		return errors.New("the data directory was restored from a backup, but the snapshot with the restored state is missing")
+	}
+	found := s.Machine.View().Cluster().ClusterID
+	if found != "" && id.ClusterID != "" && found != id.ClusterID {
+		return fmt.Errorf("the data directory belongs to cluster %s, but its snapshot belongs to cluster %s", id.ClusterID, found)
+	}
+	return nil
+}
+
 // loadIdentity returns the identity of the data directory, creating one if the directory is empty.
 func loadIdentity(d *disk.Disk, nodeID string) (identity, error) {
 	raw, err := d.Get([]byte(disk.IdentityKey))
@@ -335,7 +348,8 @@ func loadIdentity(d *disk.Disk, nodeID string) (identity, error) {
 		return identity{}, fmt.Errorf("reading the identity of the data directory: %w", err)
 	}
 	if id.NodeID != nodeID {
-		return identity{}, fmt.Errorf("the data directory belongs to node %q, not %q", id.NodeID, nodeID)
+		return identity{}, fmt.Errorf("the data directory belongs to node %q, not %q; correct --node-id or --data-dir, "+
+			`but never run a node on a copy of another node's log: see "Replace a lost disk" in docs/operations.md`, id.NodeID, nodeID)
 	}
 	return id, nil
 }

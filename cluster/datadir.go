@@ -16,12 +16,17 @@ const dataDirCheckEvery = time.Second
 const lastCopyProblem = "the data directory was removed or replaced, and this node has the last copy of the data in its memory; " +
 	`do not stop it before you have run "tesd backup --stale FILE"`
 
-// watchDataDir fails the disk if the data directory is removed or replaced. It returns then, or when ctx is done.
+const lostSnapshotProblem = "the newest snapshot was removed or damaged, and the node may be unable to start without it; " +
+	"do not stop the node before it has written a new one"
+
+// watchDataDir fails the disk if the log is removed or replaced. It returns then, or when ctx is done. It also notices a
+// lost snapshot.
 func (n *Node) watchDataDir(ctx context.Context) {
 	for ; ctx.Err() == nil; pause(ctx, dataDirCheckEvery) {
 		if !n.checkDataDir() {
 			return
 		}
+		n.checkSnapshot()
 	}
 	if n.disk.Err() != nil && n.isOnlyMember() { // a write may have failed because the file was overwritten
 		n.checkDataDir()
@@ -36,6 +41,16 @@ func (n *Node) checkDataDir() bool {
 		n.disk.Abandon(lost)
 	}
 	return lost == nil
+}
+
+// checkSnapshot reports whether the newest snapshot is in place. If it is not, the snapshotTaker writes a new one.
+func (n *Node) checkSnapshot() bool {
+	err := n.disk.LostSnapshot()
+	wasLost := n.state.snapshots.lost.Swap(err != nil)
+	if err != nil && !wasLost {
+		n.log.Error("snapshot_lost", "error", err)
+	}
+	return err == nil
 }
 
 func (n *Node) isOnlyMember() bool {

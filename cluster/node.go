@@ -90,7 +90,7 @@ func Open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	if !id.initialised() && len(cfg.Peers) == 0 && !cfg.Join {
-		return nil, errors.New("the data directory is not part of a cluster yet; start the node with --init, --peers or --join")
+		return nil, errors.New("the data directory is not part of a cluster yet; start the node with --peers, or with --join to add it to one")
 	}
 	if err := checkDiverged(d); err != nil {
 		return nil, err
@@ -98,6 +98,7 @@ func Open(cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, log: cfg.Logger, disk: d, metrics: newMetrics()}
 	n.compared.Store(&Comparison{})
 	n.behind.Store(new(string))
+	d.Incarnation = id.Incarnation
 	d.OnWrite = (&slowWrites{node: n}).note
 	for _, key := range cfg.signingKeys() {
 		n.ownKeys = append(n.ownKeys, signing.New(key))
@@ -196,13 +197,14 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 		return err
 	}
 	n.consensus.Store(c)
+	snapshots := &snapshotTaker{node: n, consensus: c, group: group}
 	group.Go(func() { n.state.feed.Run(n.life) })
 	group.Go(func() { n.proposer.run(n.life) })
 	group.Go(func() { c.reads.rounds.run(n.life) })
 	group.Go(func() { n.watchLeader(n.life, c) })
 	group.Go(func() { n.lead(n.life, c, leads) })
 	group.Go(func() {
-		if err := n.housekeeping(n.life, c, group); err != nil {
+		if err := n.housekeeping(n.life, c, snapshots); err != nil {
 			n.fail(err)
 		}
 	})
@@ -213,17 +215,16 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	select {
 	case <-ctx.Done():
 		n.transferBeforeStop(c)
+		err = snapshots.beforeStop()
 	case <-n.failed.Done():
 		err = context.Cause(n.failed)
 	}
 	return errors.Join(err, n.stopRaft(c))
 }
 
-// housekeeping runs periodic tasks until ctx is done. An error stops the node. Snapshots run in group,
-// because they may hang on the disk.
-func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitGroup) error {
+// housekeeping runs periodic tasks until ctx is done. An error stops the node.
+func (n *Node) housekeeping(ctx context.Context, c *consensus, snapshots *snapshotTaker) error {
 	var promotion promotion
-	snapshots := snapshotTaker{node: n, consensus: c, group: group}
 	checkedSettings := false
 	for ; ctx.Err() == nil; pause(ctx, 500*time.Millisecond) {
 		if err := n.checkMembership(ctx, c); err != nil {

@@ -90,6 +90,9 @@ func (n *Node) loadState() error {
 	if err != nil {
 		return err
 	}
+	if err := id.checkSnapshot(s); err != nil {
+		return fmt.Errorf("%w: %w", ErrDiskFailed, err)
+	}
 	if s.Damage != nil {
 		n.log.Warn("a snapshot is damaged; recovered from an earlier state and the log", "faults", s.Damage, "index", s.Snapshot)
 	}

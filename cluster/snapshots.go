@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,6 +55,7 @@ type snapshotState struct {
 	size     atomic.Int64 // bytes of the last snapshot, taken or received
 	replaced atomic.Int64 // how often a snapshot replaced the state
 	useless  atomic.Int64 // snapshots that were given up because another one replaced the state
+	lost     atomic.Bool  // the newest snapshot is no longer on the disk
 
 	hurry      context.Context // canceled at shutdown to disable throttling
 	stopPauses func()
@@ -88,7 +91,11 @@ var errReplaced = errors.New("the node received a snapshot while taking one")
 // If the newer one arrives just too late, this one stays until the next snapshot. That is harmless: a
 // node starts from an older snapshot only if the log covers the gap to the newest.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	size, err := s.view.WriteSnapshot(disk.Paced(s.state.hurry, sink))
+	var to io.Writer = sink
+	if !s.state.lost.Load() {
+		to = disk.Paced(s.state.hurry, sink)
+	}
+	size, err := s.view.WriteSnapshot(to)
 	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
@@ -145,7 +152,7 @@ func (t *snapshotTaker) look(ctx context.Context) {
 		}
 		return
 	}
-	if n.state.snapshots.logged.Load() <= max(n.cfg.SnapshotBytes, n.state.snapshots.size.Load()) || t.rests(now) {
+	if !t.isDue() || t.rests(now) {
 		return
 	}
 	t.busy.Store(true)
@@ -159,6 +166,25 @@ func (t *snapshotTaker) look(ctx context.Context) {
 			n.log.Error("snapshot_failed", "error", err)
 		}
 	})
+}
+
+// isDue reports whether the node needs a new snapshot.
+func (t *snapshotTaker) isDue() bool {
+	state := &t.node.state.snapshots
+	return state.lost.Load() || state.logged.Load() > max(t.node.cfg.SnapshotBytes, state.size.Load())
+}
+
+// beforeStop replaces a lost snapshot while the node still has the state in its memory.
+func (t *snapshotTaker) beforeStop() error {
+	if t.node.checkSnapshot() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(t.node.failed, snapshotLong)
+	defer cancel()
+	if err := t.take(ctx); err != nil {
+		return fmt.Errorf("%w: replacing a lost snapshot: %w", ErrDiskFailed, err)
+	}
+	return nil
 }
 
 // rests reports whether a snapshot failed recently. It uses the monotonic clock, which cannot jump.
@@ -186,16 +212,28 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 	}
 	began, useless := time.Now(), state.useless.Load()
 	done := make(chan error, 1)
-	go func() { done <- r.Snapshot().Error() }() // may hang with the disk
+	go func() { done <- t.write() }() // may hang with the disk
 	select {
 	case err = <-done:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	t.node.checkSnapshot()
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) || state.useless.Load() != useless { // raft does not return errReplaced
 		return nil
 	} else if err == nil {
 		t.node.log.Info("snapshot taken", "index", applied, "bytes", state.size.Load(), "duration", time.Since(began).Milliseconds())
+	}
+	return err
+}
+
+// write has raft write a snapshot. If raft has applied nothing yet, the state is still that of the snapshot from which the
+// node has started, so write can replace that one.
+func (t *snapshotTaker) write() error {
+	view := t.node.state.view() // before asking raft, which may apply an entry right after its answer
+	err := t.consensus.raft.Snapshot().Error()
+	if errors.Is(err, raft.ErrNothingNewToSnapshot) && t.node.state.snapshots.lost.Load() {
+		return t.node.disk.RewriteSnapshot(view)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/phrase"
 )
 
 // Role is a node's current raft role.
@@ -39,7 +40,7 @@ type Status struct {
 	StorageFull     bool   // the node rejects writes for lack of space
 	SnapshotsFailed uint64 // since startup
 	Fault           string // why the node should not lead; empty if it may
-	Problem         string // why the node is not ready despite a leader, and the fix; empty in the first release
+	Problem         string // why the node is not ready, apart from a missing leader, and the fix; empty in the first release
 	Diverged        bool   // the node's state differs from its peers', and it is stopping
 	Compared        Comparison
 	Warning         string // security warnings, one per line
@@ -88,12 +89,27 @@ func (n *Node) Status() Status {
 	s.Leader, s.Term, s.CommitIndex = n.Leader(), c.raft.CurrentTerm(), c.raft.CommitIndex()
 	if s.Problem = s.Fault; s.Problem == "" && s.Leader != "" { // without a leader, the others fail for this reason
 		s.Problem = n.firstProblem()
+	} else if s.Problem == "" {
+		s.Problem = n.addressProblem(c)
 	}
 	if last, err := c.reads.lastCommand(s.CommitIndex); err == nil && view.Index() >= last {
 		s.AppliedIndex = max(s.AppliedIndex, s.CommitIndex) // entries after the last command change no state
 	}
 	s.Role = n.role(c)
 	return s
+}
+
+// addressProblem explains why the other members may not reach this node, or returns "". A difference in the address is only
+// a problem while the node knows no leader, because both addresses may lead to the node.
+func (n *Node) addressProblem(c *consensus) string {
+	servers := c.servers()
+	own := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == c.self })
+	if own < 0 || len(servers) == 1 || string(servers[own].Address) == n.cfg.RaftAddress {
+		return ""
+	}
+	return fmt.Sprintf("its raft address has changed from %s, which the other nodes dial, to %s; "+
+		`if they have a leader, run "tesd node add %s"; otherwise see "Move all nodes" in docs/operations.md`,
+		servers[own].Address, n.cfg.RaftAddress, phrase.ShellQuote(n.cfg.NodeID+"="+n.cfg.RaftAddress))
 }
 
 // BackupSent notes in the node's status that a client has received a complete backup. A restart forgets that.

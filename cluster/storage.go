@@ -106,13 +106,16 @@ func (n *Node) snapshotReceived(err error) {
 	n.log.Error("snapshot_failed", "error", err)
 }
 
-// storageProblem returns why this node cannot write, or "". A failed snapshot stops mattering once the
+// storageProblem returns why this node cannot write or restart, or "". A failed snapshot stops mattering once the
 // log grows: a new leader may have had the entries that the old one had compacted.
 func (n *Node) storageProblem() string {
 	if u := n.unwritten.Load(); u != nil {
 		if last, err := n.disk.LastIndex(); err == nil && last == u.last {
 			return fmt.Sprintf("a snapshot that the leader sent could not be written: %v", u.err)
 		}
+	}
+	if n.state.snapshots.lost.Load() {
+		return lostSnapshotProblem
 	}
 	return n.spaceProblem()
 }

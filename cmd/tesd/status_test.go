@@ -69,6 +69,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			"n1: it answers here, but n2 does not reach it at n1:9001; check the network between the nodes\n\n", true},
 		{"all nodes are cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "candidate", "down"), view("n3", "c", "down", "down", "candidate")},
 			"No leader, although n1, n2 and n3 answer. ", false},
+		{"a node that is cut off knows why", []client.ClusterStatus{view("n1", "c", "candidate:it has moved", "down", "down"), view("n2", "c", "down", "leader", "follower")},
+			"n1: it has moved\n\n", true},
 		{"an empty node that only it knows of", []client.ClusterStatus{view("n1", "c", "leader", "follower"), view("n3", "", "down", "down", "nonvoter:run: x")}, "n3: run: x\n\n", true},
 		{"two clusters", []client.ClusterStatus{view("n1", "c", "leader"), view("n1", "d", "leader")}, "The endpoints belong to different clusters, ", true},
 		{"nodes of the first release", []client.ClusterStatus{{ClusterID: "c", Leader: "n1", Nodes: []client.NodeStatus{{ID: "n1", Voter: true, Reachable: true, Role: new("leader")}}}},

@@ -110,7 +110,7 @@ func checkDir(dir string) error {
 	}
 	snapshots, err := os.ReadDir(filepath.Join(dir, snapshotDir))
 	if err == nil && len(snapshots) > 0 {
-		return fmt.Errorf("%w: data directory %s has snapshots but no log (%s): move the directory away, and add or restore the node again", ErrFailed, dir, logFile)
+		return fmt.Errorf("%w: data directory %s has snapshots but no log (%s)", ErrFailed, dir, logFile)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@
 //   - A checksum mismatch stops the node or prevents its start; it never discards data to recover.
 //     It falls back to an older snapshot only if the log covers the gap to the newest.
 //   - A log that was removed or replaced counts as a failure. See [Disk.Lost].
+//   - A snapshot that was removed or replaced is written again. See [Disk.LostSnapshot].
 //   - When the disk is nearly full, package cluster rejects writes and transfers leadership.
 //   - If a local snapshot fails, the node keeps the log and retries.
 package disk
@@ -67,8 +68,12 @@ type Disk struct {
 	// OnWrite, if not nil, is called after each successful write. Set it before sharing the Disk.
 	OnWrite func(what fmt.Stringer, took time.Duration)
 
+	// Incarnation is a part of the stored identity that no other data directory has. Set it before sharing the Disk.
+	Incarnation string
+
 	storage *Storage
 	name    string
+	loaded  *raft.SnapshotMeta      // the snapshot that Recover has loaded; nil for none
 	healthy context.Context         // ends with the first failure, which is its cause
 	failed  context.CancelCauseFunc // ends it
 

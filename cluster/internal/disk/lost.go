@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
@@ -18,7 +19,27 @@ func (d *Disk) Lost() error {
 	if lost := d.storage.Lost(); lost != nil {
 		return lost
 	}
-	return d.checkContent()
+	if lost := d.checkContent(); lost != nil {
+		return lost
+	}
+	return d.checkIdentity()
+}
+
+// checkIdentity returns an error if the file was overwritten with that of another node, whose log can be just as long.
+func (d *Disk) checkIdentity() error {
+	d.checking.Lock()
+	defer d.checking.Unlock()
+	if d.overwritten != nil {
+		return d.overwritten
+	}
+	d.overwritten = guarded(func() error {
+		identity, err := d.storage.Stable.Get([]byte(IdentityKey))
+		if err == nil && !bytes.Contains(identity, []byte(d.Incarnation)) {
+			return errReplaced
+		}
+		return nil
+	})
+	return d.overwritten
 }
 
 // Abandon fails the disk because of an error from [Disk.Lost].

@@ -19,7 +19,8 @@ type State struct {
 	Last     uint64       // index of the last log entry; 0 for none
 	Damage   error        // why newer snapshots were not used; nil if there are none
 
-	lastTerm uint64 // of the last log entry
+	lastTerm uint64             // of the last log entry
+	meta     *raft.SnapshotMeta // of the snapshot; nil for none
 	damaged  []damaged
 }
 
@@ -37,7 +38,7 @@ func (d *Disk) Recover(member bool) (*State, error) {
 	case s.lastTerm > term:
 		return nil, fmt.Errorf("%w: %s: the log reaches term %d, but the stored term is %d", ErrFailed, d.name, s.lastTerm, term)
 	case s.Last == 0 && s.Snapshot == 0 && term > firstTerm && member:
-		return nil, fmt.Errorf("%w: %s: the log is empty, but the stored term is %d", ErrFailed, d.name, term)
+		return nil, fmt.Errorf("%w: %s: the log is empty and there is no snapshot, but the stored term is %d", ErrFailed, d.name, term)
 	}
 	// raft would begin with the newest snapshot that the store lists.
 	for _, f := range s.damaged {
@@ -48,6 +49,10 @@ func (d *Disk) Recover(member bool) (*State, error) {
 		if err := files.setAside(f.id); err != nil {
 			return nil, fmt.Errorf("%w: setting a damaged snapshot aside: %w", ErrFailed, err)
 		}
+	}
+	d.loaded = s.meta
+	if files, ok := d.storage.Snapshots.(*fileSnapshots); ok && s.meta != nil {
+		files.expect(s.meta)
 	}
 	return s, nil
 }
@@ -75,7 +80,8 @@ func (d *Disk) recover() (*State, error) {
 		return nil, fmt.Errorf("%w: a snapshot cannot be used, and the log, which has entries %d to %d, cannot replace it: %w",
 			ErrFailed, log.first, log.last, s.Damage)
 	case log.last > s.Snapshot && log.first > s.Snapshot+1:
-		return nil, fmt.Errorf("%w: %s: the log begins at entry %d, and the snapshot ends with entry %d", ErrFailed, d.name, log.first, s.Snapshot)
+		return nil, fmt.Errorf("%w: %s: a snapshot is missing: the log begins at entry %d, and the snapshots end with entry %d",
+			ErrFailed, d.name, log.first, s.Snapshot)
 	}
 	return s, nil
 }
@@ -95,6 +101,7 @@ func (s *State) load(store raft.SnapshotStore) (err error) {
 		machine, size, err := readSnapshot(store, meta.ID)
 		if err == nil {
 			s.Machine, s.Snapshot, s.Size = machine, meta.Index, size
+			s.meta = meta
 			break
 		} else if errors.Is(err, fsm.ErrNewerFormat) { // it is not damaged, so it stays
 			return fmt.Errorf("snapshot %s: %w", meta.ID, err)
@@ -203,18 +210,22 @@ func (d *Disk) Bootstrap(initial raft.Configuration) error {
 
 // BeginWith writes the initial snapshot of a restored node.
 func (d *Disk) BeginWith(view fsm.View, members raft.Configuration) error {
-	_, addresses := raft.NewInmemTransport("") // encodes addresses in an old form that nobody reads
-	index := view.Index()
-	sink, err := d.storage.Snapshots.Create(1, index, firstTerm, members, index, addresses)
-	if err == nil {
-		if _, err = view.WriteSnapshot(sink); err != nil {
-			err = errors.Join(err, sink.Cancel())
-		} else {
-			err = sink.Close()
-		}
-	}
-	if err != nil {
+	meta := &raft.SnapshotMeta{Version: 1, Index: view.Index(), Term: firstTerm, Configuration: members, ConfigurationIndex: view.Index()}
+	if err := d.writeSnapshot(meta, view); err != nil {
 		return fmt.Errorf("%w: writing the initial snapshot: %w", ErrFailed, err)
 	}
 	return d.SetUint64([]byte(termKey), firstTerm)
+}
+
+// writeSnapshot writes a snapshot without the help of raft.
+func (d *Disk) writeSnapshot(meta *raft.SnapshotMeta, view fsm.View) error {
+	_, addresses := raft.NewInmemTransport("") // encodes addresses in an old form that nobody reads
+	sink, err := d.storage.Snapshots.Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, addresses)
+	if err != nil {
+		return err
+	}
+	if _, err := view.WriteSnapshot(sink); err != nil {
+		return errors.Join(err, sink.Cancel())
+	}
+	return sink.Close()
 }

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -34,6 +36,9 @@ const (
 type fileSnapshots struct {
 	files *raft.FileSnapshotStore
 	dir   string
+
+	mu     sync.Mutex
+	newest *raft.SnapshotMeta // of those that this process has loaded or written; nil for none
 }
 
 // openSnapshots opens the snapshot store and removes partial snapshots. It syncs the directory, because
@@ -43,7 +48,7 @@ func openSnapshots(dir string, logger hclog.Logger) (*fileSnapshots, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &fileSnapshots{files, filepath.Join(dir, snapshotDir)}
+	s := &fileSnapshots{files: files, dir: filepath.Join(dir, snapshotDir)}
 	return s, errors.Join(s.removeUnfinished(""), syncDir(s.dir))
 }
 
@@ -59,6 +64,10 @@ func (s *fileSnapshots) removeUnfinished(prefix string) error {
 }
 
 func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	if err := s.ensureDir(); err != nil {
+		return nil, err
+	}
+	meta := &raft.SnapshotMeta{Version: version, Index: index, Term: term, Configuration: c, ConfigurationIndex: cIndex}
 	sink, err := s.files.Create(version, index, term, c, cIndex, t)
 	if err != nil { // another snapshot that is being written has another index
 		return nil, errors.Join(err, s.removeUnfinished(fmt.Sprintf("%d-%d-", term, index)))
@@ -69,25 +78,39 @@ func (s *fileSnapshots) Create(version raft.SnapshotVersion, index, term uint64,
 	}
 	err = errors.Join(err, syncDir(dir)) // raft syncs the files and the directory above, but not this one
 	if err == nil {
-		meta := raft.SnapshotMeta{Version: version, Index: index, Term: term, Configuration: c, ConfigurationIndex: cIndex}
-		_, err = sink.Write(binary.LittleEndian.AppendUint32([]byte(snapshotHead), metaChecksum(&meta)))
+		_, err = sink.Write(binary.LittleEndian.AppendUint32([]byte(snapshotHead), metaChecksum(meta)))
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("creating a snapshot: %w", err), sink.Cancel(), os.RemoveAll(dir))
 	}
-	return fileSink{sink, dir}, nil
+	meta.ID = sink.ID()
+	return fileSink{sink, s, meta, dir}, nil
+}
+
+// ensureDir creates the directory of the snapshots if somebody has removed it. It does not recreate the data directory.
+func (s *fileSnapshots) ensureDir() error {
+	err := os.Mkdir(s.dir, 0o700)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(s.dir))
 }
 
 // fileSink is a snapshot in progress. It is removed on failure.
 type fileSink struct {
 	raft.SnapshotSink
-	dir string
+	store *fileSnapshots
+	meta  *raft.SnapshotMeta
+	dir   string
 }
 
 func (f fileSink) Close() error {
 	if err := f.SnapshotSink.Close(); err != nil {
 		return errors.Join(err, os.RemoveAll(f.dir))
 	}
+	f.store.expect(f.meta)
 	return nil
 }
 
@@ -95,10 +118,12 @@ func (f fileSink) Cancel() error {
 	return errors.Join(f.SnapshotSink.Cancel(), os.RemoveAll(f.dir))
 }
 
-// List returns the snapshots with intact metadata, newest first.
+// List returns the snapshots that have intact metadata and their full size, newest first.
 func (s *fileSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.files.List()
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return s.checkMeta(m) != nil }), nil
@@ -123,7 +148,15 @@ func (s *fileSnapshots) checkMeta(m *raft.SnapshotMeta) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(readHead(m, f), f.Close())
+	defer f.Close()
+	if err := readHead(m, f); err != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil && info.Size() != m.Size {
+		return fmt.Errorf("state.bin has %d bytes instead of %d", info.Size(), m.Size)
+	}
+	return err
 }
 
 // readHead reads the head of a snapshot's file, and verifies the metadata with it.
@@ -133,7 +166,7 @@ func readHead(m *raft.SnapshotMeta, r io.Reader) error {
 		return fmt.Errorf("state.bin does not begin with %q: it is damaged, or was written by another build of tesd", strings.TrimSpace(snapshotHead))
 	}
 	if binary.LittleEndian.Uint32(head[len(snapshotHead):]) != metaChecksum(m) {
-		return fmt.Errorf("meta.json: %w", errChecksum)
+		return fmt.Errorf("meta.json and state.bin do not belong together: %w", errChecksum)
 	}
 	return nil
 }
@@ -178,7 +211,7 @@ func (s *fileSnapshots) damaged() (all []damaged, err error) {
 		case at >= 0:
 			fault = s.checkMeta(listed[at])
 		case len(listed) < retainedSnapshots || index > listed[len(listed)-1].Index: // raft does not list more, so older ones may be whole
-			fault = errors.New("meta.json cannot be read or belongs to another snapshot")
+			fault = errForeignMeta
 		}
 		if fault != nil {
 			all = append(all, damaged{e.Name(), index, fault})

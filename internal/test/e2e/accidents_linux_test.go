@@ -83,3 +83,28 @@ func TestHangups(t *testing.T) {
 		t.Errorf("the node ended with %v", err)
 	}
 }
+
+// TestUnreadableDataDirectory starts a node as a user who may not read its directory, or one of the files in it.
+func TestUnreadableDataDirectory(t *testing.T) {
+	t.Parallel()
+	c := e2e.NewOn(t, []*e2e.Host{nil}, binary)
+	n := c.Nodes[0]
+	c.Kill(n)
+	for _, name := range []string{".", "settings.json", "raft.db"} {
+		path := filepath.Join(n.DataDir, name)
+		if err := os.Chmod(path, 0); err != nil {
+			t.Fatal(err)
+		}
+		args := []string{binary, "serve", "--data-dir", n.DataDir}
+		if os.Geteuid() == 0 { // without these capabilities, the modes also hold for root
+			args = append([]string{"setpriv", "--bounding-set", "-dac_override,-dac_read_search"}, args...)
+		}
+		out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), "permission denied; the user who runs tesd must own the data directory") {
+			t.Errorf("with an unreadable %s, the node ends with %v:\n%s", name, err, out)
+		}
+		if err := os.Chmod(path, 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

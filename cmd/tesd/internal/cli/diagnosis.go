@@ -22,8 +22,9 @@ type diagnosis struct {
 	cutOff []string // members that answer here, but not to the node that knows most
 }
 
-// askAll is the timeout for each node. A node that is not hung responds within 500 ms.
-const askAll = 2 * time.Second
+// askAll is the timeout for each node. A node that is not hung responds within 500 ms. If it has known no leader since its
+// start, it first waits 2 s for one.
+const askAll = 4 * time.Second
 
 // hungAfter is when a node that has not even answered a readiness probe is given up, if another one has reported a leader.
 const hungAfter = 400 * time.Millisecond
@@ -82,7 +83,7 @@ func (r *remote) frozenRegistries(ctx context.Context) (ids []string) {
 	if err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askAll/2)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	resp, err := c.Registries(ctx)
 	if err != nil {
@@ -217,7 +218,8 @@ func (d *diagnosis) add(report *client.ClusterStatus) {
 		d.Nodes[at].Problem = report.Nodes[own].Problem
 	default:
 		d.cutOff = append(d.cutOff, report.Node)
-		d.Nodes[at].Problem = fmt.Sprintf("it answers here, but %s does not reach it at %s; check the network between the nodes", d.Node, d.Nodes[at].Address)
+		unreached := fmt.Sprintf("it answers here, but %s does not reach it at %s; check the network between the nodes", d.Node, d.Nodes[at].Address)
+		d.Nodes[at].Problem = cmp.Or(report.Nodes[own].Problem, unreached)
 	}
 }
 

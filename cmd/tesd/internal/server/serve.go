@@ -2,6 +2,7 @@
 //
 //	settings.go  the settings of a node, and where their values come from
 //	start.go     --init, and the settings that a data directory remembers
+//	datadir.go   advice for a data directory that is damaged
 //	serve.go     tesd serve
 //	dev.go       tesd dev
 //	member.go    a node with its HTTP server
@@ -100,7 +101,7 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHU
 		if show {
 			return nil
 		}
-		return serve(ctx, a, o, o.remembered(all))
+		return withAdvice(serve(ctx, a, o, o.remembered(all)))
 	})
 }
 
@@ -112,6 +113,9 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 		defer stopTuning()
 		go tuneCollector(tuning, a.Getenv, log)
 		defer watchLogLevel(log, o.logLevel)()
+		if err := o.checkLog(log); err != nil {
+			return err
+		}
 		warnings(log, o)
 		if o.registryFile != "" { // it is read only if the cluster has no registry yet, and may disappear later
 			o.cluster.Seed = func() (fsm.Migrate, error) { return a.ReadRegistry(o.registryFile, "registry file", "") }

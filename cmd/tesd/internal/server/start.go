@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -19,11 +20,28 @@ func (o *options) checkStart(all settings) error {
 		return errors.New("--init creates a single-node cluster and cannot be combined with --peers or --join")
 	case o.init:
 		o.cluster.Peers = []cluster.Peer{{ID: o.cluster.NodeID, Address: o.cluster.RaftAddress}}
-	case !peers && !o.cluster.Join && o.dataDir != "" && !cluster.IsDataDir(o.dataDir):
-		all.named("node-id").required = false // it would have come from the directory
-		return fmt.Errorf("%s is empty or not a data directory; check that its volume is mounted, or use --init or --peers to create a cluster, or --join to join one", o.dataDir)
+	case !peers && !o.cluster.Join && o.dataDir != "":
+		return o.checkRestart(all.named("node-id"))
 	}
 	return nil
+}
+
+// checkRestart validates a start that relies on the data directory alone. If the node has no id, the cause is in the directory.
+func (o *options) checkRestart(nodeID *setting) error {
+	nodeID.required = false
+	settingsFile := filepath.Join(o.dataDir, cli.SettingsFile)
+	_, err := os.Stat(settingsFile)
+	switch {
+	case hasLostLog(o.dataDir): // checkLog reports it
+		return nil
+	case !cluster.IsDataDir(o.dataDir):
+		return fmt.Errorf("%s is empty or not a data directory; check that its volume is mounted, or use --init or --peers to create a cluster, or --join to join one", o.dataDir)
+	case nodeID.text != "":
+		return nil
+	case errors.Is(err, fs.ErrPermission):
+		return withAdvice(fmt.Errorf("reading the data directory: %w", err))
+	}
+	return fmt.Errorf("--node-id is required, because it cannot be read from %s; start the node once with all its flags", settingsFile)
 }
 
 // remembered returns the settings that a later start reads from the data directory.
@@ -58,10 +76,13 @@ func (all settings) recall(a *cli.App) error {
 		return nil
 	}
 	values, err := readConfigFile(a, path, all)
+	if err != nil && !errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w; remove that file, and start the node once with all its flags", err)
+	}
 	for i, s := range all {
 		if s.remember && s.origin == "default" && values[s.name] != "" {
 			all[i].text, all[i].origin = values[s.name], "file "+path
 		}
 	}
-	return err
+	return withAdvice(err)
 }

@@ -1,0 +1,135 @@
+package cluster_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+// restoredDir returns a new data directory whose whole state is in a snapshot. api:a is at 1.0.1 there.
+func restoredDir(t *testing.T) string {
+	t.Helper()
+	n, err := alone(t, t.TempDir(), "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var backup bytes.Buffer
+	serve(t, n, func() {
+		waitFor(t, "the node is not ready", func() bool { return ready(n) })
+		if _, err := n.Propose(t.Context(), patch("api:a")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := n.View().WriteTo(&backup); err != nil {
+			t.Fatal(err)
+		}
+	})
+	dir := filepath.Join(t.TempDir(), "data")
+	if _, err := cluster.RestoreDir(dir, "n1", []cluster.Peer{{ID: "n1", Address: "127.0.0.1:1"}}, &backup, nil); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// TestLostSnapshotIsReplaced removes the snapshots of a running node, which must be able to start again.
+func TestLostSnapshotIsReplaced(t *testing.T) {
+	for name, test := range map[string]struct {
+		electionTimeout time.Duration
+		stopsAtOnce     bool
+	}{
+		"right before the node stops":      {30 * time.Millisecond, true},
+		"before the node applies an entry": {time.Minute, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := restoredDir(t)
+			snapshots := filepath.Join(dir, "snapshots")
+			n, err := alone(t, dir, "n1", func(cfg *cluster.Config) { cfg.Timing.Heartbeat = test.electionTimeout })
+			if err != nil {
+				t.Fatal(err)
+			}
+			serve(t, n, func() {
+				waitFor(t, "the node does not start", func() bool { return n.Status().Term > 0 && (ready(n) || !test.stopsAtOnce) })
+				if err := os.RemoveAll(snapshots); err != nil {
+					t.Fatal(err)
+				}
+				waitFor(t, "the node writes no snapshot", func() bool {
+					written, _ := filepath.Glob(filepath.Join(snapshots, "*[0-9]"))
+					return test.stopsAtOnce || len(written) > 0
+				})
+			})
+
+			if n, err = alone(t, dir, "n1"); err != nil {
+				t.Fatal(err)
+			}
+			serve(t, n, func() {
+				waitFor(t, "the node does not become ready again", func() bool { return ready(n) })
+				if got := versionIn(t, n.View(), "api:a"); got != "1.0.1" {
+					t.Errorf("api:a is at %s, want 1.0.1", got)
+				}
+			})
+		})
+	}
+}
+
+// TestLostSnapshotCannotBeReplaced puts a file where the snapshots belong. The node must not claim that all is well.
+func TestLostSnapshotCannotBeReplaced(t *testing.T) {
+	t.Parallel()
+	dir := restoredDir(t)
+	n, err := alone(t, dir, "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx) }()
+	waitFor(t, "the node is not ready", func() bool { return ready(n) })
+
+	blocker, snapshots := filepath.Join(dir, "file"), filepath.Join(dir, "snapshots")
+	if err := errors.Join(os.WriteFile(blocker, nil, 0o600), os.RemoveAll(snapshots), os.Rename(blocker, snapshots)); err != nil {
+		t.Fatal(err)
+	}
+	waitFor(t, "the node stays ready", func() bool { return strings.Contains(n.Status().Problem, "do not stop the node") })
+	if view, err := n.Read(ctx, cluster.ReadOptions{Registry: clustertest.Registry}); err != nil || versionIn(t, view, "api:a") != "1.0.1" {
+		t.Errorf("the node does not serve a backup: %v", err)
+	}
+	stop()
+	if err := <-ended; !errors.Is(err, cluster.ErrDiskFailed) {
+		t.Errorf("the node ended with %v", err)
+	}
+}
+
+// TestRestoredNodeNeedsItsSnapshot checks that a restored node never starts an empty cluster, or that of another backup.
+func TestRestoredNodeNeedsItsSnapshot(t *testing.T) {
+	for cause, isReplaced := range map[string]bool{"the restored state is missing": false, "its snapshot belongs to cluster": true} {
+		t.Run(cause, func(t *testing.T) {
+			t.Parallel()
+			dir := restoredDir(t)
+			snapshots := filepath.Join(dir, "snapshots")
+			err := os.RemoveAll(snapshots)
+			if err == nil && isReplaced {
+				err = os.Rename(filepath.Join(restoredDir(t), "snapshots"), snapshots)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			n, err := alone(t, dir, "n1")
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, stop := context.WithTimeout(t.Context(), 20*time.Second)
+			defer stop()
+			if err := n.Run(ctx); !errors.Is(err, cluster.ErrDiskFailed) || !strings.Contains(err.Error(), cause) {
+				t.Errorf("the node ended with %v", err)
+			}
+		})
+	}
+}

@@ -1,0 +1,55 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+)
+
+// hasLostLog reports whether a directory has files of a node, but no log.
+func hasLostLog(dir string) bool {
+	const logFile = "raft.db"
+	if info, err := os.Stat(filepath.Join(dir, logFile)); err == nil && info.Size() > 0 {
+		return false
+	}
+	return slices.ContainsFunc([]string{logFile, "snapshots", "damaged-snapshots", cli.SettingsFile, "admin-token"}, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err == nil
+	})
+}
+
+// checkLog keeps a node that has lost its log from starting a new cluster on its own. A node that has other peers asks
+// them first, and waits to be added if its cluster still exists.
+func (o *options) checkLog(log hclog.Logger) error {
+	if !hasLostLog(o.dataDir) {
+		return nil
+	}
+	lost := fmt.Sprintf("%s has files of a node, but its log raft.db is missing or empty", o.dataDir)
+	if o.cluster.Join || len(o.cluster.Peers) > 1 {
+		log.Warn(lost, "advice", lostDataAdvice)
+		return nil
+	}
+	return fmt.Errorf("%w: %s", cluster.ErrDiskFailed, lost)
+}
+
+const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out versions again. ` +
+	`In docs/operations.md, follow "Replace a lost disk" if other nodes have the data, and "Disaster recovery" if none has.`
+
+// withAdvice adds the way out to an error about the data directory.
+func withAdvice(err error) error {
+	_, isAboutFile := errors.AsType[*fs.PathError](err) // a port can be forbidden too
+	switch {
+	case isAboutFile && errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w; the user who runs tesd must own the data directory and all files in it", err)
+	case errors.Is(err, cluster.ErrDiskFailed):
+		return fmt.Errorf("%w\n%s", err, lostDataAdvice)
+	}
+	return err
+}
