@@ -17,10 +17,10 @@ import (
 // A historyTest gets a function that reads the files of one history.
 type historyTest func(t *testing.T, read func(name string) []byte)
 
-// forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6) and
-// 927ed27 (level 7).
+// forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6),
+// 927ed27 (level 7) and af54249 (level 8).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
-	for _, level := range []string{"level-5", "level-6", "level-7"} {
+	for _, level := range []string{"level-5", "level-6", "level-7", "level-8"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })
 	}
 }
@@ -31,6 +31,7 @@ func forEachReleasedHistory(t *testing.T, test historyTest) {
 //	log       the encoded entries, each prefixed with its length
 //	results   a line for each entry with commands, see resultLine
 //	snapshot  the final state, with open reservations, tokens, dependencies and rotated keys
+//	backup    the same state as a backup; from level 8 on
 func forEachHistory(t *testing.T, level string, test historyTest) {
 	archive, err := zip.OpenReader(path.Join("testdata", level, "histories.zip"))
 	if err != nil {
@@ -102,6 +103,22 @@ func TestReleasedSnapshots(t *testing.T) {
 		stored := read("snapshot")
 		if !bytes.Equal(snapshot(t, restore(t, stored).View()), stored) {
 			t.Error("the snapshot is written differently")
+		}
+	})
+}
+
+// TestReleasedBackups checks that a released backup is read completely, and that the same state still gives the same backup.
+func TestReleasedBackups(t *testing.T) {
+	forEachHistory(t, "level-8", func(t *testing.T, read func(string) []byte) {
+		stored := read("backup")
+		for _, source := range []string{"backup", "snapshot"} {
+			var backup bytes.Buffer
+			if _, err := restore(t, read(source)).View().WriteTo(&backup); err != nil {
+				t.Fatal(err)
+			}
+			if !bytes.Equal(backup.Bytes(), stored) {
+				t.Errorf("the state of the %s gives another backup", source)
+			}
 		}
 	})
 }

@@ -24,6 +24,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"af54249827533e9c92f7a929924124289c9b3cf4", 8},
 		{"927ed27ad45a6b018243f48c62448041c3a00ff0", 7},
 		{"7c0d1d66ab1544280766d4dcae2cc13c6e765210", 6},
 		{"8bf4fea35c9ad8d278a72556093c4a38c6699106", 5},
