@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
@@ -35,10 +36,12 @@ func (d *Disk) LostSnapshot() error {
 	if newest == nil {
 		return nil
 	}
-	if err := s.checkFiles(newest.ID); err != nil {
-		return fmt.Errorf("snapshot %s: %w", newest.ID, err)
+	err := s.checkFiles(newest.ID)
+	lacksDescriptors := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) // which says nothing about the files
+	if err == nil || lacksDescriptors {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("snapshot %s: %w", newest.ID, err)
 }
 
 // checkFiles checks that both files of a snapshot are complete and belong to it.
