@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -103,6 +104,41 @@ func TestLostSnapshotCannotBeReplaced(t *testing.T) {
 	}
 	stop()
 	if err := <-ended; !errors.Is(err, cluster.ErrDiskFailed) {
+		t.Errorf("the node ended with %v", err)
+	}
+}
+
+// TestLostSnapshotIsDisplaced replaces the snapshots with two of a later term. Raft keeps those instead of a new one, which
+// must count as a failure.
+func TestLostSnapshotIsDisplaced(t *testing.T) {
+	t.Parallel()
+	dir := restoredDir(t)
+	n, err := alone(t, dir, "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx) }()
+	waitFor(t, "the node is not ready", func() bool { return ready(n) })
+
+	own, err := filepath.Glob(filepath.Join(dir, "snapshots", "*"))
+	if err != nil || len(own) != 1 {
+		t.Fatal(own, err)
+	}
+	for _, id := range []string{"1000-1-1", "1000-1-2"} {
+		foreign := filepath.Join(dir, "snapshots", id)
+		meta := fmt.Appendf(nil, `{"Version": 1, "ID": %q, "Term": 1000, "Index": 1}`, id)
+		if err := errors.Join(os.Mkdir(foreign, 0o700), os.WriteFile(filepath.Join(foreign, "meta.json"), meta, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.RemoveAll(own[0]); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	if err := <-ended; !errors.Is(err, cluster.ErrDiskFailed) || !strings.Contains(err.Error(), "move away the snapshots") {
 		t.Errorf("the node ended with %v", err)
 	}
 }

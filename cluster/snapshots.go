@@ -218,13 +218,17 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	t.node.checkSnapshot()
-	if errors.Is(err, raft.ErrNothingNewToSnapshot) || state.useless.Load() != useless { // raft does not return errReplaced
+	inPlace := t.node.checkSnapshot()
+	switch {
+	case errors.Is(err, raft.ErrNothingNewToSnapshot), state.useless.Load() != useless: // raft does not return errReplaced
 		return nil
-	} else if err == nil {
-		t.node.log.Info("snapshot taken", "index", applied, "bytes", state.size.Load(), "duration", time.Since(began).Milliseconds())
+	case err != nil:
+		return err
+	case !inPlace: // raft retains the snapshots of the highest terms, whoever has written them
+		return errors.New("the new snapshot was removed at once; move away the snapshots that this node has not written")
 	}
-	return err
+	t.node.log.Info("snapshot taken", "index", applied, "bytes", state.size.Load(), "duration", time.Since(began).Milliseconds())
+	return nil
 }
 
 // write has raft write a snapshot. If raft has applied nothing yet, the state is still that of the snapshot from which the
