@@ -22,24 +22,7 @@ func (d *Disk) Lost() error {
 	if lost := d.checkContent(); lost != nil {
 		return lost
 	}
-	return d.checkIdentity()
-}
-
-// checkIdentity returns an error if the file was overwritten with that of another node, whose log can be just as long.
-func (d *Disk) checkIdentity() error {
-	d.checking.Lock()
-	defer d.checking.Unlock()
-	if d.overwritten != nil {
-		return d.overwritten
-	}
-	d.overwritten = guarded(func() error {
-		identity, err := d.storage.Stable.Get([]byte(IdentityKey))
-		if err == nil && !bytes.Contains(identity, []byte(d.Incarnation)) {
-			return errReplaced
-		}
-		return nil
-	})
-	return d.overwritten
+	return d.checkOverwritten(d.checkIdentity)
 }
 
 // Abandon fails the disk because of an error from [Disk.Lost].
@@ -53,12 +36,26 @@ func (d *Disk) checkContent() error {
 	if d.storage.Lost == nil {
 		return nil
 	}
+	return d.checkOverwritten(d.checkLastEntry)
+}
+
+// checkOverwritten runs a check of the file's content, or returns the error of an earlier one.
+func (d *Disk) checkOverwritten(check func() error) error {
 	d.checking.Lock()
 	defer d.checking.Unlock()
 	if d.overwritten == nil { // bbolt keeps its lock when it panics, so a second try would hang
-		d.overwritten = guarded(d.checkLastEntry)
+		d.overwritten = guarded(check)
 	}
 	return d.overwritten
+}
+
+// checkIdentity returns an error if the file was overwritten with that of another node, whose log can be just as long.
+func (d *Disk) checkIdentity() error {
+	identity, err := d.storage.Stable.Get([]byte(IdentityKey))
+	if err == nil && !bytes.Contains(identity, []byte(d.Incarnation)) {
+		return errReplaced
+	}
+	return nil
 }
 
 // checkLastEntry returns an error if the store lacks the last entry of the log.
