@@ -88,6 +88,24 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
+// TestAllLogsLost removes the log of every node. The nodes still have their peers, but must not start a new cluster.
+func TestAllLogsLost(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.Kill(c.Nodes...)
+	for _, n := range c.Nodes {
+		if err := os.Remove(filepath.Join(n.DataDir, "raft.db")); err != nil {
+			t.Fatal(err)
+		}
+		c.Start(n)
+	}
+	for _, n := range c.Nodes {
+		c.Wait(n.ID+" does not wait to be added", 30*time.Second, func() bool {
+			return strings.Contains(c.Log(n), "waiting to join an existing cluster")
+		})
+	}
+}
+
 // A damageTrial is a cluster in which one file of the victim is damaged again and again.
 type damageTrial struct {
 	*e2e.Cluster

@@ -25,14 +25,16 @@ func hasLostLog(dir string) bool {
 	})
 }
 
-// checkLog keeps a node that has lost its log from starting a new cluster on its own. A node that has other peers asks
-// them first, and waits to be added if its cluster still exists.
+// checkLog keeps a node that has lost its log from starting a new cluster. A node that has other peers waits to be added,
+// as with --join, because those peers may have lost their logs too.
 func (o *options) checkLog(log hclog.Logger) error {
 	if !hasLostLog(o.dataDir) {
 		return nil
 	}
 	lost := fmt.Sprintf("%s has files of a node, but its log raft.db is missing or empty", o.dataDir)
-	if o.cluster.Join || len(o.cluster.Peers) > 1 {
+	isOther := func(p cluster.Peer) bool { return p.ID != o.cluster.NodeID }
+	if o.cluster.Join || slices.ContainsFunc(o.cluster.Peers, isOther) {
+		o.cluster.Join = true
 		log.Warn(lost, "advice", lostDataAdvice)
 		return nil
 	}
