@@ -74,7 +74,7 @@ func (c *Checkout) readMarkers(pr *plan.Project) (map[*plan.Package]string, erro
 
 // withChangelogs returns the edits, followed by those that add the entries to the changelogs.
 func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*plan.Package][]changelog.Entry) ([]workspace.FileEdit, error) {
-	d := &drafts{checkout: p.checkout, names: p.project.Workspace.Documents, files: files, index: make(map[string]int)}
+	d := &drafts{checkout: p.checkout, workspace: p.project.Workspace, files: files, index: make(map[string]int)}
 	for i, f := range files {
 		d.index[f.Path] = i
 	}
@@ -110,14 +110,15 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 
 // drafts implements [changelog.Drafts] for the files of a checkout.
 type drafts struct {
-	checkout *Checkout
-	names    []string
-	files    []workspace.FileEdit
-	index    map[string]int // by path
-	err      error          // the first error in reading a file
+	checkout  *Checkout
+	workspace *workspace.Workspace
+	files     []workspace.FileEdit
+	index     map[string]int // by path
+	err       error          // the first error in reading a file
 }
 
 func (d *drafts) open(name string) *workspace.FileEdit {
+	name = d.workspace.Spelling(name)
 	if _, ok := d.index[name]; !ok {
 		old, err := d.checkout.readFile(name)
 		d.index[name], d.err = len(d.files), cmp.Or(d.err, err)
@@ -126,7 +127,7 @@ func (d *drafts) open(name string) *workspace.FileEdit {
 	return &d.files[d.index[name]]
 }
 
-func (d *drafts) Names() []string         { return d.names }
+func (d *drafts) Names() []string         { return d.workspace.Documents }
 func (d *drafts) Read(name string) string { return string(d.open(name).New) }
 func (d *drafts) Write(name, text string) { d.open(name).New = []byte(text) }
 func (d *drafts) Remove(name string)      { d.open(name).New = nil }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -14,8 +15,9 @@ import (
 type Dir struct {
 	Path string // absolute, without symbolic links
 
-	dirs  map[string]string // resolved directories
-	files map[string]*File  // by resolved path
+	dirs  map[string]string   // resolved directories
+	files map[string]*File    // by resolved path
+	names map[string][]string // the sorted entries of resolved directories
 }
 
 // Open returns the Dir with the given root.
@@ -27,7 +29,7 @@ func Open(root string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Dir{Path: root, dirs: map[string]string{".": "."}, files: make(map[string]*File)}, nil
+	return &Dir{Path: root, dirs: map[string]string{".": "."}, files: make(map[string]*File), names: make(map[string][]string)}, nil
 }
 
 // Read returns a file as it was when it was first read. All paths to one file give the same File. The error does not
@@ -53,8 +55,8 @@ func (d *Dir) Read(name string) (*File, error) {
 	return d.files[name], err
 }
 
-// Resolve returns a path without symbolic links, and what is there. If only the last element is missing, the path is
-// returned along with the error.
+// Resolve returns a path without symbolic links and in the case that its files have, and what is there. If only the last
+// element is missing, the path is returned along with the error.
 func (d *Dir) Resolve(name string) (string, fs.FileInfo, error) {
 	if !filepath.IsLocal(name) {
 		return "", nil, errors.New("leads out of the root")
@@ -74,8 +76,11 @@ func (d *Dir) Resolve(name string) (string, fs.FileInfo, error) {
 	if IsVCS(path.Base(name)) || err == nil && info.IsDir() && isGitDir(full) {
 		return "", nil, errors.New("belongs to the version control system")
 	}
-	if err != nil || info.Mode()&fs.ModeSymlink == 0 {
-		return name, info, withoutPath(err)
+	if err != nil {
+		return name, nil, withoutPath(err)
+	}
+	if info.Mode()&fs.ModeSymlink == 0 {
+		return path.Join(parent, spelling(d.namesIn(parent), path.Base(name))), info, nil
 	}
 	if full, err = filepath.EvalSymlinks(full); err == nil {
 		name, err = filepath.Rel(d.Path, full)
@@ -84,6 +89,30 @@ func (d *Dir) Resolve(name string) (string, fs.FileInfo, error) {
 		return "", nil, withoutPath(err)
 	}
 	return d.Resolve(name)
+}
+
+func (d *Dir) namesIn(dir string) []string {
+	if d.names[dir] == nil {
+		entries, _ := os.ReadDir(filepath.Join(d.Path, dir)) // without them, names keep their spelling
+		for _, entry := range entries {
+			d.names[dir] = append(d.names[dir], entry.Name())
+		}
+	}
+	return d.names[dir]
+}
+
+// spelling returns which of the sorted names of a directory an existing file has. macOS and Windows find README.md as
+// readme.md too, but git knows only the first, and two edits of one file must not look like edits of two.
+func spelling(names []string, base string) string {
+	if _, found := slices.BinarySearch(names, base); found {
+		return base
+	}
+	for _, name := range names {
+		if strings.EqualFold(name, base) {
+			return name
+		}
+	}
+	return base
 }
 
 // IsVCS reports whether a file name is that of a version control system's data, on any file system.

@@ -28,6 +28,14 @@ func Write(dir string, files []FileEdit) error {
 	return d.Write(files)
 }
 
+// Spelling returns a path in the case that its files have. That can differ only if the file system ignores case.
+func (w *Workspace) Spelling(name string) string {
+	if resolved, _, _ := w.dir.Resolve(name); strings.EqualFold(resolved, name) {
+		return resolved
+	}
+	return name
+}
+
 // EditOptions modify [Workspace.Edit].
 type EditOptions struct {
 	// Raise also moves a range that accepts the new version, if the version of its own package changes too: that
