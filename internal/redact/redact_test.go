@@ -38,6 +38,9 @@ func TestURLs(t *testing.T) {
 		"https://h.example/?token=SECRET\nnext line":              "https://h.example/?token=\nnext line",
 
 		"https://bot:SECRET@h.example，感谢@alice":                    "https://h.example，感谢@alice",
+		"https://ada.king:2024!SECRET@gitlab/shop.git":             "https://gitlab/shop.git",
+		"https://ada.king:1.SECRET@h.example，感谢@alice":             "https://h.example，感谢@alice",
+		"https://ada@example.com:7(SECRET@h.example,@alice":        "https://h.example,@alice",
 		"https://bot:SECRET@h.example,@alice":                      "https://h.example,@alice",
 		"https://h.example/?token=SECRET，感谢":                       "https://h.example/?token=，感谢",
 		"https://h.example/#安装，token=SECRET":                       "https://h.example/#安装，token=",
@@ -71,8 +74,11 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 		"[docs](https://h.example),[mail](mailto:ada@example.com)",
 		"https://h.example，邮箱:ada@example.com",
 		"http://localhost:3000，见/docs@alice",
+		"https://h.example，登录root@10.0.0.1:22",
+		"https://h.example，感谢@alice:1处修复",
+		"git+ssh://git@h.example:team/shop.git@v1",
 		"https://host,@alice",
-		"https://host,ada@example.com",
+		"https://h.example,ada@example.com",
 		"http://wiki:8080，感谢@alice",
 		"https://пример.рф,@alice",
 	} {
@@ -115,7 +121,7 @@ func TestURLsRemovesAnyPassword(t *testing.T) {
 	}
 	users := []string{"", "bot", "ada.king", "ada@example.com", "o'brien", "josé", "иван", "用户", `DOMAIN\bot`, "${USER}"}
 	for _, host := range []string{"h.example", "h.example/x", "db", "db/shop", "db:5432", "localhost", "[::1]"} {
-		userinfos := []string{"SECRET", "SEC.RE-T_=", "josé", "иван", "bot:42,SECRET", "bot:42)", "bot:SEC@R,ET"}
+		userinfos := []string{"SECRET", "SEC.RE-T_=", "SEC!RET", "josé", "иван", "bot:42,SECRET", "bot:42)", "bot:SEC@R,ET"}
 		for _, user := range users {
 			for _, password := range passwords {
 				userinfos = append(userinfos, user+":"+password)

@@ -27,49 +27,49 @@ func withoutUser(url string) string {
 	if at < 0 || endsInParameter(url[:at]) || strings.HasPrefix(url[at:], "@sha256:") { // the last is the digest of an image
 		return url
 	}
-	start := startOfHost(url[:at], url[at+1:])
-	rest := url[start:]
-	if start > at {
-		rest = withoutUser(rest)
+	start := 0 // of the host
+	for i, r := range url[:at+1] {
+		if r != '@' {
+			continue
+		}
+		if isProse(url[start:i], url[i+1:], strings.Contains(url[:i], ":")) {
+			break
+		}
+		start = i + 1
 	}
 	if url[:start] == "git@" { // the public login of forges, without which the URL would not work
-		return "git@" + rest
+		return url
 	}
-	return rest
+	return url[start:]
 }
 
-// startOfHost returns the offset of the host in a URL without a scheme, given the text before and after its last "@".
+// isProse reports whether an "@" between two texts belongs to prose after a link, and not to the link's credentials.
 //
-// By RFC 3986, the host follows the "@". But prose need not have a space after a link, and so the link may end before a
-// mention or an e-mail address, as in "example.com,@alice". If the text can be read both ways and may have a password,
-// it counts as prose only with further evidence.
-func startOfHost(before, after string) int {
-	afterUser := len(before) + len("@")
+// Prose need not have a space after a link, so the link may end before a mention or an e-mail address, as in
+// "example.com,@alice". If the text can be read both ways and may have a password, it needs further evidence to count as prose.
+func isProse(before, after string, mayHavePassword bool) bool {
+	host, next, ends := endOfLink(before)
+	if !ends {
+		return false
+	}
 	name, rest := cutName(after)
-	isMention := !isDomain(name)
+	last := rune(before[len(before)-1])
+	followsWord := last <= unicode.MaxASCII && isAlphanumeric(last)
+	isMention := !isDomain(name) && !followsWord
 	hasPort := len(rest) > 1 && rest[0] == ':' && unicode.IsDigit(rune(rest[1]))
 	hasPath := !isMention && strings.HasPrefix(rest, "/") // unlike the package @scope/name
-	if hasPort || hasPath {
-		return afterUser
+	leavesASCII := next > unicode.MaxASCII
+	switch {
+	case isDomain(host) && leavesASCII: // as in "example.com，root@db:22"
+		return true
+	case hasPort || hasPath:
+		return false
+	case isDomain(host): // as in "example.com:8080,@alice"
+		return !mayHavePassword || isMention || strings.ContainsFunc(before, notInUserinfo)
+	case mayHavePassword: // as in "wiki:8080，@alice"
+		return isMention && leavesASCII
 	}
-	mayHavePassword := strings.Contains(before, ":")
-	isInvalid := strings.ContainsFunc(before, notInUserinfo)
-
-	offset := 0
-	for part := range strings.SplitSeq(before, "@") {
-		host, next, ends := endOfLink(part)
-		switch {
-		case !ends:
-		case !mayHavePassword:
-			return offset
-		case isDomain(host) && (isMention || isInvalid): // as in "example.com:8080,@alice"
-			return offset
-		case isMention && next > unicode.MaxASCII: // as in "wiki:8080，@alice"
-			return offset
-		}
-		offset += len(part) + len("@")
-	}
-	return afterUser
+	return isMention || leavesASCII
 }
 
 // endOfLink reports whether a text starts with a host and an optional port that prose follows. next is the first
@@ -85,8 +85,8 @@ func endOfLink(text string) (host string, next rune, ends bool) {
 		}
 	}
 	next, _ = utf8.DecodeRuneInString(rest)
-	isProse := next > unicode.MaxASCII || strings.ContainsRune(",;.!*|([]<"+closers, next)
-	return host, next, host != "" && rest != "" && isProse
+	startsProse := next > unicode.MaxASCII || strings.ContainsRune(",;.!*|([]<"+closers, next)
+	return host, next, host != "" && rest != "" && startsProse
 }
 
 // cutName splits a text after the name of a host or a user. A change from ASCII to another script also ends the name,
