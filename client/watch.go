@@ -230,16 +230,14 @@ func (w *watcher) stream(ctx context.Context, opened func(node string, ping func
 		return w.refused(failed)
 	}
 	defer resp.Body.Close()
-	if gap := w.checkCluster(resp); gap != nil {
-		return gap
-	}
 	if revision, err := strconv.ParseUint(resp.Header.Get("Tes-Revision"), 10, 64); err == nil { // else an error follows
 		w.hello(resp.Header.Get("Tes-Cluster"), revision)
 	}
 	opened(resp.Header.Get("Tes-Node"), func() {})
 	lines := bufio.NewReader(timedReader{resp.Body, func() { silence.Reset(limit) }})
 	timedOut := errors.New("the event stream timed out; the node may hang, or a proxy may be buffering the stream")
-	// Nodes up to 0.4.0 do not start a stream with a heartbeat, and send one only every 30 s.
+	// Nodes up to 0.4.0 send a heartbeat only every 30 s, and none before the first id. The silence of such a node proves
+	// nothing, so the watch reconnects without reporting trouble. A watch with a filter has to wait for its bookmarks instead.
 	olderNode := true
 	for {
 		line, err := lines.ReadBytes('\n')
@@ -253,7 +251,7 @@ func (w *watcher) stream(ctx context.Context, opened func(node string, ping func
 			olderNode = false
 		case olderNode && bytes.HasPrefix(line, []byte("id: ")):
 			if w.filtered() {
-				limit = 75 * time.Second // without bookmarks, the history would eventually lose the watch's revision
+				limit = 75 * time.Second // two and a half heartbeats
 			} else {
 				timedOut = errIdle
 			}
@@ -323,12 +321,6 @@ func (w *watcher) dial(ctx context.Context) (_ *websocket.Conn, node string, _ e
 		}
 		return nil, "", w.lost("%w", err)
 	}
-	if gap := w.checkCluster(resp); gap != nil {
-		if ws != nil {
-			ws.Close()
-		}
-		return nil, "", gap
-	}
 	if err == nil {
 		return ws, resp.Header.Get("Tes-Node"), nil
 	}
@@ -350,17 +342,6 @@ func (c *Client) handshake(ctx context.Context, target string, header http.Heade
 		}
 	}()
 	return c.dialer().DialContext(ctx, target, header)
-}
-
-// checkCluster returns a gap if a response comes from another cluster than the watch belongs to. Nodes up to 0.4.0 would
-// report a consequence of the restore instead, such as a revision or a registry that they lack.
-func (w *watcher) checkCluster(resp *http.Response) error {
-	id := resp.Header.Get("Tes-Cluster")
-	if id == "" || w.cluster == "" || id == w.cluster || resp.StatusCode >= 500 {
-		return nil
-	}
-	message := fmt.Sprintf("this is cluster %s, not %s: it was restored from a backup, or is another one", id, w.cluster)
-	return &GapError{Code: CodeClusterChanged, Message: message, Revision: w.after}
 }
 
 // refused returns the error of an endpoint that did not let the watch start.

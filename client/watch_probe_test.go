@@ -166,31 +166,3 @@ func clientInMemory(t *testing.T, handler http.Handler) *client.Client {
 	t.Cleanup(transport.CloseIdleConnections)
 	return newClient(t, []string{"http://balancer:80"}, client.WithHTTPClient(&http.Client{Transport: transport}))
 }
-
-// TestWatchOfRestoredOlderNode watches a node that reports a consequence of its restore, as nodes up to 0.4.0 do.
-func TestWatchOfRestoredOlderNode(t *testing.T) {
-	for name, serve := range map[string]http.HandlerFunc{
-		"without the revision": func(w http.ResponseWriter, r *http.Request) {
-			if ws, err := new(websocket.Upgrader).Upgrade(w, r, w.Header()); err == nil {
-				ws.WriteMessage(websocket.TextMessage, []byte(`{"type":"error","error":{"code":"REVISION_AHEAD"}}`))
-				ws.Close()
-			}
-		},
-		"without the registry": func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, `{"error":{"code":"REGISTRY_NOT_FOUND"}}`, http.StatusNotFound)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := clientInMemory(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set("Tes-Request-Id", "r1")
-				w.Header().Set("Tes-Cluster", "new")
-				serve(w, r)
-			}))
-			for _, err := range c.Watch(t.Context(), client.WatchOptions{Since: 50, ClusterID: "old"}) {
-				if gap, ok := err.(*client.GapError); !ok || gap.Code != client.CodeClusterChanged || gap.Revision != 50 {
-					t.Errorf("the watch ended with %v", err)
-				}
-			}
-		})
-	}
-}
