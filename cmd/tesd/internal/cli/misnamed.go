@@ -8,7 +8,7 @@ import (
 // checkMisnamed returns an error if the command would use another registry than a tesd.yml names, and otherwise warns of
 // that file. file may be nil. chosen is the registry of the flag or the environment.
 func (r *remote) checkMisnamed(file *config.Misnamed, chosen string) error {
-	needsRegistry := chosen == "" && !r.ofCluster && !r.allRegistries
+	needsRegistry := chosen == "" && !r.ignoresRegistry && !r.allRegistries
 	if needsRegistry && file != nil && file.Registry != "" && file.Registry != client.DefaultRegistry {
 		return file
 	}

@@ -28,6 +28,11 @@ func (r *remote) readFlagDefaults(ctx context.Context) (*flagDefaults, error) {
 	if err != nil {
 		return nil, err
 	}
+	if file.Misnamed != nil { // the checkout refuses a tesd.yml in its root, and no warning should precede that error
+		if _, err := checkout.Open(ctx, checkout.Options{Dir: dir, Environ: r.Environ}); err != nil {
+			return nil, err
+		}
+	}
 	s := &flagDefaults{Publish: file.Publish, remote: r}
 	if len(s.Preid) == 0 || r.given("preid") {
 		return s, nil

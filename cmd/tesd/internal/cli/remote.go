@@ -25,7 +25,7 @@ type remote struct {
 	format              string
 	stale               bool   // reads may see old data
 	allRegistries       bool   // see addAllRegistries
-	ofCluster           bool   // the command concerns no registry
+	ignoresRegistry     bool   // the selected registry does not affect the result
 	key                 string // the idempotency key of a write
 	keyEnv, keyFile     string // where the signing key is, for commands that check signatures
 	publicKeys          []string
@@ -66,7 +66,7 @@ func (a *App) remoteWrite(c *cobra.Command) *remote {
 // remoteCluster adds the flags of a command that is about the cluster and not about a registry.
 func (a *App) remoteCluster(c *cobra.Command) *remote {
 	r := a.remote(c)
-	r.ofCluster = true
+	r.ignoresRegistry = true
 	c.Flags().Lookup("registry").Hidden = true
 	return r
 }

@@ -56,6 +56,7 @@ Receipts form a hash chain, so the key that signed the last one is enough.
 		} else if !history && r.stale {
 			return Usagef("--stale needs --history")
 		}
+		r.ignoresRegistry = !history // a file names its own registry
 		v, err := r.verifier()
 		if err != nil {
 			return err
