@@ -72,13 +72,17 @@ func matchesExample(example, text string) bool {
 	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(example), "…", ".*") + "$").MatchString(text)
 }
 
-// startWithApp starts a server with frequent heartbeats. It has the entity app, which was bumped in revision 2.
+// startWithApp starts a server that has the entity app, which was bumped in revision 2.
 func startWithApp(t *testing.T, keep uint64) *harness {
 	t.Helper()
-	h := startWith(t, newFakeNode(keep), func(cfg *httpapi.Config) { cfg.Heartbeat = 200 * time.Millisecond })
+	h := startEmpty(t, newFakeNode(keep))
 	h.addApp()
 	return h
 }
+
+// frequentHeartbeats is only for tests that wait for a heartbeat or a check. It also shortens the time for which a client
+// may be silent, which a test on a busy machine can exceed.
+func frequentHeartbeats(cfg *httpapi.Config) { cfg.Heartbeat = 500 * time.Millisecond }
 
 func (h *harness) addApp() {
 	h.t.Helper()
@@ -124,6 +128,7 @@ func everyMessage(t *testing.T) (all []message) {
 		until(s, step[1])
 	}
 	decodeAs[client.ReserveResponse](h.post("/version/reservations", `{"scope":"minor","entityId":"app"}`))
+	h = startWith(t, h.node, frequentHeartbeats)
 	for _, query := range []string{"?since=0&entity=app", "?since=0&entity=app&receipts=true"} {
 		s, _ = h.dial(query)
 		until(s, "ping")
@@ -204,8 +209,7 @@ func TestManualListsMessagesToNode(t *testing.T) {
 }
 
 func TestManualShowsRealMessages(t *testing.T) {
-	h := startEmpty(t, newFakeNode(0))
-	h.addApp()
+	h := startWithApp(t, 0)
 	var got strings.Builder
 	for _, query := range []string{"?since=1", "?since=1&cluster=another"} {
 		d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1"}}
@@ -227,7 +231,8 @@ func TestManualShowsRealMessages(t *testing.T) {
 }
 
 func TestManualShowsRealStream(t *testing.T) {
-	h := startWithApp(t, 0)
+	h := startWith(t, newFakeNode(0), frequentHeartbeats)
+	h.addApp()
 	resp, err := http.Get(h.url + "/version/events?since=1")
 	if err != nil {
 		t.Fatal(err)
@@ -335,7 +340,11 @@ func TestManualListsCloseCodes(t *testing.T) {
 			if !strings.Contains(documented[c.code], c.words) {
 				t.Errorf("the manual gives %s the reason %q", c.code, documented[c.code])
 			}
-			h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) { cfg.Heartbeat = 500 * time.Millisecond })
+			h := startWith(t, newFakeNode(0), func(cfg *httpapi.Config) {
+				if c.code == "1013" {
+					frequentHeartbeats(cfg)
+				}
+			})
 			h.migrate("/registries/shop", example())
 			d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1"}}
 			conn, _, err := d.Dial(strings.Replace(h.url, "http", "ws", 1)+"/registries/shop/version/ws", nil)
