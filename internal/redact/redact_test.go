@@ -39,6 +39,7 @@ func TestURLs(t *testing.T) {
 
 		"https://bot:SECRET@h.example，感谢@alice":                    "https://h.example，感谢@alice",
 		"https://ada.king:2024!SECRET@gitlab/shop.git":             "https://gitlab/shop.git",
+		"https://ada.king:5€SECRET@h.example/shop.git":             "https://h.example/shop.git",
 		"https://ada.king:1.SECRET@h.example，感谢@alice":             "https://h.example，感谢@alice",
 		"https://ada@example.com:7(SECRET@h.example,@alice":        "https://h.example,@alice",
 		"https://bot:SECRET@h.example,@alice":                      "https://h.example,@alice",

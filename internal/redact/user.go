@@ -60,16 +60,14 @@ func isProse(before, after string, mayHavePassword bool) bool {
 	hasPath := !isMention && strings.HasPrefix(rest, "/") // unlike the package @scope/name
 	leavesASCII := next > unicode.MaxASCII
 	switch {
-	case isDomain(host) && leavesASCII: // as in "example.com，root@db:22"
+	case leavesASCII && !mayHavePassword: // as in "example.com，root@db:22"
 		return true
 	case hasPort || hasPath:
 		return false
 	case isDomain(host): // as in "example.com:8080,@alice"
 		return !mayHavePassword || isMention || strings.ContainsFunc(before, notInUserinfo)
-	case mayHavePassword: // as in "wiki:8080，@alice"
-		return isMention && leavesASCII
 	}
-	return isMention || leavesASCII
+	return isMention && (leavesASCII || !mayHavePassword) // as in "wiki:8080，@alice" and "wiki,@alice"
 }
 
 // endOfLink reports whether a text starts with a host and an optional port that prose follows. next is the first
