@@ -34,7 +34,7 @@ func view(by, clusterID string, nodes ...string) client.ClusterStatus {
 // TestStatusSaysWhatIsWrong checks the first lines of "tesd status" for clusters in trouble, and the exit code
 // of --ready.
 func TestStatusSaysWhatIsWrong(t *testing.T) {
-	const startAgain = " does not answer. Start it before another node fails. If it exits again, its last log line says why.\n"
+	const startAgain = " does not answer. Start it before another node fails. If it exits again, the end of its log says why.\n"
 	for _, c := range []struct {
 		name    string
 		reports []client.ClusterStatus

@@ -138,7 +138,7 @@ func Salvage(dir string, logger hclog.Logger) (fsm.View, error) {
 	return view, errors.Join(err, storage.Close())
 }
 
-var errNoState = errors.New("the data directory holds no state: its node never joined a cluster")
+var errNoState = errors.New("the data directory holds no state: its node has lost its files, or never joined a cluster")
 
 // SalvageFrom is [Salvage] for storage that is open.
 func SalvageFrom(storage *Storage) (fsm.View, error) {

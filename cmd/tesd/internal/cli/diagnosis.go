@@ -136,7 +136,7 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 			d.say("%s: %s", n.ID, n.Problem)
 		case n.Reachable || !slices.ContainsFunc(best.Nodes, leads): // without a leader, the nodes to start are named already
 		case n.Voter:
-			d.say("%s does not answer. Start it before another node fails. If it exits again, its last log line says why.", n.ID)
+			d.say("%s does not answer. Start it before another node fails. If it exits again, the end of its log says why.", n.ID)
 		default:
 			d.say("%s does not answer, and has no vote yet. Start it, or run: tesd node remove %s", n.ID, n.ID)
 		}
