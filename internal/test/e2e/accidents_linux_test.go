@@ -108,3 +108,15 @@ func TestUnreadableDataDirectory(t *testing.T) {
 		}
 	}
 }
+
+// TestMountPointForSnapshots starts a new node whose data directory already has an empty folder for the snapshots.
+func TestMountPointForSnapshots(t *testing.T) {
+	t.Parallel()
+	c := e2e.NewOn(t, nil, binary)
+	n := c.Add("n1")
+	if err := os.MkdirAll(filepath.Join(n.DataDir, "snapshots"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	c.StartWith(n, "serve", "--init", "--data-dir", n.DataDir, "--http", n.HTTP, "--raft", n.Raft)
+	c.Ready()
+}

@@ -13,14 +13,19 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-// hasLostLog reports whether a directory has files of a node, but no log.
-func hasLostLog(dir string) bool {
+// hasLostLog reports whether the data directory has files of a node, but no log.
+func (o *options) hasLostLog() bool {
 	const logFile = "raft.db"
-	if info, err := os.Stat(filepath.Join(dir, logFile)); err == nil && info.Size() > 0 {
+	if info, err := os.Stat(filepath.Join(o.dataDir, logFile)); err == nil && info.Size() > 0 {
 		return false
 	}
-	return slices.ContainsFunc([]string{logFile, "snapshots", "damaged-snapshots", cli.SettingsFile, "admin-token"}, func(name string) bool {
-		_, err := os.Lstat(filepath.Join(dir, name))
+	names := []string{logFile, "damaged-snapshots", cli.SettingsFile, "admin-token"}
+	// A new node may find the folder of snapshots as an empty mount point. If it is not empty, opening the directory fails.
+	if mayBeNew := len(o.cluster.Peers) > 0 || o.cluster.Join; !mayBeNew {
+		names = append(names, "snapshots")
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(o.dataDir, name))
 		return err == nil
 	})
 }
@@ -28,7 +33,7 @@ func hasLostLog(dir string) bool {
 // checkLog keeps a node that has lost its log from starting a new cluster. A node that has other peers waits to be added,
 // as with --join, because those peers may have lost their logs too.
 func (o *options) checkLog(log hclog.Logger) error {
-	if !hasLostLog(o.dataDir) {
+	if !o.hasLostLog() {
 		return nil
 	}
 	lost := fmt.Sprintf("%s has files of a node, but its log raft.db is missing or empty", o.dataDir)

@@ -32,7 +32,7 @@ func (o *options) checkRestart(nodeID *setting) error {
 	settingsFile := filepath.Join(o.dataDir, cli.SettingsFile)
 	_, err := os.Stat(settingsFile)
 	switch {
-	case hasLostLog(o.dataDir): // checkLog reports it
+	case o.hasLostLog(): // checkLog reports it
 		return nil
 	case !cluster.IsDataDir(o.dataDir):
 		return fmt.Errorf("%s is empty or not a data directory; check that its volume is mounted, or use --init or --peers to create a cluster, or --join to join one", o.dataDir)
