@@ -134,24 +134,16 @@ func TestDevNamesOtherPorts(t *testing.T) {
 	}
 }
 
-// TestDevInContainer reaches dev at another address than 127.0.0.1, as a published port does.
-func TestDevInContainer(t *testing.T) {
+// TestDevStaysOnLoopback gives dev the variables of an exposed "tesd serve". Unlike that node, dev asks for no token.
+func TestDevStaysOnLoopback(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has the address 127.0.0.2")
 	}
-	for address, isExposed := range map[string]bool{"0.0.0.0:8001": true, "127.0.0.1:8001": false, "": false} {
-		t.Run(address, func(t *testing.T) {
-			t.Parallel()
-			dev := start(t, []string{"TESD_HTTP=" + address}, "dev", "--port-base", "0")
-			port := dev.out.await(t, `ready:\n  http://127\.0\.0\.1:(\d+) `)[1]
-			conn, err := net.Dial("tcp", "127.0.0.2:"+port)
-			if err == nil {
-				conn.Close()
-			}
-			warned := strings.Contains(dev.log.String(), "has full control")
-			if (err == nil) != isExposed || warned != isExposed {
-				t.Errorf("connecting gave the error %v, and dev said %q", err, dev.log)
-			}
-		})
+	t.Parallel()
+	dev := start(t, []string{"TESD_HTTP=0.0.0.0:8001", "TESD_INSECURE=true"}, "dev", "--port-base", "0")
+	port := dev.out.await(t, `ready:\n  http://127\.0\.0\.1:(\d+) `)[1]
+	if conn, err := net.Dial("tcp", "127.0.0.2:"+port); err == nil {
+		conn.Close()
+		t.Error("dev also listens on 127.0.0.2")
 	}
 }

@@ -30,9 +30,6 @@ type devFlags struct {
 	portBase uint16
 	dataDir  string
 	example  []byte // the initial registry
-
-	// isExposed makes the HTTP ports listen on all interfaces. A container's published ports do not reach its loopback.
-	isExposed bool
 }
 
 // Dev returns the command that runs three nodes in one process, seeded with the example registry.
@@ -42,9 +39,8 @@ func Dev(a *cli.App, example []byte) *cobra.Command {
 		Use:   "dev [flags]",
 		Short: "Run three nodes in one process, to try tesd",
 		Long: `Runs a cluster of three nodes until you press Ctrl-C. Its default registry has example
-entities, and the others have the releases of example repositories. Its data is temporary, unless
-you give --data-dir. Only this machine can reach it, unless TESD_HTTP has a wildcard address such
-as 0.0.0.0:8001, as in the container image. The ports always come from --port-base.
+entities, and the others have the releases of example repositories. Only this machine can reach
+it. Its data is temporary, unless you give --data-dir.
 
 The nodes share one process. To see what happens when one of them dies, run
 "go tool goreman start" in a clone of tesd, and follow docs/cluster-tour.md.
@@ -69,11 +65,6 @@ If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
 		if f.portBase == 0 && f.dataDir != "" {
 			return cli.Usagef("--port-base 0 cannot be combined with --data-dir: the addresses would change on every start")
 		}
-		if host, _, err := net.SplitHostPort(a.Getenv("TESD_HTTP")); err == nil && isEverywhere(host) {
-			f.isExposed = true
-			fmt.Fprintln(a.Stderr, "tesd: TESD_HTTP has a wildcard address, so anyone who can reach the HTTP ports has full control. "+
-				"Unset the variable, or publish a container's ports only on 127.0.0.1.")
-		}
 		nodes, err := f.nodes([]byte(a.Getenv(cli.DefaultKeyEnv)), []byte(a.Getenv(cli.DefaultKeyEnv+cli.NextKeyEnv)))
 		if err != nil {
 			return err
@@ -97,10 +88,6 @@ func (f devFlags) nodes(key, nextKey []byte) ([]options, error) {
 		}
 		o.api.OnlyLocal = true
 		o.http, o.cluster.RaftListen, o.cluster.RaftAddress = addresses[i], addresses[devNodes+i], addresses[devNodes+i]
-		if f.isExposed {
-			_, port, _ := net.SplitHostPort(o.http)
-			o.http = net.JoinHostPort("0.0.0.0", port)
-		}
 		o.cluster.NodeID, o.cluster.SigningKey, o.cluster.NextSigningKey = fmt.Sprintf("n%d", i+1), key, nextKey
 		peers = append(peers, cluster.Peer{ID: o.cluster.NodeID, Address: o.cluster.RaftAddress})
 	}
@@ -225,7 +212,7 @@ func allReady(ctx context.Context, members []*member) bool {
 func devText(members []*member, dataDir string) string {
 	var urls []string
 	for _, m := range members {
-		urls = append(urls, "http://"+withHost(m.listener.Addr().String(), "127.0.0.1:0"))
+		urls = append(urls, "http://"+m.listener.Addr().String())
 	}
 	export := ""
 	if all := strings.Join(urls, ","); all != cli.DefaultEndpoints {
