@@ -8,11 +8,12 @@ import "strings"
 // shLine returns the command line that gives a script to sh.
 func shLine(options []string, script string) string {
 	escape := strings.NewReplacer(`\\`, `\\\\`, `\"`, `\\\"`, `"`, `\"`)
-	// The first space keeps sh from reading "C:" as the start of a path. The second keeps a backslash from the quote.
-	return "sh " + strings.Join(options, " ") + ` -c " ` + escape.Replace(script) + ` "`
+	// The space keeps sh from reading "C:" as the start of a path. The line break keeps a final backslash from escaping
+	// the quote. A space there would become part of the last line, which may be the end of a here-document.
+	return "sh " + strings.Join(options, " ") + ` -c " ` + escape.Replace(script) + "\n\""
 }
 
-// batchLine returns the line with which cmd runs a batch file. As at its prompt, cmd expands %NAME% in the arguments.
+// batchLine returns the line with which cmd runs a batch file.
 func batchLine(path string, args []string) string {
 	words := []string{`"` + path + `"`}
 	for _, arg := range args {

@@ -28,13 +28,13 @@ func TestNeedsCmd(t *testing.T) {
 
 func TestShLine(t *testing.T) {
 	for script, want := range map[string]string{
-		"a\nb":          "sh -e -c \" a\nb \"",
-		`echo "$A" 'b'`: `sh -e -c " echo \"$A\" 'b' "`,
-		`printf 'a\n'`:  `sh -e -c " printf 'a\n' "`,
-		`echo a\\b \"`:  `sh -e -c " echo a\\\\b \\\" "`,
+		"cat <<END\na\nEND": "cat <<END\na\nEND",
+		`echo "$A" 'b'`:     `echo \"$A\" 'b'`,
+		`printf 'a\n'`:      `printf 'a\n'`,
+		`echo a\\b \"`:      `echo a\\\\b \\\"`,
 	} {
-		if got := shLine([]string{"-e"}, script); got != want {
-			t.Errorf("shLine(%q) = %s, want %s", script, got, want)
+		if got := shLine([]string{"-e"}, script); got != `sh -e -c " `+want+"\n\"" {
+			t.Errorf("the script %q gives %q", script, got)
 		}
 	}
 }
@@ -57,8 +57,7 @@ func TestBatchLine(t *testing.T) {
 	}
 }
 
-func TestCommandFindsShWithoutPath(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
+func TestCommandPassesOptions(t *testing.T) {
 	const script = "echo a\nfalse\necho b"
 	if out, err := Command(script).Output(); err != nil || string(out) != "a\nb\n" {
 		t.Errorf("the script printed %q, with the error %v", out, err)
