@@ -43,28 +43,19 @@ func needsCmd(system string, isShInPath bool, script string) bool {
 }
 
 // Sh returns the name or the path by which sh can be started. It returns "sh" if there is none.
+//
+// The installer of Git for Windows puts only git into PATH, so its sh is found through git. Unlike usr\bin\sh.exe,
+// bin\sh.exe also finds programs such as cp and sed.
 func Sh() string {
-	if isInPath("sh") {
+	if runtime.GOOS != "windows" || isInPath("sh") {
 		return "sh"
 	}
-	path := "/bin/sh"
-	if runtime.GOOS == "windows" {
-		path = shOfGit()
-	}
-	if !isInPath(path) {
+	programs, err := exec.Command("git", "--exec-path").Output() // such as C:/Program Files/Git/mingw64/libexec/git-core
+	path := filepath.Join(strings.TrimSpace(string(programs)), "..", "..", "..", "bin", "sh.exe")
+	if err != nil || !isInPath(path) {
 		return "sh"
 	}
 	return path
-}
-
-// shOfGit returns where Git for Windows has its sh, or "" if git is missing. The installer puts only git into PATH.
-// Unlike usr\bin\sh.exe, this sh also finds programs such as cp and sed.
-func shOfGit() string {
-	programs, err := exec.Command("git", "--exec-path").Output() // such as C:/Program Files/Git/mingw64/libexec/git-core
-	if err != nil {
-		return ""
-	}
-	return filepath.Join(strings.TrimSpace(string(programs)), "..", "..", "..", "bin", "sh.exe")
 }
 
 func isInPath(program string) bool {
@@ -72,8 +63,9 @@ func isInPath(program string) bool {
 	return err == nil
 }
 
-// AdaptBatchFile makes a process get its arguments unchanged if its program is a batch file, as npm is on Windows.
+// AdaptBatchFile quotes the arguments of a process for cmd if its program is a batch file, as npm is on Windows.
 // Without it, the process fails if both its path and an argument have spaces, and "&" in an argument starts a command.
+// cmd still expands %NAME%. If an argument cannot be passed, the field Err says so. A second call changes nothing.
 func AdaptBatchFile(cmd *exec.Cmd) {
 	if runtime.GOOS != "windows" || cmd.Err != nil {
 		return

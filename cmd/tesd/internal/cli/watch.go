@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
+	"runtime"
 	"slices"
 	"time"
 
@@ -75,10 +77,8 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.given("signing-key-env")):
 			return Usagef("a key is given without --verify")
 		}
-		if o.exec != "" {
-			if err := shell.Command(o.exec).Err; err != nil {
-				return Usagef("--exec: %v", err)
-			}
+		if err := watchCommand(o.exec).Err; err != nil && o.exec != "" {
+			return Usagef("--exec: %v", err)
 		}
 		if o.verify {
 			v, err := r.verifier()
@@ -165,10 +165,18 @@ func (r *remote) showEvent(e client.Event, o watchOptions) error {
 	return r.write([]byte(printable(line) + "\n"))
 }
 
+// watchCommand returns the process for the script of --exec. Outside Windows, its shell does not depend on PATH.
+func watchCommand(script string) *exec.Cmd {
+	if runtime.GOOS == "windows" {
+		return shell.Command(script)
+	}
+	return exec.Command("/bin/sh", "-c", script)
+}
+
 // execute runs a shell command for a transaction. An interrupted watch waits for it, so that no transaction is left half
 // handled.
 func (a *App) execute(command string, revision uint64, event []byte) error {
-	cmd := shell.Command(command)
+	cmd := watchCommand(command)
 	cmd.Env = append(a.Environ, "TESD_REVISION="+number(revision))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(event), a.Stdout, a.Stderr
 	a.Graceful()
