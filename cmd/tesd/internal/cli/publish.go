@@ -20,6 +20,7 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // Publish returns the command that releases a checkout.
@@ -203,6 +204,7 @@ func (p *publishJob) commandIn(root, dir string) *exec.Cmd {
 			break
 		}
 	}
+	shell.AdaptBatchFile(cmd) // so that Check sees its refusal
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/shell"
 )
 
 // Release returns the command that reserves versions, runs a command to publish them, and commits them.
@@ -79,10 +80,11 @@ pipeline id plus ENTITY.`,
 			return err
 		}
 		if len(command) > 0 {
-			if _, err := exec.LookPath(command[0]); err != nil {
-				return Usagef("%v; nothing was reserved", err)
-			}
 			r.command = exec.Command(command[0], command[1:]...)
+			shell.AdaptBatchFile(r.command)
+			if _, err := exec.LookPath(command[0]); err != nil || r.command.Err != nil {
+				return Usagef("%v; nothing was reserved", cmp.Or(err, r.command.Err))
+			}
 		}
 		if r.req.DryRun {
 			return r.reserve(ctx, r.req)
