@@ -11,6 +11,7 @@ x-tesd: &tesd
 
 x-settings: &settings
   TESD_PEERS: n1=n1:9001,n2=n2:9001,n3=n3:9001
+  TESD_JOIN: ${TESD_JOIN:-false}
   VERSION_SIGNING_KEY: ${VERSION_SIGNING_KEY:?put the signing key into the file .env}
 
 services:
