@@ -4,7 +4,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
@@ -39,19 +38,29 @@ func TestMoveAndRelease(t *testing.T) {
 	p.sh(`cd copy; for name in '' harbor harbor/ui/x harbor/ui.git 'har bor/ui' https://github.com/harbor/ui; do
 			if scripts/move "$name"; then exit 1; fi
 		done
+		for image in tesd Harbor/ui harbor/ui:1 https://registry.example/ui; do
+			if IMAGE=$image scripts/move harbor/ui; then exit 1; fi
+		done
 		git diff --exit-code`)
 
-	// The first owner sorts before the other imports, and the second after them. The brackets in the patterns keep a move from
-	// editing this file.
-	for _, home := range []string{"Abyss-Inc/Tesd.Next", "zebra-fish/versions"} {
-		p.sh(`cd copy; old=$(sed -n 's|^module github.com/||p' go.mod); scripts/move ` + home + `
-			if git grep -inE "(github\.com|registry\.example)/$old\b|$old@v|YOUR_ORG/tesd@[v]|localhost/[t]esd|TESD_DOWNLOADS:[?]|before the [m]ove:|<!-- [e]nd -->" \
+	// The first owner sorts before the other imports, and the second after them. The third move changes only the image, whose
+	// old name is that of the repository. The brackets in the patterns keep a move from editing this file.
+	for _, c := range []struct{ home, variable, image string }{
+		{"Abyss-Inc/Tesd.Next", "", "abyss-inc/tesd.next"},
+		{"zebra-fish/versions", "", "zebra-fish/versions"},
+		{"zebra-fish/versions", "registry.example:5000/reef/server", "registry.example:5000/reef/server"},
+		{"zebra-fish/numbers", "zebrafish/versions", "zebrafish/versions"},
+	} {
+		p.sh(`cd copy; old=$(sed -n 's|^module github.com/||p' go.mod); old_image=$(sed -n 's/^  image: \(.*\):.*/\1/p' packaging/compose.yaml)
+			IMAGE=` + c.variable + ` scripts/move ` + c.home + `
+			if test "$old" != ` + c.home + ` && git grep -inE "github\.com/$old\b|$old@v" ':!scripts/move'; then exit 1; fi
+			if git grep -nE "(^|[^/])$old_image([^@]|$)|YOUR_ORG/tesd@[v]|TESD_DOWNLOADS:[?]|before the [m]ove:|<!-- [e]nd -->" \
 				':!scripts/move'; then exit 1; fi
 			test -z "$(find . -name '*.go' -size +0 -exec "$(go env GOROOT)/bin/gofmt" -l {} +)"
 			git commit -qam 'all: move'`)
 		for _, text := range []string{
-			"module github.com/" + home, "uses: " + home + "@v", "IMAGE: registry.example/" + strings.ToLower(home),
-			"${TESD_DOWNLOADS:-https://github.com/" + home + "/releases/download}", "go install github.com/" + home + "/cmd/tesd@latest",
+			"module github.com/" + c.home, "uses: " + c.home + "@v", "IMAGE: " + c.image, "image: " + c.image + ":", "docker pull " + c.image,
+			"${TESD_DOWNLOADS:-https://github.com/" + c.home + "/releases/download}", "go install github.com/" + c.home + "/cmd/tesd@latest",
 			"--config /etc/tesd/tesd.json",
 		} {
 			p.sh("git -C copy grep -qF -e '" + text + "'")
@@ -64,5 +73,5 @@ func TestMoveAndRelease(t *testing.T) {
 		new=$(git -C ../origin tag --points-at main | sed s/^v//); test "$new" != "$VERSION"
 		test "$(sed -n 's/^## \[\([^]]*\)\].*/\1/p' CHANGELOG.md | head -n 2 | xargs)" = "$new $VERSION"
 		git grep -qF "releaseVersion = \"$new\""
-		! git grep -nE "(versions@v|versions:|TESD_RELEASE:-)$VERSION"`)
+		! git grep -nE "(numbers@v|versions:|TESD_RELEASE:-)$VERSION"`)
 }
