@@ -69,9 +69,18 @@ func TestMoveAndRelease(t *testing.T) {
 	p.sh(`cd copy; ! git grep -niE 'not (yet )?(public|published)( as a module)? yet|no public (downloads|home)' '*.md' ':!CHANGELOG.md'`)
 	checkLinks(t, filepath.Join(p.dir, "copy"))
 
-	p.sh(`cd copy; git push -qu --tags origin main; tesd publish
-		new=$(git -C ../origin tag --points-at main | sed s/^v//); test "$new" != "$VERSION"
-		test "$(sed -n 's/^## \[\([^]]*\)\].*/\1/p' CHANGELOG.md | head -n 2 | xargs)" = "$new $VERSION"
-		git grep -qF "releaseVersion = \"$new\""
-		! git grep -nE "(numbers@v|versions:|TESD_RELEASE:-)$VERSION"`)
+	p.sh(`cd copy; git push -qu --tags origin main`)
+	// A release has one heading in the changelog, even if its edits were committed in advance.
+	const prepare = `tesd plan --write; git commit -qam 'all: prepare the release'; git push -q`
+	const addNotes = `perl -0777 -pi -e 's/^(?=## \[)/## [Unreleased]\n\nMore notes.\n\n/m' CHANGELOG.md; git commit -qam 'docs: add notes'; git push -q`
+	for _, before := range []string{"", prepare, prepare + "\n" + addNotes} {
+		p.sh(`cd copy; old=$(sed -n 's/^const releaseVersion = "\(.*\)"/\1/p' cmd/tesd/internal/cli/version.go)
+			git commit -q --allow-empty -m 'cli: change something'; git push -q
+			` + before + `
+			tesd publish
+			new=$(git -C ../origin tag --points-at main | sed s/^v//); test "$new" != "$old"
+			test "$(sed -n 's/^## \[\([^]]*\)\].*/\1/p' CHANGELOG.md | head -n 2 | xargs)" = "$new $old"
+			git grep -qF "releaseVersion = \"$new\""
+			! git grep -nE "(numbers@v|versions:|TESD_RELEASE:-)$old"`)
+	}
 }
