@@ -11,8 +11,9 @@ import (
 // surviving members keep dialing them, and every raft connection names the server that it expects.
 // So a node that is dialed under an earlier incarnation knows that another cluster exists.
 
-// A surviving member dials within two election timeouts, for a heartbeat or to ask for a vote.
-const dialedWithinTimeouts = 2
+// A surviving member dials within three election timeouts, for a heartbeat or to ask for a vote. A follower checks its
+// leader at random intervals of up to two timeouts, and a check passes if the leader was heard within the last one.
+const dialedWithinTimeouts = 3
 
 // dialed records that another node opened a raft connection to this one, expecting the given server.
 func (b *bootstrapper) dialed(expected raft.ServerID) {
@@ -38,7 +39,7 @@ func (b *bootstrapper) splitBrain() string {
 	case !b.identity.Restored:
 		return "another cluster has a member with this node's id and address, and both could allocate the same versions; " +
 			"if this node lost its disk, start it with an empty data directory and --join; otherwise stop the other cluster and restart this node"
-	case time.Since(b.claimed) < 3*b.listenFor:
+	case time.Since(b.claimed) < 2*b.listenFor:
 		return "nodes of the cluster from before the restore are still running; stop them"
 	}
 	return ""
