@@ -15,7 +15,7 @@ import (
 )
 
 // TestSnapshotComesTwice: a snapshot is delayed, so the leader sends it again. When the delayed one
-// arrives, it takes the state of the follower back. Reads must not go back with it.
+// arrives, it takes the machine of the follower back. Reads must not go back with it.
 func TestSnapshotComesTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g gate

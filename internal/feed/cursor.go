@@ -101,7 +101,7 @@ func portion(items []*Item) []*Item {
 // history returns transactions from the state.
 func (c *Cursor) history(limit int) ([]*Item, error) {
 	r, ok := c.feed.view.Load().Registry(c.registry)
-	if !ok || r.Revision() <= c.after { // a snapshot can take this node back, even to before the registry
+	if !ok || r.Revision() <= c.after { // a watcher can come from a node that is further ahead
 		return nil, nil
 	}
 	if c.after+1 < r.OldestRevision() {
