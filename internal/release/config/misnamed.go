@@ -8,7 +8,7 @@ import (
 	"reflect"
 
 	"github.com/tesd/tesd/internal/phrase"
-	"github.com/tesd/tesd/internal/release/checkout/manifest"
+	"github.com/tesd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/internal/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
