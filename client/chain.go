@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // signed is the payload of a receipt.

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/text/redact"
 	"github.com/tesd/tesd/internal/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/text/redact"
 )
 
 // MaxNotes is the size of the longest notes that the cluster stores for a version, in bytes.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tesd/tesd/internal/jobtoken"
+	"github.com/tesd/tesd/internal/auth/jobtoken"
 	"github.com/tesd/tesd/internal/transport"
 )
 

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/auth/certs"
 )
 
 // TestCertificates calls servers with and without TLS, with what people mix up.

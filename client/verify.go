@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // ErrVerification matches every [*VerificationError] in [errors.Is].

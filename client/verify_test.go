@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 var key = []byte("0123456789abcdef0123456789abcdef")

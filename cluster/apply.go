@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
+	"github.com/tesd/tesd/internal/node/feed"
 )
 
 // stateMachine implements [raft.FSM]. It applies the log and publishes a view after each batch. Only

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/cluster/internal/peer"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Bootstrapping forms one cluster from empty nodes with the same peer list; see decision 0006. A node

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // This file tracks the current leader and prepares a newly elected one to serve.

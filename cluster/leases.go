@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/lease"
+	"github.com/tesd/tesd/internal/node/lease"
 )
 
 // The leader expires the leases of releases. It counts only time in which a run could have renewed, and it uses the

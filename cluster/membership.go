@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // The leader changes the membership, one node at a time:

@@ -13,7 +13,7 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // Node is a member of a cluster. Its methods are safe for concurrent use. While it is not running, they

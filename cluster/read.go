@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
+	"github.com/tesd/tesd/internal/node/feed"
 )
 
 // This file implements the read path. Node.Read obtains a read index from the leader if necessary, and

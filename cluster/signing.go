@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // A node is configured with the current signing key, the next one, or both. The replicated state holds

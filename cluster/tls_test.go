@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/glob"
+	"github.com/tesd/tesd/internal/text/glob"
 )
 
 // authorize refuses a command that its caller may not run. What a cascade moves does not matter.

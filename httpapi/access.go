@@ -11,7 +11,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/oidc"
+	"github.com/tesd/tesd/internal/auth/oidc"
 )
 
 // A request passes two checks. This node authenticates the caller and authorizes the route. The state machine then

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // BenchmarkAcross queries 200 registries with 200,000 releases over loopback HTTP. Each release was reserved, committed

@@ -9,7 +9,7 @@ import (
 	"deps.dev/util/pypi"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/ranges"
+	"github.com/tesd/tesd/internal/version/ranges"
 	"github.com/tesd/tesd/internal/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // TestEncodingsExpire checks that a registry is encoded once for each revision, and removed when nobody

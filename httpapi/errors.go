@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/oidc"
-	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/auth/oidc"
+	"github.com/tesd/tesd/internal/text/redact"
 	"github.com/tesd/tesd/internal/wire"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/signing"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/auth/signing"
+	"github.com/tesd/tesd/internal/node/solo"
 	"github.com/tesd/tesd/internal/test/apicheck"
 )
 

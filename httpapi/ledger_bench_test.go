@@ -14,7 +14,7 @@ import (
 
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // BenchmarkPast queries a registry with 10,000 entities and a million transactions over loopback HTTP. It reports each

@@ -22,7 +22,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/oidc"
+	"github.com/tesd/tesd/internal/auth/oidc"
 )
 
 // issuer is an OIDC issuer on loopback.

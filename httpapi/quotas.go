@@ -8,7 +8,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
+	"github.com/tesd/tesd/internal/node/feed"
 	"golang.org/x/time/rate"
 )
 

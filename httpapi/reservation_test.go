@@ -7,7 +7,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // TestWatchReservations checks that a watcher with a filter sees the reservation of an entity and its end, and that a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/oidc"
+	"github.com/tesd/tesd/internal/auth/oidc"
 )
 
 // tokens returns all tokens.

@@ -10,8 +10,8 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
-	"github.com/tesd/tesd/internal/glob"
+	"github.com/tesd/tesd/internal/node/feed"
+	"github.com/tesd/tesd/internal/text/glob"
 )
 
 // watch says which transactions of a registry a client wants to see.

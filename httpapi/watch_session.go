@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
+	"github.com/tesd/tesd/internal/node/feed"
 )
 
 // A client watches a registry over a WebSocket (watch_websocket.go) or as an event stream

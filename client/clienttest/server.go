@@ -50,7 +50,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // clusterID is the same for all servers, so that each run has the same transaction ids.

@@ -16,7 +16,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // JSON libraries stop at the first error, or cannot tell whether a field was absent. This decoder reports every error

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/auth/certs"
 )
 
 // This file implements both sides of the connection handshake.

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // inferChangelogs proposes the changelog of each package. A package without its own uses the one in the root, if that is

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 

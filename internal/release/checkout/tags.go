@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/redact"
 )
 
 // A TaggedVersion is a released version with its tag.

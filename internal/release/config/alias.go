@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

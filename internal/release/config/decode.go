@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A Habit is a valid value that was probably meant in the sense of another tool, such as "v${version}". tesd takes it

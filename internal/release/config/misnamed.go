@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"reflect"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/manifest"
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // A TagFormat is the form of release tags: text with placeholders for a package, followed by the version. The version is

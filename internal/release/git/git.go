@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // ErrNoRepository means that a directory is not in a git work tree.

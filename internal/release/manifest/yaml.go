@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

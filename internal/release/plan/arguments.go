@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 

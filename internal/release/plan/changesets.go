@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A changeset is an [intent.Changeset] whose names are resolved.

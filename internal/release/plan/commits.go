@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/internal/extglob"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A Group is a set of packages that count from the highest version among them. Most packages are alone in their group.

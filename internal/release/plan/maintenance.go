@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 

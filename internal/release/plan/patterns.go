@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/internal/extglob"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // This file reports the settings that are valid, but have no effect in this checkout.

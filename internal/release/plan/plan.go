@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A Plan says what a checkout releases. It does not change after it is made.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // build builds and packs the release commit before the remote or an index sees it, so that a mistake costs no version.

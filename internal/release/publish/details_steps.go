@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 func (l *clusterLedger) storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion) {

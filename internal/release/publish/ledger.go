@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A ledger decides who gets a version, and remembers what git cannot. It is a [clusterLedger], an [olderLedger] or an

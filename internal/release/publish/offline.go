@@ -3,9 +3,9 @@ package publish
 import (
 	"context"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // An offlineLedger knows nothing, so a plan depends on git alone. It reserves in a temporary registry, because the

@@ -7,9 +7,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/tesd/tesd/internal/phrase"
-	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/redact"
 )
 
 const (

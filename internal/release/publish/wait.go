@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // The pause between two looks at a release that a run waits for doubles from minPoll up to maxPoll.

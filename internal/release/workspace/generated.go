@@ -4,7 +4,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 var lockFile = lazyregexp.New(`\b(lock(b|file|\.json|\.ya?ml|\.txt)?|shrinkwrap\.json|go(\.work)?\.sum)$`)

@@ -1,8 +1,8 @@
 package workspace
 
 import (
-	"github.com/tesd/tesd/internal/ranges"
 	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/version/ranges"
 )
 
 // A syntax is the language of the version ranges in a manifest.

@@ -17,7 +17,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
 	"github.com/tesd/tesd/internal/test/chaos"
 	"github.com/tesd/tesd/internal/test/clustertest"
 	"golang.org/x/sync/singleflight"

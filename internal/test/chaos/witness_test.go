@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 	"github.com/tesd/tesd/internal/test/chaos"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/test/testenv"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 var (

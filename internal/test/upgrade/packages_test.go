@@ -25,6 +25,8 @@ func testExportedNamesStay(t *testing.T, b *builds) {
 	harmless := regexp.MustCompile(`^(` + strings.Join([]string{
 		`httpapi\.Node\.\w+: added`, // only tesd implements it
 		`fsm\.MaxLevel: value changed .*`,
+		// These methods return types of internal packages, which have moved. Other programs cannot name those types.
+		`(cluster|httpapi)\.\S*Node\)?\.(Feed|SigningKeys?): changed from .*/internal/.*`,
 		// apidiff does not follow aliases into another package; see TestAliasedTypes.
 		`fsm\.\S+: changed from Scope to \S+/internal/version\.Scope`,
 		`fsm\.(Version|ParseVersion|ParseScope): changed from .*`,

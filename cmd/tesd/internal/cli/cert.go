@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/internal/certs"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/auth/certs"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // certFlags are the flags of the commands that create certificates.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/glob"
+	"github.com/tesd/tesd/internal/text/glob"
 )
 
 // changeRows returns a row for each change.

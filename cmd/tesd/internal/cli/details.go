@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // detailedReleases is [client.Client.Releases] with all details. A node that is too old for details lists the versions

@@ -15,8 +15,8 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/phrase"
-	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/redact"
 	"github.com/tesd/tesd/internal/transport"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 func TestExitCodes(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // printExplainedPlan prints a plan, followed by what each change means for it.

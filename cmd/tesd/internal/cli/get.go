@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/constraint"
+	"github.com/tesd/tesd/internal/version/constraint"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // connectionFlag is the annotation of the flags that all client commands share.

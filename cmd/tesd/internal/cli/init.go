@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/pipeline"
 	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Init returns the command that writes the settings of a checkout.

@@ -3,10 +3,10 @@ package cli
 import (
 	"context"
 
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // checkRegistry returns an error if nothing names a registry, although the settings of the default branch do. That happens

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/shell"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Release returns the command that reserves versions, runs a command to publish them, and commits them.

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // What "tesd restore" and "tesd serve" must agree on.

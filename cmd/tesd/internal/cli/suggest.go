@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // suggestID looks for an entity or registry like the one that was not found. It gives up after a second, and ignores errors.

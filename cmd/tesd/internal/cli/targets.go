@@ -9,7 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )

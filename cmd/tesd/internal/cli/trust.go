@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/jobtoken"
+	"github.com/tesd/tesd/internal/auth/jobtoken"
 )
 
 // Trust returns the command that manages OIDC access for CI jobs.

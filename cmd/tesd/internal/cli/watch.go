@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/phrase"
 	"github.com/tesd/tesd/internal/shell"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // watchOptions are the flags of watch.

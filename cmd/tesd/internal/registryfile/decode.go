@@ -9,8 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"github.com/tesd/tesd/internal/wire"
-	"github.com/tesd/tesd/internal/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

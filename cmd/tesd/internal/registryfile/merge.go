@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/oidc"
+	"github.com/tesd/tesd/internal/auth/oidc"
 	"golang.org/x/sync/errgroup"
 )
 

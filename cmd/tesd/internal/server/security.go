@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/auth/certs"
 	"golang.org/x/sync/errgroup"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // TestOpenWarning checks that a node warns as long as other machines can change everything without a token.

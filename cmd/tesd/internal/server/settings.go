@@ -19,7 +19,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
 

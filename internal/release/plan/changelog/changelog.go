@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // Links turns references into links to the pages of a repository. The zero value leaves them as text.

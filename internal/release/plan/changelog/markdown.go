@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // A heading is a title in a document, with the extent of its lines.

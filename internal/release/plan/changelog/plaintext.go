@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // plainTitle matches a short line that starts a paragraph with a version or with "Unreleased".

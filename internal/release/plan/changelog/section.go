@@ -3,7 +3,7 @@ package changelog
 import (
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // A section is the part of a changelog about one release.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 const month = `(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)[a-z]*`

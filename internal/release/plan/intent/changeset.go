@@ -9,9 +9,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/tesd/tesd/internal/redact"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
-	"github.com/tesd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/redact"
+	"github.com/tesd/tesd/internal/text/yamlfile"
 	"go.yaml.in/yaml/v4"
 )
 

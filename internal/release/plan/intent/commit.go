@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // The names in the settings that are not types of commits.

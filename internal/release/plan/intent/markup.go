@@ -3,7 +3,7 @@ package intent
 import (
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // A line is a line in the body of a commit message.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // A message is a parsed commit message.

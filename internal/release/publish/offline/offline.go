@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/httpapi"
-	"github.com/tesd/tesd/internal/solo"
+	"github.com/tesd/tesd/internal/node/solo"
 )
 
 // Start starts an empty registry, and returns its URL. It listens on loopback, so that the commands of a release can call

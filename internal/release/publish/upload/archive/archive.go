@@ -20,7 +20,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A nodeManifest is a package.json. Published packages have fields of unexpected types, which npm ignores.

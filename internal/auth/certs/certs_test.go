@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/tesd/tesd/internal/certs"
+	"github.com/tesd/tesd/internal/auth/certs"
 )
 
 // files are the certificates of a node in a directory.

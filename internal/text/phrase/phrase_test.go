@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/internal/phrase"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // TestShellCommand lets a shell split the command again.

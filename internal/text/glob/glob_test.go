@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/internal/glob"
+	"github.com/tesd/tesd/internal/text/glob"
 	"pgregory.net/rapid"
 )
 

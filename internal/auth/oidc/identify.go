@@ -20,7 +20,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/glob"
+	"github.com/tesd/tesd/internal/text/glob"
 )
 
 // maxSubject is the length of a subject in bytes. It becomes a part of every receipt.

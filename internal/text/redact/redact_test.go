@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/internal/redact"
+	"github.com/tesd/tesd/internal/text/redact"
 )
 
 func TestURLs(t *testing.T) {

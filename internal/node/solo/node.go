@@ -14,9 +14,9 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
-	"github.com/tesd/tesd/internal/lease"
-	"github.com/tesd/tesd/internal/signing"
+	"github.com/tesd/tesd/internal/auth/signing"
+	"github.com/tesd/tesd/internal/node/feed"
+	"github.com/tesd/tesd/internal/node/lease"
 )
 
 // A Config configures a [Node].

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/feed"
+	"github.com/tesd/tesd/internal/node/feed"
 )
 
 const registry = "r"
