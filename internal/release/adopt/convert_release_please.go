@@ -254,7 +254,7 @@ func (f *releasePleaseFile) convertBaseline(i int, versions toolOption) {
 	if last.exists() {
 		source = last
 	}
-	if f.project.History.Contains(source.Str()) {
+	if f.project.Ancestry.Contains(source.Str()) {
 		baseline.Commit = source.Text
 	} else {
 		f.reject(source, "HEAD does not contain that commit")

@@ -116,7 +116,7 @@ func (in *inference) findOutsideReleases(context.Context) error {
 			}
 		}
 	}
-	for _, commit := range in.History.Commits {
+	for _, commit := range in.Ancestry.Commits {
 		if tag, ok := byCommit[commit.ID]; ok && !in.ownReleases[commit.ID] {
 			in.outside = append(in.outside, tag)
 		}

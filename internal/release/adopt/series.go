@@ -98,7 +98,7 @@ func (in *inference) ofThisBranch(series []plan.ReleaseTag) []plan.ReleaseTag {
 				return later.Time.After(t.Time) && !isPatch(later.Version) && lower(later.Version)
 			})
 		}
-		if in.History.Contains(t.Commit) {
+		if in.Ancestry.Contains(t.Commit) {
 			return !ahead || !wentOnWith(func(v version.Version) bool { return v.Compare(top) == 0 })
 		}
 		return !ahead && !wentOnWith(func(v version.Version) bool { return v.Part(0) < t.Version.Part(0) })

@@ -47,7 +47,7 @@ func (c *Checkout) readTaggedChangelogs(ctx context.Context, versions []TaggedVe
 func OwnTags(pr *plan.Project, commit string) (own []TaggedVersion) {
 	for _, pkg := range pr.Packages {
 		for _, tag := range pkg.Tags {
-			if tag.Commit == commit && pkg.Ledger.Get(tag.Version).IsByTesd() {
+			if tag.Commit == commit && pkg.History.Get(tag.Version).IsByTesd() {
 				own = append(own, TaggedVersion{Package: pkg, Version: tag.Version.String(), Tag: tag.Name, Commit: commit})
 			}
 		}

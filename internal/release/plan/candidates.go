@@ -55,7 +55,7 @@ func (p *planner) findMergedFinals() {
 			}
 		}
 	}
-	contains := p.History.descent(slices.Collect(maps.Values(finals)))
+	contains := p.Ancestry.descent(slices.Collect(maps.Values(finals)))
 	p.mergedFinal = make(map[*Base]bool)
 	for b, final := range finals {
 		p.mergedFinal[b] = !contains(p.lastCandidate(b), final)
@@ -79,7 +79,7 @@ func (bs *Bases) CandidateDiffs() (diffs []Diff) {
 		if candidate == nil {
 			continue
 		}
-		if d := (Diff{From: candidate.ID, To: bs.History.Head()}); !slices.Contains(diffs, d) {
+		if d := (Diff{From: candidate.ID, To: bs.Ancestry.Head()}); !slices.Contains(diffs, d) {
 			diffs = append(diffs, d)
 		}
 	}

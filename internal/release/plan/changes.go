@@ -74,7 +74,7 @@ func (bs *Bases) Published(b *Base) (versions []string) {
 	final := b.LastFinal()
 	for _, r := range b.Past {
 		earlierCandidate := bs.Preid != "" && r.Version.Compare(final) > 0
-		hidesChangesets := bs.History.Shallow && bs.Changesets != nil && r.Version.Compare(final) == 0
+		hidesChangesets := bs.Ancestry.Shallow && bs.Changesets != nil && r.Version.Compare(final) == 0
 		if earlierCandidate || hidesChangesets {
 			versions = append(versions, r.Version.String())
 		}

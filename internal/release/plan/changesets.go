@@ -98,7 +98,7 @@ func (p *planner) addChangeset(s *changeset) {
 	for b, level := range s.levels {
 		i := s.Intent(level)
 		if c, hidden := p.addedBy(s); c != nil && !hidden {
-			i.Note = p.links.WithOrigin(i.Note, p.History.merges().origin(c))
+			i.Note = p.links.WithOrigin(i.Note, p.Ancestry.merges().origin(c))
 		}
 		if r := p.consumerOf(s, b); r != nil {
 			p.unpushedNotes[r], s.consumed = append(p.unpushedNotes[r], i.Note), true

@@ -13,14 +13,14 @@ func (pr *Project) checkClone() error {
 	if pr.Config.CountTags != config.AllTags {
 		return nil
 	}
-	if pr.History.Shallow {
+	if pr.Ancestry.Shallow {
 		return ShallowError("release tags on other branches")
 	}
 	if !pr.Clone.SingleBranch && !pr.Clone.NoTags {
 		return nil
 	}
 	for _, p := range pr.Packages { // one such tag shows that somebody has fetched them
-		if slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return !pr.History.Contains(t.Commit) }) {
+		if slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return !pr.Ancestry.Contains(t.Commit) }) {
 			return nil
 		}
 	}
@@ -30,7 +30,7 @@ func (pr *Project) checkClone() error {
 // checkBase returns an error if the clone may hide the last release of a package, because it is shallow or has no tags.
 func (bs *Bases) checkBase(b *Base) error {
 	tagless := bs.Clone.NoTags && len(bs.Tags.ByName) == 0
-	if b.Excluded || !bs.History.Shallow && !tagless {
+	if b.Excluded || !bs.Ancestry.Shallow && !tagless {
 		return nil
 	}
 	if len(b.Past) > 0 && b.Past[len(b.Past)-1].Commit != nil && (!tagless || b.Baseline == nil) {
@@ -42,7 +42,7 @@ func (bs *Bases) checkBase(b *Base) error {
 	if (confirmed || b.Untagged) && b.HighestFinal().Compare(b.Declared) <= 0 {
 		return nil
 	}
-	if !bs.History.Shallow {
+	if !bs.Ancestry.Shallow {
 		return errors.New(`this clone was made without tags, so it may hide the last release of ` + b.ID + `; run "git fetch --tags"`)
 	}
 	return ShallowError("the last release of " + b.ID)

@@ -21,8 +21,8 @@ func (bs *Bases) StrayCommits() (commits []string) {
 // copy of the release commit does not, because its new ancestors were not released.
 func (bs *Bases) strayTag(b *Base, r *PastRelease) (ReleaseTag, bool) {
 	tag, ok := b.Tags.Find(r.Version)
-	located := r.Commit != nil && r.Commit != bs.History.ReleaseCommit(b.Package, r.Version)
-	return tag, ok && !located && !bs.History.Contains(tag.Commit)
+	located := r.Commit != nil && r.Commit != bs.Ancestry.ReleaseCommit(b.Package, r.Version)
+	return tag, ok && !located && !bs.Ancestry.Contains(tag.Commit)
 }
 
 // A frontier has the commits at which each package was released. It tells the commits that are new to a package.
@@ -32,7 +32,7 @@ type frontier struct {
 	positions []int // by the index of the package
 	anchors   map[*Commit][]int
 
-	tips [][]*Commit // by position; see [History.walk]
+	tips [][]*Commit // by position; see [Ancestry.walk]
 
 	hasCandidate map[*Base]bool // the next release follows another pre-release
 	unpushed     map[*Base][]*PastRelease
@@ -52,7 +52,7 @@ func (bs *Bases) frontier(forks map[string]Fork) *frontier {
 		for _, r := range releases {
 			commit, position := r.Commit, f.positions[i]
 			if tag, ok := bs.strayTag(b, r); ok { // commits count from where the tag's branch forked
-				commit = cmp.Or(bs.History.Get(forks[tag.Commit].Point), commit)
+				commit = cmp.Or(bs.Ancestry.Get(forks[tag.Commit].Point), commit)
 				f.addShipped(b, forks[tag.Commit], r.Commit)
 			}
 			if r.unpushed != "" {

@@ -6,7 +6,7 @@ import (
 )
 
 // parent returns the first parent of a commit, or nil.
-func (h *History) parent(c *Commit) *Commit {
+func (h *Ancestry) parent(c *Commit) *Commit {
 	if len(c.Parents) == 0 {
 		return nil
 	}
@@ -14,7 +14,7 @@ func (h *History) parent(c *Commit) *Commit {
 }
 
 // between returns the commits that one of the tips contains and none of the excluded commits does, children first.
-func (h *History) between(tips []*Commit, excluded ...*Commit) (commits []*Commit) {
+func (h *Ancestry) between(tips []*Commit, excluded ...*Commit) (commits []*Commit) {
 	wanted, open, position := make(map[*Commit]bool), 0, int32(len(h.Commits))
 	mark := func(c *Commit, want bool) {
 		was, seen := wanted[c]
@@ -49,7 +49,7 @@ func (h *History) between(tips []*Commit, excluded ...*Commit) (commits []*Commi
 }
 
 // descent returns a function that reports whether a commit contains one of the marks. It takes one pass for all marks.
-func (h *History) descent(marks []*Commit) (contains func(c, mark *Commit) bool) {
+func (h *Ancestry) descent(marks []*Commit) (contains func(c, mark *Commit) bool) {
 	bits, oldest := make(map[*Commit]int), int32(-1)
 	for _, c := range marks {
 		if _, ok := bits[c]; !ok {
@@ -87,7 +87,7 @@ type merges struct {
 }
 
 // merges returns the merges of the history, which it finds only once.
-func (h *History) merges() merges {
+func (h *Ancestry) merges() merges {
 	if h.merged != nil {
 		return *h.merged
 	}

@@ -40,7 +40,7 @@ func (pr *Project) MayBeMarked(p *Package) bool {
 	if p.TagsOnly || p.Untagged || pr.Config.Packages[p.ID].Baseline.Version != "" {
 		return true
 	}
-	tagged := slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return pr.History.Contains(t.Commit) })
+	tagged := slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return pr.Ancestry.Contains(t.Commit) })
 	return !tagged || IsDevelopment(p.Parse(p.Version))
 }
 
@@ -101,12 +101,12 @@ func (l *locator) locate() (err error) {
 // changesets, so without a version in the manifest nothing else shows that the package is still due. It is no longer due
 // once the package has a higher release, a release contains that commit, or somebody has reverted that commit.
 func (l *locator) lastFailed() (failed version.Version) {
-	for _, a := range l.b.Ledger {
-		written := l.History.ReleaseCommit(l.b.Package, a.Version)
+	for _, a := range l.b.History {
+		written := l.Ancestry.ReleaseCommit(l.b.Package, a.Version)
 		if !a.Is(Abandoned) || written == nil || a.Version.Compare(l.b.Last) <= 0 {
 			continue
 		}
-		if !l.isInRelease(written) && !l.History.isReverted(written) {
+		if !l.isInRelease(written) && !l.Ancestry.isReverted(written) {
 			failed = version.Max(failed, a.Version)
 		}
 	}
@@ -119,13 +119,13 @@ func (l *locator) isInRelease(c *Commit) bool {
 	for _, r := range l.b.Past {
 		released = append(released, r.Commit)
 	}
-	for _, a := range l.b.Ledger {
+	for _, a := range l.b.History {
 		isRepeated := !l.pinned.IsZero() && a.Version.Compare(l.pinned) == 0
 		if a.Is(Released) && !isRepeated {
-			released = append(released, l.History.Get(a.Ref))
+			released = append(released, l.Ancestry.Get(a.Ref))
 		}
 	}
-	contains := l.History.descent([]*Commit{c})
+	contains := l.Ancestry.descent([]*Commit{c})
 	return slices.ContainsFunc(released, func(release *Commit) bool { return release != nil && contains(release, c) })
 }
 
@@ -140,7 +140,7 @@ func (l *locator) add(r *PastRelease) {
 // another branch, unless tesd made that release.
 func (l *locator) addTags() {
 	for _, tag := range l.b.Tags {
-		if commit := l.History.Get(tag.Commit); commit != nil {
+		if commit := l.Ancestry.Get(tag.Commit); commit != nil {
 			l.add(&PastRelease{Version: tag.Version, Commit: commit})
 		}
 	}
@@ -159,7 +159,7 @@ func (pr *Project) TagsElsewhere(p *Package) (tags []ReleaseTag) {
 		if tag.Version.IsPrerelease() {
 			continue
 		}
-		if pr.History.Contains(tag.Commit) || p.Ledger.Get(tag.Version).IsByTesd() {
+		if pr.Ancestry.Contains(tag.Commit) || p.History.Get(tag.Version).IsByTesd() {
 			break
 		}
 		tags = append(tags, tag)
@@ -174,12 +174,12 @@ func (l *locator) addLedger() {
 		tagged, taggedFinal = b.Last, b.LastFinal()
 		older               PastRelease // the highest final release below the version of the files
 	)
-	for _, a := range b.Ledger {
+	for _, a := range b.History {
 		v := a.Version
 		if !b.isRelease(a) || v.Compare(taggedFinal) <= 0 || v.Compare(tagged) == 0 {
 			continue
 		}
-		source, written, order := l.History.Get(a.Ref), l.History.ReleaseCommit(b.Package, v), v.Compare(b.Declared)
+		source, written, order := l.Ancestry.Get(a.Ref), l.Ancestry.ReleaseCommit(b.Package, v), v.Compare(b.Declared)
 		leadsToDeclared := v.Final().Compare(b.Declared) == 0
 		switch {
 		case written != nil: // the tag was not pushed, or the commit was rebased
@@ -193,7 +193,7 @@ func (l *locator) addLedger() {
 		case l.branchedBefore(a, tagged), l.isPreviewElsewhere(a):
 		case source != nil && a.Command != "":
 			l.add(&PastRelease{Version: v, Commit: source, unpushed: a.Command})
-		case order == 0 && (a.Command == "" || l.History.Shallow): // otherwise another branch has published the same version
+		case order == 0 && (a.Command == "" || l.Ancestry.Shallow): // otherwise another branch has published the same version
 			l.add(&PastRelease{Version: v, Commit: source})
 		}
 	}
@@ -206,10 +206,10 @@ func (l *locator) addLedger() {
 // entity, on a branch that is ahead of this one.
 func (l *locator) isPlaceholder(a *Allocation) bool {
 	v := a.Version
-	if a.Ref != "" || v.Part(0)+v.Part(1)+v.Part(2) > 0 || l.b.Ledger.Get(l.b.Declared) != nil {
+	if a.Ref != "" || v.Part(0)+v.Part(1)+v.Part(2) > 0 || l.b.History.Get(l.b.Declared) != nil {
 		return false
 	}
-	for _, other := range l.b.Ledger {
+	for _, other := range l.b.History {
 		if other.IsByTesd() && other.Version.Compare(l.b.Declared) > 0 {
 			return true
 		}
@@ -238,10 +238,10 @@ func (l *locator) isPreviewElsewhere(a *Allocation) bool {
 // tag on another branch, or a release commit although the package gets no tags.
 func (l *locator) addDeclared() {
 	b := l.b
-	if b.Ledger.Get(b.Declared) != nil || b.Declared.Compare(b.Last) <= 0 {
+	if b.History.Get(b.Declared) != nil || b.Declared.Compare(b.Last) <= 0 {
 		return
 	}
-	written := l.History.ReleaseCommit(b.Package, b.Declared)
+	written := l.Ancestry.ReleaseCommit(b.Package, b.Declared)
 	if b.Tags.Has(b.Declared) || b.Untagged && !b.Registered && written != nil {
 		l.add(&PastRelease{Version: b.Declared, Commit: written})
 	}
@@ -266,7 +266,7 @@ func (l *locator) addBaseline() error {
 		return nil
 	}
 	if setting.Commit != "" {
-		if r.Commit = l.History.find(setting.Commit); r.Commit == nil && !l.History.Shallow {
+		if r.Commit = l.Ancestry.find(setting.Commit); r.Commit == nil && !l.Ancestry.Shallow {
 			return fmt.Errorf("%s: HEAD does not contain commit %s, the baseline of %s; name a commit of this branch, or remove the baseline", position, setting.Commit, b)
 		}
 	}
@@ -288,19 +288,19 @@ func (l *locator) isUnpublished(v version.Version) bool {
 func (l *locator) findPending() {
 	b := l.b
 	// The old tags of a package that no longer gets any do not show that its version was raised.
-	tagsAreOutdated := b.Untagged && b.Tags != nil && !b.Ledger.Get(b.Last).IsByTesd()
+	tagsAreOutdated := b.Untagged && b.Tags != nil && !b.History.Get(b.Last).IsByTesd()
 	released := !b.Last.IsZero() && !tagsAreOutdated
 	if released || b.Last.Compare(b.Declared) >= 0 {
 		b.Standing.Released = b.Last.String()
 	}
-	if b.Excluded || b.Declared.Compare(b.Last) <= 0 || b.Ledger.Get(b.Declared).Is(Reverted) {
+	if b.Excluded || b.Declared.Compare(b.Last) <= 0 || b.History.Get(b.Declared).Is(Reverted) {
 		return
 	}
-	written := l.History.ReleaseCommit(b.Package, b.Declared) != nil
+	written := l.Ancestry.ReleaseCommit(b.Package, b.Declared) != nil
 	raised := released && !IsDevelopment(b.Declared)
 	if raised || written || l.planned.Compare(b.Declared) == 0 {
 		b.pending = b.Declared
-		abandoned := b.Ledger.Get(b.Declared).Is(Abandoned)
+		abandoned := b.History.Get(b.Declared).Is(Abandoned)
 		// A first release that has failed is simply released again, unless that would repeat a pre-release.
 		wasAttempted := written || abandoned
 		wouldRepeatPrerelease := abandoned && b.Declared.IsPrerelease()
@@ -313,12 +313,12 @@ func (l *locator) findOrigin() {
 	b := l.b
 	var unfinished []Command
 	if b.Last.IsPrerelease() {
-		command := b.Ledger.Get(b.Last).command()
-		b.candidate = command != "" || l.History.ReleaseCommit(b.Package, b.Last) != nil
+		command := b.History.Get(b.Last).command()
+		b.candidate = command != "" || l.Ancestry.ReleaseCommit(b.Package, b.Last) != nil
 		unfinished = append(unfinished, command)
 	}
 	if b.failed {
-		unfinished = append(unfinished, b.Ledger.Get(b.Declared).command())
+		unfinished = append(unfinished, b.History.Get(b.Declared).command())
 	}
 	for _, r := range b.unpushed() {
 		unfinished = append(unfinished, r.unpushed)
@@ -330,7 +330,7 @@ func (l *locator) findOrigin() {
 		b.floor = b.from.Final()
 		b.from = orElse(b.LastFinal(), orElse(b.Last, b.from))
 	}
-	for _, a := range b.Ledger { // the index has these versions, so a lower one would look like a backport
+	for _, a := range b.History { // the index has these versions, so a lower one would look like a backport
 		if a.Orphaned && !a.Version.IsPrerelease() {
 			b.floor = version.Max(b.floor, a.Version)
 		}

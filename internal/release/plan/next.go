@@ -106,13 +106,13 @@ func (b *Base) lastMissedWithGroup() (missed version.Version) {
 	if b.failed { // the ledger lacks it if somebody has freed it
 		failed = append(failed, b.Declared)
 	}
-	for _, a := range b.Ledger {
+	for _, a := range b.History {
 		if a.Is(Abandoned) {
 			failed = append(failed, a.Version)
 		}
 	}
 	for _, v := range failed {
-		hasReleased := func(member *Package) bool { return member.Ledger.Get(v).Is(Released) || member.Tags.Has(v) }
+		hasReleased := func(member *Package) bool { return member.History.Get(v).Is(Released) || member.Tags.Has(v) }
 		if !v.IsPrerelease() && slices.ContainsFunc(b.Peers.Members, hasReleased) {
 			missed = version.Max(missed, v)
 		}
@@ -191,7 +191,7 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 // reverted has it. ifReleased replaces the advice for a version that has a tag or that tesd has released, unless it is "".
 func (p *Package) checkFree(v version.Version, ifReleased string) (spent bool, err error) {
 	const nextFree = "pass --next-free to take the next free version"
-	a := p.Ledger.Get(v)
+	a := p.History.Get(v)
 	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
 		return p.takenBack.Has(v), Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\nChoose another version, or %s.", p, v, tag.Name, nextFree)
 	}

@@ -207,7 +207,7 @@ func (p *Plan) CheckFresh() error {
 
 func (p *Plan) staleError(r *Release) error {
 	highest := r.Base.HighestFinal()
-	if a := r.Base.Ledger.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
+	if a := r.Base.History.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
 		return Conflictf("%s is below the released version %s (%s).\n%s, or pass --next-free to count from %[2]s.", r, highest, a.origin(), a.revertAdvice())
 	}
 	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+

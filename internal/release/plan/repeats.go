@@ -31,7 +31,7 @@ type overlap struct {
 
 // findOverlaps finds the overlaps of the last releases. A linear history has none.
 func (w *Work) findOverlaps() error {
-	h, f := &w.bases.History, w.frontier
+	h, f := &w.bases.Ancestry, w.frontier
 	var tips []*Commit
 	for _, position := range f.positions {
 		tips = append(tips, f.tips[position]...)
@@ -59,7 +59,7 @@ func (w *Work) findOverlaps() error {
 func newestFirst(a, b *Commit) int { return int(a.position - b.position) }
 
 // overlap returns the overlap of a release with commits that do not contain it.
-func (h *History) overlap(tip *Commit, late []*Commit) *overlap {
+func (h *Ancestry) overlap(tip *Commit, late []*Commit) *overlap {
 	o := &overlap{tip: tip, side: h.between(late, tip), base: make(map[*Commit]*Commit)}
 	forks := make(map[*Commit]bool)
 	for _, c := range slices.Backward(o.side) {
@@ -114,7 +114,7 @@ func (w *Work) Comparisons() (diffs []Diff) {
 			if len(c.Parents) > 0 {
 				add(c.Diff())
 			}
-			if o.changesBase(c, &w.bases.History) {
+			if o.changesBase(c, &w.bases.Ancestry) {
 				add(Diff{o.base[c].ID, c.ID})
 			}
 		}
@@ -131,7 +131,7 @@ func (w *Work) Comparisons() (diffs []Diff) {
 }
 
 // changesBase reports whether a commit merges a newer part of the release into its branch.
-func (o *overlap) changesBase(c *Commit, h *History) bool {
+func (o *overlap) changesBase(c *Commit, h *Ancestry) bool {
 	base, parent := o.base[c], h.parent(c)
 	return base != nil && base != parent && base != o.base[parent]
 }
@@ -144,7 +144,7 @@ type match struct {
 
 // repeats returns the commits of an overlap whose work its release has, each with the released commit that has it.
 func (w *Work) repeats(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) map[*Commit]*Commit {
-	h, matches := &w.bases.History, w.matches(o, prints, reverted)
+	h, matches := &w.bases.Ancestry, w.matches(o, prints, reverted)
 	var others []*Commit
 	for _, m := range matches {
 		others = append(others, m.other)
@@ -167,7 +167,7 @@ func (w *Work) repeats(o *overlap, prints map[Diff]Fingerprint, reverted map[*Co
 
 // matches compares the commits on both sides of an overlap, parents first. It skips released work that was reverted.
 func (w *Work) matches(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) (matches []match) {
-	h := &w.bases.History
+	h := &w.bases.Ancestry
 	byKey, byID := make(map[uint64]*Commit), make(map[string]*Commit)
 	for _, c := range slices.Backward(o.released) {
 		if c.Intent == nil || reverted[c] != nil {
@@ -236,7 +236,7 @@ func (w *Work) twins(prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit
 			}
 		}
 	}
-	contains, twins := w.bases.History.descent(copies), make(map[*Commit]*Commit)
+	contains, twins := w.bases.Ancestry.descent(copies), make(map[*Commit]*Commit)
 	outlives := func(c, other *Commit) bool {
 		undoesBoth := func(revert *Commit) bool { return contains(revert, c) }
 		return reverted[other] != nil && reverted[c] == nil && !slices.ContainsFunc(reverted[other], undoesBoth)

@@ -20,13 +20,13 @@ func (p *planner) releaseOf(s *changeset, b *Base) *PastRelease {
 		if old == nil || old.Summary != s.Summary || !maps.Equal(p.levelsOf(old), s.levels) {
 			continue
 		}
-		isReverted := func(added Event) bool { return p.History.isRevertedAfter(added.Commit, e.Commit) }
+		isReverted := func(added Event) bool { return p.Ancestry.isRevertedAfter(added.Commit, e.Commit) }
 		if slices.ContainsFunc(events[i+1:], isReverted) {
 			return nil
 		}
-		contains := p.History.descent([]*Commit{e.Commit})
+		contains := p.Ancestry.descent([]*Commit{e.Commit})
 		for _, r := range b.Past {
-			has := p.History.ReleaseCommit(b.Package, r.Version) == e.Commit || r.Commit != nil && contains(r.Commit, e.Commit)
+			has := p.Ancestry.ReleaseCommit(b.Package, r.Version) == e.Commit || r.Commit != nil && contains(r.Commit, e.Commit)
 			if has && !r.Version.IsPrerelease() {
 				return r
 			}
@@ -66,7 +66,7 @@ func (p *planner) addedBy(s *changeset) (c *Commit, hidden bool) {
 
 // checkDepth returns an error if a shallow clone may hide something about a changeset that would change the plan.
 func (p *planner) checkDepth(s *changeset) error {
-	if !p.History.Shallow || p.NamePackages() {
+	if !p.Ancestry.Shallow || p.NamePackages() {
 		return nil
 	}
 	if _, hidden := p.addedBy(s); hidden && p.Config.Repository != "" && !p.Config.Infers() {
@@ -77,7 +77,7 @@ func (p *planner) checkDepth(s *changeset) error {
 	}
 	for b, level := range s.levels {
 		listed := len(changelog.Lacking(p.changes.Published[b.Package], []changelog.Note{s.Intent(level).Note})) == 0
-		written := p.History.ReleaseCommit(b.Package, b.Last)
+		written := p.Ancestry.ReleaseCommit(b.Package, b.Last)
 		revertedRelease := b.Last.Compare(b.Declared) > 0 && written != nil && written.Truncated
 		if listed && !b.candidate || revertedRelease {
 			return ShallowError("that " + s.Path + " is already released")

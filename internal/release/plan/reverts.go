@@ -13,7 +13,7 @@ func (w *Work) undoneBy(c *Commit) (originals []*Commit) {
 		return nil
 	}
 	for _, id := range c.Intent.Reverts {
-		original := w.bases.History.find(id)
+		original := w.bases.Ancestry.find(id)
 		if original != nil && original.Follows(c) {
 			original = nil
 		}
@@ -35,7 +35,7 @@ func (w *Work) undoneBy(c *Commit) (originals []*Commit) {
 func (w *Work) titled(title string) []*Commit {
 	if w.titles == nil {
 		w.titles = make(map[string][]*Commit)
-		for _, c := range w.bases.History.Commits {
+		for _, c := range w.bases.Ancestry.Commits {
 			if c.Intent == nil {
 				continue
 			}

@@ -49,7 +49,7 @@ func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 
 	// A release by tesd stands until the files go back. Otherwise its changes would be released a second time.
 	stands := isNamed && isInFiles && (!pr.ReleasedOutsideTesd(p, v) || slices.ContainsFunc(pr.Marks, isMarked))
-	missed := p.missedRelease(v) && !pr.IsMarkedFinished(p, v, p.Ledger.Get(v).Ref)
+	missed := p.missedRelease(v) && !pr.IsMarkedFinished(p, v, p.History.Get(v).Ref)
 	if pr.IgnoresTag(tag.Name) && !stands || missed || pr.isUnrelated(tag.Commit, p) {
 		p.IgnoredTags = append(p.IgnoredTags, tag)
 	} else {
@@ -57,7 +57,7 @@ func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 	}
 	if isNamed && !isInFiles {
 		p.disowned = append(p.disowned, tag)
-		if pr.History.Contains(tag.Commit) {
+		if pr.Ancestry.Contains(tag.Commit) {
 			p.takenBack = append(p.takenBack, tag)
 		}
 	}

@@ -81,7 +81,7 @@ func (p *planner) warnOfUnknownUploads() {
 	untagged := make(map[string][]string) // by the source
 	superseded := make(map[string]bool)
 	for _, b := range p.List {
-		for _, a := range b.Ledger {
+		for _, a := range b.History {
 			if !a.Is(Abandoned) || a.Version.Compare(b.Last) <= 0 || !p.mayHaveUnknownUpload(b.Package, a) {
 				continue
 			}

@@ -32,7 +32,7 @@ func (w *Work) judge(prints map[Diff]Fingerprint) map[*entry][]*verdict {
 		Work: w, undone: make(map[*Commit][]*Commit), reverted: make(map[*Commit][]*Commit),
 		repeats: make(map[*Commit]map[*Commit]*Commit), squashes: make(map[string][]*Commit),
 	}
-	for _, c := range w.bases.History.Commits {
+	for _, c := range w.bases.Ancestry.Commits {
 		if c.isSquash() {
 			j.squashes[c.Intent.Sources[0]] = append(j.squashes[c.Intent.Sources[0]], c)
 		}
@@ -153,7 +153,7 @@ func (j *judge) whyReleased(v *verdict) string {
 	if twin != nil {
 		return fmt.Sprintf("already released as %.7s", twin.ID)
 	}
-	if original := j.bases.History.Get(v.pickedFrom()); original != nil && v.isEmpty {
+	if original := j.bases.Ancestry.Get(v.pickedFrom()); original != nil && v.isEmpty {
 		return fmt.Sprintf("an empty copy of %.7s", original.ID)
 	}
 	return ""

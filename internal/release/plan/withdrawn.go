@@ -26,7 +26,7 @@ func (a *Allocation) Withdraw() {
 func (pr *Project) ApplyWithdrawals() {
 	for _, p := range pr.Packages {
 		for _, tag := range p.disowned {
-			if a := p.Ledger.Get(tag.Version); a.Is(Released) && a.HasReservation() {
+			if a := p.History.Get(tag.Version); a.Is(Released) && a.HasReservation() {
 				a.Withdraw()
 			}
 		}
@@ -36,15 +36,15 @@ func (pr *Project) ApplyWithdrawals() {
 // Withdrawn returns the packages of a trace whose versions were withdrawn, as far as git shows. A package without tags
 // is withdrawn together with the others, if its files have gone back to a lower version.
 func (pr *Project) Withdrawn(t Trace, versions map[*Package]version.Version) (withdrawn []*Package) {
-	commit := pr.History.Get(t.Commit)
+	commit := pr.Ancestry.Get(t.Commit)
 	var untagged []*Package
 	for p, v := range versions {
 		wentBack := p.TagsOnly || p.Parse(p.Version).Compare(v) < 0
 		switch {
 		case p.Untagged && wentBack:
 			untagged = append(untagged, p)
-		case p.Untagged, p.Tags.Has(v), p.Ledger.Get(v).IsRecorded() && !p.disowned.Has(v):
-		case p.disowned.Has(v), commit != nil && pr.History.isReverted(commit):
+		case p.Untagged, p.Tags.Has(v), p.History.Get(v).IsRecorded() && !p.disowned.Has(v):
+		case p.disowned.Has(v), commit != nil && pr.Ancestry.isReverted(commit):
 			withdrawn = append(withdrawn, p)
 		}
 	}
@@ -57,7 +57,7 @@ func (pr *Project) Withdrawn(t Trace, versions map[*Package]version.Version) (wi
 // IsBelowWithdrawn reports whether a higher final version was withdrawn. The index may still take that one for the latest.
 func (r *Release) IsBelowWithdrawn() bool {
 	isAbove := func(v version.Version) bool { return !v.IsPrerelease() && v.Compare(r.New) > 0 }
-	for _, a := range r.Base.Ledger {
+	for _, a := range r.Base.History {
 		if a.Is(Reverted) && isAbove(a.Version) {
 			return true
 		}
@@ -146,7 +146,7 @@ func (bs *Bases) checkLineIsNotShared(set []*Base, v version.Version) error {
 	if i < 0 || withdrawn.version.IsZero() {
 		return nil
 	}
-	if b := set[i]; b.isRelease(b.Ledger.Get(v)) || b.Tags.Has(v) && !b.Ledger.Get(v).Is(Reverted) {
+	if b := set[i]; b.isRelease(b.History.Get(v)) || b.Tags.Has(v) && !b.History.Get(v).Is(Reverted) {
 		return nil // v itself is released, which is the plainer conflict
 	}
 	return Conflictf("%s@%s would enter a line that has a release of another branch, and %s.\nPull that release, or name a version for this branch with %s.",
@@ -167,7 +167,7 @@ func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
 				consider(withdrawal{version: tag.Version})
 			}
 		}
-		for _, a := range b.Ledger {
+		for _, a := range b.History {
 			if a.Is(Reverted) {
 				consider(withdrawal{version: a.Version, isDoubtful: a.OnlyInGit && !b.disowned.Has(a.Version)})
 			}
@@ -180,12 +180,12 @@ func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
 // reaches such a line is behind, and must get a conflict instead of a still higher version.
 func (p *Package) hasFinalInLine(v version.Version) bool {
 	isInLine := func(other version.Version) bool { return !other.IsPrerelease() && sameLine(other, v) }
-	for _, a := range p.Ledger {
+	for _, a := range p.History {
 		if p.isRelease(a) && isInLine(a.Version) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(p.Tags, func(tag ReleaseTag) bool { return isInLine(tag.Version) && !p.Ledger.Get(tag.Version).Is(Reverted) })
+	return slices.ContainsFunc(p.Tags, func(tag ReleaseTag) bool { return isInLine(tag.Version) && !p.History.Get(tag.Version).Is(Reverted) })
 }
 
 // warnOfWithdrawals reports the versions that are withdrawn in the cluster or in the settings, but still count.
@@ -198,7 +198,7 @@ func (p *planner) warnOfWithdrawals() {
 		case isTagged && p.IgnoresTag(tag.Name):
 			p.Warnings.add("%s: the tag %s still counts, because %s has that version. To withdraw it, revert the commit that wrote it; otherwise remove the entry",
 				p.Config.Position("ignore-tags"), tag.Name, b.versionFile())
-		case !b.Ledger.Get(current).Is(Reverted):
+		case !b.History.Get(current).Is(Reverted):
 		case isTagged:
 			p.Warnings.add("%s@%s is withdrawn, but the next version counts from its tag. To go back, add %s to ignore-tags in %s", b, current, tag.Name, config.FileName)
 		case !b.TagsOnly:
@@ -214,7 +214,7 @@ func (p *planner) warnOfUnreverted() {
 		name   string
 	)
 	for _, b := range p.List {
-		for _, a := range b.Ledger {
+		for _, a := range b.History {
 			if !a.Unreverted || a.Version.Compare(b.Last) <= 0 {
 				continue
 			}
@@ -242,7 +242,7 @@ func (p *planner) warnOfPartialWithdrawals() {
 	for _, b := range p.List {
 		tag, isTagged := b.Tags.Find(b.Last)
 		wentBack := !b.Excluded && b.Declared.Compare(b.Last) < 0
-		isReported := b.Ledger.Get(b.Last).Is(Reverted) // by warnOfWithdrawals
+		isReported := b.History.Get(b.Last).Is(Reverted) // by warnOfWithdrawals
 		if other := withdrawn[tag.Commit]; isTagged && other != "" && wentBack && !isReported {
 			p.Warnings.add("the tag %s still counts, although it was released together with the withdrawn %s. Add it to ignore-tags in %s", tag.Name, other, config.FileName)
 		}

@@ -45,14 +45,14 @@ type novelty struct {
 // FindWork returns the commits since the last releases. forks has the fork of each commit that [Bases.StrayCommits] returns.
 func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 	f := bs.frontier(forks)
-	w = &Work{Layout: NewLayout(bs.Project), bases: bs, frontier: f, merges: bs.History.merges(), byCommit: make(map[*Commit]*entry)}
-	f.tips = bs.History.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
+	w = &Work{Layout: NewLayout(bs.Project), bases: bs, frontier: f, merges: bs.Ancestry.merges(), byCommit: make(map[*Commit]*entry)}
+	f.tips = bs.Ancestry.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
 		if !c.Truncated {
 			w.byCommit[c] = &entry{Commit: c}
 			w.entries = append(w.entries, w.byCommit[c])
 		}
 		// A shallow clone cannot show that a release contains a root that it reaches through another branch.
-		if !bs.History.Shallow || len(c.Parents) > 0 || bs.NamePackages() { // with arguments, commits give only notes
+		if !bs.Ancestry.Shallow || len(c.Parents) > 0 || bs.NamePackages() { // with arguments, commits give only notes
 			return
 		}
 		if i := slices.IndexFunc(bs.List, func(b *Base) bool { return !b.Excluded && isNew(f.positions[b.index]) }); i >= 0 {
@@ -95,8 +95,8 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 			moves = append(moves, e.Commit)
 		}
 	}
-	contains, whole := bs.History.descent(moves), bs.Whole()
-	bs.History.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
+	contains, whole := bs.Ancestry.descent(moves), bs.Whole()
+	bs.Ancestry.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
 		e := w.byCommit[c]
 		if e == nil {
 			return

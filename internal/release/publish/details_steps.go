@@ -11,7 +11,7 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-func (l *clusterLedger) storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion) {
+func (l *clusterAllocator) storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion) {
 	err := l.describeOwn(ctx, d, own)
 	if err == nil {
 		err = l.describeEarlier(ctx, d.project, created)
@@ -21,7 +21,7 @@ func (l *clusterLedger) storeDetails(ctx context.Context, d *decision, own, crea
 	}
 }
 
-func (l *clusterLedger) describeOwn(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
+func (l *clusterAllocator) describeOwn(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
 	url := l.jobURL
 	if d.state.isOver() { // another run has published the versions
 		if d.earlier.reservation == nil { // and the cluster may not know them
@@ -41,7 +41,7 @@ func (l *clusterLedger) describeOwn(ctx context.Context, d *decision, own []chec
 
 // describeEarlier covers the current versions and those that tesd has released. The others are left to [RecordTags],
 // because a long history would hold up the job.
-func (l *clusterLedger) describeEarlier(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion) error {
+func (l *clusterAllocator) describeEarlier(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion) error {
 	wanted := func(a *plan.Allocation, isCurrent bool) bool { return isCurrent || a.HasReservation() }
 	versions, err := l.findUndescribed(ctx, pr, created, wanted)
 	if err != nil {
@@ -57,7 +57,7 @@ func (l *clusterLedger) describeEarlier(ctx context.Context, pr *plan.Project, c
 }
 
 // describeTags stores the details of all tagged versions that have none.
-func (l *clusterLedger) describeTags(ctx context.Context, pr *plan.Project) error {
+func (l *clusterAllocator) describeTags(ctx context.Context, pr *plan.Project) error {
 	if !l.owners.Available {
 		return nil
 	}

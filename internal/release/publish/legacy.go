@@ -14,15 +14,15 @@ import (
 // This file handles legacy reservations, which have no claim: those of an older tesd, and those on a cluster below
 // feature level 7. They have neither leases nor progress. Their ref is the source commit, and their reason the command.
 
-// An olderLedger is the ledger of a cluster below feature level 7.
-type olderLedger struct {
-	*clusterLedger
+// An olderAllocator is the ledger of a cluster below feature level 7.
+type olderAllocator struct {
+	*clusterAllocator
 	wasRefused bool // the cluster would repeat that refusal for the same idempotency key
 }
 
-func (*olderLedger) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
+func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 
-func (l *olderLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
+func (l *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.isReserved() {
 		return l.join(ctx, d)
 	}
@@ -88,7 +88,7 @@ func (g *registry) legacyRequest(ctx context.Context, d *decision) (req client.B
 
 // joinLegacy repeats the request of the first run exactly, even if another release has changed the old versions since.
 // Only that tells the cluster that the first run must no longer free the versions.
-func (l *clusterLedger) joinLegacy(ctx context.Context, d *decision) (*reservation, error) {
+func (l *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reservation, error) {
 	req, key, err := l.legacyRequest(ctx, d)
 	if err != nil {
 		return nil, err

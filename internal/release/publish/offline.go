@@ -8,40 +8,40 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// An offlineLedger knows nothing, so a plan depends on git alone. It reserves in a temporary registry, because the
+// An offlineAllocator knows nothing, so a plan depends on git alone. It reserves in a temporary registry, because the
 // commands of a release may call tesd to read their versions.
-type offlineLedger struct {
+type offlineAllocator struct {
 	noRecords
-	temporary *clusterLedger
+	temporary *clusterAllocator
 }
 
-func (offlineLedger) begin(context.Context) error                                { return nil }
-func (offlineLedger) checkOwners(context.Context, *plan.Project, []string) error { return nil }
-func (offlineLedger) isOpen(context.Context, *knownRelease) (bool, error)        { return false, nil }
-func (offlineLedger) hasChanged(context.Context) bool                            { return false }
-func (offlineLedger) isDurable() bool                                            { return false }
-func (offlineLedger) recordUploads(context.Context, *situation) error            { return nil }
+func (offlineAllocator) begin(context.Context) error                                { return nil }
+func (offlineAllocator) checkOwners(context.Context, *plan.Project, []string) error { return nil }
+func (offlineAllocator) isOpen(context.Context, *knownRelease) (bool, error)        { return false, nil }
+func (offlineAllocator) hasChanged(context.Context) bool                            { return false }
+func (offlineAllocator) isDurable() bool                                            { return false }
+func (offlineAllocator) recordUploads(context.Context, *situation) error            { return nil }
 
-func (offlineLedger) addUpload(context.Context, *knownRelease, *plan.Release, string) error {
+func (offlineAllocator) addUpload(context.Context, *knownRelease, *plan.Release, string) error {
 	return nil
 }
 
-func (offlineLedger) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
+func (offlineAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 
-func (offlineLedger) howToSkip(id, _ string) string {
+func (offlineAllocator) howToSkip(id, _ string) string {
 	return "ask for a higher version with " + phrase.ShellQuote(id+"=VERSION")
 }
 
 // releases refuses a shallow clone, because only a cluster could make up for the tags that it hides.
-func (offlineLedger) releases(_ context.Context, pr *plan.Project) ([]*knownRelease, error) {
-	if pr.History.Shallow {
+func (offlineAllocator) releases(_ context.Context, pr *plan.Project) ([]*knownRelease, error) {
+	if pr.Ancestry.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}
 	return nil, nil
 }
 
 // reserve gives the temporary registry the tags of all branches, so that a hotfix learns the current version.
-func (l offlineLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
+func (l offlineAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	tagged := unrecordedTags(d.project.Packages, func(p *plan.Package, tag plan.ReleaseTag) bool { return !d.repeats(p, tag.Version) })
 	if err := l.temporary.createEntities(ctx, d.project.Packages, tagged, d.Releases); err != nil {
 		return nil, err
@@ -55,4 +55,4 @@ func (l offlineLedger) reserve(ctx context.Context, d *decision) (*reservation, 
 	return l.temporary.start(ctx, d, d.mayHaveUploaded())
 }
 
-func (l offlineLedger) restore(d *decision) *reservation { return l.temporary.restore(d) }
+func (l offlineAllocator) restore(d *decision) *reservation { return l.temporary.restore(d) }

@@ -24,7 +24,7 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err != nil {
 		return nil, err
 	}
-	l, err := newClusterLedger(ctx, c, o)
+	l, err := newClusterAllocator(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 		return nil, err
 	}
 	pr := s.project
-	if pr.History.Shallow {
+	if pr.Ancestry.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}
 	others := maps.Clone(pr.Tags.ByName)
@@ -65,7 +65,7 @@ func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.Re
 	for _, p := range packages {
 		var previous version.Version
 		for _, tag := range p.Tags {
-			a := p.Ledger.Get(tag.Version)
+			a := p.History.Get(tag.Version)
 			known := a.IsInCluster() && a.Is(plan.Released) || a.Is(plan.Reverted) || tag.Version.Compare(previous) == 0
 			if !known && counts(p, tag) {
 				previous = tag.Version
@@ -95,7 +95,7 @@ func (g *registry) createEntities(ctx context.Context, packages []*plan.Package,
 	}
 	var entities []client.Entity
 	for _, p := range packages {
-		if last := lastReleased(p.Ledger); !p.Registered && !last.IsZero() { // its entity was deleted
+		if last := lastReleased(p.History); !p.Registered && !last.IsZero() { // its entity was deleted
 			initial[p.ID] = last.String()
 		}
 		switch {
@@ -121,7 +121,7 @@ func (g *registry) createEntities(ctx context.Context, packages []*plan.Package,
 	return err
 }
 
-func lastReleased(l plan.Ledger) (last version.Version) {
+func lastReleased(l plan.VersionHistory) (last version.Version) {
 	for _, a := range l {
 		if a.IsInCluster() && a.Is(plan.Released) {
 			last = version.Max(last, a.Version)
@@ -142,7 +142,7 @@ func (g *registry) record(ctx context.Context, versions []client.RecordedVersion
 
 // register creates the entities of a new release, and records the tags that the plan has counted. A token may be limited
 // to the packages that it releases.
-func (l *clusterLedger) register(ctx context.Context, d *decision) error {
+func (l *clusterAllocator) register(ctx context.Context, d *decision) error {
 	err := l.registerPackages(ctx, d, d.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
@@ -154,7 +154,7 @@ func (l *clusterLedger) register(ctx context.Context, d *decision) error {
 	return l.registerPackages(ctx, d, released)
 }
 
-func (l *clusterLedger) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
+func (l *clusterAllocator) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
 	tagged := unrecordedTags(packages, d.hasCounted)
 	if err := l.owners.check(ctx, d.project, entitiesOf(tagged)); err != nil {
 		return err
@@ -181,7 +181,7 @@ func (d *decision) hasCounted(p *plan.Package, tag plan.ReleaseTag) bool {
 	if d.repeats(p, tag.Version) { // only some tags of the run's own release were pushed
 		return false
 	}
-	return d.project.History.Contains(tag.Commit) || tag.Version.Compare(d.Bases.Of(p).Last) == 0
+	return d.project.Ancestry.Contains(tag.Commit) || tag.Version.Compare(d.Bases.Of(p).Last) == 0
 }
 
 func listVersions(versions []client.RecordedVersion) string {
@@ -195,7 +195,7 @@ func listVersions(versions []client.RecordedVersion) string {
 // startOf returns a version below the new one, with which an entity can start. That is the old one, or a placeholder if a
 // first release takes the manifest's version or follows a release that has failed without the cluster.
 func startOf(r *plan.Release) version.Version {
-	old := r.Base.Ledger.Get(r.Old)
+	old := r.Base.History.Get(r.Old)
 	hasFailedOffline := old.Is(plan.Abandoned) && old.OnlyInGit
 	if r.Old.Compare(r.New) < 0 && !hasFailedOffline {
 		return r.Old

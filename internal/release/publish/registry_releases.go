@@ -62,7 +62,7 @@ func (g *registry) releases(ctx context.Context, pr *plan.Project) (releases []*
 // release of this branch.
 func recentAllocations(pr *plan.Project, p *plan.Package) (recent []*plan.Allocation) {
 	last := lastFinalTag(pr, p)
-	for _, a := range p.Ledger {
+	for _, a := range p.History {
 		lacksTag := a.Is(plan.Released) && !p.Tags.Has(a.Version)
 		if a.HasReservation() && a.Ref != "" && (lacksTag || a.Version.Compare(last) >= 0) {
 			recent = append(recent, a)
@@ -116,7 +116,7 @@ func reservedRelease(pr *plan.Project, reservation *client.Reservation, allocati
 // show that, because a command can create them before it fails.
 func (r *knownRelease) wasFinishedOffline(pr *plan.Project) bool {
 	for p, v := range r.versions {
-		if !pr.IsMarkedFinished(p, v, r.source) || p.Ledger.Get(v).Is(plan.Reverted) {
+		if !pr.IsMarkedFinished(p, v, r.source) || p.History.Get(v).Is(plan.Reverted) {
 			return false
 		}
 	}

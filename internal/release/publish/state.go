@@ -87,15 +87,15 @@ func (r *knownRelease) isOnlyInGit() bool { return r != nil && r.reservation == 
 // classify returns the state of a run of a command on HEAD, and the release that the run repeats. That release is nil for
 // [stateNew]. headTree is the tree of HEAD, and releases are sorted from the oldest.
 func classify(pr *plan.Project, headTree string, command plan.Command, releases []*knownRelease) (state, *knownRelease) {
-	r := latestOf(&pr.History, command, releases)
+	r := latestOf(&pr.Ancestry, command, releases)
 	switch {
-	case r == nil, r.status == statusFreed, r.isAmended(&pr.History, headTree):
+	case r == nil, r.status == statusFreed, r.isAmended(&pr.Ancestry, headTree):
 		return stateNew, nil
 	case r.status == statusRunning, r.status == statusFailed:
 		return stateContinued, r
 	case r.status == statusSuperseded && !r.hasUntaggedUploads():
 		return stateNew, nil
-	case r.isWrittenAndTagged(&pr.History):
+	case r.isWrittenAndTagged(&pr.Ancestry):
 		return stateFinished, r
 	case r.status == statusSuperseded:
 		return stateSuperseded, r
@@ -104,7 +104,7 @@ func classify(pr *plan.Project, headTree string, command plan.Command, releases 
 }
 
 // latestOf returns the last release of a command whose source or release commit is HEAD, or nil.
-func latestOf(h *plan.History, command plan.Command, releases []*knownRelease) *knownRelease {
+func latestOf(h *plan.Ancestry, command plan.Command, releases []*knownRelease) *knownRelease {
 	for _, r := range slices.Backward(releases) {
 		if r.command == command && r.isOfHead(h) {
 			return r
@@ -114,7 +114,7 @@ func latestOf(h *plan.History, command plan.Command, releases []*knownRelease) *
 }
 
 // finishedRelease returns the last release of HEAD that is committed and tagged, with whatever arguments, or nil.
-func finishedRelease(h *plan.History, headTree string, releases []*knownRelease) *knownRelease {
+func finishedRelease(h *plan.Ancestry, headTree string, releases []*knownRelease) *knownRelease {
 	for _, r := range slices.Backward(releases) {
 		if r.isOfHead(h) && r.status == statusCommitted && !r.isAmended(h, headTree) && r.isWrittenAndTagged(h) {
 			return r
@@ -124,12 +124,12 @@ func finishedRelease(h *plan.History, headTree string, releases []*knownRelease)
 }
 
 // isOfHead reports whether HEAD is the source or the release commit.
-func (r *knownRelease) isOfHead(h *plan.History) bool {
+func (r *knownRelease) isOfHead(h *plan.Ancestry) bool {
 	return r.source == h.Head() || r.hasWrittenHead(h)
 }
 
 // hasWrittenHead reports whether HEAD is a release commit on top of the source that lists a version of the release.
-func (r *knownRelease) hasWrittenHead(h *plan.History) bool {
+func (r *knownRelease) hasWrittenHead(h *plan.Ancestry) bool {
 	head := h.Get(h.Head())
 	if len(h.Traces) == 0 || h.Traces[0].Commit != head.ID {
 		return false
@@ -142,7 +142,7 @@ func (r *knownRelease) hasWrittenHead(h *plan.History) bool {
 }
 
 // isAmended reports whether HEAD looks like the release commit, but may have other files than were uploaded.
-func (r *knownRelease) isAmended(h *plan.History, headTree string) bool {
+func (r *knownRelease) isAmended(h *plan.Ancestry, headTree string) bool {
 	head := h.Get(h.Head())
 	switch {
 	case head.ID == r.source:
@@ -164,7 +164,7 @@ func (r *knownRelease) hasUntaggedUploads() bool {
 }
 
 // isWrittenAndTagged reports whether the files of HEAD have all versions of the release, and HEAD contains their tags.
-func (r *knownRelease) isWrittenAndTagged(h *plan.History) bool {
+func (r *knownRelease) isWrittenAndTagged(h *plan.Ancestry) bool {
 	for p, v := range r.versions {
 		tag, _ := p.Tags.Find(v)
 		tagged := p.Untagged || h.Contains(tag.Commit)

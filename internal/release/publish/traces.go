@@ -23,7 +23,7 @@ func addTraces(pr *plan.Project, traces []plan.Trace, stateOf func(plan.Trace) (
 	lastTagged := pr.LastTaggedCommit()
 	for _, t := range traces {
 		r := tracedRelease(pr, t)
-		isOnBranch := pr.History.Contains(t.Commit) || !t.IsMark && t.Source == pr.History.Head()
+		isOnBranch := pr.Ancestry.Contains(t.Commit) || !t.IsMark && t.Source == pr.Ancestry.Head()
 		if r.status == statusCommitted && !isOnBranch { // its tags say all that other branches need to know
 			continue
 		}
@@ -40,12 +40,12 @@ func addTraces(pr *plan.Project, traces []plan.Trace, stateOf func(plan.Trace) (
 		// If the cluster has made the reservation, somebody has freed or reverted the versions that it lacks.
 		withdrawn := pr.Withdrawn(t, r.versions)
 		if state == "" {
-			commit := pr.History.Get(t.Commit)
+			commit := pr.Ancestry.Get(t.Commit)
 			isPast := commit != nil && lastTagged != nil && lastTagged.Follows(commit)
 			for _, p := range unknown {
 				allocate(pr, p, r, isPast || withdrawn != nil)
 				if slices.Contains(withdrawn, p) {
-					p.Ledger.Get(r.versions[p]).Withdraw()
+					p.History.Get(r.versions[p]).Withdraw()
 				}
 			}
 		}
@@ -85,7 +85,7 @@ func tracedRelease(pr *plan.Project, t plan.Trace) *knownRelease {
 		}
 		r.versions[p] = v
 		r.endIsUnknown = r.endIsUnknown && p.Untagged
-		if !p.Untagged && !p.Tags.Has(v) && !p.Ledger.Get(v).IsRecorded() {
+		if !p.Untagged && !p.Tags.Has(v) && !p.History.Get(v).IsRecorded() {
 			r.status = statusFailed
 		}
 	}
@@ -96,7 +96,7 @@ func tracedRelease(pr *plan.Project, t plan.Trace) *knownRelease {
 // reserved is set if a reservation has one of the other versions.
 func (r *knownRelease) unknownPackages(oldest map[*plan.Package]version.Version) (unknown []*plan.Package, reserved bool) {
 	for p, v := range r.versions {
-		switch a := p.Ledger.Get(v); {
+		switch a := p.History.Get(v); {
 		case a.HasReservation():
 			reserved = true
 		case !a.IsByTesd() && !a.Is(plan.Reverted) && v.Compare(oldest[p]) >= 0:
@@ -110,7 +110,7 @@ func (r *knownRelease) unknownPackages(oldest map[*plan.Package]version.Version)
 // later one has tags.
 func allocate(pr *plan.Project, p *plan.Package, r *knownRelease, isPast bool) {
 	v := r.versions[p]
-	if recorded := p.Ledger.Get(v); recorded != nil {
+	if recorded := p.History.Get(v); recorded != nil {
 		recorded.Command = r.command
 		recorded.Ref = cmp.Or(r.source, recorded.Ref)
 		return
@@ -120,20 +120,20 @@ func allocate(pr *plan.Project, p *plan.Package, r *knownRelease, isPast bool) {
 	if p.Tags.Has(v) || p.Untagged && (r.status == statusCommitted || isPast) {
 		a.State = plan.Released
 	}
-	if pr.Ledgers == nil {
-		pr.Ledgers = make(map[string]plan.Ledger)
+	if pr.Histories == nil {
+		pr.Histories = make(map[string]plan.VersionHistory)
 	}
-	if p.Ledger == nil {
-		p.Ledger = make(plan.Ledger)
-		pr.Ledgers[p.ID] = p.Ledger
+	if p.History == nil {
+		p.History = make(plan.VersionHistory)
+		pr.Histories[p.ID] = p.History
 	}
-	p.Ledger[v.Key()] = a
+	p.History[v.Key()] = a
 }
 
 // lastFinalTag returns the highest final version of a package whose tag HEAD contains.
 func lastFinalTag(pr *plan.Project, p *plan.Package) (last version.Version) {
 	for _, tag := range p.Tags {
-		if pr.History.Contains(tag.Commit) && !tag.Version.IsPrerelease() {
+		if pr.Ancestry.Contains(tag.Commit) && !tag.Version.IsPrerelease() {
 			last = tag.Version
 		}
 	}

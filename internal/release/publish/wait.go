@@ -32,7 +32,7 @@ func (a *attempt) decide(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if err := a.ledger.checkOwners(ctx, s.project, d.ids()); err != nil {
+	if err := a.allocator.checkOwners(ctx, s.project, d.ids()); err != nil {
 		return err
 	}
 	for _, other := range s.rivals() {
@@ -52,7 +52,7 @@ func (a *attempt) resolve(ctx context.Context, conflict error) error {
 	for _, p := range s.project.Packages {
 		ids = append(ids, p.ID)
 	}
-	if err := a.ledger.checkOwners(ctx, s.project, ids); err != nil {
+	if err := a.allocator.checkOwners(ctx, s.project, ids); err != nil {
 		return err
 	}
 	for _, other := range s.rivals() {
@@ -86,7 +86,7 @@ func (a *attempt) await(ctx context.Context, other *knownRelease) error {
 	a.unlock() // the other run may be in this work tree
 	versions, origin := listChanges(other.reservation.Reserved), originOf(other.reservation)
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
-		open, err := a.ledger.isOpen(ctx, other)
+		open, err := a.allocator.isOpen(ctx, other)
 		left := time.Until(a.deadline)
 		switch {
 		case errors.Is(err, client.ErrUnavailable) && left > 0:

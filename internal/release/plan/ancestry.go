@@ -18,27 +18,27 @@ type Commit struct {
 	Reservation uint64         // of a release commit
 	Truncated   bool           // a shallow clone lacks its parents
 
-	position int32   // in History.Commits
-	imported *Import // set by [History.FindImports] if the commit belongs to unrelated history
+	position int32   // in Ancestry.Commits
+	imported *Import // set by [Ancestry.FindImports] if the commit belongs to unrelated history
 }
 
 // Follows reports whether c is other, or comes after other in the history.
 func (c *Commit) Follows(other *Commit) bool { return c.position <= other.position }
 
-// A History has the commits that HEAD contains. The zero value is that of a directory without git.
-type History struct {
+// An Ancestry has the commits that HEAD contains. The zero value is that of a directory without git.
+type Ancestry struct {
 	Commits []*Commit // children before their parents
 	Traces  []Trace   // of the release commits among them, in the same order
 	Shallow bool
 
 	byID    map[string]*Commit
 	written map[string]*Commit // the release commits, by each "ID@VERSION" that they wrote
-	merged  *merges            // see [History.merges]; nil until it is needed
+	merged  *merges            // see [Ancestry.merges]; nil until it is needed
 }
 
 // Add appends a commit, which must come after its children. A release commit has the list of what it wrote, each as
 // "ID@VERSION".
-func (h *History) Add(c *Commit, wrote ...string) {
+func (h *Ancestry) Add(c *Commit, wrote ...string) {
 	if h.byID == nil {
 		h.byID, h.written = make(map[string]*Commit), make(map[string]*Commit)
 	}
@@ -51,13 +51,13 @@ func (h *History) Add(c *Commit, wrote ...string) {
 }
 
 // Get returns a commit, or nil if HEAD does not contain it.
-func (h *History) Get(id string) *Commit { return h.byID[id] }
+func (h *Ancestry) Get(id string) *Commit { return h.byID[id] }
 
 // Contains reports whether HEAD contains a commit.
-func (h *History) Contains(id string) bool { return h.byID[id] != nil }
+func (h *Ancestry) Contains(id string) bool { return h.byID[id] != nil }
 
 // Head returns the id of HEAD, or "" if there is no commit.
-func (h *History) Head() string {
+func (h *Ancestry) Head() string {
 	if len(h.Commits) == 0 {
 		return ""
 	}
@@ -65,16 +65,16 @@ func (h *History) Head() string {
 }
 
 // ReleaseCommit returns the commit in which tesd wrote a version of a package, or nil if HEAD contains none.
-func (h *History) ReleaseCommit(p *Package, v version.Version) *Commit {
+func (h *Ancestry) ReleaseCommit(p *Package, v version.Version) *Commit {
 	return h.written[p.ID+"@"+v.String()]
 }
 
-// isReverted reports whether a later commit reverts c; see [History.isRevertedAfter].
-func (h *History) isReverted(c *Commit) bool { return h.isRevertedAfter(c, c) }
+// isReverted reports whether a later commit reverts c; see [Ancestry.isRevertedAfter].
+func (h *Ancestry) isReverted(c *Commit) bool { return h.isRevertedAfter(c, c) }
 
 // isRevertedAfter reports whether a commit after since reverts c, or a merge that brought c in. A revert that has been
 // reverted itself does not count.
-func (h *History) isRevertedAfter(c, since *Commit) bool {
+func (h *Ancestry) isRevertedAfter(c, since *Commit) bool {
 	for ; c != nil; c = h.merges().of[c] {
 		namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
 		for _, later := range h.Commits[:since.position] {
@@ -88,7 +88,7 @@ func (h *History) isRevertedAfter(c, since *Commit) bool {
 }
 
 // find returns the commit whose id starts with a prefix, or nil.
-func (h *History) find(prefix string) *Commit {
+func (h *Ancestry) find(prefix string) *Commit {
 	if c := h.byID[prefix]; c != nil || len(prefix) >= len(h.Head()) {
 		return c
 	}
@@ -103,7 +103,7 @@ func (h *History) find(prefix string) *Commit {
 //
 // Each commit passes a bit set on to its parents, so one pass serves all packages, and only the sets of open branches
 // are in memory. The result has the tips of each package: its anchors that no other one contains.
-func (h *History) walk(n int, anchors map[*Commit][]int, visit func(c *Commit, isNew func(pkg int) bool)) (tips [][]*Commit) {
+func (h *Ancestry) walk(n int, anchors map[*Commit][]int, visit func(c *Commit, isNew func(pkg int) bool)) (tips [][]*Commit) {
 	tips = make([][]*Commit, n)
 	one := big.NewInt(1)
 	all := new(big.Int).Sub(new(big.Int).Lsh(one, uint(n)), one)

@@ -15,9 +15,9 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// A ledger decides who gets a version, and remembers what git cannot. It is a [clusterLedger], an [olderLedger] or an
-// [offlineLedger].
-type ledger interface {
+// An allocator decides who gets a version, and remembers what git cannot. It is a [clusterAllocator], an [olderAllocator] or an
+// [offlineAllocator].
+type allocator interface {
 	records
 
 	// begin starts an attempt. A reservation is refused if a release of its packages has changed since.
@@ -53,23 +53,23 @@ type ledger interface {
 	storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion)
 }
 
-// openLedger chooses the ledger of a run.
-func openLedger(ctx context.Context, c *checkout.Checkout, o Options) (ledger, error) {
-	l, err := newClusterLedger(ctx, c, o)
+// openAllocator chooses the ledger of a run.
+func openAllocator(ctx context.Context, c *checkout.Checkout, o Options) (allocator, error) {
+	l, err := newClusterAllocator(ctx, c, o)
 	switch {
 	case err != nil:
 		return nil, err
 	case o.Offline:
 		l.isTemporary = true
-		return offlineLedger{temporary: l}, nil
+		return offlineAllocator{temporary: l}, nil
 	case !l.owners.Available:
-		return &olderLedger{clusterLedger: l}, nil
+		return &olderAllocator{clusterAllocator: l}, nil
 	}
 	return l, nil
 }
 
-// A clusterLedger is the ledger of a cluster that keeps the state of a release.
-type clusterLedger struct {
+// A clusterAllocator is the ledger of a cluster that keeps the state of a release.
+type clusterAllocator struct {
 	*registry
 	checkout *checkout.Checkout
 	owners   *owners // as of begin
@@ -77,45 +77,45 @@ type clusterLedger struct {
 	now      time.Time
 	jobURL   string // of the CI job; empty if unknown
 
-	isTemporary bool // the registry is that of an [offlineLedger]
+	isTemporary bool // the registry is that of an [offlineAllocator]
 }
 
-func newClusterLedger(ctx context.Context, c *checkout.Checkout, o Options) (*clusterLedger, error) {
+func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (*clusterAllocator, error) {
 	owners, err := newOwners(ctx, c, o.TakeOver)
 	if err != nil {
 		return nil, err
 	}
-	l := &clusterLedger{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(o.Environ)}
+	l := &clusterAllocator{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(o.Environ)}
 	return l, l.begin(ctx)
 }
 
 // begin reads the owners, because their revision must be from before everything that the plan is based on.
-func (l *clusterLedger) begin(ctx context.Context) (err error) {
+func (l *clusterAllocator) begin(ctx context.Context) (err error) {
 	l.owners.OwnersResponse, err = l.client.Owners(ctx)
 	return err
 }
 
-func (l *clusterLedger) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
+func (l *clusterAllocator) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
 	return l.owners.check(ctx, pr, ids)
 }
 
-func (l *clusterLedger) isOpen(ctx context.Context, r *knownRelease) (bool, error) {
+func (l *clusterAllocator) isOpen(ctx context.Context, r *knownRelease) (bool, error) {
 	now, err := l.client.Reservation(ctx, r.number())
 	return err == nil && now.State == reservationOpen, err
 }
 
-func (l *clusterLedger) hasChanged(ctx context.Context) bool {
+func (l *clusterAllocator) hasChanged(ctx context.Context) bool {
 	now, err := l.client.Owners(ctx)
 	return err == nil && now.Revision != l.owners.Revision
 }
 
-func (l *clusterLedger) isDurable() bool { return true }
+func (l *clusterAllocator) isDurable() bool { return true }
 
-func (l *clusterLedger) howToSkip(id, version string) string {
+func (l *clusterAllocator) howToSkip(id, version string) string {
 	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
 }
 
-func (l *clusterLedger) reserve(ctx context.Context, d *decision) (*reservation, error) {
+func (l *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.isReserved() {
 		return l.join(ctx, d)
 	}
@@ -128,7 +128,7 @@ func (l *clusterLedger) reserve(ctx context.Context, d *decision) (*reservation,
 
 // prepareStart registers the packages for a new reservation, and reports whether an earlier run has had its versions. If
 // that run has freed them, only the list of reservations still shows it.
-func (l *clusterLedger) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
+func (l *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
 	if err := l.register(ctx, d); err != nil || d.mayHaveUploaded() {
 		return true, err
 	}
@@ -148,7 +148,7 @@ func (l *clusterLedger) prepareStart(ctx context.Context, d *decision) (isRerun 
 }
 
 // start makes a new reservation. A release that only git shows gets one too when a run continues it.
-func (l *clusterLedger) start(ctx context.Context, d *decision, isRerun bool) (*reservation, error) {
+func (l *clusterAllocator) start(ctx context.Context, d *decision, isRerun bool) (*reservation, error) {
 	source := l.owners.source(d.project)
 	if source == nil {
 		return nil, errors.New("the branch has no commit to release")
@@ -168,7 +168,7 @@ func (l *clusterLedger) start(ctx context.Context, d *decision, isRerun bool) (*
 }
 
 // join continues the reservation of another run.
-func (l *clusterLedger) join(ctx context.Context, d *decision) (*reservation, error) {
+func (l *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.isLegacy() {
 		return l.joinLegacy(ctx, d)
 	}
@@ -181,7 +181,7 @@ func (l *clusterLedger) join(ctx context.Context, d *decision) (*reservation, er
 }
 
 // hold returns a reservation in which the run has a lease.
-func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
+func (l *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
 	switch {
 	case l.isTemporary: // the number of the reservation would mean nothing to the user
 		l.checkout.Logf("releasing %s", phrase.List(d.Releases))
@@ -198,7 +198,7 @@ func (l *clusterLedger) hold(d *decision, lease lease, response client.ReserveRe
 	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
 }
 
-func (l *clusterLedger) restore(d *decision) *reservation {
+func (l *clusterAllocator) restore(d *decision) *reservation {
 	earlier := d.earlier
 	outcome := "is already released"
 	if d.state == stateSuperseded {
@@ -230,7 +230,7 @@ func lostRace(err error) bool {
 func (d *decision) bump() client.BumpRequest {
 	var targets []client.Target
 	for _, r := range d.releasesByID() {
-		if !r.Base.Ledger.Get(r.New).IsRecorded() {
+		if !r.Base.History.Get(r.New).IsRecorded() {
 			targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: startOf(r).String()})
 		}
 	}

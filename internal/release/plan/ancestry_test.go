@@ -12,7 +12,7 @@ func TestWalk(t *testing.T) {
 	const commits, packages = 40, 70
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		h := History{byID: make(map[string]*Commit)}
+		h := Ancestry{byID: make(map[string]*Commit)}
 		for i := range commits {
 			c := &Commit{ID: strconv.Itoa(i)}
 			for range min(i, 1+random.IntN(2)) {
