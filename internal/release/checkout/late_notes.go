@@ -23,10 +23,10 @@ func (p editor) addLateNotes(ctx context.Context, entries map[*plan.Package][]ch
 		return err
 	}
 	tags := p.tagsWithOneChangelog(commit.ID)
-	files, err := p.checkout.readTaggedChangelogs(ctx, tags)
+	files, err := p.checkout.ReadTaggedChangelogs(ctx, tags)
 	for _, t := range tags {
 		tagged := changelog.Parse("tag.md", "## "+t.Version+"\n\n"+messages[t.Tag].Body+"\n").Notes(t.Version)
-		listed := t.notesIn(files)
+		listed := t.NotesIn(files)
 		late := slices.DeleteFunc(changelog.Lacking(listed, tagged), func(n changelog.Note) bool { return !n.IsFromCommit() })
 		if len(listed) > 0 && len(late) > 0 {
 			entry := changelog.Entry{Version: t.Version, Notes: late, Released: t.Package.WasReleased}

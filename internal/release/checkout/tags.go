@@ -25,8 +25,8 @@ func (t TaggedVersion) changelogName() string {
 	return t.Commit + ":" + changelog.Page(t.Package.Changelog.Path, t.Version)
 }
 
-// notesIn returns the notes of the version in its changelog, which files must have under changelogName.
-func (t TaggedVersion) notesIn(files map[string][]byte) []changelog.Note {
+// NotesIn returns the notes of the version in its changelog, among the files of [Checkout.ReadTaggedChangelogs].
+func (t TaggedVersion) NotesIn(files map[string][]byte) []changelog.Note {
 	settings := t.Package.Changelog
 	if settings.Path == "" {
 		return nil
@@ -34,8 +34,8 @@ func (t TaggedVersion) notesIn(files map[string][]byte) []changelog.Note {
 	return changelog.Parse(changelog.Page(settings.Path, t.Version), string(files[t.changelogName()])).For(settings.Label).Notes(t.Version)
 }
 
-// readTaggedChangelogs returns the files for [TaggedVersion.notesIn].
-func (c *Checkout) readTaggedChangelogs(ctx context.Context, versions []TaggedVersion) (map[string][]byte, error) {
+// ReadTaggedChangelogs returns the files for [TaggedVersion.NotesIn].
+func (c *Checkout) ReadTaggedChangelogs(ctx context.Context, versions []TaggedVersion) (map[string][]byte, error) {
 	var names []string
 	for _, t := range versions {
 		names = append(names, t.changelogName())
@@ -61,13 +61,13 @@ func (c *Checkout) CreateTags(ctx context.Context, versions []TaggedVersion, dat
 	if len(versions) == 0 {
 		return nil
 	}
-	files, err := c.readTaggedChangelogs(ctx, versions)
+	files, err := c.ReadTaggedChangelogs(ctx, versions)
 	if err != nil {
 		return err
 	}
 	notes := make(map[string][]changelog.Note) // the members of a group may share a tag
 	for _, t := range versions {
-		list := t.notesIn(files)
+		list := t.NotesIn(files)
 		if prefersPlan := t.HasLateNotes && t.Notes != nil; prefersPlan || list == nil {
 			list = t.Notes
 		}

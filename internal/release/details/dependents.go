@@ -1,34 +1,36 @@
-package publish
+package details
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version/ranges"
 )
 
-// warnOfDependents names the dependents in other repositories whose ranges the planned versions would leave.
-func warnOfDependents(ctx context.Context, o Options, p *decision) {
-	left, err := findLeftBehind(ctx, o.Client, p)
-	if hasCode(err, client.CodeNotFound) { // the node is too old to know any
-		return
+// WarnOfDependents names the dependents in other repositories whose ranges the planned versions would leave.
+func WarnOfDependents(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *plan.Project, p *plan.Plan) {
+	left, err := findLeftBehind(ctx, api, pr, p)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeNotFound {
+		return // the node is too old to know any
 	} else if err != nil {
-		o.Logf("cannot look for dependents in other repositories: %v", err)
+		c.Logf("cannot look for dependents in other repositories: %v", err)
 		return
 	}
 	for _, r := range p.Releases {
 		if len(left[r]) > 0 {
-			o.Logf("%s leaves the range of %s", r, phrase.List(left[r]))
+			c.Logf("%s leaves the range of %s", r, phrase.List(left[r]))
 		}
 	}
 }
 
 // findLeftBehind describes the dependents that each release would leave behind.
-func findLeftBehind(ctx context.Context, api *client.Client, p *decision) (map[*plan.Release][]string, error) {
+func findLeftBehind(ctx context.Context, api *client.Client, pr *plan.Project, p *plan.Plan) (map[*plan.Release][]string, error) {
 	releases := make(map[client.Package]*plan.Release)
 	var names []string
 	for _, r := range p.Releases {
@@ -56,7 +58,7 @@ func findLeftBehind(ctx context.Context, api *client.Client, p *decision) (map[*
 			return nil, err
 		}
 		r := releases[d.Package]
-		isLocal := d.RegistryID == own.RegistryID && p.project.Package(d.EntityID) != nil
+		isLocal := d.RegistryID == own.RegistryID && pr.Package(d.EntityID) != nil
 		meansNamesake := d.RegistryID != own.RegistryID && d.Provider != nil && d.Provider.RegistryID == d.RegistryID
 		if r == nil || isLocal || meansNamesake {
 			continue

@@ -1,4 +1,4 @@
-package publish
+package details
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 	"github.com/tesd/tesd/internal/release/workspace"
 )
 
-// A detailsReader reads the notes and the requirements of released versions from the repository.
-type detailsReader struct {
+// A reader reads the notes and the requirements of released versions from the repository.
+type reader struct {
 	*checkout.Checkout
 	writers map[checkout.Section]int // how many packages write to each
 
@@ -23,8 +23,8 @@ type detailsReader struct {
 	declared map[workspace.Name][]workspace.Requirement
 }
 
-func newDetailsReader(c *checkout.Checkout, pr *plan.Project) *detailsReader {
-	r := &detailsReader{Checkout: c, writers: make(map[checkout.Section]int)}
+func newReader(c *checkout.Checkout, pr *plan.Project) *reader {
+	r := &reader{Checkout: c, writers: make(map[checkout.Section]int)}
 	for _, p := range pr.Packages {
 		r.writers[checkout.SectionOf(p)]++
 	}
@@ -33,63 +33,59 @@ func newDetailsReader(c *checkout.Checkout, pr *plan.Project) *detailsReader {
 
 // notes returns the notes of each version, in Markdown. Those that neither the plan nor the work tree has come from the
 // changelog of the tagged commit, which may be on another branch, or else from the message of the tag.
-func (r *detailsReader) notes(ctx context.Context, versions []undescribedVersion) ([]string, error) {
+func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error) {
 	notes := make([]string, len(versions))
-	var objects, tags []string
+	var lacking []checkout.TaggedVersion
+	var tags []string
 	for i, v := range versions {
 		found, err := r.currentNotes(v)
 		if err != nil {
 			return nil, err
 		}
 		if notes[i] = changelog.Markdown(found); notes[i] == "" {
-			objects, tags = append(objects, v.taggedChangelog()), append(tags, v.tag)
+			lacking = append(lacking, v.TaggedVersion)
+			tags = append(tags, v.Tag)
 		}
 	}
-	logs, err := r.Repo.Blobs(ctx, objects)
+	logs, err := r.ReadTaggedChangelogs(ctx, lacking)
 	if err != nil {
 		return nil, err
 	}
 	bodies, err := r.Repo.TagBodies(ctx, tags)
 	for i, v := range versions {
-		if notes[i] == "" && v.pkg.Changelog.Path != "" {
-			log := changelog.Parse(v.taggedChangelog(), string(logs[v.taggedChangelog()]))
-			notes[i] = changelog.Markdown(log.For(v.pkg.Changelog.Label).Notes(v.version))
+		if notes[i] == "" {
+			notes[i] = changelog.Markdown(v.NotesIn(logs))
 		}
-		notes[i] = strings.TrimSpace(cmp.Or(notes[i], bodies[v.tag]))
+		notes[i] = strings.TrimSpace(cmp.Or(notes[i], bodies[v.Tag]))
 	}
 	return notes, err
 }
 
-// taggedChangelog names the changelog of a version at its commit, as [git.Repo.Blobs] does.
-func (v undescribedVersion) taggedChangelog() string {
-	return v.commit + ":" + changelog.Page(v.pkg.Changelog.Path, v.version)
-}
-
 // currentNotes prefers the changelog in the work tree, which people may have edited, to the plan, unless the changelog
 // mixes the notes of several packages or may lack late ones.
-func (r *detailsReader) currentNotes(v undescribedVersion) ([]changelog.Note, error) {
-	isShared := r.writers[checkout.SectionOf(v.pkg)] > 1
-	if (isShared || v.hasLateNotes) && len(v.entry) > 0 {
-		return v.entry, nil
+func (r *reader) currentNotes(v Version) ([]changelog.Note, error) {
+	isShared := r.writers[checkout.SectionOf(v.Package)] > 1
+	if (isShared || v.HasLateNotes) && len(v.Notes) > 0 {
+		return v.Notes, nil
 	}
-	log, err := r.ReadChangelog(v.pkg, v.version)
-	if notes := log.Notes(v.version); notes != nil {
+	log, err := r.ReadChangelog(v.Package, v.Version)
+	if notes := log.Notes(v.Version); notes != nil {
 		return notes, err
 	}
-	return v.entry, err
+	return v.Notes, err
 }
 
 // requirements returns what the manifests of the tagged commit require.
-func (r *detailsReader) requirements(ctx context.Context, v undescribedVersion) (list []workspace.Requirement, err error) {
-	names := v.pkg.Names()
+func (r *reader) requirements(ctx context.Context, v Version) (list []workspace.Requirement, err error) {
+	names := v.Package.Names()
 	if v.skipRequirements || len(names) == 0 {
 		return nil, nil
 	}
-	if r.commit != v.commit {
-		if r.declared, err = r.readManifests(ctx, v.commit); err != nil {
-			return nil, fmt.Errorf("reading the manifests of commit %.7s: %w", v.commit, err)
+	if r.commit != v.Commit {
+		if r.declared, err = r.readManifests(ctx, v.Commit); err != nil {
+			return nil, fmt.Errorf("reading the manifests of commit %.7s: %w", v.Commit, err)
 		}
-		r.commit = v.commit
+		r.commit = v.Commit
 	}
 	for _, name := range names {
 		list = append(list, r.declared[name]...)
@@ -98,7 +94,7 @@ func (r *detailsReader) requirements(ctx context.Context, v undescribedVersion) 
 }
 
 // readManifests copies the manifests of a commit into a temporary directory, and returns their requirements.
-func (r *detailsReader) readManifests(ctx context.Context, commit string) (map[workspace.Name][]workspace.Requirement, error) {
+func (r *reader) readManifests(ctx context.Context, commit string) (map[workspace.Name][]workspace.Requirement, error) {
 	files, err := r.Repo.FilesAt(ctx, commit, workspace.DeclaresRequirements)
 	if err != nil {
 		return nil, err
