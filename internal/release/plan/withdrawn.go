@@ -127,8 +127,8 @@ func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next versio
 func currentFinal(set []*Base) (current version.Version) {
 	for _, b := range set {
 		current = version.Max(current, b.LastFinal())
-		if !b.from.IsPrerelease() && b.pending.IsZero() {
-			current = version.Max(current, b.from)
+		if from := b.countsFrom(); !from.IsPrerelease() && !b.isPending() {
+			current = version.Max(current, from)
 		}
 	}
 	return current
