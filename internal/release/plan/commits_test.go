@@ -1,0 +1,286 @@
+package plan_test
+
+import "testing"
+
+// In these tables, a number stands for a commit. Commits are numbered from 1 in the order of their steps.
+
+func TestMerges(t *testing.T) {
+	const pull = "merge topic|Merge pull request #3 from ada/topic\n\n"
+	run(t, []scenario{
+		{
+			name:    "its commits count by themselves",
+			history: since("v1.0.0", "on topic", "a/x|feat: x", "a/x|fix: y", "on main", "merge topic"),
+			want:    "v1.1.0", explain: "2 a: patch; 1 a: minor",
+		},
+		{
+			name:     "older than the last release",
+			packages: []string{"a 1.0.1"},
+			history:  since("v1.0.0", "on topic", "a/x|feat: x", "on main", "a/y|fix: y", "tag v1.0.1", "merge topic"),
+			want:     "v1.1.0", explain: "1 a: minor",
+		},
+		{
+			name:    "the title describes its commits",
+			history: since("v1.0.0", "on topic", "a/x|Try it", "on main", pull+"feat: x"),
+			want:    "v1.1.0", explain: "2 a: minor; 1 a: described by the merge 2",
+		},
+		{
+			name:    "the title repeats a commit",
+			history: since("v1.0.0", "on topic", "a/x|feat: x", "on main", pull+"feat: x"),
+			want:    "v1.1.0", explain: "2 a: the same change as 1; 1 a: minor",
+		},
+		{
+			name:    "the title says more than its commit",
+			history: since("v1.0.0", "on topic", "a/x|feat: x", "on main", pull+"feat!: x"),
+			want:    "v2.0.0", explain: "2 a: major; 1 a: the same change as 2",
+		},
+		{
+			name:    "only the title has Release-As",
+			history: since("v1.0.0", "on topic", "a/x|fix: x", "on main", "merge topic|fix: x\n\nRelease-As: 3.0.0"),
+			want:    "v3.0.0", explain: "2 a: 3.0.0; 1 a: the same change as 2",
+		},
+		{
+			name:    "merges only released commits",
+			history: since("v1.0.0", "on stable", "a/x|fix: x", "tag v1.0.1", "on main", "merge stable|feat: sync"),
+			explain: "2 a: merges nothing new",
+		},
+		{
+			name:     "notes link to the pull request",
+			settings: "repository: https://github.com/o/r",
+			history:  since("v1.0.0", "on topic", "a/x|fix: x", "on main", pull),
+			want:     "v1.0.1",
+			notes:    "x ([#3](https://github.com/o/r/pull/3)) ([1111111](https://github.com/o/r/commit/1111111))",
+		},
+	})
+}
+
+func TestSquashes(t *testing.T) {
+	const (
+		first  = "squash topic|Topic (#1)\n\n* feat: x\n\n* fix: y"
+		second = "a/x|Topic (#2)\n\n* feat: x\n\n* fix: y\n\n* fix: z"
+	)
+	topic := func(steps ...string) []string {
+		return append(since("v1.0.0", "on topic", "a/x|feat: x", "a/x|fix: y", "on main"), steps...)
+	}
+	run(t, []scenario{
+		{name: "the body lists the commits", history: topic(first), want: "v1.1.0", notes: "x (3333333); y (3333333)"},
+		{
+			name: "a conventional title decides", history: topic("squash topic|fix: all\n\n* feat: x\n\n* fix: y"),
+			want: "v1.0.1", warning: `counts by its title, but its body has "feat: x"`,
+		},
+		{name: "squashed again", history: topic(first, "tag v1.1.0", second), want: "v1.1.1", notes: "z (4444444)"},
+		{
+			name: "squashed again after a revert", history: topic(first, "revert 3", "tag v1.0.1", second),
+			want: "v1.1.0", explain: "5 a: minor",
+		},
+		{
+			name: "one title can be the same by chance",
+			history: since("v1.0.0", "a/x|One (#1)\n\n* feat: x", "tag v1.1.0",
+				"a/x|Two (#2)\n\n* feat: x\n\n* fix: y"),
+			want: "v1.2.0",
+		},
+		{
+			name: "merged after its squash was released",
+			history: topic("README|docs: meanwhile", "squash topic|feat: both", "tag v1.1.0",
+				"on topic", "a/y|fix: z", "on main", "merge topic"),
+			want: "v1.1.1", explain: "5 a: patch; 2 a: already released as 4; 1 a: already released as 4",
+		},
+		{
+			name: "the branch merged main before its squash",
+			history: topic("a/m|fix: m", "on topic", "merge main", "a/x|fix: z",
+				"on main", "squash topic|feat: all", "tag v1.1.0", "merge topic"),
+			explain: "5 a: already released as 6; 2 a: already released as 6; 1 a: already released as 6",
+		},
+	})
+}
+
+func TestCherryPicks(t *testing.T) {
+	topic := func(steps ...string) []string {
+		return append(since("v1.0.0", "on topic", "a/x|feat: x", "on main"), steps...)
+	}
+	run(t, []scenario{
+		{name: "released", history: topic("pick 1", "tag v1.1.0", "merge topic"), explain: "1 a: already released as 2"},
+		{
+			name: "released with another title", history: topic("pick 1|feat: y", "tag v1.1.0", "merge topic"),
+			explain: "1 a: already released as 2",
+		},
+		{
+			name: "released with other neighbors", history: topic("a/x|fix: y", "pick 1", "tag v1.1.0", "merge topic"),
+			explain: "1 a: already released as 3",
+		},
+		{
+			name:    "another title and other neighbors",
+			history: topic("a/x|fix: y", "pick 1|feat: z", "tag v1.1.0", "merge topic"),
+			want:    "v1.2.0",
+		},
+		{
+			name:    "adapted, but names its original",
+			history: topic("a/y|feat: y\n\n(cherry picked from commit 1111111)", "tag v1.1.0", "merge topic"),
+			explain: "1 a: already released as 2",
+		},
+		{name: "only the same title", history: topic("a/y|feat: x", "tag v1.1.0", "merge topic"), want: "v1.2.0"},
+		{
+			name:    "released, and then reverted",
+			history: topic("pick -x 1", "tag v1.1.0", "revert 2", "tag v1.1.1", "merge topic"),
+			want:    "v1.2.0", explain: "1 a: minor",
+		},
+		{
+			name:    "released, and then undone by hand",
+			history: topic("pick 1", "tag v1.1.0", "-2|fix: drop x", "tag v1.1.1", "merge topic"),
+			want:    "v1.2.0", explain: "1 a: minor",
+		},
+		{
+			name: "neither is released", history: topic("pick 1", "merge topic"),
+			want: "v1.1.0", explain: "2 a: the same change as 1; 1 a: minor",
+		},
+		{
+			name: "empty", history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0", "pick -x 1"),
+			explain: "2 a: an empty copy of 1",
+		},
+	})
+}
+
+func TestReverts(t *testing.T) {
+	const (
+		cancelled = "2 a: reverts 1, which was not released; 1 a: reverted by 2"
+		ownTitle  = "|feat: a better x\n\nThis reverts commit 1111111."
+		breaking  = "a/x|feat!: x\n\nRelease-As: 5.0.0"
+	)
+	topic := func(steps ...string) []string {
+		return append(since("v1.0.0", "on topic", "a/x|feat: x", "on main"), steps...)
+	}
+	run(t, []scenario{
+		{name: "unreleased", history: since("v1.0.0", breaking, "revert 1"), explain: cancelled},
+		{name: "released", history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0", "revert 1"), want: "v1.1.1"},
+		{
+			name:    "the original was rebased",
+			history: since("v1.0.0", "a/x|feat: x", "revert 1|Revert \"feat: x\"\n\nThis reverts commit 1234567."),
+			explain: cancelled,
+		},
+		{name: "reverted again", history: since("v1.0.0", breaking, "revert 1", "revert 2"), want: "v5.0.0"},
+		{
+			name:    "reverted again after a release",
+			history: since("v1.0.0", breaking, "revert 1", "tag v1.0.1", "revert 2"),
+			want:    "v5.0.0",
+		},
+		{name: "own title", history: since("v1.0.0", "a/x|fix: x", "-1"+ownTitle), explain: cancelled},
+		{
+			name: "own title and more changes", history: since("v1.0.0", "a/x|fix: x", "-1 a/y"+ownTitle),
+			want: "v1.1.0", explain: "2 a: minor; 1 a: patch",
+		},
+		{
+			name: "squashed with a fix",
+			history: since("v1.0.0", "a/x|feat: x",
+				"-1 a/y|Topic (#2)\n\n* Revert \"feat: x\"\n\nThis reverts commit 1111111.\n\n* fix: y"),
+			want: "v1.0.1", notes: "y (2222222)",
+		},
+		{
+			name: "empty commit", packages: []string{"a 1.0.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "|feat(a): x", "revert 1"),
+			explain: cancelled,
+		},
+		{
+			name: "merge", history: topic("merge topic", "revert 2"),
+			explain: "3 a: reverts 1, which was not released; 1 a: reverted by 3",
+		},
+		{
+			name:    "merge, by the title of its pull request",
+			history: topic("merge topic|Merge pull request #1 from ada/topic\n\nfeat!: y", `revert 2|Revert "feat!: y"`),
+			explain: "3 a: reverts 2, which was not released; 2 a: reverted by 3; 1 a: reverted by 3",
+		},
+		{
+			name:    "merge with released work",
+			history: topic("pick 1", "tag v1.1.0", "on topic", "a/y|feat: y", "on main", "merge topic", "revert 4"),
+			want:    "v1.1.1", explain: "5 a: patch; 3 a: reverted by 5; 1 a: already released as 2",
+		},
+		{
+			name:    "the copy of a reverted merge counts",
+			history: topic("on rebased", "pick 1", "on main", "merge topic", "revert 3", "merge rebased"),
+			want:    "v1.1.0", explain: "4 a: reverts 1, which was not released; 2 a: minor; 1 a: reverted by 4",
+		},
+		{
+			name: "a copy and its original", history: topic("pick 1", "merge topic", "revert 2"),
+			explain: "4 a: reverts 2, which was not released; 2 a: the same change as 1; 1 a: reverted by 4",
+		},
+		{
+			name: "a release has copies of both",
+			history: topic("pick 1", "revert 2", "tag v1.0.1",
+				"on topic", "revert 1", "on main", "merge topic"),
+			explain: "4 a: already released as 3; 1 a: reverted by 4",
+		},
+	})
+}
+
+func TestReleasesOnOtherBranches(t *testing.T) {
+	patched := []string{"a 1.0.1"}
+	backport := func(steps ...string) []string {
+		return append(since("v1.0.0", "on stable", "on main", "a/x|fix: x", "on stable", "pick 1", "tag v1.0.1"), steps...)
+	}
+	run(t, []scenario{
+		{
+			name: "backport", packages: patched, history: backport("on main"),
+			explain: "1 a: already released from another branch",
+		},
+		{
+			name: "another fix with the title of a backport", packages: patched, history: backport("on main", "a/y|fix: x"),
+			want: "v1.0.2", explain: "3 a: patch; 1 a: already released from another branch",
+		},
+		{name: "merged backport", history: backport("on main", "merge stable"), explain: "1 a: already released as 2"},
+		{
+			name: "a backport counts on its own branch", branch: "1.0.x",
+			history: since("v1.0.0", "on 1.0.x", "on main", "a/x|fix: x", "a/x|feat: y", "tag v1.1.0", "on 1.0.x", "pick -x 1"),
+			want:    "v1.0.1",
+		},
+		{
+			name: "the copy of a release commit hides nothing", packages: patched,
+			history: since("v1.0.0", "on hotfix", "a/x|fix: x", "release a@1.0.1", "tag v1.0.1",
+				"on main", "a/y|feat: y", "pick 1", "release a@1.0.1"),
+			want: "v1.1.0", explain: "4 a: already released from another branch; 3 a: minor",
+		},
+		{
+			name:    "an unmerged tag does not count",
+			history: since("v1.0.0", "on side", "a/x|feat: x", "tag v1.1.0-pr.0", "on main", "a/y|fix: y"),
+			want:    "v1.0.1",
+		},
+		{
+			name: "a release that was never pushed", ledger: []string{"a 1.1.0 released 1"},
+			history: since("v1.0.0", "a/x|feat: x", "a/x|fix: y"),
+			want:    "v1.1.1", explain: "2 a: patch; 1 a: already released in 1.1.0",
+		},
+		{
+			name: "the revert of a release that was never pushed", ledger: []string{"a 1.1.0 released 1"},
+			history: since("v1.0.0", "a/x|feat: x", "revert 1"),
+			want:    "v1.1.1", explain: "2 a: patch; 1 a: already released in 1.1.0",
+		},
+	})
+}
+
+func TestImportedRepositories(t *testing.T) {
+	two := []string{"a 1.0.0", "b 7.0.0"}
+	const oldTags = `packages: {a: {old-tags: ["v{version}"]}, b: {old-tags: ["v{version}"]}}`
+	imported := func(theirs string, steps ...string) []string {
+		return append(since("a@1.0.0", "unrelated other", "package.json|feat: start", "tag v7.0.0", theirs,
+			"on main", "import other b"), steps...)
+	}
+	run(t, []scenario{
+		{
+			name: "commits and tags count for the imported package", settings: oldTags, packages: two,
+			history: imported("x|feat!: theirs", "a/x|fix: ours"),
+			want:    "a@1.0.1 b@8.0.0", explain: "4 a: patch; 2 b: major",
+		},
+		{
+			name: "a folder has the name of another package", settings: oldTags, packages: two,
+			history: imported("a/x|fix: theirs"),
+			want:    "b@7.0.1", explain: "2 b: patch",
+		},
+		{
+			name: "a scope names another package", settings: oldTags, packages: two,
+			history: imported("|feat(a): theirs"),
+		},
+		{
+			name: "notes do not link to its pull requests", packages: two,
+			settings: oldTags + "\nrepository: https://github.com/o/r",
+			history:  imported("x|fix: theirs\n\nCloses #7"),
+			want:     "b@7.0.1", notes: "theirs ([2222222](https://github.com/o/r/commit/2222222))",
+		},
+	})
+}
