@@ -74,7 +74,7 @@ func TestMoveAndRelease(t *testing.T) {
 	const prepare = `tesd plan --write; git commit -qam 'all: prepare the release'; git push -q`
 	const addNotes = `perl -0777 -pi -e 's/^(?=## \[)/## [Unreleased]\n\nMore notes.\n\n/m' CHANGELOG.md; git commit -qam 'docs: add notes'; git push -q`
 	for _, before := range []string{"", prepare, prepare + "\n" + addNotes} {
-		p.sh(`cd copy; old=$(sed -n 's/^const releaseVersion = "\(.*\)"/\1/p' cmd/tesd/internal/cli/version.go)
+		p.sh(`cd copy; old=$(sed -n 's/^const releaseVersion = "\(.*\)"/\1/p' cmd/tesd/internal/cli/app_version.go)
 			git commit -q --allow-empty -m 'cli: change something'; git push -q
 			` + before + `
 			tesd publish
