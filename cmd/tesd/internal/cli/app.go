@@ -141,3 +141,11 @@ func arguments(use string) cobra.PositionalArgs {
 		return nil
 	}
 }
+
+// splitAtDash returns the arguments before and after "--".
+func splitAtDash(c *cobra.Command, args []string) (before, after []string) {
+	if dash := c.ArgsLenAtDash(); dash >= 0 {
+		return args[:dash], args[dash:]
+	}
+	return args, nil
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version/constraint"
 )
 
@@ -177,4 +178,35 @@ func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint s
 			return nil, &codeError{ExitUnavailable, text}
 		}
 	}
+}
+
+// entityAt returns the version that an entity had at a point. Its other fields are not kept in the history.
+func (r *remote) entityAt(ctx context.Context, c *client.Client, id, point string) (*pastEntity, error) {
+	at, err := r.at(ctx, c, point)
+	if err != nil {
+		return nil, err
+	}
+	var ids []string
+	for _, v := range at.Versions {
+		if v.EntityID == id {
+			past := &pastEntity{Revision: at.Revision}
+			past.Entity.ID, past.Entity.CurrentVersion = id, v.Version
+			return past, nil
+		}
+		ids = append(ids, v.EntityID)
+	}
+	return nil, &codeError{ExitNotFound, fmt.Sprintf("entity %q did not exist at revision %d%s", id, at.Revision, phrase.DidYouMean(id, ids))}
+}
+
+// pastEntity is the part of a [client.EntityResponse] that is known for the past.
+type pastEntity struct {
+	Entity struct {
+		ID             string `json:"id"`
+		CurrentVersion string `json:"currentVersion"`
+	} `json:"entity"`
+	Revision uint64 `json:"revision"`
+}
+
+func (p *Page) pastEntity(e *pastEntity) {
+	p.facts("id", e.Entity.ID, "version", e.Entity.CurrentVersion, "revision", number(e.Revision))
 }

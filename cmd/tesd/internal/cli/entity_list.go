@@ -81,3 +81,15 @@ func addType(c *cobra.Command, value *string, selected string) {
 	c.Flags().Var(&choice{value, "type", types}, "type", selected+" of this `type`: "+phrase.AnyOf(types))
 	completeFlag(c, "type", cobra.FixedCompletions(types, cobra.ShellCompDirectiveNoFileComp))
 }
+
+func (p *Page) versionsAt(at *client.AtResponse) {
+	var rows [][]string
+	for _, v := range at.Versions {
+		rows = append(rows, []string{v.EntityID, v.Version})
+	}
+	if len(rows) > 0 {
+		p.Table([]string{"ENTITY", "VERSION"}, rows)
+	}
+	p.gap()
+	p.line("%s at revision %d", count(len(rows), "entity", "entities"), at.Revision)
+}

@@ -61,3 +61,25 @@ func (p *Page) entityWrite(id string, resp *client.EntityWriteResponse) {
 	}
 	p.outcome(resp, "")
 }
+
+// Delete returns the command that removes an entity.
+func Delete(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "delete ENTITY [flags]",
+		Short: "Delete an entity",
+		Long: `Deletes ENTITY. Fails with exit code 4 while it has children or dependents. Its
+history is kept, and its versions stay allocated if the id is used again.`,
+		Example: `  tesd delete docs:booking-guide
+  tesd delete docs:booking-guide --registry staging -o json`,
+	}
+	r := a.remoteWrite(c)
+	c.ValidArgsFunction = completeOne(r.completeEntity())
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		if err := fsm.CheckEntityID(args[0]); err != nil {
+			return Usagef("%v", err)
+		}
+		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
+			return c.Delete(ctx, args[0], key)
+		}, func(p *Page, resp *client.EntityWriteResponse) { p.entityWrite(args[0], resp) })
+	})
+}

@@ -9,99 +9,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
-	"github.com/tesd/tesd/internal/text/redact"
 	"github.com/tesd/tesd/internal/transport"
 )
-
-// The exit codes.
-const (
-	ExitDone         = 0
-	ExitFailed       = 1
-	ExitUsage        = 2
-	ExitNotFound     = 3
-	ExitConflict     = 4
-	ExitUnavailable  = 5
-	ExitNotAllowed   = 6
-	ExitUnknown      = 7 // the write may have been applied
-	ExitVerification = 8
-	ExitDisk         = 9  // the disk of the node failed, or its data directory is damaged
-	ExitDiverged     = 10 // the state of this node differs from that of the others
-)
-
-// codeError is an error that decides the exit code.
-type codeError struct {
-	code    int
-	message string
-}
-
-func (e *codeError) Error() string { return e.message }
-
-// A jobError has the exit code of the user's command, in which 2 does not mean a mistake in the usage of tesd.
-type jobError struct{ codeError }
-
-func (e *jobError) Unwrap() error { return &e.codeError }
-
-// Usagef returns a usage error.
-func Usagef(format string, args ...any) error {
-	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
-}
-
-// hasCode reports whether err is a refusal with this code.
-func hasCode(err error, code client.Code) bool {
-	refused, ok := errors.AsType[*client.Error](err)
-	return ok && refused.Code == code
-}
-
-// diffError is an error that kept "tesd diff" from comparing.
-type diffError struct{ error }
-
-func (e *diffError) Unwrap() error { return e.error }
-
-// exitCode returns the exit code for an error. A [codeError] brings its own.
-func exitCode(err error) int {
-	refused, _ := errors.AsType[*client.Error](err)
-	decided, _ := errors.AsType[*codeError](err)
-	failed := ExitFailed
-	if _, ok := errors.AsType[*diffError](err); ok {
-		failed = ExitUsage // as in diff(1), where 1 means that there is a difference
-	}
-	switch {
-	case err == nil:
-		return ExitDone
-	case decided != nil:
-		return decided.code
-	case errors.Is(err, cluster.ErrDiskFailed):
-		return ExitDisk
-	case errors.Is(err, cluster.ErrDiverged):
-		return ExitDiverged
-	case refused != nil && refused.Status == 0 && errors.Is(err, client.ErrInvalid): // the client refused to send it
-		return ExitUsage
-	case errors.Is(err, client.ErrVerification), errors.Is(err, fsm.ErrBadSnapshot):
-		return ExitVerification
-	case errors.Is(err, client.ErrUnknownOutcome):
-		return ExitUnknown
-	case errors.Is(err, context.Canceled):
-		return failed // the user interrupted it, which says nothing about the cluster
-	case refused != nil && refused.Code == client.CodeIdempotencyKeyReused:
-		return ExitConflict
-	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrGap):
-		return ExitNotFound
-	case errors.Is(err, client.ErrConflict):
-		return ExitConflict
-	case errors.Is(err, client.ErrUnavailable):
-		return ExitUnavailable
-	case errors.Is(err, client.ErrNotAllowed):
-		return ExitNotAllowed
-	}
-	return failed
-}
 
 // exit prints the error of a command, if there is one, and returns the exit code.
 func (a *App) exit(command *cobra.Command, err error) int {
@@ -162,13 +77,6 @@ func (a *App) escape(message string) string {
 		}
 	}
 	return message
-}
-
-// tell writes to standard error, without the credentials of URLs. It ignores errors, because there is no other place to report them.
-func (a *App) tell(format string, args ...any) {
-	a.telling.Lock()
-	defer a.telling.Unlock()
-	fmt.Fprint(a.Stderr, redact.URLs(fmt.Sprintf(format, args...)))
 }
 
 // refusalText formats a failed call with its details and advice.
@@ -236,4 +144,45 @@ func reasonOf(e *client.Error) string {
 		message += " (" + string(e.Code) + ")"
 	}
 	return message
+}
+
+// suggestID looks for an entity or registry like the one that was not found. It gives up after a second, and ignores errors.
+func suggestID(ctx context.Context, c *client.Client, registry string, e *client.Error) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	var ids []string
+	switch {
+	case e.Code == client.CodeEntityNotFound && e.Context.EntityID != "":
+		for entity, err := range c.Entities(ctx, client.RegistryOptions{Limit: 10 * maxPage}, client.Stale()) {
+			if err == nil {
+				ids = append(ids, entity.ID)
+			}
+		}
+		if id, _, isRelease := splitRelease(e.Context.EntityID); isRelease && slices.Contains(ids, id) {
+			return "; for a release, run: tesd show " + phrase.ShellQuote(e.Context.EntityID)
+		}
+		return cmp.Or(otherRegistry(ctx, c, e.Context.EntityID), phrase.DidYouMean(e.Context.EntityID, ids))
+	case e.Code == client.CodeRegistryNotFound:
+		if resp, err := c.Registries(ctx, client.Stale()); err == nil {
+			for _, r := range resp.Registries {
+				ids = append(ids, r.RegistryID)
+			}
+		}
+	}
+	return phrase.DidYouMean(registry, ids)
+}
+
+// otherRegistry names the registry in which a repository has last released an entity, unless that is the client's own.
+func otherRegistry(ctx context.Context, c *client.Client, id string) string {
+	own, err := c.Registry(ctx, client.RegistryOptions{Limit: 1}, client.Stale())
+	if err != nil {
+		return ""
+	}
+	o := client.AllReleasesOptions{ReleasesOptions: client.ReleasesOptions{EntityID: id, Limit: 1}}
+	for v, err := range c.AllReleases(ctx, o, client.Stale()) {
+		if published := err == nil && v.Commit != ""; published && v.RegistryID != own.RegistryID {
+			return fmt.Sprintf("; did you mean --registry %s?", v.RegistryID)
+		}
+	}
+	return ""
 }

@@ -231,3 +231,110 @@ func fieldText(v any) string {
 	}
 	return fmt.Sprint(v)
 }
+
+// pointDiff lists the current versions that differ between two revisions, sorted by entity.
+type pointDiff struct {
+	From    uint64        `json:"from"`
+	To      uint64        `json:"to"`
+	Changes []pointChange `json:"changes"`
+}
+
+type pointChange struct {
+	EntityID   string               `json:"entityId"`
+	OldVersion *string              `json:"oldVersion"` // null if the entity did not exist
+	NewVersion *string              `json:"newVersion"`
+	Releases   []client.ReleaseInfo `json:"releases"` // above the old version up to the new one, highest first
+}
+
+func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []string) (*pointDiff, error) {
+	var revisions [2]uint64
+	versions := make(map[string][2]*string)
+	for side, point := range points {
+		at, err := r.at(ctx, c, point)
+		if err != nil {
+			return nil, err
+		}
+		revisions[side] = at.Revision
+		for _, v := range at.Versions {
+			pair := versions[v.EntityID]
+			pair[side] = &v.Version
+			versions[v.EntityID] = pair
+		}
+	}
+	d := &pointDiff{revisions[0], revisions[1], []pointChange{}}
+	firstEntity, _, _ := splitRelease(points[0])
+	for _, id := range slices.Sorted(maps.Keys(versions)) {
+		change := pointChange{id, versions[id][0], versions[id][1], []client.ReleaseInfo{}}
+		if optional(change.OldVersion) == optional(change.NewVersion) {
+			continue
+		}
+		if r.format != FormatTable && change.NewVersion != nil {
+			if err := r.addReleases(ctx, c, d, &change, r.format == formatMarkdown && id == firstEntity); err != nil {
+				return nil, err
+			}
+		}
+		d.Changes = append(d.Changes, change)
+	}
+	return d, nil
+}
+
+// addReleases looks up the releases that led to a change. They must have been entered after the first point, unless that
+// point names the old version: one transaction can record many versions, in any order.
+func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, namesOldVersion bool) error {
+	reached := false // whether the list has come down to the new version
+	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}) {
+		if err != nil || v.Version == optional(change.OldVersion) {
+			return err
+		}
+		reached = reached || v.Version == *change.NewVersion
+		inPeriod := (namesOldVersion || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
+		counts := v.State == "released" || v.Version == *change.NewVersion
+		if reached && inPeriod && counts {
+			change.Releases = append(change.Releases, v)
+		}
+	}
+	return nil
+}
+
+func (p *Page) pointDiff(d *pointDiff) {
+	var rows [][]string
+	for _, c := range d.Changes {
+		rows = append(rows, []string{c.EntityID, optional(c.OldVersion), "→", optional(c.NewVersion)})
+	}
+	if len(rows) > 0 {
+		p.Table([]string{"ENTITY", "OLD", "", "NEW"}, rows)
+	}
+	p.gap()
+	p.line("%s between revisions %d and %d", count(len(rows), "entity differs", "entities differ"), d.From, d.To)
+}
+
+// releaseNotes writes a difference as Markdown: the notes of each version, or else its reason. Reasons may use inline
+// Markdown, but no HTML. Both stay in their list item.
+func (p *Page) releaseNotes(d *pointDiff, points []string) {
+	p.line("## Changes from `%s` to `%s`", points[0], points[1])
+	p.gap()
+	if len(d.Changes) == 0 {
+		p.line("No versions changed.")
+	}
+	for _, c := range d.Changes {
+		p.line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
+		for _, v := range c.Releases {
+			if v.Notes != "" {
+				p.line("  - %s", v.Version)
+				p.gap()
+				p.notes(v.Notes, "    ")
+				p.gap()
+				continue
+			}
+			text := why("", v.Reason)
+			if v.Cause != "" { // the reason is listed there
+				text = "because of `" + v.Cause + "`"
+			} else if commit := cmp.Or(v.Commit, v.Ref); commit != "" {
+				text += " (" + commit + ")"
+			}
+			if text != "" {
+				p.line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))
+			}
+		}
+	}
+}

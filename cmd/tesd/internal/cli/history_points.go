@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,152 +66,14 @@ func (r *remote) at(ctx context.Context, c *client.Client, point string) (*clien
 	return at, nil
 }
 
-// entityAt returns the version that an entity had at a point. Its other fields are not kept in the history.
-func (r *remote) entityAt(ctx context.Context, c *client.Client, id, point string) (*pastEntity, error) {
-	at, err := r.at(ctx, c, point)
-	if err != nil {
-		return nil, err
-	}
-	var ids []string
-	for _, v := range at.Versions {
-		if v.EntityID == id {
-			past := &pastEntity{Revision: at.Revision}
-			past.Entity.ID, past.Entity.CurrentVersion = id, v.Version
-			return past, nil
-		}
-		ids = append(ids, v.EntityID)
-	}
-	return nil, &codeError{ExitNotFound, fmt.Sprintf("entity %q did not exist at revision %d%s", id, at.Revision, phrase.DidYouMean(id, ids))}
-}
+// pointHelp explains points in the help of the commands that take one.
+const pointHelp = `A POINT is a revision (12), a time (2026-12-01, which means its start in UTC,
+or RFC 3339), or a release (@harbor/ui@5.1.0).`
 
-// pastEntity is the part of a [client.EntityResponse] that is known for the past.
-type pastEntity struct {
-	Entity struct {
-		ID             string `json:"id"`
-		CurrentVersion string `json:"currentVersion"`
-	} `json:"entity"`
-	Revision uint64 `json:"revision"`
-}
-
-func (p *Page) pastEntity(e *pastEntity) {
-	p.facts("id", e.Entity.ID, "version", e.Entity.CurrentVersion, "revision", number(e.Revision))
-}
-
-func (p *Page) versionsAt(at *client.AtResponse) {
-	var rows [][]string
-	for _, v := range at.Versions {
-		rows = append(rows, []string{v.EntityID, v.Version})
+// findRelease returns one version with its details, in whatever state it is.
+func (r *remote) findRelease(ctx context.Context, c *client.Client, id, version string) (client.ReleaseInfo, error) {
+	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: id, Version: version, State: "all", Limit: 1}) {
+		return v, err
 	}
-	if len(rows) > 0 {
-		p.Table([]string{"ENTITY", "VERSION"}, rows)
-	}
-	p.gap()
-	p.line("%s at revision %d", count(len(rows), "entity", "entities"), at.Revision)
-}
-
-// pointDiff lists the current versions that differ between two revisions, sorted by entity.
-type pointDiff struct {
-	From    uint64        `json:"from"`
-	To      uint64        `json:"to"`
-	Changes []pointChange `json:"changes"`
-}
-
-type pointChange struct {
-	EntityID   string               `json:"entityId"`
-	OldVersion *string              `json:"oldVersion"` // null if the entity did not exist
-	NewVersion *string              `json:"newVersion"`
-	Releases   []client.ReleaseInfo `json:"releases"` // above the old version up to the new one, highest first
-}
-
-func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []string) (*pointDiff, error) {
-	var revisions [2]uint64
-	versions := make(map[string][2]*string)
-	for side, point := range points {
-		at, err := r.at(ctx, c, point)
-		if err != nil {
-			return nil, err
-		}
-		revisions[side] = at.Revision
-		for _, v := range at.Versions {
-			pair := versions[v.EntityID]
-			pair[side] = &v.Version
-			versions[v.EntityID] = pair
-		}
-	}
-	d := &pointDiff{revisions[0], revisions[1], []pointChange{}}
-	firstEntity, _, _ := splitRelease(points[0])
-	for _, id := range slices.Sorted(maps.Keys(versions)) {
-		change := pointChange{id, versions[id][0], versions[id][1], []client.ReleaseInfo{}}
-		if optional(change.OldVersion) == optional(change.NewVersion) {
-			continue
-		}
-		if r.format != FormatTable && change.NewVersion != nil {
-			if err := r.addReleases(ctx, c, d, &change, r.format == formatMarkdown && id == firstEntity); err != nil {
-				return nil, err
-			}
-		}
-		d.Changes = append(d.Changes, change)
-	}
-	return d, nil
-}
-
-// addReleases looks up the releases that led to a change. They must have been entered after the first point, unless that
-// point names the old version: one transaction can record many versions, in any order.
-func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, namesOldVersion bool) error {
-	reached := false // whether the list has come down to the new version
-	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}) {
-		if err != nil || v.Version == optional(change.OldVersion) {
-			return err
-		}
-		reached = reached || v.Version == *change.NewVersion
-		inPeriod := (namesOldVersion || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
-		counts := v.State == "released" || v.Version == *change.NewVersion
-		if reached && inPeriod && counts {
-			change.Releases = append(change.Releases, v)
-		}
-	}
-	return nil
-}
-
-func (p *Page) pointDiff(d *pointDiff) {
-	var rows [][]string
-	for _, c := range d.Changes {
-		rows = append(rows, []string{c.EntityID, optional(c.OldVersion), "→", optional(c.NewVersion)})
-	}
-	if len(rows) > 0 {
-		p.Table([]string{"ENTITY", "OLD", "", "NEW"}, rows)
-	}
-	p.gap()
-	p.line("%s between revisions %d and %d", count(len(rows), "entity differs", "entities differ"), d.From, d.To)
-}
-
-// releaseNotes writes a difference as Markdown: the notes of each version, or else its reason. Reasons may use inline
-// Markdown, but no HTML. Both stay in their list item.
-func (p *Page) releaseNotes(d *pointDiff, points []string) {
-	p.line("## Changes from `%s` to `%s`", points[0], points[1])
-	p.gap()
-	if len(d.Changes) == 0 {
-		p.line("No versions changed.")
-	}
-	for _, c := range d.Changes {
-		p.line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
-		for _, v := range c.Releases {
-			if v.Notes != "" {
-				p.line("  - %s", v.Version)
-				p.gap()
-				p.notes(v.Notes, "    ")
-				p.gap()
-				continue
-			}
-			text := why("", v.Reason)
-			if v.Cause != "" { // the reason is listed there
-				text = "because of `" + v.Cause + "`"
-			} else if commit := cmp.Or(v.Commit, v.Ref); commit != "" {
-				text += " (" + commit + ")"
-			}
-			if text != "" {
-				p.line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))
-			}
-		}
-	}
+	return client.ReleaseInfo{}, &codeError{ExitNotFound, fmt.Sprintf("%q has no version %q", id, version)}
 }

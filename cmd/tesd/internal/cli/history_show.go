@@ -12,10 +12,6 @@ import (
 	"github.com/tesd/tesd/client"
 )
 
-// pointHelp explains points in the help of the commands that take one.
-const pointHelp = `A POINT is a revision (12), a time (2026-12-01, which means its start in UTC,
-or RFC 3339), or a release (@harbor/ui@5.1.0).`
-
 // Show returns the command that explains one transaction.
 func Show(a *App) *cobra.Command {
 	c := &cobra.Command{
@@ -213,4 +209,42 @@ func (p *Page) explained(e *explained) {
 		p.tree(nil, versions)
 	}
 	p.notCurrent(e.Allocated, e.Changes)
+}
+
+// requirements writes what a version requires.
+func (p *Page) requirements(list []client.Requirement) {
+	var rows [][]string
+	for _, r := range list {
+		rows = append(rows, []string{r.Name, cmp.Or(r.Range, "*"), r.Ecosystem})
+	}
+	p.Table([]string{"REQUIRES", "RANGE", "ECOSYSTEM"}, rows)
+}
+
+// uncommitted writes a release that is running or has failed, with the state of each package.
+func (p *Page) uncommitted(v *client.Reservation) {
+	state := stateText(v)
+	if v.Status() == client.StatusSuperseded {
+		state = progressText(v)
+	}
+	p.facts("reservation", number(v.Reservation), "state", state, "cause", failureText(v),
+		"branch", v.Release.Source.Branch, "job", v.Release.URL)
+
+	var rows [][]string
+	for _, change := range v.Reserved {
+		state := "not uploaded"
+		if v.Release.IsUploaded(change.EntityID) {
+			state = "uploaded"
+		} else if change.EntityID == failedEntity(v) {
+			state = "failed"
+		}
+		rows = append(rows, []string{change.EntityID, optional(change.OldVersion), "→", optional(change.NewVersion), state})
+	}
+	p.gap()
+	p.Table(nil, rows)
+
+	if v.Status() == client.StatusFailed {
+		p.gap()
+		p.line("To finish the release, run its job again, or push a commit that fixes it.")
+		p.line(`To give it up, use "tesd abandon". Its versions stay allocated.`)
+	}
 }

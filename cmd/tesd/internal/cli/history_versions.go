@@ -3,7 +3,10 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
+	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -278,4 +281,37 @@ func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions, 
 		header = nil
 	}
 	return p.tablePart(widths, header, rows, "SUMMARY", "COMMIT")
+}
+
+// detailedReleases is [client.Client.Releases] with all details. A node that is too old for details lists the versions
+// without them.
+func (r *remote) detailedReleases(ctx context.Context, c *client.Client, o client.ReleasesOptions) iter.Seq2[client.ReleaseInfo, error] {
+	return func(yield func(client.ReleaseInfo, error) bool) {
+		detailed, plain := o, o
+		detailed.Details, plain.Details = true, false
+		first := true
+		for v, err := range c.Releases(ctx, detailed, r.freshness()...) {
+			if first && errors.Is(err, client.ErrInvalid) {
+				c.Releases(ctx, plain, r.freshness()...)(yield)
+				return
+			}
+			if !yield(v, err) {
+				return
+			}
+			first = false
+		}
+	}
+}
+
+// summary sums a version up in one line: by its first note, or else by its reason.
+func summary(v client.ReleaseInfo) string {
+	for line := range strings.Lines(v.Notes) {
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
+			return plainNote(strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* "))
+		}
+	}
+	if v.Initial {
+		return "the entity was created with this version"
+	}
+	return why(v.Cause, v.Reason)
 }

@@ -160,10 +160,3 @@ func listSettings(settings []config.Setting, weak bool) string {
 	}
 	return indented(lines)
 }
-
-func indented(lines []string) string {
-	if lines == nil {
-		return ""
-	}
-	return "  " + strings.Join(lines, "\n  ") + "\n"
-}

@@ -3,9 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -13,10 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
-	"github.com/tesd/tesd/internal/shell"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // addPlanFlags adds the flags that plan and publish share.
@@ -54,35 +53,16 @@ func planArguments(args []string) []string {
 	return []string{args[1] + "=" + args[0]}
 }
 
-// checkoutError gives the errors of package release their exit codes.
-func checkoutError(err error) error {
-	if e, ok := errors.AsType[*client.Error](err); ok {
-		e.IdempotencyKey = "" // a rerun needs none, so the message must not ask for it
+// checkRegistry returns an error if nothing names a registry, although the settings of the default branch do. That happens
+// to a hotfix from an old tag, which the default registry would record without the knowledge of the other branches.
+func (r *remote) checkRegistry(ctx context.Context, o checkout.Options) error {
+	if r.registryID() != "" {
+		return nil
 	}
-	if _, ok := errors.AsType[*plan.ConflictError](err); ok {
-		return &codeError{ExitConflict, err.Error()}
+	branch, registry := checkout.RegistryOfDefaultBranch(ctx, o)
+	if registry == "" {
+		return nil
 	}
-	if e, ok := errors.AsType[*plan.UsageError](err); ok && e.NotFound {
-		return &codeError{ExitNotFound, err.Error()}
-	} else if ok {
-		return Usagef("%v", err)
-	}
-	return err
-}
-
-// prepareCommand returns the command for "prepare" in tesd.yaml. Its output must not mix with that of tesd.
-func (a *App) prepareCommand(dir, script string) *exec.Cmd {
-	cmd := shell.Command(script, "-e")
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, publish.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
-	return cmd
-}
-
-// prepareUnreserved runs "prepare" for versions that have no reservation.
-func (a *App) prepareUnreserved(ctx context.Context, dir, script string, env []string) error {
-	cmd := a.prepareCommand(dir, script)
-	cmd.Env = slices.Concat(cmd.Env, env)
-	if err := job.Run(ctx, cmd, job.Options{Handling: a.passesSignals.Store}); err != nil {
-		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
-	}
-	return nil
+	return plan.Conflictf("this branch names no registry, but %s on %s names %s.\nAdd \"registry: %[3]s\" to %[1]s on this branch, or pass --registry %[4]s.",
+		config.FileName, branch, registry, phrase.ShellQuote(registry))
 }

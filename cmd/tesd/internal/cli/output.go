@@ -19,6 +19,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/redact"
 	"golang.org/x/term"
 )
 
@@ -239,3 +240,17 @@ func count(n int, singular, plural string) string {
 
 // timeText returns a time in Unix milliseconds as text.
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// tell writes to standard error, without the credentials of URLs. It ignores errors, because there is no other place to report them.
+func (a *App) tell(format string, args ...any) {
+	a.telling.Lock()
+	defer a.telling.Unlock()
+	fmt.Fprint(a.Stderr, redact.URLs(fmt.Sprintf(format, args...)))
+}
+
+func indented(lines []string) string {
+	if lines == nil {
+		return ""
+	}
+	return "  " + strings.Join(lines, "\n  ") + "\n"
+}

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/text/glob"
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // changeRows returns a row for each change.
@@ -216,3 +218,22 @@ func (p *Page) tree(bumped []client.Entity, changes []client.Change) {
 	}
 	p.Table(nil, rows)
 }
+
+// notes writes the notes of a version, with an indent before each line.
+func (p *Page) notes(notes, indent string) {
+	for line := range strings.Lines(strings.TrimSpace(notes)) {
+		if line = strings.TrimRight(line, " \r\n"); line != "" {
+			p.out.WriteString(indent + printable(line, '\t'))
+		}
+		p.out.WriteByte('\n')
+	}
+}
+
+// plainNote returns the first line of a note without its Markdown, for a table.
+func plainNote(note string) string {
+	line, _, _ := strings.Cut(note, "\n")
+	line = markdownLink.ReplaceAllString(line, "$1")
+	return changelog.PlainText(strings.ReplaceAll(line, "**", ""))
+}
+
+var markdownLink = lazyregexp.New(`\[([^\[\]]*[^\[\]\\])\]\([^()]*\)`)

@@ -1,17 +1,18 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"os"
-	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/publish"
-	"github.com/tesd/tesd/internal/release/publish/offline"
 	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // addModeFlags adds the flags with which "tesd publish" finishes a release by itself.
@@ -48,68 +49,110 @@ func (p *publishJob) checkModes(o publish.Options) error {
 	return nil
 }
 
-// publish releases the checkout in the way that the flags select.
-func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *publish.Result, err error) {
-	if p.snapshot != "" {
-		p.Graceful()
-		return publish.PublishSnapshot(ctx, o, p.snapshot, p)
-	}
-	if o.Offline {
-		url, stop, err := offline.Start()
-		if err != nil {
-			return nil, fmt.Errorf("starting the temporary registry: %w", err)
-		}
-		defer stop()
-		p.connection = func() (connection, error) { return connection{endpoints: []string{url}}, nil }
-		p.isOffline = true
-		if !p.choseOffline {
-			p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
-		}
-	} else if err := p.checkRegistry(ctx, o.Options); err != nil {
-		return nil, err
-	}
-	if p.cluster, err = p.client(); err != nil {
-		return nil, err
-	}
-	if o.Client = p.cluster; p.pullRequest {
-		p.Graceful()
-		return publish.PublishByPullRequest(ctx, o, p)
-	}
-	return publish.Publish(ctx, o, p)
-}
+// defaultPushWait is the default of --wait with --push. Without --push, waiting rarely helps, because the other release
+// then moves the branch.
+const defaultPushWait = 30 * time.Minute
 
-// outputsVariable names a file to which "tesd publish" appends its results, in the format of GitHub's step outputs.
-const outputsVariable = "TESD_OUTPUTS"
-
-func (p *publishJob) writeOutputs(result *publish.Result) error {
-	name := p.Getenv(outputsVariable)
-	if name == "" {
-		return nil
+// readDurations completes and checks --wait and --lease.
+func (p *publishJob) readDurations(o *publish.Options) (err error) {
+	if (o.Push || p.pullRequest) && !p.given("wait") {
+		o.Wait = defaultPushWait
 	}
-	list := result.Versions()
-	releases, err := json.Marshal(list)
-	if err != nil {
-		return err
+	if o.Wait < 0 {
+		return Usagef("--wait %v is negative", o.Wait)
 	}
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
-	if err == nil {
-		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, outputVersion(result), printable(result.PullRequest))
-		err = errors.Join(err, f.Close())
+	name := "--lease"
+	if text := p.Getenv("TESD_LEASE"); text != "" && !p.given("lease") {
+		name = "TESD_LEASE"
+		if o.Lease, err = time.ParseDuration(text); err != nil {
+			return Usagef("%s %q is not a duration such as 2m", name, text)
+		}
 	}
-	if err != nil {
-		return fmt.Errorf("the release is done, but %s cannot be written: %w", outputsVariable, err)
+	if millis := o.Lease.Milliseconds(); millis < fsm.MinLease || millis > fsm.MaxLease {
+		return Usagef("%s %v is not between 1s and 24h", name, o.Lease)
 	}
 	return nil
 }
 
-// outputVersion returns the version that all packages of the run's own release have, or else all that it has completed.
-func outputVersion(result *publish.Result) string {
-	if len(result.Releases) > 0 || len(result.Completed) == 0 {
-		return result.CommonVersion()
+// flagDefaults gives the flags that the user has left out their values from the block "publish" of tesd.yaml.
+type flagDefaults struct {
+	config.Publish
+	preid       string // of the current branch
+	lacksBranch bool   // the branch would choose the preid, but it is unknown
+
+	remote *remote
+	used   []string // as flags
+}
+
+// readFlagDefaults reads the block "publish" for the checkout in the working directory.
+func (r *remote) readFlagDefaults(ctx context.Context) (*flagDefaults, error) {
+	dir := cmp.Or(r.Dir, ".")
+	file, err := config.Find(dir)
+	if err != nil {
+		return nil, err
 	}
-	first := result.Completed[0].Version
-	if slices.ContainsFunc(result.Completed, func(v publish.Version) bool { return v.Version != first }) {
-		return ""
+	if file.Misnamed != nil { // the checkout refuses a tesd.yml in its root, and no warning should precede that error
+		if _, err := checkout.Open(ctx, checkout.Options{Dir: dir, Environ: r.Environ}); err != nil {
+			return nil, err
+		}
 	}
-	return first
+	s := &flagDefaults{Publish: file.Publish, remote: r}
+	if len(s.Preid) == 0 || r.given("preid") {
+		return s, nil
+	}
+	c, err := checkout.Open(ctx, checkout.Options{Dir: dir, Environ: r.Environ})
+	if err != nil || c.Repo == nil {
+		return s, err
+	}
+	branch, err := c.Branch(ctx)
+	s.preid = file.PreidOf(branch.Name)
+	s.lacksBranch = branch.Name == ""
+	return s, err
+}
+
+// useBool turns a flag on if its setting does, unless the user has given the flag.
+func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
+	if setting && !s.remote.given(name) {
+		*flag = true
+		s.used = append(s.used, "--"+name)
+	}
+}
+
+// useString is useBool for a flag with a value.
+func (s *flagDefaults) useString(name string, flag *string, setting string) {
+	if setting != "" && !s.remote.given(name) {
+		*flag = setting
+		s.used = append(s.used, "--"+name, phrase.ShellQuote(setting))
+	}
+}
+
+// announce says which settings are used.
+func (s *flagDefaults) announce() {
+	if s.used != nil {
+		s.remote.tell("tesd: %s adds %s\n", config.FileName, printable(strings.Join(s.used, " ")))
+	}
+}
+
+// applySettings completes the flags of "tesd publish".
+func (p *publishJob) applySettings(ctx context.Context, o *publish.Options) error {
+	s, err := p.readFlagDefaults(ctx)
+	if err != nil {
+		return err
+	}
+	o.MakeUp = o.Upload // so far, only the flag can have set it
+	o.HasBuild = s.Build != "" || p.given("build")
+	p.choseOffline = s.Offline
+	if !p.given("snapshot") {
+		s.useBool("upload", &o.Upload, s.Upload && len(p.command) == 0)
+		s.useBool("push", &o.Push, s.Push && !p.pullRequest)
+		s.useBool("pull-request", &p.pullRequest, s.PullRequest && !o.Push)
+		s.useBool("offline", &o.Offline, s.Offline)
+		s.useString("remote", &o.Remote, s.Remote)
+		s.useString("preid", &o.Preid, s.preid)
+	}
+	if s.Build != config.Off {
+		s.useString("build", &o.Build, s.Build)
+	}
+	s.announce()
+	return nil
 }

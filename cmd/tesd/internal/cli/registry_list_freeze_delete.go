@@ -3,10 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 )
 
 // Registries returns the command that lists the registries.
@@ -46,4 +48,142 @@ func lifecycleText(lifecycle string) string {
 		return "idle"
 	}
 	return lifecycle
+}
+
+// Registry returns the command that administers a registry.
+func Registry(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "registry",
+		Short:   "Freeze, unfreeze or delete a registry",
+		Long:    `These commands need the right admin. "tesd registries" lists the registries.`,
+		Example: `  tesd registry freeze --reason "incident 4711"`,
+	}
+	c.AddCommand(registryFreeze(a), registryUnfreeze(a), registryDelete(a))
+	return c
+}
+
+func registryFreeze(a *App) *cobra.Command {
+	var req client.FreezeRequest
+	c := &cobra.Command{
+		Use:   "freeze [flags]",
+		Short: "Refuse new bumps and reservations",
+		Long: `Makes new bumps and reservations fail with exit code 4 and the reason. Running
+releases can still commit or abandon, and "tesd record" still works.`,
+		Example: `  tesd registry freeze --registry ui --reason "no releases until Monday"`,
+	}
+	r := a.remoteWrite(c)
+	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to show to callers that are refused")
+	r.addAllRegistries(c, "freeze every registry that is not frozen yet")
+	return a.Command(c, func(ctx context.Context, _ []string) error {
+		freeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+			return c.Freeze(ctx, req, key)
+		}
+		if r.allRegistries {
+			return r.setAllFrozen(ctx, true, freeze)
+		}
+		return showWrite(r, freeze, registryWritten("froze"))
+	})
+}
+
+func registryUnfreeze(a *App) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "unfreeze [flags]",
+		Short:   "Allow bumps and reservations again",
+		Long:    "Ends a freeze. Jobs that were refused can run again with the same idempotency key.",
+		Example: "  tesd registry unfreeze --registry ui\n  tesd registry unfreeze -A",
+	}
+	r := a.remoteWrite(c)
+	r.addAllRegistries(c, "unfreeze every frozen registry")
+	return a.Command(c, func(ctx context.Context, _ []string) error {
+		unfreeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+			return c.Unfreeze(ctx, key)
+		}
+		if r.allRegistries {
+			return r.setAllFrozen(ctx, false, unfreeze)
+		}
+		return showWrite(r, unfreeze, registryWritten("unfroze"))
+	})
+}
+
+// registriesWritten is the result of freezing or unfreezing all registries.
+type registriesWritten struct {
+	Registries []*client.RegistryWriteResponse `json:"registries"`
+}
+
+// setAllFrozen sends a freeze or an unfreeze to each registry that is not in that state yet. It stops at the first error,
+// and reports the registries that it has changed by then.
+func (r *remote) setAllFrozen(ctx context.Context, frozen bool, send func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)) error {
+	if r.key != "" {
+		return Usagef("--all-registries takes no --idempotency-key; it is safe to repeat")
+	}
+	c, err := r.client()
+	if err != nil {
+		return err
+	}
+	all, err := c.Registries(ctx)
+	if err != nil {
+		return err
+	}
+	done := registriesWritten{[]*client.RegistryWriteResponse{}}
+	var failed error
+	for _, registry := range all.Registries {
+		if registry.Frozen == frozen {
+			continue
+		}
+		c, err := r.clientOf(registry.RegistryID)
+		if err != nil {
+			return err
+		}
+		resp, err := send(c, client.IdempotencyKey(""))
+		if err != nil {
+			failed = fmt.Errorf("registry %s: %w", registry.RegistryID, err)
+			break
+		}
+		done.Registries = append(done.Registries, resp)
+	}
+	verb, nothingToDo := "unfroze", "No registry is frozen."
+	if frozen {
+		verb, nothingToDo = "froze", "All registries are already frozen."
+	}
+	return cmp.Or(failed, r.Print(r.format, done, func(p *Page) {
+		for _, resp := range done.Registries {
+			registryWritten(verb)(p, resp)
+		}
+		if len(done.Registries) == 0 && failed == nil {
+			p.line("%s", nothingToDo)
+		}
+	}))
+}
+
+func registryDelete(a *App) *cobra.Command {
+	var yes bool
+	c := &cobra.Command{
+		Use:   "delete ID [flags]",
+		Short: "Delete a registry permanently",
+		Long: `Deletes a registry with its entities and history. Its id can never be used
+again, so neither can its versions. The default registry cannot be deleted.`,
+		Example: "  tesd registry delete staging --yes",
+	}
+	r := a.remoteWrite(c)
+	hideFlags(c, "registry")
+	c.Flags().BoolVar(&yes, "yes", false, "confirm the deletion")
+	c.ValidArgsFunction = completeOne(r.completeRegistry())
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		switch err := fsm.CheckRegistryID(args[0]); {
+		case err != nil:
+			return Usagef("%v", err)
+		case r.registry != "" && r.registry != args[0]:
+			return Usagef("--registry %s contradicts the argument %s", r.registry, args[0])
+		case !yes:
+			return Usagef("this deletes registry %s with its history, and its id can never be used again; confirm with --yes", args[0])
+		}
+		r.registry = args[0]
+		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+			return c.DeleteRegistry(ctx, args[0], key)
+		}, registryWritten("deleted"))
+	})
+}
+
+func registryWritten(verb string) func(*Page, *client.RegistryWriteResponse) {
+	return func(p *Page, resp *client.RegistryWriteResponse) { p.line("%s registry %s", verb, resp.RegistryID) }
 }

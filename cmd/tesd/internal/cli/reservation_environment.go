@@ -109,14 +109,6 @@ func describesRelease(pair string) bool {
 	return false
 }
 
-// jobExitCode returns the exit code for an error of runJob.
-func jobExitCode(err error) int {
-	if failed, ok := errors.AsType[*job.Error](err); ok {
-		return failed.Code
-	}
-	return exitCode(err)
-}
-
 // enclosingReservation returns the reservation of the release that this process runs inside. It returns 0 if there is
 // none, or if flags select another cluster or registry.
 func (r *remote) enclosingReservation() uint64 {
@@ -159,3 +151,6 @@ func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []
 	}
 	return nil
 }
+
+// outputsVariable names a file to which "tesd publish" appends its results, in the format of GitHub's step outputs.
+const outputsVariable = "TESD_OUTPUTS"

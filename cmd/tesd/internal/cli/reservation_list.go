@@ -1,12 +1,99 @@
 package cli
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 
+	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 )
 
-// This file puts the state of a release into words, so that "tesd reservations" and "tesd show" use the same ones.
+// Reservations returns the command that lists reservations.
+func Reservations(a *App) *cobra.Command {
+	var (
+		all    bool
+		entity string
+	)
+	c := &cobra.Command{
+		Use:   "reservations [flags]",
+		Short: "List the open reservations and the failed releases",
+		Long: `Lists the reservations that are neither committed nor abandoned, oldest first,
+and the failed releases of "tesd publish". "tesd show RESERVATION" has the state
+of each package.
+
+"tesd publish" finishes a failed release when it runs again. Otherwise, the
+release leaves the list when it gets one of these states, which --all shows:
+
+  superseded  a later release of its branch has taken its place
+  overtaken   each version was recorded, or a higher one was released since
+  abandoned   somebody has run "tesd abandon"
+  freed       its versions can be allocated again
+
+If the job of any other open reservation has died, commit it if the version was
+published, and abandon it otherwise.`,
+		Example: `  tesd reservations
+  tesd reservations -A    # what is running anywhere, and what has failed?
+  tesd reservations --all --entity component:booking-service -o json`,
+	}
+	r := a.remote(c)
+	r.addStale(c)
+	c.Flags().BoolVar(&all, "all", false, "include reservations that have ended")
+	r.addAllRegistries(c, "list those of all registries that the token may read")
+	c.Flags().StringVar(&entity, "entity", "", "list only those with a version of this `entity`")
+	completeFlag(c, "entity", r.completeEntity())
+	return a.Command(c, func(ctx context.Context, _ []string) error {
+		return show(r, func(c *client.Client) (*client.ReservationsResponse, error) {
+			if all {
+				return r.listReservations(ctx, c, entity, "all")
+			}
+			list, err := r.listReservations(ctx, c, entity, "unfinished")
+			if errors.Is(err, client.ErrInvalid) { // older nodes lack that filter
+				return r.listReservations(ctx, c, entity, "open")
+			}
+			return list, err
+		}, func(p *Page, list *client.ReservationsResponse) {
+			p.reservations(list.Reservations, entity, r.allRegistries)
+		})
+	})
+}
+
+// reservations writes a table that names one version of each reservation, preferably that of entity or else the one
+// that has failed.
+func (p *Page) reservations(list []client.Reservation, entity string, withRegistry bool) {
+	header := []string{"REGISTRY", "RESERVATION", "STATE", "SINCE", "ACTOR", "VERSIONS", "PROGRESS"}
+	first, end := 1, len(header)-1 // of the columns to show
+	if withRegistry {
+		first = 0
+	}
+	var rows [][]string
+	for _, v := range list {
+		progress := progressText(&v)
+		if progress != "" {
+			end = len(header)
+		}
+		versions := changesText(v.Reserved, cmp.Or(entity, failedEntity(&v)))
+		row := []string{v.RegistryID, number(v.Reservation), stateText(&v), p.time(v.Since), v.Actor, versions, progress}
+		rows = append(rows, row[first:end])
+	}
+	p.Table(header[first:end], rows, "ACTOR")
+}
+
+func (r *remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {
+	list := &client.ReservationsResponse{Reservations: []client.Reservation{}}
+	reservations := c.Reservations(ctx, client.ReservationOptions{EntityID: entity, State: state}, r.freshness()...)
+	if r.allRegistries {
+		reservations = c.AllReservations(ctx, client.AllReservationsOptions{EntityID: entity, State: state}, r.freshness()...)
+	}
+	for found, err := range reservations {
+		if err != nil {
+			return nil, err
+		}
+		list.Reservations = append(list.Reservations, found)
+	}
+	return list, nil
+}
 
 // stateText returns the state of a reservation. For a release that the API calls abandoned, it returns the more exact
 // status, such as "failed".
@@ -50,33 +137,4 @@ func progressText(v *client.Reservation) string {
 		return failure + "; " + text
 	}
 	return text
-}
-
-// uncommitted writes a release that is running or has failed, with the state of each package.
-func (p *Page) uncommitted(v *client.Reservation) {
-	state := stateText(v)
-	if v.Status() == client.StatusSuperseded {
-		state = progressText(v)
-	}
-	p.facts("reservation", number(v.Reservation), "state", state, "cause", failureText(v),
-		"branch", v.Release.Source.Branch, "job", v.Release.URL)
-
-	var rows [][]string
-	for _, change := range v.Reserved {
-		state := "not uploaded"
-		if v.Release.IsUploaded(change.EntityID) {
-			state = "uploaded"
-		} else if change.EntityID == failedEntity(v) {
-			state = "failed"
-		}
-		rows = append(rows, []string{change.EntityID, optional(change.OldVersion), "→", optional(change.NewVersion), state})
-	}
-	p.gap()
-	p.Table(nil, rows)
-
-	if v.Status() == client.StatusFailed {
-		p.gap()
-		p.line("To finish the release, run its job again, or push a commit that fixes it.")
-		p.line(`To give it up, use "tesd abandon". Its versions stay allocated.`)
-	}
 }

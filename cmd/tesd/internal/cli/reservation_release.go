@@ -110,14 +110,6 @@ pipeline id plus ENTITY.`,
 	return c
 }
 
-// splitAtDash returns the arguments before and after "--".
-func splitAtDash(c *cobra.Command, args []string) (before, after []string) {
-	if dash := c.ArgsLenAtDash(); dash >= 0 {
-		return args[:dash], args[dash:]
-	}
-	return args, nil
-}
-
 // bumpLength returns the number of leading ENTITY=SCOPE arguments, or 2 for SCOPE ENTITY.
 func bumpLength(args []string) int {
 	n := 0

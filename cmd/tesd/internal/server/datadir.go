@@ -60,3 +60,36 @@ func withAdvice(err error) error {
 	}
 	return err
 }
+
+// checkStart validates how the node gets its cluster: from --init, --peers, --join or the data
+// directory. There is no default, so that a missing volume never starts a second cluster.
+func (o *options) checkStart(all settings) error {
+	peers := all.named("peers").text != ""
+	switch {
+	case o.init && (peers || o.cluster.Join):
+		return errors.New("--init creates a single-node cluster and cannot be combined with --peers or --join")
+	case o.init:
+		o.cluster.Peers = []cluster.Peer{{ID: o.cluster.NodeID, Address: o.cluster.RaftAddress}}
+	case !peers && !o.cluster.Join && o.dataDir != "":
+		return o.checkRestart(all.named("node-id"))
+	}
+	return nil
+}
+
+// checkRestart validates a start that relies on the data directory alone. If the node has no id, the cause is in the directory.
+func (o *options) checkRestart(nodeID *setting) error {
+	nodeID.required = false
+	settingsFile := filepath.Join(o.dataDir, cli.SettingsFile)
+	_, err := os.Stat(settingsFile)
+	switch {
+	case o.hasLostLog(): // checkLog reports it
+		return nil
+	case !cluster.IsDataDir(o.dataDir):
+		return fmt.Errorf("%s is empty or not a data directory; check that its volume is mounted, or use --init or --peers to create a cluster, or --join to join one", o.dataDir)
+	case nodeID.text != "":
+		return nil
+	case errors.Is(err, fs.ErrPermission):
+		return withAdvice(fmt.Errorf("reading the data directory: %w", err))
+	}
+	return fmt.Errorf("--node-id is required, because it cannot be read from %s; start the node once with all its flags", settingsFile)
+}

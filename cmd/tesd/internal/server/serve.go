@@ -1,14 +1,15 @@
 // Package server implements the commands that run nodes: "tesd serve" and "tesd dev".
 //
-//	settings.go  the settings of a node, and where their values come from
-//	start.go     --init, and the settings that a data directory remembers
-//	datadir.go   advice for a data directory that is damaged
-//	serve.go     tesd serve
-//	dev.go       tesd dev
-//	member.go    a node with its HTTP server
-//	collector.go tuning the garbage collector
-//	notify.go    systemd notifications
-//	log.go       writing the log
+//	serve.go, dev*.go      the two commands, and the example data of dev
+//	settings*.go           the table of settings, the sources of their values, and addresses
+//	datadir.go             whether a node may start with its data directory
+//	node.go                starting and stopping a node with its HTTP server
+//	tls.go                 the certificates of both ports
+//	admin_token.go         the admin token that a node generates
+//	log*.go                writing the log, and changing its level
+//	systemd.go             readiness and watchdog notifications
+//	garbage_collector.go   GOGC and GOMEMLIMIT
+//	idle_connections.go    the limit on keep-alive connections
 package server
 
 import (

@@ -1,47 +1,134 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
-	"github.com/tesd/tesd/cluster"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/wire"
 )
 
-// checkStart validates how the node gets its cluster: from --init, --peers, --join or the data
-// directory. There is no default, so that a missing volume never starts a second cluster.
-func (o *options) checkStart(all settings) error {
-	peers := all.named("peers").text != ""
-	switch {
-	case o.init && (peers || o.cluster.Join):
-		return errors.New("--init creates a single-node cluster and cannot be combined with --peers or --join")
-	case o.init:
-		o.cluster.Peers = []cluster.Peer{{ID: o.cluster.NodeID, Address: o.cluster.RaftAddress}}
-	case !peers && !o.cluster.Join && o.dataDir != "":
-		return o.checkRestart(all.named("node-id"))
-	}
-	return nil
+const envPrefix = "TESD_"
+
+// envName returns the environment variable of a setting.
+func (s *setting) envName() string {
+	return envPrefix + strings.ToUpper(strings.ReplaceAll(s.name, "-", "_"))
 }
 
-// checkRestart validates a start that relies on the data directory alone. If the node has no id, the cause is in the directory.
-func (o *options) checkRestart(nodeID *setting) error {
-	nodeID.required = false
-	settingsFile := filepath.Join(o.dataDir, cli.SettingsFile)
-	_, err := os.Stat(settingsFile)
-	switch {
-	case o.hasLostLog(): // checkLog reports it
-		return nil
-	case !cluster.IsDataDir(o.dataDir):
-		return fmt.Errorf("%s is empty or not a data directory; check that its volume is mounted, or use --init or --peers to create a cluster, or --join to join one", o.dataDir)
-	case nodeID.text != "":
-		return nil
-	case errors.Is(err, fs.ErrPermission):
-		return withAdvice(fmt.Errorf("reading the data directory: %w", err))
+// misspelledVariables returns a warning for each environment variable that is almost the one of a setting. Other names with
+// the prefix are ignored, because clients and Kubernetes use it too.
+func (all settings) misspelledVariables(environ []string) (warnings []string) {
+	var known []string
+	for _, s := range all {
+		known = append(known, strings.TrimPrefix(s.envName(), envPrefix))
 	}
-	return fmt.Errorf("--node-id is required, because it cannot be read from %s; start the node once with all its flags", settingsFile)
+	for _, pair := range environ {
+		variable, _, _ := strings.Cut(pair, "=")
+		name, hasPrefix := strings.CutPrefix(variable, envPrefix)
+		if !hasPrefix || slices.Contains(known, name) {
+			continue
+		}
+		if meant := phrase.Misspelling(name, known); meant != "" {
+			warnings = append(warnings, fmt.Sprintf("the variable %s is ignored; did you mean %s?", variable, envPrefix+meant))
+		}
+	}
+	return warnings
+}
+
+// textFlag is a flag whose parsing is deferred, so that all errors can be reported together.
+type textFlag struct{ value, kind string }
+
+func (f *textFlag) String() string     { return f.value }
+func (f *textFlag) Set(s string) error { f.value = s; return nil }
+func (f *textFlag) Type() string       { return f.kind }
+
+// addFlags adds the flags of the settings. A flag that is not given is empty; only the help shows defaults.
+func addFlags(flags *pflag.FlagSet) {
+	for _, s := range new(options).settings() {
+		help := s.help + "; also " + s.envName()
+		if s.fallback != "" && s.kind != "bool" {
+			help += " (default " + s.fallback + ")"
+		}
+		flag := flags.VarPF(&textFlag{kind: s.kind}, s.name, "", help)
+		if s.kind == "bool" {
+			flag.NoOptDefVal = "true"
+		}
+	}
+}
+
+// resolve picks the first nonempty value of each setting from: flag, environment, configuration file,
+// data directory, default. It returns the errors in the files, but uses their valid parts.
+func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
+	path := cmp.Or(flags.Lookup(configName).Value.String(), a.Getenv("TESD_CONFIG"))
+	file, err := readConfigFile(a, path, all[:len(all)-1]) // the last one is --config itself
+	for i := range all {
+		s := &all[i]
+		s.required = s.required && (file != nil || err == nil) // the file may have it, but cannot be read
+		s.text, s.origin = s.fallback, "default"
+		for _, v := range []struct{ text, origin string }{ // the last one that is not empty wins
+			{file[s.name], "file " + path},
+			{a.Getenv(s.envName()), "env " + s.envName()},
+			{flags.Lookup(s.name).Value.String(), "flag"},
+		} {
+			if v.text != "" {
+				s.text, s.origin = v.text, v.origin
+			}
+		}
+	}
+	given := slices.Clone(all)
+	err = errors.Join(err, all.recall(a))
+	all.expandTLSDir(given)
+	return err
+}
+
+// readConfigFile reads a JSON or YAML object of scalars. On error, it still returns the valid values, or
+// nil if the file is unreadable.
+func readConfigFile(a *cli.App, path string, all settings) (values map[string]string, err error) {
+	if path == "" {
+		return nil, nil
+	} else if err := cli.CheckValue(path); err != nil {
+		return nil, fmt.Errorf("--%s %q: %w", configName, path, err)
+	}
+	err = a.ReadConfig(path, func(members map[string]jsontext.Value, f *wire.Faults) {
+		values = make(map[string]string)
+		for _, name := range slices.Sorted(maps.Keys(members)) {
+			value := members[name]
+			switch isSetting := func(s setting) bool { return s.name == name }; {
+			case !slices.ContainsFunc(all, isSetting):
+				f.Add(name, "unknown setting%s", suggestion(name, all))
+			case value.Kind() == '"':
+				text, _ := jsontext.AppendUnquote(nil, value) // it is valid
+				values[name] = string(text)
+			case strings.ContainsRune("0tf", rune(value.Kind())): // a number, true or false
+				values[name] = string(value)
+			default:
+				f.Add(name, "must be a string, a number, true or false")
+			}
+		}
+	})
+	return values, err
+}
+
+// suggestion returns the setting that a wrong name probably means, such as registry-id for registryId.
+func suggestion(name string, all settings) string {
+	letters := func(s string) string { return strings.ToLower(strings.NewReplacer("-", "", "_", "").Replace(s)) }
+	given := letters(name)
+	for _, s := range all {
+		if own := letters(s.name); own == given || len(given) > 3 && (strings.HasPrefix(given, own) || strings.HasPrefix(own, given)) {
+			return fmt.Sprintf("; did you mean %q?", s.name)
+		}
+	}
+	return ""
 }
 
 // remembered returns the settings that a later start reads from the data directory.

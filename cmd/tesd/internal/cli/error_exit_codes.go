@@ -1,0 +1,103 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/fsm"
+)
+
+// The exit codes.
+const (
+	ExitDone         = 0
+	ExitFailed       = 1
+	ExitUsage        = 2
+	ExitNotFound     = 3
+	ExitConflict     = 4
+	ExitUnavailable  = 5
+	ExitNotAllowed   = 6
+	ExitUnknown      = 7 // the write may have been applied
+	ExitVerification = 8
+	ExitDisk         = 9  // the disk of the node failed, or its data directory is damaged
+	ExitDiverged     = 10 // the state of this node differs from that of the others
+)
+
+// codeError is an error that decides the exit code.
+type codeError struct {
+	code    int
+	message string
+}
+
+func (e *codeError) Error() string { return e.message }
+
+// A jobError has the exit code of the user's command, in which 2 does not mean a mistake in the usage of tesd.
+type jobError struct{ codeError }
+
+func (e *jobError) Unwrap() error { return &e.codeError }
+
+// Usagef returns a usage error.
+func Usagef(format string, args ...any) error {
+	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
+}
+
+// hasCode reports whether err is a refusal with this code.
+func hasCode(err error, code client.Code) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && refused.Code == code
+}
+
+// diffError is an error that kept "tesd diff" from comparing.
+type diffError struct{ error }
+
+func (e *diffError) Unwrap() error { return e.error }
+
+// exitCode returns the exit code for an error. A [codeError] brings its own.
+func exitCode(err error) int {
+	refused, _ := errors.AsType[*client.Error](err)
+	decided, _ := errors.AsType[*codeError](err)
+	failed := ExitFailed
+	if _, ok := errors.AsType[*diffError](err); ok {
+		failed = ExitUsage // as in diff(1), where 1 means that there is a difference
+	}
+	switch {
+	case err == nil:
+		return ExitDone
+	case decided != nil:
+		return decided.code
+	case errors.Is(err, cluster.ErrDiskFailed):
+		return ExitDisk
+	case errors.Is(err, cluster.ErrDiverged):
+		return ExitDiverged
+	case refused != nil && refused.Status == 0 && errors.Is(err, client.ErrInvalid): // the client refused to send it
+		return ExitUsage
+	case errors.Is(err, client.ErrVerification), errors.Is(err, fsm.ErrBadSnapshot):
+		return ExitVerification
+	case errors.Is(err, client.ErrUnknownOutcome):
+		return ExitUnknown
+	case errors.Is(err, context.Canceled):
+		return failed // the user interrupted it, which says nothing about the cluster
+	case refused != nil && refused.Code == client.CodeIdempotencyKeyReused:
+		return ExitConflict
+	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrGap):
+		return ExitNotFound
+	case errors.Is(err, client.ErrConflict):
+		return ExitConflict
+	case errors.Is(err, client.ErrUnavailable):
+		return ExitUnavailable
+	case errors.Is(err, client.ErrNotAllowed):
+		return ExitNotAllowed
+	}
+	return failed
+}
+
+// jobExitCode returns the exit code for an error of runJob.
+func jobExitCode(err error) int {
+	if failed, ok := errors.AsType[*job.Error](err); ok {
+		return failed.Code
+	}
+	return exitCode(err)
+}

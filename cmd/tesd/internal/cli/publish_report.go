@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/tesd/tesd/internal/release/git"
+	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// report prints the result of a successful run.
+func (p *publishJob) report(r *publish.Result, remote string) error {
+	released := len(r.Releases) > 0
+	if released {
+		p.tell("tesd: released %s.%s\n", count(len(r.Releases), "package", "packages"), pushAdvice(r, remote))
+	} else if advice := pushAdvice(r, remote); advice != "" {
+		p.tell("tesd: created the tags of an earlier release.%s\n", advice)
+	}
+	if r.PullRequest != "" && (released || p.given("output")) { // otherwise the address is the result
+		p.tell("tesd: the open release pull request is %s\n", printable(r.PullRequest))
+	}
+	switch {
+	case p.given("output"):
+	case released && len(p.command) > 0:
+		return nil // standard output belongs to the command
+	case !released && r.HasMadeUp:
+		return nil
+	case !released && r.PullRequest != "":
+		return p.write([]byte(printable(r.PullRequest) + "\n"))
+	}
+	return p.printPlan(r.Plan)
+}
+
+// pushAdvice returns a sentence that says how to push what a run has created, or "".
+func pushAdvice(r *publish.Result, remote string) string {
+	switch {
+	case !r.Unpushed:
+		return ""
+	case r.Branch.Detached:
+		return " HEAD is detached, so run: " + phrase.ShellCommand("git", "push", "--follow-tags", cmp.Or(remote, git.DefaultRemote), "HEAD:refs/heads/"+cmp.Or(r.Branch.Name, "BRANCH"))
+	case remote != "":
+		return " Now run: " + phrase.ShellCommand("git", "push", "--follow-tags", remote, "HEAD")
+	}
+	return " Now run: git push --follow-tags"
+}
+
+func (p *publishJob) writeOutputs(result *publish.Result) error {
+	name := p.Getenv(outputsVariable)
+	if name == "" {
+		return nil
+	}
+	list := result.Versions()
+	releases, err := json.Marshal(list)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+	if err == nil {
+		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, outputVersion(result), printable(result.PullRequest))
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("the release is done, but %s cannot be written: %w", outputsVariable, err)
+	}
+	return nil
+}
+
+// outputVersion returns the version that all packages of the run's own release have, or else all that it has completed.
+func outputVersion(result *publish.Result) string {
+	if len(result.Releases) > 0 || len(result.Completed) == 0 {
+		return result.CommonVersion()
+	}
+	first := result.Completed[0].Version
+	if slices.ContainsFunc(result.Completed, func(v publish.Version) bool { return v.Version != first }) {
+		return ""
+	}
+	return first
+}
