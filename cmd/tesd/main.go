@@ -1,5 +1,5 @@
 // Command tesd is a replicated version registry and its command-line client. The commands that run nodes are in
-// internal/server, and all others in internal/cli.
+// internal/server, those that work on a checkout in internal/cli/releasetool, and all others in internal/cli.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/releasetool"
 	"github.com/tesd/tesd/cmd/tesd/internal/server"
 	"github.com/tesd/tesd/cmd/tesd/internal/timerslack"
 )
@@ -80,7 +81,7 @@ by default those of "tesd dev".`,
 		cli.List(a),
 		cli.Batch(a),
 		cli.Revert(a),
-		cli.Record(a),
+		releasetool.Record(a),
 	)
 	group("Follow the history:",
 		cli.Watch(a),
@@ -92,9 +93,9 @@ by default those of "tesd dev".`,
 		cli.Diff(a),
 	)
 	group("Release:",
-		cli.Init(a),
-		cli.Plan(a),
-		cli.Publish(a),
+		releasetool.Init(a),
+		releasetool.Plan(a),
+		releasetool.Publish(a),
 		graceful(cli.Release(a)),
 		cli.Reserve(a),
 		cli.Commit(a),
@@ -108,8 +109,8 @@ by default those of "tesd dev".`,
 		cli.Migrate(a),
 		cli.Export(a),
 		cli.Validate(a),
-		cli.Scan(a),
-		cli.Stamp(a),
+		releasetool.Scan(a),
+		releasetool.Stamp(a),
 		cli.Registries(a),
 		cli.Registry(a),
 	)

@@ -18,9 +18,9 @@ registries, oldest first. Needs the right admin.`,
   tesd audit -o json | jq '.entries[] | select(.action == "token.revoke")'`,
 	}
 	r := a.remoteCluster(c)
-	r.addStale(c)
+	r.AddStale(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.AuditResponse, error) { return c.Audit(ctx, r.freshness()...) }, (*Page).audit)
+		return CallAndPrint(r, func(c *client.Client) (*client.AuditResponse, error) { return c.Audit(ctx, r.Freshness()...) }, (*Page).audit)
 	})
 }
 

@@ -38,7 +38,7 @@ is sent only to those endpoints. The most recent login is the default cluster.`,
 		if err != nil {
 			return err
 		}
-		where := printable(strings.Join(conn.endpoints, ", "))
+		where := Printable(strings.Join(conn.endpoints, ", "))
 		if r.tokenFile == "" {
 			if conn.token, err = a.readToken(where); err != nil {
 				return err
@@ -53,9 +53,9 @@ is sent only to those endpoints. The most recent login is the default cluster.`,
 		if err := saveLogins(conn.logins); err != nil {
 			return fmt.Errorf("saving the token: %w", err)
 		}
-		a.tell("Logged in to %s. The token is saved in %s.\n", where, conn.logins.Path)
+		a.Tell("Logged in to %s. The token is saved in %s.\n", where, conn.logins.Path)
 		if a.Getenv("TESD_TOKEN") != "" {
-			a.tell("TESD_TOKEN is set, and takes precedence over the saved token.\n")
+			a.Tell("TESD_TOKEN is set, and takes precedence over the saved token.\n")
 		}
 		return nil
 	})
@@ -67,8 +67,8 @@ func (a *App) readToken(where string) (string, error) {
 	if file, ok := a.Stdin.(*os.File); ok {
 		fd := int(file.Fd())
 		if state, err := term.GetState(fd); err == nil {
-			a.tell("Token for %s: ", where)
-			defer a.tell("\n")
+			a.Tell("Token for %s: ", where)
+			defer a.Tell("\n")
 			defer term.Restore(fd, state) // also after Ctrl-C
 			read = func() ([]byte, error) { return term.ReadPassword(fd) }
 		}
@@ -84,19 +84,19 @@ func (a *App) readToken(where string) (string, error) {
 }
 
 // checkToken returns an error unless the cluster knows the token, whatever its rights.
-func (r *remote) checkToken(ctx context.Context) error {
-	c, err := r.client()
+func (r *Remote) checkToken(ctx context.Context) error {
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
 	list, err := c.Tokens(ctx)
 	switch {
-	case hasCode(err, client.CodeForbidden):
+	case HasCode(err, client.CodeForbidden):
 		return nil
-	case hasCode(err, client.CodeUnauthenticated):
+	case HasCode(err, client.CodeUnauthenticated):
 		return &codeError{ExitNotAllowed, "the token is unknown, expired or revoked; nothing was saved (UNAUTHENTICATED)"}
 	case err == nil && len(list.Tokens) == 1 && list.Tokens[0].Name == "anonymous":
-		r.tell("This cluster has no tokens yet, so it ignores this one.\n")
+		r.Tell("This cluster has no tokens yet, so it ignores this one.\n")
 	}
 	return err
 }
@@ -118,16 +118,16 @@ The token stays valid until "tesd token revoke".`,
 		if err != nil {
 			return err
 		}
-		where := printable(strings.Join(conn.endpoints, ", "))
+		where := Printable(strings.Join(conn.endpoints, ", "))
 		if !conn.logins.Remove(conn.endpoints) {
-			a.tell("Not logged in to %s.\n", where)
+			a.Tell("Not logged in to %s.\n", where)
 		} else if err := saveLogins(conn.logins); err != nil {
 			return fmt.Errorf("removing the token: %w", err)
 		} else {
-			a.tell("Logged out of %s.\n", where)
+			a.Tell("Logged out of %s.\n", where)
 		}
 		for _, l := range conn.logins.Logins {
-			a.tell("Still logged in to %s.\n", printable(strings.Join(l.Endpoints, ", ")))
+			a.Tell("Still logged in to %s.\n", Printable(strings.Join(l.Endpoints, ", ")))
 		}
 		return nil
 	})
@@ -147,5 +147,5 @@ func saveLogins(f *logins.File) error {
 	if err = cmp.Or(err, os.MkdirAll(filepath.Dir(f.Path), 0o700)); err != nil {
 		return err
 	}
-	return replaceFile(f.Path, text, 0o600)
+	return ReplaceFile(f.Path, text, 0o600)
 }

@@ -73,7 +73,7 @@ rights of requests without a token, and prints nothing.`,
 			hash := sha256.Sum256([]byte(secret))
 			req.SHA256 = hex.EncodeToString(hash[:])
 		}
-		c, err := r.client()
+		c, err := r.Client()
 		if err != nil {
 			return err
 		}
@@ -83,12 +83,12 @@ rights of requests without a token, and prints nothing.`,
 		if err != nil {
 			return err
 		}
-		return r.Print(r.format, struct {
+		return r.Print(r.Format, struct {
 			Name  string `json:"name"`
 			Token string `json:"token,omitempty"`
 		}{req.Name, secret}, func(p *Page) {
 			if secret != "" {
-				p.line("%s", secret)
+				p.Line("%s", secret)
 			}
 		})
 	})
@@ -107,7 +107,7 @@ func tokenList(a *App) *cobra.Command {
 	}
 	r := a.remoteCluster(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.TokensResponse, error) { return c.Tokens(ctx) }, (*Page).tokens)
+		return CallAndPrint(r, func(c *client.Client) (*client.TokensResponse, error) { return c.Tokens(ctx) }, (*Page).tokens)
 	})
 }
 
@@ -121,7 +121,7 @@ watches. "anonymous" stands for requests without a token.`,
 	}
 	r := a.remoteCluster(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		return show(r, func(c *client.Client) (*client.TokensResponse, error) { return c.RevokeToken(ctx, args[0]) }, (*Page).tokens)
+		return CallAndPrint(r, func(c *client.Client) (*client.TokensResponse, error) { return c.RevokeToken(ctx, args[0]) }, (*Page).tokens)
 	})
 }
 
@@ -142,9 +142,9 @@ func (p *Page) tokens(list *client.TokensResponse) {
 }
 
 // registryGlob takes the value of --registry, which limits a token or trust instead of selecting a registry.
-func (r *remote) registryGlob(what string) (glob string) {
+func (r *Remote) registryGlob(what string) (glob string) {
 	if glob, r.registry = r.registry, ""; glob == "" && r.namesRegistry() {
-		r.tell("This %s is for all registries; TESD_REGISTRY and tesd.yaml do not limit it. To limit one, add --registry %s.\n", what, printable(r.registryID()))
+		r.Tell("This %s is for all registries; TESD_REGISTRY and tesd.yaml do not limit it. To limit one, add --registry %s.\n", what, Printable(r.RegistryID()))
 	}
 	return glob
 }

@@ -50,11 +50,11 @@ match, the first by name applies. See "tesd token create --help" for --allow.`,
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req.Name, req.Registry = args[0], r.registryGlob("trust")
 		for _, flag := range []string{"issuer", "claim", "allow"} {
-			if !r.given(flag) {
+			if !r.Given(flag) {
 				return Usagef("--%s is missing", flag)
 			}
 		}
-		return show(r, func(c *client.Client) (*client.TrustsResponse, error) { return c.AddTrust(ctx, req) }, (*Page).trusts)
+		return CallAndPrint(r, func(c *client.Client) (*client.TrustsResponse, error) { return c.AddTrust(ctx, req) }, (*Page).trusts)
 	})
 }
 
@@ -67,7 +67,7 @@ func trustList(a *App) *cobra.Command {
 	}
 	r := a.remoteCluster(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.TrustsResponse, error) { return c.Trusts(ctx) }, (*Page).trusts)
+		return CallAndPrint(r, func(c *client.Client) (*client.TrustsResponse, error) { return c.Trusts(ctx) }, (*Page).trusts)
 	})
 }
 
@@ -81,7 +81,7 @@ within a second for reads and watches.`,
 	}
 	r := a.remoteCluster(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		return show(r, func(c *client.Client) (*client.TrustsResponse, error) { return c.RemoveTrust(ctx, args[0]) }, (*Page).trusts)
+		return CallAndPrint(r, func(c *client.Client) (*client.TrustsResponse, error) { return c.RemoveTrust(ctx, args[0]) }, (*Page).trusts)
 	})
 }
 

@@ -1,14 +1,24 @@
-// Package cli implements the client commands of tesd, and the plumbing that all commands share.
+// Package cli implements the commands that call a cluster, and the base on which all commands of tesd build. The commands
+// that work on a checkout are in package releasetool.
 //
-// A command's file parses its flags, calls a package and prints the result. The shared files are:
+// A command parses its flags, calls a package and prints the result. Its file is named GROUP_COMMAND.go:
 //
-//	app.go, signals.go        running a command
-//	help.go, suggest.go       help, and suggestions for typos
-//	remote.go, connection.go  the flags, credentials and client for a cluster
-//	input.go, targets.go      files and bump arguments
-//	output.go, changes.go     tables and JSON
-//	untrusted.go              text that must not act on a terminal or a CI runner
-//	exit.go                   exit codes and error messages
+//	access_*       login, logout, token, trust and audit
+//	bump*          bump, batch and revert
+//	cluster_*      status, node, key, cert, backup and restore
+//	entity_*       get, list, put and delete
+//	history*       history, versions, show, dependents, diff and watch
+//	registry_*     apply, migrate, export, validate, registries and registry
+//	reservation_*  reserve, commit, abandon, reservations and release, and the environment of a release's command
+//	verify*        verify
+//
+// The base has these parts:
+//
+//	app*     [App] runs a command, with help, completion and signals; also "tesd version"
+//	remote*  [Remote] has the flags, credentials and client for a cluster
+//	output*  [App.Print] writes JSON or a [Page], and [Printable] makes untrusted text safe
+//	error_*  exit codes, and the messages for errors
+//	file_*   reading and replacing files
 package cli
 
 import (
@@ -44,7 +54,7 @@ type App struct {
 
 	interrupted   <-chan struct{} // closed when the command's context is canceled
 	telling       sync.Mutex      // slow calls are reported from other goroutines
-	misnamed      sync.Once       // see warnMisnamed
+	misnamed      sync.Once       // see [App.WarnMisnamed]
 	passesSignals atomic.Bool     // signals are forwarded to a child process, which decides what they mean
 	graceful      atomic.Bool     // see [App.Graceful]
 }
@@ -106,7 +116,7 @@ func checkFlags(flags *pflag.FlagSet) (err error) {
 func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []string) error) *cobra.Command {
 	c.DisableFlagsInUseLine = true
 	completeByName(c)
-	c.Args = arguments(c.Use)
+	c.Args = CheckArguments(c.Use)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		a.started = true
 		if err := checkFlags(c.Flags()); err != nil {
@@ -117,9 +127,9 @@ func (a *App) Command(c *cobra.Command, do func(ctx context.Context, args []stri
 	return c
 }
 
-// arguments returns a check that the arguments match a usage line and are not empty. [NAME] and <NAME | --flag> are
+// CheckArguments returns a check that the arguments match a usage line and are not empty. [NAME] and <NAME | --flag> are
 // optional, and [NAME...] can be repeated.
-func arguments(use string) cobra.PositionalArgs {
+func CheckArguments(use string) cobra.PositionalArgs {
 	names := regexp.MustCompile(`<.*?>|\[.*?\]|\S+`).FindAllString(use, -1)[1:] // after that of the command
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "[flags]" })
 	return func(_ *cobra.Command, args []string) error {
@@ -142,8 +152,8 @@ func arguments(use string) cobra.PositionalArgs {
 	}
 }
 
-// splitAtDash returns the arguments before and after "--".
-func splitAtDash(c *cobra.Command, args []string) (before, after []string) {
+// SplitAtDash returns the arguments before and after "--".
+func SplitAtDash(c *cobra.Command, args []string) (before, after []string) {
 	if dash := c.ArgsLenAtDash(); dash >= 0 {
 		return args[:dash], args[dash:]
 	}

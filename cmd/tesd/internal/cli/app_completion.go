@@ -48,18 +48,18 @@ To install it, save the script as in the examples.`,
 		if err := generate(&script); err != nil {
 			return fmt.Errorf("generating the script: %w", err)
 		}
-		return a.write(script.Bytes())
+		return a.Write(script.Bytes())
 	})
 }
 
 // complete returns a completion with what list finds in the cluster. The user waits for it while
 // typing, so it takes a second at most, accepts stale data, and hides errors.
-func (r *remote) complete(list func(ctx context.Context, c *client.Client, typed string) []cobra.Completion) cobra.CompletionFunc {
+func (r *Remote) complete(list func(ctx context.Context, c *client.Client, typed string) []cobra.Completion) cobra.CompletionFunc {
 	return func(c *cobra.Command, _ []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second)
 		defer cancel()
 		var found []cobra.Completion
-		if cluster, err := r.client(); err == nil {
+		if cluster, err := r.Client(); err == nil {
 			found = list(ctx, cluster, typed)
 		}
 		found = slices.DeleteFunc(found, func(s cobra.Completion) bool { return !strings.HasPrefix(s, typed) })
@@ -67,12 +67,12 @@ func (r *remote) complete(list func(ctx context.Context, c *client.Client, typed
 	}
 }
 
-// completeEntity completes the id of an entity.
-func (r *remote) completeEntity() cobra.CompletionFunc {
+// CompleteEntity completes the id of an entity.
+func (r *Remote) CompleteEntity() cobra.CompletionFunc {
 	return r.complete(func(ctx context.Context, c *client.Client, typed string) (found []cobra.Completion) {
 		if resp, err := c.Registry(ctx, client.RegistryOptions{Query: typed, Limit: maxPage}, client.Stale()); err == nil {
 			for _, e := range resp.Entities {
-				found = append(found, cobra.CompletionWithDesc(e.ID, printable(e.CurrentVersion+" "+e.DisplayName)))
+				found = append(found, cobra.CompletionWithDesc(e.ID, Printable(e.CurrentVersion+" "+e.DisplayName)))
 			}
 		}
 		return found
@@ -80,11 +80,11 @@ func (r *remote) completeEntity() cobra.CompletionFunc {
 }
 
 // completeRegistry completes the id of a registry.
-func (r *remote) completeRegistry() cobra.CompletionFunc {
+func (r *Remote) completeRegistry() cobra.CompletionFunc {
 	return r.complete(func(ctx context.Context, c *client.Client, _ string) (found []cobra.Completion) {
 		if resp, err := c.Registries(ctx, client.Stale()); err == nil {
 			for _, r := range resp.Registries {
-				found = append(found, cobra.CompletionWithDesc(r.RegistryID, count(r.Entities, "entity", "entities")))
+				found = append(found, cobra.CompletionWithDesc(r.RegistryID, Count(r.Entities, "entity", "entities")))
 			}
 		}
 		return found
@@ -92,11 +92,11 @@ func (r *remote) completeRegistry() cobra.CompletionFunc {
 }
 
 // completeNode completes the id of a node.
-func (r *remote) completeNode() cobra.CompletionFunc {
+func (r *Remote) completeNode() cobra.CompletionFunc {
 	return r.complete(func(ctx context.Context, c *client.Client, _ string) (found []cobra.Completion) {
 		if resp, err := c.Cluster(ctx); err == nil {
 			for _, n := range resp.Nodes {
-				found = append(found, cobra.CompletionWithDesc(n.ID, printable(optional(n.Role)+" "+n.Address)))
+				found = append(found, cobra.CompletionWithDesc(n.ID, Printable(optional(n.Role)+" "+n.Address)))
 			}
 		}
 		return found

@@ -53,6 +53,9 @@ func (a *App) Main(root *cobra.Command, args []string) int {
 // the grace period. The command must return once its context is canceled.
 func (a *App) Graceful() { a.graceful.Store(true) }
 
+// PassSignals declares whether a child process gets the signals and decides what they mean.
+func (a *App) PassSignals(passes bool) { a.passesSignals.Store(passes) }
+
 // raise terminates the process with a signal. It returns where that is not possible, as on Windows.
 func raise(s os.Signal) {
 	signal.Reset(s)

@@ -38,7 +38,7 @@ or ENTITY=SCOPE@FROM.`,
   tesd bump patch api --from 1.4.x
   BUILD=$(tesd bump next app:build --ref "$SHA" --once -o version)`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	r.addVersionFormat(c)
 	addBumpFlags(c, &req)
 	c.Flags().BoolVar(&all, "all", false, "bump every entity in the registry")
@@ -61,10 +61,10 @@ or ENTITY=SCOPE@FROM.`,
 			return Usagef("--no-cascade needs an entity")
 		case all && req.ExpectedVersion != "":
 			return Usagef("--expected-version needs an entity")
-		case req.EntityID == "" && r.format == formatVersion:
+		case req.EntityID == "" && r.Format == formatVersion:
 			return Usagef("-o version needs a single entity")
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 			resp, err := c.Bump(ctx, req, key)
 			return resp, explainConflict(ctx, c, req, err)
 		}, (*Page).bump)
@@ -90,13 +90,13 @@ func addBumpFlags(c *cobra.Command, req *client.BumpRequest) {
 }
 
 // completeBump completes a scope and an entity, unless all is set.
-func (r *remote) completeBump(all *bool) cobra.CompletionFunc {
+func (r *Remote) completeBump(all *bool) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		switch {
 		case len(args) == 0:
 			return scopes(), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
 		case len(args) == 1 && (all == nil || !*all):
-			return r.completeEntity()(c, args, typed)
+			return r.CompleteEntity()(c, args, typed)
 		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -107,7 +107,7 @@ func (r *remote) completeBump(all *bool) cobra.CompletionFunc {
 func explainConflict(ctx context.Context, c *client.Client, req client.BumpRequest, err error) error {
 	refused, _ := errors.AsType[*client.Error](err)
 	if refused != nil && !refused.Replayed && len(refused.Details) == 1 && refused.Details[0].Path == "version" {
-		return Usagef("%s: %s", req.EntityID, printable(refused.Details[0].Message))
+		return Usagef("%s: %s", req.EntityID, Printable(refused.Details[0].Message))
 	}
 	if refused == nil || refused.Code != client.CodeVersionConflict || fsm.IsStrict(req.ExpectedVersion) {
 		return err
@@ -131,5 +131,5 @@ func (p *Page) bump(resp *client.BumpResponse) {
 		p.changes("NEW", versions)
 	}
 	p.notCurrent(resp.Allocated, resp.Changes)
-	p.outcome(resp, count(len(resp.Changes), "entity would move", "entities would move"))
+	p.outcome(resp, Count(len(resp.Changes), "entity would move", "entities would move"))
 }

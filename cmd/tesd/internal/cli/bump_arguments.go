@@ -24,7 +24,7 @@ func scopes() []string {
 func bumpArguments(args []string) error {
 	isTarget := func(arg string) bool { return strings.Contains(arg, "=") }
 	if !slices.ContainsFunc(args, isTarget) {
-		return arguments("bump <SCOPE> [ENTITY]")(nil, args)
+		return CheckArguments("bump <SCOPE> [ENTITY]")(nil, args)
 	}
 	for _, arg := range args {
 		if id, how, _ := strings.Cut(arg, "="); id == "" || how == "" {
@@ -104,6 +104,11 @@ func parseTarget(id, how string) (client.Target, error) {
 		return t, nil
 	}
 	return t, fsm.CheckEntityID(id)
+}
+
+// IsScopeOrVersion reports whether an argument says how to bump, as "minor" and "1.4.0" do.
+func IsScopeOrVersion(arg string) bool {
+	return slices.Contains(scopes(), arg) || looksLikeVersion(arg)
 }
 
 func looksLikeVersion(s string) bool {

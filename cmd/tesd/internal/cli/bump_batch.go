@@ -22,7 +22,7 @@ request has a "scope" or "version", an "entityId", and options such as "from",
 		Example: `  tesd batch release.json --dry-run
   echo '[{"scope":"patch","entityId":"@harbor/ui"}]' | tesd batch -`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be bumped, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req, err := readFile(a, args[0], "batch", registryfile.ReadBatch)
@@ -31,11 +31,11 @@ request has a "scope" or "version", an "entityId", and options such as "from",
 		}
 		for i, bump := range req.Requests {
 			if bump.EntityID == "" && bump.Targets == nil {
-				a.tell("requests[%d] has no entityId, so it bumps all entities in the registry.\n", i)
+				a.Tell("requests[%d] has no entityId, so it bumps all entities in the registry.\n", i)
 			}
 		}
 		req.DryRun = req.DryRun || dryRun
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BatchResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BatchResponse, error) {
 			return c.Batch(ctx, req, key)
 		}, func(p *Page, resp *client.BatchResponse) { p.batch(req, resp) })
 	})
@@ -43,7 +43,7 @@ request has a "scope" or "version", an "entityId", and options such as "from",
 
 func requestText(req client.BumpRequest) string {
 	if req.Targets != nil {
-		return count(len(*req.Targets), "target", "targets")
+		return Count(len(*req.Targets), "target", "targets")
 	}
 	return cmp.Or(string(req.Scope), req.Version) + " " + cmp.Or(req.EntityID, "all entities")
 }
@@ -51,9 +51,9 @@ func requestText(req client.BumpRequest) string {
 func (p *Page) batch(req client.BatchRequest, resp *client.BatchResponse) {
 	moves := 0
 	for i, result := range resp.Results {
-		p.gap()
+		p.Gap()
 		if i < len(req.Requests) {
-			p.line("requests[%d]: %s", i, requestText(req.Requests[i]))
+			p.Line("requests[%d]: %s", i, requestText(req.Requests[i]))
 		}
 		if versions := allVersions(result.Allocated, result.Changes); resp.DryRun {
 			p.tree(result.Bumped, versions)
@@ -65,5 +65,5 @@ func (p *Page) batch(req client.BatchRequest, resp *client.BatchResponse) {
 		p.notCurrent(result.Allocated, result.Changes)
 		moves += len(result.Changes)
 	}
-	p.outcome(resp, count(moves, "move", "moves"))
+	p.outcome(resp, Count(moves, "move", "moves"))
 }

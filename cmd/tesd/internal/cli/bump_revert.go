@@ -36,7 +36,7 @@ nothing (exit code 4).`,
 		Example: `  tesd revert @harbor/ui@6.0.0
   tesd revert 17 --rest --reason "wrong entity"`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reverted, and change nothing")
 	c.Flags().BoolVar(&req.Rest, "rest", false, "skip the entities that have moved since")
 	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again; such a revert is final")
@@ -49,7 +49,7 @@ nothing (exit code 4).`,
 			}
 		}
 		var remaining string
-		err = showWrite(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
+		err = WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
 			if isRelease {
 				if req.Revision, err = r.revisionOfRelease(ctx, c, id, text); err != nil {
 					return nil, err
@@ -63,7 +63,7 @@ nothing (exit code 4).`,
 			return resp, err
 		}, (*Page).moved)
 		if remaining != "" {
-			r.tell("%s", printable(remaining, '\n'))
+			r.Tell("%s", Printable(remaining, '\n'))
 		}
 		return err
 	})
@@ -71,7 +71,7 @@ nothing (exit code 4).`,
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version
 // among others, because "tesd record --tags" puts the whole past of a repository into one transaction.
-func (r *remote) revisionOfRelease(ctx context.Context, c *client.Client, id, text string) (uint64, error) {
+func (r *Remote) revisionOfRelease(ctx context.Context, c *client.Client, id, text string) (uint64, error) {
 	v, err := r.findRelease(ctx, c, id, text)
 	if err != nil {
 		return 0, err
@@ -90,13 +90,13 @@ func (r *remote) revisionOfRelease(ctx context.Context, c *client.Client, id, te
 	if others := len(eventVersions(e)) - 1; e.Kind == "record" && others > 0 {
 		return 0, &codeError{ExitConflict, fmt.Sprintf("%s was recorded together with %s, which would be reverted too.\n"+
 			`If that is right, run "tesd revert %d". To withdraw only this version, add its tag to ignore-tags in %s.`,
-			name, count(others, "other version", "other versions"), v.Revision, config.FileName)}
+			name, Count(others, "other version", "other versions"), v.Revision, config.FileName)}
 	}
 	return v.Revision, nil
 }
 
 // eventAt returns the transaction with a revision.
-func (r *remote) eventAt(ctx context.Context, c *client.Client, revision uint64) (client.Event, error) {
+func (r *Remote) eventAt(ctx context.Context, c *client.Client, revision uint64) (client.Event, error) {
 	page, err := c.History(ctx, client.HistoryOptions{Until: strconv.FormatUint(revision, 10), Last: 1})
 	if err != nil {
 		return client.Event{}, err
@@ -109,7 +109,7 @@ func (r *remote) eventAt(ctx context.Context, c *client.Client, revision uint64)
 
 // publishedIn returns the versions of a transaction with their details, if it has released a checkout. They serve only as
 // advice, and a token may revert without the right to read, so an error ends the list.
-func (r *remote) publishedIn(ctx context.Context, c *client.Client, revision uint64) (published []client.ReleaseInfo) {
+func (r *Remote) publishedIn(ctx context.Context, c *client.Client, revision uint64) (published []client.ReleaseInfo) {
 	e, err := r.eventAt(ctx, c, revision)
 	if err != nil || e.Kind == "revert" {
 		return nil
@@ -126,7 +126,7 @@ func (r *remote) publishedIn(ctx context.Context, c *client.Client, revision uin
 
 // releaseRemote returns the remote that gets the releases of the working directory. It serves only as advice, so a mistake
 // in tesd.yaml gives the default.
-func (r *remote) releaseRemote() string {
+func (r *Remote) releaseRemote() string {
 	file, err := config.Find(cmp.Or(r.Dir, "."))
 	if err != nil {
 		return git.DefaultRemote
@@ -144,7 +144,7 @@ type withdrawal struct {
 }
 
 // withdrawalOf finds out what a revert has done to the versions that its transaction had published.
-func (r *remote) withdrawalOf(ctx context.Context, c *client.Client, published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) withdrawal {
+func (r *Remote) withdrawalOf(ctx context.Context, c *client.Client, published []client.ReleaseInfo, resp *client.BumpResponse, reuse bool) withdrawal {
 	w := withdrawal{restored: make(map[string]string), reuse: reuse}
 	for _, change := range resp.Changes {
 		w.restored[change.EntityID] = optional(change.NewVersion)
@@ -166,7 +166,7 @@ func (r *remote) withdrawalOf(ctx context.Context, c *client.Client, published [
 }
 
 // staysAllocated reports whether the registry has kept a version despite --reuse, as it does if it knows of an upload.
-func (r *remote) staysAllocated(ctx context.Context, c *client.Client, v client.ReleaseInfo) bool {
+func (r *Remote) staysAllocated(ctx context.Context, c *client.Client, v client.ReleaseInfo) bool {
 	now, err := r.findRelease(ctx, c, v.EntityID, v.Version)
 	if err != nil {
 		return v.Uploaded
@@ -183,13 +183,13 @@ func (w withdrawal) remainingSteps(remote string) string {
 	if w.reuse && w.allocated != nil {
 		text += "--reuse has not freed " + listReleases(w.allocated) + ", which may have been published.\n"
 	}
-	text += "Only the registry has changed. In git:\n" + indented(w.gitSteps(remote))
+	text += "Only the registry has changed. In git:\n" + Indented(w.gitSteps(remote))
 	var index []string
 	for _, v := range w.allocated {
 		index = append(index, indexSteps(v, w.restored[v.EntityID])...)
 	}
 	if index != nil {
-		text += "In the package index:\n" + indented(index)
+		text += "In the package index:\n" + Indented(index)
 	}
 	return text
 }

@@ -37,7 +37,7 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 		Args: cobra.ExactArgs(1),
 	}
 	r := a.remoteCluster(c)
-	r.addStale(c)
+	r.AddStale(c)
 	c.Flags().StringVar(&dataDir, "data-dir", "", "read the state from the data `dir` of a stopped node")
 	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -73,7 +73,7 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
 		} else {
 			summary = a.printingBeside(args[0])
 		}
-		return summary.Print(r.format, state, func(p *Page) { p.backup(state) })
+		return summary.Print(r.Format, state, func(p *Page) { p.backup(state) })
 	})
 }
 
@@ -88,7 +88,7 @@ func (a *App) printingBeside(path string) *App {
 }
 
 // backup writes the state of the cluster, or that in a data directory, to w.
-func (r *remote) backup(ctx context.Context, w io.Writer, dataDir string) error {
+func (r *Remote) backup(ctx context.Context, w io.Writer, dataDir string) error {
 	if dataDir != "" {
 		view, err := cluster.Salvage(dataDir, nil)
 		if err == nil {
@@ -96,11 +96,11 @@ func (r *remote) backup(ctx context.Context, w io.Writer, dataDir string) error 
 		}
 		return err
 	}
-	c, err := r.client()
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
-	_, err = c.Backup(ctx, w, r.freshness()...)
+	_, err = c.Backup(ctx, w, r.Freshness()...)
 	return err
 }
 
@@ -190,7 +190,7 @@ func (p *Page) backup(s backupState) {
 		rows = append(rows, []string{r.RegistryID, number(r.Revision), strconv.Itoa(r.Entities)})
 	}
 	p.Table([]string{"REGISTRY", "REVISION", "ENTITIES"}, rows)
-	p.gap()
+	p.Gap()
 	key := s.KeyID + ", which restored nodes need in " + DefaultKeyEnv
 	if s.KeyIncluded {
 		key = s.KeyID + ", which the cluster has generated; it is in the backup"
@@ -221,6 +221,6 @@ func (a *App) warnOfWrongKey(s backupState) {
 	if s.KeyIncluded {
 		advice = "Start the restored nodes without that variable, because the backup contains its key."
 	}
-	a.tell("tesd: warning: the backup needs the signing key %s, but %s has the key %s. %s\n",
-		printable(s.KeyID), variable, client.KeyID([]byte(key)), advice)
+	a.Tell("tesd: warning: the backup needs the signing key %s, but %s has the key %s. %s\n",
+		Printable(s.KeyID), variable, client.KeyID([]byte(key)), advice)
 }

@@ -62,8 +62,8 @@ cluster, so store it safely and never copy it to a node.`,
 			return fmt.Errorf("creating the CA: %w", err)
 		}
 		return f.write(a, "ca", ca, func(p *Page) {
-			p.line("Keep ca.key secret and off the nodes. Now create a certificate for each node, with its host names:")
-			p.line("  tesd cert node n1 --dir %s --host n1.example --host 10.0.0.1", phrase.ShellQuote(f.dir))
+			p.Line("Keep ca.key secret and off the nodes. Now create a certificate for each node, with its host names:")
+			p.Line("  tesd cert node n1 --dir %s --host n1.example --host 10.0.0.1", phrase.ShellQuote(f.dir))
 		})
 	})
 }
@@ -111,9 +111,9 @@ To renew it, rerun the command with --force and copy both files to the node, whi
 			return err
 		}
 		return f.write(a, id, node, func(p *Page) {
-			p.line("Copy both files and ca.crt to a directory on the node, and start it with:")
-			p.line("  --node-id %s --tls-dir DIR", id)
-			p.line("Clients need ca.crt, in --ca-file or TESD_CA_FILE.")
+			p.Line("Copy both files and ca.crt to a directory on the node, and start it with:")
+			p.Line("  --node-id %s --tls-dir DIR", id)
+			p.Line("Clients need ca.crt, in --ca-file or TESD_CA_FILE.")
 		})
 	})
 }
@@ -140,7 +140,7 @@ func (f *certFlags) copyCA(cert []byte) error {
 	if err := os.MkdirAll(f.dir, 0o755); err != nil {
 		return err
 	}
-	return replaceFile(path, cert, 0o644)
+	return ReplaceFile(path, cert, 0o644)
 }
 
 // write writes a certificate and its key to files, and says what to do next.
@@ -156,16 +156,16 @@ func (f *certFlags) write(a *App, name string, c certs.PEM, next func(*Page)) er
 	}
 	err := os.MkdirAll(f.dir, 0o755)
 	if err == nil {
-		err = replaceFile(key, c.Key, 0o600)
+		err = ReplaceFile(key, c.Key, 0o600)
 	}
 	if err == nil {
-		err = replaceFile(cert, c.Cert, 0o644)
+		err = ReplaceFile(cert, c.Cert, 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the certificate: %w", err)
 	}
 	return a.Print(FormatTable, nil, func(p *Page) {
-		p.line("Created %s and %s, valid until %s.", cert, key, c.Until.Format(time.DateOnly))
+		p.Line("Created %s and %s, valid until %s.", cert, key, c.Until.Format(time.DateOnly))
 		next(p)
 	})
 }

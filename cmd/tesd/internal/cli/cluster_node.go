@@ -50,7 +50,7 @@ If a node lost its disk, --replace removes the old member first, unless that sti
 			return Usagef("%s", strings.ReplaceAll(err.Error(), "\n", "; "))
 		}
 		req.ID, req.Address = id, address
-		return show(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.AddNode(ctx, req) }, (*Page).status)
+		return CallAndPrint(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.AddNode(ctx, req) }, (*Page).status)
 	})
 }
 
@@ -66,7 +66,7 @@ remaining nodes would have no quorum. Stop the node afterwards.`,
 	r := a.remoteCluster(c)
 	c.ValidArgsFunction = completeOne(r.completeNode())
 	return a.Command(c, func(ctx context.Context, args []string) error {
-		return show(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.RemoveNode(ctx, args[0]) }, (*Page).status)
+		return CallAndPrint(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.RemoveNode(ctx, args[0]) }, (*Page).status)
 	})
 }
 
@@ -83,6 +83,6 @@ func nodeTransfer(a *App) *cobra.Command {
 	c.ValidArgsFunction = completeOne(r.completeNode())
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		req := client.TransferRequest{To: strings.Join(args, "")}
-		return show(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.TransferLeadership(ctx, req) }, (*Page).status)
+		return CallAndPrint(r, func(c *client.Client) (*client.ClusterStatus, error) { return c.TransferLeadership(ctx, req) }, (*Page).status)
 	})
 }

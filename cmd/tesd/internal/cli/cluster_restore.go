@@ -28,7 +28,7 @@ const (
 // SaveSettings stores settings in a data directory, so that "tesd serve" needs only --data-dir.
 func SaveSettings(dataDir string, values map[string]string) error {
 	text, _ := json.MarshalIndent(values, "", "  ") // cannot fail for strings
-	return replaceFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'), 0o600)
+	return ReplaceFile(filepath.Join(dataDir, SettingsFile), append(text, '\n'), 0o600)
 }
 
 // Restore returns the command that makes a data directory from a backup.
@@ -98,15 +98,15 @@ need the signing key that was in use when the backup was taken. The output names
 		a.warnOfWrongKey(state)
 		return a.Print(format, state, func(p *Page) {
 			p.backup(state)
-			p.gap()
+			p.Gap()
 			if frozen {
-				p.line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
+				p.Line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
 			}
 			if len(members) == 1 {
-				p.line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, phrase.ShellQuote(dataDir))
+				p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, phrase.ShellQuote(dataDir))
 				return
 			}
-			p.line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
+			p.Line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
 		})
 	})
 }

@@ -33,9 +33,9 @@ signatures with them. A signing key with fewer than 32 bytes has none.`,
 		Args:    cobra.NoArgs,
 	}
 	r := a.remoteCluster(c)
-	r.addStale(c)
+	r.AddStale(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.KeysResponse, error) { return c.Keys(ctx, r.freshness()...) }, (*Page).keys)
+		return CallAndPrint(r, func(c *client.Client) (*client.KeysResponse, error) { return c.Keys(ctx, r.Freshness()...) }, (*Page).keys)
 	})
 }
 
@@ -56,9 +56,9 @@ nothing until they are restarted with the key.`,
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&req.Force, "force", false, "proceed even if some nodes lack the key or are unreachable")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		err := show(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
+		err := CallAndPrint(r, func(c *client.Client) (*client.KeysResponse, error) { return c.RotateKey(ctx, req) }, (*Page).keys)
 		if err == nil {
-			a.tell("Earlier backups still need the old key. Take a new backup now, and keep the old key as long as you keep them.\n")
+			a.Tell("Earlier backups still need the old key. Take a new backup now, and keep the old key as long as you keep them.\n")
 		}
 		return err
 	})

@@ -42,7 +42,7 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 		if d.AcceptsWrites {
 			d.FrozenRegistries = r.frozenRegistries(ctx)
 		}
-		if err := a.Print(r.format, d, func(p *Page) { p.diagnosis(d) }); err != nil {
+		if err := a.Print(r.Format, d, func(p *Page) { p.diagnosis(d) }); err != nil {
 			return err
 		}
 		if ready && !d.AcceptsWrites {
@@ -53,11 +53,11 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 }
 
 // checks prints the readiness checks of the first ready endpoint.
-func (r *remote) checks(ctx context.Context) error {
-	if r.format != FormatTable {
+func (r *Remote) checks(ctx context.Context) error {
+	if r.Format != FormatTable {
 		return Usagef("--checks prints only text")
 	}
-	c, err := r.client()
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (r *remote) checks(ctx context.Context) error {
 	}
 	return r.Print(FormatTable, nil, func(p *Page) {
 		for line := range strings.Lines(report) {
-			p.line("%s", strings.TrimSpace(line))
+			p.Line("%s", strings.TrimSpace(line))
 		}
 	})
 }
@@ -90,20 +90,20 @@ func failedChecks(report string) string {
 
 func (p *Page) diagnosis(d *diagnosis) {
 	for _, problem := range d.Problems {
-		p.line("%s", problem)
+		p.Line("%s", problem)
 	}
 	switch {
 	case len(d.Problems) > 0:
 	case len(d.FrozenRegistries) > 0:
-		p.line("All nodes are ready.")
+		p.Line("All nodes are ready.")
 	default:
-		p.line("The cluster accepts writes, and all its nodes are ready.")
+		p.Line("The cluster accepts writes, and all its nodes are ready.")
 	}
 	p.frozen(d.FrozenRegistries)
 	for _, warning := range warnings(d.Nodes) {
-		p.line("%s", warning)
+		p.Line("%s", warning)
 	}
-	p.gap()
+	p.Gap()
 	p.status(d.ClusterStatus)
 }
 
@@ -112,12 +112,12 @@ func (p *Page) frozen(ids []string) {
 	const maxNamed = 5
 	n := len(ids)
 	if n > maxNamed {
-		ids = append(ids[:maxNamed:maxNamed], count(n-maxNamed, "other", "others"))
+		ids = append(ids[:maxNamed:maxNamed], Count(n-maxNamed, "other", "others"))
 	}
 	if n == 1 {
-		p.line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
+		p.Line("Registry %s is frozen and refuses new releases. To resume: tesd registry unfreeze --registry %[1]s", ids[0])
 	} else if n > 1 {
-		p.line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, enumerate(ids, "and"))
+		p.Line("%d registries are frozen and refuse new releases: %s. To resume: tesd registry unfreeze -A", n, enumerate(ids, "and"))
 	}
 }
 
@@ -145,7 +145,7 @@ func (p *Page) status(s *client.ClusterStatus) {
 		level = number(s.Level)
 	}
 	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level)
-	p.gap()
+	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {
 		state := optional(n.StateHash)
@@ -164,6 +164,6 @@ func (p *Page) status(s *client.ClusterStatus) {
 			c.ID, c.RegistryID, c.RemoteAddress, timeText(c.ConnectedAt), timeText(c.LastActivity), number(c.Revision),
 		})
 	}
-	p.gap()
+	p.Gap()
 	p.Table([]string{"CONNECTION", "REGISTRY", "FROM", "SINCE", "LAST ACTIVITY", "REVISION"}, rows)
 }

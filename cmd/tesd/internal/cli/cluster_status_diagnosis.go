@@ -30,8 +30,8 @@ const askAll = 4 * time.Second
 const hungAfter = 400 * time.Millisecond
 
 // diagnose asks all endpoints for the cluster. It returns an error only if none responds.
-func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
-	c, err := r.client()
+func (r *Remote) diagnose(ctx context.Context) (*diagnosis, error) {
+	c, err := r.Client()
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +78,8 @@ func (r *remote) diagnose(ctx context.Context) (*diagnosis, error) {
 
 // frozenRegistries returns the ids of the frozen registries. It returns none if the cluster does not tell in time, because
 // the diagnosis of the nodes matters more.
-func (r *remote) frozenRegistries(ctx context.Context) (ids []string) {
-	c, err := r.client()
+func (r *Remote) frozenRegistries(ctx context.Context) (ids []string) {
+	c, err := r.Client()
 	if err != nil {
 		return nil
 	}

@@ -48,10 +48,10 @@ not satisfied within --timeout, which defaults to 5 minutes here.`,
   tesd get @harbor/ui --at global:platform@4.2.0
   tesd get component:booking-service --wait '>=4.3.0' --timeout 10m`,
 	}
-	r := a.remote(c)
+	r := a.Remote(c)
 	r.addVersionFormat(c)
-	r.addStale(c)
-	c.ValidArgsFunction = completeOne(r.completeEntity())
+	r.AddStale(c)
+	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	c.Flags().Lookup("timeout").Usage += "; with --wait, for the whole command"
 	c.Flags().StringVar(&constraint, "wait", "", "wait until the version meets this `constraint`")
 	c.Flags().StringVar(&at, "at", "", "show the version at this `point`: a revision, a time or ENTITY@VERSION")
@@ -63,12 +63,12 @@ not satisfied within --timeout, which defaults to 5 minutes here.`,
 		if at != "" && constraint != "" {
 			return Usagef("--at and --wait are mutually exclusive")
 		} else if at != "" {
-			return show(r, func(c *client.Client) (*pastEntity, error) { return r.entityAt(ctx, c, id, at) }, (*Page).pastEntity)
+			return CallAndPrint(r, func(c *client.Client) (*pastEntity, error) { return r.entityAt(ctx, c, id, at) }, (*Page).pastEntity)
 		}
-		read := func(c *client.Client) (*client.EntityResponse, error) { return c.Entity(ctx, id, r.freshness()...) }
-		if r.given("wait") {
+		read := func(c *client.Client) (*client.EntityResponse, error) { return c.Entity(ctx, id, r.Freshness()...) }
+		if r.Given("wait") {
 			limit := defaultWait
-			if r.given("timeout") {
+			if r.Given("timeout") {
 				limit = r.timeout
 			}
 			r.timeout = min(limit, client.DefaultTimeout) // of each call
@@ -76,7 +76,7 @@ not satisfied within --timeout, which defaults to 5 minutes here.`,
 				return r.waitFor(ctx, c, id, constraint, limit)
 			}
 		}
-		return show(r, read, (*Page).entity)
+		return CallAndPrint(r, read, (*Page).entity)
 	})
 }
 
@@ -101,7 +101,7 @@ func (p *Page) entity(resp *client.EntityResponse) {
 	if len(e.Files) == 0 {
 		return
 	}
-	p.gap()
+	p.Gap()
 	var rows [][]string
 	for _, f := range e.Files {
 		rows = append(rows, []string{f.Path, f.Pattern, yesNo(f.Required), f.Description})
@@ -143,7 +143,7 @@ func checkConstraint(flag, text string) error {
 
 // waitFor polls an entity until its version satisfies the constraint, for at most limit. It keeps trying while the cluster
 // is unavailable; if no read succeeds, it returns the last error.
-func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint string, limit time.Duration) (*client.EntityResponse, error) {
+func (r *Remote) waitFor(ctx context.Context, c *client.Client, id, constraint string, limit time.Duration) (*client.EntityResponse, error) {
 	if err := checkConstraint("--wait", constraint); err != nil {
 		return nil, err
 	}
@@ -151,13 +151,13 @@ func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint s
 	defer cancel()
 	version := "" // that the entity had at the last successful read
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		resp, readErr := c.Entity(ctx, id, r.freshness()...)
+		resp, readErr := c.Entity(ctx, id, r.Freshness()...)
 		if readErr == nil {
 			if matches, err := parseConstraint("--wait", constraint, resp.Entity.Scheme); err != nil || matches(resp.Entity.CurrentVersion) {
 				return resp, err
 			}
 			if version == "" {
-				r.tell("Waiting up to %v: %s has version %s, not %s.\n", limit, id, printable(resp.Entity.CurrentVersion), constraint)
+				r.Tell("Waiting up to %v: %s has version %s, not %s.\n", limit, id, Printable(resp.Entity.CurrentVersion), constraint)
 			}
 			version = resp.Entity.CurrentVersion
 		} else if !errors.Is(readErr, client.ErrUnavailable) {
@@ -181,7 +181,7 @@ func (r *remote) waitFor(ctx context.Context, c *client.Client, id, constraint s
 }
 
 // entityAt returns the version that an entity had at a point. Its other fields are not kept in the history.
-func (r *remote) entityAt(ctx context.Context, c *client.Client, id, point string) (*pastEntity, error) {
+func (r *Remote) entityAt(ctx context.Context, c *client.Client, id, point string) (*pastEntity, error) {
 	at, err := r.at(ctx, c, point)
 	if err != nil {
 		return nil, err

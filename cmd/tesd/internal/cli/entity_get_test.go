@@ -37,7 +37,7 @@ func TestWaitPauses(t *testing.T) {
 			t.Fatal(err)
 		}
 		var told bytes.Buffer
-		r := &remote{App: &App{Stderr: &told}}
+		r := &Remote{App: &App{Stderr: &told}}
 		_, err = r.waitFor(t.Context(), c, "a", ">=1.4", 9*time.Second)
 		if exitCode(err) != ExitUnavailable {
 			t.Errorf("the error is %v", err)
@@ -63,7 +63,7 @@ func TestInterruptedWait(t *testing.T) {
 		}
 		ctx, interrupt := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, interrupt)
-		r := &remote{App: &App{Stderr: io.Discard}}
+		r := &Remote{App: &App{Stderr: io.Discard}}
 		if _, err := r.waitFor(ctx, c, "a", ">=1.4", time.Minute); !errors.Is(err, context.Canceled) {
 			t.Errorf("the error is %v", err)
 		}

@@ -24,24 +24,24 @@ func List(a *App) *cobra.Command {
   tesd list --type component --parent global:platform
   tesd list --query tariff -o json`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddStale(c)
 	addType(c, &o.Type, "only entities")
 	c.Flags().StringVar(&o.Parent, "parent", "", "only children of this `entity`")
-	completeFlag(c, "parent", r.completeEntity())
+	completeFlag(c, "parent", r.CompleteEntity())
 	c.Flags().StringVar(&o.Query, "query", "", "only entities that contain this `text`")
 	c.Flags().StringVar(&at, "at", "", "list the versions at this `point`: a revision, a time or ENTITY@VERSION")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		if at != "" && o != (client.RegistryOptions{}) {
 			return Usagef("--at cannot be combined with --type, --parent or --query, because the history keeps only ids and versions")
 		} else if at != "" {
-			return show(r, func(c *client.Client) (*client.AtResponse, error) { return r.at(ctx, c, at) }, (*Page).versionsAt)
+			return CallAndPrint(r, func(c *client.Client) (*client.AtResponse, error) { return r.at(ctx, c, at) }, (*Page).versionsAt)
 		}
-		return show(r, func(c *client.Client) (*client.RegistryResponse, error) {
-			return c.Registry(ctx, o, r.freshness()...)
+		return CallAndPrint(r, func(c *client.Client) (*client.RegistryResponse, error) {
+			return c.Registry(ctx, o, r.Freshness()...)
 		}, func(p *Page, resp *client.RegistryResponse) {
 			if len(resp.Entities) == 0 && o == (client.RegistryOptions{}) {
-				a.tell("The registry is empty. Run \"tesd apply FILE\", or \"tesd publish\" in a checkout.\n")
+				a.Tell("The registry is empty. Run \"tesd apply FILE\", or \"tesd publish\" in a checkout.\n")
 			}
 			p.entities(resp)
 		})
@@ -61,14 +61,14 @@ func (p *Page) entities(resp *client.RegistryResponse) {
 	if len(rows) > 0 {
 		p.Table(header, rows, "STRATEGY", "TYPE", "NAME", "PARENT", "GROUP", "SCHEME")
 	}
-	p.gap()
-	if total := count(len(rows), "entity", "entities"); p.isTerminal() {
-		p.line("%s at revision %d of %s", total, resp.Revision, resp.RegistryID)
+	p.Gap()
+	if total := Count(len(rows), "entity", "entities"); p.isTerminal() {
+		p.Line("%s at revision %d of %s", total, resp.Revision, resp.RegistryID)
 	} else {
-		p.line("%s of registry %s, %s, at revision %d", total, resp.RegistryID, lifecycleText(resp.Lifecycle), resp.Revision)
+		p.Line("%s of registry %s, %s, at revision %d", total, resp.RegistryID, lifecycleText(resp.Lifecycle), resp.Revision)
 	}
 	if resp.Frozen {
-		p.line("frozen: %s", cmp.Or(resp.FrozenReason, "no reason given"))
+		p.Line("frozen: %s", cmp.Or(resp.FrozenReason, "no reason given"))
 	}
 }
 
@@ -90,6 +90,6 @@ func (p *Page) versionsAt(at *client.AtResponse) {
 	if len(rows) > 0 {
 		p.Table([]string{"ENTITY", "VERSION"}, rows)
 	}
-	p.gap()
-	p.line("%s at revision %d", count(len(rows), "entity", "entities"), at.Revision)
+	p.Gap()
+	p.Line("%s at revision %d", Count(len(rows), "entity", "entities"), at.Revision)
 }

@@ -26,7 +26,7 @@ them. Other omitted fields are reset to their defaults.`,
   tesd put berth-planner.json --create
   tesd get component:booking-rules -o json | jq '.entity | .displayInUi = true' | tesd put -`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&create, "create", false, "fail if the entity already exists")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		var report registryfile.Report
@@ -37,7 +37,7 @@ them. Other omitted fields are reset to their defaults.`,
 		if err != nil {
 			return err
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
 			if create {
 				return c.Put(ctx, entity, key, client.CreateOnly())
 			}
@@ -55,9 +55,9 @@ them. Other omitted fields are reset to their defaults.`,
 // entityWrite writes the response to a put or a delete of the entity id.
 func (p *Page) entityWrite(id string, resp *client.EntityWriteResponse) {
 	if len(resp.Changes) == 0 {
-		p.line("nothing was changed: %s is like that already", id)
+		p.Line("nothing was changed: %s is like that already", id)
 	} else {
-		p.line("%s", changesText(resp.Changes, id))
+		p.Line("%s", changesText(resp.Changes, id))
 	}
 	p.outcome(resp, "")
 }
@@ -72,13 +72,13 @@ history is kept, and its versions stay allocated if the id is used again.`,
 		Example: `  tesd delete docs:booking-guide
   tesd delete docs:booking-guide --registry staging -o json`,
 	}
-	r := a.remoteWrite(c)
-	c.ValidArgsFunction = completeOne(r.completeEntity())
+	r := a.RemoteWrite(c)
+	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if err := fsm.CheckEntityID(args[0]); err != nil {
 			return Usagef("%v", err)
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.EntityWriteResponse, error) {
 			return c.Delete(ctx, args[0], key)
 		}, func(p *Page, resp *client.EntityWriteResponse) { p.entityWrite(args[0], resp) })
 	})

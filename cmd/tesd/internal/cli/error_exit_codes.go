@@ -39,13 +39,19 @@ type jobError struct{ codeError }
 
 func (e *jobError) Unwrap() error { return &e.codeError }
 
+// NewError returns an error that ends the command with an exit code.
+func NewError(code int, message string) error { return &codeError{code, message} }
+
+// NewJobError is [NewError] for the exit code of a program that tesd has run. Code 2 prints no usage then.
+func NewJobError(code int, message string) error { return &jobError{codeError{code, message}} }
+
 // Usagef returns a usage error.
 func Usagef(format string, args ...any) error {
 	return &codeError{ExitUsage, fmt.Sprintf(format, args...)}
 }
 
-// hasCode reports whether err is a refusal with this code.
-func hasCode(err error, code client.Code) bool {
+// HasCode reports whether err is a refusal with this code.
+func HasCode(err error, code client.Code) bool {
 	refused, ok := errors.AsType[*client.Error](err)
 	return ok && refused.Code == code
 }
@@ -94,8 +100,8 @@ func exitCode(err error) int {
 	return failed
 }
 
-// jobExitCode returns the exit code for an error of runJob.
-func jobExitCode(err error) int {
+// JobExitCode returns the exit code for an error of [Remote.RunJob].
+func JobExitCode(err error) int {
 	if failed, ok := errors.AsType[*job.Error](err); ok {
 		return failed.Code
 	}

@@ -33,18 +33,18 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		err = Usagef("%s", strings.Join(strings.Fields(message), " "))
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok {
-		a.tell("%s", refusalText(refused))
+		a.Tell("%s", refusalText(refused))
 	} else if errors.Is(err, context.Canceled) {
-		a.tell("tesd: interrupted\n")
+		a.Tell("tesd: interrupted\n")
 	} else {
-		a.tell("tesd: %s\n", printable(a.escape(err.Error()), '\n', '\t'))
+		a.Tell("tesd: %s\n", Printable(a.escape(err.Error()), '\n', '\t'))
 	}
 	_, fromJob := errors.AsType[*jobError](err)
 	if e, ok := errors.AsType[*codeError](err); ok && e.code == ExitUsage && !fromJob {
 		if !command.HasSubCommands() {
-			a.tell("Usage: %s\n", command.UseLine())
+			a.Tell("Usage: %s\n", command.UseLine())
 		}
-		a.tell("Run '%s --help' for usage.\n", command.CommandPath())
+		a.Tell("Run '%s --help' for usage.\n", command.CommandPath())
 	}
 	return exitCode(err)
 }
@@ -72,7 +72,7 @@ func (a *App) escape(message string) string {
 		_, value, _ := strings.Cut(arg, "=")
 		for _, name := range []string{arg, value} {
 			if strings.TrimSpace(name) != "" {
-				message = strings.ReplaceAll(message, name, printable(name))
+				message = strings.ReplaceAll(message, name, Printable(name))
 			}
 		}
 	}
@@ -82,22 +82,22 @@ func (a *App) escape(message string) string {
 // refusalText formats a failed call with its details and advice.
 func refusalText(e *client.Error) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "tesd: %s\n", printable(reasonOf(e)))
+	fmt.Fprintf(&b, "tesd: %s\n", Printable(reasonOf(e)))
 	for _, d := range e.Details {
 		if line := cmp.Or(d.Path, "request") + ": " + d.Message; line != e.Message && d.Message != e.Message {
-			fmt.Fprintf(&b, "  %s\n", printable(line))
+			fmt.Fprintf(&b, "  %s\n", Printable(line))
 		}
 	}
 	if e.Validation != nil {
 		for _, row := range findingRows(*e.Validation) {
-			fmt.Fprintf(&b, "  %s\n", printable(strings.Join(row, "  ")))
+			fmt.Fprintf(&b, "  %s\n", Printable(strings.Join(row, "  ")))
 		}
 	}
 	if e.RequestID != "" {
-		fmt.Fprintf(&b, "  request %s at %s\n", printable(e.RequestID), e.Endpoint)
+		fmt.Fprintf(&b, "  request %s at %s\n", Printable(e.RequestID), e.Endpoint)
 	}
 	for _, other := range e.Others {
-		fmt.Fprintf(&b, "  %s\n", printable(reasonOf(other)))
+		fmt.Fprintf(&b, "  %s\n", Printable(reasonOf(other)))
 	}
 	if e.Replayed {
 		fmt.Fprintf(&b, "This is the stored response to an earlier request with the idempotency key %s. To try again, use a new key.\n", phrase.ShellQuote(e.IdempotencyKey))

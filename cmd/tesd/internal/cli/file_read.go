@@ -19,8 +19,8 @@ import (
 const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "tesd export".
 "-" is standard input.`
 
-// read reads a file, or standard input for "-". kind describes the content in errors.
-func (a *App) read(path, kind string) (text []byte, err error) {
+// ReadInput reads a file, or standard input for "-". kind describes the content in errors.
+func (a *App) ReadInput(path, kind string) (text []byte, err error) {
 	text, err = a.interruptible(func() ([]byte, error) {
 		if path == "-" {
 			return io.ReadAll(a.Stdin)
@@ -38,7 +38,7 @@ func (a *App) read(path, kind string) (text []byte, err error) {
 
 // readFile reads a file in the same way, and decodes it.
 func readFile[T any](a *App, path, kind string, decode func(text []byte) (T, error)) (v T, err error) {
-	text, err := a.read(path, kind)
+	text, err := a.ReadInput(path, kind)
 	if err != nil {
 		return v, err
 	}
@@ -76,7 +76,7 @@ func checkSize(registry client.MigrateRequest) error {
 
 // ReadConfig reads a configuration file. decodeMembers adds an error for each invalid member.
 func (a *App) ReadConfig(path string, decodeMembers func(members map[string]jsontext.Value, f *wire.Faults)) error {
-	text, err := a.read(path, "configuration")
+	text, err := a.ReadInput(path, "configuration")
 	if err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// replaceFile is like [os.WriteFile], but atomic. It refuses a stream.
-func replaceFile(path string, data []byte, mode fs.FileMode) error {
+// ReplaceFile is like [os.WriteFile], but atomic. It refuses a stream.
+func ReplaceFile(path string, data []byte, mode fs.FileMode) error {
 	return fillFile(path, func(f *os.File) error {
 		_, err := f.Write(data)
 		return errors.Join(err, f.Chmod(mode))

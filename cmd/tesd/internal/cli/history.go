@@ -31,9 +31,9 @@ FILE" checks a history that was saved with --receipts -o json.
   tesd history --after 100 --limit 20
   tesd history --receipts -o json > history.json`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
-	c.ValidArgsFunction = completeOne(r.completeEntity())
+	r := a.Remote(c)
+	r.AddStale(c)
+	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	c.Flags().IntVar(&o.Last, "last", 0, "only the newest `N`, at most 1000")
 	c.Flags().Uint64Var(&o.After, "after", 0, "only those after this `revision`")
 	c.Flags().StringVar(&o.Since, "since", "", "only those after this `point`")
@@ -42,17 +42,17 @@ FILE" checks a history that was saved with --receipts -o json.
 	c.Flags().BoolVar(&o.Receipts, "receipts", false, "include the receipts")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {
-		case r.given("last") && (r.given("after") || r.given("limit")):
+		case r.Given("last") && (r.Given("after") || r.Given("limit")):
 			return Usagef("--last cannot be combined with --after or --limit")
-		case r.given("last") && (o.Last < 1 || o.Last > maxPage):
+		case r.Given("last") && (o.Last < 1 || o.Last > maxPage):
 			return Usagef("--last must be between 1 and %d, not %d", maxPage, o.Last)
-		case r.given("limit") && o.Limit < 1:
+		case r.Given("limit") && o.Limit < 1:
 			return Usagef("--limit must be positive, not %d", o.Limit)
 		}
 		if err := checkPoints(o.Since, o.Until); err != nil {
 			return err
 		}
-		o.All = r.given("after")
+		o.All = r.Given("after")
 		if len(args) == 1 {
 			o.EntityID = args[0]
 			if err := fsm.CheckEntityID(o.EntityID); err != nil {
@@ -64,8 +64,8 @@ FILE" checks a history that was saved with --receipts -o json.
 }
 
 // history streams the pages of a history as one list, because they may not all fit in memory.
-func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
-	c, err := r.client()
+func (r *Remote) history(ctx context.Context, o client.HistoryOptions) error {
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
 	var widths []int // of the table's columns
 	var last *client.HistoryResponse
 	oldest := uint64(0) // when the first page was read
-	for page, err := range c.HistoryPages(ctx, o, r.freshness()...) {
+	for page, err := range c.HistoryPages(ctx, o, r.Freshness()...) {
 		if err != nil {
 			return err
 		}
@@ -82,25 +82,25 @@ func (r *remote) history(ctx context.Context, o client.HistoryOptions) error {
 		oldest = cmp.Or(oldest, page.OldestRevision)
 		page.OldestRevision = oldest
 		last, page.Events = page, []client.Event{}
-		if r.format == formatJSON {
+		if r.Format == FormatJSON {
 			err = elements(p, page, events, shown)
 		} else if p.isTerminal() && !o.Receipts {
 			p.digest(events, o.EntityID, ledger())
 		} else {
 			widths = p.transactions(events, o, widths)
 		}
-		if err = cmp.Or(err, r.write(p.out.Bytes())); err != nil {
+		if err = cmp.Or(err, r.Write(p.out.Bytes())); err != nil {
 			return err
 		}
 		shown += len(events)
 	}
 	p := r.newPage()
-	if r.format == formatJSON {
+	if r.Format == FormatJSON {
 		err = p.endOfObject(last, shown)
 	} else {
 		p.endOfHistory(last, shown)
 	}
-	return cmp.Or(err, r.write(p.out.Bytes()))
+	return cmp.Or(err, r.Write(p.out.Bytes()))
 }
 
 // transactions writes a part of the table, in columns that are at least as wide as before. It returns their widths.
@@ -128,7 +128,7 @@ func (p *Page) transactions(events []client.Event, o client.HistoryOptions, widt
 
 // byRevision returns an entity's highest versions, for what events omit: a parent as the cause, and a commit's inherited ref
 // and reason. It is best effort, because older nodes have no ledger.
-func (r *remote) byRevision(ctx context.Context, c *client.Client, entity string) map[uint64]client.ReleaseInfo {
+func (r *Remote) byRevision(ctx context.Context, c *client.Client, entity string) map[uint64]client.ReleaseInfo {
 	if entity == "" {
 		return nil
 	}
@@ -174,11 +174,11 @@ func (p *Page) endOfHistory(h *client.HistoryResponse, shown int) {
 	if shown > 0 {
 		p.out.WriteByte('\n')
 	}
-	p.line("%s; the registry is at revision %d", count(shown, "transaction", "transactions"), h.Revision)
+	p.Line("%s; the registry is at revision %d", Count(shown, "transaction", "transactions"), h.Revision)
 	if h.OldestRevision > 1 {
-		p.line("revisions before %d are no longer kept", h.OldestRevision)
+		p.Line("revisions before %d are no longer kept", h.OldestRevision)
 	}
 	if h.Next != 0 {
-		p.line("there are more: --after %d", h.Next)
+		p.Line("there are more: --after %d", h.Next)
 	}
 }

@@ -29,8 +29,8 @@ range is a URL or the like.`,
   tesd dependents @harbor/ui --behind -o json`,
 	}
 	r := a.remoteCluster(c)
-	r.addStale(c)
-	c.ValidArgsFunction = completeOne(r.completeEntity())
+	r.AddStale(c)
+	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	c.Flags().BoolVar(&behind, "behind", false, "only those whose range does not accept the current version")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		name := args[0]
@@ -38,9 +38,9 @@ range is a URL or the like.`,
 			return Usagef("the name %v", err)
 		}
 		var contested []client.Provider // set if a dependent has no verdict for that reason
-		return show(r, func(c *client.Client) (*client.DependentsResponse, error) {
+		return CallAndPrint(r, func(c *client.Client) (*client.DependentsResponse, error) {
 			list := &client.DependentsResponse{Dependents: []client.Dependent{}}
-			for d, err := range c.Dependents(ctx, []string{name}, r.freshness()...) {
+			for d, err := range c.Dependents(ctx, []string{name}, r.Freshness()...) {
 				if err != nil {
 					return nil, err
 				}
@@ -52,7 +52,7 @@ range is a URL or the like.`,
 				}
 			}
 			if contested != nil {
-				r.tell("%s\n", printable(contestedText(name, contested)))
+				r.Tell("%s\n", Printable(contestedText(name, contested)))
 			}
 			return list, nil
 		}, func(p *Page, list *client.DependentsResponse) {
@@ -60,11 +60,11 @@ range is a URL or the like.`,
 			case len(list.Dependents) > 0:
 				p.dependents(list.Dependents)
 			case behind && contested != nil:
-				p.line("no dependent of %s is known to be behind", name)
+				p.Line("no dependent of %s is known to be behind", name)
 			case behind:
-				p.line("no dependent of %s is behind", name)
+				p.Line("no dependent of %s is behind", name)
 			default:
-				p.line("no current version requires %s", name)
+				p.Line("no current version requires %s", name)
 			}
 		})
 	})

@@ -35,20 +35,20 @@ and 2 for a general error. In -o json, null means absent or empty.
   tesd diff registry.json
   tesd export --registry staging | tesd diff -`,
 	}
-	r := a.remote(c)
-	r.addMarkdownFormat(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddMarkdownFormat(c)
+	r.AddStale(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if len(args) == 2 {
 			table := (*Page).pointDiff
-			if r.format == formatMarkdown {
+			if r.Format == FormatMarkdown {
 				table = func(p *Page, d *pointDiff) { p.releaseNotes(d, args) }
 			}
-			if err := show(r, func(c *client.Client) (*pointDiff, error) { return r.diffPoints(ctx, c, args) }, table); err != nil {
+			if err := CallAndPrint(r, func(c *client.Client) (*pointDiff, error) { return r.diffPoints(ctx, c, args) }, table); err != nil {
 				return &diffError{err}
 			}
 			return nil
-		} else if r.format == formatMarkdown {
+		} else if r.Format == FormatMarkdown {
 			return Usagef("-o markdown needs two points")
 		}
 		d, err := r.diff(ctx, args[0])
@@ -65,7 +65,7 @@ and 2 for a general error. In -o json, null means absent or empty.
 }
 
 // diff compares the file at path with the cluster, and prints the difference.
-func (r *remote) diff(ctx context.Context, path string) (d difference, err error) {
+func (r *Remote) diff(ctx context.Context, path string) (d difference, err error) {
 	var source []byte
 	entities, err := readFile(r.App, path, "registry", func(text []byte) ([]fsm.Entity, error) {
 		source = text
@@ -75,8 +75,8 @@ func (r *remote) diff(ctx context.Context, path string) (d difference, err error
 	if err != nil {
 		return d, err
 	}
-	err = show(r, func(c *client.Client) (*difference, error) {
-		resp, err := c.Registry(ctx, client.RegistryOptions{}, r.freshness()...)
+	err = CallAndPrint(r, func(c *client.Client) (*difference, error) {
+		resp, err := c.Registry(ctx, client.RegistryOptions{}, r.Freshness()...)
 		if err != nil {
 			return nil, err
 		}
@@ -212,14 +212,14 @@ func (p *Page) difference(d *difference) {
 	slices.SortStableFunc(rows, func(a, b []string) int { return strings.Compare(a[0], b[0]) })
 	if len(rows) > 0 {
 		p.Table([]string{"ENTITY", "FIELD", "FILE → CLUSTER"}, rows)
-		p.gap()
+		p.Gap()
 	}
 	verdict := "the same"
 	if !d.Same {
 		verdict = fmt.Sprintf("%d only in the file, %d only in the cluster, %d different",
 			len(d.OnlyInFile), len(d.OnlyInCluster), len(d.Changed))
 	}
-	p.line("%s; registry %s is at revision %d", verdict, d.RegistryID, d.Revision)
+	p.Line("%s; registry %s is at revision %d", verdict, d.RegistryID, d.Revision)
 }
 
 func fieldText(v any) string {
@@ -246,7 +246,7 @@ type pointChange struct {
 	Releases   []client.ReleaseInfo `json:"releases"` // above the old version up to the new one, highest first
 }
 
-func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []string) (*pointDiff, error) {
+func (r *Remote) diffPoints(ctx context.Context, c *client.Client, points []string) (*pointDiff, error) {
 	var revisions [2]uint64
 	versions := make(map[string][2]*string)
 	for side, point := range points {
@@ -268,8 +268,8 @@ func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 		if optional(change.OldVersion) == optional(change.NewVersion) {
 			continue
 		}
-		if r.format != FormatTable && change.NewVersion != nil {
-			if err := r.addReleases(ctx, c, d, &change, r.format == formatMarkdown && id == firstEntity); err != nil {
+		if r.Format != FormatTable && change.NewVersion != nil {
+			if err := r.addReleases(ctx, c, d, &change, r.Format == FormatMarkdown && id == firstEntity); err != nil {
 				return nil, err
 			}
 		}
@@ -280,7 +280,7 @@ func (r *remote) diffPoints(ctx context.Context, c *client.Client, points []stri
 
 // addReleases looks up the releases that led to a change. They must have been entered after the first point, unless that
 // point names the old version: one transaction can record many versions, in any order.
-func (r *remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, namesOldVersion bool) error {
+func (r *Remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, namesOldVersion bool) error {
 	reached := false // whether the list has come down to the new version
 	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}) {
 		if err != nil || v.Version == optional(change.OldVersion) {
@@ -304,26 +304,26 @@ func (p *Page) pointDiff(d *pointDiff) {
 	if len(rows) > 0 {
 		p.Table([]string{"ENTITY", "OLD", "", "NEW"}, rows)
 	}
-	p.gap()
-	p.line("%s between revisions %d and %d", count(len(rows), "entity differs", "entities differ"), d.From, d.To)
+	p.Gap()
+	p.Line("%s between revisions %d and %d", Count(len(rows), "entity differs", "entities differ"), d.From, d.To)
 }
 
 // releaseNotes writes a difference as Markdown: the notes of each version, or else its reason. Reasons may use inline
 // Markdown, but no HTML. Both stay in their list item.
 func (p *Page) releaseNotes(d *pointDiff, points []string) {
-	p.line("## Changes from `%s` to `%s`", points[0], points[1])
-	p.gap()
+	p.Line("## Changes from `%s` to `%s`", points[0], points[1])
+	p.Gap()
 	if len(d.Changes) == 0 {
-		p.line("No versions changed.")
+		p.Line("No versions changed.")
 	}
 	for _, c := range d.Changes {
-		p.line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
+		p.Line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
 		for _, v := range c.Releases {
 			if v.Notes != "" {
-				p.line("  - %s", v.Version)
-				p.gap()
+				p.Line("  - %s", v.Version)
+				p.Gap()
 				p.notes(v.Notes, "    ")
-				p.gap()
+				p.Gap()
 				continue
 			}
 			text := why("", v.Reason)
@@ -333,7 +333,7 @@ func (p *Page) releaseNotes(d *pointDiff, points []string) {
 				text += " (" + commit + ")"
 			}
 			if text != "" {
-				p.line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))
+				p.Line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))
 			}
 		}
 	}

@@ -41,11 +41,11 @@ func splitRelease(point string) (id, version string, ok bool) {
 }
 
 // at returns the versions that were current at a point.
-func (r *remote) at(ctx context.Context, c *client.Client, point string) (*client.AtResponse, error) {
+func (r *Remote) at(ctx context.Context, c *client.Client, point string) (*client.AtResponse, error) {
 	if err := checkPoints(point); err != nil {
 		return nil, err
 	}
-	at, err := c.At(ctx, point, r.freshness()...)
+	at, err := c.At(ctx, point, r.Freshness()...)
 	id, version, isRelease := splitRelease(point)
 	if err != nil || !isRelease {
 		return at, err
@@ -58,10 +58,10 @@ func (r *remote) at(ctx context.Context, c *client.Client, point string) (*clien
 	if err != nil {
 		return nil, err
 	}
-	if r.format == formatMarkdown { // release notes are about the named version, even if it was a hotfix or recorded later
+	if r.Format == FormatMarkdown { // release notes are about the named version, even if it was a hotfix or recorded later
 		at.Versions[i].Version = named.Version
 	} else if current := at.Versions[i].Version; current != named.Version {
-		r.tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, current)
+		r.Tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, current)
 	}
 	return at, nil
 }
@@ -71,7 +71,7 @@ const pointHelp = `A POINT is a revision (12), a time (2026-12-01, which means i
 or RFC 3339), or a release (@harbor/ui@5.1.0).`
 
 // findRelease returns one version with its details, in whatever state it is.
-func (r *remote) findRelease(ctx context.Context, c *client.Client, id, version string) (client.ReleaseInfo, error) {
+func (r *Remote) findRelease(ctx context.Context, c *client.Client, id, version string) (client.ReleaseInfo, error) {
 	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: id, Version: version, State: "all", Limit: 1}) {
 		return v, err
 	}

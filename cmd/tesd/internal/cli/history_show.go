@@ -27,13 +27,13 @@ state of each package, and the step that failed.
 		Example: `  tesd show @harbor/ui@5.1.0
   tesd show 12 -o json`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddStale(c)
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		if err := checkPoints(args[0]); err != nil {
 			return err
 		}
-		return show(r, func(c *client.Client) (*explained, error) { return r.explainPoint(ctx, c, args[0]) }, (*Page).explained)
+		return CallAndPrint(r, func(c *client.Client) (*explained, error) { return r.explainPoint(ctx, c, args[0]) }, (*Page).explained)
 	})
 }
 
@@ -54,9 +54,9 @@ type explained struct {
 	ReleaseTimestamp string `json:"releaseTimestamp,omitzero"` // a recorded version is older than its transaction
 }
 
-func (r *remote) explainPoint(ctx context.Context, c *client.Client, point string) (*explained, error) {
+func (r *Remote) explainPoint(ctx context.Context, c *client.Client, point string) (*explained, error) {
 	e, historyErr := r.explainTransaction(ctx, c, point)
-	expired := hasCode(historyErr, client.CodeRevisionCompacted)
+	expired := HasCode(historyErr, client.CodeRevisionCompacted)
 	if historyErr != nil && !expired {
 		return nil, historyErr
 	}
@@ -73,7 +73,7 @@ func (r *remote) explainPoint(ctx context.Context, c *client.Client, point strin
 		return nil, historyErr
 	}
 	if expired { // the details outlive the transaction
-		r.tell("The history no longer has the transaction of %s.\n", printable(point))
+		r.Tell("The history no longer has the transaction of %s.\n", Printable(point))
 		event := client.Event{Revision: v.Revision, Timestamp: releaseTime(v).UnixMilli(), Ref: v.Ref, Changes: []client.Change{}}
 		e = &explained{Event: event, Reservation: v.Reservation}
 	}
@@ -85,9 +85,9 @@ func (r *remote) explainPoint(ctx context.Context, c *client.Client, point strin
 }
 
 // requestOf returns the request of a transaction, which only its receipt has.
-func requestOf[T any](ctx context.Context, r *remote, c *client.Client, revision uint64) (T, error) {
+func requestOf[T any](ctx context.Context, r *Remote, c *client.Client, revision uint64) (T, error) {
 	var payload struct{ Request T }
-	receipt, err := c.Receipt(ctx, revision, r.freshness()...)
+	receipt, err := c.Receipt(ctx, revision, r.Freshness()...)
 	if err != nil {
 		return payload.Request, err
 	}
@@ -98,7 +98,7 @@ func requestOf[T any](ctx context.Context, r *remote, c *client.Client, revision
 }
 
 // described returns the versions that a describe names.
-func (r *remote) described(ctx context.Context, c *client.Client, revision uint64) (versions []string, _ error) {
+func (r *Remote) described(ctx context.Context, c *client.Client, revision uint64) (versions []string, _ error) {
 	request, err := requestOf[client.DescribeRequest](ctx, r, c, revision)
 	for _, v := range request.Versions {
 		versions = append(versions, v.EntityID+"@"+v.Version)
@@ -107,7 +107,7 @@ func (r *remote) described(ctx context.Context, c *client.Client, revision uint6
 }
 
 // uncommittedRelease returns the release that a transaction is a part of, or nil if there is none or it was committed.
-func (r *remote) uncommittedRelease(ctx context.Context, c *client.Client, e client.Event) (*client.Reservation, error) {
+func (r *Remote) uncommittedRelease(ctx context.Context, c *client.Client, e client.Event) (*client.Reservation, error) {
 	var number uint64
 	switch e.Kind {
 	case "reserve":
@@ -121,8 +121,8 @@ func (r *remote) uncommittedRelease(ctx context.Context, c *client.Client, e cli
 	default:
 		return nil, nil
 	}
-	v, err := c.Reservation(ctx, number, r.freshness()...)
-	if hasCode(err, client.CodeReservationNotFound) { // it has expired
+	v, err := c.Reservation(ctx, number, r.Freshness()...)
+	if HasCode(err, client.CodeReservationNotFound) { // it has expired
 		return nil, nil
 	}
 	if err != nil || v.Release == nil || v.Status() == client.StatusCommitted {
@@ -131,8 +131,8 @@ func (r *remote) uncommittedRelease(ctx context.Context, c *client.Client, e cli
 	return v, nil
 }
 
-func (r *remote) explainTransaction(ctx context.Context, c *client.Client, point string) (*explained, error) {
-	page, err := c.History(ctx, client.HistoryOptions{Until: point, Last: 1}, r.freshness()...)
+func (r *Remote) explainTransaction(ctx context.Context, c *client.Client, point string) (*explained, error) {
+	page, err := c.History(ctx, client.HistoryOptions{Until: point, Last: 1}, r.Freshness()...)
 	if err != nil {
 		return nil, err
 	} else if len(page.Events) == 0 {
@@ -157,7 +157,7 @@ func (r *remote) explainTransaction(ctx context.Context, c *client.Client, point
 	}
 	for i, change := range versions {
 		o := client.ReleasesOptions{EntityID: change.EntityID, Version: optional(change.NewVersion), State: "all"}
-		for v, err := range c.Releases(ctx, o, r.freshness()...) {
+		for v, err := range c.Releases(ctx, o, r.Freshness()...) {
 			if err != nil {
 				return nil, err
 			} else if v.Revision != e.Revision && v.Reservation != e.Revision {
@@ -189,23 +189,23 @@ func (p *Page) explained(e *explained) {
 		"ref", e.Ref, "reason", e.Reason, "transaction", e.TransactionID,
 		"commit", e.Commit, "tag", e.Tag, "repository", e.Repository, "published by", e.URL, "details of", strings.Join(e.Described, " "))
 	if e.Notes != "" {
-		p.gap()
+		p.Gap()
 		p.notes(e.Notes, "")
 	}
 	if e.Requires != nil {
-		p.gap()
+		p.Gap()
 		p.requirements(*e.Requires)
 	}
 	if e.Release != "" && (e.Kind == "record" || e.Kind == "apply") {
 		return // the other versions of the transaction were not released with this one
 	}
 	if e.Uncommitted != nil {
-		p.gap()
+		p.Gap()
 		p.uncommitted(e.Uncommitted)
 		return
 	}
 	if versions := eventVersions(e.Event); len(versions) > 0 {
-		p.gap()
+		p.Gap()
 		p.tree(nil, versions)
 	}
 	p.notCurrent(e.Allocated, e.Changes)
@@ -239,12 +239,12 @@ func (p *Page) uncommitted(v *client.Reservation) {
 		}
 		rows = append(rows, []string{change.EntityID, optional(change.OldVersion), "→", optional(change.NewVersion), state})
 	}
-	p.gap()
+	p.Gap()
 	p.Table(nil, rows)
 
 	if v.Status() == client.StatusFailed {
-		p.gap()
-		p.line("To finish the release, run its job again, or push a commit that fixes it.")
-		p.line(`To give it up, use "tesd abandon". Its versions stay allocated.`)
+		p.Gap()
+		p.Line("To finish the release, run its job again, or push a commit that fixes it.")
+		p.Line(`To give it up, use "tesd abandon". Its versions stay allocated.`)
 	}
 }

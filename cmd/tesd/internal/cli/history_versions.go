@@ -37,10 +37,10 @@ versions that entities were merely created with then appear only with --all.
   tesd versions @harbor/ui --range 5.x --limit 1 -o version
   tesd versions -A --since 2026-12-21             # what did anybody release this week?`,
 	}
-	r := a.remote(c)
+	r := a.Remote(c)
 	r.addVersionFormat(c)
-	r.addStale(c)
-	c.ValidArgsFunction = completeOne(r.completeEntity())
+	r.AddStale(c)
+	c.ValidArgsFunction = completeOne(r.CompleteEntity())
 	r.addAllRegistries(c, "list the versions of all registries, newest first")
 	c.Flags().StringVar(&q.within, "range", "", "only versions that satisfy this `constraint`, such as 1.4.x or '>=2'")
 	c.Flags().StringVar(&q.Ref, "ref", "", "only versions whose ref or tagged commit starts with this `prefix`, or that have this tag")
@@ -58,34 +58,34 @@ versions that entities were merely created with then appear only with --all.
 		if all {
 			q.State = "all"
 		}
-		if r.given("limit") && q.Limit < 1 {
+		if r.Given("limit") && q.Limit < 1 {
 			return Usagef("--limit must be positive, not %d", q.Limit)
 		}
 		if err := checkConstraint("--range", q.within); err != nil && q.within != "" {
 			return err
 		}
 		var isTime bool
-		if q.since, isTime = wire.ParseTime(since); r.given("since") && !isTime {
+		if q.since, isTime = wire.ParseTime(since); r.Given("since") && !isTime {
 			return Usagef("--since %q is not a date (2026-12-01) or a time (2026-12-01T09:00:00Z)", since)
 		}
-		if q.Details && r.format != formatJSON {
+		if q.Details && r.Format != FormatJSON {
 			return Usagef(`--details needs -o json; "tesd show" prints the details of one version`)
 		}
-		if r.format == FormatTable {
+		if r.Format == FormatTable {
 			q.Details = r.allRegistries || a.newPage().isTerminal() // these tables show notes
 		}
-		if r.allRegistries && r.format != formatVersion {
+		if r.allRegistries && r.Format != formatVersion {
 			return r.streamReleases(ctx, q)
 		}
-		return show(r, func(c *client.Client) (*client.ReleasesResponse, error) {
+		return CallAndPrint(r, func(c *client.Client) (*client.ReleasesResponse, error) {
 			list, err := r.releases(ctx, c, q)
-			if err == nil && len(list) == 0 && r.format == formatVersion { // a script would go on with an empty version
+			if err == nil && len(list) == 0 && r.Format == formatVersion { // a script would go on with an empty version
 				err = &codeError{ExitNotFound, noVersionMatches}
 			}
 			return &client.ReleasesResponse{Releases: list}, err
 		}, func(p *Page, resp *client.ReleasesResponse) {
 			if len(resp.Releases) == 0 {
-				p.line(noVersionMatches)
+				p.Line(noVersionMatches)
 				return
 			}
 			p.releases(resp.Releases, q.ReleasesOptions)
@@ -96,9 +96,9 @@ versions that entities were merely created with then appear only with --all.
 const noVersionMatches = "no version matches"
 
 // streamReleases prints the versions of all registries in parts, as they arrive. There can be millions of them.
-func (r *remote) streamReleases(ctx context.Context, q versionQuery) error {
+func (r *Remote) streamReleases(ctx context.Context, q versionQuery) error {
 	const partSize = 100
-	c, err := r.client()
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
@@ -110,14 +110,14 @@ func (r *remote) streamReleases(ctx context.Context, q versionQuery) error {
 	)
 	flush := func() (err error) {
 		p := r.newPage()
-		if r.format == formatJSON {
+		if r.Format == FormatJSON {
 			err = elements(p, frame, part, shown)
 		} else {
 			widths = p.allReleases(part, q.ReleasesOptions, widths)
 		}
 		shown += len(part)
 		part = part[:0]
-		return cmp.Or(err, r.write(p.out.Bytes()))
+		return cmp.Or(err, r.Write(p.out.Bytes()))
 	}
 	err = r.eachRelease(ctx, c, q, func(v client.ReleaseInfo) error {
 		part = append(part, v)
@@ -133,12 +133,12 @@ func (r *remote) streamReleases(ctx context.Context, q versionQuery) error {
 	case err != nil:
 		return err
 	case shown == 0:
-		return r.Print(r.format, frame, func(p *Page) { p.line(noVersionMatches) })
-	case r.format != formatJSON:
+		return r.Print(r.Format, frame, func(p *Page) { p.Line(noVersionMatches) })
+	case r.Format != FormatJSON:
 		return nil
 	}
 	p := r.newPage()
-	return cmp.Or(p.endOfObject(frame, shown), r.write(p.out.Bytes()))
+	return cmp.Or(p.endOfObject(frame, shown), r.Write(p.out.Bytes()))
 }
 
 // A versionQuery selects versions. Zero fields match everything.
@@ -149,7 +149,7 @@ type versionQuery struct {
 }
 
 // releases returns the versions that q selects.
-func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery) ([]client.ReleaseInfo, error) {
+func (r *Remote) releases(ctx context.Context, c *client.Client, q versionQuery) ([]client.ReleaseInfo, error) {
 	list := []client.ReleaseInfo{}
 	err := r.eachRelease(ctx, c, q, func(v client.ReleaseInfo) error {
 		list = append(list, v)
@@ -159,14 +159,14 @@ func (r *remote) releases(ctx context.Context, c *client.Client, q versionQuery)
 }
 
 // eachRelease calls visit for each version that q selects, until it returns an error.
-func (r *remote) eachRelease(ctx context.Context, c *client.Client, q versionQuery, visit func(client.ReleaseInfo) error) error {
+func (r *Remote) eachRelease(ctx context.Context, c *client.Client, q versionQuery, visit func(client.ReleaseInfo) error) error {
 	o := q.ReleasesOptions
 	if filtersByTime := !q.since.IsZero() && !r.allRegistries; filtersByTime || q.within != "" {
 		o.Limit = 0 // older nodes cannot apply these filters, so this command does
 	}
-	versions := c.Releases(ctx, o, r.freshness()...)
+	versions := c.Releases(ctx, o, r.Freshness()...)
 	if r.allRegistries {
-		versions = c.AllReleases(ctx, client.AllReleasesOptions{ReleasesOptions: o, Since: q.since, SkipInitial: o.State == ""}, r.freshness()...)
+		versions = c.AllReleases(ctx, client.AllReleasesOptions{ReleasesOptions: o, Since: q.since, SkipInitial: o.State == ""}, r.Freshness()...)
 	} else if o.Details {
 		versions = r.detailedReleases(ctx, c, o)
 	}
@@ -206,16 +206,16 @@ func releaseTime(v client.ReleaseInfo) time.Time {
 }
 
 // rangeFor parses a constraint in the scheme of v's entity. That of a deleted entity is inferred from v.
-func (r *remote) rangeFor(ctx context.Context, c *client.Client, v client.ReleaseInfo, within string) (_ func(string) bool, err error) {
+func (r *Remote) rangeFor(ctx context.Context, c *client.Client, v client.ReleaseInfo, within string) (_ func(string) bool, err error) {
 	if v.RegistryID != "" {
 		if c, err = r.clientOf(v.RegistryID); err != nil {
 			return nil, err
 		}
 	}
 	scheme := ""
-	if resp, err := c.Entity(ctx, v.EntityID, r.freshness()...); err == nil {
+	if resp, err := c.Entity(ctx, v.EntityID, r.Freshness()...); err == nil {
 		scheme = resp.Entity.Scheme
-	} else if !hasCode(err, client.CodeEntityNotFound) {
+	} else if !HasCode(err, client.CodeEntityNotFound) {
 		return nil, err
 	} else {
 		scheme = constraint.SchemeFor(v.Version)
@@ -285,14 +285,14 @@ func (p *Page) allReleases(list []client.ReleaseInfo, o client.ReleasesOptions, 
 
 // detailedReleases is [client.Client.Releases] with all details. A node that is too old for details lists the versions
 // without them.
-func (r *remote) detailedReleases(ctx context.Context, c *client.Client, o client.ReleasesOptions) iter.Seq2[client.ReleaseInfo, error] {
+func (r *Remote) detailedReleases(ctx context.Context, c *client.Client, o client.ReleasesOptions) iter.Seq2[client.ReleaseInfo, error] {
 	return func(yield func(client.ReleaseInfo, error) bool) {
 		detailed, plain := o, o
 		detailed.Details, plain.Details = true, false
 		first := true
-		for v, err := range c.Releases(ctx, detailed, r.freshness()...) {
+		for v, err := range c.Releases(ctx, detailed, r.Freshness()...) {
 			if first && errors.Is(err, client.ErrInvalid) {
-				c.Releases(ctx, plain, r.freshness()...)(yield)
+				c.Releases(ctx, plain, r.Freshness()...)(yield)
 				return
 			}
 			if !yield(v, err) {
@@ -307,7 +307,7 @@ func (r *remote) detailedReleases(ctx context.Context, c *client.Client, o clien
 func summary(v client.ReleaseInfo) string {
 	for line := range strings.Lines(v.Notes) {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
-			return plainNote(strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* "))
+			return PlainNote(strings.TrimPrefix(strings.TrimPrefix(line, "- "), "* "))
 		}
 	}
 	if v.Initial {

@@ -48,7 +48,7 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
   tesd watch --since 41 --limit 1 --timeout 10m
   tesd watch --since "$(cat seen)" --exec 'notify && echo $TESD_REVISION > seen'  # misses nothing`,
 	}
-	r := a.remote(c)
+	r := a.Remote(c)
 	timeout := c.Flags().Lookup("timeout")
 	timeout.Usage = "timeout for the whole watch (default none)"
 	timeout.DefValue = "0s" // which help does not show
@@ -63,18 +63,18 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 	c.Flags().BoolVar(&o.verify, "verify", false, "verify the receipts, and their signatures if there is a key")
 	r.addKeyFlags(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		o.Now = !r.given("since")
+		o.Now = !r.Given("since")
 		for _, kind := range o.kinds {
 			if !slices.Contains(kinds, kind) {
 				return Usagef("--kind %q is not %s", kind, phrase.AnyOf(kinds))
 			}
 		}
 		switch {
-		case r.given("kind") && len(o.kinds) == 0:
+		case r.Given("kind") && len(o.kinds) == 0:
 			return Usagef("--kind is empty")
-		case r.given("limit") && o.limit < 1:
+		case r.Given("limit") && o.limit < 1:
 			return Usagef("--limit must be positive, not %d", o.limit)
-		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.given("signing-key-env")):
+		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.Given("signing-key-env")):
 			return Usagef("a key is given without --verify")
 		}
 		if err := watchCommand(o.exec).Err; err != nil && o.exec != "" {
@@ -93,17 +93,17 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 }
 
 // watch shows transactions. Being interrupted is not an error.
-func (r *remote) watch(ctx context.Context, o watchOptions) error {
-	c, err := r.client()
+func (r *Remote) watch(ctx context.Context, o watchOptions) error {
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
 	told := make(map[string]time.Time)
 	o.Trouble = func(err error) { // repeats the same message once a minute at most
-		text := printable(err.Error())
+		text := Printable(err.Error())
 		if now := time.Now(); now.Sub(told[text]) > time.Minute {
 			told[text] = now
-			r.tell("Disconnected, retrying: %s\n", text)
+			r.Tell("Disconnected, retrying: %s\n", text)
 		}
 	}
 	if terminal(r.Stderr) != nil { // else it looks as if nothing happened until the next transaction
@@ -111,7 +111,7 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		o.Progress = func(revision uint64) {
 			if !started {
 				started = true
-				r.tell("Watching %s after revision %d. Press Ctrl-C to stop.\n", cmp.Or(r.registryID(), "the default registry"), revision)
+				r.Tell("Watching %s after revision %d. Press Ctrl-C to stop.\n", cmp.Or(r.RegistryID(), "the default registry"), revision)
 			}
 		}
 		if !o.Now {
@@ -119,7 +119,7 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		}
 	}
 	interrupted, shown := ctx, 0
-	if r.given("timeout") {
+	if r.Given("timeout") {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, r.timeout)
 		defer cancel()
@@ -129,7 +129,7 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 		case err != nil && interrupted.Err() != nil:
 			return nil
 		case errors.Is(err, context.DeadlineExceeded):
-			text := fmt.Sprintf("the watch saw %s in %v", count(shown, "transaction", "transactions"), r.timeout)
+			text := fmt.Sprintf("the watch saw %s in %v", Count(shown, "transaction", "transactions"), r.timeout)
 			return &codeError{ExitUnavailable, text}
 		case err != nil:
 			return err
@@ -147,22 +147,22 @@ func (r *remote) watch(ctx context.Context, o watchOptions) error {
 }
 
 // showEvent prints a transaction, or runs the command of --exec for it.
-func (r *remote) showEvent(e client.Event, o watchOptions) error {
+func (r *Remote) showEvent(e client.Event, o watchOptions) error {
 	text, err := encodeJSON(e, "")
 	switch {
 	case err != nil:
 		return err
 	case o.exec != "":
 		return r.execute(o.exec, e.Revision, text)
-	case r.format == formatJSON:
-		return r.write(text)
+	case r.Format == FormatJSON:
+		return r.Write(text)
 	}
 	// A table cannot be aligned before all rows are known, so the columns have fixed widths.
 	line := fmt.Sprintf("%-6d  %s  %-7s  %s", e.Revision, timeText(e.Timestamp), e.Kind, eventText(e, o.Entity))
 	if e.Reason != "" {
 		line += "  " + e.Reason
 	}
-	return r.write([]byte(printable(line) + "\n"))
+	return r.Write([]byte(Printable(line) + "\n"))
 }
 
 // watchCommand returns the process for the script of --exec. Outside Windows, its shell does not depend on PATH.

@@ -26,26 +26,26 @@ import (
 // The values of --output.
 const (
 	FormatTable    = "table"
-	formatJSON     = "json"
-	formatMarkdown = "markdown"
+	FormatJSON     = "json"
+	FormatMarkdown = "markdown"
 	formatVersion  = "version" // only the version of the named entity, for scripts
 )
 
 // addFormat adds the flag --output.
 func addFormat(c *cobra.Command, format *string) {
 	*format = FormatTable
-	c.Flags().VarP(&choice{format, "table|json", []string{FormatTable, formatJSON}}, "output", "o", "output format")
+	c.Flags().VarP(&choice{format, "table|json", []string{FormatTable, FormatJSON}}, "output", "o", "output format")
 }
 
 // addVersionFormat lets --output of a command about one entity print only its version.
-func (r *remote) addVersionFormat(c *cobra.Command) {
+func (r *Remote) addVersionFormat(c *cobra.Command) {
 	output := c.Flags().Lookup("output")
-	output.Value = &choice{&r.format, "table|json|version", []string{FormatTable, formatJSON, formatVersion}}
+	output.Value = &choice{&r.Format, "table|json|version", []string{FormatTable, FormatJSON, formatVersion}}
 }
 
-// addMarkdownFormat lets --output be markdown, which the command's table function writes.
-func (r *remote) addMarkdownFormat(c *cobra.Command) {
-	c.Flags().Lookup("output").Value = &choice{&r.format, "table|json|markdown", []string{FormatTable, formatJSON, formatMarkdown}}
+// AddMarkdownFormat lets --output be markdown, which the command's table function writes.
+func (r *Remote) AddMarkdownFormat(c *cobra.Command) {
+	c.Flags().Lookup("output").Value = &choice{&r.Format, "table|json|markdown", []string{FormatTable, FormatJSON, FormatMarkdown}}
 }
 
 // choice is the value of a flag that accepts a fixed set of strings.
@@ -68,7 +68,7 @@ func (c *choice) Set(s string) error {
 
 // Print writes the result of a command to standard output: value as JSON, or the text that table writes.
 func (a *App) Print(format string, value any, table func(p *Page)) error {
-	if format == formatJSON {
+	if format == FormatJSON {
 		// The result of a batch may have hundreds of megabytes, so it is written while it is encoded.
 		out := bufio.NewWriter(a.Stdout)
 		err := jsonv2.MarshalWrite(newJSONGuard(out), value, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.WithIndent("  "))
@@ -79,11 +79,11 @@ func (a *App) Print(format string, value any, table func(p *Page)) error {
 		return nil
 	}
 	if format == formatVersion {
-		return a.write([]byte(versionOf(value) + "\n"))
+		return a.Write([]byte(versionOf(value) + "\n"))
 	}
 	p := a.newPage()
 	table(p)
-	return a.write(p.out.Bytes())
+	return a.Write(p.out.Bytes())
 }
 
 func (a *App) newPage() *Page {
@@ -106,7 +106,8 @@ func terminal(w io.Writer) *os.File {
 	return nil
 }
 
-func (a *App) write(text []byte) error {
+// Write writes to standard output.
+func (a *App) Write(text []byte) error {
 	if _, err := a.Stdout.Write(text); err != nil {
 		return fmt.Errorf("writing the output: %w", err)
 	}
@@ -167,13 +168,16 @@ type Page struct {
 	width  int // columns of the terminal; 0 if the output does not go to one
 }
 
-// line writes a line of text.
-func (p *Page) line(format string, args ...any) {
-	p.out.WriteString(printable(fmt.Sprintf(format, args...)) + "\n")
+// Write adds text to the page as it is. The caller must make untrusted text [Printable].
+func (p *Page) Write(text []byte) (int, error) { return p.out.Write(text) }
+
+// Line writes a line of text, and makes it [Printable].
+func (p *Page) Line(format string, args ...any) {
+	p.out.WriteString(Printable(fmt.Sprintf(format, args...)) + "\n")
 }
 
-// gap writes an empty line, unless the page is empty.
-func (p *Page) gap() {
+// Gap writes an empty line, unless the page is empty.
+func (p *Page) Gap() {
 	if p.out.Len() > 0 {
 		p.out.WriteByte('\n')
 	}
@@ -230,8 +234,8 @@ func optional[T any](v *T) string {
 
 func number(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// count returns a number with the noun that it counts.
-func count(n int, singular, plural string) string {
+// Count returns a number with the noun that it counts.
+func Count(n int, singular, plural string) string {
 	if n == 1 {
 		return "1 " + singular
 	}
@@ -241,14 +245,15 @@ func count(n int, singular, plural string) string {
 // timeText returns a time in Unix milliseconds as text.
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
 
-// tell writes to standard error, without the credentials of URLs. It ignores errors, because there is no other place to report them.
-func (a *App) tell(format string, args ...any) {
+// Tell writes to standard error, without the credentials of URLs. It ignores errors, because there is no other place to report them.
+func (a *App) Tell(format string, args ...any) {
 	a.telling.Lock()
 	defer a.telling.Unlock()
 	fmt.Fprint(a.Stderr, redact.URLs(fmt.Sprintf(format, args...)))
 }
 
-func indented(lines []string) string {
+// Indented returns lines as an indented block, or "" if there are none.
+func Indented(lines []string) string {
 	if lines == nil {
 		return ""
 	}

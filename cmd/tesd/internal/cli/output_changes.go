@@ -50,7 +50,7 @@ func (p *Page) notCurrent(allocated, changes []client.Change) {
 	for _, c := range allocated {
 		if !moved[c.EntityID] && optional(c.OldVersion) != optional(c.NewVersion) { // they are equal after a repeated --once
 			moved[c.EntityID] = true // one line for each entity
-			p.line("%s keeps its current version, which is higher.", c.EntityID)
+			p.Line("%s keeps its current version, which is higher.", c.EntityID)
 		}
 	}
 }
@@ -161,16 +161,16 @@ func (p *Page) outcome(resp any, moves string) {
 	if r, ok := resp.(*client.ReserveResponse); ok && !r.DryRun {
 		reservation = number(r.Reservation)
 	}
-	p.gap()
+	p.Gap()
 	switch {
 	case !p.isTerminal():
 		p.facts("registry", o.registry, "revision", number(o.revision), "reservation", reservation, "transaction", o.transactionID, "signed by key", o.keyID, "dry run", moves)
 	case moves != "":
-		p.line("dry run: %s", moves)
+		p.Line("dry run: %s", moves)
 	case reservation != "":
-		p.line("reservation %s in %s", reservation, o.registry)
+		p.Line("reservation %s in %s", reservation, o.registry)
 	default:
-		p.line("revision %d of %s", o.revision, o.registry)
+		p.Line("revision %d of %s", o.revision, o.registry)
 	}
 }
 
@@ -223,14 +223,14 @@ func (p *Page) tree(bumped []client.Entity, changes []client.Change) {
 func (p *Page) notes(notes, indent string) {
 	for line := range strings.Lines(strings.TrimSpace(notes)) {
 		if line = strings.TrimRight(line, " \r\n"); line != "" {
-			p.out.WriteString(indent + printable(line, '\t'))
+			p.out.WriteString(indent + Printable(line, '\t'))
 		}
 		p.out.WriteByte('\n')
 	}
 }
 
-// plainNote returns the first line of a note without its Markdown, for a table.
-func plainNote(note string) string {
+// PlainNote returns the first line of a note without its Markdown, for a table.
+func PlainNote(note string) string {
 	line, _, _ := strings.Cut(note, "\n")
 	line = markdownLink.ReplaceAllString(line, "$1")
 	return changelog.PlainText(strings.ReplaceAll(line, "**", ""))

@@ -27,7 +27,7 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 	for _, row := range all {
 		widths = append(widths, make([]int, max(0, len(row)-len(widths)))...)
 		for i, cell := range row {
-			widths[i] = max(widths[i], text.StringWidth(printable(cell)))
+			widths[i] = max(widths[i], text.StringWidth(Printable(cell)))
 		}
 	}
 	if p.isTerminal() {
@@ -37,7 +37,7 @@ func (p *Page) tablePart(widths []int, header []string, rows [][]string, expenda
 		var line strings.Builder
 		for i, cell := range row {
 			if widths[i] > 0 || !p.isTerminal() {
-				line.WriteString(text.FillRight(text.Truncate(printable(cell), widths[i], "…"), widths[i]) + "  ")
+				line.WriteString(text.FillRight(text.Truncate(Printable(cell), widths[i], "…"), widths[i]) + "  ")
 			}
 		}
 		trimmed := strings.TrimRight(line.String(), " ")

@@ -15,10 +15,10 @@ import (
 //	##[error]x                anywhere; GitHub and Azure
 //	##vso[task.complete]      anywhere; Azure, and TeamCity with another word
 
-// printable returns untrusted text in a form that is only displayed. It replaces the characters that could move the cursor of a
+// Printable returns untrusted text in a form that is only displayed. It replaces the characters that could move the cursor of a
 // terminal or disguise other text, except for those in allowed. It escapes the commands of CI runners with a backslash, which
 // Markdown does not show. Unless line breaks are allowed, it joins the lines of the text.
-func printable(s string, allowed ...rune) string {
+func Printable(s string, allowed ...rune) string {
 	if slices.Contains(allowed, '\n') {
 		s = strings.ReplaceAll(s, "\r\n", "\n")
 	} else if strings.Contains(strings.TrimSpace(s), "\n") {

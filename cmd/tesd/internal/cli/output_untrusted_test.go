@@ -18,8 +18,8 @@ func TestPrintableEscapesRunnerCommands(t *testing.T) {
 		"##teamcity[buildStop]":           `##teamcity\[buildStop]`,
 		"std::vec, ## [1.0], #a[1], #a#[": "std::vec, ## [1.0], #a[1], #a#[",
 	} {
-		got := printable(text, '\n', '\t')
-		if again := printable(got, '\n', '\t'); got != want || again != want {
+		got := Printable(text, '\n', '\t')
+		if again := Printable(got, '\n', '\t'); got != want || again != want {
 			t.Errorf("printable(%q) = %q, and then %q; want %q", text, got, again, want)
 		}
 	}
@@ -51,11 +51,11 @@ func TestPrintableJoinsLines(t *testing.T) {
 		"\n::error::one\ntwo":      `\::error::one; two`,
 		"a name\n":                 "a name\ufffd", // the line break is probably the mistake that a message is about
 	} {
-		if got := printable(text); got != want {
+		if got := Printable(text); got != want {
 			t.Errorf("printable(%q) = %q, want %q", text, got, want)
 		}
 	}
-	if got := printable("one\r\ntwo", '\n'); got != "one\ntwo" {
+	if got := Printable("one\r\ntwo", '\n'); got != "one\ntwo" {
 		t.Errorf("with Windows line endings: got %q", got)
 	}
 }

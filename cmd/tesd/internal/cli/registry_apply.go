@@ -28,7 +28,7 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 		Example: `  tesd apply registry.yaml --dry-run
   tesd apply registry.yaml --prune`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&req.Prune, "prune", false, "delete the entities that FILE does not have")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would change, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
@@ -48,7 +48,7 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 		if err := checkSize(client.MigrateRequest{Entities: req.Entities}); err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.ApplyResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.ApplyResponse, error) {
 			resp, err := c.Apply(ctx, req, key)
 			if err == nil {
 				r.warnOfRaisedVersions(ctx, c, req.Entities)
@@ -62,7 +62,7 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 
 // warnOfRaisedVersions warns of each entity whose version is higher in a file than in the registry. Somebody has probably
 // edited the file to change that version. The write has already succeeded, so a failure to read the registry is ignored.
-func (r *remote) warnOfRaisedVersions(ctx context.Context, c *client.Client, listed []client.Entity) {
+func (r *Remote) warnOfRaisedVersions(ctx context.Context, c *client.Client, listed []client.Entity) {
 	resp, err := c.Registry(ctx, client.RegistryOptions{})
 	if err != nil {
 		return
@@ -79,11 +79,11 @@ func (r *remote) warnOfRaisedVersions(ctx context.Context, c *client.Client, lis
 		}
 		if version.Adopt(scheme, e.CurrentVersion).Compare(version.Adopt(scheme, current.CurrentVersion)) > 0 {
 			command := "tesd bump " + e.CurrentVersion + " " + e.ID
-			if r.given("registry") {
+			if r.Given("registry") {
 				command += " --registry " + r.registry
 			}
-			r.tell("tesd: warning: %s stays at %s, because apply does not change versions. To give it the version in the file, run %q.\n",
-				e.ID, printable(current.CurrentVersion), command)
+			r.Tell("tesd: warning: %s stays at %s, because apply does not change versions. To give it the version in the file, run %q.\n",
+				e.ID, Printable(current.CurrentVersion), command)
 		}
 	}
 }
@@ -115,7 +115,7 @@ func (p *Page) applied(resp *client.ApplyResponse) {
 	if len(rows) > 0 {
 		p.Table([]string{"CHANGE", "ENTITY"}, rows)
 	}
-	p.line("%d created, %d updated, %d deleted, %d unchanged", len(resp.Created), len(resp.Updated), len(resp.Deleted), resp.Unchanged)
+	p.Line("%d created, %d updated, %d deleted, %d unchanged", len(resp.Created), len(resp.Updated), len(resp.Deleted), resp.Unchanged)
 	if resp.TransactionID != "" {
 		p.outcome(resp, "")
 	}

@@ -17,18 +17,18 @@ history nor earlier versions; "tesd backup" saves those.`,
 		Example: `  tesd export > registry.json
   tesd export | tesd migrate - --registry copy`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddStale(c)
 	c.Flags().Lookup("output").Hidden = true // there is only one format
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		r.format = formatJSON
-		return show(r, func(c *client.Client) (any, error) {
-			resp, err := c.Registry(ctx, client.RegistryOptions{}, r.freshness()...)
+		r.Format = FormatJSON
+		return CallAndPrint(r, func(c *client.Client) (any, error) {
+			resp, err := c.Registry(ctx, client.RegistryOptions{}, r.Freshness()...)
 			if err != nil {
 				return nil, err
 			}
 			if resp.Revision > 1 {
-				a.tell("An export has only current versions, so a copy may allocate earlier, reserved or reverted ones again. \"tesd backup\" keeps them.\n")
+				a.Tell("An export has only current versions, so a copy may allocate earlier, reserved or reverted ones again. \"tesd backup\" keeps them.\n")
 			}
 			return struct {
 				RegistryID string          `json:"registryId"`

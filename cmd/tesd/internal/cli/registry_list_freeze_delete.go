@@ -22,9 +22,9 @@ The first apply, put or migrate creates a registry.`,
   tesd registries -o json`,
 	}
 	r := a.remoteCluster(c)
-	r.addStale(c)
+	r.AddStale(c)
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.RegistriesResponse, error) { return c.Registries(ctx, r.freshness()...) }, (*Page).registries)
+		return CallAndPrint(r, func(c *client.Client) (*client.RegistriesResponse, error) { return c.Registries(ctx, r.Freshness()...) }, (*Page).registries)
 	})
 }
 
@@ -71,7 +71,7 @@ func registryFreeze(a *App) *cobra.Command {
 releases can still commit or abandon, and "tesd record" still works.`,
 		Example: `  tesd registry freeze --registry ui --reason "no releases until Monday"`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to show to callers that are refused")
 	r.addAllRegistries(c, "freeze every registry that is not frozen yet")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
@@ -81,7 +81,7 @@ releases can still commit or abandon, and "tesd record" still works.`,
 		if r.allRegistries {
 			return r.setAllFrozen(ctx, true, freeze)
 		}
-		return showWrite(r, freeze, registryWritten("froze"))
+		return WriteAndPrint(r, freeze, registryWritten("froze"))
 	})
 }
 
@@ -92,7 +92,7 @@ func registryUnfreeze(a *App) *cobra.Command {
 		Long:    "Ends a freeze. Jobs that were refused can run again with the same idempotency key.",
 		Example: "  tesd registry unfreeze --registry ui\n  tesd registry unfreeze -A",
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	r.addAllRegistries(c, "unfreeze every frozen registry")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
 		unfreeze := func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
@@ -101,7 +101,7 @@ func registryUnfreeze(a *App) *cobra.Command {
 		if r.allRegistries {
 			return r.setAllFrozen(ctx, false, unfreeze)
 		}
-		return showWrite(r, unfreeze, registryWritten("unfroze"))
+		return WriteAndPrint(r, unfreeze, registryWritten("unfroze"))
 	})
 }
 
@@ -112,11 +112,11 @@ type registriesWritten struct {
 
 // setAllFrozen sends a freeze or an unfreeze to each registry that is not in that state yet. It stops at the first error,
 // and reports the registries that it has changed by then.
-func (r *remote) setAllFrozen(ctx context.Context, frozen bool, send func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)) error {
+func (r *Remote) setAllFrozen(ctx context.Context, frozen bool, send func(*client.Client, client.WriteOption) (*client.RegistryWriteResponse, error)) error {
 	if r.key != "" {
 		return Usagef("--all-registries takes no --idempotency-key; it is safe to repeat")
 	}
-	c, err := r.client()
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
@@ -145,12 +145,12 @@ func (r *remote) setAllFrozen(ctx context.Context, frozen bool, send func(*clien
 	if frozen {
 		verb, nothingToDo = "froze", "All registries are already frozen."
 	}
-	return cmp.Or(failed, r.Print(r.format, done, func(p *Page) {
+	return cmp.Or(failed, r.Print(r.Format, done, func(p *Page) {
 		for _, resp := range done.Registries {
 			registryWritten(verb)(p, resp)
 		}
 		if len(done.Registries) == 0 && failed == nil {
-			p.line("%s", nothingToDo)
+			p.Line("%s", nothingToDo)
 		}
 	}))
 }
@@ -164,7 +164,7 @@ func registryDelete(a *App) *cobra.Command {
 again, so neither can its versions. The default registry cannot be deleted.`,
 		Example: "  tesd registry delete staging --yes",
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	hideFlags(c, "registry")
 	c.Flags().BoolVar(&yes, "yes", false, "confirm the deletion")
 	c.ValidArgsFunction = completeOne(r.completeRegistry())
@@ -178,12 +178,12 @@ again, so neither can its versions. The default registry cannot be deleted.`,
 			return Usagef("this deletes registry %s with its history, and its id can never be used again; confirm with --yes", args[0])
 		}
 		r.registry = args[0]
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.RegistryWriteResponse, error) {
 			return c.DeleteRegistry(ctx, args[0], key)
 		}, registryWritten("deleted"))
 	})
 }
 
 func registryWritten(verb string) func(*Page, *client.RegistryWriteResponse) {
-	return func(p *Page, resp *client.RegistryWriteResponse) { p.line("%s registry %s", verb, resp.RegistryID) }
+	return func(p *Page, resp *client.RegistryWriteResponse) { p.Line("%s registry %s", verb, resp.RegistryID) }
 }

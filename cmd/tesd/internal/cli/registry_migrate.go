@@ -22,7 +22,7 @@ nothing, says so, and exits with 0.
 		Example: `  tesd migrate registry.json
   tesd migrate registry.json --registry staging --source "git:4f2a91c"`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().StringVar(&source, "source", "", "source `name` to store in the receipt (default file:FILE)")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		registry, err := a.ReadRegistry(args[0], "registry", source)
@@ -33,7 +33,7 @@ nothing, says so, and exits with 0.
 		if err := checkSize(req); err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.MigrateResponse, error) {
+		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.MigrateResponse, error) {
 			return c.Migrate(ctx, req, key)
 		}, func(p *Page, resp *client.MigrateResponse) { p.migrate(req.Source, resp) })
 	})
@@ -41,13 +41,13 @@ nothing, says so, and exits with 0.
 
 func (p *Page) migrate(source string, resp *client.MigrateResponse) {
 	if !resp.Migrated {
-		p.line("nothing was imported: registry %s is in use, at revision %d. Use \"tesd apply\", or import into another registry with --registry NAME.",
+		p.Line("nothing was imported: registry %s is in use, at revision %d. Use \"tesd apply\", or import into another registry with --registry NAME.",
 			resp.RegistryID, resp.Revision)
 		return
 	}
 	if resp.Validation != nil {
 		p.findings(*resp.Validation)
 	}
-	p.line("imported %s from %s", count(resp.EntitiesMigrated, "entity", "entities"), source)
+	p.Line("imported %s from %s", Count(resp.EntitiesMigrated, "entity", "entities"), source)
 	p.outcome(resp, "")
 }

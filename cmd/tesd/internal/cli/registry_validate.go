@@ -37,15 +37,15 @@ func Validate(a *App) *cobra.Command {
 		err = a.Print(format, report, func(p *Page) {
 			p.findings(report.Validation())
 			if entities == nil && report.Errors[0].Code == registryfile.Malformed {
-				p.line("%s in the form of the file. Correct them first; then tesd checks the entities.", count(len(report.Errors), "error", "errors"))
+				p.Line("%s in the form of the file. Correct them first; then tesd checks the entities.", Count(len(report.Errors), "error", "errors"))
 				return
 			}
 			verdict := map[bool]string{true: "valid", false: "invalid"}[report.Valid]
-			p.line("%s: %s, %s, %s, %d info", verdict, count(len(entities), "entity", "entities"),
-				count(len(report.Errors), "error", "errors"), count(len(report.Warnings), "warning", "warnings"), len(report.Info))
+			p.Line("%s: %s, %s, %s, %d info", verdict, Count(len(entities), "entity", "entities"),
+				Count(len(report.Errors), "error", "errors"), Count(len(report.Warnings), "warning", "warnings"), len(report.Info))
 		})
 		if err == nil && !report.Valid {
-			err = fmt.Errorf("%s: the registry is invalid: %s", args[0], count(len(report.Errors), "error", "errors"))
+			err = fmt.Errorf("%s: the registry is invalid: %s", args[0], Count(len(report.Errors), "error", "errors"))
 		}
 		return err
 	})
@@ -56,7 +56,7 @@ func (p *Page) findings(v client.Validation) {
 	if rows := findingRows(v); len(rows) > 0 {
 		whole := Page{out: p.out, colour: p.colour} // a message that is cut off does not help
 		whole.Table([]string{"SEVERITY", "CODE", "ENTITY", "MESSAGE"}, rows)
-		p.gap()
+		p.Gap()
 	}
 }
 

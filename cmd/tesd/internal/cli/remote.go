@@ -14,15 +14,17 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// remote holds the connection flags of a command, and creates the client from them.
-type remote struct {
+// A Remote holds the connection flags of a command, and creates the client from them.
+type Remote struct {
 	*App
+	Format string                 // the value of --output
+	Given  func(flag string) bool // reports whether the command line has a flag
+
 	endpoints, registry string
 	caFile              string
 	timeout             time.Duration
 	tokenFile, identity string
-	insecure            bool // a token may be sent over plain HTTP
-	format              string
+	insecure            bool   // a token may be sent over plain HTTP
 	stale               bool   // reads may see old data
 	allRegistries       bool   // see addAllRegistries
 	ignoresRegistry     bool   // the selected registry does not affect the result
@@ -31,12 +33,11 @@ type remote struct {
 	publicKeys          []string
 
 	connection func() (connection, error) // resolved on first use, because a token file may be a pipe
-	given      func(flag string) bool     // reports whether the command line has a flag
 }
 
-// remote adds the flags of a command that reads a registry.
-func (a *App) remote(c *cobra.Command) *remote {
-	r := &remote{App: a, given: c.Flags().Changed}
+// Remote adds the flags of a command that reads a registry.
+func (a *App) Remote(c *cobra.Command) *Remote {
+	r := &Remote{App: a, Given: c.Flags().Changed}
 	r.connection = sync.OnceValues(r.resolve)
 	var flags pflag.FlagSet
 	flags.StringVar(&r.endpoints, "endpoints", "", "comma-separated `URLs` of the nodes; also TESD_ENDPOINTS, tesd.yaml or \"tesd login\" (default those of \"tesd dev\")")
@@ -51,49 +52,49 @@ func (a *App) remote(c *cobra.Command) *remote {
 		c.Flags().AddFlag(f)
 	})
 	completeFlag(c, "registry", r.completeRegistry())
-	addFormat(c, &r.format)
+	addFormat(c, &r.Format)
 	return r
 }
 
-// remoteWrite adds the flags of a command that changes a registry.
-func (a *App) remoteWrite(c *cobra.Command) *remote {
-	r := a.remote(c)
+// RemoteWrite adds the flags of a command that changes a registry.
+func (a *App) RemoteWrite(c *cobra.Command) *Remote {
+	r := a.Remote(c)
 	c.Flags().StringVar(&r.key, "idempotency-key", "",
 		"`key` that makes retries safe; also TESD_IDEMPOTENCY_KEY (default random)")
 	return r
 }
 
 // remoteCluster adds the flags of a command that is about the cluster and not about a registry.
-func (a *App) remoteCluster(c *cobra.Command) *remote {
-	r := a.remote(c)
+func (a *App) remoteCluster(c *cobra.Command) *Remote {
+	r := a.Remote(c)
 	r.ignoresRegistry = true
 	c.Flags().Lookup("registry").Hidden = true
 	return r
 }
 
-// addStale adds the flag of commands that can read without a quorum.
-func (r *remote) addStale(c *cobra.Command) {
+// AddStale adds the flag of commands that can read without a quorum.
+func (r *Remote) AddStale(c *cobra.Command) {
 	c.Flags().BoolVar(&r.stale, "stale", false, "allow a stale read, which works without a quorum")
 }
 
 // addAllRegistries adds the flag that makes a command cover every registry that the token may read.
-func (r *remote) addAllRegistries(c *cobra.Command, usage string) {
+func (r *Remote) addAllRegistries(c *cobra.Command, usage string) {
 	c.Flags().BoolVarP(&r.allRegistries, "all-registries", "A", false, usage)
 }
 
-// freshness returns the read options for --stale.
-func (r *remote) freshness() []client.ReadOption {
+// Freshness returns the read options for --stale.
+func (r *Remote) Freshness() []client.ReadOption {
 	if r.stale {
 		return []client.ReadOption{client.Stale()}
 	}
 	return nil
 }
 
-// client creates a client for the connection.
-func (r *remote) client() (*client.Client, error) { return r.clientOf(r.registryID()) }
+// Client creates a client for the connection.
+func (r *Remote) Client() (*client.Client, error) { return r.clientOf(r.RegistryID()) }
 
 // clientOf creates a client for another registry of the same cluster.
-func (r *remote) clientOf(registry string) (*client.Client, error) {
+func (r *Remote) clientOf(registry string) (*client.Client, error) {
 	options, err := r.security()
 	if err != nil {
 		return nil, err
@@ -112,27 +113,27 @@ const slowCall = 2 * time.Second
 
 func (a *App) tellWaiting(endpoint string, last *client.Error) {
 	if last != nil {
-		a.tell("Waiting for the cluster: %s\n", printable(reasonOf(last)))
+		a.Tell("Waiting for the cluster: %s\n", Printable(reasonOf(last)))
 	} else {
-		a.tell("Waiting for a response from %s.\n", printable(cmp.Or(endpoint, "the cluster")))
+		a.Tell("Waiting for a response from %s.\n", Printable(cmp.Or(endpoint, "the cluster")))
 	}
 }
 
 // writeClient creates the client, and the option that gives a write its idempotency key.
-func (r *remote) writeClient() (*client.Client, client.WriteOption, error) {
+func (r *Remote) writeClient() (*client.Client, client.WriteOption, error) {
 	key := cmp.Or(r.key, r.Getenv("TESD_IDEMPOTENCY_KEY"))
 	if key != "" {
 		if err := fsm.CheckKey(key); err != nil {
 			return nil, nil, Usagef("%v", err)
 		}
 	}
-	c, err := r.client()
+	c, err := r.Client()
 	return c, client.IdempotencyKey(key), err
 }
 
-// show calls the cluster and prints the response.
-func show[T any](r *remote, call func(*client.Client) (T, error), table func(*Page, T)) error {
-	c, err := r.client()
+// CallAndPrint calls the cluster and prints the response.
+func CallAndPrint[T any](r *Remote, call func(*client.Client) (T, error), table func(*Page, T)) error {
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
@@ -140,11 +141,11 @@ func show[T any](r *remote, call func(*client.Client) (T, error), table func(*Pa
 	if err != nil {
 		return err
 	}
-	return r.Print(r.format, resp, func(p *Page) { table(p, resp) })
+	return r.Print(r.Format, resp, func(p *Page) { table(p, resp) })
 }
 
-// showWrite sends a write to the cluster and prints the response.
-func showWrite[T any](r *remote, send func(*client.Client, client.WriteOption) (T, error), table func(*Page, T)) error {
+// WriteAndPrint sends a write to the cluster and prints the response.
+func WriteAndPrint[T any](r *Remote, send func(*client.Client, client.WriteOption) (T, error), table func(*Page, T)) error {
 	c, key, err := r.writeClient()
 	if err != nil {
 		return err
@@ -155,21 +156,21 @@ func showWrite[T any](r *remote, send func(*client.Client, client.WriteOption) (
 	}
 	o := outcomeOf(resp)
 	if o.replayed {
-		r.tell("This request was already applied; showing the original result.\n")
+		r.Tell("This request was already applied; showing the original result.\n")
 	} else if o.revision == 1 && o.transactionID != "" && r.namesRegistry() { // the id may be a typo
-		r.tell("Created the new registry %s.\n", printable(o.registry))
-	} else if o.revision == 0 && r.given("dry-run") && r.namesRegistry() {
-		r.tell("This would create the new registry %s.\n", printable(o.registry))
+		r.Tell("Created the new registry %s.\n", Printable(o.registry))
+	} else if o.revision == 0 && r.Given("dry-run") && r.namesRegistry() {
+		r.Tell("This would create the new registry %s.\n", Printable(o.registry))
 	}
-	if err := r.Print(r.format, resp, func(p *Page) { table(p, resp) }); err != nil {
+	if err := r.Print(r.Format, resp, func(p *Page) { table(p, resp) }); err != nil {
 		return fmt.Errorf("the write succeeded and registry %s is at revision %d, but %w", o.registry, o.revision, err)
 	}
 	return nil
 }
 
 // namesRegistry reports whether a registry other than the default one is selected.
-func (r *remote) namesRegistry() bool {
-	return r.registryID() != "" && r.registryID() != client.DefaultRegistry
+func (r *Remote) namesRegistry() bool {
+	return r.RegistryID() != "" && r.RegistryID() != client.DefaultRegistry
 }
 
 // outcome is what the responses to all writes have in common.

@@ -35,7 +35,7 @@ type connection struct {
 }
 
 // settings collects the settings, without deciding yet which credentials may be sent.
-func (r *remote) settings() (c connection, err error) {
+func (r *Remote) settings() (c connection, err error) {
 	if r.allRegistries && r.registry != "" {
 		return c, Usagef("--all-registries and --registry are mutually exclusive")
 	}
@@ -68,12 +68,12 @@ func (r *remote) settings() (c connection, err error) {
 		c.endpoints = strings.Split(DefaultEndpoints, ",")
 	}
 	inherited, _ := strconv.ParseBool(r.Getenv("TESD_INSECURE_TOKEN")) // TESD_INSECURE is a setting of "tesd serve"
-	c.insecure = r.insecure || inherited && !r.given("insecure")
+	c.insecure = r.insecure || inherited && !r.Given("insecure")
 	if c.caFile = cmp.Or(r.caFile, r.Getenv("TESD_CA_FILE")); c.caFile != "" {
 		if err := CheckValue(c.caFile); err != nil {
 			return c, Usagef("--ca-file %q: %v", c.caFile, err)
 		}
-		pem, err := r.read(c.caFile, "CA certificate")
+		pem, err := r.ReadInput(c.caFile, "CA certificate")
 		if err != nil {
 			return c, err
 		}
@@ -84,12 +84,12 @@ func (r *remote) settings() (c connection, err error) {
 }
 
 // credentials returns the token or the CI identity that the flags or the environment supply.
-func (r *remote) credentials() (token, identity string, err error) {
+func (r *Remote) credentials() (token, identity string, err error) {
 	switch token = strings.TrimSpace(r.Getenv("TESD_TOKEN")); {
 	case r.identity != "" && r.tokenFile != "":
 		return "", "", Usagef("--identity and --token-file are mutually exclusive")
 	case r.tokenFile != "":
-		text, err := r.read(r.tokenFile, "token")
+		text, err := r.ReadInput(r.tokenFile, "token")
 		if token = strings.TrimSpace(string(text)); err == nil && token == "" {
 			err = Usagef("the file %s has no token", r.tokenFile)
 		}
@@ -102,7 +102,7 @@ func (r *remote) credentials() (token, identity string, err error) {
 
 // resolve returns the connection of a command. Anyone can edit the tesd.yaml of a checkout, so credentials never go to an
 // endpoint that only that file names. A saved token goes only to the endpoints that it was saved for.
-func (r *remote) resolve() (connection, error) {
+func (r *Remote) resolve() (connection, error) {
 	c, err := r.settings()
 	switch covered := c.login.Covered(c.endpoints); {
 	case err != nil, len(covered) == len(c.endpoints):
@@ -112,26 +112,31 @@ func (r *remote) resolve() (connection, error) {
 		c.endpoints = covered
 	case c.token != "" || c.identity != "":
 		c.token, c.identity = "", ""
-		r.tell("tesd: not sending your token to endpoints that only %s names. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
-			printable(c.file), printable(phrase.ShellQuote(strings.Join(c.endpoints, ","))))
+		r.Tell("tesd: not sending your token to endpoints that only %s names. If you trust them, run \"tesd login\" or set TESD_ENDPOINTS=%s\n",
+			Printable(c.file), Printable(phrase.ShellQuote(strings.Join(c.endpoints, ","))))
 	}
 	return c, err
 }
 
+// ConnectOnlyTo replaces the connection with one to the default registry of an endpoint, without any credentials.
+func (r *Remote) ConnectOnlyTo(endpoint string) {
+	r.connection = func() (connection, error) { return connection{endpoints: []string{endpoint}}, nil }
+}
+
 // endpointList returns the URLs of the nodes.
-func (r *remote) endpointList() []string {
+func (r *Remote) endpointList() []string {
 	c, _ := r.connection() // client reports the error
 	return c.endpoints
 }
 
-// registryID returns the selected registry, or "" for the default one.
-func (r *remote) registryID() string {
+// RegistryID returns the selected registry, or "" for the default one.
+func (r *Remote) RegistryID() string {
 	c, _ := r.connection() // client reports the error
 	return c.registry
 }
 
 // security returns the client options for the credentials and the CA.
-func (r *remote) security() (options []client.Option, err error) {
+func (r *Remote) security() (options []client.Option, err error) {
 	c, err := r.connection()
 	if err != nil {
 		return nil, err
@@ -162,7 +167,7 @@ func (r *remote) security() (options []client.Option, err error) {
 }
 
 // environ returns the variables that give a nested tesd the same connection in any directory. It finds a saved login itself.
-func (r *remote) environ() ([]string, error) {
+func (r *Remote) environ() ([]string, error) {
 	c, err := r.connection()
 	if err == nil && c.caFile != "" {
 		c.caFile, err = filepath.Abs(c.caFile)
@@ -179,18 +184,18 @@ func (r *remote) environ() ([]string, error) {
 
 // checkMisnamed returns an error if the command would use another registry than a tesd.yml names, and otherwise warns of
 // that file. file may be nil. chosen is the registry of the flag or the environment.
-func (r *remote) checkMisnamed(file *config.Misnamed, chosen string) error {
+func (r *Remote) checkMisnamed(file *config.Misnamed, chosen string) error {
 	needsRegistry := chosen == "" && !r.ignoresRegistry && !r.allRegistries
 	if needsRegistry && file != nil && file.Registry != "" && file.Registry != client.DefaultRegistry {
 		return file
 	}
-	r.warnMisnamed(file)
+	r.WarnMisnamed(file)
 	return nil
 }
 
-// warnMisnamed warns of a tesd.yml, once for each command. file may be nil.
-func (a *App) warnMisnamed(file *config.Misnamed) {
+// WarnMisnamed warns of a tesd.yml, once for each command. file may be nil.
+func (a *App) WarnMisnamed(file *config.Misnamed) {
 	if file != nil {
-		a.misnamed.Do(func() { a.tell("tesd: warning: %s\n", printable(file.Error())) })
+		a.misnamed.Do(func() { a.Tell("tesd: warning: %s\n", Printable(file.Error())) })
 	}
 }

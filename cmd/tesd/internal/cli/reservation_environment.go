@@ -14,34 +14,30 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // enclosingVariable lists all releases that a process runs inside, as NUMBER:ID separated by spaces.
 const enclosingVariable = "_TESD_RELEASES"
 
-// A jobSpec is what the command of a release is told about it.
-type jobSpec struct {
-	reserved *client.ReserveResponse // its number is 0 if the job reserves nothing
-	change   client.Change           // the version to publish; zero if the command publishes all
-	current  string                  // the current version of that entity
-	env      []string                // additional variables
-	grace    time.Duration           // see job.Options
+// A JobSpec is what the command of a release is told about it.
+type JobSpec struct {
+	Reserved *client.ReserveResponse // its number is 0 if the job reserves nothing
+	Change   client.Change           // the version to publish; zero if the command publishes all
+	Current  string                  // the current version of that entity
+	Env      []string                // additional variables
+	Grace    time.Duration           // see job.Options
+	Parallel bool                    // other commands run too, so a signal must also cancel the context
 
-	parallel bool // other commands run too, so a signal must also cancel the context
-
-	// isOfPublish is set for the commands of "tesd publish". They get no token for the forge, and the step that has failed
-	// says whether anything may have been published.
-	isOfPublish bool
+	FilterEnv func(environ []string) []string // if not nil, it removes the variables that the command must not see
 }
 
-// runJob runs the command of a release. It sets the command's environment, and those of its streams that are nil.
-func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
-	reservation, err := r.reservationEnviron(j.reserved)
+// RunJob runs the command of a release. It sets the command's environment, and those of its streams that are nil.
+func (r *Remote) RunJob(ctx context.Context, cmd *exec.Cmd, j JobSpec) error {
+	reservation, err := r.reservationEnviron(j.Reserved)
 	if err != nil {
 		return err
 	}
-	text, err := encodeJSON(j.reserved.Reserved, "  ")
+	text, err := encodeJSON(j.Reserved.Reserved, "  ")
 	if err != nil {
 		return err
 	}
@@ -57,22 +53,18 @@ func (r *remote) runJob(ctx context.Context, cmd *exec.Cmd, j jobSpec) error {
 	inherited := slices.DeleteFunc(slices.Clone(r.Environ), describesRelease)
 	cmd.Env = slices.Concat(inherited, reservation, j.variables(), []string{"TESD_CHANGES=" + changes.Name()})
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = cmp.Or(cmd.Stdin, r.Stdin), cmp.Or(cmd.Stdout, r.Stdout), cmp.Or(cmd.Stderr, r.Stderr)
-	if j.isOfPublish {
-		cmd.Env = publish.WithoutForgeToken(cmd.Env)
+	if j.FilterEnv != nil {
+		cmd.Env = j.FilterEnv(cmd.Env)
 	}
-	options := job.Options{Grace: j.grace}
-	if !j.parallel {
-		options.Handling = r.passesSignals.Store
+	options := job.Options{Grace: j.Grace}
+	if !j.Parallel {
+		options.Handling = r.PassSignals
 	}
-	err = job.Run(ctx, cmd, options)
-	if failed, ok := errors.AsType[*job.Error](err); ok && failed.Unsettled && !j.isOfPublish {
-		return fmt.Errorf("%w; %w", err, client.ErrMaybePublished)
-	}
-	return err
+	return job.Run(ctx, cmd, options)
 }
 
 // reservationEnviron returns the variables with which a command finds its reservation. There are none without a reservation.
-func (r *remote) reservationEnviron(reserved *client.ReserveResponse) ([]string, error) {
+func (r *Remote) reservationEnviron(reserved *client.ReserveResponse) ([]string, error) {
 	if reserved.Reservation == 0 {
 		return nil, nil
 	}
@@ -85,54 +77,54 @@ func (r *remote) reservationEnviron(reserved *client.ReserveResponse) ([]string,
 	), err
 }
 
-func (j jobSpec) variables() (env []string) {
-	if j.change.EntityID != "" {
+func (j JobSpec) variables() (env []string) {
+	if j.Change.EntityID != "" {
 		env = append(env,
-			"TESD_ENTITY="+j.change.EntityID,
-			"TESD_VERSION="+*j.change.NewVersion,
-			"TESD_OLD_VERSION="+*cmp.Or(j.change.OldVersion, new("")),
-			"TESD_CURRENT_VERSION="+j.current,
+			"TESD_ENTITY="+j.Change.EntityID,
+			"TESD_VERSION="+*j.Change.NewVersion,
+			"TESD_OLD_VERSION="+*cmp.Or(j.Change.OldVersion, new("")),
+			"TESD_CURRENT_VERSION="+j.Current,
 		)
 	}
-	if j.reserved.Replayed {
+	if j.Reserved.Replayed {
 		env = append(env, "TESD_RERUN=1")
 	}
-	return append(env, j.env...)
+	return append(env, j.Env...)
 }
 
 // describesRelease reports whether only some releases set a variable, so that it must not be inherited from an outer one.
 func describesRelease(pair string) bool {
 	switch name, _, _ := strings.Cut(pair, "="); name {
-	case "TESD_ENTITY", "TESD_ENTITIES", "TESD_VERSION", "TESD_OLD_VERSION", "TESD_CURRENT_VERSION", "TESD_RERUN", "TESD_BACKPORT", outputsVariable:
+	case "TESD_ENTITY", "TESD_ENTITIES", "TESD_VERSION", "TESD_OLD_VERSION", "TESD_CURRENT_VERSION", "TESD_RERUN", "TESD_BACKPORT", OutputsVariable:
 		return true
 	}
 	return false
 }
 
-// enclosingReservation returns the reservation of the release that this process runs inside. It returns 0 if there is
+// EnclosingReservation returns the reservation of the release that this process runs inside. It returns 0 if there is
 // none, or if flags select another cluster or registry.
-func (r *remote) enclosingReservation() uint64 {
+func (r *Remote) EnclosingReservation() uint64 {
 	registry := func(id string) string { return cmp.Or(id, client.DefaultRegistry) }
 	inherited := func(endpoint string) bool { return strings.Contains(r.Getenv("TESD_ENDPOINTS"), endpoint) }
-	if r.given("registry") && registry(r.registryID()) != registry(r.Getenv("TESD_REGISTRY")) ||
-		r.given("endpoints") && !slices.ContainsFunc(r.endpointList(), inherited) {
+	if r.Given("registry") && registry(r.RegistryID()) != registry(r.Getenv("TESD_REGISTRY")) ||
+		r.Given("endpoints") && !slices.ContainsFunc(r.endpointList(), inherited) {
 		return 0
 	}
 	n, _ := strconv.ParseUint(r.Getenv("TESD_RESERVATION"), 10, 64)
 	return n
 }
 
-// reservationID returns the id that reservation n must have according to the environment, or "".
-func (r *remote) reservationID(n uint64) string {
-	if n != r.enclosingReservation() {
+// ReservationID returns the id that reservation n must have according to the environment, or "".
+func (r *Remote) ReservationID(n uint64) string {
+	if n != r.EnclosingReservation() {
 		return ""
 	}
 	return r.Getenv("TESD_RESERVATION_ID")
 }
 
-// refuseNested returns an error if this process runs inside a release of one of the entities. A publish hook that calls
+// RefuseNested returns an error if this process runs inside a release of one of the entities. A publish hook that calls
 // the release script would otherwise allocate a version at each level of the recursion.
-func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []string) error {
+func (r *Remote) RefuseNested(ctx context.Context, c *client.Client, entities []string) error {
 	for field := range strings.FieldsSeq(r.Getenv(enclosingVariable)) {
 		text, id, _ := strings.Cut(field, ":")
 		n, _ := strconv.ParseUint(text, 10, 64)
@@ -152,5 +144,5 @@ func (r *remote) refuseNested(ctx context.Context, c *client.Client, entities []
 	return nil
 }
 
-// outputsVariable names a file to which "tesd publish" appends its results, in the format of GitHub's step outputs.
-const outputsVariable = "TESD_OUTPUTS"
+// OutputsVariable names a file to which "tesd publish" appends its results, in the format of GitHub's step outputs.
+const OutputsVariable = "TESD_OUTPUTS"

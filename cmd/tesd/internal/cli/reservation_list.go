@@ -37,14 +37,14 @@ published, and abandon it otherwise.`,
   tesd reservations -A    # what is running anywhere, and what has failed?
   tesd reservations --all --entity component:booking-service -o json`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddStale(c)
 	c.Flags().BoolVar(&all, "all", false, "include reservations that have ended")
 	r.addAllRegistries(c, "list those of all registries that the token may read")
 	c.Flags().StringVar(&entity, "entity", "", "list only those with a version of this `entity`")
-	completeFlag(c, "entity", r.completeEntity())
+	completeFlag(c, "entity", r.CompleteEntity())
 	return a.Command(c, func(ctx context.Context, _ []string) error {
-		return show(r, func(c *client.Client) (*client.ReservationsResponse, error) {
+		return CallAndPrint(r, func(c *client.Client) (*client.ReservationsResponse, error) {
 			if all {
 				return r.listReservations(ctx, c, entity, "all")
 			}
@@ -80,11 +80,11 @@ func (p *Page) reservations(list []client.Reservation, entity string, withRegist
 	p.Table(header[first:end], rows, "ACTOR")
 }
 
-func (r *remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {
+func (r *Remote) listReservations(ctx context.Context, c *client.Client, entity, state string) (*client.ReservationsResponse, error) {
 	list := &client.ReservationsResponse{Reservations: []client.Reservation{}}
-	reservations := c.Reservations(ctx, client.ReservationOptions{EntityID: entity, State: state}, r.freshness()...)
+	reservations := c.Reservations(ctx, client.ReservationOptions{EntityID: entity, State: state}, r.Freshness()...)
 	if r.allRegistries {
-		reservations = c.AllReservations(ctx, client.AllReservationsOptions{EntityID: entity, State: state}, r.freshness()...)
+		reservations = c.AllReservations(ctx, client.AllReservationsOptions{EntityID: entity, State: state}, r.Freshness()...)
 	}
 	for found, err := range reservations {
 		if err != nil {

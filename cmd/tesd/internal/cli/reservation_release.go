@@ -53,12 +53,12 @@ pipeline id plus ENTITY.`,
   tesd release patch api --from 1.4.x -- ./publish.sh
   tesd release ui=minor core=patch --dry-run`,
 	}
-	r := &releaser{remote: a.remoteWrite(c)}
+	r := &releaser{Remote: a.RemoteWrite(c)}
 	addBumpFlags(c, &r.req)
 	c.Flags().BoolVar(&r.req.DryRun, "dry-run", false, "show what a first run would reserve, and do not run COMMAND")
 	c.Flags().BoolVar(&r.options.Reuse, "reuse", false, "assert that COMMAND publishes nothing if it fails, so the next release can get the version")
 	c.Flags().BoolVar(&r.options.AlwaysRun, "always-run", false, "run COMMAND even if a run with the same key has committed the version, as in a build matrix")
-	c.Flags().DurationVar(&r.spec.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
+	c.Flags().DurationVar(&r.spec.Grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
 	r.addVersionFormat(c)
 	c.Flags().Lookup("output").Hidden = true
 	c.ValidArgsFunction = r.completeBump(nil)
@@ -69,11 +69,11 @@ pipeline id plus ENTITY.`,
 		return err
 	})
 	a.Command(c, func(ctx context.Context, args []string) error {
-		bump, command := splitAtDash(c, args)
-		if r.given("output") && !r.req.DryRun {
+		bump, command := SplitAtDash(c, args)
+		if r.Given("output") && !r.req.DryRun {
 			return Usagef("there is no --output, because standard output belongs to the command")
 		}
-		if r.spec.grace <= 0 {
+		if r.spec.Grace <= 0 {
 			return Usagef("--kill-after must be positive")
 		}
 		if err := readBump(&r.req, bump[0], bump[1:]); err != nil {
@@ -93,7 +93,7 @@ pipeline id plus ENTITY.`,
 		return r.release(ctx)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
-		bump, command := splitAtDash(c, args)
+		bump, command := SplitAtDash(c, args)
 		n := bumpLength(bump)
 		switch {
 		case len(bump) < n:
@@ -134,11 +134,11 @@ func namedEntities(req client.BumpRequest) (ids []string) {
 
 // A releaser is one run of "tesd release".
 type releaser struct {
-	*remote
+	*Remote
 	req     client.BumpRequest
 	options client.ReleaseOptions
 	command *exec.Cmd
-	spec    jobSpec // spec.reserved stays nil if the command is skipped
+	spec    JobSpec // spec.Reserved stays nil if the command is skipped
 }
 
 func (r *releaser) release(ctx context.Context) error {
@@ -154,17 +154,17 @@ func (r *releaser) release(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := r.refuseNested(ctx, c, named); err != nil {
+	if err := r.RefuseNested(ctx, c, named); err != nil {
 		return err
 	}
 	var late *time.Timer
 	resp, err := c.Release(ctx, r.req, r.options, func(ctx context.Context, reserved *client.ReserveResponse) error {
-		r.spec.reserved = reserved
+		r.spec.Reserved = reserved
 		if err := r.run(ctx, c, named); err != nil {
 			return err
 		}
 		late = time.AfterFunc(5*time.Second, func() {
-			r.tell("tesd: version %s is published, but the commit has not gone through. Trying for %v. To finish by hand: %s\n",
+			r.Tell("tesd: version %s is published, but the commit has not gone through. Trying for %v. To finish by hand: %s\n",
 				r.version(), client.DefaultPatience, r.manualEnd("commit", ""))
 		})
 		return nil
@@ -172,22 +172,22 @@ func (r *releaser) release(ctx context.Context) error {
 	if late != nil {
 		late.Stop()
 	}
-	if failed, ok := errors.AsType[*client.ReleaseError](err); ok && r.spec.reserved != nil {
+	if failed, ok := errors.AsType[*client.ReleaseError](err); ok && r.spec.Reserved != nil {
 		if failed.Published {
 			return r.explainCommit(failed.Err)
 		}
-		return &jobError{codeError{jobExitCode(failed.Err), fmt.Sprintf("%s: %v\n%s", r.command.Args[0], failed.Err, r.advice(failed))}}
+		return &jobError{codeError{JobExitCode(failed.Err), fmt.Sprintf("%s: %v\n%s", r.command.Args[0], failed.Err, r.advice(failed))}}
 	} else if err != nil {
 		return err
 	}
 	for _, id := range named {
-		if r.spec.reserved == nil {
-			r.tell("tesd: %s %s was released already, by an earlier run with this idempotency key. The command was skipped.\n", id, newVersion(resp.Reserved, id))
+		if r.spec.Reserved == nil {
+			r.Tell("tesd: %s %s was released already, by an earlier run with this idempotency key. The command was skipped.\n", id, newVersion(resp.Reserved, id))
 		} else if version := newVersion(resp.Changes, id); version != "" {
-			r.tell("tesd: %s is at %s.\n", id, version)
+			r.Tell("tesd: %s is at %s.\n", id, version)
 		}
 	}
-	if r.spec.reserved != nil {
+	if r.spec.Reserved != nil {
 		r.reportSkipped(ctx, c, resp)
 	}
 	return nil
@@ -203,28 +203,32 @@ func (r *releaser) mayBeRerun(ctx context.Context, c *client.Client, id string) 
 
 // run runs the command with the reserved versions.
 func (r *releaser) run(ctx context.Context, c *client.Client, named []string) error {
-	for _, change := range r.spec.reserved.Reserved {
+	for _, change := range r.spec.Reserved.Reserved {
 		if change.EntityID == named[0] {
-			r.spec.change = change
+			r.spec.Change = change
 		}
 		if slices.Contains(named, change.EntityID) {
-			r.tell("tesd: %s gets version %s, reservation %d.\n", change.EntityID, optional(change.NewVersion), r.spec.reserved.Reservation)
+			r.Tell("tesd: %s gets version %s, reservation %d.\n", change.EntityID, optional(change.NewVersion), r.spec.Reserved.Reservation)
 		}
 	}
 	current, err := c.Entity(ctx, named[0])
 	if err != nil {
 		return fmt.Errorf("not started: %w", err)
 	}
-	r.spec.current = current.Entity.CurrentVersion
-	r.spec.env = []string{"TESD_ENTITIES=" + strings.Join(named, "\n")}
-	return r.runJob(ctx, r.command, r.spec)
+	r.spec.Current = current.Entity.CurrentVersion
+	r.spec.Env = []string{"TESD_ENTITIES=" + strings.Join(named, "\n")}
+	err = r.RunJob(ctx, r.command, r.spec)
+	if failed, ok := errors.AsType[*job.Error](err); ok && failed.Unsettled {
+		return fmt.Errorf("%w; %w", err, client.ErrMaybePublished)
+	}
+	return err
 }
 
-func (r *releaser) version() string { return optional(r.spec.change.NewVersion) }
+func (r *releaser) version() string { return optional(r.spec.Change.NewVersion) }
 
 // manualEnd returns the command line that commits or abandons this reservation and no other.
 func (r *releaser) manualEnd(verb, flags string) string {
-	return fmt.Sprintf("tesd %s %d%s%s --reservation-id %s", verb, r.spec.reserved.Reservation, flags, r.target(), r.spec.reserved.TransactionID)
+	return fmt.Sprintf("tesd %s %d%s%s --reservation-id %s", verb, r.spec.Reserved.Reservation, flags, r.target(), r.spec.Reserved.TransactionID)
 }
 
 // explainCommit prints how to finish a release whose commit failed with err, and returns err.
@@ -233,14 +237,14 @@ func (r *releaser) explainCommit(err error) error {
 	if errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrNotFound) { // it was freed, or lost in a restore
 		finish = r.manualRecord()
 	}
-	r.tell("tesd: %s is published but not current. To finish the release: %s\n", r.version(), finish)
+	r.Tell("tesd: %s is published but not current. To finish the release: %s\n", r.version(), finish)
 	return err
 }
 
 // manualRecord returns the command line that marks the reserved versions as released without the reservation.
 func (r *releaser) manualRecord() string {
 	var commands []string
-	for _, change := range r.spec.reserved.Reserved {
+	for _, change := range r.spec.Reserved.Reserved {
 		commands = append(commands, fmt.Sprintf("tesd record %s %s%s", phrase.ShellQuote(change.EntityID), phrase.ShellQuote(optional(change.NewVersion)), r.target()))
 	}
 	return strings.Join(commands, " &&\n  ")
@@ -269,11 +273,11 @@ func (r *releaser) advice(e *client.ReleaseError) string {
 }
 
 // target returns the flags that name the cluster and the registry of this command, for another command.
-func (r *remote) target() (flags string) {
+func (r *Remote) target() (flags string) {
 	if r.endpoints != "" {
 		flags += " --endpoints " + phrase.ShellQuote(r.endpoints)
 	}
-	if id := r.registryID(); id != "" { // each registry has its own numbers
+	if id := r.RegistryID(); id != "" { // each registry has its own numbers
 		flags += " --registry " + phrase.ShellQuote(id)
 	}
 	return flags

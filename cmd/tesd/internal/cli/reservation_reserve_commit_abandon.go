@@ -28,7 +28,7 @@ versions, as long as the reservation exists.`,
 		Example: `  tesd reserve minor component:booking-service
   VERSION=$(tesd reserve patch @harbor/ui --idempotency-key "$CI_PIPELINE_ID" -o version)`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	r.addVersionFormat(c)
 	addBumpFlags(c, &req)
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be reserved, and change nothing")
@@ -43,17 +43,17 @@ versions, as long as the reservation exists.`,
 		if len(args) > 0 && strings.Contains(args[0], "=") {
 			return bumpArguments(args)
 		}
-		return arguments(c.Use)(c, args)
+		return CheckArguments(c.Use)(c, args)
 	}
 	return c
 }
 
 // reserve makes or previews a reservation, and prints it.
-func (r *remote) reserve(ctx context.Context, req client.BumpRequest) error {
-	if req.Targets != nil && r.format == formatVersion {
+func (r *Remote) reserve(ctx context.Context, req client.BumpRequest) error {
+	if req.Targets != nil && r.Format == formatVersion {
 		return Usagef("-o version needs a single entity; use -o json")
 	}
-	return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.ReserveResponse, error) {
+	return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.ReserveResponse, error) {
 		resp, err := c.Reserve(ctx, req, key)
 		return resp, explainConflict(ctx, c, req, err)
 	}, (*Page).reserve)
@@ -61,7 +61,7 @@ func (r *remote) reserve(ctx context.Context, req client.BumpRequest) error {
 
 func (p *Page) reserve(resp *client.ReserveResponse) {
 	p.changes("RESERVED", resp.Reserved)
-	p.outcome(resp, count(len(resp.Reserved), "version would be reserved", "versions would be reserved"))
+	p.outcome(resp, Count(len(resp.Reserved), "version would be reserved", "versions would be reserved"))
 }
 
 // Commit returns the command that makes reserved versions current.
@@ -78,7 +78,7 @@ packages that were not uploaded. Running the job again is usually better,
 because nothing uploads them after the commit.`,
 		Example: `  tesd commit 12 --ref "$(git rev-parse HEAD)"`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().StringVar(&req.Ref, "ref", "", "the git `commit` or digest that the versions were built from; the receipt signs it")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
@@ -104,7 +104,7 @@ func (a *App) warnOfMissingUploads(ctx context.Context, c *client.Client, n uint
 		}
 	}
 	if len(missing) > 0 {
-		a.tell("tesd: warning: no upload was reported for %s.\n"+
+		a.Tell("tesd: warning: no upload was reported for %s.\n"+
 			"The commit counts all versions as released, so \"tesd publish\" will tag them but not upload them. Check the package index.\n", phrase.List(missing))
 	}
 }
@@ -127,10 +127,10 @@ func (a *App) reportSkipped(ctx context.Context, c *client.Client, resp *client.
 		case now.Entity.CurrentVersion == version:
 			why = "It was already current"
 		}
-		a.tell("tesd: %s %s is released. %s.\n", change.EntityID, version, why)
+		a.Tell("tesd: %s %s is released. %s.\n", change.EntityID, version, why)
 	}
 	if more := len(skipped) - limit; more > 0 {
-		a.tell("tesd: %s did not become current.\n", count(more, "more version", "more versions"))
+		a.Tell("tesd: %s did not become current.\n", Count(more, "more version", "more versions"))
 	}
 }
 
@@ -139,7 +139,7 @@ type ender func(ctx context.Context, c *client.Client, n uint64, options ...clie
 
 // endReservation completes the commands commit and abandon. They ignore TESD_IDEMPOTENCY_KEY: a job's key belongs to
 // its reserve, and both are idempotent without one.
-func (r *remote) endReservation(c *cobra.Command, end ender, table func(*Page, *client.BumpResponse)) *cobra.Command {
+func (r *Remote) endReservation(c *cobra.Command, end ender, table func(*Page, *client.BumpResponse)) *cobra.Command {
 	id := c.Flags().String("reservation-id", "", "fail unless the reservation has this transaction `id`; a restored cluster reuses numbers")
 	c.Flags().Lookup("idempotency-key").Usage = "`key` of this request; the command is safe to repeat without one"
 	return r.Command(c, func(ctx context.Context, args []string) error {
@@ -147,8 +147,8 @@ func (r *remote) endReservation(c *cobra.Command, end ender, table func(*Page, *
 		if err != nil {
 			return err
 		}
-		return showWrite(r, func(c *client.Client, _ client.WriteOption) (*client.BumpResponse, error) {
-			return end(ctx, c, n, client.IdempotencyKey(r.key), client.ReservationID(cmp.Or(*id, r.reservationID(n))))
+		return WriteAndPrint(r, func(c *client.Client, _ client.WriteOption) (*client.BumpResponse, error) {
+			return end(ctx, c, n, client.IdempotencyKey(r.key), client.ReservationID(cmp.Or(*id, r.ReservationID(n))))
 		}, table)
 	})
 }
@@ -170,7 +170,7 @@ allocated. A job can die before it reports one, so check the package index first
 		Example: `  tesd abandon 12
   tesd abandon 12 --reuse --reason "the tests failed"`,
 	}
-	r := a.remoteWrite(c)
+	r := a.RemoteWrite(c)
 	c.Flags().BoolVar(&req.Reuse, "reuse", false, "nothing was published: the versions can be allocated again")
 	c.Flags().StringVar(&req.Reason, "reason", "", "`text` to store in the signed receipt")
 	return r.endReservation(c, func(ctx context.Context, c *client.Client, n uint64, options ...client.WriteOption) (*client.BumpResponse, error) {
@@ -184,7 +184,7 @@ allocated. A job can die before it reports one, so check the package index first
 // moved writes the result of a commit or a revert, which may leave all entities where they are.
 func (p *Page) moved(resp *client.BumpResponse) {
 	if len(resp.Changes) == 0 {
-		p.line("No entity moved: all have higher versions by now, or were deleted.")
+		p.Line("No entity moved: all have higher versions by now, or were deleted.")
 	}
 	p.bump(resp)
 }

@@ -40,8 +40,8 @@ Receipts form a hash chain, so the key that signed the last one is enough.
   curl -s http://127.0.0.1:8001/version/receipts/12 | tesd verify - --key-file key
   tesd verify --history --public-key "$PUBLIC_KEY" --seen last.json`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddStale(c)
 	c.Flags().BoolVar(&history, "history", false, "check the whole history of the registry")
 	c.Flags().BoolVar(&each, "each", false, "verify transactions individually, allowing gaps")
 	c.Flags().StringVar(&seen, "seen", "", "require the transaction saved in this `file`, then save the newest one there")
@@ -93,7 +93,7 @@ Receipts form a hash chain, so the key that signed the last one is enough.
 				return err
 			}
 		}
-		return cmp.Or(a.Print(r.format, result, func(p *Page) { p.verification(result) }), err)
+		return cmp.Or(a.Print(r.Format, result, func(p *Page) { p.verification(result) }), err)
 	})
 }
 
@@ -122,7 +122,7 @@ func readSeen(path string) (client.Verified, error) {
 func writeSeen(path string, v verification) error {
 	text, err := encodeJSON(v, "  ")
 	if err == nil {
-		err = replaceFile(path, text, 0o644)
+		err = ReplaceFile(path, text, 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the --seen file: %w", err)
@@ -154,11 +154,11 @@ type verification struct {
 
 func (p *Page) verification(v verification) {
 	if !v.Verified {
-		p.line("NOT VERIFIED: revision %d: %s", *v.FailedRevision, v.Reason)
+		p.Line("NOT VERIFIED: revision %d: %s", *v.FailedRevision, v.Reason)
 		return
 	}
 	if v.Receipts == 0 {
-		p.line("there are no transactions to verify")
+		p.Line("there are no transactions to verify")
 		return
 	}
 	revisions := fmt.Sprintf("%d to %d", v.First, v.Last)
@@ -184,6 +184,6 @@ func (p *Page) verification(v verification) {
 	if v.ofResponse {
 		response = "has the signed versions; the other fields of its entities are not signed"
 	}
-	p.facts("verified", count(v.Receipts, "transaction", "transactions"), "registry", v.RegistryID, "cluster", v.ClusterID,
+	p.facts("verified", Count(v.Receipts, "transaction", "transactions"), "registry", v.RegistryID, "cluster", v.ClusterID,
 		"revisions", revisions, "head", cmp.Or(v.Head, "-"), "signatures", signatures, "response", response)
 }

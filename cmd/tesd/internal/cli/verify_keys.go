@@ -28,17 +28,17 @@ type verifier struct {
 func (v *verifier) hasKeys() bool { return len(v.Key)+len(v.OtherKeys)+len(v.PublicKeys) > 0 }
 
 // addKeyFlags adds the flags that say where the keys are.
-func (r *remote) addKeyFlags(c *cobra.Command) {
+func (r *Remote) addKeyFlags(c *cobra.Command) {
 	c.Flags().StringVar(&r.keyEnv, "signing-key-env", DefaultKeyEnv, "`name` of the environment variable with the signing key")
 	c.Flags().StringVar(&r.keyFile, "key-file", "", "`file` with the signing key")
 	c.Flags().StringArrayVar(&r.publicKeys, "public-key", nil, "a public `key` of the cluster instead of the signing key; repeatable")
 }
 
 // verifier returns a verifier with the keys that the user has given, which may be none.
-func (r *remote) verifier() (*verifier, error) {
+func (r *Remote) verifier() (*verifier, error) {
 	given := 0
 	for _, flag := range []string{"signing-key-env", "key-file", "public-key"} {
-		if r.given(flag) {
+		if r.Given(flag) {
 			given++
 		}
 	}
@@ -48,7 +48,7 @@ func (r *remote) verifier() (*verifier, error) {
 		return nil, Usagef("--signing-key-env, --key-file and --public-key are mutually exclusive")
 	case r.keyFile != "":
 		var err error
-		v.Key, err = r.read(r.keyFile, "signing key")
+		v.Key, err = r.ReadInput(r.keyFile, "signing key")
 		if err == nil && len(v.Key) == 0 {
 			err = fmt.Errorf("reading the signing key: %s is empty", r.keyFile)
 		}
@@ -67,35 +67,35 @@ func (r *remote) verifier() (*verifier, error) {
 	if next := r.Getenv(r.keyEnv + NextKeyEnv); next != "" {
 		v.OtherKeys = [][]byte{[]byte(next)}
 	}
-	if !v.hasKeys() && r.given("signing-key-env") { // the user expects that signatures are checked
+	if !v.hasKeys() && r.Given("signing-key-env") { // the user expects that signatures are checked
 		return nil, Usagef("--signing-key-env names %s, which is not set", r.keyEnv)
 	}
 	return v, nil
 }
 
 // warnWithoutKeys tells the user if the signatures will not be checked.
-func (r *remote) warnWithoutKeys(v *verifier) {
+func (r *Remote) warnWithoutKeys(v *verifier) {
 	if !v.hasKeys() {
-		r.tell("No key is given: only hashes and the chain are checked, not the signatures. "+
+		r.Tell("No key is given: only hashes and the chain are checked, not the signatures. "+
 			"Pass --public-key with a key from \"tesd key list\", or set %s.\n", r.keyEnv)
 	}
 }
 
 // completeKeys gives a verifier the public keys of the cluster, unless the user has given it keys. last is the receipt
 // whose signature proves the others.
-func (r *remote) completeKeys(ctx context.Context, c *client.Client, v *verifier, last client.Receipt) error {
+func (r *Remote) completeKeys(ctx context.Context, c *client.Client, v *verifier, last client.Receipt) error {
 	if v.hasKeys() {
 		return nil
 	}
 	var keys []client.PublicKey
-	if resp, err := c.Keys(ctx, r.freshness()...); err == nil {
+	if resp, err := c.Keys(ctx, r.Freshness()...); err == nil {
 		keys = resp.Keys
-	} else if !hasCode(err, client.CodeNotFound) { // the first release has no such route
+	} else if !HasCode(err, client.CodeNotFound) { // the first release has no such route
 		return err
 	}
 	signer := slices.IndexFunc(keys, func(k client.PublicKey) bool { return k.KeyID == last.KeyID })
 	if len(keys) == 0 || signer < 0 && last.PublicSignature == "" { // as with a signing key of less than 32 bytes
-		r.tell("The cluster has no public key for this receipt: only hashes and the chain are checked, not the signatures. "+
+		r.Tell("The cluster has no public key for this receipt: only hashes and the chain are checked, not the signatures. "+
 			"Set %s to the signing key, or use --key-file.\n", r.keyEnv)
 		return nil
 	}
@@ -103,10 +103,10 @@ func (r *remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 	for _, key := range keys {
 		v.PublicKeys = append(v.PublicKeys, key.PublicKey)
 	}
-	r.tell("No key is given, so tesd trusts the cluster for its public keys. To avoid that, pass --public-key.\n")
+	r.Tell("No key is given, so tesd trusts the cluster for its public keys. To avoid that, pass --public-key.\n")
 	if signer > 0 {
-		r.tell("tesd: warning: the key %s of revision %d has been replaced; if that key was stolen, its signatures prove nothing\n",
-			printable(last.KeyID), last.Revision)
+		r.Tell("tesd: warning: the key %s of revision %d has been replaced; if that key was stolen, its signatures prove nothing\n",
+			Printable(last.KeyID), last.Revision)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (r *remote) completeKeys(ctx context.Context, c *client.Client, v *verifier
 // checkReplacedKey returns an error if the newest transaction of a registry was signed with a key that the cluster has
 // replaced, and that the user has not given. Every registry looks like that from a rotation until its next write. It is
 // still a failure, because a thief of the old key can make such a history.
-func (r *remote) checkReplacedKey(ctx context.Context, c *client.Client, v *verifier, newest client.Event) error {
+func (r *Remote) checkReplacedKey(ctx context.Context, c *client.Client, v *verifier, newest client.Event) error {
 	signedBy := func(keys client.Verifier) bool {
 		keys.Seen = client.Verified{}
 		_, err := keys.VerifyHistory([]client.Event{newest})
@@ -123,7 +123,7 @@ func (r *remote) checkReplacedKey(ctx context.Context, c *client.Client, v *veri
 	if signedBy(v.Verifier) {
 		return nil
 	}
-	resp, err := c.Keys(ctx, r.freshness()...)
+	resp, err := c.Keys(ctx, r.Freshness()...)
 	if err != nil {
 		return nil // the caller has a failure to report anyway
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 // verifyHistory checks the whole history of a registry in the cluster.
-func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.Verified, err error) {
-	c, err := r.client()
+func (r *Remote) verifyHistory(ctx context.Context, v *verifier) (whole client.Verified, err error) {
+	c, err := r.Client()
 	if err != nil {
 		return whole, err
 	}
@@ -27,7 +27,7 @@ func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.V
 	var first, last *client.HistoryResponse // pages
 	var newest *client.Event                // nil unless the whole chain is intact
 	whole, err = v.VerifyEvents(func(yield func(client.Event, error) bool) {
-		for page, err := range c.HistoryPages(ctx, client.HistoryOptions{Receipts: true}, r.freshness()...) {
+		for page, err := range c.HistoryPages(ctx, client.HistoryOptions{Receipts: true}, r.Freshness()...) {
 			if err != nil {
 				yield(client.Event{}, err)
 				return
@@ -44,7 +44,7 @@ func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.V
 			newest = &last.Events[len(last.Events)-1]
 		}
 	})
-	wanted := r.registryID()
+	wanted := r.RegistryID()
 	switch {
 	case err != nil && newest != nil && whole.Receipts == 0: // the given keys have signed none of it
 		return whole, cmp.Or(r.checkReplacedKey(ctx, c, v, *newest), err)
@@ -61,8 +61,8 @@ func (r *remote) verifyHistory(ctx context.Context, v *verifier) (whole client.V
 }
 
 // completeKeysForHistory calls completeKeys for the last receipt of a registry, if it has one.
-func (r *remote) completeKeysForHistory(ctx context.Context, c *client.Client, v *verifier) error {
-	page, err := c.History(ctx, client.HistoryOptions{Last: 1, Receipts: true}, r.freshness()...)
+func (r *Remote) completeKeysForHistory(ctx context.Context, c *client.Client, v *verifier) error {
+	page, err := c.History(ctx, client.HistoryOptions{Last: 1, Receipts: true}, r.Freshness()...)
 	if err != nil || len(page.Events) == 0 {
 		return err
 	}
@@ -80,7 +80,7 @@ func checkEnd(done client.Verified, revision uint64) error {
 }
 
 // verifyFile checks the response or the transactions in a file.
-func (r *remote) verifyFile(ctx context.Context, v *verifier, path string, each bool) (client.Verified, error) {
+func (r *Remote) verifyFile(ctx context.Context, v *verifier, path string, each bool) (client.Verified, error) {
 	content, err := readFile(r.App, path, "receipts", decodeReceipts)
 	switch {
 	case err != nil:

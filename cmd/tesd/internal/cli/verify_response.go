@@ -64,22 +64,22 @@ func decodeResponse(value jsontext.Value) (resp *signedResponse, problem string)
 }
 
 // verifyResponse fetches the receipt of a response, verifies the receipt, and compares the two.
-func (r *remote) verifyResponse(ctx context.Context, v *verifier, resp *signedResponse) (client.Verified, error) {
+func (r *Remote) verifyResponse(ctx context.Context, v *verifier, resp *signedResponse) (client.Verified, error) {
 	failure := func(format string, args ...any) (client.Verified, error) {
 		return client.Verified{}, &client.VerificationError{Revision: resp.Revision, Reason: fmt.Sprintf(format, args...)}
 	}
-	if r.given("seen") {
+	if r.Given("seen") {
 		return client.Verified{}, Usagef("--seen needs a history, not a response")
 	}
-	if r.given("registry") && resp.RegistryID != r.registryID() {
-		return failure("it belongs to registry %q, not %q", resp.RegistryID, r.registryID())
+	if r.Given("registry") && resp.RegistryID != r.RegistryID() {
+		return failure("it belongs to registry %q, not %q", resp.RegistryID, r.RegistryID())
 	}
 	c, err := r.clientOf(resp.RegistryID)
 	if err != nil {
 		return client.Verified{}, err
 	}
-	receipt, err := c.Receipt(ctx, resp.Revision, r.freshness()...)
-	if hasCode(err, client.CodeRevisionNotFound) || hasCode(err, client.CodeRegistryNotFound) {
+	receipt, err := c.Receipt(ctx, resp.Revision, r.Freshness()...)
+	if HasCode(err, client.CodeRevisionNotFound) || HasCode(err, client.CodeRegistryNotFound) {
 		return failure("this cluster has no such transaction in registry %q", resp.RegistryID)
 	} else if err != nil {
 		return client.Verified{}, err

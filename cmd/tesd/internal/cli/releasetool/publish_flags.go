@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
@@ -27,24 +28,24 @@ func (p *publishJob) addModeFlags(c *cobra.Command, o *publish.Options) {
 
 // checkModes returns an error if the flags contradict each other.
 func (p *publishJob) checkModes(o publish.Options) error {
-	isSnapshot := p.given("snapshot")
+	isSnapshot := p.Given("snapshot")
 	switch {
 	case (o.Upload || isSnapshot) && len(p.command) > 0:
-		return Usagef("--upload and --snapshot cannot be combined with a command; to upload one package with a command, set packages.NAME.upload in tesd.yaml")
+		return cli.Usagef("--upload and --snapshot cannot be combined with a command; to upload one package with a command, set packages.NAME.upload in tesd.yaml")
 	case o.Jobs < 1:
-		return Usagef("--jobs %d is not positive", o.Jobs)
-	case p.given("jobs") && !o.Upload && !isSnapshot:
-		return Usagef("--jobs needs --upload or --snapshot")
+		return cli.Usagef("--jobs %d is not positive", o.Jobs)
+	case p.Given("jobs") && !o.Upload && !isSnapshot:
+		return cli.Usagef("--jobs needs --upload or --snapshot")
 	case o.Push && p.pullRequest:
-		return Usagef("--push and --pull-request are mutually exclusive")
+		return cli.Usagef("--push and --pull-request are mutually exclusive")
 	case !isSnapshot:
 		return nil
 	case o.Push, p.pullRequest, o.Preid != "":
-		return Usagef("--snapshot cannot be combined with --push, --pull-request or --preid")
-	case p.given("dry-run"):
-		return Usagef("--snapshot and --dry-run are mutually exclusive")
+		return cli.Usagef("--snapshot cannot be combined with --push, --pull-request or --preid")
+	case p.Given("dry-run"):
+		return cli.Usagef("--snapshot and --dry-run are mutually exclusive")
 	case !upload.ValidDistTag(p.snapshot):
-		return Usagef("--snapshot %q cannot be a dist-tag; use letters, digits and hyphens, and neither \"latest\" nor a number", p.snapshot)
+		return cli.Usagef("--snapshot %q cannot be a dist-tag; use letters, digits and hyphens, and neither \"latest\" nor a number", p.snapshot)
 	}
 	return nil
 }
@@ -55,21 +56,21 @@ const defaultPushWait = 30 * time.Minute
 
 // readDurations completes and checks --wait and --lease.
 func (p *publishJob) readDurations(o *publish.Options) (err error) {
-	if (o.Push || p.pullRequest) && !p.given("wait") {
+	if (o.Push || p.pullRequest) && !p.Given("wait") {
 		o.Wait = defaultPushWait
 	}
 	if o.Wait < 0 {
-		return Usagef("--wait %v is negative", o.Wait)
+		return cli.Usagef("--wait %v is negative", o.Wait)
 	}
 	name := "--lease"
-	if text := p.Getenv("TESD_LEASE"); text != "" && !p.given("lease") {
+	if text := p.Getenv("TESD_LEASE"); text != "" && !p.Given("lease") {
 		name = "TESD_LEASE"
 		if o.Lease, err = time.ParseDuration(text); err != nil {
-			return Usagef("%s %q is not a duration such as 2m", name, text)
+			return cli.Usagef("%s %q is not a duration such as 2m", name, text)
 		}
 	}
 	if millis := o.Lease.Milliseconds(); millis < fsm.MinLease || millis > fsm.MaxLease {
-		return Usagef("%s %v is not between 1s and 24h", name, o.Lease)
+		return cli.Usagef("%s %v is not between 1s and 24h", name, o.Lease)
 	}
 	return nil
 }
@@ -80,12 +81,12 @@ type flagDefaults struct {
 	preid       string // of the current branch
 	lacksBranch bool   // the branch would choose the preid, but it is unknown
 
-	remote *remote
+	remote *cli.Remote
 	used   []string // as flags
 }
 
 // readFlagDefaults reads the block "publish" for the checkout in the working directory.
-func (r *remote) readFlagDefaults(ctx context.Context) (*flagDefaults, error) {
+func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error) {
 	dir := cmp.Or(r.Dir, ".")
 	file, err := config.Find(dir)
 	if err != nil {
@@ -97,7 +98,7 @@ func (r *remote) readFlagDefaults(ctx context.Context) (*flagDefaults, error) {
 		}
 	}
 	s := &flagDefaults{Publish: file.Publish, remote: r}
-	if len(s.Preid) == 0 || r.given("preid") {
+	if len(s.Preid) == 0 || r.Given("preid") {
 		return s, nil
 	}
 	c, err := checkout.Open(ctx, checkout.Options{Dir: dir, Environ: r.Environ})
@@ -112,7 +113,7 @@ func (r *remote) readFlagDefaults(ctx context.Context) (*flagDefaults, error) {
 
 // useBool turns a flag on if its setting does, unless the user has given the flag.
 func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
-	if setting && !s.remote.given(name) {
+	if setting && !s.remote.Given(name) {
 		*flag = true
 		s.used = append(s.used, "--"+name)
 	}
@@ -120,7 +121,7 @@ func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
 
 // useString is useBool for a flag with a value.
 func (s *flagDefaults) useString(name string, flag *string, setting string) {
-	if setting != "" && !s.remote.given(name) {
+	if setting != "" && !s.remote.Given(name) {
 		*flag = setting
 		s.used = append(s.used, "--"+name, phrase.ShellQuote(setting))
 	}
@@ -129,20 +130,20 @@ func (s *flagDefaults) useString(name string, flag *string, setting string) {
 // announce says which settings are used.
 func (s *flagDefaults) announce() {
 	if s.used != nil {
-		s.remote.tell("tesd: %s adds %s\n", config.FileName, printable(strings.Join(s.used, " ")))
+		s.remote.Tell("tesd: %s adds %s\n", config.FileName, cli.Printable(strings.Join(s.used, " ")))
 	}
 }
 
 // applySettings completes the flags of "tesd publish".
 func (p *publishJob) applySettings(ctx context.Context, o *publish.Options) error {
-	s, err := p.readFlagDefaults(ctx)
+	s, err := readFlagDefaults(ctx, p.Remote)
 	if err != nil {
 		return err
 	}
 	o.MakeUp = o.Upload // so far, only the flag can have set it
-	o.HasBuild = s.Build != "" || p.given("build")
+	o.HasBuild = s.Build != "" || p.Given("build")
 	p.choseOffline = s.Offline
-	if !p.given("snapshot") {
+	if !p.Given("snapshot") {
 		s.useBool("upload", &o.Upload, s.Upload && len(p.command) == 0)
 		s.useBool("push", &o.Push, s.Push && !p.pullRequest)
 		s.useBool("pull-request", &p.pullRequest, s.PullRequest && !o.Push)

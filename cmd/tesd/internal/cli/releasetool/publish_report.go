@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/git"
 	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -17,23 +18,23 @@ import (
 func (p *publishJob) report(r *publish.Result, remote string) error {
 	released := len(r.Releases) > 0
 	if released {
-		p.tell("tesd: released %s.%s\n", count(len(r.Releases), "package", "packages"), pushAdvice(r, remote))
+		p.Tell("tesd: released %s.%s\n", cli.Count(len(r.Releases), "package", "packages"), pushAdvice(r, remote))
 	} else if advice := pushAdvice(r, remote); advice != "" {
-		p.tell("tesd: created the tags of an earlier release.%s\n", advice)
+		p.Tell("tesd: created the tags of an earlier release.%s\n", advice)
 	}
-	if r.PullRequest != "" && (released || p.given("output")) { // otherwise the address is the result
-		p.tell("tesd: the open release pull request is %s\n", printable(r.PullRequest))
+	if r.PullRequest != "" && (released || p.Given("output")) { // otherwise the address is the result
+		p.Tell("tesd: the open release pull request is %s\n", cli.Printable(r.PullRequest))
 	}
 	switch {
-	case p.given("output"):
+	case p.Given("output"):
 	case released && len(p.command) > 0:
 		return nil // standard output belongs to the command
 	case !released && r.HasMadeUp:
 		return nil
 	case !released && r.PullRequest != "":
-		return p.write([]byte(printable(r.PullRequest) + "\n"))
+		return p.Write([]byte(cli.Printable(r.PullRequest) + "\n"))
 	}
-	return p.printPlan(r.Plan)
+	return printPlan(p.Remote, r.Plan)
 }
 
 // pushAdvice returns a sentence that says how to push what a run has created, or "".
@@ -50,7 +51,7 @@ func pushAdvice(r *publish.Result, remote string) string {
 }
 
 func (p *publishJob) writeOutputs(result *publish.Result) error {
-	name := p.Getenv(outputsVariable)
+	name := p.Getenv(cli.OutputsVariable)
 	if name == "" {
 		return nil
 	}
@@ -61,11 +62,11 @@ func (p *publishJob) writeOutputs(result *publish.Result) error {
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 	if err == nil {
-		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, outputVersion(result), printable(result.PullRequest))
+		_, err = fmt.Fprintf(f, "released=%t\nreleases=%s\nversion=%s\npull-request=%s\n", len(list) > 0, releases, outputVersion(result), cli.Printable(result.PullRequest))
 		err = errors.Join(err, f.Close())
 	}
 	if err != nil {
-		return fmt.Errorf("the release is done, but %s cannot be written: %w", outputsVariable, err)
+		return fmt.Errorf("the release is done, but %s cannot be written: %w", cli.OutputsVariable, err)
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -21,7 +22,7 @@ import (
 )
 
 // Publish returns the command that releases a checkout.
-func Publish(a *App) *cobra.Command {
+func Publish(a *cli.App) *cobra.Command {
 	var o publish.Options
 	c := &cobra.Command{
 		Use:   "publish [PACKAGE=SCOPE...] [flags] [-- COMMAND [ARG...]]",
@@ -61,8 +62,8 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
   tesd publish --push --each -- cargo publish
   tesd publish ui=minor core=patch`,
 	}
-	p := &publishJob{remote: a.remote(c)}
-	p.addMarkdownFormat(c)
+	p := &publishJob{Remote: a.Remote(c)}
+	p.AddMarkdownFormat(c)
 	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&o.Each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
@@ -75,10 +76,10 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
 	dryRun := c.Flags().Bool("dry-run", false, "build, pack and inspect the release, list the archives, and restore the files; change nothing else")
 	a.Command(c, func(ctx context.Context, args []string) (err error) {
-		args, p.command = splitAtDash(c, args)
+		args, p.command = cli.SplitAtDash(c, args)
 		o.Command = p.command
 		if len(p.command) == 0 && (o.Each || c.ArgsLenAtDash() >= 0) {
-			return Usagef("-- COMMAND is missing")
+			return cli.Usagef("-- COMMAND is missing")
 		}
 		if err := p.applySettings(ctx, &o); err != nil {
 			return err
@@ -87,7 +88,7 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 			return err
 		}
 		a.Environ = checkout.AsNewRun(a.Environ)
-		o = a.checkoutOptions(o, nil, args)
+		o = checkoutOptions(a, o, nil, args)
 		o.Terminal = upload.TerminalOf(a.Stdin, a.Stdout)
 		if *dryRun {
 			return p.dryRun(ctx, o)
@@ -102,15 +103,15 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 		return p.report(published, o.Remote)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
-		before, _ := splitAtDash(c, args)
-		return arguments("publish [PACKAGE=SCOPE...]")(c, before)
+		before, _ := cli.SplitAtDash(c, args)
+		return cli.CheckArguments("publish [PACKAGE=SCOPE...]")(c, before)
 	}
 	return c
 }
 
 // A publishJob runs the commands of "tesd publish".
 type publishJob struct {
-	*remote
+	*cli.Remote
 	cluster *client.Client
 	command []string
 	grace   time.Duration
@@ -134,15 +135,15 @@ func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *pu
 			return nil, fmt.Errorf("starting the temporary registry: %w", err)
 		}
 		defer stop()
-		p.connection = func() (connection, error) { return connection{endpoints: []string{url}}, nil }
+		p.ConnectOnlyTo(url)
 		p.isOffline = true
 		if !p.choseOffline {
-			p.tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
+			p.Tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
 		}
-	} else if err := p.checkRegistry(ctx, o.Options); err != nil {
+	} else if err := checkRegistry(ctx, p.Remote, o.Options); err != nil {
 		return nil, err
 	}
-	if p.cluster, err = p.client(); err != nil {
+	if p.cluster, err = p.Client(); err != nil {
 		return nil, err
 	}
 	if o.Client = p.cluster; p.pullRequest {
@@ -162,36 +163,36 @@ func (p *publishJob) Check(ctx context.Context, releases []*plan.Release) error 
 	for _, r := range releases {
 		ids = append(ids, r.EntityID)
 	}
-	return p.refuseNested(ctx, p.cluster, ids)
+	return p.RefuseNested(ctx, p.cluster, ids)
 }
 
 // RunScript implements [publish.Runner].
 func (p *publishJob) RunScript(ctx context.Context, dir, script string, j publish.Job) error {
-	cmd := p.prepareCommand(dir, script)
+	cmd := prepareCommand(p.App, dir, script)
 	cmd.Env = nil // Run adds the environment
 	return p.Run(ctx, cmd, j)
 }
 
 // Run implements [publish.Runner].
 func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, j publish.Job) error {
-	spec := jobSpec{reserved: j.Reserved, grace: p.grace, parallel: j.Parallel, isOfPublish: true}
+	spec := cli.JobSpec{Reserved: j.Reserved, Grace: p.grace, Parallel: j.Parallel, FilterEnv: publish.WithoutForgeToken}
 	if slices.ContainsFunc(j.Releases, func(r *plan.Release) bool { return r.Backport }) {
-		spec.env = []string{"TESD_BACKPORT=1"}
+		spec.Env = []string{"TESD_BACKPORT=1"}
 	}
-	spec.env = slices.Concat(spec.env, j.Env, cmd.Env)
+	spec.Env = slices.Concat(spec.Env, j.Env, cmd.Env)
 	if len(j.Releases) == 1 {
 		r := j.Releases[0]
-		spec.change = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}
-		spec.current = r.Current
+		spec.Change = client.Change{EntityID: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion}
+		spec.Current = r.Current
 	}
-	if cmd.Stdout == nil && p.given("output") {
+	if cmd.Stdout == nil && p.Given("output") {
 		cmd.Stdout = p.Stderr
 	}
-	return p.runJob(ctx, cmd, spec)
+	return p.RunJob(ctx, cmd, spec)
 }
 
 // prepareCommand returns the command for "prepare" in tesd.yaml. Its output must not mix with that of tesd.
-func (a *App) prepareCommand(dir, script string) *exec.Cmd {
+func prepareCommand(a *cli.App, dir, script string) *exec.Cmd {
 	cmd := shell.Command(script, "-e")
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, publish.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
 	return cmd

@@ -1,16 +1,16 @@
-package cli
+package releasetool
 
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -29,13 +29,13 @@ func addTakeOverFlag(c *cobra.Command, takeOver *bool) {
 }
 
 // checkoutOptions completes o for the checkout in the working directory.
-func (a *App) checkoutOptions(o publish.Options, c *client.Client, args []string) publish.Options {
+func checkoutOptions(a *cli.App, o publish.Options, c *client.Client, args []string) publish.Options {
 	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, planArguments(args), time.Now()
 	var said sync.Map // a run that loses a race plans again
 	o.Logf = func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		if _, repeated := said.LoadOrStore(text, true); !repeated {
-			a.tell("tesd: %s\n", printable(text, '\n', '\t'))
+			a.Tell("tesd: %s\n", cli.Printable(text, '\n', '\t'))
 		}
 	}
 	return o
@@ -46,8 +46,7 @@ func planArguments(args []string) []string {
 	if len(args) != 2 || strings.Contains(args[0]+args[1], "=") {
 		return args
 	}
-	isScopeOrVersion := func(arg string) bool { return slices.Contains(scopes(), arg) || looksLikeVersion(arg) }
-	if !isScopeOrVersion(args[0]) || isScopeOrVersion(args[1]) {
+	if !cli.IsScopeOrVersion(args[0]) || cli.IsScopeOrVersion(args[1]) {
 		return args
 	}
 	return []string{args[1] + "=" + args[0]}
@@ -55,8 +54,8 @@ func planArguments(args []string) []string {
 
 // checkRegistry returns an error if nothing names a registry, although the settings of the default branch do. That happens
 // to a hotfix from an old tag, which the default registry would record without the knowledge of the other branches.
-func (r *remote) checkRegistry(ctx context.Context, o checkout.Options) error {
-	if r.registryID() != "" {
+func checkRegistry(ctx context.Context, r *cli.Remote, o checkout.Options) error {
+	if r.RegistryID() != "" {
 		return nil
 	}
 	branch, registry := checkout.RegistryOfDefaultBranch(ctx, o)

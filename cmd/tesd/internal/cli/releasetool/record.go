@@ -1,16 +1,18 @@
-package cli
+package releasetool
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // Record returns the command that adds versions that were released elsewhere to the ledger.
-func Record(a *App) *cobra.Command {
+func Record(a *cli.App) *cobra.Command {
 	var (
 		req  client.RecordRequest
 		ref  string
@@ -29,8 +31,8 @@ has none. Use it when you start with tesd, and after a restore.`,
 		Example: `  tesd record api 1.4.2 1.4.3
   tesd record --tags --dry-run`,
 	}
-	r := a.remoteWrite(c)
-	c.ValidArgsFunction = r.completeEntity()
+	r := a.RemoteWrite(c)
+	c.ValidArgsFunction = r.CompleteEntity()
 	c.Flags().BoolVar(&tags, "tags", false, "record the release tags of this checkout")
 	addTakeOverFlag(c, &o.TakeOver)
 	c.Flags().StringVar(&ref, "ref", "", "the git `commit` or digest of the versions")
@@ -38,45 +40,45 @@ has none. Use it when you start with tesd, and after a restore.`,
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {
 		case tags && (len(args) > 0 || ref != ""):
-			return Usagef("--tags takes neither arguments nor --ref")
+			return cli.Usagef("--tags takes neither arguments nor --ref")
 		case tags:
-			return r.recordTags(ctx, o, req.DryRun)
+			return recordTags(ctx, r, o, req.DryRun)
 		case o.TakeOver:
-			return Usagef("--take-over needs --tags")
+			return cli.Usagef("--take-over needs --tags")
 		case len(args) < 2:
-			return Usagef("name an entity and its versions, or pass --tags")
+			return cli.Usagef("name an entity and its versions, or pass --tags")
 		}
 		if err := fsm.CheckEntityID(args[0]); err != nil {
-			return Usagef("%v", err)
+			return cli.Usagef("%v", err)
 		}
 		for _, v := range args[1:] {
 			req.Versions = append(req.Versions, client.RecordedVersion{EntityID: args[0], Version: v, Ref: ref})
 		}
-		return showWrite(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
+		return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 			return c.Record(ctx, req, key)
-		}, func(p *Page, resp *client.BumpResponse) {
+		}, func(p *cli.Page, resp *client.BumpResponse) {
 			recorded, done := resp.Allocated, client.RecordRequest{DryRun: req.DryRun}
 			if len(recorded) == 0 {
 				recorded = resp.Changes
 			}
 			for _, change := range recorded {
-				done.Versions = append(done.Versions, client.RecordedVersion{EntityID: change.EntityID, Version: optional(change.NewVersion), Ref: ref})
+				done.Versions = append(done.Versions, client.RecordedVersion{EntityID: change.EntityID, Version: *cmp.Or(change.NewVersion, new("-")), Ref: ref})
 			}
-			p.recorded(done)
+			writeRecorded(p, done)
 		})
 	})
 }
 
-func (r *remote) recordTags(ctx context.Context, o publish.Options, dryRun bool) error {
-	return show(r, func(c *client.Client) (client.RecordRequest, error) {
-		versions, err := publish.RecordTags(ctx, r.checkoutOptions(o, c, nil), dryRun)
+func recordTags(ctx context.Context, r *cli.Remote, o publish.Options, dryRun bool) error {
+	return cli.CallAndPrint(r, func(c *client.Client) (client.RecordRequest, error) {
+		versions, err := publish.RecordTags(ctx, checkoutOptions(r.App, o, c, nil), dryRun)
 		return client.RecordRequest{Versions: versions, DryRun: dryRun}, checkoutError(err)
-	}, (*Page).recorded)
+	}, writeRecorded)
 }
 
-func (p *Page) recorded(done client.RecordRequest) {
+func writeRecorded(p *cli.Page, done client.RecordRequest) {
 	if len(done.Versions) == 0 {
-		p.line("Nothing new to record.")
+		p.Line("Nothing new to record.")
 		return
 	}
 	var rows [][]string
@@ -85,8 +87,8 @@ func (p *Page) recorded(done client.RecordRequest) {
 	}
 	p.Table([]string{"ENTITY", "VERSION", "REF"}, rows)
 	verb := "Recorded"
-	if p.gap(); done.DryRun {
+	if p.Gap(); done.DryRun {
 		verb = "Dry run: would record"
 	}
-	p.line("%s %s.", verb, count(len(rows), "version", "versions"))
+	p.Line("%s %s.", verb, cli.Count(len(rows), "version", "versions"))
 }

@@ -1,10 +1,11 @@
-package cli
+package releasetool
 
 import (
 	"errors"
 	"fmt"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/plan"
 )
@@ -15,12 +16,12 @@ func checkoutError(err error) error {
 		e.IdempotencyKey = "" // a rerun needs none, so the message must not ask for it
 	}
 	if _, ok := errors.AsType[*plan.ConflictError](err); ok {
-		return &codeError{ExitConflict, err.Error()}
+		return cli.NewError(cli.ExitConflict, err.Error())
 	}
 	if e, ok := errors.AsType[*plan.UsageError](err); ok && e.NotFound {
-		return &codeError{ExitNotFound, err.Error()}
+		return cli.NewError(cli.ExitNotFound, err.Error())
 	} else if ok {
-		return Usagef("%v", err)
+		return cli.Usagef("%v", err)
 	}
 	return err
 }
@@ -29,7 +30,7 @@ func checkoutError(err error) error {
 func (p *publishJob) explain(err error) error {
 	e, ok := errors.AsType[*client.ReleaseError](err)
 	if _, failed := errors.AsType[*job.Error](err); !ok && failed {
-		return &jobError{codeError{p.exitCodeOf(err), err.Error()}}
+		return cli.NewJobError(p.exitCodeOf(err), err.Error())
 	} else if !ok {
 		return checkoutError(err)
 	}
@@ -47,25 +48,25 @@ func (p *publishJob) explain(err error) error {
 		if len(p.command) > 0 {
 			how = "again without COMMAND"
 		}
-		p.tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", uncommitted, how)
+		p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", uncommitted, how)
 		return checkoutError(e.Err)
 	case e.Reusable:
 		advice = "Nothing was published, and the versions are free again."
-	case hasCode(e.AbandonErr, client.CodeReservationEnded):
+	case cli.HasCode(e.AbandonErr, client.CodeReservationEnded):
 		advice = "A concurrent run has released these versions. Run the command again to get its tags."
 	}
-	return &jobError{codeError{p.exitCodeOf(checkoutError(e.Err)), fmt.Sprintf("%v\n%s", e.Err, advice)}}
+	return cli.NewJobError(p.exitCodeOf(checkoutError(e.Err)), fmt.Sprintf("%v\n%s", e.Err, advice))
 }
 
 // exitCodeOf returns the exit code for a failed release. It passes on that of the program that has failed, except for a
 // 2 from a package manager or a script, which would read as a mistake in the usage of tesd. uv exits with 2 for any error.
 func (p *publishJob) exitCodeOf(err error) int {
-	code := jobExitCode(err)
+	code := cli.JobExitCode(err)
 	_, isJob := errors.AsType[*job.Error](err)
 	step, _ := errors.AsType[*client.StepError](err)
 	isCommand := len(p.command) > 0 && step != nil && step.Step == "upload"
-	if isJob && !isCommand && code == ExitUsage {
-		return ExitFailed
+	if isJob && !isCommand && code == cli.ExitUsage {
+		return cli.ExitFailed
 	}
 	return code
 }

@@ -1,9 +1,10 @@
-package cli
+package releasetool
 
 import (
 	"context"
 	"fmt"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
 )
@@ -19,9 +20,9 @@ type packedArchive struct {
 // dryRun rehearses the release, and prints the plan and the archives.
 func (p *publishJob) dryRun(ctx context.Context, o publish.Options) (err error) {
 	if !o.Offline {
-		if p.cluster, err = p.client(); err != nil {
-			p.tell("tesd: planning offline, because the cluster cannot be used: %s\n", printable(err.Error()))
-		} else if err := p.checkRegistry(ctx, o.Options); err != nil {
+		if p.cluster, err = p.Client(); err != nil {
+			p.Tell("tesd: planning offline, because the cluster cannot be used: %s\n", cli.Printable(err.Error()))
+		} else if err := checkRegistry(ctx, p.Remote, o.Options); err != nil {
 			o.Logf("%v", err)
 		}
 	}
@@ -38,17 +39,17 @@ func (p *publishJob) dryRun(ctx context.Context, o publish.Options) (err error) 
 	var rows [][]string
 	for _, a := range rehearsal.Archives {
 		result.Archives = append(result.Archives, packedArchive{a.Package.ID, a.Name, a.Size, a.Files})
-		rows = append(rows, []string{a.Package.ID, a.Name, byteSize(a.Size), number(uint64(a.Files))})
+		rows = append(rows, []string{a.Package.ID, a.Name, byteSize(a.Size), fmt.Sprint(a.Files)})
 	}
-	err = p.Print(p.format, result, func(page *Page) {
-		p.writePlan(page, rehearsal.Plan)
+	err = p.Print(p.Format, result, func(page *cli.Page) {
+		writePlan(p.Remote, page, rehearsal.Plan)
 		if rows != nil {
-			page.out.WriteString("\n")
+			fmt.Fprint(page, "\n")
 			page.Table([]string{"PACKAGE", "ARCHIVE", "SIZE", "FILES"}, rows)
 		}
 	})
 	if len(rehearsal.Releases) > 0 {
-		p.tell("tesd: this was a dry run, so nothing was released%s\n", p.uncheckedByDryRun(o))
+		p.Tell("tesd: this was a dry run, so nothing was released%s\n", p.uncheckedByDryRun(o))
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/pipeline"
@@ -16,7 +17,7 @@ import (
 )
 
 // Init returns the command that writes the settings of a checkout.
-func Init(a *App) *cobra.Command {
+func Init(a *cli.App) *cobra.Command {
 	var (
 		check, schema bool
 		ci            pipeline.Options
@@ -53,24 +54,24 @@ checklist of what to set up on the forge and the index.`,
 			return err
 		}
 		if check && schema {
-			return Usagef("--check and --schema cannot be combined")
+			return cli.Usagef("--check and --schema cannot be combined")
 		}
 		chosen, err := publishSettings(c)
 		if err != nil {
 			return err
 		}
 		if chosen != nil && (check || schema) {
-			return Usagef("--%s writes a setting, so it cannot be combined with --check or --schema", chosen[0].Key[1])
+			return cli.Usagef("--%s writes a setting, so it cannot be combined with --check or --schema", chosen[0].Key[1])
 		}
 		if schema {
-			return a.Print("json", config.Schema(), nil)
+			return a.Print(cli.FormatJSON, config.Schema(), nil)
 		}
-		proposal, err := checkout.Propose(ctx, a.checkoutOptions(publish.Options{}, nil, nil).Options)
+		proposal, err := checkout.Propose(ctx, checkoutOptions(a, publish.Options{}, nil, nil).Options)
 		if err != nil {
 			return checkoutError(err)
 		}
 		if check {
-			return a.checkSettings(proposal)
+			return checkSettings(a, proposal)
 		}
 		if address := proposal.Project.Config.Repository; ci.Kind != "" && address != "" && forge.KindOf(address) == "" {
 			proposal.AddForge(ci.Kind)
@@ -81,10 +82,10 @@ checklist of what to set up on the forge and the index.`,
 		if err := proposal.Write(); err != nil {
 			return err
 		}
-		if err := a.write([]byte(printable(describeProposal(proposal), '\n'))); err != nil || ci.Kind == "" {
+		if err := a.Write([]byte(cli.Printable(describeProposal(proposal), '\n'))); err != nil || ci.Kind == "" {
 			return err
 		}
-		return a.writePipeline(ctx, proposal.Project, ci)
+		return writePipeline(ctx, a, proposal.Project, ci)
 	})
 }
 
@@ -101,7 +102,7 @@ func addPublishSettingFlags(c *cobra.Command) {
 func publishSettings(c *cobra.Command) (settings []config.Setting, err error) {
 	flags := c.Flags()
 	if isOn(c, "push") && isOn(c, "pull-request") {
-		return nil, Usagef("--push and --pull-request are mutually exclusive")
+		return nil, cli.Usagef("--push and --pull-request are mutually exclusive")
 	}
 	for _, name := range []string{"upload", "push", "pull-request", "offline"} {
 		if flags.Changed(name) {
@@ -118,17 +119,17 @@ func publishSettings(c *cobra.Command) (settings []config.Setting, err error) {
 func isOn(c *cobra.Command, flag string) bool { return c.Flags().Lookup(flag).Value.String() == "true" }
 
 // checkSettings returns an error that lists the settings which tesd.yaml lacks. Weak ones do not count.
-func (a *App) checkSettings(p *checkout.Proposal) error {
+func checkSettings(a *cli.App, p *checkout.Proposal) error {
 	missing := listSettings(p.Settings, false)
 	if missing == "" {
-		return a.write([]byte(config.FileName + " covers this checkout.\n"))
+		return a.Write([]byte(config.FileName + " covers this checkout.\n"))
 	}
 	return fmt.Errorf("%s lacks these settings:\n%sRun \"tesd init\" to add them. To decline one, comment it out afterwards", config.FileName, missing)
 }
 
 func describeProposal(p *checkout.Proposal) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Found %s: %s\n", count(len(p.Project.Packages), "package", "packages"), phrase.List(p.Project.Packages))
+	fmt.Fprintf(&b, "Found %s: %s\n", cli.Count(len(p.Project.Packages), "package", "packages"), phrase.List(p.Project.Packages))
 	if len(p.Settings) == 0 {
 		b.WriteString(config.FileName + " is up to date.\n")
 		return b.String()
@@ -136,8 +137,8 @@ func describeProposal(p *checkout.Proposal) string {
 	for _, part := range [][2]string{
 		{"Added to " + config.FileName, listSettings(p.Settings, false)},
 		{"Added as comments, for you to decide", listSettings(p.Settings, true)},
-		{"Not converted", indented(p.Unconverted)},
-		{"Caution", indented(p.Caveats)},
+		{"Not converted", cli.Indented(p.Unconverted)},
+		{"Caution", cli.Indented(p.Caveats)},
 	} {
 		if part[1] != "" {
 			fmt.Fprintf(&b, "\n%s:\n%s", part[0], part[1])
@@ -158,5 +159,5 @@ func listSettings(settings []config.Setting, weak bool) string {
 			lines = append(lines, s.String())
 		}
 	}
-	return indented(lines)
+	return cli.Indented(lines)
 }

@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/pipeline"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/forge"
@@ -23,22 +24,22 @@ func checkPipelineFlags(c *cobra.Command, o pipeline.Options) error {
 	const action = `^(https?://)?[\w.:-]+(/[\w.-]+)+@[\w./+-]+$` // Gitea also accepts a URL
 	switch given := c.Flags().Changed; {
 	case given("action") && (!given("ci") || o.Kind == forge.GitLab):
-		return Usagef("--action needs --ci github or --ci gitea")
+		return cli.Usagef("--action needs --ci github or --ci gitea")
 	case given("action") && !regexp.MustCompile(action).MatchString(o.Action):
-		return Usagef("--action is %q; want OWNER/NAME@REF, such as YOUR_ORG/tesd@main", o.Action)
+		return cli.Usagef("--action is %q; want OWNER/NAME@REF, such as YOUR_ORG/tesd@main", o.Action)
 	case !given("ci"):
 		return nil
 	case given("check"), given("schema"):
-		return Usagef("--ci cannot be combined with --check or --schema")
+		return cli.Usagef("--ci cannot be combined with --check or --schema")
 	case !slices.Contains([]string{forge.GitHub, forge.GitLab, forge.Gitea}, o.Kind):
-		return Usagef("--ci is %q; want github, gitlab or gitea", o.Kind)
+		return cli.Usagef("--ci is %q; want github, gitlab or gitea", o.Kind)
 	}
 	return nil
 }
 
 // writePipeline writes the pipeline of a project, and says what else it needs.
-func (a *App) writePipeline(ctx context.Context, project *plan.Project, o pipeline.Options) error {
-	o.Version = ReadBuild().Version
+func writePipeline(ctx context.Context, a *cli.App, project *plan.Project, o pipeline.Options) error {
+	o.Version = cli.ReadBuild().Version
 	o.Environ = a.Environ
 	p, err := pipeline.New(ctx, project, o)
 	if err != nil {
@@ -47,7 +48,7 @@ func (a *App) writePipeline(ctx context.Context, project *plan.Project, o pipeli
 	if written, err := p.Write(project.Workspace.Root()); err != nil {
 		return err
 	} else if !written {
-		return a.write(fmt.Appendf(nil, "\nCaution: %s stays as it is, but differs from the pipeline for these settings.\n"+
+		return a.Write(fmt.Appendf(nil, "\nCaution: %s stays as it is, but differs from the pipeline for these settings.\n"+
 			"If you have changed the branches or the block \"publish\", it may lack triggers, permissions or secrets.\n"+
 			"To get a new one, delete it and run this command again.\n", p.Path))
 	}
@@ -59,5 +60,5 @@ func (a *App) writePipeline(ctx context.Context, project *plan.Project, o pipeli
 			fmt.Fprintf(&b, "  [ ] %s\n", strings.ReplaceAll(step, "\n", "\n      "))
 		}
 	}
-	return a.write([]byte(printable(b.String(), '\n')))
+	return a.Write([]byte(cli.Printable(b.String(), '\n')))
 }

@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
@@ -18,7 +19,7 @@ import (
 )
 
 // Plan returns the command that shows what a checkout would release.
-func Plan(a *App) *cobra.Command {
+func Plan(a *cli.App) *cobra.Command {
 	var (
 		o              publish.Options
 		write, offline bool
@@ -49,8 +50,8 @@ but has no changeset or conventional commit. An empty changeset covers all packa
   tesd plan --preid rc -o json
   tesd plan --write -o markdown > ../pull-request.md`,
 	}
-	r := a.remote(c)
-	r.addMarkdownFormat(c)
+	r := a.Remote(c)
+	r.AddMarkdownFormat(c)
 	addPlanFlags(c, &o)
 	c.Flags().BoolVar(&write, "write", false, "write versions, ranges and changelogs, remove the changesets, and run prepare; do not commit")
 	c.Flags().BoolVar(&offline, "offline", false, "do not ask the cluster which versions are allocated")
@@ -61,26 +62,26 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 	return a.Command(c, func(ctx context.Context, args []string) (err error) {
 		switch {
 		case check != (since != ""):
-			return Usagef("--check and --since go together, as in --check --since origin/main")
+			return cli.Usagef("--check and --since go together, as in --check --since origin/main")
 		case check && (write || explain || len(args) > 0):
-			return Usagef("--check takes no arguments, and cannot be combined with --write or --explain")
+			return cli.Usagef("--check takes no arguments, and cannot be combined with --write or --explain")
 		case check:
-			return r.checkCoverage(ctx, a.checkoutOptions(o, nil, nil).Options, since)
+			return checkCoverage(ctx, r, checkoutOptions(a, o, nil, nil).Options, since)
 		}
-		settings, err := r.readFlagDefaults(ctx)
+		settings, err := readFlagDefaults(ctx, r)
 		if err != nil {
 			return err
 		}
 		settings.useBool("offline", &offline, settings.Offline)
 		settings.useString("preid", &o.Preid, settings.preid)
 		if settings.lacksBranch {
-			r.tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
+			r.Tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
 		}
-		if o = a.checkoutOptions(o, nil, args); !offline {
-			if o.Client, err = r.client(); err != nil {
+		if o = checkoutOptions(a, o, nil, args); !offline {
+			if o.Client, err = r.Client(); err != nil {
 				return err
 			}
-			if err := r.checkRegistry(ctx, o.Options); err != nil {
+			if err := checkRegistry(ctx, r, o.Options); err != nil {
 				o.Logf("%v", err)
 			}
 		}
@@ -88,7 +89,7 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 		if write {
 			a.Graceful()
 			planned, err = publish.Write(ctx, o, func(dir, script string, env []string) error {
-				return a.prepareUnreserved(ctx, dir, script, env)
+				return prepareUnreserved(ctx, a, dir, script, env)
 			})
 		} else {
 			planned, err = publish.Preview(ctx, o)
@@ -97,26 +98,26 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 			return checkoutError(err)
 		}
 		if explain {
-			return r.printExplainedPlan(planned)
+			return printExplainedPlan(r, planned)
 		}
-		return r.printPlan(planned)
+		return printPlan(r, planned)
 	})
 }
 
-func (r *remote) printPlan(p *plan.Plan) error {
-	return r.Print(r.format, p, func(page *Page) { r.writePlan(page, p) })
+func printPlan(r *cli.Remote, p *plan.Plan) error {
+	return r.Print(r.Format, p, func(page *cli.Page) { writePlan(r, page, p) })
 }
 
-func (r *remote) writePlan(page *Page, p *plan.Plan) {
-	if r.format == formatMarkdown || len(p.Releases) == 0 {
-		page.out.WriteString(printable(p.Markdown(), '\n', '\t'))
+func writePlan(r *cli.Remote, page *cli.Page, p *plan.Plan) {
+	if r.Format == cli.FormatMarkdown || len(p.Releases) == 0 {
+		fmt.Fprint(page, cli.Printable(p.Markdown(), '\n', '\t'))
 		return
 	}
 	var rows [][]string
 	for _, release := range p.Releases {
 		why := release.Why
 		if len(release.Notes) > 0 {
-			why += ": " + plainNote(release.Notes[0])
+			why += ": " + cli.PlainNote(release.Notes[0])
 		}
 		if len(release.Notes) > 1 {
 			why += fmt.Sprintf(" (+%d)", len(release.Notes)-1)
@@ -127,20 +128,20 @@ func (r *remote) writePlan(page *Page, p *plan.Plan) {
 }
 
 // printExplainedPlan prints a plan, followed by what each change means for it.
-func (r *remote) printExplainedPlan(p *plan.Plan) error {
+func printExplainedPlan(r *cli.Remote, p *plan.Plan) error {
 	result := struct {
 		*plan.Plan
 		Changes []plan.Explanation `json:"changes"`
 	}{p, p.Explain()}
-	return r.Print(r.format, result, func(page *Page) {
-		r.writePlan(page, p)
-		r.writeExplanations(page, result.Changes)
+	return r.Print(r.Format, result, func(page *cli.Page) {
+		writePlan(r, page, p)
+		writeExplanations(r, page, result.Changes)
 	})
 }
 
 // writeExplanations writes a row for each change. The commits of packages that are never released get one line in all,
 // because they pile up forever.
-func (r *remote) writeExplanations(page *Page, changes []plan.Explanation) {
+func writeExplanations(r *cli.Remote, page *cli.Page, changes []plan.Explanation) {
 	var (
 		rows     [][]string
 		excluded []string
@@ -159,31 +160,31 @@ func (r *remote) writeExplanations(page *Page, changes []plan.Explanation) {
 		rows = append(rows, []string{name, cmp.Or(phrase.List(x.Packages), "-"), cmp.Or(x.Scope, "none: "+x.Reason), x.Title})
 	}
 	if rows != nil {
-		page.out.WriteString("\n")
-		r.writeExplanationTable(page, rows)
+		fmt.Fprint(page, "\n")
+		writeExplanationTable(r, page, rows)
 	}
 	if omitted > 0 {
 		slices.Sort(excluded)
-		fmt.Fprintf(page.out, "\nNot listed: %s to %s, which the settings leave out.\n", count(omitted, "commit", "commits"), printable(phrase.List(slices.Compact(excluded))))
+		fmt.Fprintf(page, "\nNot listed: %s to %s, which the settings leave out.\n", cli.Count(omitted, "commit", "commits"), cli.Printable(phrase.List(slices.Compact(excluded))))
 	}
 }
 
-func (r *remote) writeExplanationTable(page *Page, rows [][]string) {
-	if r.format != formatMarkdown {
+func writeExplanationTable(r *cli.Remote, page *cli.Page, rows [][]string) {
+	if r.Format != cli.FormatMarkdown {
 		page.Table([]string{"CHANGE", "PACKAGES", "SCOPE", "TITLE"}, rows)
 		return
 	}
-	page.out.WriteString("| Change | Packages | Scope | Title |\n| --- | --- | --- | --- |\n")
+	fmt.Fprint(page, "| Change | Packages | Scope | Title |\n| --- | --- | --- | --- |\n")
 	for _, row := range rows {
 		for _, cell := range row {
-			page.out.WriteString("| " + strings.ReplaceAll(changelog.EscapeLine(printable(cell)), "|", `\|`) + " ")
+			fmt.Fprint(page, "| "+strings.ReplaceAll(changelog.EscapeLine(cli.Printable(cell)), "|", `\|`)+" ")
 		}
-		page.out.WriteString("|\n")
+		fmt.Fprint(page, "|\n")
 	}
 }
 
 // checkCoverage prints which packages have changed since a ref, and fails unless each change is described.
-func (r *remote) checkCoverage(ctx context.Context, o checkout.Options, since string) error {
+func checkCoverage(ctx context.Context, r *cli.Remote, o checkout.Options, since string) error {
 	coverage, err := checkout.CheckCoverage(ctx, o, since)
 	if err != nil {
 		return checkoutError(err)
@@ -192,11 +193,11 @@ func (r *remote) checkCoverage(ctx context.Context, o checkout.Options, since st
 	if coverage.ByChangesets {
 		source, advice = "changeset", `Run "changeset add", or "changeset add --empty" if no release is needed.`
 	}
-	err = r.Print(r.format, coverage, func(page *Page) {
+	err = r.Print(r.Format, coverage, func(page *cli.Page) {
 		if len(coverage.Changed) == 0 {
-			fmt.Fprintf(page.out, "No package has changed since %s.\n", printable(since))
+			fmt.Fprintf(page, "No package has changed since %s.\n", cli.Printable(since))
 		} else if len(coverage.Undescribed) == 0 {
-			fmt.Fprintf(page.out, "Each package that has changed since %s has a %s.\n", printable(since), source)
+			fmt.Fprintf(page, "Each package that has changed since %s has a %s.\n", cli.Printable(since), source)
 		}
 	})
 	if err != nil || len(coverage.Undescribed) == 0 {
@@ -206,10 +207,10 @@ func (r *remote) checkCoverage(ctx context.Context, o checkout.Options, since st
 }
 
 // prepareUnreserved runs "prepare" for versions that have no reservation.
-func (a *App) prepareUnreserved(ctx context.Context, dir, script string, env []string) error {
-	cmd := a.prepareCommand(dir, script)
+func prepareUnreserved(ctx context.Context, a *cli.App, dir, script string, env []string) error {
+	cmd := prepareCommand(a, dir, script)
 	cmd.Env = slices.Concat(cmd.Env, env)
-	if err := job.Run(ctx, cmd, job.Options{Handling: a.passesSignals.Store}); err != nil {
+	if err := job.Run(ctx, cmd, job.Options{Handling: a.PassSignals}); err != nil {
 		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"bytes"
@@ -7,13 +7,14 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 	"github.com/tesd/tesd/internal/release/config"
 )
 
 // Scan returns the command that creates a registry file for a checkout.
-func Scan(a *App) *cobra.Command {
+func Scan(a *cli.App) *cobra.Command {
 	var (
 		update  string
 		exclude []string
@@ -49,44 +50,44 @@ fields, and the "files" that are not manifests or have a description. It deletes
 		if err != nil {
 			return err
 		}
-		a.warnMisnamed(cfg.Misnamed)
+		a.WarnMisnamed(cfg.Misnamed)
 		cfg.Exclude = append(cfg.Exclude, exclude...)
 		checkout := stamp.Checkout{Dir: dir, Config: cfg, Env: a.Environ}
 		if update != "" {
-			return a.updateRegistry(ctx, checkout, update)
+			return updateRegistry(ctx, a, checkout, update)
 		}
 		found, notes, err := stamp.Scan(ctx, checkout, nil)
-		if a.tellScanNotes(notes); err != nil {
+		if tellScanNotes(a, notes); err != nil {
 			return err
 		}
-		return a.write(registryfile.Format(found))
+		return a.Write(registryfile.Format(found))
 	})
 }
 
-func (a *App) tellScanNotes(notes []string) {
+func tellScanNotes(a *cli.App, notes []string) {
 	for _, note := range notes {
-		a.tell("%s\n", printable(note))
+		a.Tell("%s\n", cli.Printable(note))
 	}
 }
 
-func (a *App) updateRegistry(ctx context.Context, checkout stamp.Checkout, path string) error {
-	text, err := a.read(path, "registry")
+func updateRegistry(ctx context.Context, a *cli.App, checkout stamp.Checkout, path string) error {
+	text, err := a.ReadInput(path, "registry")
 	if err != nil {
 		return err
 	}
 	updated, notes, err := stamp.Update(ctx, checkout, path, text)
-	a.tellScanNotes(notes)
+	tellScanNotes(a, notes)
 	switch {
 	case err != nil:
 		return err
 	case path == "-":
-		return a.write(updated)
+		return a.Write(updated)
 	case bytes.Equal(updated, text):
 		return nil
 	}
 	info, err := os.Stat(path)
 	if err == nil {
-		err = replaceFile(path, updated, info.Mode().Perm())
+		err = cli.ReplaceFile(path, updated, info.Mode().Perm())
 	}
 	if err != nil {
 		return fmt.Errorf("writing the registry: %w", err)

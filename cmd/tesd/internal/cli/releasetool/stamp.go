@@ -1,4 +1,4 @@
-package cli
+package releasetool
 
 import (
 	"cmp"
@@ -8,12 +8,13 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 	"github.com/tesd/tesd/internal/release/config"
 )
 
 // Stamp returns the command that writes versions into the files of a checkout.
-func Stamp(a *App) *cobra.Command {
+func Stamp(a *cli.App) *cobra.Command {
 	var (
 		dir string
 		o   stamp.Options
@@ -37,37 +38,37 @@ than versions only for an ENTITY or the entity of the release. A file may be mis
   tesd stamp --check
   tesd release minor @harbor/ui -- sh -c 'tesd stamp && npm publish'`,
 	}
-	r := a.remote(c)
-	r.addStale(c)
+	r := a.Remote(c)
+	r.AddStale(c)
 	c.Flags().StringVar(&dir, "root", ".", "root `dir` of the checkout")
 	c.Flags().Uint64Var(&o.Reservation, "reservation", 0, "write the versions of the reservation with this `number`, instead of the current ones")
 	c.Flags().StringVar(&o.ReservationID, "reservation-id", "", "fail unless the reservation has this transaction `id`")
 	c.Flags().BoolVar(&o.Check, "check", false, "change nothing, and exit with 1 if a file is out of date")
-	c.ValidArgsFunction = r.completeEntity()
+	c.ValidArgsFunction = r.CompleteEntity()
 	return a.Command(c, func(ctx context.Context, ids []string) error {
-		if err := CheckValue(dir); err != nil {
-			return Usagef("--root %q: %v", dir, err)
+		if err := cli.CheckValue(dir); err != nil {
+			return cli.Usagef("--root %q: %v", dir, err)
 		}
-		if r.given("reservation") && o.Reservation == 0 {
-			return Usagef("--reservation must be a positive integer")
+		if r.Given("reservation") && o.Reservation == 0 {
+			return cli.Usagef("--reservation must be a positive integer")
 		}
-		if o.Implied = !r.given("reservation"); o.Implied {
-			o.Reservation = r.enclosingReservation()
+		if o.Implied = !r.Given("reservation"); o.Implied {
+			o.Reservation = r.EnclosingReservation()
 		}
 		if o.Reservation == 0 && o.ReservationID != "" {
-			return Usagef("--reservation-id needs --reservation")
+			return cli.Usagef("--reservation-id needs --reservation")
 		}
-		if o.Reservation == r.enclosingReservation() {
+		if o.Reservation == r.EnclosingReservation() {
 			o.Released = strings.Fields(a.Getenv("TESD_ENTITIES"))
 		}
-		o.ReservationID = cmp.Or(o.ReservationID, r.reservationID(o.Reservation))
-		o.IDs, o.Read, o.BeforeWrite = ids, r.freshness(), a.Graceful
-		return r.stamp(ctx, dir, o)
+		o.ReservationID = cmp.Or(o.ReservationID, r.ReservationID(o.Reservation))
+		o.IDs, o.Read, o.BeforeWrite = ids, r.Freshness(), a.Graceful
+		return runStamp(ctx, r, dir, o)
 	})
 }
 
-func (r *remote) stamp(ctx context.Context, dir string, o stamp.Options) error {
-	c, err := r.client()
+func runStamp(ctx context.Context, r *cli.Remote, dir string, o stamp.Options) error {
+	c, err := r.Client()
 	if err != nil {
 		return err
 	}
@@ -75,38 +76,38 @@ func (r *remote) stamp(ctx context.Context, dir string, o stamp.Options) error {
 	if err != nil {
 		return err
 	}
-	r.warnMisnamed(cfg.Misnamed)
+	r.WarnMisnamed(cfg.Misnamed)
 	result, err := stamp.Run(ctx, c, stamp.Checkout{Dir: dir, Config: cfg, Env: r.Environ}, o)
 	if _, ok := errors.AsType[*stamp.UnknownError](err); ok {
-		return &codeError{ExitNotFound, err.Error()}
+		return cli.NewError(cli.ExitNotFound, err.Error())
 	} else if err != nil {
 		return err
 	}
 	for _, note := range result.Notes {
-		r.tell("tesd: %s\n", printable(note))
+		r.Tell("tesd: %s\n", cli.Printable(note))
 	}
 	for _, path := range result.Missing {
-		r.tell("tesd: %s does not exist, and is not required.\n", printable(path))
+		r.Tell("tesd: %s does not exist, and is not required.\n", cli.Printable(path))
 	}
 	done := "written"
 	if o.Check {
 		done = "out of date"
 	}
-	err = r.Print(r.format, result, func(p *Page) { p.stamped(result, done) })
+	err = r.Print(r.Format, result, func(p *cli.Page) { writeStamped(p, result, done) })
 	if err == nil && o.Check && len(result.Changes) > 0 {
-		err = fmt.Errorf("%s out of date", count(len(result.Changes), "version is", "versions are"))
+		err = fmt.Errorf("%s out of date", cli.Count(len(result.Changes), "version is", "versions are"))
 	}
 	return err
 }
 
-func (p *Page) stamped(result stamp.Result, done string) {
+func writeStamped(p *cli.Page, result stamp.Result, done string) {
 	if len(result.Changes) > 0 {
 		var rows [][]string
 		for _, c := range result.Changes {
 			rows = append(rows, []string{fmt.Sprintf("%s:%d", c.Path, c.Line), c.EntityID, c.OldVersion, "→", c.NewVersion})
 		}
 		p.Table([]string{"FILE", "ENTITY", "OLD", "", "NEW"}, rows)
-		p.gap()
+		p.Gap()
 	}
-	p.line("%d of %s %s", len(result.Changes), count(result.Places, "version", "versions"), done)
+	p.Line("%d of %s %s", len(result.Changes), cli.Count(result.Places, "version", "versions"), done)
 }
