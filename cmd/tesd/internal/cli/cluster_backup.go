@@ -34,7 +34,6 @@ lost, use --stale to back up a running node, or --data-dir for a stopped one.`,
   tesd backup - | gzip > tesd.backup.gz
   tesd backup rescue.backup --stale --endpoints http://127.0.0.1:8002
   tesd backup rescue.backup --data-dir /var/lib/tesd`,
-		Args: cobra.ExactArgs(1),
 	}
 	r := a.remoteCluster(c)
 	r.AddStale(c)

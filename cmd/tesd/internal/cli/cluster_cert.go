@@ -33,8 +33,6 @@ func Cert(a *App) *cobra.Command {
 		Long:  `Creates a private CA and node certificates. Existing files are replaced only with --force.`,
 		Example: `  tesd cert ca
   tesd cert node n1 --host n1.example --host 10.0.0.1`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(certCA(a), certNode(a))
 	return c
@@ -53,7 +51,6 @@ func certCA(a *App) *cobra.Command {
 		Long: `Writes a CA certificate to ca.crt and its private key to ca.key. Anyone with the key can join the
 cluster, so store it safely and never copy it to a node.`,
 		Example: `  tesd cert ca --dir certs`,
-		Args:    cobra.NoArgs,
 	}
 	f.add(c)
 	return a.Command(c, func(context.Context, []string) error {
@@ -80,7 +77,6 @@ func certNode(a *App) *cobra.Command {
 
 To renew it, rerun the command with --force and copy both files to the node, which reloads them.`,
 		Example: `  tesd cert node n1 --host n1.example --host 10.0.0.1 --host localhost`,
-		Args:    cobra.ExactArgs(1),
 	}
 	f.add(c)
 	c.Flags().StringVar(&caDir, "ca-dir", "", "`dir` with ca.crt and ca.key, if not --dir; only ca.crt is copied to --dir")

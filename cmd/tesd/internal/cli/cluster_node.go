@@ -19,8 +19,6 @@ func Node(a *App) *cobra.Command {
 		Example: `  tesd node add n4=127.0.0.1:9004
   tesd node remove n4
   tesd node transfer n2`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(nodeAdd(a), nodeRemove(a), nodeTransfer(a))
 	return c
@@ -37,7 +35,6 @@ It becomes a voter once it has caught up. For an existing member, this changes t
 If a node lost its disk, --replace removes the old member first, unless that still responds.`,
 		Example: `  tesd node add n4=127.0.0.1:9004
   tesd node add n2=127.0.0.1:9002 --replace`,
-		Args: cobra.ExactArgs(1),
 	}
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&req.Replace, "replace", false, "replace the member with this id, whose disk is lost")
@@ -61,7 +58,6 @@ func nodeRemove(a *App) *cobra.Command {
 		Long: `Removes a node, running or not. A leader transfers leadership first. The command fails if the
 remaining nodes would have no quorum. Stop the node afterwards.`,
 		Example: `  tesd node remove n4`,
-		Args:    cobra.ExactArgs(1),
 	}
 	r := a.remoteCluster(c)
 	c.ValidArgsFunction = completeOne(r.completeNode())
@@ -77,7 +73,6 @@ func nodeTransfer(a *App) *cobra.Command {
 		Long:  "Transfers leadership to the node ID, or by default to the most up-to-date voter.",
 		Example: `  tesd node transfer
   tesd node transfer n2`,
-		Args: cobra.MaximumNArgs(1),
 	}
 	r := a.remoteCluster(c)
 	c.ValidArgsFunction = completeOne(r.completeNode())

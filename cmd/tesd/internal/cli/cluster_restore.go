@@ -53,7 +53,6 @@ need the signing key that was in use when the backup was taken. The output names
 		Example: `  tesd restore tesd.backup --frozen --data-dir data
   tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
-		Args: cobra.ExactArgs(1),
 	}
 	addFormat(c, &format)
 	c.Flags().StringVar(&nodeID, "node-id", "", "`id` of the node to restore")

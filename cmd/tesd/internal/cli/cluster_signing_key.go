@@ -16,8 +16,6 @@ func Key(a *App) *cobra.Command {
 		Long:  "Lists the public keys that verify the cluster's signatures, or rotates the signing key.",
 		Example: `  tesd key list
   tesd key rotate`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(keyList(a), keyRotate(a))
 	return c
@@ -30,7 +28,6 @@ func keyList(a *App) *cobra.Command {
 		Long: `Shows the public keys of the cluster, the current one first. "tesd verify --public-key" checks
 signatures with them. A signing key with fewer than 32 bytes has none.`,
 		Example: `  tesd key list`,
-		Args:    cobra.NoArgs,
 	}
 	r := a.remoteCluster(c)
 	r.AddStale(c)
@@ -51,7 +48,6 @@ Earlier backups still need the old key, so take a new backup afterwards.
 The command fails if a node lacks the key or is unreachable. With --force, such nodes serve
 nothing until they are restarted with the key.`,
 		Example: `  tesd key rotate`,
-		Args:    cobra.NoArgs,
 	}
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&req.Force, "force", false, "proceed even if some nodes lack the key or are unreachable")

@@ -26,7 +26,6 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 		Example: `  tesd status
   tesd status --endpoints http://127.0.0.1:8002 -o json
   until tesd status --ready; do sleep 1; done`,
-		Args: cobra.NoArgs,
 	}
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&ready, "ready", false, "fail unless the cluster accepts writes")

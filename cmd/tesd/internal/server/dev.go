@@ -47,7 +47,6 @@ The nodes share one process. To see what happens when one of them dies, run
 If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
 		Example: `  tesd dev
   tesd dev --port-base 18001 --data-dir ./data`,
-		Args: cobra.NoArgs,
 	}
 	c.Flags().Uint16Var(&f.portBase, "port-base", 8001,
 		"first of the three HTTP `port`s; the raft ports are 1000 higher; 0 uses any free ports")

@@ -63,7 +63,6 @@ SIGUSR1 sets the log level to debug, and SIGUSR2 resets it to --log-level. SIGHU
   tesd serve --node-id n1 --data-dir /var/lib/tesd --http 127.0.0.1:8001 --raft 127.0.0.1:9001 \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003 --registry-file registry.json
   tesd serve --config /etc/tesd.json --print-config`,
-		Args: cobra.NoArgs,
 	}
 	addFlags(c.Flags())
 	c.Flags().BoolVar(&show, "print-config", false, "print each setting with its value and origin, and exit")
