@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -9,7 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/release/workspace"
 )
 
-// An Import is a merge of unrelated history, as "git subtree add" makes it.
+// An Import is the merge of another repository into this one, as "git subtree add" makes it. The commits and tags of
+// that repository count only for the packages that came with it.
 type Import struct {
 	Merge   string
 	Own     string // the parent that belongs to this repository
@@ -22,60 +24,56 @@ type Import struct {
 	Placed    map[string]string // for each file of Foreign that the merge added, its old path by its new one
 }
 
-// FindImports returns the merges of unrelated history, which the caller must complete.
-func (h *Ancestry) FindImports() (imports []*Import) {
-	if len(h.Commits) == 0 {
+// FindImports returns the imports, which the caller must complete, and notes the import of each foreign commit. A
+// commit is foreign unless it contains this repository's root, to which the first parents of HEAD lead.
+func (a *Ancestry) FindImports() (imports []*Import) {
+	if len(a.Commits) == 0 {
 		return nil
 	}
-	root := h.Commits[0]
-	for h.parent(root) != nil {
-		root = h.parent(root)
+	root := a.Commits[0]
+	for a.firstParent(root) != nil {
+		root = a.firstParent(root)
 	}
-	if !slices.ContainsFunc(h.Commits, func(c *Commit) bool { return len(c.Parents) == 0 && c != root }) {
+	isOtherRoot := func(c *Commit) bool { return len(c.Parents) == 0 && c != root }
+	if !slices.ContainsFunc(a.Commits, isOtherRoot) {
 		return nil
 	}
-	contains := h.descent([]*Commit{root})
-	isOwn := func(id string) bool { return contains(h.byID[id], root) }
-	for _, c := range h.Commits {
-		if !isOwn(c.ID) {
-			continue
-		}
+	contains := a.descent([]*Commit{root})
+	isOwn := func(id string) bool { return contains(a.byID[id], root) }
+	for _, c := range a.Commits {
 		for _, id := range c.Parents {
-			if !isOwn(id) {
-				imports = append(imports, &Import{Merge: c.ID, Own: c.Parents[slices.IndexFunc(c.Parents, isOwn)], Foreign: id})
-				h.Get(id).imported = imports[len(imports)-1]
+			if isOwn(c.ID) && !isOwn(id) {
+				imp := &Import{Merge: c.ID, Own: c.Parents[slices.IndexFunc(c.Parents, isOwn)], Foreign: id}
+				imports = append(imports, imp)
+				a.byID[id].imported = imp
 			}
 		}
 	}
-	for _, c := range h.Commits {
-		if c.imported == nil {
-			continue
-		}
+	for _, c := range a.Commits { // the ancestors of a foreign commit came with the same import
 		for _, id := range c.Parents {
-			if parent := h.byID[id]; parent.imported == nil {
-				parent.imported = c.imported
-			}
+			parent := a.byID[id]
+			parent.imported = cmp.Or(parent.imported, c.imported)
 		}
 	}
 	return imports
 }
 
 // oldDirs returns the packages that came with an import, and the folder that each of them had in the other repository.
+// For example, after "git subtree add --prefix lib/ui", the package in lib/ui had the folder ".".
 func (imp *Import) oldDirs(packages []*Package) map[*Package]string {
-	dirs, target := make(map[*Package]string), imp.target()
-	byName := make(map[string]string)
-	for _, name := range slices.Sorted(maps.Keys(imp.Manifests)) {
-		key := path.Base(name) + " " + workspace.DeclaredName(name, imp.Manifests[name])
-		if _, taken := byName[key]; !taken {
-			byName[key] = path.Dir(name)
-		}
+	byName := make(map[string]string) // the foreign folders, by keys such as "package.json ui"
+	for _, manifest := range slices.Sorted(maps.Keys(imp.Manifests)) {
+		key := path.Base(manifest) + " " + workspace.DeclaredName(manifest, imp.Manifests[manifest])
+		byName[key] = cmp.Or(byName[key], path.Dir(manifest))
 	}
+	dirs := make(map[*Package]string)
+	prefix := strings.TrimPrefix(imp.target()+"/", "./")
 	for _, p := range packages {
-		_, differs := imp.Manifests[p.Manifest]
-		rest, inTarget := strings.CutPrefix(p.Dir+"/", strings.TrimPrefix(target+"/", "./"))
+		rest, inTarget := strings.CutPrefix(p.Dir+"/", prefix)
+		_, differs := imp.Manifests[p.Manifest] // then the repositories have different packages at that path
 		if old, ok := imp.Placed[p.Manifest]; ok {
 			dirs[p] = path.Dir(old)
-		} else if dir, ok := byName[path.Base(p.Manifest)+" "+p.Name]; ok {
+		} else if dir, ok := byName[path.Base(p.Manifest)+" "+p.Name]; ok { // the manifest was edited or moved
 			dirs[p] = dir
 		} else if inTarget && !differs {
 			dirs[p] = path.Clean(rest)
@@ -84,7 +82,8 @@ func (imp *Import) oldDirs(packages []*Package) map[*Package]string {
 	return dirs
 }
 
-// target returns the folder into which the merge put most files.
+// target returns the folder into which the merge put the other repository, such as lib/ui if index.js became
+// lib/ui/index.js. The majority of the files decides, because some may have been moved elsewhere.
 func (imp *Import) target() string {
 	votes := make(map[string]int)
 	for name, old := range imp.Placed {
@@ -92,18 +91,20 @@ func (imp *Import) target() string {
 			votes[path.Clean(dir)]++
 		}
 	}
-	return mostVoted(votes, ".")
+	return cmp.Or(mostVoted(votes), ".")
 }
 
-// mostVoted returns the key with the highest count, or fallback if there is none.
-func mostVoted(votes map[string]int, fallback string) string {
-	if len(votes) == 0 {
-		return fallback
+// mostVoted returns the key with the highest count, or "" if there is none. The lowest key wins a tie.
+func mostVoted(votes map[string]int) (winner string) {
+	for _, key := range slices.Sorted(maps.Keys(votes)) {
+		if votes[key] > votes[winner] {
+			winner = key
+		}
 	}
-	return slices.MaxFunc(slices.Sorted(maps.Keys(votes)), func(a, b string) int { return votes[a] - votes[b] })
+	return winner
 }
 
-// cameWith returns the folders that packages had before an import, and remembers them.
+// cameWith returns [Import.oldDirs] for the packages of the project. It keeps the result, because each tag asks for it.
 func (pr *Project) cameWith(imp *Import) map[*Package]string {
 	if pr.imported[imp] == nil {
 		pr.imported[imp] = imp.oldDirs(pr.Packages)
@@ -111,7 +112,8 @@ func (pr *Project) cameWith(imp *Import) map[*Package]string {
 	return pr.imported[imp]
 }
 
-// isUnrelated reports whether a commit belongs to unrelated history that a package did not come with.
+// isUnrelated reports whether a commit was imported from a repository that a package did not come from. The tag v7.0.0
+// of an imported library, for example, is no release of the packages that were already here.
 func (pr *Project) isUnrelated(commit string, p *Package) bool {
 	c := pr.Ancestry.Get(commit)
 	return c != nil && c.imported != nil && pr.cameWith(c.imported)[p] == ""

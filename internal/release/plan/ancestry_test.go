@@ -20,16 +20,17 @@ func TestWalk(t *testing.T) {
 			}
 			h.Commits, h.byID[c.ID] = slices.Insert(h.Commits, 0, c), c
 		}
-		anchors, got := make(map[*Commit][]int), make(map[*Commit][packages]bool)
+		var cutoffs []*cutoff
+		got := make(map[*Commit][packages]bool)
 		var released [packages]*Commit
 		for p := range packages {
 			released[p] = h.Commits[random.IntN(commits)]
-			anchors[released[p]] = append(anchors[released[p]], p)
+			cutoffs = append(cutoffs, &cutoff{commits: []*Commit{released[p]}})
 		}
-		h.walk(packages, anchors, func(c *Commit, isNew func(int) bool) {
+		h.walk(cutoffs, func(c *Commit, isAfter func(*cutoff) bool) {
 			var row [packages]bool
 			for p := range row {
-				row[p] = isNew(p)
+				row[p] = isAfter(cutoffs[p])
 			}
 			got[c] = row
 		})

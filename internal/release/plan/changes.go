@@ -26,7 +26,7 @@ type Changes struct {
 	// Files has the files of the diffs that [Changes.Deletions] returns.
 	Files map[Diff][]FileChange
 
-	// SinceCandidates has the files of the diffs that [Bases.CandidateDiffs] returns, within the folder of the changesets.
+	// SinceCandidates has the files of [Bases.CandidateDiffs] that are in the folder of the changesets.
 	SinceCandidates map[Diff][]FileChange
 
 	// Old has the files that [Bases.OldFiles] names.
@@ -43,13 +43,43 @@ type Changes struct {
 	News map[*Package]News
 }
 
+// A Diff is the difference between two commits. From is empty if To has no parent.
+type Diff struct{ From, To string }
+
+// Diff returns the difference between a commit and its first parent.
+func (c *Commit) Diff() Diff {
+	if len(c.Parents) == 0 {
+		return Diff{To: c.ID}
+	}
+	return Diff{c.Parents[0], c.ID}
+}
+
+// A FileChange is one file of a [Diff].
+type FileChange struct {
+	Path    string
+	Status  byte   // one of the constants below, or another letter
+	OldPath string // of a renamed file
+}
+
+// The states of a [FileChange], as git spells them.
+const (
+	Added    = 'A'
+	Deleted  = 'D'
+	Modified = 'M'
+	Renamed  = 'R'
+)
+
+// OldFiles has the contents of files in earlier commits, by COMMIT:PATH. It lacks those that did not exist.
+type OldFiles map[string][]byte
+
 // An Event is a commit that added or deleted a file.
 type Event struct {
 	Commit  *Commit
 	Deleted bool
 }
 
-// Deletions returns the diffs of the commits that deleted an earlier file with the name of a changeset.
+// Deletions returns the diffs of the commits that deleted an earlier file with the name of a changeset. Their other
+// files show whether they were releases, in which case the changeset may have been released before.
 func (c *Changes) Deletions() (diffs []Diff) {
 	for _, s := range c.Changesets {
 		for _, e := range c.Lives[s.Path] {
@@ -63,12 +93,13 @@ func (c *Changes) Deletions() (diffs []Diff) {
 
 // OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that [Make] needs.
 func (bs *Bases) OldFiles(c *Changes) []string {
-	names := slices.Concat(bs.oldChangesets(c), c.changesetsOfCandidates(), bs.oldManifestsOfNewMembers(), bs.manifestsAtJumps())
+	names := slices.Concat(
+		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.oldManifestsOfNewMembers(), bs.manifestsAtJumps())
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// Published returns the released versions whose notes the next release of a package must not repeat. For a pre-release,
+// Published returns the released versions whose notes the next release of a package must not repeat. For 1.2.0-rc.2,
 // these are the earlier pre-releases. A shallow clone also needs the last final release, to notice restored changesets.
 func (bs *Bases) Published(b *Base) (versions []string) {
 	final := b.LastFinal()

@@ -28,8 +28,8 @@ func (bs *Bases) NeedChangesets() bool {
 	return !bs.NamePackages() || slices.ContainsFunc(bs.List, func(b *Base) bool { return b.unpushed() != nil })
 }
 
-// oldChangesets names the changesets as they were at the last pre-releases, at the sources of unpushed releases, and
-// before their deletions.
+// oldChangesets names the earlier states of each changeset, which show whether a release already had it. Those are the
+// states before its deletions, at the last pre-releases, and at the sources of unpushed releases.
 func (bs *Bases) oldChangesets(c *Changes) (names []string) {
 	for _, s := range c.Changesets {
 		for _, e := range c.Lives[s.Path] {
@@ -51,12 +51,14 @@ func (bs *Bases) oldChangesets(c *Changes) (names []string) {
 	return names
 }
 
-// consumedChangesets reports whether the commit of an unpushed release removed the changesets.
+// consumedChangesets reports whether the commit of an unpushed release removed the changesets. A release by arguments
+// leaves them for later, and a pre-release leaves them for its final version.
 func (r *PastRelease) consumedChangesets() bool {
 	return r.unpushed == BareCommand && !r.Version.IsPrerelease()
 }
 
-// checkChangesets returns an error that lists every problem of the changesets with its line.
+// checkChangesets returns an error that lists every problem of the changesets with its line, so that one round fixes
+// them all. An unknown package is a problem, because a typo in its name would drop a release.
 func (pr *Project) checkChangesets(sets []*intent.Changeset) error {
 	var errs []error
 	for _, s := range sets {
@@ -70,7 +72,7 @@ func (pr *Project) checkChangesets(sets []*intent.Changeset) error {
 	return errors.Join(errs...)
 }
 
-// readChangesets collects the intents of the changesets.
+// readChangesets collects the intents of the changesets. A line for a package that is never released only warns.
 func (p *planner) readChangesets() error {
 	if err := p.checkChangesets(p.changes.Changesets); err != nil {
 		return err
@@ -82,7 +84,8 @@ func (p *planner) readChangesets() error {
 		}
 		for _, line := range parsed.Lines {
 			if pkg := p.byName(line.Package); pkg == nil || pkg.Excluded {
-				p.Warnings.add("%s:%d: %s is not released, because it is ignored or left out; remove this line", s.Path, line.Number, line.Package)
+				p.Warnings.add("%s:%d: %s is not released, because it is ignored or left out; remove this line",
+					s.Path, line.Number, line.Package)
 				s.deferred = true
 			}
 		}
@@ -92,35 +95,35 @@ func (p *planner) readChangesets() error {
 	return nil
 }
 
-// addChangeset adds the intents of a changeset. Its note goes to the unpushed release that has consumed it, if any.
+// addChangeset adds the intent of a changeset to each of its packages that has not released it yet. A released
+// changeset can still be there if the commit that removed it was never pushed, or if somebody has restored the file.
 func (p *planner) addChangeset(s *changeset) {
 	restored := false
 	for b, level := range s.levels {
 		i := s.Intent(level)
-		if c, hidden := p.addedBy(s); c != nil && !hidden {
+		if c := p.addedBy(s); c != nil && !c.Truncated {
 			i.Note = p.links.WithOrigin(i.Note, p.Ancestry.merges().origin(c))
 		}
-		if r := p.consumerOf(s, b); r != nil {
-			p.unpushedNotes[r], s.consumed = append(p.unpushedNotes[r], i.Note), true
+		if r := p.unpushedReleaseOf(s, b); r != nil {
+			p.unpushedNotes[r] = append(p.unpushedNotes[r], i.Note)
 			s.reasons[b] = "already released in " + r.Version.String()
-		} else if r := p.releaseOf(s, b); r != nil {
-			s.reasons[b], restored = "restored, but already released in "+r.Version.String(), true
+			s.consumed = true
+		} else if r := p.releaseOfRestored(s, b); r != nil {
+			s.reasons[b] = "restored, but already released in " + r.Version.String()
+			restored = true
 		} else {
-			p.intents[b] = append(p.intents[b], i)
-			if p.candidateHas(s, b) {
-				p.inCandidate[b] = append(p.inCandidate[b], i.Note)
-			} else if level != intent.None {
-				p.changedSinceCandidate[b] = true
-			}
+			p.addIntent(b, i, p.candidateHas(s, b))
 		}
 	}
 	p.changesets = append(p.changesets, s)
 	if restored {
-		p.Warnings.add("%s does not count, because it was released before. Delete it, or reword it if it describes a new change", s.Path)
+		p.Warnings.add("%s does not count, because it was released before. "+
+			"Delete it, or reword it if it describes a new change", s.Path)
 	}
 }
 
-// levelsOf returns the levels that a changeset gives to the packages that can be released.
+// levelsOf returns the levels that a changeset gives to the packages that can be released. If it names a package twice,
+// as two spellings of a Python name can, the higher level wins.
 func (bs *Bases) levelsOf(s *intent.Changeset) map[*Base]intent.Level {
 	levels := make(map[*Base]intent.Level)
 	for _, line := range s.Lines {
@@ -131,15 +134,22 @@ func (bs *Bases) levelsOf(s *intent.Changeset) map[*Base]intent.Level {
 	return levels
 }
 
-// consumerOf returns the unpushed release of a package whose source already had a changeset, or nil.
-func (p *planner) consumerOf(s *changeset, b *Base) *PastRelease {
+// changesetAt returns the file of a changeset as it was at a commit that [Bases.oldChangesets] has named. The result is
+// nil or has no lines if the file did not exist.
+func (p *planner) changesetAt(commit string, s *changeset) *intent.Changeset {
+	return intent.ParseChangeset(s.Path, p.changes.Old[commit+":"+s.Path])
+}
+
+// unpushedReleaseOf returns the unpushed release of a package whose source already had a changeset, or nil. The file is
+// only still there because the commit of that release was lost, so it must not give another version.
+func (p *planner) unpushedReleaseOf(s *changeset, b *Base) *PastRelease {
 	for _, r := range b.unpushed() {
-		old := intent.ParseChangeset(s.Path, p.changes.Old[r.Commit.ID+":"+s.Path])
+		old := p.changesetAt(r.Commit.ID, s)
 		if old == nil || !r.consumedChangesets() || !maps.Equal(p.levelsOf(old), s.levels) {
 			continue
 		}
-		// Until the files have caught up with the release, another summary is a rewording. Afterwards, it means that the
-		// name of the file was used again.
+		// Until the files have caught up with the release, another summary is a rewording. Afterwards, it means that
+		// the name of the file was used again.
 		if old.Summary == s.Summary || r.Version.Compare(b.Declared) > 0 {
 			return r
 		}
@@ -147,7 +157,8 @@ func (p *planner) consumerOf(s *changeset, b *Base) *PastRelease {
 	return nil
 }
 
-// isReleased reports whether a changeset has served its purpose after the releases.
+// isReleased reports whether a changeset has served its purpose after the given releases, so that its file can go. One
+// final release is enough. Otherwise the file stays if a package got only a pre-release, or cannot be released.
 func (s *changeset) isReleased(released map[*Base]*Release) bool {
 	waiting := s.deferred
 	for b := range s.levels {
@@ -160,7 +171,8 @@ func (s *changeset) isReleased(released map[*Base]*Release) bool {
 	return !waiting
 }
 
-// warnOfWaitingChangesets reports the changesets of the packages that arguments release, because their notes are left out.
+// warnOfWaitingChangesets reports the changesets of the packages that arguments release. "publish ui=minor" does not
+// use the changesets of ui, so its changelog lacks notes that the user may expect.
 func (p *planner) warnOfWaitingChangesets() {
 	if !p.NamePackages() {
 		return
@@ -181,6 +193,7 @@ func (p *planner) warnOfWaitingChangesets() {
 		}
 	}
 	if paths != nil {
-		p.Warnings.add("the arguments decide, so the notes in %s stay for a later release. To use the changesets, leave out the arguments", phrase.List(paths))
+		p.Warnings.add("the arguments decide, so the notes in %s stay for a later release. "+
+			"To use the changesets, leave out the arguments", phrase.List(paths))
 	}
 }

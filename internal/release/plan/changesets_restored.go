@@ -1,87 +1,114 @@
 package plan
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/plan/changelog"
-	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
-// releaseOf returns the past release of a package that has already consumed a changeset, which a revert or a merge has
-// since restored. It returns nil if there is none, or if the commit that first added the changeset was reverted.
-func (p *planner) releaseOf(s *changeset, b *Base) *PastRelease {
+// releaseOfRestored returns the past release of a package that has already consumed a changeset, which a revert or a
+// merge has since restored. It returns nil for a new changeset. It also does so if the change was reverted after its
+// release, because the restored changeset then announces that the change is back.
+func (p *planner) releaseOfRestored(s *changeset, b *Base) *PastRelease {
 	events := p.changes.Lives[s.Path]
 	for i, e := range events {
 		if !e.Deleted || !p.consumesChangesets(e.Commit, b) {
 			continue
 		}
-		old := intent.ParseChangeset(s.Path, p.changes.Old[e.Commit.Diff().From+":"+s.Path])
+		old := p.changesetAt(e.Commit.Diff().From, s)
 		if old == nil || old.Summary != s.Summary || !maps.Equal(p.levelsOf(old), s.levels) {
-			continue
+			continue // another change has used the name of the file
 		}
-		isReverted := func(added Event) bool { return p.Ancestry.isRevertedAfter(added.Commit, e.Commit) }
+		isReverted := func(earlier Event) bool { return p.Ancestry.isRevertedAfter(earlier.Commit, e.Commit) }
 		if slices.ContainsFunc(events[i+1:], isReverted) {
 			return nil
 		}
-		contains := p.Ancestry.descent([]*Commit{e.Commit})
-		for _, r := range b.Past {
-			has := p.Ancestry.ReleaseCommit(b.Package, r.Version) == e.Commit || r.Commit != nil && contains(r.Commit, e.Commit)
-			if has && !r.Version.IsPrerelease() {
-				return r
-			}
+		if r := p.firstFinalWith(e.Commit, b); r != nil {
+			return r
 		}
 	}
 	return nil
 }
 
-// consumesChangesets reports whether a commit that deletes changesets turns them into a version of a package. Otherwise
-// it withdraws them.
+// firstFinalWith returns the lowest final release of a package that contains a commit, or nil. A release also has its
+// own release commit, although its source comes before that.
+func (p *planner) firstFinalWith(c *Commit, b *Base) *PastRelease {
+	contains := p.Ancestry.descent([]*Commit{c})
+	for _, r := range b.Past {
+		isReleaseCommit := p.Ancestry.ReleaseCommit(b.Package, r.Version) == c
+		isAncestor := r.Commit != nil && contains(r.Commit, c)
+		if !r.Version.IsPrerelease() && (isReleaseCommit || isAncestor) {
+			return r
+		}
+	}
+	return nil
+}
+
+// consumesChangesets reports whether a commit that deletes changesets turns them into a version of a package, instead
+// of discarding them. A release commit does. So does a release pull request, which edits the package's changelog, or
+// its version if it has no changelog.
 func (p *planner) consumesChangesets(c *Commit, b *Base) bool {
 	if c.Reservation != 0 {
 		return true
 	}
-	return c.Intent.Reverts == nil && slices.ContainsFunc(p.changes.Files[c.Diff()], func(f FileChange) bool {
-		return f.Path == b.Changelog.Path || f.Path == b.versionFile() && b.Changelog.Path == ""
-	})
+	written := cmp.Or(b.Changelog.Path, b.versionFile())
+	isWritten := func(f FileChange) bool { return f.Path == written }
+	return c.Intent.Reverts == nil && slices.ContainsFunc(p.changes.Files[c.Diff()], isWritten)
 }
 
-// addedBy returns the commit that added a changeset, or nil if it is not committed. hidden is set if a shallow clone
-// cannot tell.
-func (p *planner) addedBy(s *changeset) (c *Commit, hidden bool) {
+// addedBy returns the commit that added a changeset, to which its note links, or nil if it is not committed. If that
+// commit is truncated, a shallow clone hides the real one.
+func (p *planner) addedBy(s *changeset) *Commit {
 	events := p.changes.Lives[s.Path]
 	if len(events) == 0 || events[0].Deleted {
-		return nil, false
+		return nil
 	}
 	// The revert of a release restores a changeset, but its note still belongs to the commit that made the change.
-	for len(events) > 2 && events[1].Deleted && !events[2].Deleted && !events[2].Commit.Truncated {
-		old := intent.ParseChangeset(s.Path, p.changes.Old[events[1].Commit.Diff().From+":"+s.Path])
-		if old == nil || old.Summary != s.Summary {
+	for ; len(events) > 2; events = events[2:] {
+		deletion, addition := events[1], events[2]
+		if !deletion.Deleted || addition.Deleted || addition.Commit.Truncated {
 			break
 		}
-		events = events[2:]
+		if old := p.changesetAt(deletion.Commit.Diff().From, s); old == nil || old.Summary != s.Summary {
+			break
+		}
 	}
-	return events[0].Commit, events[0].Commit.Truncated
+	return events[0].Commit
 }
 
-// checkDepth returns an error if a shallow clone may hide something about a changeset that would change the plan.
+// checkDepth returns an error if a shallow clone may hide something about a changeset that would change the plan. That
+// is either the commit to which its note must link, or a release that has already consumed it.
 func (p *planner) checkDepth(s *changeset) error {
 	if !p.Ancestry.Shallow || p.NamePackages() {
 		return nil
 	}
-	if _, hidden := p.addedBy(s); hidden && p.Config.Repository != "" && !p.Config.Infers() {
+	needsLink := p.Config.Repository != "" && !p.Config.Infers()
+	if c := p.addedBy(s); needsLink && c != nil && c.Truncated {
 		return ShallowError("the commit that added " + s.Path + ", to which its note links")
 	}
-	if slices.ContainsFunc(p.changes.Lives[s.Path], func(e Event) bool { return e.Deleted }) || s.Summary == "" {
+	showsDeletion := slices.ContainsFunc(p.changes.Lives[s.Path], func(e Event) bool { return e.Deleted })
+	if showsDeletion || s.Summary == "" {
 		return nil
 	}
-	for b, level := range s.levels {
-		listed := len(changelog.Lacking(p.changes.Published[b.Package], []changelog.Note{s.Intent(level).Note})) == 0
-		written := p.Ancestry.ReleaseCommit(b.Package, b.Last)
-		revertedRelease := b.Last.Compare(b.Declared) > 0 && written != nil && written.Truncated
-		if listed && !b.candidate || revertedRelease {
+	for b := range s.levels {
+		if p.looksRestored(s, b) {
 			return ShallowError("that " + s.Path + " is already released")
 		}
 	}
 	return nil
+}
+
+// looksRestored reports whether a shallow clone has a sign that the last release of a package consumed a changeset. One
+// sign is that the changelog already has its note, which is only normal after a candidate. The other is that the clone
+// ends at the release commit, and the manifest has gone back to a lower version, as after a revert of that commit.
+func (p *planner) looksRestored(s *changeset, b *Base) bool {
+	note := s.Intent(s.levels[b]).Note
+	isListed := len(changelog.Lacking(p.changes.Published[b.Package], []changelog.Note{note})) == 0
+	if isListed && !b.candidate {
+		return true
+	}
+	written := p.Ancestry.ReleaseCommit(b.Package, b.Last)
+	return written != nil && written.Truncated && b.Last.Compare(b.Declared) > 0
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/plan/intent"
@@ -16,115 +17,138 @@ import (
 type Work struct {
 	Layout *Layout
 
-	bases    *Bases
-	frontier *frontier
-	merges   merges
-	entries  []*entry // newest first
-	byCommit map[*Commit]*entry
-	titles   map[string][]*Commit // see [Work.titled]; nil until a revert needs them
+	bases     *Bases
+	ancestry  *Ancestry
+	merges    merges
+	cutoffs   []*cutoff
+	byPackage []*packageCutoffs // in the order of Bases.List
 
-	overlaps []*overlap
-	namesake [][]*Commit // sets of unreleased commits on different branches that have the same title
+	commits  []*workCommit // newest first
+	byCommit map[*Commit]*workCommit
+	byTitle  map[string][]*Commit // see [Work.titled]; nil until a revert needs it
+
+	// Only these commits can be copies of each other.
+	lateBranches []*lateBranches
+	sameTitles   [][]*Commit // see [Work.findSameTitles]
 }
 
-// An entry is a commit with its packages.
-type entry struct {
+// A workCommit is a commit of [Work] with its packages.
+type workCommit struct {
 	*Commit
-	touched  []*Package
-	newTo    []novelty // the touched packages whose last release lacks it
-	isEmpty  bool      // it changes no file
-	newToAll bool
+	packages     []*Package // those that it changes
+	newTo        []verdict  // for each of them whose releases lack it; a [judge] completes copies of these
+	isEmpty      bool       // it changes no file
+	lacksPackage bool       // it changes no package, and comes after the releases of all
 }
 
-// A novelty says that a commit is new to a package.
-type novelty struct {
-	base  *Base
-	stage int // see [frontier.stage]
-}
-
-// FindWork returns the commits since the last releases. forks has the fork of each commit that [Bases.StrayCommits] returns.
+// FindWork returns the commits since the last releases. forks has the fork of each of [Bases.StrayCommits].
 func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
-	f := bs.frontier(forks)
-	w = &Work{Layout: NewLayout(bs.Project), bases: bs, frontier: f, merges: bs.Ancestry.merges(), byCommit: make(map[*Commit]*entry)}
-	f.tips = bs.Ancestry.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
+	w = &Work{
+		Layout: NewLayout(bs.Project), bases: bs, ancestry: &bs.Ancestry, merges: bs.Ancestry.merges(),
+		byCommit: make(map[*Commit]*workCommit),
+	}
+	for _, b := range bs.List {
+		w.addCutoffs(b, forks)
+	}
+	w.ancestry.walk(w.cutoffs, func(c *Commit, isAfter func(*cutoff) bool) {
 		if !c.Truncated {
-			w.byCommit[c] = &entry{Commit: c}
-			w.entries = append(w.entries, w.byCommit[c])
+			w.byCommit[c] = &workCommit{Commit: c}
+			w.commits = append(w.commits, w.byCommit[c])
 		}
-		// A shallow clone cannot show that a release contains a root that it reaches through another branch.
-		if !bs.Ancestry.Shallow || len(c.Parents) > 0 || bs.NamePackages() { // with arguments, commits give only notes
-			return
-		}
-		if i := slices.IndexFunc(bs.List, func(b *Base) bool { return !b.Excluded && isNew(f.positions[b.index]) }); i >= 0 {
-			err = ShallowError("commits of " + bs.List[i].ID)
+		if len(c.Parents) == 0 {
+			err = cmp.Or(w.checkRoot(isAfter), err)
 		}
 	})
 	return w, err
 }
 
-// hasChanges reports whether a commit can stand for a change. A release commit cannot, nor can a merge without a
-// conventional title.
-func (c *Commit) hasChanges() bool {
-	if c.Intent == nil || len(c.Parents) <= 1 {
-		return c.Intent != nil
+// checkRoot returns an error if a shallow clone ends before the last release of a package. isAfter describes a commit
+// without parents, behind which more unreleased commits may hide. If arguments decide, those would only give notes.
+func (w *Work) checkRoot(isAfter func(*cutoff) bool) error {
+	if !w.ancestry.Shallow || w.bases.NamePackages() {
+		return nil
 	}
-	return slices.ContainsFunc(c.Intent.Changes, func(change intent.Change) bool { return change.Type != "" || change.StartsRelease() })
+	for _, b := range w.bases.List {
+		if !b.Excluded && isAfter(w.byPackage[b.index].released) {
+			return ShallowError("commits of " + b.ID)
+		}
+	}
+	return nil
 }
+
+// hasChanges reports whether a commit can stand for a change. A release commit cannot. Nor can a merge with a title
+// such as "Merge branch 'topic'", because the commits that it brings in count by themselves.
+func (c *Commit) hasChanges() bool {
+	if c.Intent == nil {
+		return false
+	}
+	describesChange := func(change intent.Change) bool { return change.Type != "" || change.StartsRelease() }
+	return !c.isMerge() || slices.ContainsFunc(c.Intent.Changes, describesChange)
+}
+
+// isUnderstood reports whether a commit stands for a change, and its message says what kind of change that is.
+func (c *Commit) isUnderstood() bool { return c.hasChanges() && c.Intent.Understood }
 
 // Diffs returns the diffs whose files [Work.Assign] needs, with renames.
 func (w *Work) Diffs() []Diff {
-	diffs := make([]Diff, 0, len(w.entries))
-	for _, e := range w.entries {
-		if e.hasChanges() {
-			diffs = append(diffs, e.Diff())
+	diffs := make([]Diff, 0, len(w.commits))
+	for _, c := range w.commits {
+		if c.hasChanges() {
+			diffs = append(diffs, c.Diff())
 		}
 	}
 	return diffs
 }
 
-// Assign finds the packages of each commit, and the commits that may repeat others.
+// Assign finds the packages that each commit changes, and those of them whose releases lack the commit. It then finds
+// the commits that may be copies of others, for which [Work.Comparisons] asks.
 func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
-	bs, f := w.bases, w.frontier
-	layouts := map[*Import]*Layout{nil: w.Layout}
-	var moves []*Commit
-	for _, e := range w.entries {
-		if layouts[e.imported] == nil {
-			layouts[e.imported] = importedLayout(bs.Project, e.imported)
-		}
-		if len(e.Parents) == 1 && layouts[e.imported].followMoves(e.Commit, files[e.Diff()]) {
-			moves = append(moves, e.Commit)
-		}
-	}
-	contains, whole := bs.Ancestry.descent(moves), bs.Whole()
-	bs.Ancestry.walk(f.size, f.anchors, func(c *Commit, isNew func(int) bool) {
-		e := w.byCommit[c]
-		if e == nil {
+	w.findPackages(files, old)
+	w.ancestry.walk(w.cutoffs, func(commit *Commit, isAfter func(*cutoff) bool) {
+		c := w.byCommit[commit]
+		if c == nil { // it is truncated
 			return
 		}
-		e.isEmpty = files[c.Diff()] == nil
-		if c.hasChanges() && e.isEmpty {
-			e.touched = w.packagesOfEmpty(c, whole)
-		} else if c.hasChanges() {
-			e.touched = layouts[c.imported].packages(c.Diff(), files[c.Diff()], old, func(move *Commit) bool { return !contains(c, move) })
-		}
-		e.touched = slices.DeleteFunc(e.touched, func(p *Package) bool { return bs.isUnrelated(c.ID, p) })
-		for _, p := range e.touched {
-			if isNew(f.positions[p.index]) {
-				e.newTo = append(e.newTo, novelty{bs.Of(p), f.stage(bs.Of(p), isNew)})
+		for _, p := range c.packages {
+			if cuts := w.byPackage[p.index]; isAfter(cuts.released) {
+				v := verdict{workCommit: c, base: w.bases.Of(p)}
+				v.unpushed, v.inCandidate = cuts.firstRelease(isAfter)
+				c.newTo = append(c.newTo, v)
 			}
 		}
-		e.newToAll = len(e.touched) == 0 && !slices.ContainsFunc(f.positions, func(position int) bool { return !isNew(position) })
+		hasReleased := func(cuts *packageCutoffs) bool { return !isAfter(cuts.released) }
+		c.lacksPackage = len(c.packages) == 0 && !slices.ContainsFunc(w.byPackage, hasReleased)
 	})
-	w.findNamesakes()
-	return w.findOverlaps()
+	w.findSameTitles()
+	return w.findLateBranches()
 }
 
-// packagesOfEmpty returns the packages of a commit without files. A revert has those of its original.
-func (w *Work) packagesOfEmpty(c *Commit, whole []*Package) []*Package {
-	if originals := w.undoneBy(c); len(originals) == 1 {
-		if original := originals[0]; original != nil && original.Intent != nil {
-			return w.packagesOfEmpty(original, whole)
+// findPackages finds the packages that each commit changes. A path means what it meant at the time of the commit. So a
+// fix in old/ui counts for ui even if a later commit has moved that folder, or has imported it from another repository.
+func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
+	layouts := map[*Import]*Layout{nil: w.Layout}
+	var moves []*Commit
+	for _, c := range w.commits {
+		if layouts[c.imported] == nil {
+			layouts[c.imported] = importedLayout(w.bases.Project, c.imported)
+		}
+		if len(c.Parents) == 1 && layouts[c.imported].followMoves(c.Commit, files[c.Diff()]) {
+			moves = append(moves, c.Commit)
 		}
 	}
-	return w.Layout.packagesOfEmpty(c.Intent, whole)
+	contains := w.ancestry.descent(moves)
+	whole := w.bases.Whole()
+	for _, c := range w.commits {
+		c.isEmpty = files[c.Diff()] == nil
+		if !c.hasChanges() {
+			continue
+		}
+		if c.isEmpty {
+			c.packages = w.Layout.packagesOfEmpty(w.firstOriginal(c.Commit).Intent, whole)
+		} else {
+			precedes := func(move *Commit) bool { return !contains(c.Commit, move) }
+			c.packages = layouts[c.imported].packages(c.Diff(), files[c.Diff()], old, precedes)
+		}
+		c.packages = slices.DeleteFunc(c.packages, func(p *Package) bool { return w.bases.isUnrelated(c.ID, p) })
+	}
 }

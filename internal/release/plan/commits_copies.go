@@ -8,205 +8,237 @@ import (
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
-// This file finds work that arrives twice, through a cherry-pick, a rebase or a squash. Only commits on parallel branches
-// are compared. A commit that changes files although it contains its twin restores something that was undone in between.
+// Two commits are copies if they have the same work, as after a cherry-pick, a rebase or a squash. Only commits on
+// parallel branches can be copies. A commit that repeats its own ancestor restores something that was undone.
 
 // A Fingerprint identifies the content of a [Diff].
 type Fingerprint struct {
 	Exact uint64 // of the changed lines and their neighbors
-	Sum   uint64 // of the changed lines alone; the sums of consecutive commits add up to that of their squash
+	Sum   uint64 // of the changed lines alone; consecutive commits add up to their squash, and a revert is negative
 }
 
 // key is the same for two diffs that change the same lines. The sum of a diff that only reorders lines is zero, so its
 // neighbors must match too. The key of an empty diff is zero.
 func (f Fingerprint) key() uint64 { return cmp.Or(f.Sum, f.Exact) }
 
-// An overlap is a release together with the branches that forked before it and were merged after it.
-type overlap struct {
-	tip      *Commit
-	side     []*Commit           // the commits of those branches, children first
-	released []*Commit           // the commits of the release that some of them lack, children first
-	base     map[*Commit]*Commit // for each commit of side, the newest commit of the release that it contains
+// lateBranches are the branches that forked before a release and were merged after it. Their commits look new, but the
+// release may have copies of them, for example if an urgent fix was cherry-picked from such a branch.
+type lateBranches struct {
+	release   *Commit
+	commits   []*Commit           // of the branches, children first
+	parallel  []*Commit           // the commits of the release that one of the branches lacks, children first
+	forkPoint map[*Commit]*Commit // for each of commits, the newest commit of the release that it contains, or nil
 }
 
-// findOverlaps finds the overlaps of the last releases. A linear history has none.
-func (w *Work) findOverlaps() error {
-	h, f := &w.bases.Ancestry, w.frontier
-	var tips []*Commit
-	for _, position := range f.positions {
-		tips = append(tips, f.tips[position]...)
+// findLateBranches finds the late branches of the last releases. There are none without merges. It returns an error if
+// a shallow clone lacks commits with which they must be compared.
+func (w *Work) findLateBranches() error {
+	var releases []*Commit
+	for _, cuts := range w.byPackage {
+		releases = append(releases, cuts.released.tips...)
 	}
-	contains, late := h.descent(tips), make(map[*Commit][]*Commit)
-	for _, e := range w.entries {
-		for _, n := range e.newTo {
-			for _, tip := range f.tips[f.positions[n.base.index]] {
-				if !contains(e.Commit, tip) && e.imported == nil {
-					late[tip] = append(late[tip], e.Commit)
+	contains := w.ancestry.descent(releases)
+	lacking := make(map[*Commit][]*Commit) // by release, the new commits that do not contain it
+	for _, c := range w.commits {
+		for _, v := range c.newTo {
+			for _, release := range w.byPackage[v.base.index].released.tips {
+				if !contains(c.Commit, release) && c.imported == nil {
+					lacking[release] = append(lacking[release], c.Commit)
 				}
 			}
 		}
 	}
-	for _, tip := range slices.SortedFunc(maps.Keys(late), newestFirst) {
-		o := h.overlap(tip, late[tip])
-		if !w.bases.NamePackages() && slices.ContainsFunc(o.released, func(c *Commit) bool { return c.Truncated }) {
+	for _, release := range slices.SortedFunc(maps.Keys(lacking), newestFirst) {
+		late := newLateBranches(w.ancestry, release, lacking[release])
+		if !w.bases.NamePackages() && slices.ContainsFunc(late.parallel, func(c *Commit) bool { return c.Truncated }) {
 			return ShallowError("whether a release already has the commits of a merged branch")
 		}
-		w.overlaps = append(w.overlaps, o)
+		w.lateBranches = append(w.lateBranches, late)
 	}
 	return nil
 }
 
-func newestFirst(a, b *Commit) int { return int(a.position - b.position) }
-
-// overlap returns the overlap of a release with commits that do not contain it.
-func (h *Ancestry) overlap(tip *Commit, late []*Commit) *overlap {
-	o := &overlap{tip: tip, side: h.between(late, tip), base: make(map[*Commit]*Commit)}
-	forks := make(map[*Commit]bool)
-	for _, c := range slices.Backward(o.side) {
-		o.base[c] = nil
+// newLateBranches follows commits that do not contain a release back to where their branches forked from that release.
+// It also collects what the release has gained since then, because only those commits can be copies.
+func newLateBranches(a *Ancestry, release *Commit, tips []*Commit) *lateBranches {
+	late := &lateBranches{release: release, commits: a.between(tips, release), forkPoint: make(map[*Commit]*Commit)}
+	points := make(map[*Commit]bool)
+	for _, c := range slices.Backward(late.commits) {
+		var newest *Commit
 		for _, id := range c.Parents {
-			base, onSide := o.base[h.byID[id]]
-			if !onSide {
-				base, forks[h.byID[id]] = h.byID[id], true
+			point, onBranch := late.forkPoint[a.Get(id)]
+			if !onBranch { // the parent belongs to the release
+				point = a.Get(id)
+				points[point] = true
 			}
-			if base != nil && (o.base[c] == nil || base.Follows(o.base[c])) {
-				o.base[c] = base
+			if point != nil && (newest == nil || point.Follows(newest)) {
+				newest = point
 			}
 		}
+		late.forkPoint[c] = newest
 	}
-	for fork := range forks {
-		o.released = append(o.released, h.between([]*Commit{tip}, fork)...)
+	for point := range points {
+		late.parallel = append(late.parallel, a.between([]*Commit{release}, point)...)
 	}
-	slices.SortFunc(o.released, newestFirst)
-	o.released = slices.Compact(o.released)
-	return o
+	slices.SortFunc(late.parallel, newestFirst)
+	late.parallel = slices.Compact(late.parallel)
+	return late
 }
 
-// findNamesakes finds the unreleased commits that ask for the same thing on different branches.
-func (w *Work) findNamesakes() {
-	if len(w.merges.of) == 0 {
+// catchUpDiff returns the diff of a whole branch up to c, if c merges a newer part of the release into that branch, as
+// "git merge main" does. A squash of the branch has that diff, which is then no longer the sum of the commits.
+func (late *lateBranches) catchUpDiff(a *Ancestry, c *Commit) (d Diff, ok bool) {
+	point, parent := late.forkPoint[c], a.firstParent(c)
+	if point == nil || point == parent || point == late.forkPoint[parent] {
+		return Diff{}, false
+	}
+	return Diff{point.ID, c.ID}, true
+}
+
+// findSameTitles finds the sets of unreleased commits that have the same title on different branches. They may be
+// copies, which would give the same note twice. Comparing only these spares the fingerprints of all other commits.
+func (w *Work) findSameTitles() {
+	if len(w.merges.mergeOf) == 0 {
 		return
 	}
-	byKey := make(map[string][]*Commit)
-	for _, e := range w.entries {
-		if e.newTo != nil && len(e.Parents) == 1 && e.Intent.Changes[0].Heading != "" {
-			key := e.Intent.Changes[0].Key()
-			byKey[key] = append(byKey[key], e.Commit)
+	byTitle := make(map[string][]*Commit)
+	for _, c := range w.commits {
+		if c.newTo == nil || len(c.Parents) != 1 {
+			continue
+		}
+		if title := c.Intent.Changes[0]; title.Heading != "" { // otherwise it gives no note
+			byTitle[title.Key()] = append(byTitle[title.Key()], c.Commit)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(byKey)) {
-		if set := byKey[key]; slices.ContainsFunc(set, func(c *Commit) bool { return w.merges.of[c] != w.merges.of[set[0]] }) {
-			w.namesake = append(w.namesake, set)
+	for _, key := range slices.Sorted(maps.Keys(byTitle)) {
+		set := byTitle[key]
+		isOnOtherBranch := func(c *Commit) bool { return w.merges.mergeOf[c] != w.merges.mergeOf[set[0]] }
+		if slices.ContainsFunc(set, isOnOtherBranch) {
+			w.sameTitles = append(w.sameTitles, set)
 		}
 	}
 }
 
-// Comparisons returns the diffs whose fingerprints the plan needs.
+// Comparisons returns the diffs whose fingerprints the plan needs, each once. Reading the content of a diff is slow, so
+// these are only the diffs of possible copies and of doubtful reverts.
 func (w *Work) Comparisons() (diffs []Diff) {
 	seen := make(map[Diff]bool)
 	add := func(d Diff) {
 		if !seen[d] {
-			seen[d], diffs = true, append(diffs, d)
+			seen[d] = true
+			diffs = append(diffs, d)
 		}
 	}
-	for _, o := range w.overlaps {
-		for _, c := range slices.Concat(o.side, o.released) {
+	for _, late := range w.lateBranches {
+		for _, c := range slices.Concat(late.commits, late.parallel) {
 			if len(c.Parents) > 0 {
 				add(c.Diff())
 			}
-			if o.changesBase(c, &w.bases.Ancestry) {
-				add(Diff{o.base[c].ID, c.ID})
+			if d, ok := late.catchUpDiff(w.ancestry, c); ok {
+				add(d)
 			}
 		}
 	}
-	for _, c := range slices.Concat(w.namesake...) {
+	for _, c := range slices.Concat(w.sameTitles...) {
 		add(c.Diff())
 	}
-	for _, e := range w.entries {
-		for _, d := range w.doubtfulRevert(e.Commit) {
+	for _, c := range w.commits {
+		for _, d := range w.doubtfulRevertDiffs(c.Commit) {
 			add(d)
 		}
 	}
 	return diffs
 }
 
-// changesBase reports whether a commit merges a newer part of the release into its branch.
-func (o *overlap) changesBase(c *Commit, h *Ancestry) bool {
-	base, parent := o.base[c], h.parent(c)
-	return base != nil && base != parent && base != o.base[parent]
-}
-
-// A match says that the work of a commit is also in another one.
+// A match says that a commit seems to be a copy of another one. Whether it is one depends on their ancestry.
 type match struct {
 	commit, other *Commit
-	withAncestors bool // other is a squash of the whole branch up to commit
+	wholeBranch   bool // other is a squash of the whole branch up to commit
 }
 
-// repeats returns the commits of an overlap whose work its release has, each with the released commit that has it.
-func (w *Work) repeats(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) map[*Commit]*Commit {
-	h, matches := &w.bases.Ancestry, w.matches(o, prints, reverted)
-	var others []*Commit
+// releasedCopies returns the commits of late branches whose work their release already has, each with the released
+// commit that has it. If a branch was squashed, released and then merged, all of its commits map to the squash.
+func (j *judge) releasedCopies(late *lateBranches) map[*Commit]*Commit {
+	matches := j.matchReleased(late)
+	var released []*Commit
 	for _, m := range matches {
-		others = append(others, m.other)
+		released = append(released, m.other)
 	}
-	contains, repeats := h.descent(others), make(map[*Commit]*Commit)
+	contains := j.ancestry.descent(released)
+	releasedAs := make(map[*Commit]*Commit)
 	for _, m := range slices.Backward(matches) { // children first
-		if contains(m.commit, m.other) || repeats[m.commit] != nil {
+		if restores := contains(m.commit, m.other); restores || releasedAs[m.commit] != nil {
 			continue
 		}
-		commits := w.merges.withBrought(m.commit)
-		if m.withAncestors {
-			commits = h.between([]*Commit{m.commit}, o.tip)
+		covered := j.merges.withBrought(m.commit)
+		if m.wholeBranch {
+			covered = j.ancestry.between([]*Commit{m.commit}, late.release)
 		}
-		for _, c := range commits {
-			repeats[c] = m.other
+		for _, c := range covered {
+			releasedAs[c] = m.other
 		}
 	}
-	return repeats
+	return releasedAs
 }
 
-// matches compares the commits on both sides of an overlap, parents first. It skips released work that was reverted.
-func (w *Work) matches(o *overlap, prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) (matches []match) {
-	h := &w.bases.Ancestry
-	byKey, byID := make(map[uint64]*Commit), make(map[string]*Commit)
-	for _, c := range slices.Backward(o.released) {
-		if c.Intent == nil || reverted[c] != nil {
-			continue
+// matchReleased looks for a released copy of each commit of late branches, parents first. It tries three signs in turn:
+// a squash changes the same lines as the whole branch so far, a commit changes the same lines, or one names the other.
+func (j *judge) matchReleased(late *lateBranches) (matches []match) {
+	byLines, byID := j.indexReleased(late.parallel)
+	branchSum := make(map[*Commit]uint64) // the Fingerprint.Sum from the fork point up to a commit
+	for _, c := range slices.Backward(late.commits) {
+		own := j.fingerprints[c.Diff()]
+		branchSum[c] = branchSum[j.ancestry.firstParent(c)] + own.Sum
+		if d, ok := late.catchUpDiff(j.ancestry, c); ok {
+			branchSum[c] = j.fingerprints[d].Sum
 		}
-		key := prints[c.Diff()].key()
-		delete(byKey, -key) // c undoes that commit
-		if key != 0 && (byKey[key] == nil || len(c.Parents) == 1) {
-			byKey[key] = c
-		}
-		for _, id := range append([]string{c.ID}, c.Intent.Copies...) {
-			byID[id] = c
-		}
-	}
-	sinceBase := make(map[*Commit]uint64) // the sum of the diff between a commit and its base
-	for _, c := range slices.Backward(o.side) {
-		own := prints[c.Diff()]
-		sinceBase[c] = sinceBase[h.parent(c)] + own.Sum
-		if o.changesBase(c, h) {
-			sinceBase[c] = prints[Diff{o.base[c].ID, c.ID}].Sum
-		}
-		if squash := byKey[sinceBase[c]]; squash != nil && sinceBase[c] != own.Sum {
-			matches = append(matches, match{c, squash, true})
-		} else if twin := byKey[own.key()]; twin != nil && (own == prints[twin.Diff()] || sameTitle(c, twin)) {
-			matches = append(matches, match{c, twin, false})
-		} else if twin := cmp.Or(byID[c.ID], byID[c.pickedFrom()]); twin != nil {
-			matches = append(matches, match{c, twin, false})
+		if squash := byLines[branchSum[c]]; squash != nil && branchSum[c] != own.Sum {
+			matches = append(matches, match{commit: c, other: squash, wholeBranch: true})
+		} else if other := byLines[own.key()]; other != nil && j.confirmsCopy(c, other) {
+			matches = append(matches, match{commit: c, other: other})
+		} else if other := cmp.Or(byID[c.ID], byID[c.pickedFrom()]); other != nil {
+			matches = append(matches, match{commit: c, other: other})
 		}
 	}
 	return matches
 }
 
-func sameTitle(a, b *Commit) bool {
-	return a.Intent != nil && slices.ContainsFunc(a.Intent.Changes, func(c intent.Change) bool {
-		return slices.ContainsFunc(b.Intent.Changes, func(other intent.Change) bool { return c.Key() == other.Key() })
+// indexReleased returns released commits by their [Fingerprint.key], and by their ids and those that they were copied
+// from. It leaves out work that was undone, because a copy that brings such work back is new to users.
+func (j *judge) indexReleased(commits []*Commit) (byLines map[uint64]*Commit, byID map[string]*Commit) {
+	byLines, byID = make(map[uint64]*Commit), make(map[string]*Commit)
+	for _, c := range slices.Backward(commits) {
+		if c.Intent == nil || j.revertedBy[c] != nil {
+			continue
+		}
+		key := j.fingerprints[c.Diff()].key()
+		delete(byLines, -key) // c undoes that commit, even if it does not say so
+
+		// A merge has the same lines as its only commit, which is the better one to name.
+		if key != 0 && (byLines[key] == nil || len(c.Parents) == 1) {
+			byLines[key] = c
+		}
+		byID[c.ID] = c
+		for _, id := range c.Intent.Copies {
+			byID[id] = c
+		}
+	}
+	return byLines, byID
+}
+
+// confirmsCopy reports whether two commits that change the same lines also have the same neighboring lines, or share a
+// title. The lines alone are not enough, because two fixes can each add "return nil" in different places of a file.
+func (j *judge) confirmsCopy(c, other *Commit) bool {
+	if j.fingerprints[c.Diff()] == j.fingerprints[other.Diff()] {
+		return true
+	}
+	return c.Intent != nil && slices.ContainsFunc(c.Intent.Changes, func(change intent.Change) bool {
+		return slices.ContainsFunc(other.Intent.Changes, change.HasSameTitle)
 	})
 }
 
-// pickedFrom returns the id of the commit that a cherry-pick names as its original, or "".
+// pickedFrom returns the id of the original that "git cherry-pick -x" has named in a commit, or "". A squash has none,
+// because such a line describes only one of its commits.
 func (c *Commit) pickedFrom() string {
 	if c.Intent == nil || c.Intent.IsSquash || len(c.Intent.Copies) == 0 {
 		return ""
@@ -214,38 +246,50 @@ func (c *Commit) pickedFrom() string {
 	return c.Intent.Copies[0]
 }
 
-// twins returns the unreleased commits that repeat an older unreleased one, each with that one. Two copies are separate
-// changes if one of them was reverted before the other was merged.
-func (w *Work) twins(prints map[Diff]Fingerprint, reverted map[*Commit][]*Commit) map[*Commit]*Commit {
-	var (
-		matches []match
-		copies  []*Commit
-	)
-	for _, set := range w.namesake {
-		byKey, byID := make(map[uint64]*Commit), make(map[string]*Commit)
-		for _, c := range slices.Backward(set) {
-			key := prints[c.Diff()].key()
-			twin := byID[c.pickedFrom()]
-			if twin == nil && key != 0 {
-				twin = byKey[key]
-			}
-			if twin != nil {
-				matches, copies = append(matches, match{commit: c, other: twin}), append(copies, c, twin)
-			} else {
-				byKey[key], byID[c.ID] = c, c
-			}
-		}
+// unreleasedCopies returns the unreleased commits that are copies of an older unreleased one, each with that one. For
+// example, a fix is cherry-picked to main, and its branch is merged before the next release.
+func (j *judge) unreleasedCopies() map[*Commit]*Commit {
+	var matches []match
+	for _, set := range j.sameTitles {
+		matches = append(matches, j.matchWithin(set)...)
 	}
-	contains, twins := w.bases.Ancestry.descent(copies), make(map[*Commit]*Commit)
-	outlives := func(c, other *Commit) bool {
-		undoesBoth := func(revert *Commit) bool { return contains(revert, c) }
-		return reverted[other] != nil && reverted[c] == nil && !slices.ContainsFunc(reverted[other], undoesBoth)
-	}
+	var matched []*Commit
 	for _, m := range matches {
-		separate := contains(m.commit, m.other) || outlives(m.commit, m.other) || outlives(m.other, m.commit)
-		if !separate {
-			twins[m.commit] = m.other
+		matched = append(matched, m.commit, m.other)
+	}
+	contains := j.ancestry.descent(matched)
+
+	// If one of the two was reverted before the other was merged, the survivor is a change of its own.
+	survives := func(c, other *Commit) bool {
+		if j.revertedBy[c] != nil || j.revertedBy[other] == nil {
+			return false
+		}
+		return !slices.ContainsFunc(j.revertedBy[other], func(revert *Commit) bool { return contains(revert, c) })
+	}
+	copyOf := make(map[*Commit]*Commit)
+	for _, m := range matches {
+		areSeparate := contains(m.commit, m.other) || survives(m.commit, m.other) || survives(m.other, m.commit)
+		if !areSeparate {
+			copyOf[m.commit] = m.other
 		}
 	}
-	return twins
+	return copyOf
+}
+
+// matchWithin compares commits that have the same title. It matches a commit with the older one that it was picked
+// from, or that changes the same lines. The title alone is not enough, because "fix: typo" can be two different fixes.
+func (j *judge) matchWithin(commits []*Commit) (matches []match) {
+	byLines, byID := make(map[uint64]*Commit), make(map[string]*Commit)
+	for _, c := range slices.Backward(commits) {
+		key := j.fingerprints[c.Diff()].key()
+		if original := cmp.Or(byID[c.pickedFrom()], byLines[key]); original != nil {
+			matches = append(matches, match{commit: c, other: original})
+			continue
+		}
+		byID[c.ID] = c
+		if key != 0 {
+			byLines[key] = c
+		}
+	}
+	return matches
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -9,50 +10,21 @@ import (
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
-// A Diff is the difference between two commits. From is empty if To has no parent.
-type Diff struct{ From, To string }
-
-// Diff returns the difference between a commit and its first parent.
-func (c *Commit) Diff() Diff {
-	if len(c.Parents) == 0 {
-		return Diff{To: c.ID}
-	}
-	return Diff{c.Parents[0], c.ID}
-}
-
-// A FileChange is one file of a [Diff].
-type FileChange struct {
-	Path    string
-	Status  byte   // one of the constants below, or another letter
-	OldPath string // of a renamed file
-}
-
-// The states of a [FileChange], as git spells them.
-const (
-	Added    = 'A'
-	Deleted  = 'D'
-	Modified = 'M'
-	Renamed  = 'R'
-)
-
-// OldFiles has the contents of files in earlier commits, by COMMIT:PATH. It lacks those that did not exist.
-type OldFiles map[string][]byte
-
 // A Layout says which packages a file counts for. A file belongs to the innermost package around it, unless the setting
 // "paths" says otherwise.
 type Layout struct {
-	project *Project
-	byDir   map[string][]*Package
-	withOwn []*Package // the packages whose paths can include files outside their folder
-	shared  []string   // the files with declarations that packages take over
+	project  *Project
+	byDir    map[string][]*Package // an empty list means that the folder belongs to no package
+	hasPaths []*Package            // the packages that have their own setting "paths"
+	shared   []string              // the files with declarations that packages take over, such as a catalog
 
-	// These follow the packages back through the moves of their folders.
-	manifests map[string]*Package
-	former    map[string][]formerDir
+	// [Layout.followMoves] changes these as it goes back in time.
+	byManifest map[string]*Package
+	former     map[string][]formerOwner // by folder
 }
 
-// A formerDir says that a folder belonged to a package until a commit moved it.
-type formerDir struct {
+// A formerOwner is a package to which a folder belonged until a commit moved the package away.
+type formerOwner struct {
 	pkg  *Package
 	move *Commit
 }
@@ -68,61 +40,70 @@ func NewLayout(pr *Project) *Layout {
 		for _, dir := range p.Dirs {
 			l.byDir[dir] = append(l.byDir[dir], p)
 		}
-		l.manifests[p.Manifest] = p
+		l.byManifest[p.Manifest] = p
 		if len(pr.Config.Packages[p.ID].Paths) > 0 {
-			l.withOwn = append(l.withOwn, p)
+			l.hasPaths = append(l.hasPaths, p)
 		}
 	}
 	return l
 }
 
-// importedLayout returns the layout of the repository that an import came from.
+// importedLayout returns the layout of the repository that an import came from. Its commits name the paths that files
+// had there, such as index.js for what is now lib/ui/index.js.
 func importedLayout(pr *Project, imp *Import) *Layout {
-	l, dirs := emptyLayout(pr), pr.cameWith(imp)
+	l := emptyLayout(pr)
 	for _, p := range pr.Packages {
-		if dir, ok := dirs[p]; ok {
-			l.byDir[dir], l.manifests[path.Join(dir, path.Base(p.Manifest))] = append(l.byDir[dir], p), p
+		if dir, ok := pr.cameWith(imp)[p]; ok {
+			l.byDir[dir] = append(l.byDir[dir], p)
+			l.byManifest[path.Join(dir, path.Base(p.Manifest))] = p
 		}
 	}
 	return l
 }
 
+// emptyLayout returns a layout without packages. The entry for the root ends each search of [Layout.innermost].
 func emptyLayout(pr *Project) *Layout {
-	return &Layout{project: pr, byDir: map[string][]*Package{".": {}}, manifests: make(map[string]*Package), former: make(map[string][]formerDir)}
+	return &Layout{
+		project: pr, byDir: map[string][]*Package{".": {}},
+		byManifest: make(map[string]*Package), former: make(map[string][]formerOwner),
+	}
 }
 
 // Owners returns the packages for which a file of the checkout counts. The caller must not change the result.
 func (l *Layout) Owners(name string) []*Package { return l.withPaths(name, l.innermost(name, nil)) }
 
-// innermost returns the packages in the closest folder around a file. precedes reports whether the file was changed
-// before a move; it is nil for the present.
+// innermost returns the packages in the closest folder around a file. If a package has since moved out of a folder, an
+// older change there still belongs to it. precedes reports whether the change came before a move; it is nil for today.
 func (l *Layout) innermost(name string, precedes func(move *Commit) bool) []*Package {
 	for dir := name; ; dir = path.Dir(dir) {
 		var owners []*Package
-		for _, f := range l.former[dir] {
-			if precedes != nil && precedes(f.move) {
-				owners = append(owners, f.pkg)
+		for _, former := range l.former[dir] {
+			if precedes != nil && precedes(former.move) {
+				owners = append(owners, former.pkg)
 			}
 		}
 		if owners != nil {
 			return owners
-		} else if owners = l.byDir[dir]; owners != nil {
+		}
+		if owners, ok := l.byDir[dir]; ok {
 			return owners
 		}
 	}
 }
 
-// withPaths applies the setting "paths" to the owners of a file.
+// withPaths applies the settings "paths" to the owners of a file. At the top level, a pattern makes a file count for
+// all packages, or with "!" for none. The patterns of a package then decide for that package alone.
 func (l *Layout) withPaths(name string, owners []*Package) []*Package {
-	if counts, decided := lastMatch(l.project.Config.Paths, name); decided && counts {
+	settings := l.project.Config
+	if included, matched := lastMatch(settings.Paths, name); included {
 		owners = l.project.Packages
-	} else if decided {
+	} else if matched {
 		owners = nil
 	}
-	for _, p := range l.withOwn {
-		if counts, decided := lastMatch(l.project.Config.Packages[p.ID].Paths, name); decided {
+	for _, p := range l.hasPaths {
+		if included, matched := lastMatch(settings.Packages[p.ID].Paths, name); matched {
 			owners = slices.DeleteFunc(slices.Clone(owners), func(other *Package) bool { return other == p })
-			if counts {
+			if included {
 				owners = append(owners, p)
 			}
 		}
@@ -130,7 +111,8 @@ func (l *Layout) withPaths(name string, owners []*Package) []*Package {
 	return owners
 }
 
-// lastMatch reports whether any pattern matches a file or a folder above it, and whether the last such pattern includes it.
+// lastMatch reports whether any pattern matches a file or a folder above it, and whether the last such pattern includes
+// the file. As in .gitignore, later patterns win: ["docs", "!docs/internal"] includes only the rest of docs.
 func lastMatch(patterns []string, name string) (included, matched bool) {
 	for _, pattern := range slices.Backward(patterns) {
 		pattern, negated := strings.CutPrefix(pattern, "!")
@@ -142,7 +124,8 @@ func lastMatch(patterns []string, name string) (included, matched bool) {
 	return false, false
 }
 
-// SharedVersions returns the names of the [OldFiles] that show which shared declarations the diffs change.
+// SharedVersions returns the names of the [OldFiles] that show which shared declarations the diffs change. Those are
+// the shared files before and after each diff that modifies them.
 func (l *Layout) SharedVersions(files map[Diff][]FileChange) (names []string) {
 	for d, list := range files {
 		for _, f := range list {
@@ -154,11 +137,14 @@ func (l *Layout) SharedVersions(files map[Diff][]FileChange) (names []string) {
 	return names
 }
 
+// changesShared reports whether a change edits a file from which packages take declarations, such as a Cargo.toml with
+// [workspace.dependencies].
 func (l *Layout) changesShared(f FileChange) bool {
 	return f.Status == Modified && slices.Contains(l.shared, f.Path)
 }
 
-// packages returns the packages that a diff changes, in the order of their ids.
+// packages returns the packages that a diff changes, in the order of their ids. A changed entry of a shared file counts
+// for the packages that use it, and a renamed file also for the package that loses it. See innermost for precedes.
 func (l *Layout) packages(d Diff, files []FileChange, old OldFiles, precedes func(move *Commit) bool) (all []*Package) {
 	for _, f := range files {
 		owners := l.innermost(f.Path, precedes)
@@ -176,8 +162,8 @@ func (l *Layout) packages(d Diff, files []FileChange, old OldFiles, precedes fun
 	return slices.Clone(slices.Compact(all))
 }
 
-// packagesOfEmpty returns the packages of a commit without files: those that its scopes name, or else whole, which stand
-// for the repository.
+// packagesOfEmpty returns the packages of a commit without files, which its scopes name, as in "feat(ui,core): x".
+// Without such a scope, the commit counts for the result of [Project.Whole], or else for the packages in the root.
 func (l *Layout) packagesOfEmpty(c *intent.Commit, whole []*Package) (packages []*Package) {
 	for _, change := range c.Changes {
 		for name := range strings.SplitSeq(change.Scope, ",") {
@@ -195,48 +181,50 @@ func (l *Layout) packagesOfEmpty(c *intent.Commit, whole []*Package) (packages [
 	return slices.Clone(l.byDir["."])
 }
 
-// followMoves notes the packages whose folder a commit moved, and reports whether there are any. It must see children
-// before their parents.
+// followMoves notes the old folder of each package that a commit moved, and reports whether there are any. It must see
+// children before their parents, so that it can follow a manifest back through several moves.
 func (l *Layout) followMoves(c *Commit, files []FileChange) bool {
-	moved := make(map[string]*Package) // by the old path of the manifest
+	moved := make(map[string]*Package) // by the old path of the manifest, which another package may have taken
 	for _, f := range files {
-		p := l.manifests[f.Path]
+		p := l.byManifest[f.Path]
 		if p == nil || f.Status == Deleted {
 			continue
 		}
 		if old := l.oldManifest(p, f, files); old != "" {
-			l.former[path.Dir(old)], moved[old] = append(l.former[path.Dir(old)], formerDir{p, c}), p
-			delete(l.manifests, f.Path)
+			l.former[path.Dir(old)] = append(l.former[path.Dir(old)], formerOwner{p, c})
+			moved[old] = p
+			delete(l.byManifest, f.Path)
 		}
 	}
-	for name, p := range moved {
-		l.manifests[name] = p
-	}
+	maps.Copy(l.byManifest, moved)
 	return len(moved) > 0
 }
 
-// oldManifest returns the path that a manifest had before a commit moved its folder, or "". A small manifest that changed
-// too much to be a rename follows the other files of its folder.
+// oldManifest returns the path that a manifest had before a commit with the given files moved its folder, or "". Git
+// misses the rename of a small manifest that was also edited. So each renamed file votes: a rename of old/x.js to
+// new/x.js is a vote for old/package.json, provided that this manifest is gone.
 func (l *Layout) oldManifest(p *Package, manifest FileChange, files []FileChange) string {
 	dir, base := path.Split(manifest.Path)
-	if manifest.Status == Modified && dir != "" {
+	if manifest.Status == Modified && dir != "" { // only a move to the root can replace a manifest
 		return ""
 	}
+	// A package that leaves the root turns the manifest there into that of a workspace. A package without tags is more
+	// likely a new part that was split off.
+	mayHaveLeftRoot := len(l.byDir["."]) == 0 && p.Tags != nil
 	gone := make(map[string]bool)
 	for _, f := range files {
-		// A package that leaves the root leaves the manifest of a workspace behind. One that has no tags may be a new part.
-		leftRoot := f.Path == base && len(l.byDir["."]) == 0 && p.Tags != nil
 		gone[f.OldPath] = true
-		if f.Status == Deleted || leftRoot {
+		if leftRoot := mayHaveLeftRoot && f.Path == base; leftRoot || f.Status == Deleted {
 			gone[f.Path] = true
 		}
 	}
 	votes := make(map[string]int)
 	for _, f := range files {
-		rest, inside := strings.CutPrefix(f.Path, dir)
-		if from, ok := strings.CutSuffix("./"+f.OldPath, "/"+rest); ok && inside && gone[path.Join(from, base)] {
-			votes[path.Join(from, base)]++
+		rest, isInFolder := strings.CutPrefix(f.Path, dir)
+		oldDir, keptName := strings.CutSuffix("./"+f.OldPath, "/"+rest)
+		if isInFolder && keptName && gone[path.Join(oldDir, base)] {
+			votes[path.Join(oldDir, base)]++
 		}
 	}
-	return mostVoted(votes, "")
+	return mostVoted(votes)
 }

@@ -1,31 +1,34 @@
 package plan
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
-// undoneBy returns the commits that a commit says it reverts. A commit that HEAD does not contain is nil. A rebase changes
-// the id of the original, so its title is the fallback.
-func (w *Work) undoneBy(c *Commit) (originals []*Commit) {
+// originalsOf returns the commits that a commit says it reverts, as in "This reverts commit ID". An id that names no
+// older commit of HEAD gives nil in the list. A rebase changes ids, so the title in `Revert "TITLE"` is the fallback.
+func (w *Work) originalsOf(c *Commit) (originals []*Commit) {
 	if c.Intent == nil {
 		return nil
 	}
 	for _, id := range c.Intent.Reverts {
-		original := w.bases.Ancestry.find(id)
+		original := w.ancestry.find(id)
 		if original != nil && original.Follows(c) {
 			original = nil
 		}
 		originals = append(originals, original)
 	}
-	found := len(originals) > 1 || len(originals) == 1 && originals[0] != nil
-	if found || c.Intent.RevertsTitle == "" {
+	titleCanHelp := c.Intent.RevertsTitle != "" && len(originals) <= 1 // a title names only one commit
+	if !titleCanHelp || cmp.Or(originals...) != nil {
 		return originals
 	}
-	candidates := w.titled(c.Intent.RevertsTitle)
-	if i := slices.IndexFunc(candidates, func(other *Commit) bool { return !other.Follows(c) }); i >= 0 {
-		return candidates[i : i+1]
+	for _, other := range w.titled(c.Intent.RevertsTitle) {
+		if !other.Follows(c) {
+			return []*Commit{other}
+		}
 	}
 	return originals
 }
@@ -33,39 +36,139 @@ func (w *Work) undoneBy(c *Commit) (originals []*Commit) {
 // titled returns the commits with a title, newest first. A merge also has the title of its pull request, which a forge
 // puts into the body, and quotes when it reverts that pull request.
 func (w *Work) titled(title string) []*Commit {
-	if w.titles == nil {
-		w.titles = make(map[string][]*Commit)
-		for _, c := range w.bases.Ancestry.Commits {
+	if w.byTitle == nil {
+		w.byTitle = make(map[string][]*Commit)
+		for _, c := range w.ancestry.Commits {
 			if c.Intent == nil {
 				continue
 			}
 			key := intent.TitleKey(c.Intent.Title)
-			w.titles[key] = append(w.titles[key], c)
-			if len(c.Parents) > 1 && c.Intent.Pull != "" && len(c.Intent.Sources) == 1 {
+			w.byTitle[key] = append(w.byTitle[key], c)
+			if mergesPull := c.isMerge() && c.Intent.Pull != ""; mergesPull && len(c.Intent.Sources) == 1 {
 				key = intent.TitleKey(c.Intent.Sources[0])
-				w.titles[key] = append(w.titles[key], c)
+				w.byTitle[key] = append(w.byTitle[key], c)
 			}
 		}
 	}
-	return w.titles[intent.TitleKey(title)]
+	return w.byTitle[intent.TitleKey(title)]
 }
 
-// doubtfulRevert returns the diffs of an unreleased commit and of its originals if only its body calls it a revert, while
-// its title asks for a release. The commit is a mere revert only if these diffs add up to nothing.
-func (w *Work) doubtfulRevert(c *Commit) []Diff {
+// firstOriginal follows a chain of reverts back to its start, and returns any other commit itself. The revert of an
+// empty commit "feat(ui): x" has neither files nor a scope, so only that original shows its package.
+func (w *Work) firstOriginal(c *Commit) *Commit {
+	originals := w.originalsOf(c)
+	if len(originals) != 1 || originals[0] == nil || originals[0].Intent == nil {
+		return c
+	}
+	return w.firstOriginal(originals[0])
+}
+
+// doubtfulRevertDiffs returns the diffs of a commit and of its originals if it is in doubt whether the commit only
+// reverts. That is so if its body says "This reverts commit ID", but its title is, say, "feat: a better parser".
+// For any other commit, the result is nil.
+func (w *Work) doubtfulRevertDiffs(c *Commit) []Diff {
 	if c.Intent == nil || c.Intent.Reverts == nil || w.byCommit[c] == nil {
 		return nil
 	}
-	own := c.Intent.Changes[0]
-	hasOwnType := own.Source == "" && own.Type != "" && own.Type != "revert"
-	if !hasOwnType || !own.StartsRelease() || c.Intent.RevertsTitle != "" {
+	title := c.Intent.Changes[0]
+	hasOwnType := title.Source == "" && title.Type != "" && title.Type != "revert"
+	if !hasOwnType || !title.StartsRelease() || c.Intent.RevertsTitle != "" {
 		return nil
 	}
 	diffs := []Diff{c.Diff()}
-	for _, original := range w.undoneBy(c) {
+	for _, original := range w.originalsOf(c) {
 		if original != nil {
 			diffs = append(diffs, original.Diff())
 		}
 	}
 	return diffs
+}
+
+// addRevert notes what a commit reverts, if anything. It must see children before their parents, because a revert that
+// was reverted itself no longer undoes its originals.
+func (j *judge) addRevert(c *Commit) {
+	originals := j.originalsOf(c)
+	if originals == nil {
+		return
+	}
+	var remainder uint64 // a mere revert and its originals add up to nothing
+	for _, d := range j.doubtfulRevertDiffs(c) {
+		remainder += j.fingerprints[d].Sum
+	}
+	if remainder != 0 { // the commit does more than revert, so both it and its originals count
+		return
+	}
+	j.originals[c] = originals
+	if j.revertedBy[c] == nil {
+		for _, original := range j.merges.withBrought(originals...) {
+			j.revertedBy[original] = append(j.revertedBy[original], c)
+		}
+	}
+}
+
+// restoredChanges returns the changes that a commit brings back by reverting a revert, each title once, or nil. They
+// come from the first commits, because git repeats only a title and would lose a footer such as BREAKING CHANGE.
+func (j *judge) restoredChanges(c *Commit) (changes []intent.Change) {
+	if len(j.originals[c]) != 1 {
+		return nil
+	}
+	revert := j.originals[c][0]
+	seen := make(map[string]bool)
+	for _, restored := range j.merges.withBrought(j.originals[revert]...) {
+		if restored == nil || !restored.isUnderstood() {
+			continue
+		}
+		for _, change := range restored.Intent.Changes {
+			if !seen[change.Key()] {
+				seen[change.Key()] = true
+				changes = append(changes, change)
+			}
+		}
+	}
+	return changes
+}
+
+// cancelRevert drops the unreleased commits that a revert undoes, because users will never see them. It then drops the
+// revert too, unless that still changes something for users.
+func (j *judge) cancelRevert(revert *verdict, set counted) {
+	// If a release has copies of a commit and of its revert, only the revert is known as released. It must still
+	// cancel the commit.
+	if !revert.counts() && j.whyReleased(revert) == "" {
+		return
+	}
+	var cancelled *Commit // the first one
+	undoesReleased := false
+	for _, original := range j.merges.withBrought(j.originals[revert.Commit]...) {
+		v := cmp.Or(set[original], set[j.copyOf[original]])
+		if v != nil && v.isInSameRelease(revert) {
+			set.drop(v, fmt.Sprintf("reverted by %.7s", revert.ID))
+			cancelled = cmp.Or(cancelled, original)
+		} else if j.wasReleasedBefore(original, revert) {
+			undoesReleased = true
+		}
+	}
+	if cancelled == nil || undoesReleased || j.whyReleased(revert) != "" {
+		return
+	}
+	describesRevert := func(c intent.Change) bool { return c.Source == "" || c.Type == "revert" }
+	if others := slices.DeleteFunc(slices.Clone(revert.changes), describesRevert); len(others) > 0 {
+		revert.changes = others // a squash lists more than the revert
+		return
+	}
+	set.drop(revert, fmt.Sprintf("reverts %.7s, which was not released", cancelled.ID))
+}
+
+// wasReleasedBefore reports whether users of the revert's package got the work of an original before the revert. The
+// revert is then a change for them, and needs a release.
+func (j *judge) wasReleasedBefore(original *Commit, revert *verdict) bool {
+	c := j.byCommit[original]
+	if c == nil { // it is unknown, or older than all releases
+		return true
+	}
+	for _, v := range c.newTo {
+		if v.base == revert.base {
+			return !v.isInSameRelease(revert) || j.whyReleased(&v) != ""
+		}
+	}
+	return slices.Contains(c.packages, revert.base.Package)
 }

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,26 +21,28 @@ type Explanation struct {
 // IsAboutExcluded reports whether the explanation is that of a commit to packages which are never released.
 func (x Explanation) IsAboutExcluded() bool { return x.Commit != "" && x.Reason == excludedReason }
 
-// Explain accounts for each commit or changeset since the last releases. One that means different things for its packages
-// has several explanations.
+// Explain accounts for each commit or changeset since the last releases. One that means different things for its
+// packages has several explanations.
 func (p *Plan) Explain() []Explanation {
 	all := []Explanation{}
 	for _, s := range p.changesets {
 		all = append(all, p.explainChangeset(s)...)
 	}
 	if p.changes.Work != nil {
-		for _, e := range p.changes.Work.entries {
-			all = append(all, p.explainCommit(e)...)
+		for _, c := range p.changes.Work.commits {
+			all = append(all, p.explainCommit(c)...)
 		}
 	}
 	return all
 }
 
-// addPackage adds a package to the explanation that equals next, or else appends next.
+// addPackage adds a package to the explanation that has the outcome of next, and appends next if there is none. So a
+// commit that gives a patch to three packages takes one line.
 func addPackage(list []Explanation, next Explanation, id string) []Explanation {
 	i := slices.IndexFunc(list, func(x Explanation) bool { return x.Scope == next.Scope && x.Reason == next.Reason })
 	if i < 0 {
-		i, list = len(list), append(list, next)
+		i = len(list)
+		list = append(list, next)
 	}
 	list[i].Packages = append(list[i].Packages, id)
 	return list
@@ -49,6 +50,7 @@ func addPackage(list []Explanation, next Explanation, id string) []Explanation {
 
 const excludedReason = "the settings leave the package out"
 
+// explainChangeset says for each line of a changeset which level it gives its package, or why it gives none.
 func (p *Plan) explainChangeset(s *changeset) (list []Explanation) {
 	title, _, _ := strings.Cut(s.Summary, "\n")
 	if len(s.Lines) == 0 {
@@ -73,61 +75,72 @@ func (p *Plan) explainChangeset(s *changeset) (list []Explanation) {
 	return list
 }
 
-func (p *Plan) explainCommit(e *entry) (list []Explanation) {
-	x := Explanation{Commit: e.ID, Title: "(release commit)"}
-	if e.Intent != nil {
-		x.Title = e.Intent.Title
+// explainCommit says what a commit means for each package to which it is new, or why it has no package at all. The
+// result is empty for a commit that all of its packages have released.
+func (p *Plan) explainCommit(c *workCommit) (list []Explanation) {
+	x := Explanation{Commit: c.ID, Title: "(release commit)"}
+	if c.Intent != nil {
+		x.Title = c.Intent.Title
 	}
-	for _, v := range p.verdicts[e] {
+	for _, v := range p.verdicts[c.Commit] {
 		x.Scope, x.Reason = p.outcome(v)
 		list = addPackage(list, x, v.base.ID)
 	}
-	if !e.newToAll { // without verdicts, it is older than the last release of its packages
+	if !c.lacksPackage {
 		return list
 	}
 	x.Packages = []string{}
 	switch {
-	case e.Intent == nil:
+	case c.Intent == nil:
 		x.Reason = "written by tesd"
-	case !e.hasChanges():
+	case !c.hasChanges():
 		x.Reason = "a merge, whose commits count by themselves"
-	case e.imported != nil:
-		x.Reason = fmt.Sprintf("unrelated history, merged by %.7s", e.imported.Merge)
+	case c.imported != nil:
+		x.Reason = fmt.Sprintf("unrelated history, merged by %.7s", c.imported.Merge)
 	default:
 		x.Reason = "touches no package"
 	}
 	return []Explanation{x}
 }
 
-// outcome returns the scope that a commit gives a package, or else the reason why it gives none.
+// outcome returns the scope that a commit gives a package, or else the reason why it gives none. As in the plan, a
+// valid footer Release-As wins over the levels.
 func (p *Plan) outcome(v *verdict) (scope, reason string) {
-	level, exact := intent.None, ""
-	for _, change := range v.changes {
-		level = max(level, v.base.levelOf(change))
-		if change.Exact != "" && v.base.canReach(change.Exact) {
-			exact = cmp.Or(exact, change.Exact)
-		}
-	}
 	switch {
 	case v.base.Excluded:
 		return "", excludedReason
-	case v.reason != "":
+	case !v.counts():
 		return "", v.reason
 	case p.Bases.NamePackages():
 		return "", "the arguments decide"
-	case exact != "":
-		return exact, ""
-	case level != intent.None:
-		return level.String(), ""
-	case v.Intent.Understood && v.changes[0].Type != "":
-		return "", fmt.Sprintf("%s starts no release", v.changes[0].Type)
-	case v.Intent.Understood:
-		return "", "the settings give it no scope"
+	}
+	level := intent.None
+	for _, change := range v.changes {
+		if change.Exact != "" && v.base.canReach(change.Exact) {
+			return change.Exact, ""
+		}
+		level = max(level, v.base.levelOf(change))
+	}
+	if level == intent.None {
+		return "", p.whyNoLevel(v)
+	}
+	return level.String(), ""
+}
+
+// whyNoLevel says why a commit that counts asks for no release. Its type may start none, as "docs" does, or its title
+// may not be conventional.
+func (p *Plan) whyNoLevel(v *verdict) string {
+	if v.Intent.Understood {
+		if kind := v.changes[0].Type; kind != "" {
+			return kind + " starts no release"
+		}
+		return "the settings give it no scope"
 	}
 	if merge := p.changes.Work.describingMerge(v.Commit); merge != nil {
-		return "", fmt.Sprintf("described by the merge %.7s", merge.ID)
-	} else if kind := v.Intent.Changes[0].Type; kind != "" {
-		return "", fmt.Sprintf("not conventional: unknown type %q", kind)
+		return fmt.Sprintf("described by the merge %.7s", merge.ID)
 	}
-	return "", "not conventional"
+	if kind := v.Intent.Changes[0].Type; kind != "" {
+		return fmt.Sprintf("not conventional: unknown type %q", kind)
+	}
+	return "not conventional"
 }

@@ -21,7 +21,7 @@ type Plan struct {
 	changes       Changes
 	changesets    []*changeset
 	unpushedNotes map[*PastRelease][]changelog.Note
-	verdicts      map[*entry][]*verdict
+	verdicts      map[*Commit][]*verdict
 	uninstallable []error
 }
 

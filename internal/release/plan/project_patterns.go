@@ -11,18 +11,20 @@ import (
 
 // This file reports the settings that are valid, but have no effect in this checkout.
 
-// checkPatterns reports the patterns in tesd.yaml that match nothing.
+// checkPatterns warns of the patterns in tesd.yaml that match nothing, because they are probably mistakes. For example,
+// "exclude" takes folders and not the names of packages, and "branches" takes globs and not regular expressions.
 func (pr *Project) checkPatterns() {
 	c := pr.Config
 	for i, pattern := range c.Exclude {
 		if !pr.Workspace.IsIdleExclusion(pattern) {
 			continue
 		}
-		advice := "; correct or remove it"
+		advice := "correct or remove it"
 		if p := pr.byName(pattern); p != nil {
-			advice = "; to leave out the package with that name, exclude " + p.Dir + ", or set packages." + p.ID + ".release to false"
+			advice = "to leave out the package with that name, exclude " + p.Dir +
+				", or set packages." + p.ID + ".release to false"
 		}
-		pr.Warnings.add("%s: %q under exclude matches no folder or file%s", c.Position("exclude", i), pattern, advice)
+		pr.Warnings.add("%s: %q under exclude matches no folder or file; %s", c.Position("exclude", i), pattern, advice)
 	}
 	for i, patterns := range c.Groups {
 		for j, pattern := range patterns {
@@ -31,8 +33,10 @@ func (pr *Project) checkPatterns() {
 	}
 	for i, pattern := range c.Branches {
 		isRegexp := strings.HasPrefix(pattern, "/") || strings.HasPrefix(pattern, "^")
-		if isRegexp || strings.HasPrefix(pattern, "refs/heads/") || strings.Contains(pattern, "+(") || strings.Contains(pattern, "@(") {
-			pr.Warnings.add(`%s: %q under branches matches no branch; write a name, or a pattern such as "*.x" or "release/**"`, c.Position("branches", i), pattern)
+		isExtglob := strings.Contains(pattern, "+(") || strings.Contains(pattern, "@(")
+		if isRegexp || isExtglob || strings.HasPrefix(pattern, "refs/heads/") {
+			pr.Warnings.add("%s: %q under branches matches no branch; "+
+				`write a name, or a pattern such as "*.x" or "release/**"`, c.Position("branches", i), pattern)
 		}
 	}
 }
@@ -41,20 +45,22 @@ func (pr *Project) checkPatterns() {
 // changesets that tesd does not read.
 func (pr *Project) checkChangesetNames() {
 	s := pr.Changesets
-	for _, list := range []struct {
-		key      string
-		patterns []string
-	}{{"ignore", s.Ignore}, {"fixed", slices.Concat(s.Fixed...)}, {"linked", slices.Concat(s.Linked...)}} {
-		for _, pattern := range list.patterns {
-			pr.checkPackagePattern(s.ConfigPath(), list.key, pattern)
+	check := func(key string, patterns []string) {
+		for _, pattern := range patterns {
+			pr.checkPackagePattern(s.ConfigPath(), key, pattern)
 		}
 	}
+	check("ignore", s.Ignore)
+	check("fixed", slices.Concat(s.Fixed...))
+	check("linked", slices.Concat(s.Linked...))
 	if others := pr.ChangesetFolder.Others; others != nil {
-		pr.Warnings.add("a checkout has one folder of changesets, which is %s. Move those in %s there", s.Dir, phrase.List(others))
+		pr.Warnings.add("a checkout has one folder of changesets, which is %s. Move those in %s there",
+			s.Dir, phrase.List(others))
 	}
 }
 
-// checkPackagePattern reports a name or a pattern that matches no manifest of the checkout. A leading ! does not matter.
+// checkPackagePattern warns of a name or a pattern that matches no manifest of the checkout, which is probably a typo.
+// "!ui" is checked as "ui", whereas "!(ui)" is a pattern of its own.
 func (pr *Project) checkPackagePattern(position, key, pattern string) {
 	positive := pattern
 	if !strings.HasPrefix(pattern, "!(") {
@@ -67,7 +73,9 @@ func (pr *Project) checkPackagePattern(position, key, pattern string) {
 	for _, p := range pr.Packages {
 		known = append(known, p.ID)
 	}
-	if !slices.ContainsFunc(known, func(name string) bool { return name == positive || extglob.Selects([]string{positive}, name) }) {
-		pr.Warnings.add("%s: %q under %s matches no package%s", position, pattern, key, cmp.Or(phrase.DidYouMean(positive, known), "; correct or remove it"))
+	matches := func(name string) bool { return name == positive || extglob.Selects([]string{positive}, name) }
+	if !slices.ContainsFunc(known, matches) {
+		advice := cmp.Or(phrase.DidYouMean(positive, known), "; correct or remove it")
+		pr.Warnings.add("%s: %q under %s matches no package%s", position, pattern, key, advice)
 	}
 }

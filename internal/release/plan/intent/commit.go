@@ -69,6 +69,9 @@ func (c Change) StartsRelease() bool { return max(c.Level, c.LevelBelowOne) != N
 // Key is the same for two changes with the same title, whichever pull requests they name.
 func (c Change) Key() string { return c.Type + "(" + c.Scope + ")" + TitleKey(c.Description) }
 
+// HasSameTitle reports whether two changes have the same [Change.Key].
+func (c Change) HasSameTitle(other Change) bool { return c.Key() == other.Key() }
+
 // TitleKey returns a title without the numbers of pull requests at its end.
 func TitleKey(title string) string {
 	if !strings.HasSuffix(title, ")") {
