@@ -42,9 +42,9 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 }
 
 func (c *Checkout) locate(pr *plan.Project, r plan.Request) (*plan.Bases, error) {
-	marked, err := c.readMarkers(pr)
+	planned, err := c.readPlannedVersions(pr)
 	if err != nil {
 		return nil, err
 	}
-	return plan.Locate(pr, r, marked)
+	return plan.Locate(pr, r, planned)
 }

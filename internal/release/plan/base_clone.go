@@ -1,14 +1,14 @@
 package plan
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/config"
 )
 
-// checkClone returns an error if the settings count the tags of all branches, but the clone may lack those.
+// checkClone returns an error if the settings count the tags of all branches, but the clone may lack those. Without the
+// v2.0.0 of a release branch, the plan would continue with 1.0.1 and report no problem.
 func (pr *Project) checkClone() error {
 	if pr.Config.CountTags != config.AllTags {
 		return nil
@@ -27,23 +27,36 @@ func (pr *Project) checkClone() error {
 	return fmt.Errorf(`%s: releases are tagged on other branches, and this clone lacks those tags; run "git fetch --tags"`, pr.Config.Position("count-tags"))
 }
 
-// checkBase returns an error if the clone may hide the last release of a package, because it is shallow or has no tags.
-func (bs *Bases) checkBase(b *Base) error {
-	tagless := bs.Clone.NoTags && len(bs.Tags.ByName) == 0
-	if b.Excluded || !bs.Ancestry.Shallow && !tagless {
+// checkBases returns an error if the clone may hide the last release of a package that the plan depends on. The plan
+// would then count from too low a version. A rerun has its versions already.
+func (p *planner) checkBases() error {
+	lacksTags := p.Clone.NoTags && len(p.Tags.ByName) == 0
+	isComplete := !p.Ancestry.Shallow && !lacksTags
+	if isComplete || p.Pinned != nil {
 		return nil
 	}
-	if len(b.Past) > 0 && b.Past[len(b.Past)-1].Commit != nil && (!tagless || b.Baseline == nil) {
-		return nil
+	for _, b := range p.List {
+		matters := !p.NamePackages() || p.Arguments.intents[b.Package] != nil || p.moves[b] != nil
+		if !matters || b.Excluded || p.held[b] || p.isLastReleaseCertain(b, lacksTags) {
+			continue
+		}
+		if p.Ancestry.Shallow {
+			return ShallowError("the last release of " + b.ID)
+		}
+		return fmt.Errorf(`this clone was made without tags, so it may hide the last release of %s; run "git fetch --tags"`, b)
 	}
-	// The ledger, or a tag whose commit is hidden, can confirm that the version of the files is the last release. Commits
-	// still need the commit of that release. A shallow clone reports them where its history ends.
-	confirmed := !b.TagsOnly && b.Last.Compare(b.Declared) == 0 && (!tagless || bs.Changesets != nil)
-	if (confirmed || b.Untagged) && b.HighestFinal().Compare(b.Declared) <= 0 {
-		return nil
+	return nil
+}
+
+// isLastReleaseCertain reports whether a clone that is shallow, or that lacks all tags, still shows the last release of
+// a package. It does if it has the commit of that release. It also does if the history or a tag confirms the declared
+// 1.2.0, and nothing higher is known. If commits decide, a shallow clone is then refused later, where its commits end.
+func (bs *Bases) isLastReleaseCertain(b *Base, lacksTags bool) bool {
+	mayHaveOutlivedBaseline := lacksTags && b.Baseline != nil
+	if b.lastCommit() != nil && !mayHaveOutlivedBaseline {
+		return true
 	}
-	if !bs.Ancestry.Shallow {
-		return errors.New(`this clone was made without tags, so it may hide the last release of ` + b.ID + `; run "git fetch --tags"`)
-	}
-	return ShallowError("the last release of " + b.ID)
+	commitsNeedTag := lacksTags && bs.Changesets == nil
+	isConfirmed := !b.TagsOnly && b.Last.Compare(b.Declared) == 0 && !commitsNeedTag
+	return (isConfirmed || b.Untagged) && b.HighestFinal().Compare(b.Declared) <= 0
 }

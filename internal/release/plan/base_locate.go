@@ -4,22 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
-
-// A Request is what a run asks for.
-type Request struct {
-	Arguments
-	NextFree bool      // skips the versions of other commits instead of failing
-	Now      time.Time // for calendar versions
-
-	// Pinned has the versions of an earlier run that this one repeats, by package. It is nil for a first run.
-	Pinned map[*Package]version.Version
-}
 
 // Bases says where all packages of a project stand.
 type Bases struct {
@@ -31,12 +21,12 @@ type Bases struct {
 // Of returns the base of a package.
 func (bs *Bases) Of(p *Package) *Base { return bs.List[p.index] }
 
-// named returns the base of the package with an id.
-func (bs *Bases) named(id string) *Base { return bs.Of(bs.byID[id]) }
+// target returns the base of the package that a dependency refers to.
+func (bs *Bases) target(d *workspace.Dependency) *Base { return bs.Of(bs.byID[d.On.ID]) }
 
-// MayBeMarked reports whether [Locate] needs the version that the changelog of a package marks as planned. Otherwise the
-// manifest and the tags say whether a version awaits its release.
-func (pr *Project) MayBeMarked(p *Package) bool {
+// MayHavePlannedComment reports whether [Locate] needs to know of a planned comment in the changelog of a package.
+// Usually it does not: if the last tag is v1.0.0 and the manifest has 1.1.0, then 1.1.0 plainly awaits its release.
+func (pr *Project) MayHavePlannedComment(p *Package) bool {
 	if p.TagsOnly || p.Untagged || pr.Config.Packages[p.ID].Baseline.Version != "" {
 		return true
 	}
@@ -44,102 +34,82 @@ func (pr *Project) MayBeMarked(p *Package) bool {
 	return !tagged || IsDevelopment(p.Parse(p.Version))
 }
 
-// Locate finds the base of each package. For a rerun, that is the base which the first run saw. marked has the planned
-// version in the changelog of each package for which [Project.MayBeMarked] holds.
-func Locate(pr *Project, r Request, marked map[*Package]string) (*Bases, error) {
+// Locate finds the base of each package. For a rerun, that is the base which the first run saw. planned has the version
+// with the planned comment, for each package for which [Project.MayHavePlannedComment] holds.
+func Locate(pr *Project, r Request, planned map[*Package]string) (*Bases, error) {
 	if err := pr.checkClone(); err != nil {
 		return nil, err
 	}
 	bs := &Bases{Project: pr, Request: r, List: make([]*Base, len(pr.Packages))}
 	for i, p := range pr.Packages {
-		l := locator{Project: pr, b: &Base{Package: p}, pinned: r.Pinned[p], preid: r.Preid, arguments: r.intents[p]}
-		if v, err := p.Versioning.Parse(marked[p]); err == nil && p.CheckVersion(v.String()) == nil {
+		bs.List[i] = &Base{Package: p}
+		l := locator{Bases: bs, base: bs.List[i], pinned: r.Pinned[p]}
+		if v, err := p.Versioning.Parse(planned[p]); err == nil && p.CheckVersion(v.String()) == nil {
 			l.planned = v
 		}
 		if err := l.locate(); err != nil {
 			return nil, err
 		}
-		bs.List[i] = l.b
 	}
 	return bs, nil
 }
 
-// A locator finds the base of one package.
+// A locator fills in the base of one package.
 type locator struct {
-	*Project
-	b         *Base
-	pinned    version.Version // zero unless an earlier run has released or reserved the package
-	planned   version.Version // zero unless the changelog marks a version
-	preid     string
-	arguments []intent.Intent
+	*Bases
+	base    *Base
+	pinned  version.Version // what the run that is being repeated has given the package, or zero
+	planned version.Version // the version with the planned comment in the changelog, or zero
 }
 
+// locate collects the past releases from their four sources, and then compares the declared version with them.
 func (l *locator) locate() (err error) {
-	b := l.b
+	b := l.base
 	if b.Declared, err = b.Versioning.Parse(b.Version); err != nil {
 		return fmt.Errorf("%s: %w", b.Manifest, err)
 	}
 	b.Standing.Version = b.Version
 	l.addTags()
-	if b.TagsOnly {
+	if b.TagsOnly { // the manifest has at most a placeholder
 		unreleased := version.Max(l.planned, l.lastFailed())
 		b.Declared = orElse(version.Max(b.Last, unreleased), b.Declared)
 		b.Standing.Version = b.Declared.String()
 	}
-	l.addLedger()
+	l.addAllocations()
 	l.addDeclared()
 	if err := l.addBaseline(); err != nil {
 		return err
 	}
 	slices.SortStableFunc(b.Past, func(x, y *PastRelease) int { return x.Version.Compare(y.Version) })
-	l.findPending()
-	l.findOrigin()
+
+	if b.knowsLastRelease() || b.Last.Compare(b.Declared) >= 0 {
+		b.Standing.Released = b.Last.String()
+	}
+	if l.awaitsRelease() {
+		b.failed = l.hasFailed()
+		b.raised = !b.failed
+	}
+	b.candidate = b.Last.IsPrerelease() && (b.History.Get(b.Last).command() != "" || l.releaseCommit(b.Last) != nil)
 	return nil
 }
 
-// lastFailed returns the highest version of a failed release whose commit HEAD contains. That commit has removed the
-// changesets, so without a version in the manifest nothing else shows that the package is still due. It is no longer due
-// once the package has a higher release, a release contains that commit, or somebody has reverted that commit.
-func (l *locator) lastFailed() (failed version.Version) {
-	for _, a := range l.b.History {
-		written := l.Ancestry.ReleaseCommit(l.b.Package, a.Version)
-		if !a.Is(Abandoned) || written == nil || a.Version.Compare(l.b.Last) <= 0 {
-			continue
-		}
-		if !l.isInRelease(written) && !l.Ancestry.isReverted(written) {
-			failed = version.Max(failed, a.Version)
-		}
-	}
-	return failed
+// releaseCommit returns the commit in which tesd wrote a version of the package, or nil if HEAD contains none.
+func (l *locator) releaseCommit(v version.Version) *Commit {
+	return l.Ancestry.ReleaseCommit(l.base.Package, v)
 }
 
-// isInRelease reports whether a release of the package contains a commit, whether or not that release has its tag.
-func (l *locator) isInRelease(c *Commit) bool {
-	var released []*Commit
-	for _, r := range l.b.Past {
-		released = append(released, r.Commit)
-	}
-	for _, a := range l.b.History {
-		isRepeated := !l.pinned.IsZero() && a.Version.Compare(l.pinned) == 0
-		if a.Is(Released) && !isRepeated {
-			released = append(released, l.Ancestry.Get(a.Ref))
-		}
-	}
-	contains := l.Ancestry.descent([]*Commit{c})
-	return slices.ContainsFunc(released, func(release *Commit) bool { return release != nil && contains(release, c) })
-}
-
-// add adds a past release, unless the earlier run that is being repeated came before it.
+// add adds a past release. A rerun of 1.1.0 leaves out 1.1.0 and all above it, because the first run did not see them.
 func (l *locator) add(r *PastRelease) {
 	if l.pinned.IsZero() || r.Version.Compare(l.pinned) < 0 {
-		l.b.Past, l.b.Last = append(l.b.Past, r), version.Max(l.b.Last, r.Version)
+		l.base.Past = append(l.base.Past, r)
+		l.base.Last = version.Max(l.base.Last, r.Version)
 	}
 }
 
-// addTags adds the tags that HEAD contains. With "count-tags: all", the default branch also gets the highest final tag of
-// another branch, unless tesd made that release.
+// addTags adds the releases whose tags HEAD contains. "count-tags: all" is for projects that tag on release branches.
+// The default branch then also counts from the highest of those tags, such as a v2.0.0 that was never merged back.
 func (l *locator) addTags() {
-	for _, tag := range l.b.Tags {
+	for _, tag := range l.base.Tags {
 		if commit := l.Ancestry.Get(tag.Commit); commit != nil {
 			l.add(&PastRelease{Version: tag.Version, Commit: commit})
 		}
@@ -147,7 +117,7 @@ func (l *locator) addTags() {
 	if l.Config.CountTags != config.AllTags || !l.Branch.ContainsDefault {
 		return
 	}
-	if elsewhere := l.TagsElsewhere(l.b.Package); elsewhere != nil {
+	if elsewhere := l.TagsElsewhere(l.base.Package); elsewhere != nil {
 		l.add(&PastRelease{Version: elsewhere[0].Version})
 	}
 }
@@ -167,34 +137,28 @@ func (pr *Project) TagsElsewhere(p *Package) (tags []ReleaseTag) {
 	return tags
 }
 
-// addLedger adds the releases that the cluster knows, and that belong to this branch although HEAD lacks their tags.
-func (l *locator) addLedger() {
-	var (
-		b                   = l.b
-		tagged, taggedFinal = b.Last, b.LastFinal()
-		older               PastRelease // the highest final release below the version of the files
-	)
+// addAllocations adds the releases in the history that belong to this branch, although HEAD lacks their tags. The
+// history has the releases of all branches, so each one needs a sign that it is ours.
+func (l *locator) addAllocations() {
+	b := l.base
+	lastTag, lastFinalTag := b.Last, b.LastFinal()
+	var older PastRelease // the highest final release below the declared version
 	for _, a := range b.History {
-		v := a.Version
-		if !b.isRelease(a) || v.Compare(taggedFinal) <= 0 || v.Compare(tagged) == 0 {
+		v, source := a.Version, l.Ancestry.Get(a.Ref)
+		if !b.isRelease(a) || v.Compare(lastFinalTag) <= 0 || v.Compare(lastTag) == 0 {
 			continue
 		}
-		source, written, order := l.Ancestry.Get(a.Ref), l.Ancestry.ReleaseCommit(b.Package, v), v.Compare(b.Declared)
-		leadsToDeclared := v.Final().Compare(b.Declared) == 0
-		switch {
+		isOlder := v.Compare(b.Declared) < 0 && v.Final().Compare(b.Declared) != 0
+		switch written := l.releaseCommit(v); {
 		case written != nil: // the tag was not pushed, or the commit was rebased
 			l.add(&PastRelease{Version: v, Commit: cmp.Or(source, written)})
-		case order < 0 && !leadsToDeclared:
-			// A release from another branch counts only if this branch has no final tag to count from.
-			counts := source != nil || taggedFinal.IsZero() && !l.isPlaceholder(a)
-			if counts && !v.IsPrerelease() && v.Compare(older.Version) > 0 {
+		case isOlder:
+			standsInForTag := lastFinalTag.IsZero() && !l.isPlaceholder(a) // even if another branch has released it
+			if (source != nil || standsInForTag) && !v.IsPrerelease() && v.Compare(older.Version) > 0 {
 				older = PastRelease{Version: v, Commit: source}
 			}
-		case l.branchedBefore(a, tagged), l.isPreviewElsewhere(a):
-		case source != nil && a.Command != "":
-			l.add(&PastRelease{Version: v, Commit: source, unpushed: a.Command})
-		case order == 0 && (a.Command == "" || l.Ancestry.Shallow): // otherwise another branch has published the same version
-			l.add(&PastRelease{Version: v, Commit: source})
+		case !l.isAfterFork(a, lastTag) && !l.isPrereleaseElsewhere(a):
+			l.addUnwritten(a)
 		}
 	}
 	if older.Commit != nil || older.Version.Compare(b.LastFinal()) > 0 {
@@ -202,137 +166,163 @@ func (l *locator) addLedger() {
 	}
 }
 
-// isPlaceholder reports whether an allocation is only the 0.0.0 with which the first release of a package has created its
-// entity, on a branch that is ahead of this one.
+// addUnwritten adds a release of which HEAD has neither the tag nor a release commit. If tesd has made it from a commit
+// of this branch, it is unpushed. Otherwise it counts only if it is the declared version, and was bumped or recorded. A
+// release by tesd from an unknown commit belongs to another branch, unless a shallow clone hides that commit.
+func (l *locator) addUnwritten(a *Allocation) {
+	source := l.Ancestry.Get(a.Ref)
+	isDeclared := a.Version.Compare(l.base.Declared) == 0
+	if source != nil && a.Command != "" {
+		l.add(&PastRelease{Version: a.Version, Commit: source, unpushed: a.Command})
+	} else if isDeclared && (a.Command == "" || l.Ancestry.Shallow) {
+		l.add(&PastRelease{Version: a.Version, Commit: source})
+	}
+}
+
+// isPlaceholder reports whether an allocation is only the 0.0.0 with which a branch that is ahead has created the
+// entity for its first release. If 0.0.0 counted as a release here, a declared 1.0.0 would look raised.
 func (l *locator) isPlaceholder(a *Allocation) bool {
-	v := a.Version
-	if a.Ref != "" || v.Part(0)+v.Part(1)+v.Part(2) > 0 || l.b.History.Get(l.b.Declared) != nil {
+	b := l.base
+	if a.Ref != "" || !hasOnlyZeros(a.Version) || b.History.Get(b.Declared) != nil {
 		return false
 	}
-	for _, other := range l.b.History {
-		if other.IsByTesd() && other.Version.Compare(l.b.Declared) > 0 {
+	for _, other := range b.History {
+		if other.IsByTesd() && other.Version.Compare(b.Declared) > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// branchedBefore reports whether HEAD is a maintenance branch that starts at the tag of the version tagged, while a later
-// minor or major release has that very commit as its source. Such a release is on another branch, and not unpushed.
-func (l *locator) branchedBefore(later *Allocation, tagged version.Version) bool {
-	fork, ok := l.b.Tags.Find(tagged)
-	if !ok || l.Branch.IsDefault || fork.Commit != later.Ref || !l.b.Tags.Has(later.Version) {
+// isAfterFork reports whether the default branch has made a release from the very commit at which this maintenance
+// branch starts. Say that 1.0.x starts at v1.0.0, and "tesd publish minor" has made 1.1.0 from that commit. HEAD then
+// contains the source of 1.1.0, but must not take it for an unpushed release of its own.
+func (l *locator) isAfterFork(a *Allocation, lastTag version.Version) bool {
+	fork, ok := l.base.Tags.Find(lastTag)
+	if !ok || l.Branch.IsDefault || fork.Commit != a.Ref || !l.base.Tags.Has(a.Version) {
 		return false
 	}
-	return later.Version.Compare(l.b.Declared) > 0 && tagged.StepTo(later.Version) != version.Patch
+	return a.Version.Compare(l.base.Declared) > 0 && lastTag.StepTo(a.Version) != version.Patch
 }
 
-// isPreviewElsewhere reports whether a version is a pre-release of another branch, and this run is for final versions. If
-// HEAD lacks its release commit, the packages that only moved along with such a pre-release need no final release.
-func (l *locator) isPreviewElsewhere(a *Allocation) bool {
-	otherBranch := a.Branch != "" && a.Branch != l.Branch.Name
-	return otherBranch && a.Version.IsPrerelease() && l.preid == ""
+// isPrereleaseElsewhere reports whether another branch has made a pre-release, while this run is for final versions. If
+// the 1.0.1-beta.0 of a side branch counted on main, main would release 1.0.1 even without a change.
+func (l *locator) isPrereleaseElsewhere(a *Allocation) bool {
+	isOtherBranch := a.Branch != "" && a.Branch != l.Branch.Name
+	return isOtherBranch && a.Version.IsPrerelease() && l.Preid == ""
 }
 
-// addDeclared adds the version of the files if the cluster does not know it, but git shows that it is released: it has a
-// tag on another branch, or a release commit although the package gets no tags.
+// addDeclared adds the declared version if the history lacks it, but git shows that it is released. Either its tag is
+// on another branch, as after a squash merge, or it has a release commit and the package gets no tags.
 func (l *locator) addDeclared() {
-	b := l.b
+	b := l.base
 	if b.History.Get(b.Declared) != nil || b.Declared.Compare(b.Last) <= 0 {
 		return
 	}
-	written := l.Ancestry.ReleaseCommit(b.Package, b.Declared)
-	if b.Tags.Has(b.Declared) || b.Untagged && !b.Registered && written != nil {
+	written := l.releaseCommit(b.Declared)
+	commitIsProof := b.Untagged && !b.Registered && written != nil
+	if b.Tags.Has(b.Declared) || commitIsProof {
 		l.add(&PastRelease{Version: b.Declared, Commit: written})
 	}
 }
 
-// addBaseline applies the setting "baseline".
-func (l *locator) addBaseline() error {
-	b, setting := l.b, l.Config.Packages[l.b.ID].Baseline
+// addBaseline applies the setting "baseline", which names a release that was made without tesd and has no tag. The
+// setting is ignored once a release at least as high has a known commit, so that nobody has to remove it.
+func (l *locator) addBaseline() (err error) {
+	b, setting := l.base, l.Config.Packages[l.base.ID].Baseline
 	if setting == (config.Baseline{}) {
 		return nil
 	}
 	position := l.Config.Position("packages", b.ID, "baseline")
-	r := &PastRelease{}
+	baseline := &PastRelease{}
 	if setting.Version != "" {
-		var err error
-		if r.Version, err = b.Versioning.Parse(setting.Version); err != nil {
+		if baseline.Version, err = b.Versioning.Parse(setting.Version); err != nil {
 			return fmt.Errorf("%s: the baseline of %s: %w", position, b, err)
 		}
 	}
-	// The baseline has served its purpose once a release at least as high has a known commit.
-	if slices.ContainsFunc(b.Past, func(known *PastRelease) bool { return known.Commit != nil && known.Version.Compare(r.Version) >= 0 }) {
+	replacesIt := func(r *PastRelease) bool { return r.Commit != nil && r.Version.Compare(baseline.Version) >= 0 }
+	if slices.ContainsFunc(b.Past, replacesIt) {
 		return nil
 	}
 	if setting.Commit != "" {
-		if r.Commit = l.Ancestry.find(setting.Commit); r.Commit == nil && !l.Ancestry.Shallow {
-			return fmt.Errorf("%s: HEAD does not contain commit %s, the baseline of %s; name a commit of this branch, or remove the baseline", position, setting.Commit, b)
+		if baseline.Commit = l.Ancestry.find(setting.Commit); baseline.Commit == nil && !l.Ancestry.Shallow {
+			return fmt.Errorf("%s: HEAD does not contain commit %s, the baseline of %s; "+
+				"name a commit of this branch, or remove the baseline", position, setting.Commit, b)
 		}
 	}
-	b.start = r.Commit
-	if !r.Version.IsZero() && !l.isUnpublished(r.Version) {
-		b.Baseline = r
-		l.add(r)
+	b.start = baseline.Commit
+	if !baseline.Version.IsZero() && !l.isOursToRelease(baseline.Version) {
+		b.Baseline = baseline
+		l.add(baseline)
 	}
 	return nil
 }
 
-// isUnpublished reports whether something contradicts the baseline's claim that a version was published without tesd.
-func (l *locator) isUnpublished(v version.Version) bool {
-	asked := slices.ContainsFunc(l.arguments, func(i intent.Intent) bool { return i.Exact == v.String() })
-	return asked || v.Compare(l.planned) == 0 || !l.ReleasedOutsideTesd(l.b.Package, v)
+// isOursToRelease reports whether an argument such as ui=1.0.0 asks for a version, a pull request has planned it, or
+// tesd has already tried to release it. Each contradicts a baseline that calls the version published.
+func (l *locator) isOursToRelease(v version.Version) bool {
+	p := l.base.Package
+	isAskedFor := slices.ContainsFunc(l.Arguments.intents[p], func(i intent.Intent) bool { return i.Exact == v.String() })
+	return isAskedFor || v.Compare(l.planned) == 0 || !l.ReleasedOutsideTesd(p, v)
 }
 
-// findPending notes whether the version of the files awaits its release.
-func (l *locator) findPending() {
-	b := l.b
-	// The old tags of a package that no longer gets any do not show that its version was raised.
+// knowsLastRelease reports whether the package has a release, and Last can be trusted to be the latest. It cannot if
+// the package no longer gets tags: an old v1.0.0 then does not show whether the declared 1.4.0 was published.
+func (b *Base) knowsLastRelease() bool {
 	tagsAreOutdated := b.Untagged && b.Tags != nil && !b.History.Get(b.Last).IsByTesd()
-	released := !b.Last.IsZero() && !tagsAreOutdated
-	if released || b.Last.Compare(b.Declared) >= 0 {
-		b.Standing.Released = b.Last.String()
-	}
-	if b.Excluded || b.Declared.Compare(b.Last) <= 0 || b.History.Get(b.Declared).Is(Reverted) {
-		return
-	}
-	written := l.Ancestry.ReleaseCommit(b.Package, b.Declared) != nil
-	raised := released && !IsDevelopment(b.Declared)
-	if raised || written || l.planned.Compare(b.Declared) == 0 {
-		b.pending = b.Declared
-		abandoned := b.History.Get(b.Declared).Is(Abandoned)
-		// A first release that has failed is simply released again, unless that would repeat a pre-release.
-		wasAttempted := written || abandoned
-		wouldRepeatPrerelease := abandoned && b.Declared.IsPrerelease()
-		b.failed = released && wasAttempted || wouldRepeatPrerelease
-	}
+	return !b.Last.IsZero() && !tagsAreOutdated
 }
 
-// findOrigin sets the version that a scope counts from, and notes which unfinished releases the next one completes.
-func (l *locator) findOrigin() {
-	b := l.b
-	var unfinished []Command
-	if b.Last.IsPrerelease() {
-		command := b.History.Get(b.Last).command()
-		b.candidate = command != "" || l.Ancestry.ReleaseCommit(b.Package, b.Last) != nil
-		unfinished = append(unfinished, command)
+// awaitsRelease reports whether the declared version is pending. 1.1.0 is if the last release is 1.0.0, but 1.1.0.dev0
+// is not. Without an earlier release to compare with, only a release commit or the planned comment can show it.
+func (l *locator) awaitsRelease() bool {
+	b := l.base
+	if b.Excluded || b.Declared.Compare(b.Last) <= 0 || b.History.Get(b.Declared).Is(Reverted) {
+		return false
 	}
-	if b.failed {
-		unfinished = append(unfinished, b.History.Get(b.Declared).command())
+	isAboveRelease := b.knowsLastRelease() && !IsDevelopment(b.Declared)
+	return isAboveRelease || l.releaseCommit(b.Declared) != nil || l.planned.Compare(b.Declared) == 0
+}
+
+// hasFailed reports whether tesd has already tried to release the pending version. A failed first release has nothing
+// to count from, so it is treated as raised instead. That does not hold for 1.0.0-rc.0, which would stay a pre-release.
+func (l *locator) hasFailed() bool {
+	b := l.base
+	isAbandoned := b.History.Get(b.Declared).Is(Abandoned)
+	if !b.knowsLastRelease() {
+		return isAbandoned && b.Declared.IsPrerelease()
 	}
-	for _, r := range b.unpushed() {
-		unfinished = append(unfinished, r.unpushed)
-	}
-	b.byArgument = slices.ContainsFunc(unfinished, Command.namesPackages)
-	b.from = version.Max(b.Declared, b.Last)
-	isCandidate := b.candidate || b.previewsAfterWithdrawal()
-	if b.failed || isCandidate && b.pending.IsZero() {
-		b.floor = b.from.Final()
-		b.from = orElse(b.LastFinal(), orElse(b.Last, b.from))
-	}
-	for _, a := range b.History { // the index has these versions, so a lower one would look like a backport
-		if a.Orphaned && !a.Version.IsPrerelease() {
-			b.floor = version.Max(b.floor, a.Version)
+	return isAbandoned || l.releaseCommit(b.Declared) != nil
+}
+
+// lastFailed returns the highest failed version above the last tag whose release commit HEAD contains. That commit has
+// removed the changesets, so for a package without a version in its manifest, nothing else shows that a release is
+// missing. None is missing if a later release contains that commit, or if somebody has reverted it.
+func (l *locator) lastFailed() (failed version.Version) {
+	for _, a := range l.base.History {
+		written := l.releaseCommit(a.Version)
+		if !a.Is(Abandoned) || written == nil || a.Version.Compare(l.base.Last) <= 0 {
+			continue
+		}
+		if !l.isInRelease(written) && !l.Ancestry.isReverted(written) {
+			failed = version.Max(failed, a.Version)
 		}
 	}
+	return failed
+}
+
+// isInRelease reports whether a release of the package contains a commit, whether or not that release has its tag. The
+// release that this run repeats does not count, because the first run did not see it.
+func (l *locator) isInRelease(c *Commit) bool {
+	var released []*Commit
+	for _, r := range l.base.Past {
+		released = append(released, r.Commit)
+	}
+	for _, a := range l.base.History {
+		if a.Is(Released) && a.Version.Compare(l.pinned) != 0 {
+			released = append(released, l.Ancestry.Get(a.Ref))
+		}
+	}
+	contains := l.Ancestry.descent([]*Commit{c})
+	return slices.ContainsFunc(released, func(release *Commit) bool { return release != nil && contains(release, c) })
 }

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 
@@ -10,14 +9,56 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
+// CheckFresh returns an error if the default branch would release a version below the highest one, such as 1.0.1 when
+// 2.0.0 exists. Hotfixes come from other branches, so either the clone is out of date, or 2.0.0 was bumped by mistake.
+func (p *Plan) CheckFresh() error {
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.Backport })
+	if i < 0 || !p.Bases.Branch.IsDefault {
+		return nil
+	}
+	r := p.Releases[i]
+	highest := r.Base.HighestFinal()
+	if a := r.Base.History.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
+		return Conflictf("%s is below the released version %s (%s).\n%s, or pass --next-free to count from %[2]s.",
+			r, highest, a.origin(), a.revertAdvice())
+	}
+	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
+		"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, highest)
+}
+
+// CheckBranch returns an error if this branch must not publish the final versions of the plan, because the setting
+// "branches" does not list it. An unknown branch must not either if "publish.preid" may give it pre-releases.
+func (p *Plan) CheckBranch() error {
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return !r.New.IsPrerelease() })
+	if i < 0 {
+		return nil
+	}
+	settings, name := p.Bases.Config, p.Bases.Branch.Name
+	if name == "" && len(settings.Publish.Preid) > 0 {
+		return Conflictf("%s: the branch decides whether %s is a pre-release, but HEAD is detached from any branch.\n"+
+			"Switch to the branch, or pass --preid for a pre-release.", settings.Position("publish", "preid"), p.Releases[i].EntityID)
+	}
+	isListed := name != "" && matchesAny(settings.Branches, name)
+	if settings.Branches == nil || isListed {
+		return nil
+	}
+	here := "this is the branch " + name
+	if name == "" {
+		here = "HEAD is detached from any branch"
+	}
+	return Conflictf("%s: only %s may publish a final version such as %s, but %s.\n"+
+		"Switch to such a branch, or pass --preid for a pre-release.",
+		settings.Position("branches"), phrase.AnyOf(settings.Branches), p.Releases[i], here)
+}
+
 // maintenanceName matches branches such as 1.x, 1.x.x and 1.2.x. Its groups are the major and the minor version.
 var maintenanceName = lazyregexp.New(`^(\d+)(?:\.(\d+)|\.x)?\.x$`)
 
 // IsMaintenanceBranch reports whether the name of a branch is a range of versions, such as 1.x or 1.2.x.
 func IsMaintenanceBranch(name string) bool { return maintenanceName.MatchString(name) }
 
-// warnOfLeavingRange reports the final versions outside the range that the name of the branch stands for. In a workspace,
-// that name is only about the packages that are inside the range so far.
+// warnOfLeavingRange reports a final version outside the range that the name of the branch stands for, such as 1.1.0 on
+// 1.0.x. In a workspace, that name is only about the packages that are inside the range so far.
 func (p *planner) warnOfLeavingRange() {
 	numbers := maintenanceName.FindStringSubmatch(p.Branch.Name)
 	if numbers == nil || p.Pinned != nil {
@@ -37,7 +78,8 @@ func (p *planner) warnOfLeavingRange() {
 		}
 	}
 	if leaving != nil {
-		p.Warnings.add("the branch %s is named after a range that does not contain %s. For a patch, %s", p.Branch.Name, phrase.List(leaving), p.patchAdvice(leaving[0].Base))
+		p.Warnings.add("the branch %s is named after a range that does not contain %s. For a patch, %s",
+			p.Branch.Name, phrase.List(leaving), p.patchAdvice(leaving[0].Base))
 	}
 }
 
@@ -47,15 +89,4 @@ func (bs *Bases) patchAdvice(b *Base) string {
 		return "lower the changesets of " + b.ID
 	}
 	return "pass " + phrase.ShellQuote(b.ID+"=patch")
-}
-
-// releasedAdvice returns the way out if a step leads to a version that another branch has released, or "" for the usual one.
-// Pulling would bring the newer line into a maintenance branch, and the next free version would lack the features of that line.
-func (bs *Bases) releasedAdvice(b *Base, step version.Step) string {
-	isOtherBranch := bs.Branch.Name != "" && !bs.Branch.IsDefault
-	opensLine := step.Scope == version.Minor || step.Scope == version.Major
-	if !isOtherBranch || !opensLine || bs.Preid != "" {
-		return ""
-	}
-	return fmt.Sprintf("If this branch maintains an older line, release a patch: %s. Otherwise merge the default branch", bs.patchAdvice(b))
 }

@@ -20,33 +20,37 @@ func (p *Package) versionFile() string {
 	return ""
 }
 
-// declares reports whether an earlier content of the [Package.versionFile] gives the package a version. A version that is
-// split into numbers is recognized only if it is the current one.
+// declares reports whether an earlier content of the [Package.versionFile] gives the package a version, by a search of
+// its text. A version that is split into numbers, such as (1, 2, 3), is recognized only if it is the current one.
 func (p *Package) declares(content []byte, version string) bool {
 	spans := p.Declaration()
 	if len(spans) == 1 {
 		before := spans[0].File.Text[:spans[0].Start]
-		return hadText(content, spans[0], before[strings.LastIndexAny(before, "\n{,")+1:]+version)
+		key := before[strings.LastIndexAny(before, "\n{,")+1:] // such as `"version": "`
+		return hadText(content, spans[0], key+version)
 	}
-	return version == p.Version && !slices.ContainsFunc(spans, func(at manifest.Span) bool {
+	hasChanged := func(at manifest.Span) bool {
 		upToEnd := at.File.Text[:at.End]
 		return !hadText(content, at, upToEnd[strings.LastIndexByte(upToEnd, '\n')+1:])
-	})
+	}
+	return version == p.Version && !slices.ContainsFunc(spans, hasChanged)
 }
 
-// hadText reports whether an earlier content of a file has a text that ends as the span does, whatever the spaces and quotes.
-// The text starts with a key, which tells the version of a package from that of a dependency.
+// hadText reports whether an earlier content of a file has a text such as `version = "1.2.0`, whatever the spaces and
+// quotes. So that 1.2.0-rc.1 does not match, the version must end there, or go on as the line of the span does.
 func hadText(content []byte, at manifest.Span, text string) bool {
 	unformatted := strings.NewReplacer(" ", "", "\t", "", "'", `"`).Replace
 	end := `$|[^\w.+-]`
 	if rest, _, _ := strings.Cut(unformatted(at.File.Text[at.End:]), "\n"); rest != "" {
 		end += "|" + regexp.QuoteMeta(rest)
 	}
-	found, _ := regexp.MatchString(regexp.QuoteMeta(unformatted(text))+"("+end+")", unformatted(string(content))) // fails only for invalid UTF-8
+	pattern := regexp.QuoteMeta(unformatted(text)) + "(" + end + ")"
+	found, _ := regexp.MatchString(pattern, unformatted(string(content))) // fails only for invalid UTF-8
 	return found
 }
 
-// jumpTag returns the tag that makes a package count from a version above that of its files, unless tesd made it.
+// jumpTag returns the tag that makes a package count from a version above the declared one, such as v2024.1.5 for a
+// manifest with 0.3.0. Unless tesd made it, such a tag may be no release at all.
 func (bs *Bases) jumpTag(b *Base) (ReleaseTag, bool) {
 	tag, tagged := b.Tags.Find(b.Last)
 	above := b.Last.Final().Compare(b.Declared.Final()) > 0 && !b.TagsOnly
@@ -63,48 +67,53 @@ func (bs *Bases) manifestsAtJumps() (names []string) {
 	return names
 }
 
-// warnOfTags reports the tags that may mislead the plan, and those that a Go module cannot continue.
-func (p *planner) warnOfTags() {
-	for _, r := range p.Releases {
-		b := r.Base
-		tag, jumps := p.jumpTag(b)
-		old := p.changes.Old[tag.Commit+":"+b.versionFile()]
-		hadOther := old != nil && !b.declares(old, b.Last.String())
-		if jumps && hadOther && !p.moves[b].named {
-			p.Warnings.add(`%s counts from the tag %s, although %s has another version there. If the tag is no release, add it to ignore-tags in %s. `+
-				`If the version exists only in tags, set "version-from: tags"`, b, tag.Name, b.versionFile(), config.FileName)
-		}
-		if b.Ecosystem != workspace.Go || !b.neverReleased() {
-			continue
-		}
-		series := p.Tags.Series(b.TagPrefix)
-		if len(series) == 0 || series[0].Version.Compare(r.New) < 0 {
-			continue
-		}
-		top := series[0]
-		isOwn := p.Ancestry.Contains(top.Commit) && !p.IgnoresTag(top.Name) && !p.isUnrelated(top.Commit, b.Package)
-		if err := b.CheckVersion(top.Version.String()); err != nil && isOwn {
-			p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s", r, top.Name, err, config.FileName)
-		}
+// warnOfJump reports a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
+// have changed the manifest. An argument with an exact version makes the tag irrelevant.
+func (p *planner) warnOfJump(b *Base) {
+	tag, jumps := p.jumpTag(b)
+	old := p.changes.Old[tag.Commit+":"+b.versionFile()]
+	if jumps && old != nil && !b.declares(old, b.Last.String()) && !p.moves[b].named {
+		p.Warnings.add(`%s counts from the tag %s, although %s has another version there. `+
+			`If the tag is no release, add it to ignore-tags in %s. If the version exists only in tags, set "version-from: tags"`,
+			b, tag.Name, b.versionFile(), config.FileName)
 	}
 }
 
-// suggestFirstRelease says how to release the public packages that were never released, if nothing asks for a release.
+// warnOfHigherMajor reports the first release of a Go module if it is below a tag that the module cannot have. A module
+// whose path lacks /v3 cannot count from v3.1.0, so it starts again below 1.0, which would surprise its author.
+func (p *planner) warnOfHigherMajor(r *Release) {
+	b := r.Base
+	if b.Ecosystem != workspace.Go || !b.neverReleased() {
+		return
+	}
+	series := p.Tags.Series(b.TagPrefix)
+	if len(series) == 0 || series[0].Version.Compare(r.New) < 0 {
+		return
+	}
+	top := series[0]
+	isOwn := p.Ancestry.Contains(top.Commit) && !p.IgnoresTag(top.Name) && !p.isUnrelated(top.Commit, b.Package)
+	if err := b.CheckVersion(top.Version.String()); err != nil && isOwn {
+		p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s",
+			r, top.Name, err, config.FileName)
+	}
+}
+
+// suggestFirstRelease says how to release the public packages that were never released, if the plan is empty. A version
+// in a manifest does not ask for a first release by itself, because it may have been published without tesd.
 func (p *planner) suggestFirstRelease() {
-	isNewRepository := !slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() })
 	if len(p.Releases) > 0 {
 		return
 	}
+	isNewRepository := !slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() })
 	const shown = 3
-	var (
-		unreleased []*Base
-		arguments  []string
-	)
+	var unreleased []*Base
+	var arguments []string
 	for _, b := range p.List {
 		isWaiting := b.neverReleased() && (isNewRepository || !b.Untagged)
 		if isWaiting && !b.Excluded && !b.Private {
 			unreleased = append(unreleased, b)
-			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+version.Max(b.Declared.Final(), b.Parse("0.0.1")).String()))
+			first := version.Max(b.Declared.Final(), b.Parse("0.0.1"))
+			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+first.String()))
 		}
 	}
 	if len(arguments) > shown {

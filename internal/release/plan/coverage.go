@@ -27,20 +27,21 @@ type PullRequest struct {
 	commits []*Commit // those with a conventional title; none if changesets decide
 }
 
-// NewPullRequest returns the pull request with the given merge bases, which HEAD must contain.
+// NewPullRequest returns the pull request with the given merge bases, which HEAD must contain. A merge of the target
+// branch into the pull request describes nothing, whatever its title.
 func NewPullRequest(pr *Project, mergeBases []string) *PullRequest {
-	h := &pr.Ancestry
+	ancestry := &pr.Ancestry
 	var bases []*Commit
 	for _, id := range mergeBases {
-		bases = append(bases, h.Get(id))
+		bases = append(bases, ancestry.Get(id))
 	}
-	r := &PullRequest{project: pr, layout: NewLayout(pr), whole: Diff{mergeBases[0], h.Head()}}
+	r := &PullRequest{project: pr, layout: NewLayout(pr), whole: Diff{mergeBases[0], ancestry.Head()}}
 	if pr.Changesets != nil {
 		return r
 	}
-	all := h.between([]*Commit{h.Commits[0]}, bases...)
+	all := ancestry.between([]*Commit{ancestry.Commits[0]}, bases...)
 	for _, c := range all {
-		mergesTarget := len(c.Parents) > 1 && !slices.Contains(all, h.Get(c.Parents[1]))
+		mergesTarget := len(c.Parents) > 1 && !slices.Contains(all, ancestry.Get(c.Parents[1]))
 		if c.hasChanges() && c.Intent.Understood && !mergesTarget {
 			r.commits = append(r.commits, c)
 		}
@@ -103,9 +104,11 @@ func (r *PullRequest) Check() (*Coverage, error) {
 	return c, nil
 }
 
-// described returns a function that reports whether a changeset or a commit of the pull request covers a package.
+// described returns a function that reports whether a changeset or a commit of the pull request covers a package. Only
+// new or edited changesets count. An empty changeset covers all packages, because it says that no release is needed.
 func (r *PullRequest) described() (func(*Package) bool, error) {
-	pr, covered, all := r.project, make(map[*Package]bool), false
+	pr := r.project
+	covered, all := make(map[*Package]bool), false
 	if err := pr.checkChangesets(r.Changesets); err != nil {
 		return nil, err
 	}
@@ -138,8 +141,8 @@ func (r *PullRequest) raised() []*Package {
 	return slices.DeleteFunc(slices.Clone(r.project.Packages), func(p *Package) bool { return !r.raises(p) })
 }
 
-// raises reports whether the pull request changes the version of a package. If no file has that version, the changelog
-// marks it as planned.
+// raises reports whether the pull request changes the version of a package. If no file has that version, a new planned
+// comment in the changelog shows it.
 func (r *PullRequest) raises(p *Package) bool {
 	if name := p.versionFile(); name != "" {
 		old, existed := r.Old[r.whole.From+":"+name]
@@ -153,8 +156,8 @@ func (r *PullRequest) raises(p *Package) bool {
 	return now != "" && now != planned(r.whole.From)
 }
 
-// substantialFiles returns the changed files, except notes. A release pull request also changes manifests and lock files
-// of packages that it does not release.
+// substantialFiles returns the changed files that need a description. Changelogs and changesets need none. Nor do the
+// manifests and lock files of a release pull request, which also moves ranges in packages that it does not release.
 func (r *PullRequest) substantialFiles(raisesVersions bool) []FileChange {
 	pr, files := r.project, r.Files[r.whole]
 	changelogs := make(map[string]bool)
@@ -168,7 +171,8 @@ func (r *PullRequest) substantialFiles(raisesVersions bool) []FileChange {
 	consumes := func(f FileChange) bool {
 		return f.Status == Deleted && pr.Changesets.Contains(f.Path) && intent.MayBeChangeset(path.Base(f.Path))
 	}
-	isRelease := raisesVersions || slices.ContainsFunc(files, consumes) && slices.ContainsFunc(files, isChangelog)
+	movesNotes := slices.ContainsFunc(files, consumes) && slices.ContainsFunc(files, isChangelog)
+	isRelease := raisesVersions || movesNotes
 	return slices.DeleteFunc(slices.Clone(files), func(f FileChange) bool {
 		editedByRelease := isRelease && (workspace.IsManifest(f.Path) || workspace.IsLockFile(f.Path))
 		return editedByRelease || isChangelog(f) || pr.Changesets.Contains(f.Path)

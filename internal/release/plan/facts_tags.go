@@ -56,7 +56,8 @@ type TagIndex struct {
 	byPrefix map[string][]string // names, under each prefix that a number follows
 }
 
-// NewTagIndex returns the index of tags, which are given by name.
+// NewTagIndex returns the index of tags, which are given by name. It cannot know where the version in a name starts, so
+// it lists ui2@1.0.0 under "ui", "ui2@" and every other start that a number follows.
 func NewTagIndex(tags map[string]Tag) TagIndex {
 	index := TagIndex{tags, make(map[string][]string)}
 	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
@@ -76,7 +77,7 @@ func (index TagIndex) Prefixes() []string { return slices.Sorted(maps.Keys(index
 // HasPrefix reports whether a number follows a prefix in any tag.
 func (index TagIndex) HasPrefix(prefix string) bool { return index.byPrefix[prefix] != nil }
 
-// Names returns the tags in which a number follows a prefix, in no particular order. The caller must not change the result.
+// Names returns the tags in which a number follows a prefix, in any order. The caller must not change the result.
 func (index TagIndex) Names(prefix string) []string { return index.byPrefix[prefix] }
 
 // versionText returns what follows the prefix in the name of a tag. Some projects write 1.2.3 as 1_2_3.
@@ -107,7 +108,8 @@ func (index TagIndex) Of(p *Package, prefixes ...string) (tags ReleaseTags) {
 	return tags
 }
 
-// isFloating reports whether a tag stands for a line of releases, as v1 does, or v1.2 beside v1.2.0.
+// isFloating reports whether a tag stands for a line of releases, as v1 does, or v1.2 beside v1.2.0. Such a tag moves
+// with each release, so it is not one itself. Nor is a tag whose version the scheme would spell differently.
 func (index TagIndex) isFloating(name, text string, v version.Version) bool {
 	if v.String() != text {
 		return true

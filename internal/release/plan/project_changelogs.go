@@ -17,52 +17,55 @@ type Changelog struct {
 	Summary     string // empty for none
 	Label       string // the name before the version in a heading, or ""
 	Heading     string
-	MarkersOnly bool
+	MarkersOnly bool // tesd writes only the planned comment, because another tool writes the notes
 }
 
-// assignChangelogs gives each package its changelog. The settings of the package come first, then those of another member
-// of its group, and then those at the top level.
+// assignChangelogs gives each package its changelog. The path comes from the settings of the package, of another member
+// of its group, or of the top level. A package that already has a CHANGELOG.md does not follow its group.
 func (pr *Project) assignChangelogs() {
 	top, ofGroup := pr.Config.Changelog, pr.groupChangelogs()
-	var documents map[string]bool
-	if len(ofGroup) > 0 {
-		documents = make(map[string]bool)
-		for _, name := range pr.Workspace.Documents {
-			documents[name] = true
-		}
+	exists := make(map[string]bool)
+	for _, name := range pr.Workspace.Documents {
+		exists[name] = true
 	}
 	labels := make(map[*Package]*bool)
 	for _, p := range pr.Packages {
-		own, fallback := pr.Config.Packages[p.ID].Changelog, path.Join(p.Dir, changelog.DefaultName)
+		own, defaultPath := pr.Config.Packages[p.ID].Changelog, path.Join(p.Dir, changelog.DefaultName)
 		source := own // the setting that has the path
-		if source.Path == "" && !documents[fallback] {
+		if source.Path == "" && !exists[defaultPath] {
 			source = ofGroup[p.Peers]
 		}
 		if source.Path == "" {
 			source = top
 		}
 		p.Changelog = Changelog{
-			Path: p.expand(cmp.Or(source.Path, fallback)), Heading: cmp.Or(own.Heading, source.Heading, top.Heading),
+			Path:        p.expand(cmp.Or(source.Path, defaultPath)),
+			Heading:     cmp.Or(own.Heading, source.Heading, top.Heading),
 			MarkersOnly: own.MarkersOnly || source.MarkersOnly,
 		}
-		if summary := p.expand(cmp.Or(own.Summary, source.Summary, top.Summary)); summary != p.Changelog.Path && p.Changelog.Path != "" {
+		summary := p.expand(cmp.Or(own.Summary, source.Summary, top.Summary))
+		if p.Changelog.Path != "" && summary != p.Changelog.Path {
 			p.Changelog.Summary = summary
 		}
-		if label := cmp.Or(own.Label, source.Label, top.Label); label != nil {
-			labels[p] = label
-		}
+		labels[p] = cmp.Or(own.Label, source.Label, top.Label)
 	}
-	// A package that is never released writes no heading.
-	writers := slices.DeleteFunc(slices.Clone(pr.Packages), func(p *Package) bool { return p.Excluded && p.Group == "" })
+	pr.assignLabels(labels)
+}
+
+// assignLabels decides which packages have their name in the headings of their changelog, as in "ui 1.2.0". settings
+// has the setting "label" of each. Where that is nil, a package gets a label if a version alone would be ambiguous.
+func (pr *Project) assignLabels(settings map[*Package]*bool) {
+	writesNoHeading := func(p *Package) bool { return p.Excluded && p.Group == "" }
+	writers := slices.DeleteFunc(slices.Clone(pr.Packages), writesNoHeading)
 	for _, users := range Partition(writers, func(p *Package) string { return p.Changelog.Path }) {
 		if NeedLabels(users) {
 			for _, p := range users {
-				labels[p] = cmp.Or(labels[p], new(true))
+				settings[p] = cmp.Or(settings[p], new(true))
 			}
 		}
 	}
-	for p, label := range labels {
-		if *label {
+	for p, hasLabel := range settings {
+		if hasLabel != nil && *hasLabel {
 			p.Changelog.Label = p.ID
 		}
 	}
@@ -95,7 +98,8 @@ func NeedLabels(users []*Package) bool {
 	return SoleGroup(users) == nil && slices.ContainsFunc(users, func(p *Package) bool { return p.TagPrefix != "v" })
 }
 
-// sharesSection reports whether the notes of two packages go under one heading.
+// sharesSection reports whether the notes of two packages go under one heading, as for a group with one changelog. A
+// note that one of them has moved with the other would then say nothing.
 func (p *Package) sharesSection(other *Package) bool {
 	own := p.Changelog
 	if own.Path == "" || own.Label != "" {

@@ -16,6 +16,7 @@ type Group struct {
 }
 
 // SoleGroup returns the packages that always move with the first of packages, if these include all the others.
+// Otherwise it returns nil. The members of a linked group move separately, so each of them stands only for itself.
 func SoleGroup(packages []*Package) []*Package {
 	if len(packages) == 0 {
 		return nil
@@ -38,13 +39,15 @@ func Partition(packages []*Package, key func(*Package) string) (sets [][]*Packag
 		if i, ok := index[k]; ok {
 			sets[i] = append(sets[i], p)
 		} else if k != "" {
-			index[k], sets = len(sets), append(sets, []*Package{p})
+			index[k] = len(sets)
+			sets = append(sets, []*Package{p})
 		}
 	}
 	return slices.DeleteFunc(sets, func(set []*Package) bool { return len(set) < 2 })
 }
 
-// assignGroups gives each package its group.
+// assignGroups gives each package its group. Fixed sets that overlap are joined, since each forces one version on its
+// members. A linked group lets its members differ, so it must not overlap with any other.
 func (pr *Project) assignGroups() error {
 	sets, err := pr.fixedSets()
 	if err != nil {
@@ -110,7 +113,7 @@ func (pr *Project) suggestPackage(name string) string {
 	return "; the checkout has " + phrase.List(ids)
 }
 
-// merge joins the sets that overlap, and drops those with a single package.
+// merge joins the sets that overlap, and drops those with a single package. [a, b] and [b, c] become [a, b, c].
 func (pr *Project) merge(sets [][]*Package) [][]*Package {
 	if len(sets) == 0 {
 		return nil
@@ -132,6 +135,7 @@ func (pr *Project) merge(sets [][]*Package) [][]*Package {
 	return Partition(pr.Packages, func(p *Package) string { return root(p).ID })
 }
 
+// selected returns the packages whose ids match patterns such as ["@harbor/*", "!@harbor/docs"].
 func (pr *Project) selected(patterns []string) (packages []*Package) {
 	for _, p := range pr.Packages {
 		if extglob.Selects(patterns, p.ID) {

@@ -10,21 +10,24 @@ import (
 	"github.com/tesd/tesd/internal/release/config"
 )
 
-// assignTags gives each package the format of its next tag, and its release tags.
+// assignTags gives each package the format of its next tag, and the tags that it has in that format or in an earlier
+// one. A package with "tag: false" still finds the tags in the default format, because it may once have had them.
 func (pr *Project) assignTags() error {
 	owner, err := pr.ownerOfNamelessFormats()
 	if err != nil {
 		return err
 	}
 	for _, p := range pr.Packages {
-		var prefixes []string
 		p.TagFormat = pr.tagFormat(p, owner)
 		if p.TagFormat == config.Off {
 			if p.TagsOnly && !p.Excluded {
-				return fmt.Errorf("%s: %s has its version only in tags, so it needs a tag format such as %q", pr.tagPosition(p), p, config.NamedTag)
+				return fmt.Errorf("%s: %s has its version only in tags, so it needs a tag format such as %q",
+					pr.tagPosition(p), p, config.NamedTag)
 			}
-			p.Untagged, p.TagFormat = true, config.NamedTag.For(p.ID, p.Dir)
+			p.Untagged = true
+			p.TagFormat = config.NamedTag.For(p.ID, p.Dir)
 		}
+		var prefixes []string
 		for _, format := range slices.Concat([]config.TagFormat{p.TagFormat}, pr.oldFormats(p, owner)) {
 			prefixes = append(prefixes, format.For(p.ID, p.Dir).Prefix())
 		}
@@ -32,30 +35,32 @@ func (pr *Project) assignTags() error {
 			pr.assignTag(p, tag)
 		}
 		if !p.Untagged && !p.Excluded && !ValidTag(p.TagFormat.Tag("0")) {
-			pr.Warnings.add("%s gets no tags, because git does not allow them to start with %q. To choose another format, set packages.%[1]s.tag in %[3]s",
-				p, p.TagFormat.Prefix(), config.FileName)
+			pr.Warnings.add("%s gets no tags, because git does not allow them to start with %q. "+
+				"To choose another format, set packages.%[1]s.tag in %[3]s", p, p.TagFormat.Prefix(), config.FileName)
 			p.Untagged = !p.TagsOnly // publish refuses a package that cannot do without tags
 		}
 	}
 	return nil
 }
 
-// assignTag adds a tag to those lists of a package to which it belongs.
+// assignTag files a tag as a release of a package, or as ignored. A tag is no release if the settings say so, if it
+// came from another repository, or if a group shares it but the upload of this member has failed.
 func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 	v := tag.Version
 	isNamed := slices.Contains(pr.Config.IgnoreTags, tag.Name)
-	isInFiles := !p.TagsOnly && p.Parse(p.Version).Compare(v) == 0
-	isMarked := func(t Trace) bool { return slices.Contains(t.Versions, p.ID+"@"+v.String()) }
+	isDeclared := !p.TagsOnly && p.Parse(p.Version).Compare(v) == 0
+	isInMark := func(t Trace) bool { return slices.Contains(t.Versions, p.ID+"@"+v.String()) }
 
-	// A release by tesd stands until the files go back. Otherwise its changes would be released a second time.
-	stands := isNamed && isInFiles && (!pr.ReleasedOutsideTesd(p, v) || slices.ContainsFunc(pr.Marks, isMarked))
-	missed := p.missedRelease(v) && !pr.IsMarkedFinished(p, v, p.History.Get(v).Ref)
-	if pr.IgnoresTag(tag.Name) && !stands || missed || pr.isUnrelated(tag.Commit, p) {
+	// A release by tesd stands until the manifest goes back. Otherwise its changes would be released a second time.
+	stands := isNamed && isDeclared && (!pr.ReleasedOutsideTesd(p, v) || slices.ContainsFunc(pr.Marks, isInMark))
+	isIgnored := pr.IgnoresTag(tag.Name) && !stands
+	isMissed := p.missedRelease(v) && !pr.IsMarkedFinished(p, v, p.History.Get(v).Ref)
+	if isIgnored || isMissed || pr.isUnrelated(tag.Commit, p) {
 		p.IgnoredTags = append(p.IgnoredTags, tag)
 	} else {
 		p.Tags = append(p.Tags, tag)
 	}
-	if isNamed && !isInFiles {
+	if isNamed && !isDeclared {
 		p.disowned = append(p.disowned, tag)
 		if pr.Ancestry.Contains(tag.Commit) {
 			p.takenBack = append(p.takenBack, tag)
@@ -70,7 +75,8 @@ func matchesAny(patterns []string, name string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return doublestar.MatchUnvalidated(pattern, name) })
 }
 
-// tagFormat returns the format of a package's tags. owner is the group for a top-level format without a name.
+// tagFormat returns the format of a package's tags: its own setting, what its ecosystem demands, or the top-level
+// setting. The default gives v1.0.0 for a single package, and ui@1.0.0 for several. For owner, see [Package.canHave].
 func (pr *Project) tagFormat(p *Package, owner *Group) config.TagFormat {
 	own, shared := pr.Config.Packages[p.ID].Tag, pr.Config.Tag
 	format := config.NamedTag
@@ -87,7 +93,7 @@ func (pr *Project) tagFormat(p *Package, owner *Group) config.TagFormat {
 	return format.For(p.ID, p.Dir)
 }
 
-// oldFormats returns the earlier formats of a package's tags.
+// oldFormats returns the formats from "old-tags" that apply to a package, so that its earlier releases still count.
 func (pr *Project) oldFormats(p *Package, owner *Group) (formats []config.TagFormat) {
 	for _, format := range pr.Config.OldTags {
 		if p.TagPrefix == "" && p.canHave(format, owner) {
@@ -97,7 +103,8 @@ func (pr *Project) oldFormats(p *Package, owner *Group) (formats []config.TagFor
 	return append(formats, pr.Config.Packages[p.ID].OldTags...)
 }
 
-// canHave reports whether a top-level format applies to a package.
+// canHave reports whether a top-level format applies to a package. One without a name, such as "v{version}", can serve
+// only the owner. One with the folder cannot serve the package in the root, whose tags would start with a dot.
 func (p *Package) canHave(format config.TagFormat, owner *Group) bool {
 	if !format.NamesPackage() {
 		return p.Peers == owner
@@ -106,8 +113,8 @@ func (p *Package) canHave(format config.TagFormat, owner *Group) bool {
 	return p.Dir != "." || !namesFolder
 }
 
-// ownerOfNamelessFormats returns the group that gets the top-level formats without a name, such as "v{version}". If
-// several packages could, it is the only group of several packages or the package in the root.
+// ownerOfNamelessFormats returns the group that gets the top-level formats without a name, or nil. A tag such as v1.2.0
+// can serve only one group. A group of several packages or the package in the root wins over the others.
 func (pr *Project) ownerOfNamelessFormats() (*Group, error) {
 	key, format := "tag", pr.Config.Tag
 	if format == "" || format == config.Off || format.NamesPackage() {
@@ -123,7 +130,8 @@ func (pr *Project) ownerOfNamelessFormats() (*Group, error) {
 		if p.Excluded || p.TagPrefix != "" || pr.Config.Packages[p.ID].Tag != "" || seen[p.Peers] {
 			continue
 		}
-		seen[p.Peers], all = true, append(all, p)
+		seen[p.Peers] = true
+		all = append(all, p)
 		if p.Dir == "." || len(p.Peers.Members) > 1 {
 			preferred = append(preferred, p)
 		}
@@ -140,7 +148,8 @@ func (pr *Project) ownerOfNamelessFormats() (*Group, error) {
 	return nil, sameTagsError(pr.Config.Position(key), preferred[0], preferred[1], format)
 }
 
-// CheckTagFormats returns an error if two packages that can have different versions have the same tag format.
+// CheckTagFormats returns an error if two packages that can have different versions have the same tag format, because
+// each would count from the other's tags. The major versions of a Go module may: v1.4.0 and v2.1.0 cannot clash.
 func (pr *Project) CheckTagFormats() error {
 	users := make(map[string]*Package)
 	for _, p := range pr.Packages {

@@ -5,12 +5,23 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
+
+// A Request is what a run asks for.
+type Request struct {
+	Arguments
+	NextFree bool      // skips the versions of other commits instead of failing
+	Now      time.Time // for calendar versions
+
+	// Pinned has the versions of an earlier run that this one repeats, by package. It is nil for a first run.
+	Pinned map[*Package]version.Version
+}
 
 // A Command is the command line of a run of "tesd publish", in a form that is the same for every rerun.
 type Command string
@@ -21,7 +32,7 @@ const BareCommand Command = "tesd publish"
 // UnknownPreid stands for the command of a pre-release whose arguments are unknown. No run repeats it.
 const UnknownPreid = BareCommand + " --preid"
 
-// namesPackages reports whether the command says what to release.
+// namesPackages reports whether the command has arguments such as ui=minor, and not only flags.
 func (c Command) namesPackages() bool {
 	return c != "" && c != BareCommand && !strings.HasPrefix(string(c), string(BareCommand)+" --")
 }
@@ -35,7 +46,8 @@ type Arguments struct {
 }
 
 // ParseArguments parses arguments of the form PACKAGE=SCOPE or PACKAGE=VERSION. "PACKAGE=" is optional for a single
-// package. A preid makes every version a pre-release.
+// package. A preid makes every version a pre-release. The command has full ids in sorted order, so that a rerun finds
+// its release however the arguments are spelled.
 func (pr *Project) ParseArguments(args []string, preid string) (Arguments, error) {
 	a := Arguments{Preid: preid, intents: make(map[*Package][]intent.Intent)}
 	var words []string
@@ -51,7 +63,8 @@ func (pr *Project) ParseArguments(args []string, preid string) (Arguments, error
 		if err != nil {
 			return a, Usagef("%s: %v", arg, err)
 		}
-		a.intents[p], words = append(a.intents[p], i), append(words, " "+p.ID+"="+how)
+		a.intents[p] = append(a.intents[p], i)
+		words = append(words, " "+p.ID+"="+how)
 	}
 	slices.Sort(words)
 	rest := strings.Join(slices.Compact(words), "")
@@ -61,7 +74,7 @@ func (pr *Project) ParseArguments(args []string, preid string) (Arguments, error
 		}
 		rest += " --preid " + preid
 	}
-	if len(BareCommand)+len(rest) > fsm.MaxReason {
+	if len(BareCommand)+len(rest) > fsm.MaxReason { // the cluster stores the command as the reason of the reservation
 		rest = fmt.Sprintf(" with arguments %x", sha256.Sum256([]byte(rest)))
 	}
 	a.Command = BareCommand + Command(rest)
@@ -77,12 +90,13 @@ func (pr *Project) excludedBy(p *Package) string {
 }
 
 // SplitArgument returns the package of an argument and its scope or version. The last part of an id, such as ui for
-// @harbor/ui, is enough if it is unambiguous.
+// @harbor/ui, is enough if it is unambiguous. A bare "minor" is for the packages that stand for the whole repository.
 func (pr *Project) SplitArgument(arg string) (p *Package, how string, err error) {
 	name, how, ok := strings.Cut(arg, "=")
 	if !ok {
 		if whole := pr.Whole(); whole != nil {
-			return whole[max(0, slices.IndexFunc(whole, func(p *Package) bool { return !p.Excluded }))], arg, nil
+			firstIncluded := slices.IndexFunc(whole, func(p *Package) bool { return !p.Excluded })
+			return whole[max(0, firstIncluded)], arg, nil
 		}
 		example := slices.MaxFunc(pr.Packages, func(a, b *Package) int { return len(a.Tags) - len(b.Tags) })
 		return nil, "", Usagef("%q is not PACKAGE=SCOPE, such as %s=minor; the checkout has %s", arg, example, phrase.List(pr.Packages))

@@ -10,13 +10,13 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// Changesets and commits keep counting until the final release, because that release needs their levels and their notes.
-// So they alone would give a package a new pre-release in every run. This file finds the packages that need none.
+// Changesets and commits keep counting until the final release, which needs their levels and their notes. So they alone
+// would give a package a new pre-release in every run. This file finds the packages that need none.
 
-// lastCandidate returns the commit of a package's last release, if the request asks for the pre-release that follows it.
-// For example, --preid rc follows 1.1.0-rc.0, but not 1.1.0-beta.3. Otherwise it returns nil.
+// lastCandidate returns the commit of a package's last release, if the request asks for the pre-release that follows
+// it. For example, --preid rc follows 1.1.0-rc.0, but not 1.1.0-beta.3. Otherwise it returns nil.
 func (bs *Bases) lastCandidate(b *Base) *Commit {
-	if bs.Preid == "" || !b.Last.IsPrerelease() || !b.pending.IsZero() {
+	if bs.Preid == "" || !b.Last.IsPrerelease() || b.isPending() {
 		return nil
 	}
 	step, _ := b.Versioning.Adapt(version.Step{Scope: version.Prerelease, Preid: bs.Preid}) // the solver reports an error
@@ -25,44 +25,42 @@ func (bs *Bases) lastCandidate(b *Base) *Commit {
 	if namedErr != nil || nextErr != nil || named.Compare(next) != 0 {
 		return nil
 	}
-	return b.Past[len(b.Past)-1].Commit
+	return b.lastCommit()
 }
 
-// unchangedCandidates returns the packages whose intents are all in their last pre-release. They move only if their group
-// or a dependency moves them.
-func (p *planner) unchangedCandidates() map[*Base]bool {
-	unchanged := make(map[*Base]bool)
-	p.findMergedFinals()
-	for _, b := range p.List {
-		isNamed := p.Arguments.intents[b.Package] != nil
-		unchanged[b] = !isNamed && !p.changedSinceCandidate[b] && !p.mergedFinal[b] && p.lastCandidate(b) != nil
-	}
-	return unchanged
+// isUnchangedCandidate reports whether the last pre-release of a package already has all its changes. A second run with
+// --preid rc then makes no 1.1.0-rc.1, unless an argument, the group or a dependency moves the package.
+func (p *planner) isUnchangedCandidate(b *Base) bool {
+	isNamed := p.Arguments.intents[b.Package] != nil
+	return p.lastCandidate(b) != nil && !isNamed && !p.changedSinceCandidate[b] && !p.mergedFinal[b]
 }
 
-// findMergedFinals finds the packages whose last final release has reached this branch after their last pre-release, as
-// when main is merged into beta. Its changes no longer count by themselves, but the users of the pre-release lack them.
-func (p *planner) findMergedFinals() {
+// mergedFinals returns the packages whose last final release has reached this branch after their last pre-release. Say
+// that main, with 1.0.1, is merged into beta after 1.1.0-beta.0. The fix is released and no longer counts by itself,
+// but the users of the pre-release lack it.
+func (bs *Bases) mergedFinals() map[*Base]bool {
 	finals := make(map[*Base]*Commit)
-	for _, b := range p.List {
-		if p.lastCandidate(b) == nil {
+	for _, b := range bs.List {
+		if bs.lastCandidate(b) == nil {
 			continue
 		}
 		last := b.LastFinal()
 		for _, r := range b.Past {
-			if r.Version.Compare(last) == 0 && r.Commit != nil {
+			if r.Commit != nil && r.Version.Compare(last) == 0 {
 				finals[b] = r.Commit
 			}
 		}
 	}
-	contains := p.Ancestry.descent(slices.Collect(maps.Values(finals)))
-	p.mergedFinal = make(map[*Base]bool)
+	contains := bs.Ancestry.descent(slices.Collect(maps.Values(finals)))
+	merged := make(map[*Base]bool)
 	for b, final := range finals {
-		p.mergedFinal[b] = !contains(p.lastCandidate(b), final)
+		merged[b] = !contains(bs.lastCandidate(b), final)
 	}
+	return merged
 }
 
-// candidateHas reports whether the last pre-release of a package had a changeset with the same level and summary.
+// candidateHas reports whether the last pre-release of a package had a changeset with the same level and summary. Such
+// a changeset stays for the final release, but is no reason for another pre-release.
 func (p *planner) candidateHas(s *changeset, b *Base) bool {
 	candidate := p.lastCandidate(b)
 	if candidate == nil {
@@ -72,7 +70,7 @@ func (p *planner) candidateHas(s *changeset, b *Base) bool {
 	return old != nil && old.Summary == s.Summary && p.levelsOf(old)[b] == s.levels[b]
 }
 
-// CandidateDiffs returns the diffs from the last pre-releases to HEAD.
+// CandidateDiffs returns the diffs from the last pre-releases to HEAD, which show what became of their changesets.
 func (bs *Bases) CandidateDiffs() (diffs []Diff) {
 	for _, b := range bs.List {
 		candidate := bs.lastCandidate(b)

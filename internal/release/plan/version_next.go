@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,49 +10,18 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// next returns the version for those members of a group that share one.
-func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
-	// All schemes with pre-releases read the spelling of SemVer, so a mixed group counts in SemVer.
-	scheme := set[max(0, slices.IndexFunc(set, func(b *Base) bool { return b.Versioning == version.SemVer{} }))].Versioning
-	var from, floor, last, peak version.Version
-	for _, p := range g.Members {
-		from = version.Max(from, s.Of(p).from)
-	}
-	want, err := s.combinedMove(set, from)
+// nextVersion returns the version for a set of packages that share one. It takes their exact version or counts one,
+// skips what is taken, and applies --preid. For example, 1.0.0 counts to 1.1.0, skips to 1.1.1, and gives 1.1.1-rc.0.
+func (s *solver) nextVersion(set []*Base) (version.Version, error) {
+	from := maxVersion(s.members(set[0].Peers), (*Base).countsFrom)
+	want, err := s.combineMoves(set, from)
 	if err != nil {
 		return version.Version{}, err
 	}
-	for _, b := range set {
-		floor = version.Max(floor, b.floor)
-		if b.Versioning == scheme {
-			last = version.Max(last, b.Last)
-		}
-		if s.NextFree && s.Branch.IsDefault {
-			peak = version.Max(peak, b.HighestFinal())
-		}
-	}
-	if last.IsZero() && from.IsPrerelease() && from.Part(0)+from.Part(1)+from.Part(2) == 0 {
-		from = from.Final() // a placeholder such as 0.0.0-development does not announce a release of 0.0.0
-	}
-	step := version.Step{Scope: want.level.Scope(), Time: s.Now.UnixMilli()}
-	v := want.exact
-	if v.IsZero() || !want.named && v.Compare(peak) < 0 {
-		counted, err := version.Max(from, peak).Increment(step)
-		if err != nil {
-			return v, Conflictf("%s has no version after %s: %v", set[0], from, err)
-		}
-		if len(set) == 1 && set[0].startsMajorModule(from) {
-			counted = from
-		}
-		if s.Preid == "" {
-			counted = orElse(announcedPrerelease(scheme, from, counted), counted)
-		}
-		var skipped withdrawal
-		v, skipped = s.skipWithdrawnLines(set, version.Max(counted, floor))
-		for _, b := range set {
-			s.moves[b].skipped = skipped
-		}
-		if err := s.checkLineIsNotShared(set, v); err != nil {
+	v, step := want.exact, s.step(want.level)
+	isStale := !want.named && v.Compare(s.nextFreeStart(set)) < 0
+	if v.IsZero() || isStale {
+		if v, err = s.count(set, from, step); err != nil {
 			return v, err
 		}
 	}
@@ -61,21 +29,35 @@ func (s *solver) next(g *Group, set []*Base) (version.Version, error) {
 	if err != nil || s.Preid == "" || v.IsPrerelease() {
 		return v, err
 	}
-	if v, err = s.prerelease(scheme, v, last); err != nil {
+	if v, err = s.prereleaseOf(set, v); err != nil {
 		return v, Usagef("%s: --preid %s: %v", set[0], s.Preid, err)
 	}
 	return s.firstFree(set, v, step, false)
 }
 
-// combinedMove returns the highest level and the exact version that any of the packages asks for. An argument wins over
-// other exact versions. from is the version that their group counts from.
-func (s *solver) combinedMove(set []*Base, from version.Version) (want move, err error) {
+// step returns the step for a level. Calendar versions need its time.
+func (r Request) step(level intent.Level) version.Step {
+	return version.Step{Scope: level.Scope(), Time: r.Now.UnixMilli()}
+}
+
+// nextFreeStart returns the release above which --next-free puts the default branch, or zero. If another branch has
+// released 2.0.0, a fix on main then becomes 2.0.1 instead of 1.0.1. A hotfix on another branch may stay below it.
+func (s *solver) nextFreeStart(set []*Base) version.Version {
+	if !s.NextFree || !s.Branch.IsDefault {
+		return version.Version{}
+	}
+	return maxVersion(set, (*Base).HighestFinal)
+}
+
+// combineMoves returns the highest level and the highest exact version that any package of a set asks for. An argument
+// wins over other exact versions. from is the version that their group counts from.
+func (s *solver) combineMoves(set []*Base, from version.Version) (want move, err error) {
 	for _, b := range set {
 		m := s.moves[b]
-		if m.named && want.named && m.exact.Compare(want.exact) != 0 {
+		switch order := m.exact.Compare(want.exact); {
+		case m.named && want.named && order != 0:
 			return want, Usagef("%s share a version, which cannot be both %s and %s", phrase.List(set), want.exact, m.exact)
-		}
-		if m.named || !want.named && m.exact.Compare(want.exact) > 0 {
+		case m.named, !want.named && order > 0:
 			want.exact, want.named = m.exact, m.named
 		}
 		want.level = max(want.level, s.remainingLevel(b, from))
@@ -83,27 +65,26 @@ func (s *solver) combinedMove(set []*Base, from version.Version) (want move, err
 	return want, nil
 }
 
-// remainingLevel returns the level that a package adds to the version from, which its group counts from. If a release has
-// failed for the package, but not for the whole group, then from has already taken the step for the package's changes.
+// remainingLevel returns the level that a package adds to the version from, which its group counts from. Say that a
+// feature of b took the group to 1.1.0, and only a was uploaded. The feature is still unreleased, but 1.1.0 has already
+// taken the step for it. So only a patch remains, and the group gets 1.1.1 instead of 1.2.0.
 func (s *solver) remainingLevel(b *Base, from version.Version) intent.Level {
 	level := s.moves[b].level
-	last := b.LastFinal()
-	missed := b.lastMissedWithGroup()
+	last, missed := b.LastFinal(), b.lastMissedWithGroup()
 	if last.IsZero() || missed.Compare(last) <= 0 || missed.Compare(from) > 0 {
 		return level
 	}
-	asked, err := last.Increment(version.Step{Scope: level.Scope(), Time: s.Now.UnixMilli()})
-	if err != nil || asked.Compare(missed) > 0 {
+	if asked, err := last.Increment(s.step(level)); err != nil || asked.Compare(missed) > 0 {
 		return level
 	}
 	return min(level, intent.Patch)
 }
 
 // lastMissedWithGroup returns the highest final version that has failed for a package, although another member of its
-// group has released it.
+// group has released it. That happens when a job dies between the uploads of two members.
 func (b *Base) lastMissedWithGroup() (missed version.Version) {
 	var failed []version.Version
-	if b.failed { // the ledger lacks it if somebody has freed it
+	if b.failed { // the history lacks it if somebody has freed it
 		failed = append(failed, b.Declared)
 	}
 	for _, a := range b.History {
@@ -120,35 +101,82 @@ func (b *Base) lastMissedWithGroup() (missed version.Version) {
 	return missed
 }
 
-// startsMajorModule reports whether v is the first version of a Go module that was never released, such as 2.0.0 for a
-// path that ends in /v2.
-func (b *Base) startsMajorModule(v version.Version) bool {
-	unreleased := b.TagsOnly && b.Last.IsZero() && b.pending.IsZero()
-	return unreleased && strings.HasSuffix(b.Name, "/v"+strings.TrimSuffix(v.String(), ".0.0"))
+// count returns the version that a step leads to, such as 1.3.0 for a minor step from 1.2.5. The result is at least the
+// minimum of each package, and stays out of withdrawn lines. The moves note which line was left out.
+func (s *solver) count(set []*Base, from version.Version, step version.Step) (version.Version, error) {
+	scheme, last := sharedScheme(set)
+	if last.IsZero() && hasOnlyZeros(from) {
+		from = from.Final() // a placeholder such as 0.0.0-development does not announce a release of 0.0.0
+	}
+	v, err := version.Max(from, s.nextFreeStart(set)).Increment(step)
+	if err != nil {
+		return v, Conflictf("%s has no version after %s: %v", set[0], from, err)
+	}
+	if len(set) == 1 && set[0].startsMajorModule(from) {
+		v = from
+	}
+	if s.Preid == "" {
+		v = orElse(announcedPrerelease(scheme, from, v), v)
+	}
+	v = version.Max(v, maxVersion(set, (*Base).minimum))
+	v, skipped := s.skipWithdrawnLines(set, v)
+	for _, b := range set {
+		s.moves[b].skipped = skipped
+	}
+	return v, s.checkLineIsNotShared(set, v)
 }
 
-// announcedPrerelease returns the pre-release of final that a development version leads to, such as 0.66b0 for 0.66b0.dev.
-// Otherwise it returns the zero Version.
+// sharedScheme returns the scheme in which a set of packages counts, and their last release in that scheme. A mixed set
+// counts in SemVer, because all schemes with pre-releases can read 1.1.0-rc.0, while SemVer cannot read 1.1.0rc0.
+func sharedScheme(set []*Base) (scheme version.Scheme, last version.Version) {
+	scheme = set[0].Versioning
+	if slices.ContainsFunc(set, func(b *Base) bool { return b.Versioning == version.SemVer{} }) {
+		scheme = version.SemVer{}
+	}
+	for _, b := range set {
+		if b.Versioning == scheme {
+			last = version.Max(last, b.Last)
+		}
+	}
+	return scheme, last
+}
+
+// startsMajorModule reports whether v is the first version of a Go module that was never released, such as 2.0.0 for a
+// path that ends in /v2. That version is released itself, instead of being counted from.
+func (b *Base) startsMajorModule(v version.Version) bool {
+	isUnreleased := b.TagsOnly && b.Last.IsZero() && !b.isPending()
+	return isUnreleased && strings.HasSuffix(b.Name, "/v"+strings.TrimSuffix(v.String(), ".0.0"))
+}
+
+// announcedPrerelease returns the pre-release of final that the development version from leads to, or zero. A project
+// at 0.66b0.dev means to release 0.66b0 next, and not 0.66.
 func announcedPrerelease(scheme version.Scheme, from, final version.Version) version.Version {
 	if !IsDevelopment(from) {
 		return version.Version{}
 	}
 	aim, err := scheme.Parse(developmentSuffix.ReplaceAllString(from.String(), ""))
-	if err != nil || !aim.IsPrerelease() || aim.Compare(from) <= 0 || aim.Final().Compare(final) != 0 {
+	if err != nil || aim.Compare(from) <= 0 || !isPrereleaseOf(aim, final) {
 		return version.Version{}
 	}
 	return aim
 }
 
-// prerelease returns the pre-release of final that follows last. In a scheme without pre-releases, that is final itself.
-func (s *solver) prerelease(scheme version.Scheme, final, last version.Version) (version.Version, error) {
+// isPrereleaseOf reports whether v leads to final, as 1.1.0-rc.0 leads to 1.1.0.
+func isPrereleaseOf(v, final version.Version) bool {
+	return v.IsPrerelease() && v.Final().Compare(final) == 0
+}
+
+// prereleaseOf returns the next pre-release of a final version. With --preid rc, that is 1.1.0-rc.1 after 1.1.0-rc.0,
+// and otherwise the first one in the spelling of the scheme: 1.1.0-rc.0 in SemVer, and 1.1.0rc0 in PEP 440.
+func (s *solver) prereleaseOf(set []*Base, final version.Version) (version.Version, error) {
+	scheme, last := sharedScheme(set)
 	step, err := scheme.Adapt(version.Step{Scope: version.Prerelease, Preid: s.Preid})
 	switch {
-	case !step.Scope.IsPre():
+	case !step.Scope.IsPre(): // the scheme has no pre-releases
 		return final, nil
-	case err != nil && s.Preid != "alpha" && s.Preid != "beta":
+	case err != nil && s.Preid != "alpha" && s.Preid != "beta": // PEP 440 reads these two as a and b
 		return final, err
-	case last.IsPrerelease() && last.Final().Compare(final) == 0:
+	case isPrereleaseOf(last, final):
 		return last.Increment(step)
 	case scheme == version.SemVer{}:
 		return scheme.Parse(fmt.Sprintf("%d.%d.%d-%s.0", final.Part(0), final.Part(1), final.Part(2), step.Preid))
@@ -156,77 +184,4 @@ func (s *solver) prerelease(scheme version.Scheme, final, last version.Version) 
 		return scheme.Parse(final.String() + ".dev0")
 	}
 	return scheme.Parse(final.String() + step.Preid + "0")
-}
-
-// firstFree returns v, or the next version that none of the packages has. A version that a failed release used up is
-// skipped by the smallest step. A version that another commit holds is a conflict, unless NextFree skips it by step.
-func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, named bool) (version.Version, error) {
-	for {
-		skip, taken := version.Step{Scope: version.Next, Time: step.Time}, error(nil)
-		for _, p := range set {
-			spent, err := p.checkFree(version.Adopt(p.Versioning, v.String()), s.releasedAdvice(p, step))
-			if err != nil && !s.NextFree && (named || !spent) {
-				return v, err
-			}
-			taken = cmp.Or(taken, err)
-			if err != nil && !spent {
-				skip = step
-			}
-		}
-		if taken == nil {
-			return v, nil
-		}
-		if v.IsPrerelease() {
-			skip.Scope = version.Prerelease
-		}
-		next, err := v.Increment(skip)
-		if err != nil || next.Compare(v) <= 0 {
-			return v, taken
-		}
-		v = next
-	}
-}
-
-// checkFree returns a [*ConflictError] if the package cannot have a version. spent is set if a release that failed or was
-// reverted has it. ifReleased replaces the advice for a version that has a tag or that tesd has released, unless it is "".
-func (p *Package) checkFree(v version.Version, ifReleased string) (spent bool, err error) {
-	const nextFree = "pass --next-free to take the next free version"
-	a := p.History.Get(v)
-	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
-		return p.takenBack.Has(v), Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\nChoose another version, or %s.", p, v, tag.Name, nextFree)
-	}
-	if a == nil {
-		for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
-			if tag, ok := tags.Find(v); ok {
-				advice := cmp.Or(ifReleased, "Pull that release, or "+nextFree)
-				return false, Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\n%s.", p, v, tag.Name, tag.Commit, advice)
-			}
-		}
-		return false, nil
-	}
-	origin := a.origin()
-	switch a.State {
-	case Released:
-		if a.Orphaned {
-			return true, Conflictf("%s@%s was uploaded by a failed release (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
-		}
-		advice := `Run "git pull --tags" to get that release`
-		if tag, ok := p.Tags.Find(v); ok {
-			advice = "This branch lacks the commit of its tag. Merge " + tag.Name
-		} else if !a.IsByTesd() {
-			advice = a.revertAdvice()
-			ifReleased = "" // it may be a mistake
-		}
-		return false, Conflictf("%s@%s is already released (%s).\n%s.", p, v, origin, cmp.Or(ifReleased, advice+", or "+nextFree))
-	case Reserved:
-		return false, Conflictf("%s@%s is reserved by another release (%s).\nWait for it and pull; run \"tesd abandon %d\" if its job has died; or %s.",
-			p, v, origin, a.Reservation, nextFree)
-	case Abandoned:
-		if a.OnlyInGit {
-			return true, Conflictf("%s@%s was used up by a failed release (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
-		}
-		return true, Conflictf("%s@%s was used up by a failed release (%s).\nIf the package index has none of its versions, run \"tesd abandon %d --reuse\"; otherwise %s.",
-			p, v, origin, a.Reservation, nextFree)
-	}
-	return true, Conflictf("%s@%s was reverted (%s).\nChoose another version, or %s.", p, v, origin, nextFree)
 }

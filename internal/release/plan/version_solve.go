@@ -2,9 +2,8 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"slices"
-	"strings"
 
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/plan/intent"
@@ -12,56 +11,72 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A move is the decision to release a package.
-type move struct {
-	level   intent.Level
-	exact   version.Version
-	named   bool  // an argument gave exact, so no other version will do
-	cause   *Base // the package that brought it along
-	why     string
-	version version.Version
-	skipped withdrawal // the withdrawn version whose line is left out
-	err     error      // why the package cannot have version; a higher level may still resolve it
+// chooseVersions decides which packages move, and to which versions.
+//
+// A commit can ask for a version that its package cannot have, such as 2.0.0 for a Go module without /v2. Unlike an
+// argument or a changeset, a commit cannot be corrected. So that group is held back, as long as anything else moves.
+func (p *planner) chooseVersions() (err error) {
+	commitsDecide := p.Changesets == nil && !p.NamePackages()
+	var reasons []error
+	for {
+		p.moves, err = p.solve()
+		unfit, isUnfit := errors.AsType[*unfitError](err)
+		if !isUnfit || !commitsDecide {
+			break
+		}
+		for _, member := range p.members(unfit.base.Peers) {
+			p.held[member] = true
+		}
+		reasons = append(reasons, err)
+	}
+	if len(p.moves) == 0 {
+		return cmp.Or(err, errors.Join(reasons...))
+	}
+	for _, reason := range reasons {
+		p.Warnings.add("held back: %v", reason)
+	}
+	return nil
 }
 
+// A solver spreads the moves of some packages to their groups and their dependents.
+type solver struct {
+	*planner
+	moves      map[*Base]*move // of this attempt; the planner gets them only if it succeeds
+	dependents map[*Base][]dependent
+	queue      []*Group // the groups that need a version, because a member has started to move
+	queued     map[*Group]bool
+}
+
+// A dependent is a package together with its dependency on another one.
 type dependent struct {
 	*Base
 	dependency *workspace.Dependency
 }
 
-type solver struct {
-	*Bases
-	held       map[*Base]bool
-	old        OldFiles
-	moves      map[*Base]*move
-	dependents map[string][]dependent // by the id of the dependency
-	queue      []*Group               // each has a member that has started to move
-	queued     map[*Group]bool
-}
-
-// solve decides which packages move, and to which versions. The held packages do not.
+// solve returns the packages' own moves and all that follow from them, with their versions.
 //
 // It repeats two steps until nothing changes: a group with a moving member gets its version, and each new version moves
 // the dependents that need it. That ends, because a package starts to move at most once.
-func solve(bs *Bases, intents map[*Base][]intent.Intent, held map[*Base]bool, old OldFiles) (map[*Base]*move, error) {
-	s := solver{Bases: bs, held: held, old: old, moves: make(map[*Base]*move), dependents: make(map[string][]dependent), queued: make(map[*Group]bool)}
-	for _, b := range bs.List {
+func (p *planner) solve() (map[*Base]*move, error) {
+	s := solver{planner: p, moves: map[*Base]*move{}, dependents: map[*Base][]dependent{}, queued: map[*Group]bool{}}
+	for _, b := range p.List {
 		for _, d := range b.Dependencies {
-			s.dependents[d.On.ID] = append(s.dependents[d.On.ID], dependent{b, d})
+			on := p.target(d)
+			s.dependents[on] = append(s.dependents[on], dependent{b, d})
 		}
-		if m, err := ownMove(b, intents[b]); err != nil {
+		if m, err := p.ownMove(b); err != nil {
 			return nil, err
-		} else if m != nil {
+		} else if m != nil && !p.isUnchangedCandidate(b) {
 			s.start(b, m)
 		}
 	}
 	s.propagate()
-	s.startUnfinished() // last, so that a package that is also a dependent has its cause
+	s.startUnfinished() // after the dependents, so that a package which is both shows the dependency as its cause
 	s.propagate()
 	for s.startNewMembers() {
 		s.propagate()
 	}
-	for _, b := range bs.List {
+	for _, b := range p.List {
 		if m := s.moves[b]; m != nil && m.err != nil {
 			return nil, m.err
 		}
@@ -69,115 +84,32 @@ func solve(bs *Bases, intents map[*Base][]intent.Intent, held map[*Base]bool, ol
 	return s.moves, nil
 }
 
-// ownMove returns what the intents and the manifest of a package ask for, or nil.
-func ownMove(b *Base, intents []intent.Intent) (*move, error) {
-	m, named := &move{}, false
-	for _, i := range intents {
-		m.level, named = max(m.level, i.Level), named || i.Named
-		if i.Exact == "" {
-			continue
-		}
-		if v := version.Adopt(b.Versioning, i.Exact); m.exact.IsZero() {
-			m.exact, m.named = v, i.Named
-		} else if i.Named && v.Compare(m.exact) != 0 {
-			return nil, Usagef("%s cannot get both %s and %s", b, m.exact, v)
-		}
-	}
-	switch {
-	case !b.due.IsZero() && !named:
-		m.exact, m.why = b.due, m.level.String()+", which "+b.pending.String()+" in the files does not cover"
-	case b.Raised() && !named:
-		m.exact, m.why = b.pending, "already in the files"
-	case !m.exact.IsZero():
-		m.why = "exact version"
-	case m.level == intent.None:
-		return nil, nil
-	default:
-		m.why = m.level.String()
-	}
-	return m, nil
-}
-
-// startUnfinished moves the packages of the run that is being repeated, of failed releases, and of release candidates.
-func (s *solver) startUnfinished() {
-	mergedCandidate := slices.ContainsFunc(s.List, func(b *Base) bool { return b.Raised() && b.pending.IsPrerelease() })
-	endsCandidates := s.Command == BareCommand && !mergedCandidate
-	partial := s.partialReleases()
-	for _, b := range s.List {
-		switch missed := s.missedVersion(b, partial); {
-		case !s.Pinned[b.Package].IsZero():
-			s.start(b, &move{why: "reserved by an earlier run"})
-		case b.failed:
-			s.start(b, &move{level: intent.Patch, why: "the release of " + b.pending.String() + " failed"})
-		case !missed.IsZero():
-			s.start(b, &move{exact: missed, why: "the release of " + missed.String() + " failed"})
-		case b.candidate && endsCandidates:
-			s.start(b, &move{level: intent.Patch, why: "ends the pre-release"})
-		}
-	}
-}
-
-// partialReleases returns the reservations of this branch that have uploaded a version.
-func (s *solver) partialReleases() map[uint64]bool {
-	reservations := make(map[uint64]bool)
-	for _, b := range s.List {
-		for _, a := range b.History {
-			if a.Uploaded && s.Ancestry.Contains(a.Ref) {
-				reservations[a.Reservation] = true
-			}
-		}
-	}
-	return reservations
-}
-
-// missedVersion returns the final version that one of the reservations did not upload for a package, unless a later release
-// has made up for it. If the release commit is lost, nothing else shows that the package is still due.
-func (s *solver) missedVersion(b *Base, reservations map[uint64]bool) (missed version.Version) {
-	for _, a := range b.History {
-		due := !a.Version.IsPrerelease() && a.Version.Compare(version.Max(b.Last, b.Declared)) > 0
-		if due && a.Is(Abandoned) && reservations[a.Reservation] {
-			missed = version.Max(missed, a.Version)
-		}
-	}
-	return missed
-}
-
-// startNewMembers moves the new members that the moving packages need, and reports whether there were any.
-func (s *solver) startNewMembers() bool {
-	moving := len(s.moves)
-	for _, b := range s.List {
-		if s.moves[b] != nil {
-			for _, on := range s.newMembers(b, s.old) {
-				s.start(on, firstMove(on, b))
-			}
-		}
-	}
-	return len(s.moves) > moving
-}
-
-// start makes a package move, unless it does already or must not.
+// start makes a package move, and queues its group. The first reason to move stays. A rerun moves only what the first
+// run did. An excluded or held package moves only if its manifest inherits the version of its group, as in Cargo.
 func (s *solver) start(b *Base, m *move) {
-	if s.moves[b] != nil || s.Pinned != nil && s.Pinned[b.Package].IsZero() {
+	isOutsideRerun := s.Pinned != nil && s.Pinned[b.Package].IsZero()
+	if s.moves[b] != nil || isOutsideRerun {
 		return
 	}
-	// A package whose manifest shares the version of its group cannot stay behind.
-	inherits := b.Group != "" && m.cause != nil && m.cause.Peers == b.Peers
-	if (b.Excluded || s.held[b]) && !inherits {
+	inheritsVersion := b.Group != "" && m.cause != nil && m.cause.Peers == b.Peers
+	if (b.Excluded || s.held[b]) && !inheritsVersion {
 		return
 	}
 	s.moves[b] = m
 	if !s.queued[b.Peers] {
-		s.queue, s.queued[b.Peers] = append(s.queue, b.Peers), true
+		s.queued[b.Peers] = true
+		s.queue = append(s.queue, b.Peers)
 	}
 }
 
+// propagate gives each queued group its versions. That can move dependents, whose groups join the queue.
 func (s *solver) propagate() {
 	for ; len(s.queue) > 0; s.queue = s.queue[1:] {
 		g := s.queue[0]
-		sets := s.sharing(g)
-		s.queued[g] = false
+		sets := s.versionSets(g)
+		s.queued[g] = false // only now, so that the members which came along do not queue the group again
 		for _, set := range sets {
-			v, err := s.next(g, set)
+			v, err := s.nextVersion(set)
 			for _, b := range set {
 				s.assign(b, v, err)
 			}
@@ -185,23 +117,18 @@ func (s *solver) propagate() {
 	}
 }
 
-// sharing moves the members that a group brings along, and returns the sets of members that get the same version.
-func (s *solver) sharing(g *Group) (sets [][]*Base) {
-	var (
-		members, shared []*Base
-		last            version.Version
-	)
-	for _, p := range g.Members {
-		members, last = append(members, s.Of(p)), version.Max(last, s.Of(p).Last)
-	}
-	for _, b := range members {
-		switch m := s.moves[b]; {
-		case m == nil:
-		case m.exact.IsZero():
-			shared = append(shared, b)
-		case g.Linked, m.exact.Compare(last) == 0: // in the second case, the package catches up with the others
+// versionSets returns the moving members of a group, in sets that get one version each.
+//
+// In a linked group, a member with an exact version is a set of its own. In any other group, all members move as one
+// set. The exception is a member that only catches up: if a has 1.2.0 and b has 1.0.0, then b=1.2.0 releases b alone.
+func (s *solver) versionSets(g *Group) (sets [][]*Base) {
+	members := s.members(g)
+	last := maxVersion(members, func(b *Base) version.Version { return b.Last })
+	var shared []*Base
+	for _, b := range s.moving(members) {
+		if exact := s.moves[b].exact; !exact.IsZero() && (g.Linked || exact.Compare(last) == 0) {
 			sets = append(sets, []*Base{b})
-		default:
+		} else {
 			shared = append(shared, b)
 		}
 	}
@@ -214,42 +141,51 @@ func (s *solver) sharing(g *Group) (sets [][]*Base) {
 	for _, b := range members {
 		s.start(b, &move{cause: shared[0], why: "in a group with " + shared[0].ID})
 		if m := s.moves[b]; m != nil && !m.named && m.exact.Compare(last) <= 0 {
-			m.exact = version.Version{}
+			m.exact = version.Version{} // the group is already past that version
 		}
 	}
-	return [][]*Base{slices.DeleteFunc(members, func(b *Base) bool { return s.moves[b] == nil })}
+	return [][]*Base{s.moving(members)}
 }
 
-// assign gives a package its version, and moves its dependents.
+// moving returns those of the packages that move.
+func (s *solver) moving(bases []*Base) []*Base {
+	return slices.DeleteFunc(slices.Clone(bases), func(b *Base) bool { return s.moves[b] == nil })
+}
+
+// assign gives a package the version of its set, and moves the dependents that must follow. If the set has an error
+// instead, assign only keeps it, because the group may get another turn. A rerun takes the version of the first run.
 func (s *solver) assign(b *Base, v version.Version, err error) {
-	m := s.moves[b]
 	if s.Pinned != nil {
 		v, err = s.Pinned[b.Package], nil
 	} else if err == nil {
 		v, err = b.accept(v)
 	}
+	m := s.moves[b]
 	m.err = err
 	if err != nil || v.Compare(m.version) == 0 {
 		return
 	}
 	m.version = v
-	for _, d := range s.dependents[b.ID] {
+	for _, d := range s.dependents[b] {
 		if s.moves[d.Base] == nil && s.follows(d, b, v) {
 			s.start(d.Base, &move{level: intent.Patch, cause: b, why: "depends on " + b.ID})
 		}
 	}
 }
 
-// follows reports whether a dependent must be released because a package gets the version v.
+// follows reports whether a dependent must be released because the package on gets the version v. Unless a setting says
+// otherwise, it must if its users could not get v: a range of ^1.0.0 follows 2.0.0, but not 1.1.0.
 func (s *solver) follows(d dependent, on *Base, v version.Version) bool {
-	switch setting, kind := s.Config.Dependents, d.dependency.Kind; {
+	setting := s.Config.Dependents
+	changesetsSayAlways := s.Changesets != nil && s.Changesets.Experimental.UpdateInternalDependents == "always"
+	switch {
 	case setting == config.Never:
 		return false
-	case setting == config.Always && kind != workspace.Peer:
+	case setting == config.Always && d.dependency.Kind != workspace.Peer:
 		return true
-	case kind == workspace.Dev || !d.dependency.TiedAt(on.Standing):
+	case !on.reachesUsersThrough(d.dependency):
 		return false
-	case setting == "" && s.Changesets != nil && s.Changesets.Experimental.UpdateInternalDependents == "always":
+	case setting == "" && changesetsSayAlways:
 		return true
 	case d.candidate && on.candidate && !v.IsPrerelease(): // the two end their pre-releases together
 		return true
@@ -257,69 +193,24 @@ func (s *solver) follows(d dependent, on *Base, v version.Version) bool {
 	return !d.dependency.AcceptsAt(on.Standing, v.String())
 }
 
-// An unfitError reports a version that the scheme or the ecosystem of a package does not allow.
-type unfitError struct {
-	base *Base
-	err  error
+// reachesUsersThrough reports whether a dependency on the package gives the dependent's users its current version. A
+// development dependency does not, nor does a pin of 0.9.0 when the package is at 1.0.0.
+func (b *Base) reachesUsersThrough(d *workspace.Dependency) bool {
+	return d.Kind != workspace.Dev && d.TiedAt(b.Standing)
 }
 
-func (e *unfitError) Error() string {
-	return fmt.Sprintf("%v; to choose another version, pass %s=VERSION", e.err, e.base)
+// members returns the bases of the packages in a group.
+func (bs *Bases) members(g *Group) (members []*Base) {
+	for _, p := range g.Members {
+		members = append(members, bs.Of(p))
+	}
+	return members
 }
 
-// accept returns v in the scheme of the package, or the reason why the package cannot have it.
-func (b *Base) accept(v version.Version) (version.Version, error) {
-	own, err := b.Versioning.Parse(b.withBuildMetadata(v.String()))
-	if err = cmp.Or(err, b.CheckVersion(v.String())); err != nil {
-		return v, &unfitError{b, err}
+// maxVersion returns the highest version that versionOf gives for any of the packages.
+func maxVersion(bases []*Base, versionOf func(*Base) version.Version) (v version.Version) {
+	for _, b := range bases {
+		v = version.Max(v, versionOf(b))
 	}
-	if own.Compare(b.Last) < 0 && b.Last.IsPrerelease() && own.Final().Compare(b.Last.Final()) == 0 {
-		return v, Conflictf("%s cannot get version %s, because this branch has already released %s, and the names of pre-releases sort alphabetically.\n"+
-			"Choose a name that sorts later, as alpha, beta and rc do, or release the final version first.", b, v, b.Last)
-	}
-	if own.Compare(b.Last) <= 0 {
-		return v, Conflictf("%s cannot get version %s, because this branch has already released %s", b, v, b.Last)
-	}
-	if own.Compare(b.Declared) < 0 && own.Final().Compare(b.Declared) != 0 && !b.failed {
-		return v, Conflictf("%s cannot get version %s, because %s already has %s", b, v, b.Manifest, b.Declared)
-	}
-	return own, nil
-}
-
-// withBuildMetadata keeps the build metadata of a crate, which names the version of the library or specification inside.
-func (b *Base) withBuildMetadata(text string) string {
-	if b.Ecosystem != workspace.Cargo || strings.Contains(text, "+") || IsDevelopment(b.Declared) {
-		return text
-	}
-	if _, build, ok := strings.Cut(b.Standing.Version, "+"); ok {
-		return text + "+" + build
-	}
-	return text
-}
-
-// dependenciesFirst returns the packages in topological order. It breaks a cycle at a development dependency if it can,
-// and otherwise at a peer.
-func dependenciesFirst(bs *Bases) []*Base {
-	order := bs.List
-	for _, ignored := range [][]workspace.Kind{nil, {workspace.Dev}, {workspace.Dev, workspace.Peer}} {
-		previous, visited := order, make([]bool, len(order))
-		order = make([]*Base, 0, len(previous))
-		var visit func(b *Base)
-		visit = func(b *Base) {
-			if visited[b.index] {
-				return
-			}
-			visited[b.index] = true
-			for _, d := range b.Dependencies {
-				if !slices.Contains(ignored, d.Kind) {
-					visit(bs.named(d.On.ID))
-				}
-			}
-			order = append(order, b)
-		}
-		for _, b := range previous {
-			visit(b)
-		}
-	}
-	return order
+	return v
 }

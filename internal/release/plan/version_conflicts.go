@@ -1,0 +1,153 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// firstFree returns v, or else the next version that is free for all packages of a set.
+//
+// A version that is used up is skipped by the smallest step, so a failed 1.1.0 leads to 1.1.1. A version that another
+// commit holds, or that an argument has named, is a conflict. With --next-free, a held 1.1.0 leads to 1.2.0 instead.
+func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, named bool) (version.Version, error) {
+	for {
+		var conflict error
+		skip := version.Step{Scope: version.Next, Time: step.Time}
+		for _, b := range set {
+			usedUp, err := b.checkFree(version.Adopt(b.Versioning, v.String()), s.hotfixAdvice(b, step))
+			if err == nil {
+				continue
+			}
+			if !s.NextFree && (named || !usedUp) {
+				return v, err
+			}
+			conflict = cmp.Or(conflict, err)
+			if !usedUp {
+				skip = step
+			}
+		}
+		if conflict == nil {
+			return v, nil
+		}
+		if v.IsPrerelease() {
+			skip.Scope = version.Prerelease
+		}
+		next, err := v.Increment(skip)
+		if err != nil || next.Compare(v) <= 0 {
+			return v, conflict
+		}
+		v = next
+	}
+}
+
+const nextFreeAdvice = "pass --next-free to take the next free version"
+
+// checkFree returns a [*ConflictError] if a tag or the history already has a version of the package. usedUp is set if
+// that release has failed or was withdrawn, so that there is nothing to pull or to wait for. hotfixAdvice can be "".
+func (p *Package) checkFree(v version.Version, hotfixAdvice string) (usedUp bool, err error) {
+	conflict := func(what, origin, advice string) error {
+		return Conflictf("%s@%s %s (%s).\n%s.", p, v, what, origin, advice)
+	}
+	const chooseAnother = "Choose another version, or " + nextFreeAdvice
+	a := p.History.Get(v)
+	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
+		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", p, v, tag.Name, chooseAnother)
+		return p.takenBack.Has(v), err
+	}
+	switch {
+	case a == nil:
+		return false, p.checkNoTag(v, cmp.Or(hotfixAdvice, "Pull that release, or "+nextFreeAdvice))
+	case a.Is(Released) && a.Orphaned:
+		return true, conflict("was uploaded by a failed release", a.origin(), chooseAnother)
+	case a.Is(Released):
+		return false, conflict("is already released", a.origin(), p.releasedAdvice(a, hotfixAdvice))
+	case a.Is(Reserved):
+		advice := fmt.Sprintf(`Wait for it and pull; run "tesd abandon %d" if its job has died; or `, a.Reservation)
+		return false, conflict("is reserved by another release", a.origin(), advice+nextFreeAdvice)
+	case a.Is(Abandoned) && a.IsInCluster():
+		advice := fmt.Sprintf(`If the package index has none of its versions, run "tesd abandon %d --reuse"`, a.Reservation)
+		return true, conflict("was used up by a failed release", a.origin(), advice+"; otherwise "+nextFreeAdvice)
+	case a.Is(Abandoned):
+		return true, conflict("was used up by a failed release", a.origin(), chooseAnother)
+	}
+	return true, conflict("was reverted", a.origin(), chooseAnother)
+}
+
+// checkNoTag returns a [*ConflictError] if a version has a tag. An ignored tag counts too, because its name is taken.
+func (p *Package) checkNoTag(v version.Version, advice string) error {
+	for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
+		if tag, ok := tags.Find(v); ok {
+			return Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\n%s.", p, v, tag.Name, tag.Commit, advice)
+		}
+	}
+	return nil
+}
+
+// releasedAdvice returns the way out if the history has a version as released, but this branch does not. A version that
+// was bumped or recorded and has no tag may be a mistake, so the advice to revert it wins even on a maintenance branch.
+func (p *Package) releasedAdvice(a *Allocation, hotfixAdvice string) string {
+	if tag, ok := p.Tags.Find(a.Version); ok {
+		return cmp.Or(hotfixAdvice, "This branch lacks the commit of its tag. Merge "+tag.Name+", or "+nextFreeAdvice)
+	}
+	if !a.IsByTesd() {
+		return a.revertAdvice() + ", or " + nextFreeAdvice
+	}
+	return cmp.Or(hotfixAdvice, `Run "git pull --tags" to get that release, or `+nextFreeAdvice)
+}
+
+// hotfixAdvice returns the way out if a minor or major step on a side branch leads to a released version, or else "".
+// The usual advice would be wrong on 1.0.x: a pull would bring in 1.1.0, and 1.2.0 would lack the features of 1.1.0.
+func (bs *Bases) hotfixAdvice(b *Base, step version.Step) string {
+	isSideBranch := bs.Branch.Name != "" && !bs.Branch.IsDefault
+	exceedsPatch := step.Scope == version.Minor || step.Scope == version.Major
+	if !isSideBranch || !exceedsPatch || bs.Preid != "" {
+		return ""
+	}
+	return "If this branch maintains an older line, release a patch: " + bs.patchAdvice(b) + ". Otherwise merge the default branch"
+}
+
+// An unfitError reports a version that the scheme or the ecosystem of a package does not allow.
+type unfitError struct {
+	base *Base
+	err  error
+}
+
+func (e *unfitError) Error() string {
+	return fmt.Sprintf("%v; to choose another version, pass %s=VERSION", e.err, e.base)
+}
+
+// accept returns the version of a set as the package spells it, or the reason why the package cannot have it. A version
+// must be above the last release. It can be below a declared 1.1.0 only as 1.1.0-rc.0, or if 1.1.0 has failed.
+func (b *Base) accept(v version.Version) (version.Version, error) {
+	own, err := b.Versioning.Parse(b.withBuildMetadata(v.String()))
+	if err = cmp.Or(err, b.CheckVersion(v.String())); err != nil {
+		return v, &unfitError{b, err}
+	}
+	const refusal = "%s cannot get version %s, because "
+	switch {
+	case own.Compare(b.Last) < 0 && isPrereleaseOf(b.Last, own.Final()): // such as 1.1.0-beta.0 after 1.1.0-rc.0
+		return v, Conflictf(refusal+"this branch has already released %s, and the names of pre-releases sort alphabetically.\n"+
+			"Choose a name that sorts later, as alpha, beta and rc do, or release the final version first.", b, v, b.Last)
+	case own.Compare(b.Last) <= 0:
+		return v, Conflictf(refusal+"this branch has already released %s", b, v, b.Last)
+	case own.Compare(b.Declared) < 0 && !isPrereleaseOf(own, b.Declared) && !b.failed:
+		return v, Conflictf(refusal+"%s already has %s", b, v, b.Manifest, b.Declared)
+	}
+	return own, nil
+}
+
+// withBuildMetadata carries the build metadata of a crate over to its next version, so that 1.0.0+zstd.1.5 is followed
+// by 1.0.1+zstd.1.5. In Cargo, the metadata names the version of the library or the specification inside.
+func (b *Base) withBuildMetadata(text string) string {
+	if b.Ecosystem != workspace.Cargo || strings.Contains(text, "+") || IsDevelopment(b.Declared) {
+		return text
+	}
+	if _, build, ok := strings.Cut(b.Standing.Version, "+"); ok {
+		return text + "+" + build
+	}
+	return text
+}

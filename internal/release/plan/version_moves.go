@@ -1,0 +1,153 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A move is the decision to release a package.
+type move struct {
+	// What the package asks for, and why:
+	level  intent.Level
+	exact  version.Version // wins over level, unless it is zero
+	named  bool            // an argument gave exact, so no other version will do
+	isLate bool            // its release pull request lacks a change; see [planner.lateLevel]
+	cause  *Base           // the package that brought it along, or nil
+	why    string          // for people
+
+	// What the solver gives it:
+	version version.Version
+	skipped withdrawal // the withdrawn version whose line is left out
+	err     error      // why the package can have no version; a higher level may still resolve that
+}
+
+// ownMove returns what a package asks for, or nil. An argument comes first, then a raised version, then an exact
+// version from a commit, and then the highest level. So a manifest that a person raises to 1.4.0 wins over "feat!".
+func (p *planner) ownMove(b *Base) (*move, error) {
+	m, err := combineIntents(b, p.intents[b])
+	if err != nil {
+		return nil, err
+	}
+	late := p.lateLevel(b)
+	m.isLate = late != intent.None
+	switch {
+	case b.raised && p.Arguments.intents[b.Package] == nil:
+		if needed := p.lateVersion(b, late); m.exact.IsZero() && needed.Compare(b.Declared) > 0 {
+			m.exact, m.why = needed, m.level.String()+", which "+b.Declared.String()+" in the files does not cover"
+		} else {
+			m.exact, m.why = b.Declared, "already in the files"
+		}
+	case !m.exact.IsZero():
+		m.why = "exact version"
+	case m.level != intent.None:
+		m.why = m.level.String()
+	default:
+		return nil, nil
+	}
+	return m, nil
+}
+
+// combineIntents returns a move with the highest level and the first exact version among the intents of a package. So
+// the newest "Release-As" wins over older ones, while two arguments such as ui=2.0.0 and ui=2.1.0 are a mistake.
+func combineIntents(b *Base, intents []intent.Intent) (*move, error) {
+	m := &move{}
+	for _, i := range intents {
+		m.level = max(m.level, i.Level)
+		if i.Exact == "" {
+			continue
+		}
+		if v := version.Adopt(b.Versioning, i.Exact); m.exact.IsZero() {
+			m.exact, m.named = v, i.Named
+		} else if i.Named && v.Compare(m.exact) != 0 {
+			return nil, Usagef("%s cannot get both %s and %s", b, m.exact, v)
+		}
+	}
+	return m, nil
+}
+
+// lateLevel returns the highest level of the changes that reached the branch between the last update of a release pull
+// request and its merge. They are the ones that the section of the raised version in the changelog does not list.
+func (p *planner) lateLevel(b *Base) (level intent.Level) {
+	section := p.changes.Superseded[b.Package]
+	if !p.comesFromPullRequest(b, section) {
+		return intent.None
+	}
+	for _, i := range p.intents[b] {
+		if len(changelog.Lacking(section, []changelog.Note{i.Note})) > 0 {
+			level = max(level, i.Level)
+		}
+	}
+	return level
+}
+
+// comesFromPullRequest reports whether a release pull request has raised the declared version to a final one. The sign
+// is a section in the changelog with generated notes. A version that a person has chosen is never raised further.
+func (p *planner) comesFromPullRequest(b *Base, section []changelog.Note) bool {
+	_, hasNews := p.changes.News[b.Package] // the section then lists fragments, and not the changes
+	if !b.raised || b.Last.IsZero() || b.Declared.IsPrerelease() || hasNews {
+		return false
+	}
+	return slices.ContainsFunc(section, func(n changelog.Note) bool {
+		return p.Changesets != nil || n.IsFromCommit() || n.Heading == changelog.HeadingDependencies
+	})
+}
+
+// lateVersion returns the version that late changes of a level need, or zero. After 1.0.0, a late breaking change needs
+// 2.0.0, although the pull request has written 1.0.1.
+func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
+	if level == intent.None {
+		return version.Version{}
+	}
+	v, _ := b.Last.Increment(p.step(level)) // zero with an error, and the declared version then stays
+	v, _ = p.skipWithdrawnLines([]*Base{b}, v)
+	return v
+}
+
+// startUnfinished moves the packages that an earlier release has left unfinished, even without a new change. A plain
+// "tesd publish" also ends all candidates, unless a pull request has just raised a version to a further pre-release.
+func (s *solver) startUnfinished() {
+	releasesPrerelease := slices.ContainsFunc(s.List, func(b *Base) bool { return b.raised && b.Declared.IsPrerelease() })
+	endsCandidates := s.Command == BareCommand && !releasesPrerelease
+	withUploads := s.reservationsWithUploads()
+	for _, b := range s.List {
+		switch missed := b.missedVersion(withUploads); {
+		case !s.Pinned[b.Package].IsZero():
+			s.start(b, &move{why: "reserved by an earlier run"})
+		case b.failed:
+			s.start(b, &move{level: intent.Patch, why: "the release of " + b.Declared.String() + " failed"})
+		case !missed.IsZero():
+			s.start(b, &move{exact: missed, why: "the release of " + missed.String() + " failed"})
+		case b.candidate && endsCandidates:
+			s.start(b, &move{level: intent.Patch, why: "ends the pre-release"})
+		}
+	}
+}
+
+// reservationsWithUploads returns the numbers of the reservations of this branch that have uploaded any package.
+func (bs *Bases) reservationsWithUploads() map[uint64]bool {
+	reservations := make(map[uint64]bool)
+	for _, b := range bs.List {
+		for _, a := range b.History {
+			if a.Uploaded && bs.Ancestry.Contains(a.Ref) {
+				reservations[a.Reservation] = true
+			}
+		}
+	}
+	return reservations
+}
+
+// missedVersion returns the final version that one of the reservations has failed to upload for the package, or zero if
+// the package has since reached it. Say that a release has uploaded core@1.1.0, has failed at ui@1.1.0, and was never
+// pushed. The manifest of ui then still has 1.0.0, and only the history shows that ui lacks its release.
+func (b *Base) missedVersion(reservations map[uint64]bool) (missed version.Version) {
+	for _, a := range b.History {
+		isAhead := !a.Version.IsPrerelease() && a.Version.Compare(b.current()) > 0
+		if isAhead && a.Is(Abandoned) && reservations[a.Reservation] {
+			missed = version.Max(missed, a.Version)
+		}
+	}
+	return missed
+}
