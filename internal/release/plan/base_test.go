@@ -77,6 +77,10 @@ func TestPartlyUploadedReleases(t *testing.T) {
 			adjust: allocation("a", "1.1.0", uploaded), want: "v1.1.1 v1.1.1",
 		},
 		{
+			name: "group after a freed version", settings: "groups: [[a, b]]", packages: written, ledger: ofGroup[:1], want: "a@1.1.1 b@1.1.1",
+			history: since("a@1.0.0 b@1.0.0", "b/x|feat: x", "release a@1.1.0 b@1.1.0", "tag a@1.1.0"),
+		},
+		{
 			name: "group takes a higher step", settings: group, packages: written, history: append(shared[:4:4], "b/x|feat!: y"), ledger: ofGroup,
 			adjust: allocation("a", "1.1.0", uploaded), want: "v2.0.0 v2.0.0",
 		},
@@ -99,6 +103,10 @@ func TestFailedReleasesWithoutFiles(t *testing.T) {
 		},
 		{name: "reverted", settings: settings, packages: placeholder, history: after("revert 2"), ledger: abandoned},
 		{name: "reverted twice", settings: settings, packages: placeholder, history: after("revert 2", "revert 3"), ledger: abandoned, want: "v2.0.1"},
+		{
+			name: "reverted merge", settings: settings, packages: placeholder, ledger: abandoned,
+			history: since("v1.0.0", "on feature", "a/x|chore: x", "release a@2.0.0", "on main", "merge feature", "revert 3"),
+		},
 		{
 			name: "merged hotfix", settings: settings, packages: placeholder, ledger: abandoned, want: "v2.0.1",
 			history: since("v1.0.0", "on hotfix", "a/y|fix: y", "tag v1.0.1", "on main", "release a@2.0.0", "merge hotfix"),
