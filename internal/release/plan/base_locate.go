@@ -89,7 +89,9 @@ func (l *locator) locate() (err error) {
 		b.failed = l.hasFailed()
 		b.raised = !b.failed
 	}
-	b.candidate = b.Last.IsPrerelease() && (b.History.Get(b.Last).command() != "" || l.releaseCommit(b.Last) != nil)
+	if b.Last.IsPrerelease() {
+		b.lastIsCandidate = b.History.Get(b.Last).command() != "" || l.releaseCommit(b.Last) != nil
+	}
 	return nil
 }
 
@@ -250,7 +252,7 @@ func (l *locator) addBaseline() (err error) {
 				"name a commit of this branch, or remove the baseline", position, setting.Commit, b)
 		}
 	}
-	b.start = baseline.Commit
+	b.baselineCommit = baseline.Commit
 	if !baseline.Version.IsZero() && !l.isOursToRelease(baseline.Version) {
 		b.Baseline = baseline
 		l.add(baseline)

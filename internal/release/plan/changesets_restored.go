@@ -106,7 +106,7 @@ func (p *planner) checkDepth(s *changeset) error {
 func (p *planner) looksRestored(s *changeset, b *Base) bool {
 	note := s.Intent(s.levels[b]).Note
 	isListed := len(changelog.Lacking(p.changes.Published[b.Package], []changelog.Note{note})) == 0
-	if isListed && !b.candidate {
+	if isListed && !b.lastIsCandidate {
 		return true
 	}
 	written := p.Ancestry.ReleaseCommit(b.Package, b.Last)

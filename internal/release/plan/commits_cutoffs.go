@@ -93,10 +93,10 @@ func (w *Work) addCutoffs(b *Base, forks map[string]Fork) {
 		}
 	}
 	if cuts.released.commits == nil && cuts.unpushed == nil {
-		if b.start != nil {
-			cuts.released.commits = []*Commit{b.start}
+		if b.baselineCommit != nil {
+			cuts.released.commits = []*Commit{b.baselineCommit}
 		}
-		cuts.countsWhole = b.start == nil
+		cuts.countsWhole = b.baselineCommit == nil
 	}
 	if w.bases.Preid != "" && b.Last.IsPrerelease() && b.lastCommit() != nil {
 		cuts.candidate = w.newCutoff(b.lastCommit())
@@ -141,7 +141,7 @@ func (cuts *packageCutoffs) firstRelease(isAfter func(*cutoff) bool) (unpushed *
 func (b *Base) countedReleases() []*PastRelease {
 	finals := slices.DeleteFunc(slices.Clone(b.Past), func(r *PastRelease) bool { return r.Version.IsPrerelease() })
 	isInGit := func(r *PastRelease) bool { return r.Commit != nil || b.Tags.Has(r.Version) }
-	if b.candidate || slices.ContainsFunc(finals, isInGit) {
+	if b.lastIsCandidate || slices.ContainsFunc(finals, isInGit) {
 		return finals
 	}
 	return b.Past

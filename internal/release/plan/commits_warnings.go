@@ -18,7 +18,7 @@ func (p *planner) warnOfMissingTags() {
 	var unreleased []*Base
 	for _, b := range p.List {
 		countsWhole := p.changes.Work.byPackage[b.index].countsWhole
-		if countsWhole && p.intents[b] != nil && !b.Excluded && !b.candidate {
+		if countsWhole && p.intents[b] != nil && !b.Excluded && !b.lastIsCandidate {
 			unreleased = append(unreleased, b)
 		}
 	}

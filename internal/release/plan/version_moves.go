@@ -120,7 +120,7 @@ func (s *solver) startUnfinished() {
 			s.start(b, &move{level: intent.Patch, why: "the release of " + b.Declared.String() + " failed"})
 		case !missed.IsZero():
 			s.start(b, &move{exact: missed, why: "the release of " + missed.String() + " failed"})
-		case b.candidate && endsCandidates:
+		case b.lastIsCandidate && endsCandidates:
 			s.start(b, &move{level: intent.Patch, why: "ends the pre-release"})
 		}
 	}

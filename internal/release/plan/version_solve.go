@@ -187,7 +187,7 @@ func (s *solver) follows(d dependent, on *Base, v version.Version) bool {
 		return false
 	case setting == "" && changesetsSayAlways:
 		return true
-	case d.candidate && on.candidate && !v.IsPrerelease(): // the two end their pre-releases together
+	case d.lastIsCandidate && on.lastIsCandidate && !v.IsPrerelease(): // the two end their pre-releases together
 		return true
 	}
 	return !d.dependency.AcceptsAt(on.Standing, v.String())
