@@ -95,6 +95,9 @@ func (l *ledger) describe(e ledgerEntry, details *Details, notes notesLocation) 
 	l.put(e)
 }
 
+// noteDescribe records that the ledger has details, so that its backups need ReleaseLevel.
+func (l *ledger) noteDescribe(revision uint64) { l.setNumber(tableDescribed, revision) }
+
 // addDetails completes the details of a version.
 func (a *annotator) addDetails(details *Details, stored *storedDetails) (err error) {
 	l, body := a.r.ledger, stored.body()

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,10 +55,14 @@ func (e *ledgerEntry) hasRef(text string) bool {
 	return strings.HasPrefix(e.ref, text) || strings.HasPrefix(e.details.commit, text) || e.details.tag == text
 }
 
+// refKeys iterates over the keys of the index whose refs may start with prefix.
+func (l *ledger) refKeys(prefix string) iter.Seq2[string, []byte] {
+	return l.records.Scan(tableRefs+abbreviate(prefix), "")
+}
+
 // candidates returns, in order, prefixes for [ledger.entries] that cover all versions whose refs start with prefix.
 func (l *ledger) candidates(prefix string) (found []string) {
-	prefix = abbreviate(prefix)
-	for key := range l.records.Scan(tableRefs+prefix, "") {
+	for key := range l.refKeys(prefix) {
 		_, rest, _ := strings.Cut(key, separator)
 		d := codec.Decoder{Buf: []byte(rest)}
 		id := l.entityID(d.Uint())

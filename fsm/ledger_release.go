@@ -167,9 +167,11 @@ func (d *draft) supersede(v *reservation) {
 // outdatePlans marks the entities of the current transaction as changed, so that admit refuses claims with an older basis.
 func (d *draft) outdatePlans() {
 	for _, change := range d.t.Reserved {
-		d.r.ledger.setNumber(tableChanged+change.EntityID, d.t.Revision)
+		d.r.ledger.outdatePlans(change.EntityID, d.t.Revision)
 	}
 }
+
+func (l *ledger) outdatePlans(id string, revision uint64) { l.setNumber(tableChanged+id, revision) }
 
 // leaveBranch notes that a release is no longer the unfinished one of its entities.
 func (l *ledger) leaveBranch(r *release, v *reservation) {

@@ -230,7 +230,7 @@ func (op Describe) execute(d *draft) (Result, *Refusal) {
 			d.provide(v.EntityID, v.Packages)
 		}
 	}
-	l.setNumber(tableDescribed, d.t.Revision)
+	l.noteDescribe(d.t.Revision)
 	return d.commit(), nil
 }
 

@@ -170,7 +170,7 @@ func (op Record) execute(d *draft) (Result, *Refusal) {
 		d.r.ledger.setRef(&e, v.Ref)
 		d.r.ledger.put(e)
 		if e.reservation != 0 && d.r.ledger.release(e.reservation) != nil {
-			d.r.ledger.setNumber(tableChanged+e.id, d.t.Revision)
+			d.r.ledger.outdatePlans(e.id, d.t.Revision)
 		}
 		if op.Source != nil {
 			d.own(v.EntityID, op.Source)

@@ -127,7 +127,7 @@ func (f *NewestFilter) hasFewerRefs(registries []TimedRegistry, limit int) bool 
 		if t.Registry.s.level < LedgerLevel {
 			continue
 		}
-		for range t.Registry.r.ledger.records.Scan(tableRefs+abbreviate(f.Ref), "") {
+		for range t.Registry.r.ledger.refKeys(f.Ref) {
 			keys++
 			if keys == limit {
 				return false
