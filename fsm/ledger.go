@@ -289,6 +289,39 @@ func (l *ledger) find(s *slot, text string) ledgerEntry {
 	return found
 }
 
+// search applies the entity and the page of a filter, and narrows the rest down by the best index.
+func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
+	within, start := "", f.After
+	if f.EntityID != "" {
+		if within = f.EntityID + separator; f.Version != "" && r.slot(f.EntityID) != nil {
+			within += invert(r.slot(f.EntityID).parse(f.Version).Key())
+		}
+	}
+	if at := strings.LastIndexByte(f.After, '@'); at > 0 && r.slot(f.After[:at]) != nil {
+		last := r.slot(f.After[:at]).ledgerEntry(f.After[at+1:])
+		start = last.recordKey()[len(tableVersions):] + separator
+	}
+	prefixes := []string{within}
+	if f.Ref != "" {
+		prefixes = r.ledger.candidates(f.Ref)
+	}
+	return func(yield func(ledgerEntry) bool) {
+		for _, prefix := range prefixes {
+			rest, resumes := strings.CutPrefix(start, prefix)
+			if !strings.HasPrefix(prefix, within) || !resumes && prefix < start {
+				continue
+			} else if !resumes {
+				rest = ""
+			}
+			for e := range r.ledger.entries(prefix, rest) {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
 func (s *slot) ledgerEntry(text string) ledgerEntry {
 	return ledgerEntry{id: s.def.ID, key: s.parse(text).Key(), text: text}
 }

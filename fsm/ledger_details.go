@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"iter"
@@ -185,4 +186,15 @@ func (r Registry) Provider(p Package) (EntityVersion, bool) {
 // if that entity was deleted.
 func (r *registry) storedProvider(p Package) *slot {
 	return r.live(string(r.ledger.records.Get(tableProviders + p.key())))
+}
+
+// provide makes an entity the provider of packages. From isolationLevel on, it replaces another provider only if the
+// caller may bump that one. Otherwise a token for one entity could decide what the version of any package is.
+func (d *draft) provide(id string, packages []Package) {
+	for _, p := range packages {
+		previous := cmp.Or(d.r.storedProvider(p), d.r.live(p.Name))
+		if d.m.level < isolationLevel || previous == nil || d.mayBump(previous.def.ID) {
+			d.r.ledger.set(tableProviders+p.key(), []byte(id))
+		}
+	}
 }

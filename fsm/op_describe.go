@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -232,15 +231,4 @@ func (op Describe) execute(d *draft) (Result, *Refusal) {
 	}
 	l.noteDescribe(d.t.Revision)
 	return d.commit(), nil
-}
-
-// provide makes an entity the provider of packages. From isolationLevel on, it replaces another provider only if the
-// caller may bump that one. Otherwise a token for one entity could decide what the version of any package is.
-func (d *draft) provide(id string, packages []Package) {
-	for _, p := range packages {
-		previous := cmp.Or(d.r.storedProvider(p), d.r.live(p.Name))
-		if d.m.level < isolationLevel || previous == nil || d.mayBump(previous.def.ID) {
-			d.r.ledger.set(tableProviders+p.key(), []byte(id))
-		}
-	}
 }

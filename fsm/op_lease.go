@@ -1,11 +1,7 @@
 package fsm
 
 import (
-	"cmp"
-	"encoding/binary"
 	"fmt"
-	"iter"
-	"slices"
 
 	"github.com/tesd/tesd/fsm/internal/canonical"
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -38,89 +34,6 @@ func (l Lease) encode(e *codec.Encoder) {
 }
 
 func decodeLease(d *codec.Decoder) Lease { return Lease{d.String(), d.Uint()} }
-
-// A HeldLease is a lease that has not ended.
-type HeldLease struct {
-	Lease
-	Registry    string
-	Reservation uint64
-	Serial      uint64 // changes with each renewal
-
-	first uint64 // the serial number with which it began
-}
-
-// Expiry returns the command that ends the lease, unless it has been renewed by then.
-func (h HeldLease) Expiry() Command {
-	op := Abandon{Reservation: h.Reservation, Run: h.Run, Serial: h.Serial, Reason: "the lease has expired"}
-	return Command{Registry: h.Registry, Actor: System.Actor, Grant: System.Grant, Op: op}
-}
-
-// Leases iterates over the leases of all registries.
-func (v View) Leases() iter.Seq[HeldLease] {
-	return func(yield func(HeldLease) bool) {
-		for r := range v.Registries() {
-			if !r.HasLeases() {
-				continue
-			}
-			for key, value := range r.r.ledger.records.Scan(tableLeases, "") {
-				held := decodeHeldLease(key, value)
-				if held.Registry = r.ID(); !yield(held) {
-					return
-				}
-			}
-		}
-	}
-}
-
-// HasLeases reports whether a run holds a lease on one of the registry's releases.
-func (r Registry) HasLeases() bool {
-	open, _ := r.OpenReservations()
-	return open > 0 && r.s.level >= ReleaseLevel && r.r.ledger.uses(tableLeases)
-}
-
-func leaseKey(number uint64, run string) string {
-	return string(binary.AppendUvarint([]byte(tableLeases), number)) + run
-}
-
-// decodeHeldLease reads a record whose key is without the table.
-func decodeHeldLease(key string, value []byte) (h HeldLease) {
-	k, v := codec.Decoder{Buf: []byte(key)}, codec.Decoder{Buf: value}
-	h.Reservation = k.Uint()
-	h.Run, h.Millis, h.Serial, h.first = string(k.Buf), v.Uint(), v.Uint(), v.Uint()
-	return h
-}
-
-func (l *ledger) lease(number uint64, run string) (HeldLease, bool) {
-	key := leaseKey(number, run)
-	value := l.records.Get(key)
-	return decodeHeldLease(key[len(tableLeases):], value), value != nil
-}
-
-// runs returns the runs that hold a lease on a release, oldest lease first.
-func (l *ledger) runs(number uint64) (runs []string) {
-	first := make(map[string]uint64)
-	for run := range l.records.Scan(leaseKey(number, ""), "") {
-		held, _ := l.lease(number, run)
-		runs, first[run] = append(runs, run), held.first
-	}
-	slices.SortFunc(runs, func(a, b string) int { return cmp.Compare(first[a], first[b]) })
-	return runs
-}
-
-// grant starts or renews a lease, and stores the release.
-func (l *ledger) grant(r *release, lease Lease) {
-	r.serial++
-	l.putRelease(r)
-	first := r.serial
-	if held, ok := l.lease(r.number, lease.Run); ok {
-		first = held.first
-	}
-	e := codec.Encoder{}
-	e.Uint(lease.Millis)
-	e.Uint(r.serial)
-	e.Uint(first)
-	l.set(leaseKey(r.number, lease.Run), e.Buf)
-}
 
 // Join gives one more run a lease on a release. An abandoned release is open again, unless the registry is frozen.
 type Join struct {
@@ -209,32 +122,4 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 	}
 	d.changeLedger(func(l *ledger) { l.grant(r, held.Lease) })
 	return Result{Revision: d.r.revision}, nil
-}
-
-// leave ends the lease that an [Abandon] names and stores the outcome, if other runs keep the release open. It reports
-// whether the release keeps its state: either other runs have a lease, or the command is an expiry that a renewal has
-// overtaken.
-func (d *draft) leave(op Abandon, outcome Outcome) (stays bool) {
-	held, ok := d.r.ledger.lease(op.Reservation, op.Run)
-	if op.Serial != 0 && op.Serial != held.Serial {
-		return true
-	}
-	others := len(d.r.ledger.runs(op.Reservation))
-	if ok {
-		others--
-	}
-	if others > 0 {
-		d.changeLedger(func(l *ledger) {
-			l.set(leaseKey(op.Reservation, op.Run), nil)
-			l.setOutcome(op.Reservation, outcome)
-		})
-	}
-	return others > 0
-}
-
-// changeLedger changes the ledger without a transaction.
-func (d *draft) changeLedger(change func(*ledger)) {
-	d.r = d.m.writable(d.r)
-	change(d.r.ledger)
-	d.m.rehash(d.r)
 }

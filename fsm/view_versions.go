@@ -66,39 +66,6 @@ func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 	}
 }
 
-// search applies the entity and the page of a filter, and narrows the rest down by the best index.
-func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
-	within, start := "", f.After
-	if f.EntityID != "" {
-		if within = f.EntityID + separator; f.Version != "" && r.slot(f.EntityID) != nil {
-			within += invert(r.slot(f.EntityID).parse(f.Version).Key())
-		}
-	}
-	if at := strings.LastIndexByte(f.After, '@'); at > 0 && r.slot(f.After[:at]) != nil {
-		last := r.slot(f.After[:at]).ledgerEntry(f.After[at+1:])
-		start = last.recordKey()[len(tableVersions):] + separator
-	}
-	prefixes := []string{within}
-	if f.Ref != "" {
-		prefixes = r.ledger.candidates(f.Ref)
-	}
-	return func(yield func(ledgerEntry) bool) {
-		for _, prefix := range prefixes {
-			rest, resumes := strings.CutPrefix(start, prefix)
-			if !strings.HasPrefix(prefix, within) || !resumes && prefix < start {
-				continue
-			} else if !resumes {
-				rest = ""
-			}
-			for e := range r.ledger.entries(prefix, rest) {
-				if !yield(e) {
-					return
-				}
-			}
-		}
-	}
-}
-
 // An annotator adds what the history knows to versions.
 type annotator struct {
 	Registry
