@@ -287,6 +287,20 @@ func (d *draft) commit() Result {
 	return Result{Revision: t.Revision, Transaction: t}
 }
 
+// commitPlan makes the changes of a plan and commits the transaction.
+func (d *draft) commitPlan(plan *Plan) Result {
+	d.t.Changes, d.t.Items, d.t.Allocated, d.t.AllocatedItems = plan.Changes, plan.Items, plan.Allocated, plan.AllocatedItems
+	for _, c := range plan.Changes {
+		d.set(c.EntityID, d.r.slot(c.EntityID).withVersion(d.r.id, c.NewVersion))
+	}
+	for _, c := range d.t.notCurrent() { // the transaction is part of their history, too
+		d.set(c.EntityID, new(*d.r.slot(c.EntityID)))
+	}
+	result := d.commit()
+	result.Entities = plan.Entities
+	return result
+}
+
 // levelOf is [Command.Level] without the garbage.
 func (m *Machine) levelOf(c *Command) uint64 { return c.encode(m.scratch[:0]).Level }
 

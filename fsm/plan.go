@@ -29,20 +29,6 @@ func (p *Plan) finish(r *registry) *Plan {
 	return p
 }
 
-// commitPlan makes the changes of a plan and commits the transaction.
-func (d *draft) commitPlan(plan *Plan) Result {
-	d.t.Changes, d.t.Items, d.t.Allocated, d.t.AllocatedItems = plan.Changes, plan.Items, plan.Allocated, plan.AllocatedItems
-	for _, c := range plan.Changes {
-		d.set(c.EntityID, d.r.slot(c.EntityID).withVersion(d.r.id, c.NewVersion))
-	}
-	for _, c := range d.t.notCurrent() { // the transaction is part of their history, too
-		d.set(c.EntityID, new(*d.r.slot(c.EntityID)))
-	}
-	result := d.commit()
-	result.Entities = plan.Entities
-	return result
-}
-
 // A change weighs changeWeight plus the length of its strings, and a transaction at most maxPlan. Without a limit, a
 // batch could name a large registry 256 times and fit neither in memory nor in a history block. One bump of the
 // largest registry fits.
