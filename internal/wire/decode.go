@@ -17,6 +17,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // JSON libraries stop at the first error, or cannot tell whether a field was absent. This decoder reports every error
@@ -102,7 +103,7 @@ func (r *Reader) Read(text []byte, v any, f *Faults) (readable bool) { return r.
 func decode(text []byte, at string, v any, f *Faults) bool { return new(Reader).read(text, at, v, f) }
 
 func (r *Reader) read(text []byte, at string, v any, f *Faults) (readable bool) {
-	text = bytes.TrimPrefix(text, []byte(ByteOrderMark))
+	text = bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark))
 	if len(bytes.TrimSpace(text)) == 0 {
 		f.Add(at, "is empty")
 		return false
@@ -156,7 +157,7 @@ func ReadValues(text []byte, f *Faults, read func(jsontext.Value) (fault string)
 			return
 		}
 		if fault := read(value); fault != "" {
-			f.AddAt(PlaceIn(text, int(d.json.InputOffset())-len(value)), "", "%s", fault)
+			f.AddAt(textfile.PlaceIn(text, int(d.json.InputOffset())-len(value)), "", "%s", fault)
 			return
 		}
 	}

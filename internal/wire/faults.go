@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // maxFaults is how many errors are reported at most.
@@ -15,22 +16,19 @@ const maxFaults = 256
 // requests[0].scope; callers may add others. The zero value is ready to use. It is not safe for concurrent use.
 type Faults struct {
 	list []fsm.Problem
-	at   map[string]Place // the paths in list, with the place in the text where it is known already
-	more bool             // some were left out
+	at   map[string]textfile.Place // the paths in list, with the place in the text where it is known already
+	more bool                      // some were left out
 
 	stopped bool // decoding ended early, so any further error could be a result of that
 }
 
-// Place is a 1-based position in a text. The zero value means unknown.
-type Place struct{ Line, Column int }
-
 // Add adds an error, unless the path or one of its parents already has one, of which the new one would be a consequence.
 func (f *Faults) Add(path, format string, args ...any) {
-	f.AddAt(Place{}, path, format, args...)
+	f.AddAt(textfile.Place{}, path, format, args...)
 }
 
 // AddAt is Add with a known position.
-func (f *Faults) AddAt(place Place, path, format string, args ...any) {
+func (f *Faults) AddAt(place textfile.Place, path, format string, args ...any) {
 	if f.Full() {
 		f.more = f.more || !f.stopped
 		return
@@ -41,7 +39,7 @@ func (f *Faults) AddAt(place Place, path, format string, args ...any) {
 		}
 	}
 	if f.at == nil {
-		f.at = make(map[string]Place)
+		f.at = make(map[string]textfile.Place)
 	}
 	f.at[path] = place
 	f.list = append(f.list, fsm.Problem{Path: path, Message: fmt.Sprintf(format, args...)})

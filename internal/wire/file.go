@@ -8,43 +8,40 @@ import (
 	"iter"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
-// ByteOrderMark is written at the start of a file by some Windows programs. It is ignored.
-const ByteOrderMark = "\uFEFF"
-
 // All yields the validation errors, each with its position if that is known.
-func (f *Faults) All() iter.Seq2[fsm.Problem, Place] {
-	return func(yield func(fsm.Problem, Place) bool) {
+func (f *Faults) All() iter.Seq2[fsm.Problem, textfile.Place] {
+	return func(yield func(fsm.Problem, textfile.Place) bool) {
 		for _, p := range f.list {
 			if !yield(p, f.at[p.Path]) {
 				return
 			}
 		}
 		if f.more {
-			yield(fsm.Problem{Message: "has more errors than are listed"}, Place{})
+			yield(fsm.Problem{Message: "has more errors than are listed"}, textfile.Place{})
 		}
 	}
 }
 
 // Locate sets the position of each path in places that a JSON text contains, in one pass that stops at a syntax error.
 // list is the path of a top-level array.
-func Locate(text []byte, list string, places map[string]Place) {
+func Locate(text []byte, list string, places map[string]textfile.Place) {
 	if !IsArray(text) {
 		list = ""
 	}
-	d, offset, place := newDecoder(text, ""), 0, Place{1, 1}
+	d, offset, place := newDecoder(text, ""), 0, textfile.Place{Line: 1, Column: 1}
 	var walk func(path []byte) error
 	walk = func(path []byte) error {
 		kind := d.json.PeekKind()
 		if _, wanted := places[string(path)]; wanted {
 			start := len(text) - len(bytes.TrimLeft(text[d.json.InputOffset():], " \t\r\n:,"))
-			place, offset = place.after(text[offset:start]), start
+			place, offset = place.After(text[offset:start]), start
 			places[string(path)] = place
 		}
 		if _, err := d.json.ReadToken(); err != nil || kind != '{' && kind != '[' {
@@ -69,21 +66,6 @@ func Locate(text []byte, list string, places map[string]Place) {
 	_ = walk([]byte(list))
 }
 
-// PlaceIn returns the position of an offset in a text.
-func PlaceIn(text []byte, offset int) Place {
-	return Place{1, 1}.after(text[:min(offset, len(text))])
-}
-
-// after returns the place of the end of a text that begins at p.
-func (p Place) after(text []byte) Place {
-	if lines := bytes.Count(text, []byte("\n")); lines > 0 {
-		p = Place{p.Line + lines, 1}
-		text = text[bytes.LastIndexByte(text, '\n')+1:]
-	}
-	p.Column += utf8.RuneCount(text)
-	return p
-}
-
 // addSyntax adds a JSON syntax error.
 func (f *Faults) addSyntax(text []byte, path string, offset int, err error) {
 	if what := OtherFormat(text); what != "" {
@@ -99,7 +81,7 @@ func (f *Faults) addSyntax(text []byte, path string, offset int, err error) {
 		offset = len(before) - 1
 		rest = text[offset:]
 	}
-	f.AddAt(PlaceIn(text, offset), path, "is not valid JSON: %s", syntaxText(rest, err))
+	f.AddAt(textfile.PlaceIn(text, offset), path, "is not valid JSON: %s", syntaxText(rest, err))
 }
 
 // syntaxText explains the most common syntax errors. rest starts at the error.
@@ -111,7 +93,7 @@ func syntaxText(rest []byte, err error) string {
 	switch {
 	case next == utf8.RuneError && size == 1:
 		return "a character is not UTF-8; save the text as UTF-8"
-	case Hidden(next):
+	case textfile.Hidden(next):
 		return fmt.Sprintf("there is an invisible character that is not a space, %U", next)
 	case next == '/' || next == '#':
 		return "JSON has no comments"
@@ -130,10 +112,6 @@ func syntaxText(rest []byte, err error) string {
 	}
 	return err.Error()
 }
-
-// Hidden reports whether a character is invisible, and not white space of JSON and YAML. Text from web pages and word
-// processors has such characters.
-func Hidden(r rune) bool { return r > ' ' && (unicode.IsSpace(r) || unicode.Is(unicode.Cf, r)) }
 
 // OtherFormat recognizes common formats other than UTF-8 JSON and YAML, and says what to do. Otherwise it returns "".
 func OtherFormat(text []byte) string {

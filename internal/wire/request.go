@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // Request bodies that differ from the types of package client.
@@ -221,7 +222,7 @@ func (r *Reader) ReadMessage(text []byte, f *Faults) Message {
 		Type      string `json:"type"`
 		RequestID string `json:"requestId"`
 	}
-	_ = json.Unmarshal(bytes.TrimPrefix(text, []byte(ByteOrderMark)), &head) // decode reports the errors
+	_ = json.Unmarshal(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark)), &head) // decode reports the errors
 	m := Message{Type: head.Type, RequestID: head.RequestID}
 	if m.Type != "bump" {
 		var b plainMessage

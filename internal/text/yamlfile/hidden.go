@@ -7,14 +7,14 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/tesd/tesd/internal/wire"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"go.yaml.in/yaml/v4"
 )
 
 // Explain extends the message of an error in a line of a file, if an invisible character is the likely cause. YAML takes
 // a no-break space for text, so a file with one in place of a space is often valid, but has another meaning.
 func Explain(message string, text []byte, line int) string {
-	rest := bytes.TrimPrefix(text, []byte(wire.ByteOrderMark))
+	rest := bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark))
 	var content []byte
 	for range line {
 		content, rest, _ = bytes.Cut(rest, []byte("\n"))
@@ -39,13 +39,13 @@ func blameHidden(text []byte, syntax *yaml.LoadError) *Error {
 		if ok && remaining.Mark.Line == syntax.Mark.Line {
 			return nil
 		}
-		return &Error{wire.Place{Line: i + 1, Column: column}, "is not valid YAML: " + describeHidden(r)}
+		return &Error{textfile.Place{Line: i + 1, Column: column}, "is not valid YAML: " + describeHidden(r)}
 	}
 	return nil
 }
 
 func splitLines(text []byte) [][]byte {
-	return bytes.Split(bytes.TrimPrefix(text, []byte(wire.ByteOrderMark)), []byte("\n"))
+	return bytes.Split(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark)), []byte("\n"))
 }
 
 func describeHidden(r rune) string {
@@ -55,11 +55,11 @@ func describeHidden(r rune) string {
 // misplaced returns the column of the first invisible character of a line, if that character is at the start or the end
 // of a key or a value. Otherwise it returns 0, because within text or a comment the character does no harm.
 func misplaced(line []byte) (column int, r rune) {
-	i := bytes.IndexFunc(line, wire.Hidden)
+	i := bytes.IndexFunc(line, textfile.Hidden)
 	if i < 0 || bytes.ContainsRune(line[:i], '#') {
 		return 0, 0
 	}
-	isBlank := func(r rune) bool { return r <= ' ' || wire.Hidden(r) }
+	isBlank := func(r rune) bool { return r <= ' ' || textfile.Hidden(r) }
 	before, after := bytes.TrimRightFunc(line[:i], isBlank), bytes.TrimLeftFunc(line[i:], isBlank)
 	isAtStart := len(before) == 0 || strings.IndexByte(":-,[{", before[len(before)-1]) >= 0
 	isAtEnd := len(after) == 0 || strings.IndexByte(":#,]}", after[0]) >= 0

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/tesd/tesd/internal/wire"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -24,7 +24,7 @@ func maxSize(n int) int { return min(100*n+1<<20, 2*n+16<<20) }
 
 // Error says why a file was rejected. Message reads as a predicate of the file, such as "is not valid YAML: ...".
 type Error struct {
-	wire.Place
+	textfile.Place
 	Message string
 }
 
@@ -33,14 +33,14 @@ func (e *Error) Error() string {
 }
 
 // Position returns where a node starts.
-func Position(n *yaml.Node) wire.Place { return wire.Place{Line: n.Line, Column: n.Column} }
+func Position(n *yaml.Node) textfile.Place { return textfile.Place{Line: n.Line, Column: n.Column} }
 
 // Parse returns the documents of a file, or an [*Error]. In the result, aliases are safe to follow, keys are scalars,
 // and merge keys refer to mappings.
 func Parse(text []byte) (documents []*yaml.Node, err error) {
 	for i, r := range string(text) {
 		if _, size := utf8.DecodeRune(text[i:]); r == utf8.RuneError && size == 1 {
-			return nil, &Error{wire.PlaceIn(text, i), "has a character that is not UTF-8; save it as UTF-8"}
+			return nil, &Error{textfile.PlaceIn(text, i), "has a character that is not UTF-8; save it as UTF-8"}
 		}
 	}
 	budget := maxSize(len(text))
@@ -83,16 +83,16 @@ func check(n *yaml.Node, depth int, merged bool, budget *int) error {
 
 // syntaxError rewords an error of the YAML library for the most common mistakes.
 func syntaxError(text []byte, err error) error {
-	why, hint, place := err.Error(), "", wire.Place{}
+	why, hint, place := err.Error(), "", textfile.Place{}
 	if e, ok := errors.AsType[*yaml.LoadError](err); ok {
 		if cause := blameHidden(text, e); cause != nil {
 			return cause
 		}
-		why, place = e.Message, wire.Place{Line: e.Mark.Line, Column: e.Mark.Column}
+		why, place = e.Message, textfile.Place{Line: e.Mark.Line, Column: e.Mark.Column}
 	}
 	lines := splitLines(text)
 	for n := max(1, place.Line-1); n <= min(place.Line, len(lines)); n++ { // the cause may be on the previous line
-		if i := bytes.IndexFunc(lines[n-1], wire.Hidden); i >= 0 {
+		if i := bytes.IndexFunc(lines[n-1], textfile.Hidden); i >= 0 {
 			r, _ := utf8.DecodeRune(lines[n-1][i:])
 			hint = fmt.Sprintf("; line %d has an invisible character that is not a space, %U", n, r)
 		}

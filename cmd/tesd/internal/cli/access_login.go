@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/logins"
-	"github.com/tesd/tesd/internal/wire"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"golang.org/x/term"
 )
 
@@ -74,7 +74,7 @@ func (a *App) readToken(where string) (string, error) {
 		}
 	}
 	text, err := a.interruptible(read)
-	words := strings.Fields(strings.TrimPrefix(string(text), wire.ByteOrderMark))
+	words := strings.Fields(strings.TrimPrefix(string(text), textfile.ByteOrderMark))
 	if err != nil {
 		return "", fmt.Errorf("reading the token: %w", err)
 	} else if len(words) != 1 {

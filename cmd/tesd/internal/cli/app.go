@@ -36,7 +36,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/wire"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // App is the process environment of a command.
@@ -75,7 +75,7 @@ func CheckValue(s string) error {
 	switch {
 	case strings.ContainsFunc(s, unicode.IsControl):
 		return errors.New("has a control character; check for Windows line endings")
-	case strings.TrimFunc(s, func(r rune) bool { return r == ' ' || wire.Hidden(r) }) != s:
+	case strings.TrimFunc(s, func(r rune) bool { return r == ' ' || textfile.Hidden(r) }) != s:
 		return errors.New("begins or ends with a space or an invisible character")
 	case strings.HasPrefix(s, "~"), strings.HasPrefix(s, "$"):
 		return fmt.Errorf("begins with %[1]c, which only a shell replaces: write the whole path, or ./%[1]c for a file with this name", s[0])

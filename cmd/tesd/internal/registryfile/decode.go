@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/text/yamlfile"
 	"github.com/tesd/tesd/internal/wire"
 	"go.yaml.in/yaml/v4"
@@ -26,11 +27,11 @@ type file struct {
 	json    []byte
 	yaml    *yaml.Node // the document; nil for JSON
 	faults  wire.Faults
-	places  map[string]wire.Place // the paths to locate
+	places  map[string]textfile.Place // the paths to locate
 }
 
 func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {
-	if f.parse(bytes.TrimPrefix(text, []byte(wire.ByteOrderMark))) {
+	if f.parse(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark))) {
 		read(f.json, &f.faults)
 	}
 	r := Report{Warnings: []Finding{}, Info: []Finding{}}
@@ -53,7 +54,7 @@ func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {
 
 // isJSON reports whether a text is empty, or starts with { or [.
 func isJSON(text []byte) bool {
-	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || wire.Hidden(r) })
+	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || textfile.Hidden(r) })
 	return len(start) == 0 || start[0] == '{' || start[0] == '['
 }
 
@@ -130,10 +131,10 @@ func (f *file) locate(findings []Finding) {
 		return
 	}
 	parent := func(path string) string { return path[:max(0, strings.LastIndexAny(path, ".["))] }
-	f.places = map[string]wire.Place{"": {Line: 1, Column: 1}}
+	f.places = map[string]textfile.Place{"": {Line: 1, Column: 1}}
 	for _, found := range findings {
 		for path := found.path; path != ""; path = parent(path) {
-			f.places[path] = wire.Place{}
+			f.places[path] = textfile.Place{}
 		}
 	}
 	if f.yaml != nil {
