@@ -277,3 +277,41 @@ func (r *registry) entitiesAfter(changes []Change) []Entity {
 	}
 	return entities
 }
+
+// reservationName says which reservation an idempotency key made.
+type reservationName struct {
+	registry uint32 // ordinal
+	number   uint64
+}
+
+// keepReservationKey remembers the key of a new reservation as long as the reservation.
+func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID string, number uint64) {
+	r, _ := m.registries.Get(registryID)
+	d := draft{m: m, r: m.writable(r)}
+	v, _ := d.r.holds.reservations.Get(number)
+	named := *v
+	named.key, named.request = name, request
+	d.setReservation(&named)
+	m.reservationKeys[name] = reservationName{r.ordinal, number}
+}
+
+// replayReserve returns the result of a [Reserve] again.
+func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result, *Refusal) {
+	r, _ := m.registries.Get(m.names[name.registry])
+	v, _ := r.holds.reservations.Get(name.number)
+	if v.request != request {
+		return Result{}, refuse(CodeKeyReused, "", "", "")
+	}
+	if _, refusal := m.reservation(r, name.number); refusal != nil {
+		return Result{Replayed: true}, refusal
+	}
+	if m.level >= LedgerLevel && !v.final() {
+		shared := *v
+		if shared.exclusive = false; v.state == Abandoned && m.cluster.HistoryKeep > 0 {
+			shared.born = m.age // it must not expire while the job runs again
+		}
+		(&draft{m: m, r: m.writable(r)}).setReservation(&shared)
+	}
+	t := intact(Registry{&m.state, r}.sealed(v))
+	return Result{Revision: name.number, Transaction: &t, Replayed: true}, nil
+}
