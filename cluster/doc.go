@@ -1,28 +1,22 @@
 // Package cluster replicates the registry with Raft. It hides hashicorp/raft from the rest of tesd.
 //
-// The request path:
+// The first three files explain a write, a read and a snapshot. Files whose names start alike belong together.
 //
-//	propose.go     writes: queuing, forwarding and batching
-//	batchdelay.go  how long the leader waits to fill a log entry
-//	apply.go       applying committed entries and publishing views
-//	read.go        linearizable and stale reads
-//	signing.go     receipt signatures
-//	errors.go      errors and their wire format
-//
-// Lifecycle and membership:
-//
+//	propose.go                   writes: queuing, forwarding and batching
+//	read.go                      linearizable and stale reads
+//	snapshots.go                 taking, sending and restoring snapshots
+//	apply.go                     applying committed entries and publishing views
+//	signing.go                   receipt signatures
+//	leases.go                    ending the leases of releases that nobody renews
 //	config.go, node.go, raft.go  starting and stopping a node
-//	raftlog.go                   rate limiting of raft's log messages
-//	bootstrap.go, restore.go     creating a cluster from empty nodes or a backup
-//	splitbrain.go                detecting that another cluster already exists
-//	leader.go, transfer.go       tracking, assuming and transferring leadership
-//	membership.go, promotion.go  adding, promoting and removing nodes
+//	bootstrap.go                 creating a cluster from empty nodes or a backup
+//	leader.go                    tracking, assuming and transferring leadership
+//	membership.go                adding, promoting and removing nodes
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
-//	storage.go, snapshots.go     disk space and snapshots, on top of internal/disk
-//	datadir.go                   noticing that the data directory is gone
-//	status.go, readiness.go      health
-//	calls.go                     RPC messages, carried by internal/peer
+//	storage.go                   the data directory and its free space, on top of internal/disk
+//	status.go, readiness.go      health; metrics.go has the metrics
+//	rpc.go, errors.go            messages between nodes, which internal/peer carries, and their errors
 //
 // # Guarantees
 //

@@ -17,16 +17,18 @@
 //
 // # Reading the code
 //
-//	commands     kind.go is the table; bump.go, reservation.go, revert.go, record.go, put.go and others implement them
-//	execution    entry.go, machine.go; check.go, authorize.go (with access.go) and keys.go admit a command
-//	planning     plan.go, then target.go, cascade.go and allocate.go; oversize.go refuses without planning
-//	state        registry.go has the entities, holds.go the reservations and reverts, history.go the transactions
-//	releases     release.go and outcome.go have their state, source.go their owners;
-//	             lease.go and progress.go have their commands
-//	ledger       ledger.go and refs.go store it; posting.go and backfill.go write it
-//	details      describe.go is the command; details.go stores and reads them
-//	reading      view.go, past.go, reservation_view.go, timeline.go, newest.go, step.go
-//	persistence  snapshot.go, restore.go
+// The name of a file starts with its layer. A bump passes from machine.go through op_bump.go to plan.go, and back.
+//
+//	command   what all commands share: their table, checks and encoding, and the entries of the log
+//	op        the commands, each from its encoding to its execution; op_upgrade.go has the feature levels
+//	machine   applying an entry: rights, idempotency keys, and the draft of a transaction
+//	plan      choosing new versions, without changing anything
+//	result    transactions and refusals
+//	entity    entities and their validation
+//	registry  one registry in memory: entities, reservations, reverts and history
+//	ledger    every version of each entity, and the releases; only these files and snapshots know its tables
+//	view      reading
+//	snapshot  writing and restoring snapshots and backups
 //
 // The packages below internal store bytes, and know nothing of commands:
 //

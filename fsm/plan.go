@@ -41,8 +41,8 @@ func refusePlanSize() *Refusal {
 	return refuse(CodeTooLarge, "", "256 MiB of changes in one transaction", "")
 }
 
-// A planner plans bumps without changing the registry. It resolves their targets (target.go), finds the entities that
-// move with them (cascade.go), and picks a free version for each (allocate.go).
+// A planner plans bumps without changing the registry. It resolves their targets (plan_target.go), finds the entities
+// that move with them (plan_cascade.go), and picks a free version for each (plan_allocate.go).
 type planner struct {
 	Plan
 	r      *registry

@@ -7,7 +7,7 @@
 //   - A refused request changed nothing. Every error has an outcome, which says whether repeating the
 //     request is safe, is pointless, or needs the same idempotency key.
 //   - All errors have the same shape, and the code determines the status. Internal errors are detailed only in the log.
-//   - A path with empty, "." or ".." segments is NOT_FOUND. Nothing is redirected.
+//   - A path with empty, "." or ".." segments is NOT_FOUND. No path is cleaned by a redirect.
 //
 // A [Server] reaches the cluster only through [Node]. request.go shows what happens to every request, and bump.go how a
 // bump is served. To add a route, write a function that parses an input and one that serves its result, and add a row to
