@@ -26,8 +26,8 @@ func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 		delete(m.reservationKeys, v.key)
 	}
 	if h := r.holds; h != nil {
-		h.runs.Scan(func(key string, last uint64) bool {
-			m.sum.Sub(parseRun(key, last).hash(r.id))
+		h.spans.Scan(func(key string, last uint64) bool {
+			m.sum.Sub(parseSpan(key, last).hash(r.id))
 			return true
 		})
 		h.reverts.Scan(func(revision uint64, mark revertMark) bool {

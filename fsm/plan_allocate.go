@@ -116,7 +116,7 @@ func (p *planner) checkJump(u *unit, step version.Step, next version.Version) *R
 	return nil
 }
 
-// checkHorizon refuses a version that may have been lost with the history. Above the current version, the runs know
+// checkHorizon refuses a version that may have been lost with the history. Above the current version, the spans know
 // every allocated number.
 func (p *planner) checkHorizon(u *unit, v version.Version) *Refusal {
 	for _, s := range u.members {
@@ -151,7 +151,7 @@ func (p *planner) highestRelease(u *unit, low, high string) (highest version.Ver
 // allocated reports whether an entity has had a version. Below [LedgerLevel] the answer is reliable only above the
 // current version.
 func (r *registry) allocated(level uint64, s *slot, v version.Version) bool {
-	if _, held := r.runOf(s.def.ID, v); held || level < LedgerLevel {
+	if _, held := r.spanOf(s.def.ID, v); held || level < LedgerLevel {
 		return held
 	}
 	if s.top == "" || v.Key() <= s.top {
@@ -163,7 +163,7 @@ func (r *registry) allocated(level uint64, s *slot, v version.Version) bool {
 		return false
 	}
 	// A version that was reverted before the ledger existed may be known only by its SemVer spelling.
-	_, held := r.runOf(s.def.ID, version.Adopt(version.SemVer{}, v.String()))
+	_, held := r.spanOf(s.def.ID, version.Adopt(version.SemVer{}, v.String()))
 	return held
 }
 
@@ -185,10 +185,10 @@ func (a allocations) owner(v version.Version) *slot {
 
 func (a allocations) Has(v version.Version) bool { return a.owner(v) != nil }
 
-// maxProbes is how many allocated versions or runs Skip visits one by one.
+// maxProbes is how many allocated versions or spans Skip visits one by one.
 const maxProbes = 256
 
-// Skip jumps over a run at once. After maxProbes steps it switches to an exponential search, which may miss a
+// Skip jumps over a span at once. After maxProbes steps it switches to an exponential search, which may miss a
 // gap but bounds the cost.
 func (a allocations) Skip(v version.Version) (_ version.Version, err error) {
 	for range maxProbes {
@@ -197,8 +197,8 @@ func (a allocations) Skip(v version.Version) (_ version.Version, err error) {
 			return v, nil
 		}
 		_, n := v.Series()
-		if run, ok := a.r.runOf(s.def.ID, v); ok {
-			n = run.last
+		if span, ok := a.r.spanOf(s.def.ID, v); ok {
+			n = span.last
 		}
 		if v, err = v.WithNumber(n + 1); err != nil {
 			return v, err

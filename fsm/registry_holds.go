@@ -11,7 +11,7 @@ import (
 
 // holds is the state of a registry's reservations and reverts. It is nil until the first of either.
 type holds struct {
-	runs         tree.Map[string, uint64] // see run
+	spans        tree.Map[string, uint64] // see span
 	reservations tree.Map[uint64, *reservation]
 	open         tree.Map[uint64, struct{}] // numbers of the open reservations
 	ended        tree.Map[uint64, uint64]   // numbers of the final ones, by the revision of their end
@@ -33,7 +33,7 @@ func (h *holds) clone() *holds {
 	if h == nil {
 		return nil
 	}
-	return &holds{h.runs.Copy(), h.reservations.Copy(), h.open.Copy(), h.ended.Copy(), h.abandoned.Copy(), h.reverts.Copy()}
+	return &holds{h.spans.Copy(), h.reservations.Copy(), h.open.Copy(), h.ended.Copy(), h.abandoned.Copy(), h.reverts.Copy()}
 }
 
 // reservation is immutable. It is forgotten when it has ended and its end leaves the history.

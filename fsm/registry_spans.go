@@ -8,20 +8,20 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A run is a range of consecutive numbers in one series (see version.Version.Series) that were reserved or reverted.
-// Runs let the planner skip thousands of reservations at once. Below [LedgerLevel] they are also the only record of the
+// A span is a range of consecutive numbers in one series (see version.Version.Series) that were reserved or reverted.
+// Spans let the planner skip thousands of reservations at once. Below [LedgerLevel] they are also the only record of the
 // allocated numbers above an entity's current version.
-type run struct {
+type span struct {
 	series      string // with the entity in front
 	first, last uint64
 }
 
-func (r run) key() string { return string(binary.BigEndian.AppendUint64([]byte(r.series), r.first)) }
+func (s span) key() string { return string(binary.BigEndian.AppendUint64([]byte(s.series), s.first)) }
 
-// parseRun is the inverse of key, which has at least eight bytes.
-func parseRun(key string, last uint64) run {
+// parseSpan is the inverse of key, which has at least eight bytes.
+func parseSpan(key string, last uint64) span {
 	split := len(key) - 8
-	return run{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last}
+	return span{key[:split], binary.BigEndian.Uint64([]byte(key[split:])), last}
 }
 
 func seriesOf(id string, v version.Version) (series string, number uint64) {
@@ -29,69 +29,69 @@ func seriesOf(id string, v version.Version) (series string, number uint64) {
 	return id + separator + name + separator, number
 }
 
-// runOf returns the run that has this version.
-func (r *registry) runOf(id string, v version.Version) (run, bool) {
+// spanOf returns the span that has this version.
+func (r *registry) spanOf(id string, v version.Version) (span, bool) {
 	if r.holds == nil {
-		return run{}, false
+		return span{}, false
 	}
 	series, number := seriesOf(id, v)
-	found, ok := r.holds.runBefore(series, number)
+	found, ok := r.holds.spanBefore(series, number)
 	return found, ok && found.last >= number
 }
 
-// runBefore returns the last run of a series that begins at or below a number.
-func (l *holds) runBefore(series string, number uint64) (found run, ok bool) {
-	key, last, _ := l.runs.Floor(run{series: series, first: number}.key())
+// spanBefore returns the last span of a series that begins at or below a number.
+func (l *holds) spanBefore(series string, number uint64) (found span, ok bool) {
+	key, last, _ := l.spans.Floor(span{series: series, first: number}.key())
 	if first, same := strings.CutPrefix(key, series); same {
-		return run{series, binary.BigEndian.Uint64([]byte(first)), last}, true
+		return span{series, binary.BigEndian.Uint64([]byte(first)), last}, true
 	}
-	return run{}, false
+	return span{}, false
 }
 
-// take adds the new version of a change to the runs.
+// take adds the new version of a change to the spans.
 func (d *draft) take(c Change) {
 	series, number := seriesOf(c.EntityID, d.r.slot(c.EntityID).parse(c.NewVersion))
-	taken := run{series, number, number}
-	if before, ok := d.r.holds.runBefore(series, number); ok && before.last >= number {
+	taken := span{series, number, number}
+	if before, ok := d.r.holds.spanBefore(series, number); ok && before.last >= number {
 		return
 	} else if ok && before.last+1 == number {
-		d.dropRun(before)
+		d.dropSpan(before)
 		taken.first = before.first
 	}
-	if after, ok := d.r.holds.runBefore(series, number+1); ok && after.first == number+1 {
-		d.dropRun(after)
+	if after, ok := d.r.holds.spanBefore(series, number+1); ok && after.first == number+1 {
+		d.dropSpan(after)
 		taken.last = after.last
 	}
-	d.addRun(taken)
+	d.addSpan(taken)
 }
 
-// free removes the new version of a change from the runs, if the caller may free it.
+// free removes the new version of a change from the spans, if the caller may free it.
 func (d *draft) free(c Change) {
 	v := d.r.slot(c.EntityID).parse(c.NewVersion)
-	found, ok := d.r.runOf(c.EntityID, v)
+	found, ok := d.r.spanOf(c.EntityID, v)
 	if !ok || !d.mayFree(c.EntityID) {
 		return
 	}
 	_, number := v.Series()
-	d.dropRun(found)
+	d.dropSpan(found)
 	if found.first < number {
-		d.addRun(run{found.series, found.first, number - 1})
+		d.addSpan(span{found.series, found.first, number - 1})
 	}
 	if number < found.last {
-		d.addRun(run{found.series, number + 1, found.last})
+		d.addSpan(span{found.series, number + 1, found.last})
 	}
 }
 
-func (d *draft) addRun(r run) {
-	d.r.holds.runs.Set(r.key(), r.last)
-	d.m.sum.Add(r.hash(d.r.id))
+func (d *draft) addSpan(s span) {
+	d.r.holds.spans.Set(s.key(), s.last)
+	d.m.sum.Add(s.hash(d.r.id))
 }
 
-func (d *draft) dropRun(r run) {
-	d.r.holds.runs.Delete(r.key())
-	d.m.sum.Sub(r.hash(d.r.id))
+func (d *draft) dropSpan(s span) {
+	d.r.holds.spans.Delete(s.key())
+	d.m.sum.Sub(s.hash(d.r.id))
 }
 
-func (r run) hash(registryID string) Hash {
-	return digest.New("tesd given").String(registryID).String(r.series).Uint(r.first).Uint(r.last).Hash()
+func (s span) hash(registryID string) Hash {
+	return digest.New("tesd given").String(registryID).String(s.series).Uint(s.first).Uint(s.last).Hash()
 }

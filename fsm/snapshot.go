@@ -29,13 +29,13 @@ const (
 	sectionEnd      = 6
 	sectionAccess   = 8  // from level 5 on: tokens and trusts, after the head
 	sectionReplaced = 9  // from level 5 on: signing keys that were replaced, after those
-	sectionHolds    = 7  // from level 4 on: runs, reservations and reverts of a registry, after its blocks
+	sectionHolds    = 7  // from level 4 on: spans, reservations and reverts of a registry, after its blocks
 	sectionLedger   = 10 // from level 6 on, and during the backfill: the ledger of a registry, after its holds
 	sectionPages    = 11 // many pages of that ledger
 	sectionAudit    = 12 // from level 6 on: many entries of the audit log
 
 	// the records of sectionHolds
-	recordRun         = 1
+	recordSpan        = 1
 	recordReservation = 2
 	recordRevert      = 3
 	recordExclusive   = 4 // an exclusive reservation; never in a backup
@@ -242,8 +242,8 @@ func (s *snapshotWriter) ledger(l *ledger) {
 
 // holds writes one record after the other. Each begins with a byte that says what it is.
 func (s *snapshotWriter) holds(l *holds) {
-	l.runs.Scan(func(key string, last uint64) bool {
-		s.Byte(recordRun)
+	l.spans.Scan(func(key string, last uint64) bool {
+		s.Byte(recordSpan)
 		s.String(key)
 		s.Uint(last)
 		s.endAbove(sectionTarget-1, sectionHolds)

@@ -291,12 +291,12 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 	draft.needHolds()
 	for len(d.Buf) > 0 && d.Err == nil {
 		switch kind := d.Byte(); kind {
-		case recordRun:
+		case recordSpan:
 			key, last := d.String(), d.Uint()
 			if len(key) < 8 {
 				return codec.ErrMalformed
 			}
-			draft.addRun(parseRun(key, last))
+			draft.addSpan(parseSpan(key, last))
 		case recordReservation, recordExclusive:
 			v := decodeReservation(d)
 			v.exclusive = kind == recordExclusive
