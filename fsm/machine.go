@@ -159,34 +159,14 @@ func (m *Machine) applyOnce(c *Command) (Result, *Refusal) {
 	if reservation, ok := m.reservationKeys[name]; ok {
 		return m.replayReserve(reservation, hash)
 	}
-	if n, ok := m.keyNumbers[name]; ok {
-		k := m.keys.At(n)
-		if k.Request != hash {
-			return Result{}, refuse(CodeKeyReused, "", "", "")
-		}
-		return m.replay(c, &k)
+	if number, ok := m.keyNumbers[name]; ok {
+		return m.replay(c, number, hash)
 	}
-	if m.keys.Len() >= m.maxKeys && !m.expireKey() {
-		return Result{}, refuse(CodeTooMany, "", "", "")
-	}
-	if owner := m.ownerOf(c); owner != 0 && m.keysOf[owner] >= m.maxKeys-m.keys.Len() {
-		return Result{}, refuse(CodeTooMany, "", "", "").because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
+	if refusal := m.makeRoomForKey(c); refusal != nil {
+		return Result{}, refusal
 	}
 	result, refusal := m.execute(c, request)
-	switch {
-	case refusal == nil && c.Kind() == KindReserve:
-		m.keepReservationKey(name, hash, c.Registry, result.Revision)
-	case refusal == nil && result.Replayed: // the reservation or the ledger remembers the result
-	case refusal != nil && !refusal.kept(): // the same key may succeed later
-	case m.level >= isolationLevel && !m.hasRegistry(c.Registry):
-		m.keepKeyOfNoRegistry(hash, c, refusal)
-		return result, refusal
-	default:
-		m.keepKey(name, hash, c, &result, refusal)
-	}
-	if isScoped && m.hasKey(name) {
-		m.noteScopedKey()
-	}
+	m.remember(name, isScoped, hash, c, &result, refusal)
 	return result, refusal
 }
 

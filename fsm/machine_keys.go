@@ -40,17 +40,17 @@ func scopedNameOfKey(c *Command) keyName {
 
 // keyNameFor returns the name under which the key of a command is stored, or will be, and whether that name is scoped.
 //
-// The first registry that uses a key gets its plain name. Below isolationLevel, the key is then taken for all others.
-// From that level on, they get a scoped name. So a request that is repeated across an upgrade is not applied twice, and
-// older releases can read a backup unless two registries have used the same key. [Machine.keepKeyOfNoRegistry] is the
-// exception for a registry that does not exist.
+// If the registries a and b both use the key "deploy-1", then a, which came first, gets the plain name. Below
+// isolationLevel, b gets that name too, and its command is refused. From that level on, b gets a scoped name.
+// Plain names stay in use so that a request that is repeated across the upgrade finds its key. They also let older
+// releases read a backup.
 func (m *Machine) keyNameFor(c *Command, request [16]byte) (name keyName, isScoped bool) {
 	plain := nameOfKey(c.Key)
-	if m.level < isolationLevel || m.keyConcerns(plain, c.Registry, request) {
+	if m.level < isolationLevel || m.keyBelongsTo(plain, c.Registry, request) {
 		return plain, false
 	}
 	scoped := scopedNameOfKey(c)
-	if m.hasKey(plain) || m.hasKey(scoped) {
+	if m.hasKey(plain) || m.hasKey(scoped) { // the scoped key can outlive the plain one that made it necessary
 		return scoped, true
 	}
 	return plain, false
@@ -77,9 +77,8 @@ func (s *state) mayHaveKey(c *Command) bool {
 	return false
 }
 
-// keyConcerns reports whether a plain name is stored, and was used in the given registry. If that registry did not exist
-// at the time, as is possible below isolationLevel, only the same request shows it.
-func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte) bool {
+// keyBelongsTo reports whether a plain name is stored, and was used in the given registry.
+func (m *Machine) keyBelongsTo(name keyName, registryID string, request [16]byte) bool {
 	if reservation, ok := m.reservationKeys[name]; ok {
 		return m.names[reservation.registry] == registryID
 	}
@@ -88,8 +87,8 @@ func (m *Machine) keyConcerns(name keyName, registryID string, request [16]byte)
 		return false
 	}
 	k := m.keys.At(n)
-	if k.Registry == noRegistry {
-		return k.Request == request
+	if k.Registry == noRegistry { // stored below isolationLevel, when its registry did not exist
+		return k.Request == request // the hash of a request includes the id of its registry
 	}
 	return m.names[k.Registry] == registryID
 }
@@ -111,8 +110,8 @@ func (m *Machine) noteScopedKey() {
 //   - Saved is nil if the command made a transaction, from which the result is built again.
 type keyEntry = keylog.Entry[savedResult]
 
-// A keyOwner identifies the token that a key counts against, or is 0. A token may hold as many keys as remain free, so
-// it can never fill the table. Owners are not hashed, because a backup of a lower feature level omits them.
+// A keyOwner identifies the token that a key counts against, or is 0. Owners are not hashed, because a backup of a
+// lower feature level omits them.
 type keyOwner = uint16
 
 func (m *Machine) ownerOf(c *Command) keyOwner {
@@ -165,20 +164,59 @@ func hashKey(k *keyEntry) Hash {
 		Uint(uint64(k.Registry)).Uint(k.Revision).Bytes(e.Buf).Hash()
 }
 
-// keepKey remembers the result of a command with a new key.
+// makeRoomForKey refuses a command with a new key if there is no room for that key. A token may hold only as many keys
+// as remain free, so that it can never fill the table for the others.
+func (m *Machine) makeRoomForKey(c *Command) *Refusal {
+	if m.keys.Len() >= m.maxKeys && !m.expireKey() {
+		return refuse(CodeTooMany, "", "", "")
+	}
+	free := m.maxKeys - m.keys.Len()
+	if owner := m.ownerOf(c); owner != 0 && m.keysOf[owner] >= free {
+		return refuse(CodeTooMany, "", "", "").
+			because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
+	}
+	return nil
+}
+
+// remember decides whether and where to store the result of a command with a new key.
+func (m *Machine) remember(name keyName, isScoped bool, request [16]byte, c *Command, result *Result, refusal *Refusal) {
+	succeeded := refusal == nil
+	_, registryExists := m.registries.Get(c.Registry)
+	switch {
+	case succeeded && c.Kind() == KindReserve:
+		m.keepReservationKey(name, request, c.Registry, result.Revision)
+	case succeeded && result.Replayed: // the reservation or the ledger remembers the result, as for a bump with Once
+	case !succeeded && !refusal.kept(): // the same key may succeed later, as when a freeze has ended
+	case !registryExists && m.level >= isolationLevel:
+		// Only a scoped name can tie the key to a registry that does not exist. It does not raise the level of backups,
+		// or one misspelled registry would do so for good. An older release may then miss the key and execute a repeated
+		// request. That is safe, because the request has had no effect.
+		m.keepKey(scopedNameOfKey(c), request, c, &Result{}, refusal)
+		return
+	default:
+		m.keepKey(name, request, c, result, refusal)
+	}
+	if isScoped && m.hasKey(name) {
+		m.noteScopedKey()
+	}
+}
+
+// keepKey adds a key to the log of keys.
 func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Result, refusal *Refusal) {
-	k := keyEntry{Record: keylog.Record{Name: name, Request: request, Born: m.age, Registry: noRegistry, Revision: result.Revision, Owner: m.ownerOf(c)}}
+	k := keyEntry{Record: keylog.Record{
+		Name: name, Request: request, Born: m.age, Registry: noRegistry, Revision: result.Revision, Owner: m.ownerOf(c),
+	}}
 	switch {
 	case refusal != nil:
 		k.Saved = &savedResult{refusal: refusal.slim(c)}
-	case result.Transaction == nil && len(result.Entities) == 1:
+	case result.Transaction == nil && len(result.Entities) == 1: // a put that changed nothing
 		k.Saved = &savedResult{version: result.Entities[0].CurrentVersion}
 	case result.Transaction == nil:
 		k.Saved = &savedResult{}
 	}
 	if r, ok := m.registries.Get(c.Registry); ok {
 		k.Registry = r.ordinal
-		if k.Saved == nil {
+		if k.Saved == nil { // a replay reads the transaction, so the history must keep it; see Machine.trim
 			r = m.writable(r)
 			if r.keys.living == 0 {
 				r.keys.floor = k.Revision - 1
@@ -188,21 +226,6 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 		}
 	}
 	m.addKey(k)
-}
-
-// keepKeyOfNoRegistry remembers the refusal of a command whose registry does not exist, from isolationLevel on. The entry
-// cannot refer to that registry, so only a scoped name ties the key to it.
-//
-// Such a key does not raise the level of backups, or a single misspelled registry would do that for good. An older release
-// that restores the backup does not find the key, and executes a repeated request. The request has had no effect so far,
-// so it is still applied at most once.
-func (m *Machine) keepKeyOfNoRegistry(request [16]byte, c *Command, refusal *Refusal) {
-	m.keepKey(scopedNameOfKey(c), request, c, &Result{}, refusal)
-}
-
-func (m *Machine) hasRegistry(id string) bool {
-	_, ok := m.registries.Get(id)
-	return ok
 }
 
 func (m *Machine) addKey(k keyEntry) {
@@ -221,7 +244,7 @@ func (m *Machine) expireKey() bool {
 	if m.age-k.Born < KeyTTL {
 		return false
 	}
-	if k.Saved == nil {
+	if k.Saved == nil { // keys expire in order, so no key needs this transaction or an older one any more
 		r, _ := m.registries.Get(m.names[k.Registry])
 		r = m.writable(r)
 		r.keys.living--
@@ -235,8 +258,12 @@ func (m *Machine) expireKey() bool {
 	return true
 }
 
-// replay builds the result of an earlier command again. c is the same request with the same key.
-func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
+// replay builds the result of an earlier command again. number is the place of its key in the log of keys.
+func (m *Machine) replay(c *Command, number uint64, request [16]byte) (Result, *Refusal) {
+	k := m.keys.At(number)
+	if k.Request != request {
+		return Result{}, refuse(CodeKeyReused, "", "", "")
+	}
 	if k.Saved.refused() {
 		return Result{Replayed: true}, k.Saved.refusal.whole(c)
 	}
@@ -245,14 +272,14 @@ func (m *Machine) replay(c *Command, k *keyEntry) (Result, *Refusal) {
 	if r.deleted && c.Kind() != kindDeleteRegistry {
 		return Result{}, refuseDeleted()
 	}
-	if k.Saved != nil {
+	if k.Saved != nil { // the command succeeded without a transaction
 		if put, ok := c.Op.(Put); ok {
 			put.Entity.CurrentVersion = k.Saved.version
 			result.Entities = []Entity{r.inherit(put.Entity)}
 		}
 		return result, nil
 	}
-	if r.holds.reverted(k.Revision) {
+	if r.holds.reverted(k.Revision) { // a job that runs again must not publish versions that were taken back
 		return Result{Replayed: true}, refuse(CodeReverted, "", "", strconv.FormatUint(k.Revision, 10))
 	}
 	t := intact(Registry{&m.state, r}.Transaction(k.Revision)) // the history keeps what keys refer to
@@ -307,7 +334,8 @@ func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result,
 	}
 	if m.level >= LedgerLevel && !v.final() {
 		shared := *v
-		if shared.exclusive = false; v.state == Abandoned && m.cluster.HistoryKeep > 0 {
+		shared.exclusive = false // a second run now has the versions, and may publish them
+		if v.state == Abandoned && m.cluster.HistoryKeep > 0 {
 			shared.born = m.age // it must not expire while the job runs again
 		}
 		(&draft{m: m, r: m.writable(r)}).setReservation(&shared)
