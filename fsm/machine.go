@@ -229,7 +229,7 @@ func (d *draft) view() Registry { return Registry{&d.m.state, d.r} }
 
 // begin starts the next transaction of the registry. After it, the command must not fail.
 func (d *draft) begin() {
-	if int(d.r.ordinal) == len(d.m.names) {
+	if isNew := int(d.r.ordinal) == len(d.m.names); isNew {
 		d.m.audit(d.c, Audit{"registry.create", d.r.id, ""})
 	}
 	d.r = d.m.writable(d.r)
@@ -251,7 +251,7 @@ func (d *draft) set(id string, s *slot) {
 	d.m.sum.Add(s.sum)
 }
 
-// commit adds the transaction to the history.
+// commit adds the transaction to the history and the ledger. A backfill that is still behind posts it later.
 func (d *draft) commit() Result {
 	m, r, t := d.m, d.r, d.t
 	t.seal()
@@ -269,7 +269,8 @@ func (d *draft) commit() Result {
 
 // commitPlan makes the changes of a plan and commits the transaction.
 func (d *draft) commitPlan(plan *Plan) Result {
-	d.t.Changes, d.t.Items, d.t.Allocated, d.t.AllocatedItems = plan.Changes, plan.Items, plan.Allocated, plan.AllocatedItems
+	d.t.Changes, d.t.Items = plan.Changes, plan.Items
+	d.t.Allocated, d.t.AllocatedItems = plan.Allocated, plan.AllocatedItems
 	for _, c := range plan.Changes {
 		d.set(c.EntityID, d.r.slot(c.EntityID).withVersion(d.r.id, c.NewVersion))
 	}
@@ -316,7 +317,7 @@ func (m *Machine) insert(r *registry) {
 
 // writable returns the registry for changes: a copy if a view may have the original.
 func (m *Machine) writable(r *registry) *registry {
-	if int(r.ordinal) == len(m.names) {
+	if isNew := int(r.ordinal) == len(m.names); isNew {
 		m.insert(r)
 	}
 	if r.epoch != m.epoch {

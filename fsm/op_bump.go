@@ -204,7 +204,7 @@ func (d *draft) bump(plan *Plan, refusal *Refusal) (Result, *Refusal) {
 	switch {
 	case refusal != nil:
 		return Result{}, refusal
-	case plan.repeats != 0:
+	case plan.repeats != 0: // a bump with Once that was made before changes nothing
 		return Result{Revision: plan.repeats, Allocated: plan.Allocated, Entities: plan.Entities, Replayed: true}, nil
 	}
 	d.begin()

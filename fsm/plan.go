@@ -20,7 +20,7 @@ type Plan struct {
 	repeats uint64 // revision of the earlier bump that a bump with Once repeats
 }
 
-// finish completes a plan whose Allocated includes its Changes.
+// finish completes a plan. It drops Allocated if that only repeats Changes, as it does without a hotfix.
 func (p *Plan) finish(r *registry) *Plan {
 	if len(p.Allocated) == len(p.Changes) {
 		p.Allocated, p.AllocatedItems = nil, nil
@@ -54,7 +54,7 @@ type planner struct {
 	// hotfixes is set if a request counts from an older version. Only then can Allocated differ from Changes.
 	hotfixes bool
 
-	// The effect of the earlier requests of a batch.
+	// The effect of the earlier requests of a batch, by entity id. Both are nil outside a batch.
 	current map[string]string
 	planned map[string][]version.Version // only with hotfixes
 }
@@ -87,15 +87,18 @@ func (b Batch) plan(r Registry) (*Plan, *Refusal) {
 			refusal.Item = i
 			return nil, refusal
 		}
-		changes, p.Items = append(changes, p.Changes), append(p.Items, len(p.Changes))
+		changes = append(changes, p.Changes)
+		p.Items = append(p.Items, len(p.Changes))
 		if p.hotfixes {
-			allocated, p.AllocatedItems = append(allocated, p.Allocated), append(p.AllocatedItems, len(p.Allocated))
+			allocated = append(allocated, p.Allocated)
+			p.AllocatedItems = append(p.AllocatedItems, len(p.Allocated))
 		}
 	}
 	p.Changes, p.Allocated = slices.Concat(changes...), slices.Concat(allocated...)
 	return p.finish(r.r), nil
 }
 
+// bump adds the changes of one request to the plan. A plain bump skips the cascade, which would give the same result.
 func (p *planner) bump(b *Bump) *Refusal {
 	if p.r.freeze.Frozen {
 		return refuse(CodeRegistryFrozen, "", "", p.r.freeze.Reason)
@@ -138,18 +141,20 @@ func (p *planner) bumpAll(step version.Step) *Refusal {
 	all := slices.Collect(p.r.descendants())
 	for _, s := range all {
 		n := c.node(s)
-		if n.next.IsZero() {
-			n.unit.named = true
-			withParent := step.Scope == Release && s.def.UpdateStrategy == LinkedToParent && !c.node(p.r.live(s.def.ParentVersionID)).next.IsZero()
-			next, refusal := p.allocate(n.unit, step, withParent)
-			if refusal != nil && refusal.Code == CodeNotPrerelease {
-				continue
-			} else if refusal != nil {
-				return refusal
-			}
-			for _, member := range n.unit.members {
-				p.nodes[member].next = next
-			}
+		if !n.next.IsZero() { // it has moved with its group
+			continue
+		}
+		n.unit.named = true
+		followsParent := step.Scope == Release && s.def.UpdateStrategy == LinkedToParent
+		withParent := followsParent && !c.node(p.r.live(s.def.ParentVersionID)).next.IsZero()
+		next, refusal := p.allocate(n.unit, step, withParent)
+		if refusal != nil && refusal.Code == CodeNotPrerelease {
+			continue
+		} else if refusal != nil {
+			return refusal
+		}
+		for _, member := range n.unit.members {
+			p.nodes[member].next = next
 		}
 	}
 	for _, s := range all { // a later member may have moved the group of a skipped entity
@@ -169,22 +174,28 @@ func (p *planner) step(scope Scope, preid string) version.Step {
 	return version.Step{Scope: scope, Preid: preid, Time: p.now}
 }
 
-// add appends the new version of an entity to the plan. from is zero unless the request counted from it.
+// add appends the new version of an entity to the plan. from is zero unless the request counted from it. A hotfix, such
+// as 1.4.3 while 2.0.0 is current, is only allocated: it is not among the changes, and 2.0.0 stays current.
 func (p *planner) add(s *slot, from, next version.Version, cause string) *Refusal {
 	c := s.change(next.String())
 	c.OldVersion, c.Cause = p.version(s), cause
-	if p.weight += changeWeight + len(c.EntityID) + len(c.OldVersion) + len(c.NewVersion) + len(c.DisplayName); p.weight > maxPlan {
+	p.weight += changeWeight + len(c.EntityID) + len(c.OldVersion) + len(c.NewVersion) + len(c.DisplayName)
+	if p.weight > maxPlan {
 		return refusePlanSize()
 	}
-	p.weight += len(cause)
-	if !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0 {
+	p.weight += len(cause) // before the check, this would change the results of existing logs
+	if isHotfix := !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0; isHotfix {
 		c.OldVersion = from.String()
-	} else if p.Changes = append(p.Changes, c); p.current != nil {
-		p.current[c.EntityID] = c.NewVersion
+	} else {
+		p.Changes = append(p.Changes, c)
+		if p.current != nil {
+			p.current[c.EntityID] = c.NewVersion
+		}
 	}
 	if p.hotfixes {
 		p.weight += len(c.EntityID) + len(c.OldVersion) + len(c.NewVersion) + len(c.DisplayName) + len(cause)
-		if p.Allocated = append(p.Allocated, c); p.planned != nil {
+		p.Allocated = append(p.Allocated, c)
+		if p.planned != nil {
 			p.planned[c.EntityID] = append(p.planned[c.EntityID], next)
 		}
 	}

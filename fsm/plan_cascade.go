@@ -105,6 +105,7 @@ func (c *cascade) offerTo(n *node, wave int) *offer {
 	return &n.offers[0]
 }
 
+// reach queues an undecided entity in a wave, unless that wave has already reached it on a path that is no longer.
 func (c *cascade) reach(s *slot, next offer) {
 	n := c.node(s)
 	switch o := c.offerTo(n, next.wave); {
@@ -120,6 +121,7 @@ func (c *cascade) reach(s *slot, next offer) {
 	c.waves[next.wave].add(n, next.distance)
 }
 
+// run decides the entities wave by wave, and then adds them to the plan.
 func (c *cascade) run() *Refusal {
 	if n := len(c.waves); n > 0 && c.waves[n-1].step.Scope != Patch && c.r.dependents.Len() > 0 {
 		c.waves = append(c.waves, wave{step: c.step(Patch, "")})
@@ -174,7 +176,7 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 		// Anybody may depend on an entity, so a dependent without a next version must not block it.
 	case c.causes:
 		return refusal
-	default:
+	default: // output reports the first refusal in the order of the parent links
 		n.attach(o.cause)
 		n.refusal = refusal
 	}
@@ -205,6 +207,7 @@ func (n *node) attach(cause *node) {
 	}
 }
 
+// spread offers the wave to the linked children of an entity, and a patch to the dependents that follow its step.
 func (c *cascade) spread(n *node, o offer) {
 	if !c.spreads {
 		return
@@ -212,7 +215,7 @@ func (c *cascade) spread(n *node, o offer) {
 	if !n.next.IsZero() && c.r.dependents.Len() > 0 {
 		step := n.slot.parse(c.version(n.slot)).StepTo(n.next)
 		for d := range c.r.dependentsOf(n.slot.def.ID) {
-			if step > d.from {
+			if step > d.from { // scopes count up from Major, so the step is too small for this dependent
 				continue
 			}
 			// A pre-release moves only the dependents that are pre-releases themselves.
