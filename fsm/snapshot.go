@@ -48,7 +48,8 @@ const (
 // releases can read it too. The new cluster that it becomes raises its level before the first request.
 func (v View) WriteTo(w io.Writer) (int64, error) {
 	s := *v.s
-	if s.level = s.contentLevel(); s.level < LedgerLevel {
+	s.level = s.contentLevel()
+	if s.level < LedgerLevel {
 		s.dropLedgers()
 	}
 	return View{&s}.write(w, true)
@@ -65,7 +66,7 @@ func (s *state) contentLevel() (level uint64) {
 	if s.access != nil || s.replaced != nil {
 		level = max(level, 5)
 	}
-	s.registries.Scan(func(_ string, r *registry) bool {
+	for _, r := range s.registries.Scan {
 		switch {
 		case s.level >= LedgerLevel && r.needsLedger():
 			level = max(level, r.ledger.level())
@@ -74,8 +75,7 @@ func (s *state) contentLevel() (level uint64) {
 		case r.holds != nil:
 			level = max(level, 4)
 		}
-		return true
-	})
+	}
 	return max(level, 1)
 }
 
@@ -149,7 +149,7 @@ func (s *snapshotWriter) end(kind byte) {
 	s.Buf = s.Buf[:0]
 }
 
-// endAbove writes the section if it has more than size bytes.
+// endAbove writes the section if it has more than size bytes. So a long list fills several sections of the same type.
 func (s *snapshotWriter) endAbove(size int, kind byte) {
 	if len(s.Buf) > size {
 		s.end(kind)

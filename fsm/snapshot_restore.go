@@ -3,6 +3,7 @@ package fsm
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -53,6 +54,7 @@ type snapshotReader struct {
 	ledgerHash Hash // that its ledger must have
 }
 
+// read checks the format, and adds one section after the other to the machine. The last one checks the state hash.
 func (s *snapshotReader) read() error {
 	magic := make([]byte, len(snapshotMagic)+2)
 	if _, err := io.ReadFull(s.r, magic); err != nil || !bytes.HasPrefix(magic, []byte(snapshotMagic)) || magic[len(magic)-1] != '\n' {
@@ -68,12 +70,9 @@ func (s *snapshotReader) read() error {
 		if err == nil && (n == 0) != (kind == sectionHead) {
 			err = errors.New("the head is not the first section")
 		}
-		d := codec.Decoder{Buf: payload}
 		if err == nil {
-			err = s.take(kind, &d)
-		}
-		if err == nil {
-			err = d.Finish()
+			d := codec.Decoder{Buf: payload}
+			err = cmp.Or(s.take(kind, &d), d.Finish())
 		}
 		if err != nil {
 			return fmt.Errorf("section %d: %w", n, err)
@@ -247,21 +246,20 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 		s.next, s.last = b.First, b.Previous
 	}
 	h := &r.history
+	continuesChain := s.own || b.Previous == s.last // Load has not computed the last hash of a full block
+	stored := &h.Open
 	switch {
 	case h.Open.Count > 0:
 		return errors.New("history after its open block")
-	case b.Count <= 0 || b.First != s.next || b.Previous != s.last && !s.own:
+	case b.Count <= 0 || b.First != s.next || !continuesChain:
 		return fmt.Errorf("history block of revision %d does not follow the one before", b.First)
 	case b.Compressed:
 		h.Full = append(h.Full, b)
+		stored = &h.Full[len(h.Full)-1]
 	case b.Size != len(b.Data):
 		return fmt.Errorf("history block of revision %d has another size than it says", b.First)
 	default:
 		h.Open = b
-	}
-	stored := &h.Open
-	if b.Compressed {
-		stored = &h.Full[len(h.Full)-1]
 	}
 	for t, err := range readBlock(&b, r.origin(s.m.cluster.ClusterID), !b.Unproven) {
 		if err != nil {
@@ -345,7 +343,8 @@ func (s *snapshotReader) ledger(d *codec.Decoder) error {
 		return errors.New("a ledger in the wrong place")
 	}
 	r.ledger, s.ledgerHash = newLedger(), d.Hash()
-	if r.ledger.ordinals, r.ledger.essential = d.Uint(), d.Bool(); d.Bool() {
+	r.ledger.ordinals, r.ledger.essential = d.Uint(), d.Bool()
+	if hasBackfill := d.Bool(); hasBackfill {
 		b := &backfill{d.Uint(), d.Uint(), d.String(), d.Uint()}
 		if s.m.level >= LedgerLevel || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
 			return errors.New("the backfill does not match the history")
@@ -374,10 +373,13 @@ func (s *snapshotReader) endRegistry() error {
 	if r == nil {
 		return nil
 	}
-	if r.ledger == nil && s.m.level >= LedgerLevel || r.ledger != nil && r.ledger.hash() != s.ledgerHash {
+	isMissing := r.ledger == nil && s.m.level >= LedgerLevel
+	isDamaged := r.ledger != nil && r.ledger.hash() != s.ledgerHash
+	if isMissing || isDamaged {
 		return fmt.Errorf("the ledger of registry %s is missing or does not match its hash", quoteShort(r.id))
 	}
-	if s.m.rehash(r); r.revision == 0 {
+	s.m.rehash(r)
+	if r.revision == 0 {
 		return nil
 	}
 	if s.next != r.revision+1 || s.last != r.lastHash {
@@ -389,24 +391,23 @@ func (s *snapshotReader) endRegistry() error {
 // checkContent checks the rules on which the machine relies.
 func (r *registry) checkContent() error {
 	entities := make([]Entity, 0, r.entities)
-	var invalid error
-	r.slots.Scan(func(id string, s *slot) bool {
+	for id, s := range r.slots.Scan {
 		if problems := s.def.Check(); problems != nil {
-			invalid = fmt.Errorf("entity %s: %s: %s", quoteShort(id), problems[0].Path, problems[0].Message)
-		} else if _, err := s.scheme.Parse(s.version); err != nil {
-			invalid = fmt.Errorf("entity %s: %w", quoteShort(id), err)
+			return fmt.Errorf("entity %s: %s: %s", quoteShort(id), problems[0].Path, problems[0].Message)
+		}
+		if _, err := s.scheme.Parse(s.version); err != nil {
+			return fmt.Errorf("entity %s: %w", quoteShort(id), err)
 		}
 		if !s.gone {
 			entities = append(entities, s.entity())
 		}
-		return invalid == nil
-	})
-	var report Report
-	if report.checkStructure(entities); invalid == nil && !report.Valid() {
-		f := report.Errors[0]
-		invalid = fmt.Errorf("entity %s: %s", quoteShort(f.EntityID), f.Message)
 	}
-	return invalid
+	var report Report
+	report.checkStructure(entities)
+	if !report.Valid() {
+		return fmt.Errorf("entity %s: %s", quoteShort(report.Errors[0].EntityID), report.Errors[0].Message)
+	}
+	return nil
 }
 
 func (s *snapshotReader) keys(d *codec.Decoder) error {
