@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -132,12 +133,13 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 // refuseOversized keeps a batch out of the log if it has far too many changes. Every node would take seconds to refuse it,
 // and all other writes would wait.
 func (c *call) refuseOversized(cmd fsm.Command) error {
-	if cmd.Kind() != fsm.KindBatch || c.s.node.View().Reach(cmd) > 0 {
+	isOversized := func(view fsm.View) bool { return view.Reach(cmd) == math.MaxInt32 }
+	if cmd.Kind() != fsm.KindBatch || !isOversized(c.s.node.View()) {
 		return nil
 	}
 	// This node may not know yet that the registry has shrunk, or that the idempotency key has a result.
 	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
-	if err != nil || view.Reach(cmd) > 0 {
+	if err != nil || !isOversized(view) {
 		return err
 	}
 	if _, refusal := view.Plan(cmd); refusal != nil {
