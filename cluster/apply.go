@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"sync/atomic"
 	"time"
 
@@ -84,21 +82,21 @@ func (s *stateMachine) wait(ctx context.Context, enough func(fsm.View) bool) (fs
 func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	began := time.Now()
 	responses := make([]any, len(logs))
-	var news [][]fsm.Result
+	var applied [][]fsm.Result // for watchers
 	for i, l := range logs {
 		if l.Type == raft.LogCommand {
 			responses[i] = s.apply(l)
 			results, _ := responses[i].([]fsm.Result)
 			s.snapshots.logged.Add(weigh(l, results))
 			if results != nil {
-				news = append(news, results)
+				applied = append(applied, results)
 			}
 		} else if l.Type == raft.LogConfiguration {
 			s.configured.Store(l.Index)
 		}
 	}
 	if s.publish() {
-		s.feed.Publish(s.view(), news...)
+		s.feed.Publish(s.view(), applied...)
 	}
 	s.metrics.applied(time.Since(began))
 	return responses
@@ -128,44 +126,3 @@ func (s *stateMachine) Apply(l *raft.Log) any { return s.ApplyBatch([]*raft.Log{
 
 // StoreConfiguration is a no-op that lets raft take a snapshot right after a membership change.
 func (s *stateMachine) StoreConfiguration(uint64, raft.Configuration) {}
-
-// Restore replaces the state with a snapshot.
-func (s *stateMachine) Restore(r io.ReadCloser) error {
-	defer r.Close()
-	counted := &countingReader{r: r}
-	m, err := fsm.Restore(counted)
-	if err != nil {
-		err = fmt.Errorf("restoring a snapshot: %w", err)
-		if errors.Is(err, fsm.ErrNewerFormat) { // the leader would resend it forever
-			s.fail(err)
-		}
-		return err
-	}
-	s.become(m, counted.n)
-	return nil
-}
-
-// countingReader counts the bytes that are read through it.
-type countingReader struct {
-	r io.Reader
-	n int64
-}
-
-func (c *countingReader) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	c.n += int64(n)
-	return n, err
-}
-
-// become installs a machine that was loaded from a snapshot of size bytes.
-func (s *stateMachine) become(m *fsm.Machine, size int64) {
-	s.machine = m
-	s.configured.Store(0)
-	s.marks.restart(mark{m.View().Index(), m.StateHash()})
-	s.snapshots.logged.Store(0)
-	s.snapshots.size.Store(size)
-	s.snapshots.replaced.Add(1)
-	if s.publish() {
-		s.feed.Reset(s.view())
-	}
-}

@@ -78,7 +78,7 @@ func (n *Node) ServeReadIndex(ctx context.Context, from *Node, term uint64) (uin
 // ReadIndexOver is the read index that this node finds if its machine is at view.
 func (n *Node) ReadIndexOver(view fsm.View) (uint64, error) {
 	c := n.started()
-	return newIndexFinder(c.self, c.raft, n.disk, func() fsm.View { return view }, n.port).lastCommitted()
+	return newIndexFinder(c.self, c.raft, n.disk, func() fsm.View { return view }, n.port).lastCommand(c.raft.CommitIndex())
 }
 
 // Snapshot has raft take a snapshot that leaves one entry of the log behind it: a store of raft's

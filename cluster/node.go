@@ -41,7 +41,7 @@ type Node struct {
 
 	// Health, as reported by Ready and Status.
 	draining        atomic.Bool                // it rejects new reads
-	heard           atomic.Bool                // it has completed a read index round since its start
+	caughtUp        atomic.Bool                // it has completed a read index round since its start
 	removed         atomic.Bool                // it was removed from the cluster
 	full            atomic.Bool                // its disk is nearly full
 	diskFree        atomic.Uint64              // bytes, at the last check
@@ -248,7 +248,7 @@ func (n *Node) housekeeping(ctx context.Context, c *consensus, snapshots *snapsh
 		}
 		n.checkSpace()
 		n.transferIfUnfit(ctx, c)
-		snapshots.look(ctx)
+		snapshots.startIfDue(ctx)
 	}
 	return nil
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/tesd/tesd/internal/node/feed"
 )
 
-// This file implements the read path. Node.Read obtains a read index from the leader if necessary, and
-// waits until this node has applied the log up to it.
+// This file implements the read path. Node.Read obtains a read index from the leader if necessary, and waits until this
+// node has applied the log up to it. The comment of indexFinder says why that is linearizable.
 
 // ReadMode is the consistency level of a read.
 type ReadMode int
@@ -98,11 +98,12 @@ func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.Vi
 	case o.Mode == Linearizable:
 		index, err = n.readIndex(ctx)
 	case o.MaxStale > 0:
-		if index, asOf, err = n.recentIndex(ctx, o.MaxStale); errors.Is(err, ErrNoLeader) {
+		index, asOf, err = n.recentIndex(ctx, o.MaxStale)
+		if errors.Is(err, ErrNoLeader) {
 			err = notReady("this node cannot tell that its state is no older than %v: %v", o.MaxStale, err)
 		}
 	case o.MinRevision > 0: // a state with this revision is fresh enough
-	case !n.heard.Load():
+	case !n.caughtUp.Load():
 		err = notReady("this node has not heard from a leader since it started")
 	}
 	if err != nil {
@@ -125,15 +126,14 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	retry := n.newRetry()
 	for {
 		index, err := n.started().reads.rounds.do(ctx)
-		if err == nil {
+		switch {
+		case err == nil:
 			return index, nil
-		}
-		if ctx.Err() != nil {
+		case ctx.Err() != nil:
 			return 0, notReady("the deadline passed before a read index was found: %v", err)
-		}
-		if errors.Is(err, ErrShuttingDown) {
+		case errors.Is(err, ErrShuttingDown):
 			return 0, err
-		} else if errors.Is(err, errRemoved) { // this node may notice it only after it has lost the leader
+		case errors.Is(err, errRemoved): // this node may notice it only after it has lost the leader
 			return 0, notReady("%s", removedProblem)
 		}
 		if reason := n.servingProblem(); reason != "" { // this may have changed since the read began
@@ -195,7 +195,7 @@ type indexFinder struct {
 	latest atomic.Pointer[finishedRound] // the last round that succeeded
 
 	mu     sync.Mutex
-	mapped struct{ commit, command uint64 } // the last result of lastCommand
+	cached struct{ commit, command uint64 } // the last result of lastCommand
 }
 
 type finishedRound struct {
@@ -243,7 +243,7 @@ func (x *indexFinder) ask(ctx context.Context) (uint64, error) {
 	if err == nil {
 		err = reply.Code.err(reply.Detail)
 	}
-	if reply.Detail == errRemoved.Error() {
+	if reply.Detail == errRemoved.Error() { // it has no code of its own in the wire format
 		err = errRemoved
 	}
 	return reply.Index, err
@@ -279,7 +279,7 @@ func (x *indexFinder) serve(ctx context.Context, call readIndexCall) (uint64, er
 			return 0, err
 		}
 	}
-	return x.lastCommitted()
+	return x.lastCommand(x.raft.CommitIndex()) // step 7
 }
 
 // askVoters polls the other voters (step 6), and fails unless a quorum has no newer term.
@@ -288,22 +288,22 @@ func (x *indexFinder) askVoters(ctx context.Context, term uint64, servers []raft
 	defer cancel()
 	votes := []raft.ServerID{x.self}
 	replies := make(chan termReply, len(servers))
-	asked := 0
+	pending := 0
 	for _, s := range servers {
 		if s.Suffrage != raft.Voter || s.ID == x.self {
 			continue
 		}
-		asked++
+		pending++
 		go func() { // ends with ctx, which ends with this round
 			r, err := peer.Call[termReply](ctx, x.port, nodeAt(s.ID, s.Address), methodTerm, termCall{})
 			if err != nil || r.ID != s.ID {
-				r = termReply{}
+				r = termReply{} // no voter has the empty id, so this is no vote
 			}
 			replies <- r
 		}()
 	}
-	for ; !majority(servers, votes...); asked-- {
-		if asked == 0 {
+	for ; !majority(servers, votes...); pending-- {
+		if pending == 0 {
 			return errNoQuorum
 		}
 		select {
@@ -331,14 +331,11 @@ func (x *indexFinder) leading() (uint64, error) {
 	return term, nil
 }
 
-// lastCommitted returns the last command at or below the commit index (step 7). Other entries never reach
-// the state machine, so waiting for the commit index itself could block forever.
-func (x *indexFinder) lastCommitted() (uint64, error) { return x.lastCommand(x.raft.CommitIndex()) }
-
-// lastCommand returns the index of the last command at or below a committed index.
+// lastCommand returns the index of the last command at or below a committed index. Other entries never advance the
+// index of a view, so waiting for the commit index itself could block forever.
 func (x *indexFinder) lastCommand(commit uint64) (uint64, error) {
 	x.mu.Lock()
-	known := x.mapped
+	known := x.cached
 	x.mu.Unlock()
 	command := uint64(0)
 	for i := commit; i > 0; i-- {
@@ -361,8 +358,8 @@ func (x *indexFinder) lastCommand(commit uint64) (uint64, error) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if commit > x.mapped.commit {
-		x.mapped.commit, x.mapped.command = commit, command
+	if commit > x.cached.commit {
+		x.cached.commit, x.cached.command = commit, command
 	}
 	return command, nil
 }

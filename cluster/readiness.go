@@ -45,7 +45,7 @@ func (n *Node) Ready() []Check {
 		check("leader", c.leader.Load().id != "", "no leader is known"),
 		check("founded", view.Founded(), notBootstrapped),
 		fault("applied", *n.behind.Load()),
-		check("reads", n.heard.Load(), "this node has not caught up with the leader since it started"),
+		check("reads", n.caughtUp.Load(), "this node has not caught up with the leader since it started"),
 		fault("storage", n.storageProblem()),
 		fault("settings", n.servingProblem()),
 		fault("registry-file", n.seedProblem()),
@@ -172,6 +172,6 @@ func (n *Node) lag(ctx context.Context, c *consensus) string {
 	if _, err := n.state.wait(ctx, func(v fsm.View) bool { return v.Index() >= index }); err != nil {
 		return "this node is behind the leader; if it does not catch up, its disk or its connection is too slow"
 	}
-	n.heard.Store(true)
+	n.caughtUp.Store(true)
 	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,8 +15,14 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// Snapshots bound startup time and allow log compaction. Housekeeping decides when one is due; raft then
-// calls stateMachine.Snapshot and persists the result.
+// Snapshots bound startup time and allow log compaction. Each node takes its own, in these steps:
+//
+//	snapshotTaker.startIfDue  asks raft for a snapshot once the log has grown enough
+//	stateMachine.Snapshot     takes an immutable view, so that writes go on
+//	snapshot.Persist          writes the view to a file (internal/disk); raft then drops old log entries
+//
+// If a follower needs dropped entries, raft sends it the leader's newest file (peer.Transport.InstallSnapshot). The
+// follower stores the file, and raft calls stateMachine.Restore. At startup, Node.loadState loads the newest usable one.
 
 const (
 	// The default [Config.SnapshotBytes]. It keeps log replay at about a second, and snapshots from
@@ -92,20 +99,20 @@ var errReplaced = errors.New("the node received a snapshot while taking one")
 // node starts from an older snapshot only if the log covers the gap to the newest.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	var to io.Writer = sink
-	if !s.state.lost.Load() {
+	if !s.state.lost.Load() { // pauses leave the disk to the log, but a lost snapshot is urgent
 		to = disk.Paced(s.state.hurry, sink)
 	}
 	size, err := s.view.WriteSnapshot(to)
 	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
-	if s.isUseless() {
+	if s.giveUpIfReplaced() {
 		return errors.Join(errReplaced, sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {
 		return err
 	}
-	if s.isUseless() {
+	if s.giveUpIfReplaced() {
 		return errReplaced
 	}
 	s.done = true
@@ -113,8 +120,8 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	return nil
 }
 
-// isUseless reports whether a snapshot from the leader has superseded this one.
-func (s *snapshot) isUseless() bool {
+// giveUpIfReplaced reports whether a snapshot from the leader has replaced the state. It then counts this one as useless.
+func (s *snapshot) giveUpIfReplaced() bool {
 	if s.state.replaced.Load() == s.replaced {
 		return false
 	}
@@ -139,11 +146,11 @@ type snapshotTaker struct {
 	group  *sync.WaitGroup           // of the node's goroutines
 	busy   atomic.Bool               // a snapshot is being taken
 	failed atomic.Pointer[time.Time] // when the last one failed; nil if it did not
-	began  time.Time                 // when it began, or was logged last; only look uses it
+	began  time.Time                 // when it began, or was logged last; only startIfDue uses it
 }
 
-// look starts a snapshot in the background if one is due.
-func (t *snapshotTaker) look(ctx context.Context) {
+// startIfDue starts a snapshot in the background if one is due.
+func (t *snapshotTaker) startIfDue(ctx context.Context) {
 	n, now := t.node, time.Now()
 	if t.busy.Load() {
 		if now.Sub(t.began) >= snapshotLong {
@@ -152,7 +159,7 @@ func (t *snapshotTaker) look(ctx context.Context) {
 		}
 		return
 	}
-	if !t.isDue() || t.rests(now) {
+	if !t.isDue() || t.failedRecently(now) {
 		return
 	}
 	t.busy.Store(true)
@@ -168,7 +175,7 @@ func (t *snapshotTaker) look(ctx context.Context) {
 	})
 }
 
-// isDue reports whether the node needs a new snapshot.
+// isDue reports whether the node needs a new snapshot. The larger the state, the more log it takes to justify one.
 func (t *snapshotTaker) isDue() bool {
 	state := &t.node.state.snapshots
 	return state.lost.Load() || state.logged.Load() > max(t.node.cfg.SnapshotBytes, state.size.Load())
@@ -187,8 +194,8 @@ func (t *snapshotTaker) beforeStop() error {
 	return nil
 }
 
-// rests reports whether a snapshot failed recently. It uses the monotonic clock, which cannot jump.
-func (t *snapshotTaker) rests(now time.Time) bool {
+// failedRecently reports whether it is too early for a retry. It uses the monotonic clock, which cannot jump.
+func (t *snapshotTaker) failedRecently(now time.Time) bool {
 	failed := t.failed.Load()
 	return failed != nil && now.Sub(*failed) < snapshotRetry
 }
@@ -200,17 +207,18 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var last uint64
-	if len(taken) > 0 {
-		last = taken[0].Index // the newest
-	}
 	applied := r.AppliedIndex()
+	newEntries := applied
+	if len(taken) > 0 {
+		newEntries -= min(taken[0].Index, applied) // the newest snapshot comes first
+	}
 	settings := r.ReloadableConfig()
-	settings.TrailingLogs = trailing(applied-min(last, applied), state.logged.Load(), t.node.cfg.TrailingLogs)
+	settings.TrailingLogs = trailing(newEntries, state.logged.Load(), t.node.cfg.TrailingLogs)
 	if err := r.ReloadConfig(settings); err != nil {
 		return err
 	}
-	began, useless := time.Now(), state.useless.Load()
+	began := time.Now()
+	uselessBefore := state.useless.Load()
 	done := make(chan error, 1)
 	go func() { done <- t.write() }() // may hang with the disk
 	select {
@@ -219,8 +227,9 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 		return ctx.Err()
 	}
 	inPlace := t.node.checkSnapshot()
+	wasReplaced := state.useless.Load() != uselessBefore // raft does not return errReplaced
 	switch {
-	case errors.Is(err, raft.ErrNothingNewToSnapshot), state.useless.Load() != useless: // raft does not return errReplaced
+	case errors.Is(err, raft.ErrNothingNewToSnapshot), wasReplaced:
 		return nil
 	case err != nil:
 		return err
@@ -247,4 +256,33 @@ func (t *snapshotTaker) write() error {
 func trailing(entries uint64, weight int64, more uint64) uint64 {
 	average := max(uint64(weight)/max(entries, 1), 1)
 	return max(entries+min(more, trailingBytes/average), 1)
+}
+
+// Restore replaces the state with a snapshot that the leader has sent.
+func (s *stateMachine) Restore(r io.ReadCloser) error {
+	defer r.Close()
+	counter := &io.LimitedReader{R: r, N: math.MaxInt64} // N falls by the size of the snapshot
+	m, err := fsm.Restore(counter)
+	if err != nil {
+		err = fmt.Errorf("restoring a snapshot: %w", err)
+		if errors.Is(err, fsm.ErrNewerFormat) { // the leader would resend it forever
+			s.fail(err)
+		}
+		return err
+	}
+	s.become(m, math.MaxInt64-counter.N)
+	return nil
+}
+
+// become installs a machine that was loaded from a snapshot of size bytes.
+func (s *stateMachine) become(m *fsm.Machine, size int64) {
+	s.machine = m
+	s.configured.Store(0)
+	s.marks.restart(mark{m.View().Index(), m.StateHash()})
+	s.snapshots.logged.Store(0)
+	s.snapshots.size.Store(size)
+	s.snapshots.replaced.Add(1)
+	if s.publish() {
+		s.feed.Reset(s.view())
+	}
 }

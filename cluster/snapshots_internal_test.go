@@ -26,14 +26,14 @@ func TestSnapshotRetryByTheMonotonicClock(t *testing.T) {
 			t.Fatalf("a time that should be off by %v is by %v", off, told)
 		}
 		var taker snapshotTaker
-		if taker.rests(began) {
-			t.Error("it rests, and nothing has failed")
+		if taker.failedRecently(began) {
+			t.Error("it waits, although nothing has failed")
 		}
 		taker.failed.Store(&failed)
-		if !taker.rests(began.Add(snapshotRetry - 1)) {
+		if !taker.failedRecently(began.Add(snapshotRetry - 1)) {
 			t.Errorf("off by %v, it tries again too early", off)
 		}
-		if taker.rests(began.Add(snapshotRetry)) {
+		if taker.failedRecently(began.Add(snapshotRetry)) {
 			t.Errorf("off by %v, it does not try again", off)
 		}
 	}
