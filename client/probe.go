@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // A slow response means either a stalled node or a busy cluster. Sending the request again helps in the first case and
@@ -143,7 +145,8 @@ func (c *Client) checkReady(ctx context.Context, endpoint, node string) error {
 	}
 	for line := range strings.Lines(checks) { // a check that fails has the line "[-]NAME: REASON"
 		name, reason, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		if name == "[-]leader" || name == "[-]applied" || name == "[-]member" {
+		name, fails := strings.CutPrefix(name, "[-]")
+		if fails && (name == readiness.Leader || name == readiness.Applied || name == readiness.Member) {
 			return errors.New(reason)
 		}
 	}

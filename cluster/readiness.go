@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // Check is the result of one readiness check.
@@ -21,10 +22,10 @@ type Check struct {
 func (n *Node) Ready() []Check {
 	c := n.started()
 	if c == nil {
-		return []Check{{"member", false, n.servingProblem()}}
+		return []Check{{readiness.Member, false, n.servingProblem()}}
 	}
 	if n.lastCopy.Load() {
-		return []Check{{"reads", true, ""}, {"storage", false, lastCopyProblem}}
+		return []Check{{readiness.Reads, true, ""}, {"storage", false, lastCopyProblem}}
 	}
 	check := func(name string, ok bool, reason string) Check {
 		if ok {
@@ -41,11 +42,11 @@ func (n *Node) Ready() []Check {
 	}
 	return []Check{
 		check("running", !n.draining.Load(), "the node is shutting down"),
-		check("member", !n.removed.Load() && isMember(c.servers(), c.self), "the node is not in the cluster's configuration"),
-		check("leader", c.leader.Load().id != "", "no leader is known"),
+		check(readiness.Member, !n.removed.Load() && isMember(c.servers(), c.self), "the node is not in the cluster's configuration"),
+		check(readiness.Leader, c.leader.Load().id != "", "no leader is known"),
 		check("founded", view.Founded(), notBootstrapped),
-		fault("applied", *n.behind.Load()),
-		check("reads", n.caughtUp.Load(), "this node has not caught up with the leader since it started"),
+		fault(readiness.Applied, *n.behind.Load()),
+		check(readiness.Reads, n.caughtUp.Load(), "this node has not caught up with the leader since it started"),
 		fault("storage", n.storageProblem()),
 		fault("settings", n.servingProblem()),
 		fault("registry-file", n.seedProblem()),

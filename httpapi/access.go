@@ -12,6 +12,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/auth/oidc"
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // A request passes two checks. This node authenticates the caller and authorizes the route. The state machine then
@@ -81,7 +82,7 @@ func (s *Server) learnGrants(ctx context.Context) error {
 	if s.knowsGrants.Load() {
 		return nil
 	}
-	caughtUp := func(check cluster.Check) bool { return check.Name == "reads" && check.OK } // absent while the node starts
+	caughtUp := func(check cluster.Check) bool { return check.Name == readiness.Reads && check.OK } // absent while the node starts
 	if !slices.ContainsFunc(s.node.Ready(), caughtUp) {
 		if _, err := s.readNewest(ctx); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/node/feed"
+	"github.com/tesd/tesd/internal/node/readiness"
 )
 
 // A client watches a registry over a WebSocket (watch_websocket.go) or as an event stream
@@ -231,8 +232,8 @@ func (n *session) checkNode(ctx context.Context) error {
 		if check.OK {
 			continue
 		}
-		stalls := check.Name == "leader" || check.Name == "applied"
-		if check.Name == "member" || stalls && n.stalled {
+		stalls := check.Name == readiness.Leader || check.Name == readiness.Applied
+		if check.Name == readiness.Member || stalls && n.stalled {
 			return fmt.Errorf("%w: %s", cluster.ErrNotReady, check.Detail)
 		}
 		stalled = stalled || stalls
