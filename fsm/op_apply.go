@@ -44,12 +44,11 @@ func (op Apply) named(r Registry) (ids []string) {
 	}
 	ids = r.namedByWrite(op.Entities...)
 	if op.Prune {
-		r.r.slots.Scan(func(id string, s *slot) bool {
+		for id, s := range r.r.slots.Scan {
 			if !s.gone && !listed[id] {
 				ids = append(ids, id)
 			}
-			return true
-		})
+		}
 	}
 	return ids
 }
@@ -109,7 +108,7 @@ func (r *registry) planApply(level uint64, op *Apply) (*applied, *Refusal) {
 		after, listed[e.ID] = append(after, e), true
 	}
 	var deleted []Change
-	r.slots.Scan(func(id string, s *slot) bool {
+	for id, s := range r.slots.Scan {
 		switch {
 		case s.gone || listed[id]:
 		case op.Prune:
@@ -118,8 +117,7 @@ func (r *registry) planApply(level uint64, op *Apply) (*applied, *Refusal) {
 		default:
 			after = append(after, s.entity())
 		}
-		return true
-	})
+	}
 	if len(after) > MaxEntities {
 		return nil, refuse(CodeTooLarge, "", "100000 entities", "")
 	} else if ids > MaxIDs {

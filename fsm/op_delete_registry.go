@@ -26,14 +26,12 @@ func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 		delete(m.reservationKeys, v.key)
 	}
 	if h := r.holds; h != nil {
-		h.spans.Scan(func(key string, last uint64) bool {
+		for key, last := range h.spans.Scan {
 			m.sum.Sub(parseSpan(key, last).hash(r.id))
-			return true
-		})
-		h.reverts.Scan(func(revision uint64, mark revertMark) bool {
+		}
+		for revision, mark := range h.reverts.Scan {
 			m.sum.Sub(mark.hash(r.id, revision))
-			return true
-		})
+		}
 	}
 	tombstone := newRegistry(r.id, r.ordinal)
 	tombstone.deleted, tombstone.ledger, tombstone.keys, tombstone.sum = true, newLedger(), r.keys, r.sum
