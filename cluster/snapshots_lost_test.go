@@ -18,20 +18,15 @@ import (
 // restoredDir returns a new data directory whose whole state is in a snapshot. api:a is at 1.0.1 there.
 func restoredDir(t *testing.T) string {
 	t.Helper()
-	n, err := alone(t, t.TempDir(), "n1")
-	if err != nil {
+	n, stop := startAlone(t, t.TempDir())
+	if _, err := n.Propose(t.Context(), patch("api:a")); err != nil {
 		t.Fatal(err)
 	}
 	var backup bytes.Buffer
-	serve(t, n, func() {
-		waitFor(t, "the node is not ready", func() bool { return ready(n) })
-		if _, err := n.Propose(t.Context(), patch("api:a")); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := n.View().WriteTo(&backup); err != nil {
-			t.Fatal(err)
-		}
-	})
+	_, err := n.View().WriteTo(&backup)
+	if err := errors.Join(err, stop()); err != nil {
+		t.Fatal(err)
+	}
 	dir := filepath.Join(t.TempDir(), "data")
 	if _, err := cluster.RestoreDir(dir, "n1", []cluster.Peer{{ID: "n1", Address: "127.0.0.1:1"}}, &backup, nil); err != nil {
 		t.Fatal(err)
@@ -67,15 +62,13 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 				})
 			})
 
-			if n, err = alone(t, dir, "n1"); err != nil {
-				t.Fatal(err)
+			n, stop := startAlone(t, dir)
+			if got := versionIn(t, n.View(), "api:a"); got != "1.0.1" {
+				t.Errorf("api:a is at %s, want 1.0.1", got)
 			}
-			serve(t, n, func() {
-				waitFor(t, "the node does not become ready again", func() bool { return ready(n) })
-				if got := versionIn(t, n.View(), "api:a"); got != "1.0.1" {
-					t.Errorf("api:a is at %s, want 1.0.1", got)
-				}
-			})
+			if err := stop(); err != nil {
+				t.Errorf("stopping: %v", err)
+			}
 		})
 	}
 }
@@ -84,26 +77,17 @@ func TestLostSnapshotIsReplaced(t *testing.T) {
 func TestLostSnapshotCannotBeReplaced(t *testing.T) {
 	t.Parallel()
 	dir := restoredDir(t)
-	n, err := alone(t, dir, "n1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	waitFor(t, "the node is not ready", func() bool { return ready(n) })
+	n, stop := startAlone(t, dir)
 
 	blocker, snapshots := filepath.Join(dir, "file"), filepath.Join(dir, "snapshots")
 	if err := errors.Join(os.WriteFile(blocker, nil, 0o600), os.RemoveAll(snapshots), os.Rename(blocker, snapshots)); err != nil {
 		t.Fatal(err)
 	}
 	waitFor(t, "the node stays ready", func() bool { return strings.Contains(n.Status().Problem, "do not stop the node") })
-	if view, err := n.Read(ctx, cluster.ReadOptions{Registry: clustertest.Registry}); err != nil || versionIn(t, view, "api:a") != "1.0.1" {
+	if view, err := n.Read(t.Context(), cluster.ReadOptions{Registry: clustertest.Registry}); err != nil || versionIn(t, view, "api:a") != "1.0.1" {
 		t.Errorf("the node does not serve a backup: %v", err)
 	}
-	stop()
-	if err := <-ended; !errors.Is(err, cluster.ErrDiskFailed) {
+	if err := stop(); !errors.Is(err, cluster.ErrDiskFailed) {
 		t.Errorf("the node ended with %v", err)
 	}
 }
@@ -113,15 +97,7 @@ func TestLostSnapshotCannotBeReplaced(t *testing.T) {
 func TestLostSnapshotIsDisplaced(t *testing.T) {
 	t.Parallel()
 	dir := restoredDir(t)
-	n, err := alone(t, dir, "n1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	waitFor(t, "the node is not ready", func() bool { return ready(n) })
+	_, stop := startAlone(t, dir)
 
 	own, err := filepath.Glob(filepath.Join(dir, "snapshots", "*"))
 	if err != nil || len(own) != 1 {
@@ -137,8 +113,7 @@ func TestLostSnapshotIsDisplaced(t *testing.T) {
 	if err := os.RemoveAll(own[0]); err != nil {
 		t.Fatal(err)
 	}
-	stop()
-	if err := <-ended; !errors.Is(err, cluster.ErrDiskFailed) || !strings.Contains(err.Error(), "move away the snapshots") {
+	if err := stop(); !errors.Is(err, cluster.ErrDiskFailed) || !strings.Contains(err.Error(), "move away the snapshots") {
 		t.Errorf("the node ended with %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -57,6 +58,25 @@ func serve(t *testing.T, n *cluster.Node, do func()) {
 	if err := <-done; err != nil {
 		t.Errorf("stopping: %v", err)
 	}
+}
+
+// startAlone starts the node n1 in a data directory and waits until it is ready. stop returns the error of its run.
+func startAlone(t *testing.T, dir string) (n *cluster.Node, stop func() error) {
+	t.Helper()
+	n, err := alone(t, dir, "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx) }()
+	stop = sync.OnceValue(func() error {
+		cancel()
+		return <-ended
+	})
+	t.Cleanup(func() { stop() })
+	waitFor(t, "the node does not become ready", func() bool { return ready(n) })
+	return n, stop
 }
 
 // waitFor waits in real time.
