@@ -317,7 +317,7 @@ func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusa
 
 // endOf returns the result of the commit or abandon of a reservation again.
 func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
-	t, err := r.transaction(r.origin(m.cluster.ClusterID), v.end)
+	t, err := Registry{&m.state, r}.Transaction(v.end)
 	if err != nil {
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
 	}

@@ -170,17 +170,13 @@ func (r Registry) Entities(after string) iter.Seq[Entity] {
 // Transaction returns a transaction by its revision. The error is [ErrNoRevision] if it does not exist,
 // and [ErrCompacted] if it is no longer kept.
 func (r Registry) Transaction(revision uint64) (Transaction, error) {
-	return r.r.transaction(r.origin(), revision)
-}
-
-func (r *registry) transaction(o origin, revision uint64) (Transaction, error) {
-	if revision == 0 || revision > r.revision {
+	if revision == 0 || revision > r.r.revision {
 		return Transaction{}, ErrNoRevision
 	}
-	if revision < r.oldest {
+	if revision < r.r.oldest {
 		return Transaction{}, ErrCompacted
 	}
-	for t, err := range r.history.from(revision, o) {
+	for t, err := range r.r.history.from(revision, r.origin()) {
 		return t, err
 	}
 	return Transaction{}, ErrNoRevision
