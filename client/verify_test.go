@@ -37,7 +37,7 @@ func seal(e *client.Event) {
 }
 
 // history returns n transactions, signed like those of a cluster that was restored before the last one.
-func history(t *testing.T, n int) []client.Event {
+func history(t testing.TB, n int) []client.Event {
 	t.Helper()
 	events, previous := []client.Event{}, strings.Repeat("0", 64)
 	for i := range n {
@@ -301,4 +301,27 @@ func TestVerifySeen(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", test.name, err, test.reason)
 		}
 	}
+}
+
+// FuzzReceipt replaces the payload of an event. With the old signature, only the old payload may pass. With a new one,
+// the payload gets as far as the parser.
+func FuzzReceipt(f *testing.F) {
+	events := history(f, 2)
+	for _, payload := range []string{events[0].Payload, events[1].Payload, `null`, `{"revision":2,"request":{"reason":[]}}`} {
+		f.Add(payload)
+	}
+	f.Fuzz(func(t *testing.T, payload string) {
+		verifier := client.Verifier{Key: key}
+		changed := events[1]
+		changed.Payload, changed.Hash = payload, sum(payload)
+		_, err := verifier.VerifyHistory([]client.Event{events[0], changed})
+		if isOriginal := payload == events[1].Payload; isOriginal != (err == nil) {
+			t.Errorf("with the old signature, %q gives %v", payload, err)
+		}
+		seal(&changed)
+		_, err = verifier.VerifyHistory([]client.Event{events[0], changed})
+		if err != nil && !errors.Is(err, client.ErrVerification) {
+			t.Errorf("with a new signature, %q gives %v", payload, err)
+		}
+	})
 }

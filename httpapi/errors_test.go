@@ -297,7 +297,7 @@ func TestClientUnderstands(t *testing.T) {
 	}
 }
 
-// FuzzHandler sends any request. The response is never an internal error or a redirect.
+// FuzzHandler sends any request. The response is never an internal error, and only the list of entities is redirected.
 func FuzzHandler(f *testing.F) {
 	for _, seed := range [][4]string{
 		{"POST", "/version/bump", "", `{"scope":"patch","entityId":"global:main"}`},
@@ -305,26 +305,43 @@ func FuzzHandler(f *testing.F) {
 		{"GET", "/version/history", "after=1&limit=2&last=3", ""},
 		{"GET", "/version/entities/%2F..%2Fx", "consistency=stale&min_revision=18446744073709551615", ""},
 		{"HEAD", "/version/receipts/18446744073709551615", "max_stale=1h", ""},
+		{"GET", "/version/entities", "type=api", ""},
+		{"GET", "/registries/x/version/entities", "", ""},
+		{"GET", "/version/releases", "entity=global:main&range=%5E1.0", ""},
 		{"PUT", "//", ";&%", "\x00"},
 		{"*", "*", "?", "null"},
 		{"CONNECT", "", "", ""},
 	} {
-		f.Add(seed[0], seed[1], seed[2], seed[3])
+		f.Add(seed[0], seed[1], seed[2], seed[3], "")
+	}
+	for _, header := range []string{
+		"If-Match: " + tag(1), `If-None-Match: W/"1", *`, "Idempotency-Key: k", "Authorization: Bearer a.b.c",
+		"Origin: https://app.example", "Content-Type: application/json; charset=utf-16", "Accept: text/html;q=0.9",
+	} {
+		f.Add("POST", "/version/bump", "", `{"scope":"patch"}`, header)
+		f.Add("GET", "/version/registry", "", "", header)
 	}
 	node := newFakeNode(2)
 	s, err := httpapi.New(httpapi.Config{Node: node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{}})
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, method, path, query, body string) {
+	f.Fuzz(func(t *testing.T, method, path, query, body, header string) {
 		req := httptest.NewRequest("GET", "/", strings.NewReader(body))
 		req.Method = method
 		req.URL.Path, req.URL.RawPath, req.URL.RawQuery = path, path, query
 		req.Header.Set("Content-Type", "application/json")
+		if name, value, ok := strings.Cut(header, ": "); ok {
+			req.Header.Set(name, value)
+		}
 		w := httptest.NewRecorder()
 		s.Handler().ServeHTTP(w, req)
-		if w.Code >= 500 && w.Code != 503 || w.Code/100 == 3 && w.Code != 304 {
-			t.Errorf("%s %q ?%q %q: %d %s", method, path, query, body, w.Code, w.Body)
+		location, _, _ := strings.Cut(w.Header().Get("Location"), "?")
+		leadsToEntities := w.Code == 307 && strings.HasSuffix(path, "entities") && location == "registry"
+		isInternalError := w.Code >= 500 && w.Code != 503
+		isOtherRedirect := w.Code/100 == 3 && w.Code != 304 && !leadsToEntities
+		if isInternalError || isOtherRedirect {
+			t.Errorf("%s %q ?%q %q with %q: %d %s", method, path, query, body, header, w.Code, w.Body)
 		}
 	})
 }

@@ -126,3 +126,29 @@ func TestLines(t *testing.T) {
 		}
 	}
 }
+
+// FuzzSchemes parses any version in any scheme. A version must read the same when it is written and parsed again.
+func FuzzSchemes(f *testing.F) {
+	f.Add("semver", "v1.2.3-rc.1+b7")
+	f.Add("counter", "0041")
+	f.Add("numeric", "1.2.3.4")
+	f.Add("pep440", "1!2.0.0-RC1.post2.dev3+local.7")
+	f.Add("calver:YYYY.0M.MICRO", "2026.03.1")
+	f.Add("calver:YY.0W", "26.53")
+	f.Fuzz(func(t *testing.T, name, text string) {
+		version.ParseLine(text)
+		version.ParseAny(text)
+		scheme, err := version.ParseScheme(name)
+		if err != nil {
+			return
+		}
+		v, err := scheme.Parse(text)
+		if err != nil {
+			return
+		}
+		again, err := scheme.Parse(v.String())
+		if err != nil || again.String() != v.String() || again.Key() != v.Key() {
+			t.Errorf("%q is written as %q, which reads as %q, %v", text, v, again, err)
+		}
+	})
+}

@@ -1,6 +1,8 @@
 package wire_test
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/internal/wire"
@@ -34,4 +36,31 @@ func TestReadMessage(t *testing.T) {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}
+}
+
+// FuzzReadMessage reads any message of a WebSocket. What has no faults must mean what it means to encoding/json.
+func FuzzReadMessage(f *testing.F) {
+	for _, seed := range []string{
+		`{"type":"ping","timestamp":1}`, `{"type":"refresh","requestId":"a"}`, `{"type":"ping","type":"bump"}`, `[]`,
+		`{"type":"bump","scope":"patch","entityId":"a","idempotencyKey":"k","dryRun":true}`,
+		`{"type":"bump","targets":[{"entityId":"a","version":"1.0.0"}],"from":"1.x"}`, "\uFEFF" + `{"type":"pong"}`,
+	} {
+		f.Add(seed)
+	}
+	var reader wire.Reader
+	f.Fuzz(func(t *testing.T, text string) {
+		var faults wire.Faults
+		got := reader.ReadMessage([]byte(text), &faults)
+		if len(faults.List()) > 0 {
+			return
+		}
+		var want struct{ Type, RequestID, IdempotencyKey, EntityID string }
+		if err := json.Unmarshal([]byte(strings.TrimPrefix(text, "\uFEFF")), &want); err != nil {
+			t.Fatalf("%q was accepted: %v", text, err)
+		}
+		sameEnvelope := got.Type == want.Type && got.RequestID == want.RequestID && got.Key == want.IdempotencyKey
+		if !sameEnvelope || got.Bump.EntityID != want.EntityID {
+			t.Errorf("%q was read as %+v, want %+v", text, got, want)
+		}
+	})
 }

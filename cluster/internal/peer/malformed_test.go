@@ -127,3 +127,22 @@ func FuzzConnections(f *testing.F) {
 		}
 	})
 }
+
+// FuzzHandshake gives anything to a port as the start of a connection. Raft must get only connections that name this node.
+func FuzzHandshake(f *testing.F) {
+	for _, hello := range []string{"D", "R\x02n1", "R\x02n2", "R\xffn1", "R", "T\x16\x03\x01", "\x16\x03", "GET / HTTP/1.1\r\n", ""} {
+		f.Add([]byte(hello), false)
+		f.Add([]byte(hello), true)
+	}
+	f.Fuzz(func(t *testing.T, hello []byte, requireTLS bool) {
+		port := &Port{config: Config{ID: "n1", RequireTLS: requireTLS}}
+		_, from, protocol, err := port.identify(scripted(hello))
+		switch {
+		case err != nil:
+		case requireTLS || from != "":
+			t.Errorf("%q passed for a caller with a certificate", hello)
+		case protocol == protocolRaft && !bytes.HasPrefix(hello, []byte("R\x02n1")):
+			t.Errorf("%q reached raft", hello)
+		}
+	})
+}

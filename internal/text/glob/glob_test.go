@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/tesd/tesd/internal/text/glob"
 	"pgregory.net/rapid"
@@ -34,6 +35,21 @@ func TestMatchIsThatOfExpressions(t *testing.T) {
 		expr := strings.NewReplacer(`\*`, `.*`, `\?`, `.`).Replace(regexp.QuoteMeta(pattern))
 		if got, want := glob.Match(pattern, s), regexp.MustCompile(`^`+expr+`$`).MatchString(s); got != want {
 			t.Fatalf("%q matches %q: %v, want %v", pattern, s, got, want)
+		}
+	})
+}
+
+// FuzzMatch compares a pattern with the regular expression that means the same. Ids are ASCII.
+func FuzzMatch(f *testing.F) {
+	f.Add("api:*/?x*", "api:a/b/cx")
+	f.Add("**a*a", "a*a")
+	f.Add("[a].", "a.")
+	f.Fuzz(func(t *testing.T, pattern, s string) {
+		isASCII := !strings.ContainsFunc(pattern+" "+s, func(r rune) bool { return r > unicode.MaxASCII })
+		expression := strings.NewReplacer(`\*`, ".*", `\?`, ".", `\\`, `\\`).Replace(regexp.QuoteMeta(pattern))
+		want, err := regexp.MatchString(`(?s)^`+expression+`$`, s)
+		if isASCII && err == nil && glob.Match(pattern, s) != want {
+			t.Errorf("Match(%q, %q) is not %t", pattern, s, want)
 		}
 	})
 }

@@ -151,3 +151,16 @@ func TestURLsIsIdempotent(t *testing.T) {
 		}
 	}
 }
+
+// FuzzURLs checks that any text changes only in the first pass, and never grows.
+func FuzzURLs(f *testing.F) {
+	f.Add("see https://bot:pw@example.com/?v=1&sig=abc.")
+	f.Add("[a](https://example.com/a@b?token=x#y) and git+ssh://git@example.com:22/r")
+	f.Add("文档见 https://docs.example.com，感谢@alice")
+	f.Fuzz(func(t *testing.T, text string) {
+		once := redact.URLs(text)
+		if twice := redact.URLs(once); twice != once || len(once) > len(text) {
+			t.Errorf("%q becomes %q, and then %q", text, once, twice)
+		}
+	})
+}

@@ -97,3 +97,22 @@ func TestOtherSchemes(t *testing.T) {
 		}
 	}
 }
+
+// FuzzParse parses any range of a query. An alternative that is repeated must not change what matches.
+func FuzzParse(f *testing.F) {
+	f.Add("^1.2 || >=3.0.0-rc.1, !=3.1.0", "semver", "3.1.0")
+	f.Add("1.0 - 2.x", "numeric", "1.5.0.1")
+	f.Add("~1.4, != 1.4.2rc1", "pep440", "1.4.3")
+	f.Add("^0.0 *", "counter", "7")
+	f.Add(">=2026.3", "calver:YYYY.0M.MICRO", "2026.04.0")
+	f.Fuzz(func(t *testing.T, text, scheme, v string) {
+		matches, err := Parse(text, scheme)
+		if err != nil {
+			return
+		}
+		matchesTwice, err := Parse(text+" ||"+text, scheme)
+		if err == nil && matches(v) != matchesTwice(v) {
+			t.Errorf("repeating %q changes whether %q matches", text, v)
+		}
+	})
+}
