@@ -26,45 +26,58 @@ func checkoutError(err error) error {
 	return err
 }
 
-// explain adds what became of the versions to an error, and how to go on.
-func (p *publishJob) explain(err error) error {
-	e, ok := errors.AsType[*client.ReleaseError](err)
-	if _, failed := errors.AsType[*job.Error](err); !ok && failed {
+// explain gives the error of a run its exit code. If the run had a reservation, it also says how to go on.
+func (p *publisher) explain(err error) error {
+	failed, hadReservation := errors.AsType[*client.ReleaseError](err)
+	_, isOfProgram := errors.AsType[*job.Error](err)
+	switch {
+	case hadReservation && failed.Published:
+		p.tellHowToCommit(failed)
+		return checkoutError(failed.Err)
+	case hadReservation:
+		code := p.exitCodeOf(checkoutError(failed.Err))
+		return cli.NewJobError(code, fmt.Sprintf("%v\n%s", failed.Err, p.retryAdvice(failed)))
+	case isOfProgram:
 		return cli.NewJobError(p.exitCodeOf(err), err.Error())
-	} else if !ok {
-		return checkoutError(err)
 	}
-	unfinished := fmt.Sprintf("Reservation %d is not released", e.Reservation)
-	uncommitted := fmt.Sprintf("reservation %d is not committed", e.Reservation)
-	if p.isOffline { // the number is that of a temporary registry
-		unfinished = "The release is not finished"
-		uncommitted = "the release is not finished"
+	return checkoutError(err)
+}
+
+// tellHowToCommit says how to finish a release that has failed after its last upload.
+func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
+	state := fmt.Sprintf("reservation %d is not committed", failed.Reservation)
+	if p.options.Offline { // the number is that of a temporary registry
+		state = "the release is not finished"
 	}
-	advice := unfinished + ". Run the command again to retry with the same versions.\n" +
+	how := "again"
+	if p.hasCommand() {
+		how = "again without COMMAND"
+	}
+	p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", state, how)
+}
+
+// retryAdvice says what became of the versions of a release that has failed earlier than that.
+func (p *publisher) retryAdvice(failed *client.ReleaseError) string {
+	const retry = "Run the command again to retry with the same versions.\n" +
 		"A later commit will release what is missing with the next versions."
 	switch {
-	case e.Published:
-		how := "again"
-		if len(p.command) > 0 {
-			how = "again without COMMAND"
-		}
-		p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", uncommitted, how)
-		return checkoutError(e.Err)
-	case e.Reusable:
-		advice = "Nothing was published, and the versions are free again."
-	case cli.HasCode(e.AbandonErr, client.CodeReservationEnded):
-		advice = "A concurrent run has released these versions. Run the command again to get its tags."
+	case failed.Reusable:
+		return "Nothing was published, and the versions are free again."
+	case cli.HasCode(failed.AbandonErr, client.CodeReservationEnded):
+		return "A concurrent run has released these versions. Run the command again to get its tags."
+	case p.options.Offline:
+		return "The release is not finished. " + retry
 	}
-	return cli.NewJobError(p.exitCodeOf(checkoutError(e.Err)), fmt.Sprintf("%v\n%s", e.Err, advice))
+	return fmt.Sprintf("Reservation %d is not released. %s", failed.Reservation, retry)
 }
 
 // exitCodeOf returns the exit code for a failed release. It passes on that of the program that has failed, except for a
 // 2 from a package manager or a script, which would read as a mistake in the usage of tesd. uv exits with 2 for any error.
-func (p *publishJob) exitCodeOf(err error) int {
+func (p *publisher) exitCodeOf(err error) int {
 	code := cli.JobExitCode(err)
 	_, isJob := errors.AsType[*job.Error](err)
 	step, _ := errors.AsType[*client.StepError](err)
-	isCommand := len(p.command) > 0 && step != nil && step.Step == "upload"
+	isCommand := p.hasCommand() && step != nil && step.Step == "upload"
 	if isJob && !isCommand && code == cli.ExitUsage {
 		return cli.ExitFailed
 	}

@@ -66,27 +66,37 @@ checklist of what to set up on the forge and the index.`,
 		if schema {
 			return a.Print(cli.FormatJSON, config.Schema(), nil)
 		}
-		proposal, err := checkout.Propose(ctx, checkoutOptions(a, publish.Options{}, nil, nil).Options)
+		proposal, err := checkout.Propose(ctx, checkoutOptions(a, publish.Options{}, nil).Options)
 		if err != nil {
 			return checkoutError(err)
 		}
 		if check {
 			return checkSettings(a, proposal)
 		}
-		if address := proposal.Project.Config.Repository; ci.Kind != "" && address != "" && forge.KindOf(address) == "" {
-			proposal.AddForge(ci.Kind)
-		}
-		if err := proposal.AddPublish(chosen, pipeline.BuildScript(proposal.Project), ci.Kind != ""); err != nil {
-			return checkoutError(err)
-		}
-		if err := proposal.Write(); err != nil {
-			return err
-		}
-		if err := a.Write([]byte(cli.Printable(describeProposal(proposal), '\n'))); err != nil || ci.Kind == "" {
-			return err
-		}
-		return writePipeline(ctx, a, proposal.Project, ci)
+		return writeProposal(ctx, a, proposal, chosen, ci)
 	})
+}
+
+// writeProposal writes the proposed and the chosen settings to tesd.yaml, and describes them. With --ci, it also writes
+// the pipeline.
+func writeProposal(ctx context.Context, a *cli.App, proposal *checkout.Proposal, chosen []config.Setting, ci pipeline.Options) error {
+	wantsPipeline := ci.Kind != ""
+	address := proposal.Project.Config.Repository
+	isUnknownForge := address != "" && forge.KindOf(address) == ""
+	if wantsPipeline && isUnknownForge { // --ci says what runs on a host such as git.example
+		proposal.AddForge(ci.Kind)
+	}
+	if err := proposal.AddPublish(chosen, pipeline.BuildScript(proposal.Project), wantsPipeline); err != nil {
+		return checkoutError(err)
+	}
+	if err := proposal.Write(); err != nil {
+		return err
+	}
+	description := cli.Printable(describeProposal(proposal), '\n')
+	if err := a.Write([]byte(description)); err != nil || !wantsPipeline {
+		return err
+	}
+	return writePipeline(ctx, a, proposal.Project, ci)
 }
 
 // addPublishSettingFlags adds the flags that "tesd init" writes into the block "publish".

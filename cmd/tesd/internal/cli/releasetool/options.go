@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
@@ -29,8 +28,11 @@ func addTakeOverFlag(c *cobra.Command, takeOver *bool) {
 }
 
 // checkoutOptions completes o for the checkout in the working directory.
-func checkoutOptions(a *cli.App, o publish.Options, c *client.Client, args []string) publish.Options {
-	o.Dir, o.Environ, o.Client, o.Args, o.Now = cmp.Or(a.Dir, "."), a.Environ, c, planArguments(args), time.Now()
+func checkoutOptions(a *cli.App, o publish.Options, args []string) publish.Options {
+	o.Dir = cmp.Or(a.Dir, ".")
+	o.Environ = a.Environ
+	o.Args = planArguments(args)
+	o.Now = time.Now()
 	var said sync.Map // a run that loses a race plans again
 	o.Logf = func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
@@ -50,6 +52,17 @@ func planArguments(args []string) []string {
 		return args
 	}
 	return []string{args[1] + "=" + args[0]}
+}
+
+// connectForPlan gives o its client. A plan changes no registry, so a doubtful choice of the registry is only a warning.
+func connectForPlan(ctx context.Context, r *cli.Remote, o *publish.Options) (err error) {
+	if o.Client, err = r.Client(); err != nil {
+		return err
+	}
+	if err := checkRegistry(ctx, r, o.Options); err != nil {
+		o.Logf("%v", err)
+	}
+	return nil
 }
 
 // checkRegistry returns an error if nothing names a registry, although the settings of the default branch do. That happens

@@ -59,41 +59,20 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 	c.Flags().BoolVar(&explain, "explain", false, "also list each commit or changeset, with its scope or the reason why it does not count")
 	c.Flags().BoolVar(&check, "check", false, "instead of planning, check that the changes since --since are described; needs no cluster")
 	c.Flags().StringVar(&since, "since", "", "the `ref` that a pull request targets, such as origin/main")
-	return a.Command(c, func(ctx context.Context, args []string) (err error) {
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		o = checkoutOptions(a, o, args)
 		switch {
 		case check != (since != ""):
 			return cli.Usagef("--check and --since go together, as in --check --since origin/main")
 		case check && (write || explain || len(args) > 0):
 			return cli.Usagef("--check takes no arguments, and cannot be combined with --write or --explain")
 		case check:
-			return checkCoverage(ctx, r, checkoutOptions(a, o, nil, nil).Options, since)
+			return checkCoverage(ctx, r, o.Options, since)
 		}
-		settings, err := readFlagDefaults(ctx, r)
-		if err != nil {
+		if err := completePlanOptions(ctx, r, &o, offline); err != nil {
 			return err
 		}
-		settings.useBool("offline", &offline, settings.Offline)
-		settings.useString("preid", &o.Preid, settings.preid)
-		if settings.lacksBranch {
-			r.Tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
-		}
-		if o = checkoutOptions(a, o, nil, args); !offline {
-			if o.Client, err = r.Client(); err != nil {
-				return err
-			}
-			if err := checkRegistry(ctx, r, o.Options); err != nil {
-				o.Logf("%v", err)
-			}
-		}
-		var planned *plan.Plan
-		if write {
-			a.Graceful()
-			planned, err = publish.Write(ctx, o, func(dir, script string, env []string) error {
-				return prepareUnreserved(ctx, a, dir, script, env)
-			})
-		} else {
-			planned, err = publish.Preview(ctx, o)
-		}
+		planned, err := makePlan(ctx, a, o, write)
 		if err != nil {
 			return checkoutError(err)
 		}
@@ -101,6 +80,40 @@ but has no changeset or conventional commit. An empty changeset covers all packa
 			return printExplainedPlan(r, planned)
 		}
 		return printPlan(r, planned)
+	})
+}
+
+// completePlanOptions applies the settings that would change the versions of "tesd publish", so that both commands agree.
+// Unless the plan is offline, it also adds the client.
+func completePlanOptions(ctx context.Context, r *cli.Remote, o *publish.Options, offline bool) error {
+	defaults, err := readFlagDefaults(ctx, r)
+	if err != nil {
+		return err
+	}
+	defaults.useBool("offline", &offline, defaults.Offline)
+	defaults.useString("preid", &o.Preid, defaults.preid)
+	if defaults.lacksBranch {
+		r.Tell("tesd: HEAD is detached from any branch, so publish.preid does not apply, and \"tesd publish\" refuses final versions\n")
+	}
+	if offline {
+		return nil
+	}
+	return connectForPlan(ctx, r, o)
+}
+
+// makePlan plans the release. With write, it also writes the release into the work tree, and runs "prepare".
+func makePlan(ctx context.Context, a *cli.App, o publish.Options, write bool) (*plan.Plan, error) {
+	if !write {
+		return publish.Preview(ctx, o)
+	}
+	a.Graceful()
+	return publish.Write(ctx, o, func(dir, script string, env []string) error {
+		cmd := scriptCommand(a, dir, script)
+		cmd.Env = append(publish.WithoutForgeToken(a.Environ), env...)
+		if err := job.Run(ctx, cmd, job.Options{Handling: a.PassSignals}); err != nil {
+			return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
+		}
+		return nil
 	})
 }
 
@@ -189,9 +202,11 @@ func checkCoverage(ctx context.Context, r *cli.Remote, o checkout.Options, since
 	if err != nil {
 		return checkoutError(err)
 	}
-	source, advice := "conventional commit", `Give a commit a title such as "fix: ...", or "chore: ..." if it needs no release.`
+	source := "conventional commit"
+	advice := `Give a commit a title such as "fix: ...", or "chore: ..." if it needs no release.`
 	if coverage.ByChangesets {
-		source, advice = "changeset", `Run "changeset add", or "changeset add --empty" if no release is needed.`
+		source = "changeset"
+		advice = `Run "changeset add", or "changeset add --empty" if no release is needed.`
 	}
 	err = r.Print(r.Format, coverage, func(page *cli.Page) {
 		if len(coverage.Changed) == 0 {
@@ -204,14 +219,4 @@ func checkCoverage(ctx context.Context, r *cli.Remote, o checkout.Options, since
 		return err
 	}
 	return fmt.Errorf("these packages have changed since %s without a %s: %s\n%s", since, source, strings.Join(coverage.Undescribed, ", "), advice)
-}
-
-// prepareUnreserved runs "prepare" for versions that have no reservation.
-func prepareUnreserved(ctx context.Context, a *cli.App, dir, script string, env []string) error {
-	cmd := prepareCommand(a, dir, script)
-	cmd.Env = slices.Concat(cmd.Env, env)
-	if err := job.Run(ctx, cmd, job.Options{Handling: a.PassSignals}); err != nil {
-		return fmt.Errorf("prepare of tesd.yaml failed: %w", err)
-	}
-	return nil
 }

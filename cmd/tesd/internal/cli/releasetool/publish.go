@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish"
@@ -23,7 +22,6 @@ import (
 
 // Publish returns the command that releases a checkout.
 func Publish(a *cli.App) *cobra.Command {
-	var o publish.Options
 	c := &cobra.Command{
 		Use:   "publish [PACKAGE=SCOPE...] [flags] [-- COMMAND [ARG...]]",
 		Short: "Release this checkout: versions, changelogs, commit, publish, tags",
@@ -62,45 +60,15 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
   tesd publish --push --each -- cargo publish
   tesd publish ui=minor core=patch`,
 	}
-	p := &publishJob{Remote: a.Remote(c)}
-	p.AddMarkdownFormat(c)
-	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
-	addPlanFlags(c, &o)
-	c.Flags().BoolVar(&o.Each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
-	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit before COMMAND runs, and the tags afterwards")
-	c.Flags().StringVar(&o.Remote, "remote", "", "the `name` of the remote for --push and --pull-request (default origin)")
-	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for a rate limit, or while another commit of the branch releases the same packages (default 30m with --push or --pull-request)")
-	c.Flags().DurationVar(&o.Lease, "lease", client.DefaultLease, "how long after this job dies its release counts as abandoned ($TESD_LEASE)")
-	addTakeOverFlag(c, &o.TakeOver)
-	p.addModeFlags(c, &o)
-	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
-	dryRun := c.Flags().Bool("dry-run", false, "build, pack and inspect the release, list the archives, and restore the files; change nothing else")
-	a.Command(c, func(ctx context.Context, args []string) (err error) {
-		args, p.command = cli.SplitAtDash(c, args)
-		o.Command = p.command
-		if len(p.command) == 0 && (o.Each || c.ArgsLenAtDash() >= 0) {
+	p := &publisher{Remote: a.Remote(c)}
+	p.addFlags(c)
+	a.Command(c, func(ctx context.Context, args []string) error {
+		args, p.options.Command = cli.SplitAtDash(c, args)
+		needsCommand := p.options.Each || c.ArgsLenAtDash() >= 0
+		if needsCommand && !p.hasCommand() {
 			return cli.Usagef("-- COMMAND is missing")
 		}
-		if err := p.applySettings(ctx, &o); err != nil {
-			return err
-		}
-		if err := cmp.Or(p.checkModes(o), p.readDurations(&o)); err != nil {
-			return err
-		}
-		a.Environ = checkout.AsNewRun(a.Environ)
-		o = checkoutOptions(a, o, nil, args)
-		o.Terminal = upload.TerminalOf(a.Stdin, a.Stdout)
-		if *dryRun {
-			return p.dryRun(ctx, o)
-		}
-		published, err := p.publish(ctx, o)
-		if published != nil { // a run can complete a release, and fail afterwards
-			err = errors.Join(err, p.writeOutputs(published))
-		}
-		if err != nil {
-			return p.explain(err)
-		}
-		return p.report(published, o.Remote)
+		return p.run(ctx, args)
 	})
 	c.Args = func(c *cobra.Command, args []string) error {
 		before, _ := cli.SplitAtDash(c, args)
@@ -109,72 +77,93 @@ TESD_OLD_VERSION and TESD_CURRENT_VERSION, as in "tesd release".`,
 	return c
 }
 
-// A publishJob runs the commands of "tesd publish".
-type publishJob struct {
+// A publisher is one run of "tesd publish".
+type publisher struct {
 	*cli.Remote
-	cluster *client.Client
-	command []string
-	grace   time.Duration
-
-	isOffline   bool
+	options     publish.Options
+	grace       time.Duration
+	isDryRun    bool
 	pullRequest bool
 	snapshot    string
 
 	choseOffline bool // tesd.yaml has "offline: true", so the user knows what that means
 }
 
-// publish releases the checkout in the way that the flags select.
-func (p *publishJob) publish(ctx context.Context, o publish.Options) (result *publish.Result, err error) {
-	if p.snapshot != "" {
-		p.Graceful()
-		return publish.PublishSnapshot(ctx, o, p.snapshot, p)
+func (p *publisher) hasCommand() bool { return len(p.options.Command) > 0 }
+
+// run completes the options, releases the checkout, and reports the result.
+func (p *publisher) run(ctx context.Context, args []string) error {
+	if err := p.applySettings(ctx); err != nil {
+		return err
 	}
-	if o.Offline {
+	if err := cmp.Or(p.checkModes(), p.checkSnapshot(), p.readWait(), p.readLease()); err != nil {
+		return err
+	}
+	p.Environ = checkout.AsNewRun(p.Environ)
+	p.options = checkoutOptions(p.App, p.options, args)
+	p.options.Terminal = upload.TerminalOf(p.Stdin, p.Stdout)
+	if p.isDryRun {
+		return p.dryRun(ctx)
+	}
+	result, err := p.publish(ctx)
+	if result != nil { // a run can complete a release, and fail afterwards
+		err = errors.Join(err, p.writeOutputs(result))
+	}
+	if err != nil {
+		return p.explain(err)
+	}
+	return p.report(result)
+}
+
+// publish releases the checkout in the way that the flags select.
+func (p *publisher) publish(ctx context.Context) (result *publish.Result, err error) {
+	if p.snapshot != "" { // it reserves nothing, so it needs no registry
+		p.Graceful()
+		return publish.PublishSnapshot(ctx, p.options, p.snapshot, p)
+	}
+	if p.options.Offline {
 		url, stop, err := offline.Start()
 		if err != nil {
 			return nil, fmt.Errorf("starting the temporary registry: %w", err)
 		}
 		defer stop()
 		p.ConnectOnlyTo(url)
-		p.isOffline = true
 		if !p.choseOffline {
 			p.Tell("tesd: without a cluster, nothing protects this release against concurrent jobs\n")
 		}
-	} else if err := checkRegistry(ctx, p.Remote, o.Options); err != nil {
+	} else if err := checkRegistry(ctx, p.Remote, p.options.Options); err != nil {
 		return nil, err
 	}
-	if p.cluster, err = p.Client(); err != nil {
+	if p.options.Client, err = p.Client(); err != nil {
 		return nil, err
 	}
-	if o.Client = p.cluster; p.pullRequest {
+	if p.pullRequest {
 		p.Graceful()
-		return publish.PublishByPullRequest(ctx, o, p)
+		return publish.PublishByPullRequest(ctx, p.options, p)
 	}
-	return publish.Publish(ctx, o, p)
+	return publish.Publish(ctx, p.options, p)
 }
 
 // Check implements [publish.Runner].
-func (p *publishJob) Check(ctx context.Context, releases []*plan.Release) error {
+func (p *publisher) Check(ctx context.Context, releases []*plan.Release) error {
 	p.Graceful()
-	if p.cluster == nil { // in a dry run
+	if p.options.Client == nil { // a snapshot has none, and a dry run may have none
 		return nil
 	}
 	var ids []string
 	for _, r := range releases {
 		ids = append(ids, r.EntityID)
 	}
-	return p.RefuseNested(ctx, p.cluster, ids)
+	return p.RefuseNested(ctx, p.options.Client, ids)
 }
 
 // RunScript implements [publish.Runner].
-func (p *publishJob) RunScript(ctx context.Context, dir, script string, j publish.Job) error {
-	cmd := prepareCommand(p.App, dir, script)
-	cmd.Env = nil // Run adds the environment
-	return p.Run(ctx, cmd, j)
+func (p *publisher) RunScript(ctx context.Context, dir, script string, j publish.Job) error {
+	return p.Run(ctx, scriptCommand(p.App, dir, script), j)
 }
 
 // Run implements [publish.Runner].
-func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, j publish.Job) error {
+func (p *publisher) Run(ctx context.Context, cmd *exec.Cmd, j publish.Job) error {
 	spec := cli.JobSpec{Reserved: j.Reserved, Grace: p.grace, Parallel: j.Parallel, FilterEnv: publish.WithoutForgeToken}
 	if slices.ContainsFunc(j.Releases, func(r *plan.Release) bool { return r.Backport }) {
 		spec.Env = []string{"TESD_BACKPORT=1"}
@@ -191,9 +180,10 @@ func (p *publishJob) Run(ctx context.Context, cmd *exec.Cmd, j publish.Job) erro
 	return p.RunJob(ctx, cmd, spec)
 }
 
-// prepareCommand returns the command for "prepare" in tesd.yaml. Its output must not mix with that of tesd.
-func prepareCommand(a *cli.App, dir, script string) *exec.Cmd {
+// scriptCommand returns the command for "prepare" or the build. Its output must not mix with that of tesd.
+func scriptCommand(a *cli.App, dir, script string) *exec.Cmd {
 	cmd := shell.Command(script, "-e")
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, publish.WithoutForgeToken(a.Environ), a.Stderr, a.Stderr
+	cmd.Dir = dir
+	cmd.Stdout, cmd.Stderr = a.Stderr, a.Stderr
 	return cmd
 }

@@ -18,17 +18,14 @@ type packedArchive struct {
 }
 
 // dryRun rehearses the release, and prints the plan and the archives.
-func (p *publishJob) dryRun(ctx context.Context, o publish.Options) (err error) {
-	if !o.Offline {
-		if p.cluster, err = p.Client(); err != nil {
+func (p *publisher) dryRun(ctx context.Context) error {
+	if !p.options.Offline {
+		if err := connectForPlan(ctx, p.Remote, &p.options); err != nil {
 			p.Tell("tesd: planning offline, because the cluster cannot be used: %s\n", cli.Printable(err.Error()))
-		} else if err := checkRegistry(ctx, p.Remote, o.Options); err != nil {
-			o.Logf("%v", err)
 		}
 	}
-	o.Client = p.cluster
-	o.Push = o.Push || p.pullRequest
-	rehearsal, err := publish.DryRun(ctx, o, p)
+	p.options.Push = p.pushes()
+	rehearsal, err := publish.DryRun(ctx, p.options, p)
 	if err != nil {
 		return p.explain(err)
 	}
@@ -49,17 +46,17 @@ func (p *publishJob) dryRun(ctx context.Context, o publish.Options) (err error) 
 		}
 	})
 	if len(rehearsal.Releases) > 0 {
-		p.Tell("tesd: this was a dry run, so nothing was released%s\n", p.uncheckedByDryRun(o))
+		p.Tell("tesd: this was a dry run, so nothing was released%s\n", p.uncheckedByDryRun())
 	}
 	return err
 }
 
 // uncheckedByDryRun returns the end of a sentence that says why a dry run has no archives, or "".
-func (p *publishJob) uncheckedByDryRun(o publish.Options) string {
+func (p *publisher) uncheckedByDryRun() string {
 	switch {
-	case len(p.command) > 0:
+	case p.hasCommand():
 		return ", and COMMAND did not run"
-	case !o.Upload:
+	case !p.options.Upload:
 		return "; to pack and inspect the packages too, add --upload"
 	}
 	return ""

@@ -7,40 +7,59 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// addModeFlags adds the flags with which "tesd publish" finishes a release by itself.
-func (p *publishJob) addModeFlags(c *cobra.Command, o *publish.Options) {
+func (p *publisher) addFlags(c *cobra.Command) {
+	o := &p.options
+	p.AddMarkdownFormat(c)
+	c.Flags().Lookup("output").Usage = "print the released plan in this format; the output of COMMAND then goes to standard error"
+	addPlanFlags(c, o)
+	c.Flags().BoolVar(&o.Each, "each", false, "run COMMAND in the folder of each public package, dependencies first")
+	c.Flags().BoolVar(&o.Push, "push", false, "push the release commit before COMMAND runs, and the tags afterwards")
+	c.Flags().StringVar(&o.Remote, "remote", "", "the `name` of the remote for --push and --pull-request (default origin)")
+	c.Flags().DurationVar(&o.Wait, "wait", 0, "how long to wait for a rate limit, or while another commit of the branch releases the same packages (default 30m with --push or --pull-request)")
+	c.Flags().DurationVar(&o.Lease, "lease", client.DefaultLease, "how long after this job dies its release counts as abandoned ($TESD_LEASE)")
+	addTakeOverFlag(c, &o.TakeOver)
 	c.Flags().BoolVar(&o.Upload, "upload", false, "upload each public package with its package manager, instead of running COMMAND")
 	c.Flags().StringVar(&o.Build, "build", "", "run the shell command `SCRIPT` in the root, on the release commit, before anything is pushed or uploaded")
 	c.Flags().IntVar(&o.Jobs, "jobs", upload.DefaultJobs, "how many packages are packed or uploaded at a time")
 	c.Flags().BoolVar(&p.pullRequest, "pull-request", false, "publish the release pull request that was merged, and open or update the next one")
 	c.Flags().StringVar(&p.snapshot, "snapshot", "", "upload the planned npm packages as 0.0.0-`NAME`-COMMIT with the dist-tag NAME; change nothing else")
 	c.Flags().BoolVar(&o.Offline, "offline", false, "publish without a cluster; nothing then protects against concurrent jobs")
+	c.Flags().DurationVar(&p.grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
+	c.Flags().BoolVar(&p.isDryRun, "dry-run", false, "build, pack and inspect the release, list the archives, and restore the files; change nothing else")
 }
 
 // checkModes returns an error if the flags contradict each other.
-func (p *publishJob) checkModes(o publish.Options) error {
-	isSnapshot := p.Given("snapshot")
+func (p *publisher) checkModes() error {
+	usesPackageManagers := p.options.Upload || p.Given("snapshot")
 	switch {
-	case (o.Upload || isSnapshot) && len(p.command) > 0:
+	case usesPackageManagers && p.hasCommand():
 		return cli.Usagef("--upload and --snapshot cannot be combined with a command; to upload one package with a command, set packages.NAME.upload in tesd.yaml")
-	case o.Jobs < 1:
-		return cli.Usagef("--jobs %d is not positive", o.Jobs)
-	case p.Given("jobs") && !o.Upload && !isSnapshot:
+	case p.options.Jobs < 1:
+		return cli.Usagef("--jobs %d is not positive", p.options.Jobs)
+	case p.Given("jobs") && !usesPackageManagers:
 		return cli.Usagef("--jobs needs --upload or --snapshot")
-	case o.Push && p.pullRequest:
+	case p.options.Push && p.pullRequest:
 		return cli.Usagef("--push and --pull-request are mutually exclusive")
-	case !isSnapshot:
+	}
+	return nil
+}
+
+// checkSnapshot returns an error if --snapshot has a bad name, or comes with flags that only a real release can have.
+func (p *publisher) checkSnapshot() error {
+	switch {
+	case !p.Given("snapshot"):
 		return nil
-	case o.Push, p.pullRequest, o.Preid != "":
+	case p.pushes() || p.options.Preid != "":
 		return cli.Usagef("--snapshot cannot be combined with --push, --pull-request or --preid")
 	case p.Given("dry-run"):
 		return cli.Usagef("--snapshot and --dry-run are mutually exclusive")
@@ -50,27 +69,35 @@ func (p *publishJob) checkModes(o publish.Options) error {
 	return nil
 }
 
+// pushes reports whether the run writes to the remote.
+func (p *publisher) pushes() bool { return p.options.Push || p.pullRequest }
+
 // defaultPushWait is the default of --wait with --push. Without --push, waiting rarely helps, because the other release
 // then moves the branch.
 const defaultPushWait = 30 * time.Minute
 
-// readDurations completes and checks --wait and --lease.
-func (p *publishJob) readDurations(o *publish.Options) (err error) {
-	if (o.Push || p.pullRequest) && !p.Given("wait") {
-		o.Wait = defaultPushWait
+// readWait gives --wait its default, and checks it.
+func (p *publisher) readWait() error {
+	if p.pushes() && !p.Given("wait") {
+		p.options.Wait = defaultPushWait
 	}
-	if o.Wait < 0 {
-		return cli.Usagef("--wait %v is negative", o.Wait)
+	if p.options.Wait < 0 {
+		return cli.Usagef("--wait %v is negative", p.options.Wait)
 	}
-	name := "--lease"
+	return nil
+}
+
+// readLease takes the lease from TESD_LEASE unless --lease is given, and checks it.
+func (p *publisher) readLease() (err error) {
+	origin := "--lease"
 	if text := p.Getenv("TESD_LEASE"); text != "" && !p.Given("lease") {
-		name = "TESD_LEASE"
-		if o.Lease, err = time.ParseDuration(text); err != nil {
-			return cli.Usagef("%s %q is not a duration such as 2m", name, text)
+		origin = "TESD_LEASE"
+		if p.options.Lease, err = time.ParseDuration(text); err != nil {
+			return cli.Usagef("%s %q is not a duration such as 2m", origin, text)
 		}
 	}
-	if millis := o.Lease.Milliseconds(); millis < fsm.MinLease || millis > fsm.MaxLease {
-		return cli.Usagef("%s %v is not between 1s and 24h", name, o.Lease)
+	if millis := p.options.Lease.Milliseconds(); millis < fsm.MinLease || millis > fsm.MaxLease {
+		return cli.Usagef("%s %v is not between 1s and 24h", origin, p.options.Lease)
 	}
 	return nil
 }
@@ -81,8 +108,8 @@ type flagDefaults struct {
 	preid       string // of the current branch
 	lacksBranch bool   // the branch would choose the preid, but it is unknown
 
-	remote *cli.Remote
-	used   []string // as flags
+	given func(flag string) bool
+	used  []string // the settings that have taken effect, as flags
 }
 
 // readFlagDefaults reads the block "publish" for the checkout in the working directory.
@@ -92,12 +119,14 @@ func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error)
 	if err != nil {
 		return nil, err
 	}
-	if file.Misnamed != nil { // the checkout refuses a tesd.yml in its root, and no warning should precede that error
+	// A tesd.yml in the root is an error, and one below it gets a warning when the client is created. Only the checkout
+	// knows its root, so it is opened first. Otherwise the user would get the warning and then the same text as the error.
+	if file.Misnamed != nil {
 		if _, err := checkout.Open(ctx, checkout.Options{Dir: dir, Environ: r.Environ}); err != nil {
 			return nil, err
 		}
 	}
-	s := &flagDefaults{Publish: file.Publish, remote: r}
+	s := &flagDefaults{Publish: file.Publish, given: r.Given}
 	if len(s.Preid) == 0 || r.Given("preid") {
 		return s, nil
 	}
@@ -113,7 +142,7 @@ func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error)
 
 // useBool turns a flag on if its setting does, unless the user has given the flag.
 func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
-	if setting && !s.remote.Given(name) {
+	if setting && !s.given(name) {
 		*flag = true
 		s.used = append(s.used, "--"+name)
 	}
@@ -121,39 +150,36 @@ func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
 
 // useString is useBool for a flag with a value.
 func (s *flagDefaults) useString(name string, flag *string, setting string) {
-	if setting != "" && !s.remote.Given(name) {
+	if setting != "" && !s.given(name) {
 		*flag = setting
 		s.used = append(s.used, "--"+name, phrase.ShellQuote(setting))
 	}
 }
 
-// announce says which settings are used.
-func (s *flagDefaults) announce() {
-	if s.used != nil {
-		s.remote.Tell("tesd: %s adds %s\n", config.FileName, cli.Printable(strings.Join(s.used, " ")))
-	}
-}
-
-// applySettings completes the flags of "tesd publish".
-func (p *publishJob) applySettings(ctx context.Context, o *publish.Options) error {
-	s, err := readFlagDefaults(ctx, p.Remote)
+// applySettings completes the flags from tesd.yaml. A setting yields to a command line that contradicts it: COMMAND
+// replaces "upload", and --pull-request replaces "push". A snapshot takes only the build.
+func (p *publisher) applySettings(ctx context.Context) error {
+	defaults, err := readFlagDefaults(ctx, p.Remote)
 	if err != nil {
 		return err
 	}
+	o := &p.options
 	o.MakeUp = o.Upload // so far, only the flag can have set it
-	o.HasBuild = s.Build != "" || p.Given("build")
-	p.choseOffline = s.Offline
+	o.HasBuild = defaults.Build != "" || p.Given("build")
+	p.choseOffline = defaults.Offline
 	if !p.Given("snapshot") {
-		s.useBool("upload", &o.Upload, s.Upload && len(p.command) == 0)
-		s.useBool("push", &o.Push, s.Push && !p.pullRequest)
-		s.useBool("pull-request", &p.pullRequest, s.PullRequest && !o.Push)
-		s.useBool("offline", &o.Offline, s.Offline)
-		s.useString("remote", &o.Remote, s.Remote)
-		s.useString("preid", &o.Preid, s.preid)
+		defaults.useBool("upload", &o.Upload, defaults.Upload && !p.hasCommand())
+		defaults.useBool("push", &o.Push, defaults.Push && !p.pullRequest)
+		defaults.useBool("pull-request", &p.pullRequest, defaults.PullRequest && !o.Push)
+		defaults.useBool("offline", &o.Offline, defaults.Offline)
+		defaults.useString("remote", &o.Remote, defaults.Remote)
+		defaults.useString("preid", &o.Preid, defaults.preid)
 	}
-	if s.Build != config.Off {
-		s.useString("build", &o.Build, s.Build)
+	if defaults.Build != config.Off {
+		defaults.useString("build", &o.Build, defaults.Build)
 	}
-	s.announce()
+	if defaults.used != nil {
+		p.Tell("tesd: %s adds %s\n", config.FileName, cli.Printable(strings.Join(defaults.used, " ")))
+	}
 	return nil
 }

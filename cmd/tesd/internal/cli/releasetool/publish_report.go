@@ -14,27 +14,37 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// report prints the result of a successful run.
-func (p *publishJob) report(r *publish.Result, remote string) error {
-	released := len(r.Releases) > 0
+// report prints the result of a successful run. Standard output gets the plan, unless something else takes its place.
+func (p *publisher) report(result *publish.Result) error {
+	released := len(result.Releases) > 0
+	advice := pushAdvice(result, p.options.Remote)
 	if released {
-		p.Tell("tesd: released %s.%s\n", cli.Count(len(r.Releases), "package", "packages"), pushAdvice(r, remote))
-	} else if advice := pushAdvice(r, remote); advice != "" {
+		p.Tell("tesd: released %s.%s\n", cli.Count(len(result.Releases), "package", "packages"), advice)
+	} else if advice != "" {
 		p.Tell("tesd: created the tags of an earlier release.%s\n", advice)
 	}
-	if r.PullRequest != "" && (released || p.Given("output")) { // otherwise the address is the result
-		p.Tell("tesd: the open release pull request is %s\n", cli.Printable(r.PullRequest))
+	wantsPlan := p.Given("output")
+	if !released && !wantsPlan {
+		return p.reportNoRelease(result)
 	}
-	switch {
-	case p.Given("output"):
-	case released && len(p.command) > 0:
+	if result.PullRequest != "" {
+		p.Tell("tesd: the open release pull request is %s\n", cli.Printable(result.PullRequest))
+	}
+	if p.hasCommand() && !wantsPlan {
 		return nil // standard output belongs to the command
-	case !released && r.HasMadeUp:
-		return nil
-	case !released && r.PullRequest != "":
-		return p.Write([]byte(cli.Printable(r.PullRequest) + "\n"))
 	}
-	return printPlan(p.Remote, r.Plan)
+	return printPlan(p.Remote, result.Plan)
+}
+
+// reportNoRelease prints the result of a run that has released no new version.
+func (p *publisher) reportNoRelease(result *publish.Result) error {
+	switch {
+	case result.HasMadeUp: // an empty plan would suggest that nothing was uploaded
+		return nil
+	case result.PullRequest != "":
+		return p.Write([]byte(cli.Printable(result.PullRequest) + "\n"))
+	}
+	return printPlan(p.Remote, result.Plan)
 }
 
 // pushAdvice returns a sentence that says how to push what a run has created, or "".
@@ -43,14 +53,15 @@ func pushAdvice(r *publish.Result, remote string) string {
 	case !r.Unpushed:
 		return ""
 	case r.Branch.Detached:
-		return " HEAD is detached, so run: " + phrase.ShellCommand("git", "push", "--follow-tags", cmp.Or(remote, git.DefaultRemote), "HEAD:refs/heads/"+cmp.Or(r.Branch.Name, "BRANCH"))
+		refspec := "HEAD:refs/heads/" + cmp.Or(r.Branch.Name, "BRANCH")
+		return " HEAD is detached, so run: " + phrase.ShellCommand("git", "push", "--follow-tags", cmp.Or(remote, git.DefaultRemote), refspec)
 	case remote != "":
 		return " Now run: " + phrase.ShellCommand("git", "push", "--follow-tags", remote, "HEAD")
 	}
 	return " Now run: git push --follow-tags"
 }
 
-func (p *publishJob) writeOutputs(result *publish.Result) error {
+func (p *publisher) writeOutputs(result *publish.Result) error {
 	name := p.Getenv(cli.OutputsVariable)
 	if name == "" {
 		return nil

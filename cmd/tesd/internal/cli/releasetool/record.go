@@ -71,7 +71,8 @@ has none. Use it when you start with tesd, and after a restore.`,
 
 func recordTags(ctx context.Context, r *cli.Remote, o publish.Options, dryRun bool) error {
 	return cli.CallAndPrint(r, func(c *client.Client) (client.RecordRequest, error) {
-		versions, err := publish.RecordTags(ctx, checkoutOptions(r.App, o, c, nil), dryRun)
+		o.Client = c
+		versions, err := publish.RecordTags(ctx, checkoutOptions(r.App, o, nil), dryRun)
 		return client.RecordRequest{Versions: versions, DryRun: dryRun}, checkoutError(err)
 	}, writeRecorded)
 }
@@ -86,8 +87,9 @@ func writeRecorded(p *cli.Page, done client.RecordRequest) {
 		rows = append(rows, []string{v.EntityID, v.Version, v.Ref})
 	}
 	p.Table([]string{"ENTITY", "VERSION", "REF"}, rows)
+	p.Gap()
 	verb := "Recorded"
-	if p.Gap(); done.DryRun {
+	if done.DryRun {
 		verb = "Dry run: would record"
 	}
 	p.Line("%s %s.", verb, cli.Count(len(rows), "version", "versions"))
