@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
@@ -72,22 +71,4 @@ func checkSize(registry client.MigrateRequest) error {
 		err = fmt.Errorf("the entities take %d MiB, but an import is limited to %d MiB; split them into several registries", len(body)>>20, wire.MaxMigrateBody>>20)
 	}
 	return err
-}
-
-// ReadConfig reads a configuration file. decodeMembers adds an error for each invalid member.
-func (a *App) ReadConfig(path string, decodeMembers func(members map[string]jsontext.Value, f *wire.Faults)) error {
-	text, err := a.ReadInput(path, "configuration")
-	if err != nil {
-		return err
-	}
-	report := registryfile.Decode(text, func(text []byte, f *wire.Faults) {
-		if members := wire.ReadObject(text, f); members != nil {
-			decodeMembers(members, f)
-		}
-	})
-	var errs []error
-	for _, f := range report.Errors {
-		errs = append(errs, fmt.Errorf("%s: %s", path, f))
-	}
-	return errors.Join(errs...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/pflag"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -99,7 +100,15 @@ func readConfigFile(a *cli.App, path string, all settings) (values map[string]st
 	} else if err := cli.CheckValue(path); err != nil {
 		return nil, fmt.Errorf("--%s %q: %w", configName, path, err)
 	}
-	err = a.ReadConfig(path, func(members map[string]jsontext.Value, f *wire.Faults) {
+	content, err := a.ReadInput(path, "configuration")
+	if err != nil {
+		return nil, err
+	}
+	report := registryfile.Decode(content, func(object []byte, f *wire.Faults) {
+		members := wire.ReadObject(object, f)
+		if members == nil {
+			return
+		}
 		values = make(map[string]string)
 		for _, name := range slices.Sorted(maps.Keys(members)) {
 			value := members[name]
@@ -116,6 +125,9 @@ func readConfigFile(a *cli.App, path string, all settings) (values map[string]st
 			}
 		}
 	})
+	for _, fault := range report.Errors {
+		err = errors.Join(err, fmt.Errorf("%s: %s", path, fault))
+	}
 	return values, err
 }
 
