@@ -53,6 +53,6 @@ func (f *layeredFile) offBelowOne(name string) (o toolOption, off bool) {
 	}
 	return o, slices.ContainsFunc(f.ids, func(id string) bool {
 		p := f.project.Package(id)
-		return !p.Excluded && version.Max(declared(p), p.HighestFinal()).Part(0) == 0
+		return !p.Excluded && version.Max(p.Parse(p.Version), p.HighestFinal()).Part(0) == 0
 	})
 }

@@ -79,7 +79,7 @@ func (f *releasePleaseFile) excludeUnlisted() {
 	for _, p := range f.project.Packages {
 		if !p.Excluded && !slices.ContainsFunc(p.Peers.Members, isListed) {
 			s := f.defaults.get("packages").exclusion(p)
-			s.Weak = hasTags(p)
+			s.Weak = p.Tags != nil
 			batch = append(batch, s)
 		}
 	}
