@@ -8,7 +8,6 @@
 //	Conventions  tags, groups, changelogs, releases without tags, internal packages (conventions.go)
 //	Placeholders versions that exist only in tags; only for "tesd init"            (placeholders.go)
 //	Copies       other places that repeat a version                                (copies.go)
-//	Convert      the settings of other release tools; only for "tesd init"         (convert.go)
 //	Suggestions  what a person should look at; only for "tesd init"                (suggestions.go)
 //
 // The set of rules is frozen. A rule that gives wrong results is corrected or removed, and an unusual repository gets a

@@ -1,4 +1,4 @@
-package adopt
+package convert
 
 import (
 	"github.com/tesd/tesd/internal/release/plan/changelog"

@@ -1,15 +1,15 @@
-package adopt_test
+package convert_test
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/tesd/tesd/internal/release/adopt"
+	"github.com/tesd/tesd/internal/release/convert"
 )
 
 func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 	files := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`, ".releaserc": "{ // comment\n"}
-	settings, unconverted, err := adopt.Convert(projectToConvert(t, files, nil))
+	settings, unconverted, err := convert.Settings(projectToConvert(t, files, nil))
 	if err != nil || settings != nil || len(unconverted) != 1 || !strings.Contains(unconverted[0], ".releaserc:") {
 		t.Errorf("got %v, %q, %v; want only a line that names the file", settings, unconverted, err)
 	}

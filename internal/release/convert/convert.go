@@ -1,4 +1,5 @@
-package adopt
+// Package convert translates the options of other release tools into settings, for "tesd init". Each tool has a file.
+package convert
 
 import (
 	"fmt"
@@ -11,9 +12,9 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// Convert returns the equivalents of the options of semantic-release, release-please, release-plz and Lerna, as far as they
-// change the project. unconverted has a line for each option that tesd does not follow.
-func Convert(pr *plan.Project) (settings []config.Setting, unconverted []string, err error) {
+// Settings returns the equivalents of the options of semantic-release, release-please, release-plz and Lerna, as far as
+// they change the project. unconverted has a line for each option that tesd does not follow.
+func Settings(pr *plan.Project) (settings []config.Setting, unconverted []string, err error) {
 	c := &converter{project: pr, config: pr.Config, handled: make(map[*manifest.Value]bool)}
 	for _, convert := range []func() error{c.semanticRelease, c.releasePlease, c.releasePlz, c.lerna} {
 		if err := convert(); err != nil {

@@ -1,4 +1,4 @@
-package adopt_test
+package convert_test
 
 import (
 	"maps"
@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/tesd/tesd/internal/release/adopt"
 	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/release/convert"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/workspace"
 )
@@ -34,7 +34,7 @@ func runConversions(t *testing.T, name string, checkout map[string]string, tests
 			files[name] = test.file
 			maps.Copy(files, test.more)
 			pr := projectToConvert(t, files, test.tags)
-			settings, unconverted, err := adopt.Convert(pr)
+			settings, unconverted, err := convert.Settings(pr)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -63,7 +63,7 @@ func runConversions(t *testing.T, name string, checkout map[string]string, tests
 			}
 			files[config.FileName] = string(text)
 			pr = projectToConvert(t, files, test.tags)
-			if again, _, err := adopt.Convert(pr); err != nil || pr.Config.Lacks(again) != nil {
+			if again, _, err := convert.Settings(pr); err != nil || pr.Config.Lacks(again) != nil {
 				t.Errorf("the second conversion gives %v, %v after\n%s", again, err, text)
 			}
 		})
@@ -120,7 +120,7 @@ func TestConvertNamesAnInvalidFile(t *testing.T) {
 	for _, name := range []string{"release-please-config.json", "release-plz.toml", ".release-plz.toml"} {
 		files := npmToConvert()
 		files[name] = "\n{]"
-		if _, _, err := adopt.Convert(projectToConvert(t, files, nil)); err == nil || !strings.Contains(err.Error(), name+":2") {
+		if _, _, err := convert.Settings(projectToConvert(t, files, nil)); err == nil || !strings.Contains(err.Error(), name+":2") {
 			t.Errorf("%s: got %v, want an error in line 2", name, err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestConvertToleratesWrongTypes(t *testing.T) {
 		files["release-please-config.json"] = strings.ReplaceAll(`{"plugins": X, "changelog-sections": X, "packages": {"packages/site": X,
 			"packages/ui": {"extra-files": X, "exclude-paths": X, "changelog-path": X, "version-file": X, "tag-separator": X}}}`, "X", value)
 		pr := projectToConvert(t, files, nil)
-		settings, _, err := adopt.Convert(pr)
+		settings, _, err := convert.Settings(pr)
 		if err == nil {
 			_, err = pr.Config.Extend(settings)
 		}
