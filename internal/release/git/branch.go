@@ -88,8 +88,8 @@ func (r *Repo) branchOfJob() (branch, commit string) {
 	return "", ""
 }
 
-// isDetachedFrom reports whether head is the tip of a branch of the remote. An older commit counts too, as in a CI job that
-// was overtaken, unless another branch or a tag names that commit.
+// isDetachedFrom reports whether head is the tip of a branch of the remote. An older commit counts too, as in a CI
+// job that is behind its branch, unless another branch or a tag names that commit.
 func (r *Repo) isDetachedFrom(ctx context.Context, head, branch, tip string) (bool, error) {
 	if tip == head {
 		return true, nil
