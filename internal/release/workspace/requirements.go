@@ -71,7 +71,8 @@ func (m *member) needsAtRunTime(d *Dependency) bool {
 	if d.Kind == Dev || d.build {
 		return false
 	}
-	return m.ecosystem != (python{}) || d.Kind != Optional && d.name != "python"
+	isExtraOrInterpreter := d.Kind == Optional || d.name == "python"
+	return m.ecosystem != (python{}) || !isExtraOrInterpreter
 }
 
 // published returns the name and the range that a dependency has in the published package.
