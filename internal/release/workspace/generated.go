@@ -12,13 +12,9 @@ var lockFile = lazyregexp.New(`\b(lock(b|file|\.json|\.ya?ml|\.txt)?|shrinkwrap\
 // IsLockFile reports whether a path has the name of a package manager's lock file.
 func IsLockFile(name string) bool { return lockFile.MatchString(name) }
 
-// IsBundle reports whether a path has the name of minified or built code.
-func IsBundle(name string) bool {
-	return strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") || strings.Contains("/"+name, "/dist/")
-}
-
 // IsGenerated reports whether a tool writes a file, so that a search for versions must skip it.
 func IsGenerated(name string) bool {
 	vendored := strings.Contains("/"+name, "/vendor/")
-	return vendored || IsBundle(name) || IsLockFile(name) || path.Base(name) == "go.mod"
+	isBuilt := strings.HasSuffix(name, ".min.js") || strings.HasSuffix(name, "-min.js") || strings.Contains("/"+name, "/dist/")
+	return vendored || isBuilt || IsLockFile(name) || path.Base(name) == "go.mod"
 }
