@@ -3,7 +3,6 @@ package git
 import (
 	"cmp"
 	"context"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -123,7 +122,7 @@ func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
 			o.NoTags = value == "--no-tags"
 		}
 	})
-	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 { // there is no such remote
+	if exitedWith(err, 1) { // there is no such remote
 		return o, nil
 	}
 	o.SingleBranch = someBranches && !allBranches

@@ -161,7 +161,7 @@ var ErrNoMergeBase = errors.New("no common ancestor")
 // Resolve returns the commit that a name such as origin/main stands for, or "" if there is none.
 func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
 	id, err := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", name+"^{commit}")
-	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 {
+	if exitedWith(err, 1) {
 		return "", nil
 	}
 	return id, err
@@ -170,7 +170,7 @@ func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
 // MergeBases returns the newest common ancestors of HEAD and a commit. Usually there is one.
 func (r *Repo) MergeBases(ctx context.Context, commit string) ([]string, error) {
 	out, err := r.run(ctx, "", "merge-base", "--all", "--end-of-options", "HEAD", commit)
-	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 {
+	if exitedWith(err, 1) {
 		return nil, ErrNoMergeBase
 	}
 	return strings.Fields(out), err

@@ -72,6 +72,11 @@ type failure struct {
 
 func (f *failure) Error() string { return "git " + f.command + ": " + f.message }
 
+func exitedWith(err error, code int) bool {
+	f, ok := errors.AsType[*failure](err)
+	return ok && f.code == code
+}
+
 // stream runs git and passes its output to read.
 func (r *Repo) stream(ctx context.Context, stdin string, args []string, read func(*bufio.Reader) error) error {
 	// By default git maps whole packs and caches 96 MB of them, although tesd reads each object once.

@@ -1,28 +1,18 @@
 package git
 
 import (
-	"bufio"
 	"context"
-	"errors"
-	"io"
 	"strings"
 )
 
 // FilesAt returns the contents of the regular files of a commit that wanted selects, by path.
 func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path string) bool) (map[string][]byte, error) {
 	var paths, ids []string
-	err := r.stream(ctx, "", []string{"ls-tree", "-r", "-z", "--end-of-options", commit}, func(in *bufio.Reader) error {
-		for {
-			entry, err := in.ReadString(0)
-			if errors.Is(err, io.EOF) {
-				return nil
-			} else if err != nil {
-				return err
-			}
-			info, path, _ := strings.Cut(strings.TrimSuffix(entry, "\x00"), "\t") // info is "MODE TYPE ID"
-			if isRegular := strings.HasPrefix(info, "100"); isRegular && wanted(path) {
-				paths, ids = append(paths, path), append(ids, info[strings.LastIndexByte(info, ' ')+1:])
-			}
+	err := r.records(ctx, "", []string{"ls-tree", "-r", "-z", "--end-of-options", commit}, func(entry string) {
+		info, path, _ := strings.Cut(entry, "\t") // info is "MODE TYPE ID"
+		if isRegular := strings.HasPrefix(info, "100"); isRegular && wanted(path) {
+			paths = append(paths, path)
+			ids = append(ids, info[strings.LastIndexByte(info, ' ')+1:])
 		}
 	})
 	if err != nil {

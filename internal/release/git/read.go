@@ -111,7 +111,7 @@ func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, vis
 			}
 		}
 	})
-	if e, ok := errors.AsType[*failure](err); ok && e.code == 1 { // no match
+	if exitedWith(err, 1) { // no match
 		return nil
 	}
 	return err

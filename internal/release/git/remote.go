@@ -144,17 +144,11 @@ func (r *Repo) PushTags(ctx context.Context, names []string) error {
 			continue
 		}
 		failures = append(failures, err)
-		if !isRefusal(err) {
+		if isRefusal := exitedWith(err, 1); !isRefusal { // if git cannot connect, it exits with 128
 			break
 		}
 	}
 	return errors.Join(slices.CompactFunc(failures, func(a, b error) bool { return a.Error() == b.Error() })...)
-}
-
-// isRefusal reports whether the remote or a hook has refused refs of a push. If git cannot connect, it exits with 128.
-func isRefusal(err error) bool {
-	f, ok := errors.AsType[*failure](err)
-	return ok && f.code == 1
 }
 
 // push adds the standard output to its error. With --quiet, only the hook pre-push writes there.
