@@ -3,7 +3,6 @@ package git
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -101,40 +100,8 @@ func (r *Repo) isDetachedFrom(ctx context.Context, head, branch, tip string) (bo
 	return names == "" || names == "refs/heads/"+branch, err
 }
 
-// An Origin is how a clone is connected to its remote.
-type Origin struct {
-	URL          string // as configured, so it can contain credentials; empty without that remote
-	SingleBranch bool   // git fetches only some branches
-	NoTags       bool   // git fetches no tags
-}
-
-// Origin returns the settings of the remote.
-func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
-	someBranches, allBranches := false, false
-	section := "remote." + r.remote + "."
-	err = r.records(ctx, "", []string{"config", "-z", "--get-regexp", "^" + regexp.QuoteMeta(section)}, func(record string) {
-		switch key, value, _ := strings.Cut(record, "\n"); key {
-		case section + "url":
-			o.URL = cmp.Or(o.URL, value)
-		case section + "fetch":
-			someBranches, allBranches = true, allBranches || strings.Contains(value, "*:")
-		case section + "tagopt":
-			o.NoTags = value == "--no-tags"
-		}
-	})
-	if exitedWith(err, 1) { // there is no such remote
-		return o, nil
-	}
-	o.SingleBranch = someBranches && !allBranches
-	return o, err
-}
-
-// Getenv returns a variable of the environment in which git runs.
-func (r *Repo) Getenv(name string) string {
-	for _, pair := range slices.Backward(r.env) {
-		if value, ok := strings.CutPrefix(pair, name+"="); ok {
-			return value
-		}
-	}
-	return ""
+// OnBranch returns the repository with a name for the branch of a detached HEAD.
+func (r Repo) OnBranch(name string) *Repo {
+	r.detachedFrom = name
+	return &r
 }

@@ -3,12 +3,9 @@ package git
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 )
 
@@ -155,36 +152,37 @@ func (h *patchHasher) add(sign byte, text string) {
 	}
 }
 
-// ErrNoMergeBase means that two commits have no common ancestor in the clone.
-var ErrNoMergeBase = errors.New("no common ancestor")
-
-// Resolve returns the commit that a name such as origin/main stands for, or "" if there is none.
-func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
-	id, err := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", name+"^{commit}")
-	if exitedWith(err, 1) {
-		return "", nil
+// ChangedFiles visits each file in which one of the commits differs from its first parent, in the order of commits.
+func (r *Repo) ChangedFiles(ctx context.Context, commits []Commit, visit func(commit, path string)) error {
+	diffs := make([]Diff, len(commits))
+	for i, c := range commits {
+		if diffs[i].To = c.ID; len(c.Parents) > 0 {
+			diffs[i].From = c.Parents[0]
+		}
 	}
-	return id, err
+	return r.Files(ctx, diffs, DiffOptions{}, func(d Diff, f FileChange) { visit(d.To, f.Path) })
 }
 
-// MergeBases returns the newest common ancestors of HEAD and a commit. Usually there is one.
-func (r *Repo) MergeBases(ctx context.Context, commit string) ([]string, error) {
-	out, err := r.run(ctx, "", "merge-base", "--all", "--end-of-options", "HEAD", commit)
-	if exitedWith(err, 1) {
-		return nil, ErrNoMergeBase
+// Patches visits the diff, without context, of each addition and modification of the files that rev contains, newest first.
+func (r *Repo) Patches(ctx context.Context, rev string, paths []string, visit func(commit, path, diff string)) error {
+	args := []string{
+		"log", "--stdin", "--format=%x00%H", "-U0", "--diff-filter=AM", "--no-merges", "--no-renames", "--no-prefix",
+		"--no-color", "--no-ext-diff", "--no-textconv", "--no-show-signature",
 	}
-	return strings.Fields(out), err
-}
-
-// Hidden returns the files of HEAD that a sparse checkout leaves out.
-func (r *Repo) Hidden(ctx context.Context) (names []string, err error) {
-	if _, err := os.Stat(filepath.Join(r.GitDir, "info", "sparse-checkout")); err != nil {
-		return nil, nil
-	}
-	err = r.records(ctx, "", []string{"ls-files", "-z", "-t"}, func(record string) {
-		if name, skipped := strings.CutPrefix(record, "S "); skipped {
-			names = append(names, name)
+	stdin := rev + "\n--\n" + strings.Join(paths, "\n") + "\n"
+	return r.with("GIT_LITERAL_PATHSPECS=1").stream(ctx, stdin, args, func(in *bufio.Reader) error {
+		for {
+			record, err := in.ReadString(0)
+			commit, _, _ := strings.Cut(record, "\n")
+			for _, file := range strings.Split(record, "\n+++ ")[1:] {
+				path, diff, _ := strings.Cut(file, "\n")
+				visit(commit, strings.TrimSuffix(path, "\t"), diff)
+			}
+			if err == io.EOF {
+				return nil
+			} else if err != nil {
+				return err
+			}
 		}
 	})
-	return names, err
 }

@@ -142,3 +142,13 @@ func (r *Repo) records(ctx context.Context, stdin string, args []string, visit f
 		}
 	})
 }
+
+// Getenv returns a variable of the environment in which git runs.
+func (r *Repo) Getenv(name string) string {
+	for _, pair := range slices.Backward(r.env) {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}

@@ -1,11 +1,16 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
 
 // GitHub starts no workflows for a push of more than three tags, and GitLab starts at most four pipelines. So tags are
@@ -99,28 +104,6 @@ func (r *Repo) ReadRemote(ctx context.Context, branch string) (*Remote, error) {
 	return remote, err
 }
 
-// Tree returns the tree of a commit, or "" if the clone lacks that commit.
-func (r *Repo) Tree(ctx context.Context, commit string) string {
-	tree, _ := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", commit+"^{tree}")
-	return tree
-}
-
-// CommitWithTree returns the oldest commit of HEAD that has a tree, or "".
-func (r *Repo) CommitWithTree(ctx context.Context, tree string) (commit string, err error) {
-	err = r.revList(ctx, "", "%T", func(c Commit) {
-		if c.Message == tree {
-			commit = c.ID
-		}
-	}, "HEAD", "--")
-	return commit, err
-}
-
-// Contains reports whether commit is tip or one of its ancestors. It is not if the clone lacks either.
-func (r *Repo) Contains(ctx context.Context, tip, commit string) bool {
-	_, err := r.run(ctx, "", "merge-base", "--is-ancestor", "--end-of-options", commit, tip)
-	return err == nil
-}
-
 // OriginContains reports whether a branch of the remote contained a commit when it was last fetched.
 func (r *Repo) OriginContains(ctx context.Context, branch, commit string) bool {
 	return r.Contains(ctx, r.trackingRefs()+branch, commit)
@@ -158,4 +141,58 @@ func (r *Repo) push(ctx context.Context, refspecs ...string) error {
 		return fmt.Errorf("%w\nThe hook pre-push has printed:\n%s", err, out)
 	}
 	return err
+}
+
+// ReplaceBranch sets a branch of the remote to a commit, unless the branch is no longer at old. For a new branch, old is
+// empty. If commit contains old, this is an ordinary fast-forward.
+func (r *Repo) ReplaceBranch(ctx context.Context, branch, old, commit string) error {
+	ref := "refs/heads/" + branch
+	return r.push(ctx, "--force-with-lease="+ref+":"+old, commit+":"+ref)
+}
+
+// An Origin is how a clone is connected to its remote.
+type Origin struct {
+	URL          string // as configured, so it can contain credentials; empty without that remote
+	SingleBranch bool   // git fetches only some branches
+	NoTags       bool   // git fetches no tags
+}
+
+// Origin returns the settings of the remote.
+func (r *Repo) Origin(ctx context.Context) (o Origin, err error) {
+	someBranches, allBranches := false, false
+	section := "remote." + r.remote + "."
+	err = r.records(ctx, "", []string{"config", "-z", "--get-regexp", "^" + regexp.QuoteMeta(section)}, func(record string) {
+		switch key, value, _ := strings.Cut(record, "\n"); key {
+		case section + "url":
+			o.URL = cmp.Or(o.URL, value)
+		case section + "fetch":
+			someBranches, allBranches = true, allBranches || strings.Contains(value, "*:")
+		case section + "tagopt":
+			o.NoTags = value == "--no-tags"
+		}
+	})
+	if exitedWith(err, 1) { // there is no such remote
+		return o, nil
+	}
+	o.SingleBranch = someBranches && !allBranches
+	return o, err
+}
+
+// scpAddress matches the short form of an SSH address, such as git@git.example:acme/ui.git.
+var scpAddress = lazyregexp.New(`^(?:[^/@]+@)?([^/:@]{2,}):([^/].*|/[^/].*)$`)
+
+// WebAddress returns the address of a remote's web pages, without credentials. It returns "" for a local path.
+func WebAddress(remote string) string {
+	if m := scpAddress.FindStringSubmatch(remote); m != nil {
+		remote = "ssh://" + m[1] + "/" + strings.TrimPrefix(m[2], "/")
+	}
+	u, err := url.Parse(remote)
+	if err != nil || u.Host == "" || u.Scheme == "file" {
+		return ""
+	}
+	web := url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(strings.TrimRight(u.Path, "/"), ".git")}
+	if u.Scheme != "http" && u.Scheme != "https" { // the port is that of another protocol
+		web.Scheme, web.Host = "https", strings.TrimSuffix(u.Host, ":"+u.Port())
+	}
+	return web.String()
 }

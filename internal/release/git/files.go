@@ -1,0 +1,82 @@
+package git
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// FilesAt returns the contents of the regular files of a commit that wanted selects, by path.
+func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path string) bool) (map[string][]byte, error) {
+	var paths, ids []string
+	err := r.records(ctx, "", []string{"ls-tree", "-r", "-z", "--end-of-options", commit}, func(entry string) {
+		info, path, _ := strings.Cut(entry, "\t") // info is "MODE TYPE ID"
+		if isRegular := strings.HasPrefix(info, "100"); isRegular && wanted(path) {
+			paths = append(paths, path)
+			ids = append(ids, info[strings.LastIndexByte(info, ' ')+1:])
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	blobs, err := r.Blobs(ctx, ids)
+	files := make(map[string][]byte, len(paths))
+	for i, path := range paths {
+		files[path] = blobs[ids[i]]
+	}
+	return files, err
+}
+
+// Blobs returns the contents of files that are named as "COMMIT:PATH". It leaves out those that do not exist.
+// Without names it does not run git, and r may be nil.
+func (r *Repo) Blobs(ctx context.Context, names []string) (map[string][]byte, error) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.Contains(name, "\n") })
+	if len(names) == 0 {
+		return nil, nil
+	}
+	blobs := make(map[string][]byte)
+	return blobs, r.stream(ctx, strings.Join(names, "\n"), []string{"cat-file", "--batch=%(objectsize)"}, func(in *bufio.Reader) error {
+		for _, name := range names {
+			header, err := in.ReadString('\n')
+			if err != nil {
+				return err
+			}
+			if size, missing := strconv.Atoi(strings.TrimSpace(header)); missing == nil {
+				blob := make([]byte, size+1)
+				if _, err := io.ReadFull(in, blob); err != nil {
+					return err
+				}
+				blobs[name] = blob[:size]
+			}
+		}
+		return nil
+	})
+}
+
+// Grep visits the lines that match an extended regular expression in the tracked text files, or in those that pathspecs select.
+func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, visit func(path string, number int, line string)) error {
+	args := []string{"grep", "-E", "-I", "-n", "-z", "--no-color", "--no-column", "--no-recurse-submodules", "-f", "-", "--"}
+	args = append(args, pathspecs...)
+	err := r.with("LC_ALL=C").stream(ctx, pattern+"\n", args, func(in *bufio.Reader) error {
+		for {
+			path, _ := in.ReadString(0)
+			digits, _ := in.ReadString(0)
+			line, err := in.ReadString('\n')
+			if err == io.EOF {
+				return nil
+			} else if err != nil {
+				return err
+			}
+			if number, err := strconv.Atoi(strings.TrimSuffix(digits, "\x00")); err == nil {
+				visit(strings.TrimSuffix(path, "\x00"), number, strings.TrimRight(line, "\r\n"))
+			}
+		}
+	})
+	if exitedWith(err, 1) { // no match
+		return nil
+	}
+	return err
+}

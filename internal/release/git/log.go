@@ -1,0 +1,97 @@
+package git
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Commit is one commit of the history.
+type Commit struct {
+	ID       string
+	Parents  []string
+	Time     time.Time // of the committer
+	Authored time.Time
+	Message  string
+}
+
+// Log visits the commits that rev contains, children before their parents, and at most limit of them unless that is
+// negative. A branch without commits has none.
+func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit)) error {
+	return r.revList(ctx, "", "%B", visit, "--ignore-missing", "--date-order", "-n", strconv.Itoa(limit), rev, "--")
+}
+
+// revList visits the commits that args select, with messages in the given format.
+func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Commit), args ...string) error {
+	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=%ct %at " + format + "%x00"}, args...)
+	return r.records(ctx, stdin, args, func(record string) {
+		header, message, _ := strings.Cut(strings.TrimPrefix(record, "\n"), "\n")
+		ids := strings.Fields(strings.Clone(header)) // "commit", the commit, its parents
+		committed, message := cutTime(message)
+		authored, message := cutTime(message)
+		visit(Commit{ID: ids[1], Parents: ids[2:], Time: committed, Authored: authored, Message: message})
+	})
+}
+
+// cutTime splits a text into the Unix time in its first word and the rest.
+func cutTime(text string) (t time.Time, rest string) {
+	digits, rest, _ := strings.Cut(text, " ")
+	seconds, _ := strconv.ParseInt(digits, 10, 64)
+	return time.Unix(seconds, 0), rest
+}
+
+// Shallow returns the commits whose parents a shallow clone lacks.
+func (r *Repo) Shallow() ([]string, error) {
+	text, err := os.ReadFile(r.shallowFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return strings.Fields(string(text)), err
+}
+
+// Resolve returns the commit that a name such as origin/main stands for, or "" if there is none.
+func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
+	id, err := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", name+"^{commit}")
+	if exitedWith(err, 1) {
+		return "", nil
+	}
+	return id, err
+}
+
+// ErrNoMergeBase means that two commits have no common ancestor in the clone.
+var ErrNoMergeBase = errors.New("no common ancestor")
+
+// MergeBases returns the newest common ancestors of HEAD and a commit. Usually there is one.
+func (r *Repo) MergeBases(ctx context.Context, commit string) ([]string, error) {
+	out, err := r.run(ctx, "", "merge-base", "--all", "--end-of-options", "HEAD", commit)
+	if exitedWith(err, 1) {
+		return nil, ErrNoMergeBase
+	}
+	return strings.Fields(out), err
+}
+
+// Tree returns the tree of a commit, or "" if the clone lacks that commit.
+func (r *Repo) Tree(ctx context.Context, commit string) string {
+	tree, _ := r.run(ctx, "", "rev-parse", "--quiet", "--verify", "--end-of-options", commit+"^{tree}")
+	return tree
+}
+
+// CommitWithTree returns the oldest commit of HEAD that has a tree, or "".
+func (r *Repo) CommitWithTree(ctx context.Context, tree string) (commit string, err error) {
+	err = r.revList(ctx, "", "%T", func(c Commit) {
+		if c.Message == tree {
+			commit = c.ID
+		}
+	}, "HEAD", "--")
+	return commit, err
+}
+
+// Contains reports whether commit is tip or one of its ancestors. It is not if the clone lacks either.
+func (r *Repo) Contains(ctx context.Context, tip, commit string) bool {
+	_, err := r.run(ctx, "", "merge-base", "--is-ancestor", "--end-of-options", commit, tip)
+	return err == nil
+}
