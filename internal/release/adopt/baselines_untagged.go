@@ -85,14 +85,6 @@ func (in *inference) findUntagged(ctx context.Context) error {
 	})
 }
 
-// needsUntagged reports whether a dependency requires more than the highest tag of a package.
-func needsUntagged(d *workspace.Dependency, on *plan.Package) bool {
-	if d.Kind == workspace.Dev || !d.Tied() {
-		return false
-	}
-	return on.Tags == nil || !d.Accepts(on.Tags.Highest().Version.String())
-}
-
 // neededSinceTags returns, for each package, the latest release commits of the dependents that need more than its highest tag.
 func (in *inference) neededSinceTags() map[*plan.Package][]string {
 	needed := make(map[*plan.Package][]string)
@@ -102,7 +94,9 @@ func (in *inference) neededSinceTags() map[*plan.Package][]string {
 			continue
 		}
 		for _, d := range p.Dependencies {
-			if on := in.Package(d.On.ID); needsUntagged(d, on) {
+			on := in.Package(d.On.ID)
+			isNeeded := d.Kind != workspace.Dev && d.Tied()
+			if isNeeded && (on.Tags == nil || !d.Accepts(on.Tags.Highest().Version.String())) {
 				needed[on] = append(needed[on], tag.Commit)
 			}
 		}

@@ -19,10 +19,7 @@ func (s *tagSearch) findPlainTags(ctx context.Context) error {
 	if taken && modules == nil || s.given.Tag != "" {
 		return nil
 	}
-	configured := make(map[*plan.Group]bool)
-	for _, p := range s.Packages {
-		configured[p.Peers] = true
-	}
+	configured := groupsOf(s.Packages)
 	owners, err := s.findLockstep(ctx)
 	if err == nil && owners == nil && !taken {
 		owners, err = s.ownersOfPlainTags(ctx)

@@ -66,14 +66,6 @@ func (f lernaFile) packages() (packages []*plan.Package) {
 	return packages
 }
 
-// forAll returns the same choice for each package.
-func (f lernaFile) forAll(o toolOption, value string) (choices []packageChoice) {
-	for _, p := range f.packages() {
-		choices = append(choices, packageChoice{p.ID, value, o})
-	}
-	return choices
-}
-
 func (f lernaFile) convertPrivate() {
 	o := f.option("private")
 	var batch []convertedSetting
@@ -98,12 +90,12 @@ func (f lernaFile) convertTags() {
 	case prefix.exists():
 		source, format = prefix, prefix.Text+config.WholeVersion
 	}
-	f.addTags(f.forAll(source, format))
+	f.addTags(sameChoice(f.packages(), source, format))
 }
 
 func (f lernaFile) convertChangelog() {
 	if o := f.option("changelog"); o.is("false") {
-		f.addChangelogs(f.forAll(o, config.Off))
+		f.addChangelogs(sameChoice(f.packages(), o, config.Off))
 	} else if !o.is("true") { // the settings of lerna-changelog
 		f.noEquivalent(o)
 	}

@@ -16,6 +16,13 @@ type packageChoice struct {
 	source    toolOption
 }
 
+func sameChoice(packages []*plan.Package, o toolOption, value string) (choices []packageChoice) {
+	for _, p := range packages {
+		choices = append(choices, packageChoice{p.ID, value, o})
+	}
+	return choices
+}
+
 // A packageKey is a setting that exists both at the top level and for each package.
 type packageKey struct {
 	name    string

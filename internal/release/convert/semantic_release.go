@@ -72,14 +72,11 @@ func (f semanticReleaseFile) packages() []*plan.Package {
 }
 
 // forAll returns the same choice for each package.
-func (f semanticReleaseFile) forAll(o toolOption, value string) (choices []packageChoice) {
-	for _, p := range f.packages() {
-		choices = append(choices, packageChoice{p.ID, value, o})
-	}
-	if choices == nil {
+func (f semanticReleaseFile) forAll(o toolOption, value string) []packageChoice {
+	if len(f.packages()) == 0 {
 		f.reject(o, "the packages of this repository do not share one version")
 	}
-	return choices
+	return sameChoice(f.packages(), o, value)
 }
 
 // maintenanceGlob is semantic-release's own pattern for branches such as 1.x and 1.2.x.
