@@ -12,11 +12,11 @@ import (
 )
 
 // assemble turns the members that can be released into packages.
-func (l *loader) assemble(opts Options) {
+func (l *loader) assemble() {
 	var ids []string
 	namesakes := make(map[string][]*member)
 	for _, m := range l.members {
-		if id := cmp.Or(m.id, m.name); !m.outside && l.releasable(m, opts.Packages[m.id].Scheme) {
+		if id := cmp.Or(m.id, m.name); !m.outside && l.releasable(m, l.options.Packages[m.id].Scheme) {
 			if namesakes[id] = append(namesakes[id], m); len(namesakes[id]) == 1 {
 				ids = append(ids, id)
 			}
@@ -24,13 +24,13 @@ func (l *loader) assemble(opts Options) {
 	}
 	for _, id := range ids {
 		for _, m := range l.withoutDuplicates(namesakes[id]) {
-			l.addPackage(id, m, opts)
+			l.addPackage(id, m)
 		}
 	}
 	slices.SortFunc(l.Packages, func(a, b *Package) int { return strings.Compare(a.ID, b.ID) })
 	packageDirs := make(map[string]bool)
 	for _, p := range l.Packages {
-		o := opts.Packages[p.ID]
+		o := l.options.Packages[p.ID]
 		if p.Scheme = cmp.Or(o.Scheme, p.Scheme); p.Scheme == (version.SemVer{}).String() {
 			p.Scheme = ""
 		}
@@ -122,10 +122,10 @@ func (l *loader) withoutDuplicates(namesakes []*member) (unique []*member) {
 }
 
 // addPackage makes a package of a member, or adds the member to its twin in another ecosystem.
-func (l *loader) addPackage(id string, m *member, opts Options) {
+func (l *loader) addPackage(id string, m *member) {
 	p := l.byID[id]
 	if p != nil {
-		if !m.sameVersion(m.version, p.Version) || p.TagsOnly != m.tagsOnly || opts.KnownIDs[m.qualifiedName()] {
+		if !m.sameVersion(m.version, p.Version) || p.TagsOnly != m.tagsOnly || l.options.KnownIDs[m.qualifiedName()] {
 			l.note(m.at, "%s gets the id %s, because %s has the same name", m.name, m.qualifiedName(), p.Manifest)
 			id, p = m.qualifiedName(), nil
 		}

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -75,17 +74,8 @@ func (f File) Check() error {
 // Excludes reports whether Exclude matches a file or a folder above it.
 func (o Options) Excludes(name string) bool { return (&tree{exclude: o.Exclude}).excludes(name) }
 
-func (o Options) check() error {
-	for _, pattern := range o.Exclude {
-		if !doublestar.ValidatePattern(pattern) {
-			return fmt.Errorf("exclude: invalid pattern %q", pattern)
-		}
-	}
-	return nil
-}
-
-// configure applies opts.Packages to the members.
-func (l *loader) configure(opts Options) error {
+// configure applies [Options.Packages] to the members.
+func (l *loader) configure() error {
 	byDir, byName := make(map[string][]*member), make(map[string][]*member)
 	for _, m := range l.members {
 		if m.name != "" && !m.outside {
@@ -94,15 +84,15 @@ func (l *loader) configure(opts Options) error {
 		}
 	}
 	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(opts.Packages)) {
-		o := opts.Packages[id]
+	for _, id := range slices.Sorted(maps.Keys(l.options.Packages)) {
+		o := l.options.Packages[id]
 		candidates := slices.DeleteFunc(byName[id], func(m *member) bool { return o.Dir != "" && m.dir != path.Clean(o.Dir) })
 		if o.Dir == "" && len(o.Files) == 0 { // the entry is about the member that would be the package without it
 			slices.SortStableFunc(candidates, func(a, b *member) int { return a.claim() - b.claim() })
 		}
 		if len(candidates) == 0 && o.Dir != "" {
 			candidates = slices.DeleteFunc(slices.Clone(byDir[path.Clean(o.Dir)]), func(m *member) bool {
-				_, hasEntry := opts.Packages[m.name]
+				_, hasEntry := l.options.Packages[m.name]
 				taken := m.id != "" || hasEntry && len(byName[m.name]) == 1
 				return taken || l.describeOtherPackage(o.Files, m)
 			})
@@ -116,7 +106,7 @@ func (l *loader) configure(opts Options) error {
 		}
 	}
 	for _, m := range l.members {
-		if o := opts.Packages[m.id]; cmp.Or(o.VersionFrom, opts.VersionFrom) == FromTags && len(m.locations) > 0 && !m.outside {
+		if o := l.options.Packages[m.id]; cmp.Or(o.VersionFrom, l.options.VersionFrom) == FromTags && len(m.locations) > 0 && !m.outside {
 			m.keepPlaceholder(o.Scheme)
 		}
 	}
