@@ -48,7 +48,7 @@ func (s *Facts) IsMarkedFinished(p *Package, v version.Version, source string) b
 
 // mayHaveUnknownUpload reports whether a run that has told no cluster of its uploads has worked on a version.
 func (s *Facts) mayHaveUnknownUpload(p *Package, a *Allocation) bool {
-	return a.OnlyInGit || slices.ContainsFunc(s.Marks, func(t Trace) bool {
+	return !a.IsInCluster() || slices.ContainsFunc(s.Marks, func(t Trace) bool {
 		return t.RanWithoutRecord && t.Source == a.Ref && slices.Contains(t.Versions, p.ID+"@"+a.Version.String())
 	})
 }

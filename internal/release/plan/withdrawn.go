@@ -9,49 +9,16 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A version is withdrawn if it was released and then taken back. Its allocation has the state [Reverted]. The cluster
-// learns of that from "tesd revert". Git shows it too, so that a plan is the same without a cluster: either "ignore-tags"
-// names the tag of a release that tesd has made, or the commit of the release is reverted and has no tag.
-//
-// In the second case, git cannot tell a deleted tag from a release that has failed. The version counts as withdrawn,
-// because the failed job may have uploaded it. If the cluster knows that release, its state decides instead.
+// A version is withdrawn if it was released and then taken back. Package history finds out which versions are, and gives
+// them the state [Reverted]. This file has the consequences for the next version.
 
-// Withdraw gives an allocation the state [Reverted], because git shows that.
-func (a *Allocation) Withdraw() {
-	a.Unreverted = a.Unreverted || a.IsInCluster() && a.Is(Released)
-	a.State = Reverted
-}
+// Disowns reports whether "ignore-tags" names the tag of a version in full, and the files no longer have that version.
+func (p *Package) Disowns(v version.Version) bool { return p.disowned.Has(v) }
 
-// ApplyWithdrawals withdraws the reserved versions whose tags the settings name.
-func (pr *Project) ApplyWithdrawals() {
-	for _, p := range pr.Packages {
-		for _, tag := range p.disowned {
-			if a := p.History.Get(tag.Version); a.Is(Released) && a.HasReservation() {
-				a.Withdraw()
-			}
-		}
-	}
-}
-
-// Withdrawn returns the packages of a trace whose versions were withdrawn, as far as git shows. A package without tags
-// is withdrawn together with the others, if its files have gone back to a lower version.
-func (pr *Project) Withdrawn(t Trace, versions map[*Package]version.Version) (withdrawn []*Package) {
-	commit := pr.Ancestry.Get(t.Commit)
-	var untagged []*Package
-	for p, v := range versions {
-		wentBack := p.TagsOnly || p.Parse(p.Version).Compare(v) < 0
-		switch {
-		case p.Untagged && wentBack:
-			untagged = append(untagged, p)
-		case p.Untagged, p.Tags.Has(v), p.History.Get(v).IsRecorded() && !p.disowned.Has(v):
-		case p.disowned.Has(v), commit != nil && pr.Ancestry.isReverted(commit):
-			withdrawn = append(withdrawn, p)
-		}
-	}
-	if withdrawn == nil {
-		return nil
-	}
-	return append(withdrawn, untagged...)
+// HasReverted reports whether HEAD contains a commit, and a later commit that reverts it.
+func (pr *Project) HasReverted(id string) bool {
+	commit := pr.Ancestry.Get(id)
+	return commit != nil && pr.Ancestry.isReverted(commit)
 }
 
 // IsBelowWithdrawn reports whether a higher final version was withdrawn. The index may still take that one for the latest.
@@ -169,7 +136,7 @@ func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
 		}
 		for _, a := range b.History {
 			if a.Is(Reverted) {
-				consider(withdrawal{version: a.Version, isDoubtful: a.OnlyInGit && !b.disowned.Has(a.Version)})
+				consider(withdrawal{version: a.Version, isDoubtful: !a.IsInCluster() && !b.disowned.Has(a.Version)})
 			}
 		}
 	}
@@ -215,7 +182,7 @@ func (p *planner) warnOfUnreverted() {
 	)
 	for _, b := range p.List {
 		for _, a := range b.History {
-			if !a.Unreverted || a.Version.Compare(b.Last) <= 0 {
+			if !a.isWithdrawnOnlyInGit() || a.Version.Compare(b.Last) <= 0 {
 				continue
 			}
 			if newest == nil || cmp.Or(cmp.Compare(a.Revision, newest.Revision), a.Version.Compare(newest.Version)) > 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -27,7 +28,7 @@ type allocator interface {
 	checkOwners(ctx context.Context, pr *plan.Project, ids []string) error
 
 	// isOpen asks whether a release that was running still is.
-	isOpen(ctx context.Context, r *knownRelease) (bool, error)
+	isOpen(ctx context.Context, r *history.Release) (bool, error)
 
 	// hasChanged reports whether the registry has changed since begin.
 	hasChanged(ctx context.Context) bool
@@ -42,7 +43,7 @@ type allocator interface {
 	recordUploads(ctx context.Context, s *situation) error
 
 	// addUpload notes that a command has uploaded a package of a release that was committed without that upload.
-	addUpload(ctx context.Context, r *knownRelease, uploaded *plan.Release, command string) error
+	addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error
 
 	// reserve returns the reservation for a new or continued release, and restore that of a release that is over.
 	reserve(ctx context.Context, d *decision) (*reservation, error)
@@ -99,9 +100,9 @@ func (l *clusterAllocator) checkOwners(ctx context.Context, pr *plan.Project, id
 	return l.owners.check(ctx, pr, ids)
 }
 
-func (l *clusterAllocator) isOpen(ctx context.Context, r *knownRelease) (bool, error) {
-	now, err := l.client.Reservation(ctx, r.number())
-	return err == nil && now.State == reservationOpen, err
+func (l *clusterAllocator) isOpen(ctx context.Context, r *history.Release) (bool, error) {
+	now, err := l.client.Reservation(ctx, r.Number())
+	return err == nil && now.State == history.ReservationOpen, err
 }
 
 func (l *clusterAllocator) hasChanged(ctx context.Context) bool {
@@ -116,7 +117,7 @@ func (l *clusterAllocator) howToSkip(id, version string) string {
 }
 
 func (l *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier.isReserved() {
+	if d.earlier.IsReserved() {
 		return l.join(ctx, d)
 	}
 	isRerun, err := l.prepareStart(ctx, d)
@@ -169,12 +170,12 @@ func (l *clusterAllocator) start(ctx context.Context, d *decision, isRerun bool)
 
 // join continues the reservation of another run.
 func (l *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier.isLegacy() {
+	if d.earlier.IsLegacy() {
 		return l.joinLegacy(ctx, d)
 	}
-	run, err := l.client.JoinRun(ctx, d.earlier.reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL})
+	run, err := l.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL})
 	if err != nil {
-		l.refused[d.earlier.number()] = hasCode(err, client.CodeReservationEnded)
+		l.refused[d.earlier.Number()] = hasCode(err, client.CodeReservationEnded)
 		return nil, err
 	}
 	return l.hold(d, run, run.Reserved), nil
@@ -191,8 +192,8 @@ func (l *clusterAllocator) hold(d *decision, lease lease, response client.Reserv
 		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
 	response.Reserved = changesOf(d.Plan)
-	if d.earlier.isOnlyInGit() { // with the date of the trace, the run can build the same files
-		response.Timestamp = d.earlier.time.UnixMilli()
+	if d.earlier.IsOnlyInGit() { // with the date of the trace, the run can build the same files
+		response.Timestamp = d.earlier.Time.UnixMilli()
 	}
 	_, hasClaim := lease.(*client.Run)
 	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
@@ -201,17 +202,17 @@ func (l *clusterAllocator) hold(d *decision, lease lease, response client.Reserv
 func (l *clusterAllocator) restore(d *decision) *reservation {
 	earlier := d.earlier
 	outcome := "is already released"
-	if d.state == stateSuperseded {
+	if d.state == history.StateSuperseded {
 		outcome = "was superseded after some of its uploads"
 	}
 	l.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
 	r := &reservation{registry: l.registry, logf: l.checkout.Logf, response: client.ReserveResponse{
-		Reservation: earlier.number(), Timestamp: cmp.Or(earlier.time, l.now).UnixMilli(), Reserved: changesOf(d.Plan), Replayed: true,
+		Reservation: earlier.Number(), Timestamp: cmp.Or(earlier.Time, l.now).UnixMilli(), Reserved: changesOf(d.Plan), Replayed: true,
 	}}
-	if earlier.reservation != nil {
-		r.response.TransactionID = earlier.reservation.TransactionID
-		wasFinishedOffline := d.state == stateRestoring && earlier.reservation.State != reservationCommitted
-		r.hasClaim = !earlier.isLegacy() && !wasFinishedOffline // otherwise the cluster lacks some uploads
+	if earlier.Reservation != nil {
+		r.response.TransactionID = earlier.Reservation.TransactionID
+		wasFinishedOffline := d.state == history.StateRestoring && earlier.Reservation.State != history.ReservationCommitted
+		r.hasClaim = !earlier.IsLegacy() && !wasFinishedOffline // otherwise the cluster lacks some uploads
 	}
 	r.committed.Store(true)
 	return r
@@ -247,4 +248,14 @@ func changesOf(p *plan.Plan) (changes []client.Change) {
 		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
 	}
 	return changes
+}
+
+func (l *clusterAllocator) addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error {
+	if !r.HasClaim() {
+		return nil
+	}
+	digest := commandDigest(r.Reservation.TransactionID, command)
+	report := client.Upload{EntityID: uploaded.EntityID, Version: uploaded.NewVersion, Command: digest}
+	progress := client.ProgressRequest{Commit: r.Commit, Tree: r.Tree, Uploads: []client.Upload{report}}
+	return l.client.ReportUploads(ctx, r.Reservation, progress)
 }

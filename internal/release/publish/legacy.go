@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
@@ -23,7 +24,7 @@ type olderAllocator struct {
 func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 
 func (l *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	if d.earlier.isReserved() {
+	if d.earlier.IsReserved() {
 		return l.join(ctx, d)
 	}
 	isRerun, err := l.prepareStart(ctx, d)
@@ -51,28 +52,24 @@ func (l *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation
 	return r, nil
 }
 
-// legacyCommand returns the command of a legacy reservation, or "" unless "tesd publish" has made it.
-func (g *registry) legacyCommand(ctx context.Context, r *knownRelease) (plan.Command, error) {
-	command, _, _ := strings.Cut(r.reservation.Reason, summarySeparator)
-	if !isPublish(command) { // whoever has ended the reservation may have given another reason
-		page, err := g.client.History(ctx, client.HistoryOptions{After: r.number() - 1, Limit: 1, All: true})
-		switch {
-		case hasCode(err, client.CodeRevisionCompacted) && r.status == statusCommitted:
-			return plan.BareCommand, nil // the guess that releases nothing twice
-		case hasCode(err, client.CodeRevisionCompacted):
-		case err != nil:
-			return "", err
-		case len(page.Events) > 0:
-			command = page.Events[0].Reason
-		}
+// legacyCommand returns the command of a legacy reservation, or "" unless "tesd publish" has made it. isCompacted is set
+// if the cluster no longer has the transaction that would tell.
+func (g *registry) legacyCommand(ctx context.Context, r *client.Reservation) (_ plan.Command, isCompacted bool, _ error) {
+	if command, _, _ := strings.Cut(r.Reason, summarySeparator); history.IsPublishCommand(command) {
+		return plan.Command(command), false, nil
 	}
-	if !isPublish(command) {
-		return "", nil
+	// Whoever has ended the reservation may have given another reason, so look at the transaction that has made it.
+	page, err := g.client.History(ctx, client.HistoryOptions{After: r.Reservation - 1, Limit: 1, All: true})
+	switch {
+	case hasCode(err, client.CodeRevisionCompacted):
+		return "", true, nil
+	case err != nil:
+		return "", false, err
+	case len(page.Events) == 0 || !history.IsPublishCommand(page.Events[0].Reason):
+		return "", false, nil
 	}
-	return plan.Command(command), nil
+	return plan.Command(page.Events[0].Reason), false, nil
 }
-
-func isPublish(reason string) bool { return strings.HasPrefix(reason, string(plan.BareCommand)) }
 
 // legacyRequest returns the request that reserves the plan, and the idempotency key that all its runs derive.
 func (g *registry) legacyRequest(ctx context.Context, d *decision) (req client.BumpRequest, key string, err error) {
@@ -94,7 +91,7 @@ func (l *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reserv
 		return nil, err
 	}
 	from := make(map[string]*string)
-	for _, change := range d.earlier.reservation.Reserved {
+	for _, change := range d.earlier.Reservation.Reserved {
 		from[change.EntityID] = change.OldVersion
 	}
 	for i, target := range *req.Targets {
@@ -102,7 +99,7 @@ func (l *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reserv
 			(*req.Targets)[i].From = *old
 		}
 	}
-	number := d.earlier.number()
+	number := d.earlier.Number()
 	if response, err := l.client.Reserve(ctx, req, client.IdempotencyKey(key)); err == nil {
 		number = response.Reservation // a new one if the first run has just freed the versions
 	} else if !lostRace(err) {
@@ -114,7 +111,7 @@ func (l *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reserv
 		return nil, err
 	case r.State == plan.Reverted:
 		return nil, errPlanAgain
-	case r.State == reservationCommitted:
+	case r.State == history.ReservationCommitted:
 		return l.restore(d), nil
 	}
 	response := client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: r.Reserved, Replayed: true}

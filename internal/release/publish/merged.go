@@ -9,19 +9,10 @@ import (
 )
 
 // A mergedDelivery publishes the merge of a release pull request as it is. It commits nothing, and pushes only tags.
-type mergedDelivery struct {
-	*pushDelivery
-	isDue bool // HEAD is a merge that is not published yet; otherwise the run only catches up with earlier releases
-}
+type mergedDelivery struct{ *pushDelivery }
 
 // decide plans the versions that the files have, and no others.
 func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
-	if !m.isDue {
-		if s.state != stateFinished {
-			s = s.asNew()
-		}
-		return &decision{situation: s, Plan: plan.Nothing()}, nil
-	}
 	d, err := p.decide(ctx, s)
 	if err != nil {
 		return nil, err
@@ -34,7 +25,7 @@ func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*d
 		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
 			m.checkout.Logf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
 				r.EntityID, r.Base.Declared, r.NewVersion)
-			return &decision{situation: s, Plan: plan.Nothing()}, nil
+			return s.releaseNothing(), nil
 		}
 	}
 	return &decision{situation: s, Plan: merged, hasLateNotes: s.project.Changesets == nil}, nil

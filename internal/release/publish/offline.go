@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -17,12 +18,12 @@ type offlineAllocator struct {
 
 func (offlineAllocator) begin(context.Context) error                                { return nil }
 func (offlineAllocator) checkOwners(context.Context, *plan.Project, []string) error { return nil }
-func (offlineAllocator) isOpen(context.Context, *knownRelease) (bool, error)        { return false, nil }
+func (offlineAllocator) isOpen(context.Context, *history.Release) (bool, error)     { return false, nil }
 func (offlineAllocator) hasChanged(context.Context) bool                            { return false }
 func (offlineAllocator) isDurable() bool                                            { return false }
 func (offlineAllocator) recordUploads(context.Context, *situation) error            { return nil }
 
-func (offlineAllocator) addUpload(context.Context, *knownRelease, *plan.Release, string) error {
+func (offlineAllocator) addUpload(context.Context, *history.Release, *plan.Release, string) error {
 	return nil
 }
 
@@ -32,8 +33,8 @@ func (offlineAllocator) howToSkip(id, _ string) string {
 	return "ask for a higher version with " + phrase.ShellQuote(id+"=VERSION")
 }
 
-// releases refuses a shallow clone, because only a cluster could make up for the tags that it hides.
-func (offlineAllocator) releases(_ context.Context, pr *plan.Project) ([]*knownRelease, error) {
+// reservations refuses a shallow clone, because only a cluster could make up for the tags that it hides.
+func (offlineAllocator) reservations(_ context.Context, pr *plan.Project, _ []plan.Trace) (map[uint64]history.Record, error) {
 	if pr.Ancestry.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}

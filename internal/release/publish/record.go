@@ -28,11 +28,11 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err != nil {
 		return nil, err
 	}
-	s, err := newPlanner(c, o, l).readProject(ctx, nil)
+	h, err := newPlanner(c, o, l).readHistory(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	pr := s.project
+	pr := h.Project
 	if pr.Ancestry.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}
@@ -196,7 +196,7 @@ func listVersions(versions []client.RecordedVersion) string {
 // first release takes the manifest's version or follows a release that has failed without the cluster.
 func startOf(r *plan.Release) version.Version {
 	old := r.Base.History.Get(r.Old)
-	hasFailedOffline := old.Is(plan.Abandoned) && old.OnlyInGit
+	hasFailedOffline := old.Is(plan.Abandoned) && !old.IsInCluster()
 	if r.Old.Compare(r.New) < 0 && !hasFailedOffline {
 		return r.Old
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
@@ -99,7 +100,7 @@ func (r *reservation) unlessCommitted(ctx context.Context, err error) error {
 	switch {
 	case readErr != nil:
 		return err
-	case now.State == reservationCommitted:
+	case now.State == history.ReservationCommitted:
 		r.committed.Store(true)
 		r.logf("a concurrent run has released reservation %d", r.number())
 		return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/history"
 )
 
 // ownVersions returns the versions that this run releases. Tag is empty for a package that gets no tags.
@@ -48,7 +49,7 @@ func (a *attempt) sendTags(ctx context.Context) error {
 // An unsentError reports that a release is complete except for a tag or a page that was refused.
 type unsentError struct {
 	error
-	state state // of the run
+	state history.State // of the run
 }
 
 func (e *unsentError) Unwrap() error { return e.error }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -20,9 +21,13 @@ const (
 // decide plans the release. If a running release of the branch is in the way, it waits for that release to end.
 func (a *attempt) decide(ctx context.Context) error {
 	s := a.situation
+	if a.onlyCatchesUp {
+		a.decision = s.releaseNothing()
+		return nil
+	}
 	d, err := a.delivery.decide(ctx, a.planner, s)
-	if err == nil {
-		err = d.checkFresh()
+	if err == nil { // this check cannot wait for the others, because a running release can be its cause
+		err = checkFresh(ctx, a.checkout.Repo, d)
 	}
 	if _, isFinal := errors.AsType[*finalError](err); isFinal {
 		return err
@@ -36,7 +41,7 @@ func (a *attempt) decide(ctx context.Context) error {
 		return err
 	}
 	for _, other := range s.rivals() {
-		if other.status == statusRunning && other.overlaps(d.Plan) {
+		if other.Status == history.Running && other.Overlaps(d.Plan) {
 			return a.await(ctx, other)
 		}
 	}
@@ -56,7 +61,7 @@ func (a *attempt) resolve(ctx context.Context, conflict error) error {
 		return err
 	}
 	for _, other := range s.rivals() {
-		if other.status == statusRunning {
+		if other.Status == history.Running {
 			return a.await(ctx, other)
 		}
 	}
@@ -66,25 +71,10 @@ func (a *attempt) resolve(ctx context.Context, conflict error) error {
 	return conflict
 }
 
-// rivals returns the releases of other runs on this branch that are running, or that have failed and were not superseded.
-// A run that repeats a release does not care about them.
-func (s *situation) rivals() (found []*knownRelease) {
-	branch := s.project.Branch.Name
-	if branch == "" || s.state != stateNew {
-		return nil
-	}
-	for _, r := range s.releases {
-		if r.branch == branch && r.status != statusCommitted && r.status != statusSuperseded {
-			found = append(found, r)
-		}
-	}
-	return found
-}
-
 // await returns [errPlanAgain] when a release is no longer running, or a conflict at the deadline.
-func (a *attempt) await(ctx context.Context, other *knownRelease) error {
+func (a *attempt) await(ctx context.Context, other *history.Release) error {
 	a.unlock() // the other run may be in this work tree
-	versions, origin := listChanges(other.reservation.Reserved), originOf(other.reservation)
+	versions, origin := listChanges(other.Reservation.Reserved), originOf(other.Reservation)
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
 		open, err := a.allocator.isOpen(ctx, other)
 		left := time.Until(a.deadline)
@@ -97,7 +87,7 @@ func (a *attempt) await(ctx context.Context, other *knownRelease) error {
 		case left <= 0:
 			return plan.Conflictf("%s is reserved by another release of %s (%s).\n"+
 				"Wait for it with --wait DURATION, or pull when it has ended. If its job has died, it ends when its lease expires, or with \"tesd abandon %d\".",
-				versions, other.branch, origin, other.number())
+				versions, other.Branch, origin, other.Number())
 		}
 		if pause == minPoll {
 			a.checkout.Logf("waiting for the release of %s (%s)", versions, origin)

@@ -1,0 +1,176 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// reservedVersions has the allocations that the ledger shows for one reservation.
+type reservedVersions map[*plan.Package]*plan.Allocation
+
+// recentAllocations returns the reserved versions that can affect the next release, by the number of their reservation.
+// These are the versions from the last final tag on, and older ones that are released but lack their tags.
+func recentAllocations(pr *plan.Project) map[uint64]reservedVersions {
+	recent := make(map[uint64]reservedVersions)
+	lastTags := lastFinalTags(pr)
+	for _, p := range pr.Packages {
+		for _, a := range p.History {
+			if !a.HasReservation() || a.Ref == "" { // without a commit, it does not come from "tesd publish"
+				continue
+			}
+			isOld := a.Version.Compare(lastTags[p]) < 0
+			lacksTag := a.Is(plan.Released) && !p.Tags.Has(a.Version)
+			if isOld && !lacksTag {
+				continue
+			}
+			if recent[a.Reservation] == nil {
+				recent[a.Reservation] = make(reservedVersions)
+			}
+			recent[a.Reservation][p] = a
+		}
+	}
+	return recent
+}
+
+// addReservations returns the releases of the recent reservations, oldest first, and tells their allocations in pr what
+// became of them. It leaves out a release whose versions are all withdrawn, so that no run repeats it.
+func addReservations(pr *plan.Project, records map[uint64]Record) []*Release {
+	var releases []*Release
+	recent := recentAllocations(pr)
+	for _, number := range slices.Sorted(maps.Keys(recent)) {
+		allocations, record := recent[number], records[number]
+		r := reservedRelease(pr, record, allocations)
+		for _, a := range allocations {
+			a.Ref = r.Source
+			a.Branch = r.Branch
+			a.Command = r.Command
+		}
+		switch {
+		case r.Status == Failed && wasFinishedOffline(pr, r):
+			r.Status = Committed
+			for _, a := range allocations {
+				a.State = plan.Released
+			}
+		case r.Status == Failed && record.WasRefused:
+			r.Status = Freed
+		}
+		if record.SourceIsLost && r.Status != Running && r.Status != Committed {
+			orphanUploads(r)
+		}
+		if !allocations.all(plan.Reverted) {
+			releases = append(releases, r)
+		}
+	}
+	return releases
+}
+
+// reservedRelease returns the release of a reservation, as far as the cluster knows it.
+func reservedRelease(pr *plan.Project, record Record, allocations reservedVersions) *Release {
+	r := &Release{
+		Status:      statusInCluster(record.Reservation, allocations),
+		Reservation: record.Reservation,
+		Versions:    make(map[*plan.Package]version.Version),
+	}
+	if record.Since != 0 {
+		r.Time = time.UnixMilli(record.Since)
+	}
+	for p, a := range allocations {
+		r.Source = a.Ref
+		r.Versions[p] = a.Version
+	}
+	// The ledger was read in several requests, so it may show only a part of a concurrent run.
+	for _, change := range record.Reserved {
+		if p := pr.Package(change.EntityID); p != nil {
+			r.Versions[p] = version.Adopt(p.Versioning, *change.NewVersion)
+		}
+	}
+	switch claim := record.Release; {
+	case claim != nil:
+		r.Source = claim.Source.Commit
+		r.Branch = claim.Source.Branch
+		r.Command = plan.Command(claim.Arguments)
+		r.Commit = claim.Commit
+		r.Tree = claim.Tree
+		r.Digests = DigestsOf(claim)
+	case record.IsCompacted && r.Status == Committed:
+		r.Command = plan.BareCommand // the guess that releases nothing twice
+	default:
+		r.Command = record.LegacyCommand
+	}
+	return r
+}
+
+// statusInCluster returns the status that the cluster shows for a reservation.
+func statusInCluster(reservation *client.Reservation, allocations reservedVersions) Status {
+	claim := reservation.Release
+	switch {
+	// The ledger was read before the reservation. If the release has ended in between, the plan is still based on its
+	// reserved versions. So it counts as running, and a run that meets it plans again.
+	case allocations.any(plan.Reserved), reservation.State == ReservationOpen:
+		return Running
+	case claim == nil && allocations.all(plan.Released): // the cluster forgets a legacy reservation, but not its versions
+		return Committed
+	case claim == nil:
+		return Failed
+	case reservation.State == ReservationCommitted:
+		return Committed
+	case claim.SupersededBy != 0:
+		return Superseded
+	}
+	return Failed
+}
+
+// wasFinishedOffline reports whether a rerun without the cluster has finished a release that the cluster has as failed.
+// Only the mark of that rerun shows it. Tags do not, because a user's command can create them and then fail.
+func wasFinishedOffline(pr *plan.Project, r *Release) bool {
+	for p, v := range r.Versions {
+		if !pr.IsMarkedFinished(p, v, r.Source) || p.History.Get(v).Is(plan.Reverted) {
+			return false
+		}
+	}
+	return !r.IsLegacy()
+}
+
+// orphanUploads notes in the uploaded versions of a failed release that the branch has lost their source. No pull would
+// bring these versions into the branch, so the next release has to step over them.
+func orphanUploads(r *Release) {
+	for p, v := range r.Versions {
+		if a := p.History.Get(v); a.Is(plan.Released) {
+			a.Orphaned = true
+		}
+	}
+}
+
+// any reports whether one of the versions has a state.
+func (versions reservedVersions) any(state string) bool {
+	for _, a := range versions {
+		if a.Is(state) {
+			return true
+		}
+	}
+	return false
+}
+
+// all reports whether each of the versions has a state.
+func (versions reservedVersions) all(state string) bool {
+	for _, a := range versions {
+		if !a.Is(state) {
+			return false
+		}
+	}
+	return true
+}
+
+// DigestsOf returns the digests of the commands that have uploaded the packages of a release, by id.
+func DigestsOf(claim *client.ReleaseState) map[string]string {
+	digests := make(map[string]string)
+	for _, upload := range claim.Uploads {
+		digests[upload.EntityID] = upload.Command
+	}
+	return digests
+}

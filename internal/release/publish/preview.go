@@ -1,0 +1,96 @@
+package publish
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/details"
+	"github.com/tesd/tesd/internal/release/git"
+	"github.com/tesd/tesd/internal/release/history"
+	"github.com/tesd/tesd/internal/release/plan"
+)
+
+// Preview returns what [Publish] would release, and changes nothing. It includes uncommitted changesets.
+func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
+	c, remote, err := openToPlan(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	p := newPlanner(c, o, openRecords(o.Client))
+	found, err := p.read(ctx, remote)
+	if err != nil {
+		return nil, err
+	}
+	s, err := situationOfWorkTree(ctx, c, found)
+	if err != nil {
+		return nil, err
+	}
+	d, err := p.decide(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	if err := runChecks(ctx, c, d, forPlan); err != nil {
+		return nil, err
+	}
+	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
+	return d.released(), nil
+}
+
+// situationOfWorkTree returns the situation that "tesd publish" would find once the changes of the work tree are committed.
+// Such changes make another commit, and so another release than any that HEAD has had.
+func situationOfWorkTree(ctx context.Context, c *checkout.Checkout, found *findings) (*situation, error) {
+	if found.history.LastOfHead(found.arguments.Command) == nil { // there is nothing to repeat, and perhaps no git
+		return found.next(), nil
+	}
+	changes, err := c.Repo.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(changes, func(change git.Change) bool { return !found.isLeftover(change) }) {
+		return found.next(), nil
+	}
+	return found.classify(history.Run{}), nil
+}
+
+// Write writes the plan into the work tree for a pull request, and calls prepare with the command of tesd.yaml if any
+// file changed. It reserves nothing.
+func Write(ctx context.Context, o Options, prepare func(dir, script string, env []string) error) (*plan.Plan, error) {
+	c, remote, err := openToPlan(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	d, err := newPlanner(c, o, openRecords(o.Client)).decideNext(ctx, remote)
+	if err != nil {
+		return nil, err
+	}
+	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
+	if err := runChecks(ctx, c, d, forWrite); err != nil {
+		return d.Plan, err
+	}
+	edits, err := c.Edits(ctx, d.Plan, plan.ForPullRequest, o.Now)
+	if err != nil || len(edits.Files) == 0 {
+		return d.Plan, err
+	}
+	return d.Plan, c.Write(edits, func(script string, env []string) error { return prepare(c.Root, script, env) })
+}
+
+// openToPlan opens a checkout for a command that only plans. Such a command uses the network for git only if the options
+// name a remote. It then fetches the tags and the marks as a run with [Options.Push] does.
+func openToPlan(ctx context.Context, o Options) (*checkout.Checkout, *git.Remote, error) {
+	c, err := checkout.Open(ctx, o.Options)
+	if err != nil || o.Remote == "" {
+		return c, nil, err
+	}
+	remote, err := fetchToPlan(ctx, c)
+	return c, remote, err
+}
+
+// fetchToPlan fetches the tags and the marks for a command that pushes nothing.
+func fetchToPlan(ctx context.Context, c *checkout.Checkout) (*git.Remote, error) {
+	branch, err := c.Branch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return (&remoteBranch{repo: c.Repo, name: branch.Name}).fetch(ctx)
+}
