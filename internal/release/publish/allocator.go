@@ -54,7 +54,7 @@ type allocator interface {
 	storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion)
 }
 
-// openAllocator chooses the ledger of a run.
+// openAllocator chooses the allocator of a run.
 func openAllocator(ctx context.Context, c *checkout.Checkout, o Options) (allocator, error) {
 	l, err := newClusterAllocator(ctx, c, o)
 	switch {
@@ -69,7 +69,7 @@ func openAllocator(ctx context.Context, c *checkout.Checkout, o Options) (alloca
 	return l, nil
 }
 
-// A clusterAllocator is the ledger of a cluster that keeps the state of a release.
+// A clusterAllocator is the [allocator] for a cluster that keeps the state of a release.
 type clusterAllocator struct {
 	*registry
 	checkout *checkout.Checkout
@@ -116,6 +116,7 @@ func (l *clusterAllocator) howToSkip(id, version string) string {
 	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
 }
 
+// reserve joins the reservation of the release that the run repeats, or else makes a new one.
 func (l *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsReserved() {
 		return l.join(ctx, d)
@@ -127,8 +128,8 @@ func (l *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservati
 	return l.start(ctx, d, isRerun)
 }
 
-// prepareStart registers the packages for a new reservation, and reports whether an earlier run has had its versions. If
-// that run has freed them, only the list of reservations still shows it.
+// prepareStart registers the packages for a new reservation. It reports whether an earlier run has had the same source and
+// command, so that the command gets TESD_RERUN. If that run's versions were freed, only the list of reservations shows it.
 func (l *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
 	if err := l.register(ctx, d); err != nil || d.mayHaveUploaded() {
 		return true, err
@@ -137,7 +138,7 @@ func (l *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRer
 		if err != nil {
 			return false, err
 		}
-		command := r.Reason
+		command := r.Reason // of a legacy reservation
 		if r.Release != nil {
 			command = r.Release.Arguments
 		}
@@ -168,7 +169,7 @@ func (l *clusterAllocator) start(ctx context.Context, d *decision, isRerun bool)
 	return r, nil
 }
 
-// join continues the reservation of another run.
+// join takes a lease in the reservation of another run. If the cluster refuses, the next attempt counts it as freed.
 func (l *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsLegacy() {
 		return l.joinLegacy(ctx, d)
@@ -181,7 +182,7 @@ func (l *clusterAllocator) join(ctx context.Context, d *decision) (*reservation,
 	return l.hold(d, run, run.Reserved), nil
 }
 
-// hold returns a reservation in which the run has a lease.
+// hold announces a reservation in which the run has got a lease, and returns it with the versions as the plan has them.
 func (l *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
 	switch {
 	case l.isTemporary: // the number of the reservation would mean nothing to the user
@@ -199,6 +200,8 @@ func (l *clusterAllocator) hold(d *decision, lease lease, response client.Reserv
 	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
 }
 
+// restore returns a reservation that counts as committed, so that the steps skip the build and the uploads. It has the
+// number and the date of the earlier release, so that the run recreates the same commit and tags.
 func (l *clusterAllocator) restore(d *decision) *reservation {
 	earlier := d.earlier
 	outcome := "is already released"
@@ -206,13 +209,15 @@ func (l *clusterAllocator) restore(d *decision) *reservation {
 		outcome = "was superseded after some of its uploads"
 	}
 	l.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
-	r := &reservation{registry: l.registry, logf: l.checkout.Logf, response: client.ReserveResponse{
-		Reservation: earlier.Number(), Timestamp: cmp.Or(earlier.Time, l.now).UnixMilli(), Reserved: changesOf(d.Plan), Replayed: true,
-	}}
-	if earlier.Reservation != nil {
+	r := &reservation{registry: l.registry, logf: l.checkout.Logf}
+	r.response = client.ReserveResponse{
+		Reservation: earlier.Number(), Timestamp: cmp.Or(earlier.Time, l.now).UnixMilli(),
+		Reserved: changesOf(d.Plan), Replayed: true,
+	}
+	if earlier.IsReserved() {
 		r.response.TransactionID = earlier.Reservation.TransactionID
 		wasFinishedOffline := d.state == history.StateRestoring && earlier.Reservation.State != history.ReservationCommitted
-		r.hasClaim = !earlier.IsLegacy() && !wasFinishedOffline // otherwise the cluster lacks some uploads
+		r.hasClaim = earlier.HasClaim() && !wasFinishedOffline // otherwise the cluster lacks some uploads
 	}
 	r.committed.Store(true)
 	return r
@@ -227,7 +232,8 @@ func lostRace(err error) bool {
 	return slices.ContainsFunc(codes, func(code client.Code) bool { return hasCode(err, code) })
 }
 
-// bump returns the request that reserves the plan. It leaves out what was recorded of a release that only git shows.
+// bump returns the request that reserves the plan. If the run continues a release that only git shows, a person may have
+// recorded some of its versions. The cluster would refuse to reserve those, so they are left out.
 func (d *decision) bump() client.BumpRequest {
 	var targets []client.Target
 	for _, r := range d.releasesByID() {
@@ -248,6 +254,18 @@ func changesOf(p *plan.Plan) (changes []client.Change) {
 		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
 	}
 	return changes
+}
+
+func (l *clusterAllocator) recordUploads(ctx context.Context, s *situation) error {
+	versions := s.unrecordedUploads()
+	if len(versions) == 0 {
+		return nil
+	}
+	if err := l.record(ctx, versions, l.owners.source(s.project)); err != nil {
+		return err
+	}
+	l.checkout.Logf("recorded %s, which an unfinished release has uploaded", listVersions(versions))
+	return nil
 }
 
 func (l *clusterAllocator) addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error {

@@ -15,7 +15,7 @@ import (
 // This file handles legacy reservations, which have no claim: those of an older tesd, and those on a cluster below
 // feature level 7. They have neither leases nor progress. Their ref is the source commit, and their reason the command.
 
-// An olderAllocator is the ledger of a cluster below feature level 7.
+// An olderAllocator is the [allocator] for a cluster below feature level 7.
 type olderAllocator struct {
 	*clusterAllocator
 	wasRefused bool // the cluster would repeat that refusal for the same idempotency key
@@ -23,6 +23,8 @@ type olderAllocator struct {
 
 func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 
+// reserve makes a plain reservation. All runs of a release derive the same idempotency key, so the cluster tells this run if
+// another one was faster.
 func (l *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsReserved() {
 		return l.join(ctx, d)

@@ -11,7 +11,9 @@ import (
 // A mergedDelivery publishes the merge of a release pull request as it is. It commits nothing, and pushes only tags.
 type mergedDelivery struct{ *pushDelivery }
 
-// decide plans the versions that the files have, and no others.
+// decide plans the versions that the pull request has written, and no others, because nobody has reviewed others. A package
+// that has neither a manifest nor a changelog counts as written. If the merge needs a higher version than its files have, as
+// when a feature has landed since the pull request was updated, nothing is released.
 func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
 	d, err := p.decide(ctx, s)
 	if err != nil {

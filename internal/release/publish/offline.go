@@ -41,9 +41,11 @@ func (offlineAllocator) reservations(_ context.Context, pr *plan.Project, _ []pl
 	return nil, nil
 }
 
-// reserve gives the temporary registry the tags of all branches, so that a hotfix learns the current version.
+// reserve fills the temporary registry, and reserves there. That registry gets the tags of all branches, so that the command
+// of a hotfix learns the current version. The tags of the run's own release are left out, because it reserves those versions.
 func (l offlineAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
-	tagged := unrecordedTags(d.project.Packages, func(p *plan.Package, tag plan.ReleaseTag) bool { return !d.repeats(p, tag.Version) })
+	isOfOtherRelease := func(p *plan.Package, tag plan.ReleaseTag) bool { return !d.repeats(p, tag.Version) }
+	tagged := unrecordedTags(d.project.Packages, isOfOtherRelease)
 	if err := l.temporary.createEntities(ctx, d.project.Packages, tagged, d.Releases); err != nil {
 		return nil, err
 	}

@@ -36,15 +36,7 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if pr.Ancestry.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}
-	others := maps.Clone(pr.Tags.ByName)
-	for _, p := range pr.Packages {
-		for _, tag := range p.Tags {
-			delete(others, tag.Name)
-		}
-	}
-	if len(others) > 0 {
-		c.Logf("skipping tags that are not releases of a package: %s", phrase.List(slices.Sorted(maps.Keys(others))))
-	}
+	warnOfOtherTags(c, pr)
 	all := func(*plan.Package, plan.ReleaseTag) bool { return true }
 	versions := unrecordedTags(pr.Packages, all)
 	if err := l.owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
@@ -59,18 +51,36 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	return versions, l.describeTags(ctx, pr)
 }
 
-// unrecordedTags returns the versions that the ledger lacks, of the tags that count. Those of a package are in order.
+// warnOfOtherTags names the tags that belong to no package, because a wrong tag format would otherwise go unnoticed.
+func warnOfOtherTags(c *checkout.Checkout, pr *plan.Project) {
+	others := maps.Clone(pr.Tags.ByName)
+	for _, p := range pr.Packages {
+		for _, tag := range p.Tags {
+			delete(others, tag.Name)
+		}
+	}
+	if len(others) > 0 {
+		c.Logf("skipping tags that are not releases of a package: %s", phrase.List(slices.Sorted(maps.Keys(others))))
+	}
+}
+
+// unrecordedTags returns the tagged versions that the ledger lacks, as far as their tags count. Those of a package are in
+// ascending order. A withdrawn version is left out, because recording it would release it again.
 func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.ReleaseTag) bool) []client.RecordedVersion {
 	versions := []client.RecordedVersion{}
 	for _, p := range packages {
 		var previous version.Version
 		for _, tag := range p.Tags {
 			a := p.History.Get(tag.Version)
-			known := a.IsInCluster() && a.Is(plan.Released) || a.Is(plan.Reverted) || tag.Version.Compare(previous) == 0
-			if !known && counts(p, tag) {
-				previous = tag.Version
-				versions = append(versions, client.RecordedVersion{EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time})
+			isInLedger := a.IsInCluster() && a.Is(plan.Released)
+			isSecondTag := tag.Version.Compare(previous) == 0 // of one version, in another format
+			if isInLedger || isSecondTag || a.Is(plan.Reverted) || !counts(p, tag) {
+				continue
 			}
+			previous = tag.Version
+			versions = append(versions, client.RecordedVersion{
+				EntityID: p.ID, Version: tag.Version.String(), Ref: tag.Commit, ReleasedAt: tag.Time,
+			})
 		}
 	}
 	return versions
@@ -90,7 +100,7 @@ func (g *registry) createEntities(ctx context.Context, packages []*plan.Package,
 	for _, r := range releases {
 		initial[r.EntityID] = startOf(r).String()
 	}
-	for _, v := range slices.Backward(recorded) {
+	for _, v := range slices.Backward(recorded) { // an entity starts with its lowest recorded version
 		initial[v.EntityID] = v.Version
 	}
 	var entities []client.Entity
@@ -121,8 +131,9 @@ func (g *registry) createEntities(ctx context.Context, packages []*plan.Package,
 	return err
 }
 
-func lastReleased(l plan.VersionHistory) (last version.Version) {
-	for _, a := range l {
+// lastReleased returns the highest version that the cluster has as released.
+func lastReleased(h plan.VersionHistory) (last version.Version) {
+	for _, a := range h {
 		if a.IsInCluster() && a.Is(plan.Released) {
 			last = version.Max(last, a.Version)
 		}
@@ -140,8 +151,8 @@ func (g *registry) record(ctx context.Context, versions []client.RecordedVersion
 	return nil
 }
 
-// register creates the entities of a new release, and records the tags that the plan has counted. A token may be limited
-// to the packages that it releases.
+// register creates the entities of a new release, and records the tags that the plan has counted. It tries all packages
+// first. If the token is limited to some, it settles for those of the release.
 func (l *clusterAllocator) register(ctx context.Context, d *decision) error {
 	err := l.registerPackages(ctx, d, d.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
@@ -154,6 +165,7 @@ func (l *clusterAllocator) register(ctx context.Context, d *decision) error {
 	return l.registerPackages(ctx, d, released)
 }
 
+// registerPackages is register for some of the packages.
 func (l *clusterAllocator) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
 	tagged := unrecordedTags(packages, d.hasCounted)
 	if err := l.owners.check(ctx, d.project, entitiesOf(tagged)); err != nil {
@@ -163,7 +175,9 @@ func (l *clusterAllocator) registerPackages(ctx context.Context, d *decision, pa
 		return err
 	}
 	versions := slices.Clone(tagged)
-	for _, r := range d.Releases { // later runs must count from the same commit, although the evidence changes
+	// A baseline stands in for a missing tag. It is recorded too, because later runs must count from the same commit, even if
+	// they would infer another one.
+	for _, r := range d.Releases {
 		if past := r.Base.Baseline; past != nil && past.Commit != nil {
 			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
 		}
@@ -176,7 +190,8 @@ func (l *clusterAllocator) registerPackages(ctx context.Context, d *decision, pa
 	return nil
 }
 
-// hasCounted reports whether HEAD contains the tag of an earlier release, or the plan counts from its version all the same.
+// hasCounted reports whether the plan is based on a tag: HEAD contains it, or the plan counts from its version all the same.
+// Only such tags are recorded, because a tag of another branch may be a mistake.
 func (d *decision) hasCounted(p *plan.Package, tag plan.ReleaseTag) bool {
 	if d.repeats(p, tag.Version) { // only some tags of the run's own release were pushed
 		return false
@@ -192,8 +207,9 @@ func listVersions(versions []client.RecordedVersion) string {
 	return phrase.List(names)
 }
 
-// startOf returns a version below the new one, with which an entity can start. That is the old one, or a placeholder if a
-// first release takes the manifest's version or follows a release that has failed without the cluster.
+// startOf returns the version from which the cluster moves a package, and with which a new entity starts. That is usually
+// the old version. But the cluster counts it as released and needs it to be below the new one. So it is a placeholder such
+// as 0.0.0 if a first release takes the manifest's version, or if the old version's release has failed without the cluster.
 func startOf(r *plan.Release) version.Version {
 	old := r.Base.History.Get(r.Old)
 	hasFailedOffline := old.Is(plan.Abandoned) && !old.IsInCluster()

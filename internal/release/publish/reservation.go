@@ -91,7 +91,8 @@ func (r *reservation) report(ctx context.Context, progress client.ProgressReques
 	return r.unlessCommitted(ctx, r.lease.Report(ctx, progress))
 }
 
-// unlessCommitted returns the error of a request about the reservation, unless a concurrent run has committed it.
+// unlessCommitted returns the error of a request about the reservation. If the reservation has ended, it finds out how. That
+// is no error if a concurrent run has committed it, because this run can then go on to the tags.
 func (r *reservation) unlessCommitted(ctx context.Context, err error) error {
 	if !hasCode(err, client.CodeReservationEnded) {
 		return err

@@ -17,45 +17,56 @@ const (
 	maxSummary       = 500 // bytes; the ledger's list repeats it for each package
 )
 
-// summary returns the reason for the cluster's history: the command line, and as much as fits of why each package moved.
-// Packages that moved for the same reason are listed together.
+// summary returns the reason for the cluster's history: the command line, and as much as fits of why each package moved,
+// as in "tesd publish: ui: Add a button; app and docs: depends on ui".
 func (d *decision) summary() string {
-	var first, further []string
-	moved := make(map[string][]string)
-	add := func(list *[]string, why, id string) {
-		if moved[why] == nil {
-			*list = append(*list, why)
-		}
-		moved[why] = append(moved[why], id)
-	}
-	for _, r := range d.Releases {
-		list := &first
-		if r.Cause != "" {
-			add(list, r.Why, r.EntityID)
-		} else if len(r.Notes) == 0 && len(r.Updated) > 0 && r.WasPending() {
-			// On a release commit or a merged pull request, the range that caused the move is already rewritten.
-			add(list, "depends on "+phrase.List(r.Updated), r.EntityID)
-		}
-		for _, note := range r.Notes {
-			add(list, headline(note), r.EntityID)
-			list = &further
-		}
-	}
+	causes, moved := d.causes()
 	text, separator := string(d.arguments.Command), summarySeparator
-	for _, why := range append(first, further...) {
+	for _, cause := range causes {
 		if len(d.Releases) > 1 {
-			why = phrase.List(slices.Compact(moved[why])) + ": " + why
+			cause = phrase.List(slices.Compact(moved[cause])) + ": " + cause
 		}
-		if len(text)+len(separator)+len(why) <= maxSummary {
-			text, separator = text+separator+why, "; "
+		if len(text)+len(separator)+len(cause) <= maxSummary {
+			text += separator + cause
+			separator = "; "
 		}
 	}
 	return text
 }
 
+// causes returns why the packages moved, and the ids of the packages for each cause. The main causes of all packages come
+// before any further note, so that a long list of notes cannot crowd out a package.
+func (d *decision) causes() (causes []string, moved map[string][]string) {
+	var main, further []string
+	moved = make(map[string][]string)
+	add := func(list *[]string, cause, id string) {
+		if moved[cause] == nil {
+			*list = append(*list, cause)
+		}
+		moved[cause] = append(moved[cause], id)
+	}
+	for _, r := range d.Releases {
+		if r.Cause != "" {
+			add(&main, r.Why, r.EntityID)
+		} else if len(r.Notes) == 0 && len(r.Updated) > 0 && r.WasPending() {
+			// On a release commit or a merged pull request, the range that caused the move is already rewritten.
+			add(&main, "depends on "+phrase.List(r.Updated), r.EntityID)
+		}
+		for i, note := range r.Notes {
+			if i == 0 {
+				add(&main, headline(note), r.EntityID)
+			} else {
+				add(&further, headline(note), r.EntityID)
+			}
+		}
+	}
+	return append(main, further...), moved
+}
+
 // headline returns the start of a note, without the characters for which the cluster would refuse a reason.
 func headline(note string) string {
 	line, _, _ := strings.Cut(note, "\n")
-	words := strings.FieldsFunc(changelog.PlainText(redact.URLs(line)), func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) })
+	isRefused := func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }
+	words := strings.FieldsFunc(changelog.PlainText(redact.URLs(line)), isRefused)
 	return fmt.Sprintf("%.100s", strings.Join(words, " "))
 }

@@ -49,8 +49,9 @@ func (a *attempt) decide(ctx context.Context) error {
 	return nil
 }
 
-// resolve looks for the cause of a conflict in the plan, which can be any package. It returns [errPlanAgain] if that cause
-// has gone away.
+// resolve tries to find a better answer than a conflict in the plan, such as a version that is taken. If a package belongs
+// to another repository, that is the real error. If a release of the branch is running, the run waits for it. If the remote
+// has changed since it was read, the run plans again. Otherwise the conflict stands.
 func (a *attempt) resolve(ctx context.Context, conflict error) error {
 	s := a.situation
 	var ids []string
