@@ -10,18 +10,6 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// build builds and packs the release commit before the remote or an index sees it, so that a mistake costs no version.
-func (a *attempt) build(ctx context.Context) error {
-	if a.reservation.committed.Load() {
-		return nil
-	}
-	a.stage = &stage{checkout: a.checkout, aside: a.work.leftovers}
-	if _, err := a.stage.build(ctx, a.commands(), a.commit); err != nil {
-		return errors.Join(err, a.dropCommit(ctx))
-	}
-	return nil
-}
-
 // A stage is the work tree from the build until the last upload. It has only the release commit and what is built from it,
 // except that the manifests which keep a placeholder have their real versions.
 //

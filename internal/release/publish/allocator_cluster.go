@@ -1,0 +1,226 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/internal/release/history"
+	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// A clusterAllocator is the [allocator] for a cluster that keeps the state of a release.
+type clusterAllocator struct {
+	*registry
+	checkout *checkout.Checkout
+	owners   *owners // as of begin
+	lease    time.Duration
+	now      time.Time
+	jobURL   string // of the CI job; empty if unknown
+
+	isTemporary bool // the registry is that of an [offlineAllocator]
+}
+
+func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (*clusterAllocator, error) {
+	owners, err := newOwners(ctx, c, o.TakeOver)
+	if err != nil {
+		return nil, err
+	}
+	l := &clusterAllocator{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(o.Environ)}
+	return l, l.begin(ctx)
+}
+
+// begin reads the owners, because their revision must be from before everything that the plan is based on.
+func (l *clusterAllocator) begin(ctx context.Context) (err error) {
+	l.owners.OwnersResponse, err = l.client.Owners(ctx)
+	return err
+}
+
+func (l *clusterAllocator) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
+	return l.owners.check(ctx, pr, ids)
+}
+
+func (l *clusterAllocator) isOpen(ctx context.Context, r *history.Release) (bool, error) {
+	now, err := l.client.Reservation(ctx, r.Number())
+	return err == nil && now.State == history.ReservationOpen, err
+}
+
+func (l *clusterAllocator) hasChanged(ctx context.Context) bool {
+	now, err := l.client.Owners(ctx)
+	return err == nil && now.Revision != l.owners.Revision
+}
+
+func (l *clusterAllocator) isDurable() bool { return true }
+
+func (l *clusterAllocator) howToSkip(id, version string) string {
+	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
+}
+
+// reserve joins the reservation of the release that the run repeats, or else makes a new one.
+func (l *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
+	if d.earlier.IsReserved() {
+		return l.join(ctx, d)
+	}
+	isRerun, err := l.prepareStart(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	return l.start(ctx, d, isRerun)
+}
+
+// prepareStart registers the packages for a new reservation. It reports whether an earlier run has had the same source and
+// command, so that the command gets TESD_RERUN. If that run's versions were freed, only the list of reservations shows it.
+func (l *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
+	if err := l.register(ctx, d); err != nil || d.mayHaveUploaded() {
+		return true, err
+	}
+	for r, err := range l.client.Reservations(ctx, client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}) {
+		if err != nil {
+			return false, err
+		}
+		command := r.Reason // of a legacy reservation
+		if r.Release != nil {
+			command = r.Release.Arguments
+		}
+		if r.Ref == d.source() && command == string(d.arguments.Command) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// start makes a new reservation. A release that only git shows gets one too when a run continues it.
+func (l *clusterAllocator) start(ctx context.Context, d *decision, isRerun bool) (*reservation, error) {
+	source := l.owners.source(d.project)
+	if source == nil {
+		return nil, errors.New("the branch has no commit to release")
+	}
+	source.Commit = d.source()
+	claim := client.Claim{
+		Source: *source, Arguments: string(d.arguments.Command), Basis: l.owners.Revision,
+		LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL,
+	}
+	run, err := l.client.StartRun(ctx, d.bump(), claim)
+	if err != nil {
+		return nil, err
+	}
+	r := l.hold(d, run, run.Reserved)
+	r.response.Replayed = isRerun
+	return r, nil
+}
+
+// join takes a lease in the reservation of another run. If the cluster refuses, the next attempt counts it as freed.
+func (l *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
+	if d.earlier.IsLegacy() {
+		return l.joinLegacy(ctx, d)
+	}
+	run, err := l.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL})
+	if err != nil {
+		l.refused[d.earlier.Number()] = hasCode(err, client.CodeReservationEnded)
+		return nil, err
+	}
+	return l.hold(d, run, run.Reserved), nil
+}
+
+// hold announces a reservation in which the run has got a lease, and returns it with the versions as the plan has them.
+func (l *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
+	switch {
+	case l.isTemporary: // the number of the reservation would mean nothing to the user
+		l.checkout.Logf("releasing %s", phrase.List(d.Releases))
+	case response.Replayed:
+		l.checkout.Logf("continuing reservation %d, which has %s", response.Reservation, phrase.List(d.Releases))
+	default:
+		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
+	}
+	response.Reserved = changesOf(d.Plan)
+	if d.earlier.IsOnlyInGit() { // with the date of the trace, the run can build the same files
+		response.Timestamp = d.earlier.Time.UnixMilli()
+	}
+	_, hasClaim := lease.(*client.Run)
+	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
+}
+
+// restore returns a reservation that counts as committed, so that the steps skip the build and the uploads. It has the
+// number and the date of the earlier release, so that the run recreates the same commit and tags.
+func (l *clusterAllocator) restore(d *decision) *reservation {
+	earlier := d.earlier
+	outcome := "is already released"
+	if d.state == history.StateSuperseded {
+		outcome = "was superseded after some of its uploads"
+	}
+	l.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
+	r := &reservation{registry: l.registry, logf: l.checkout.Logf}
+	r.response = client.ReserveResponse{
+		Reservation: earlier.Number(), Timestamp: cmp.Or(earlier.Time, l.now).UnixMilli(),
+		Reserved: changesOf(d.Plan), Replayed: true,
+	}
+	if earlier.IsReserved() {
+		r.response.TransactionID = earlier.Reservation.TransactionID
+		wasFinishedOffline := d.state == history.StateRestoring && earlier.Reservation.State != history.ReservationCommitted
+		r.hasClaim = earlier.HasClaim() && !wasFinishedOffline // otherwise the cluster lacks some uploads
+	}
+	r.committed.Store(true)
+	return r
+}
+
+// lostRace reports whether the cluster has refused a request because of a change that the plan did not know.
+func lostRace(err error) bool {
+	codes := []client.Code{
+		client.CodeVersionTaken, client.CodeBranchBusy, client.CodePlanOutdated, client.CodeOtherRepository,
+		client.CodeReservationEnded, client.CodeReverted, client.CodeIdempotencyKeyReused,
+	}
+	return slices.ContainsFunc(codes, func(code client.Code) bool { return hasCode(err, code) })
+}
+
+// bump returns the request that reserves the plan. If the run continues a release that only git shows, a person may have
+// recorded some of its versions. The cluster would refuse to reserve those, so they are left out.
+func (d *decision) bump() client.BumpRequest {
+	var targets []client.Target
+	for _, r := range d.releasesByID() {
+		if !r.Base.History.Get(r.New).IsRecorded() {
+			targets = append(targets, client.Target{EntityID: r.EntityID, Version: r.NewVersion, From: startOf(r).String()})
+		}
+	}
+	return client.BumpRequest{Targets: &targets, Cascade: new(false), Ref: d.source()}
+}
+
+func (d *decision) releasesByID() []*plan.Release {
+	return slices.SortedFunc(slices.Values(d.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
+}
+
+// changesOf returns the releases as a command sees them: dependencies first, and with the old versions of this branch.
+func changesOf(p *plan.Plan) (changes []client.Change) {
+	for _, r := range p.Releases {
+		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
+	}
+	return changes
+}
+
+func (l *clusterAllocator) recordUploads(ctx context.Context, s *situation) error {
+	versions := s.unrecordedUploads()
+	if len(versions) == 0 {
+		return nil
+	}
+	if err := l.record(ctx, versions, l.owners.source(s.project)); err != nil {
+		return err
+	}
+	l.checkout.Logf("recorded %s, which an unfinished release has uploaded", listVersions(versions))
+	return nil
+}
+
+func (l *clusterAllocator) addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error {
+	if !r.HasClaim() {
+		return nil
+	}
+	digest := commandDigest(r.Reservation.TransactionID, command)
+	report := client.Upload{EntityID: uploaded.EntityID, Version: uploaded.NewVersion, Command: digest}
+	progress := client.ProgressRequest{Commit: r.Commit, Tree: r.Tree, Uploads: []client.Upload{report}}
+	return l.client.ReportUploads(ctx, r.Reservation, progress)
+}
