@@ -24,7 +24,7 @@ type tools struct {
 
 func newTools(c *checkout.Checkout, o Options, runner Runner) tools {
 	t := tools{runner: runner, uploader: newUploader(c, o, runner), root: c.Root, buildScript: o.Build}
-	if managers, ok := t.uploader.(*packageManagers); ok && o.MakeUp {
+	if managers, ok := t.uploader.(*packageManagers); ok && o.UploadLate {
 		t.lateUploader = managers
 	}
 	return t

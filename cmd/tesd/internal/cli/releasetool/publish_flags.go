@@ -164,7 +164,7 @@ func (p *publisher) applySettings(ctx context.Context) error {
 		return err
 	}
 	o := &p.options
-	o.MakeUp = o.Upload // so far, only the flag can have set it
+	o.UploadLate = o.Upload // so far, only the flag can have set it
 	o.HasBuild = defaults.Build != "" || p.Given("build")
 	p.choseOffline = defaults.Offline
 	if !p.Given("snapshot") {
