@@ -46,7 +46,8 @@ func (s *Facts) IsMarkedFinished(p *Package, v version.Version, source string) b
 	})
 }
 
-// mayHaveUnknownUpload reports whether a run that has told no cluster of its uploads has worked on a version.
+// mayHaveUnknownUpload reports whether an offline run has worked on a version. Nobody has a record of what such a run has
+// uploaded before it failed.
 func (s *Facts) mayHaveUnknownUpload(p *Package, a *Allocation) bool {
 	return !a.IsInCluster() || slices.ContainsFunc(s.Marks, func(t Trace) bool {
 		return t.RanWithoutRecord && t.Source == a.Ref && slices.Contains(t.Versions, p.ID+"@"+a.Version.String())
@@ -63,7 +64,8 @@ func (t Trace) Lists(versions []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(t.Versions)), slices.Sorted(slices.Values(versions)))
 }
 
-// TraceAt returns the trace of a release that has published the version in the files of a package from a commit, as it is.
+// TraceAt makes up the trace for the merge of a release pull request whose mark this clone lacks. It says that the merge c has
+// released the declared version of a package.
 func TraceAt(c *Commit, p *Package) Trace {
 	t := Trace{Commit: c.ID, Source: c.ID, Command: BareCommand, Time: c.Time, Versions: []string{p.ID + "@" + p.Version}}
 	if p.Parse(p.Version).IsPrerelease() {
@@ -72,17 +74,18 @@ func TraceAt(c *Commit, p *Package) Trace {
 	return t
 }
 
-// warnOfUnknownUploads names the versions of the failed releases that the plan supersedes, if no cluster knows their
-// uploads. The list is never shortened, because no command can show the rest.
+// warnOfUnknownUploads names the versions of the failed offline releases that the plan supersedes. They may be in the index
+// without ever getting a tag, and only a person can find out. The list is never shortened, because no command can show the rest.
 func (p *planner) warnOfUnknownUploads() {
 	if p.Pinned != nil {
 		return
 	}
 	untagged := make(map[string][]string) // by the source
-	superseded := make(map[string]bool)
+	superseded := make(map[string]bool)   // the sources of which the plan releases a package again
 	for _, b := range p.List {
 		for _, a := range b.History {
-			if !a.Is(Abandoned) || a.Version.Compare(b.Last) <= 0 || !p.mayHaveUnknownUpload(b.Package, a) {
+			hasFailedSinceLast := a.Is(Abandoned) && a.Version.Compare(b.Last) > 0
+			if !hasFailedSinceLast || !p.mayHaveUnknownUpload(b.Package, a) {
 				continue
 			}
 			if p.moves[b] != nil {

@@ -21,7 +21,8 @@ func (pr *Project) HasReverted(id string) bool {
 	return commit != nil && pr.Ancestry.isReverted(commit)
 }
 
-// IsBelowWithdrawn reports whether a higher final version was withdrawn. The index may still take that one for the latest.
+// IsBelowWithdrawn reports whether a higher final version was withdrawn, as when 1.4.1 follows a withdrawn 2.0.0. The index
+// may still take the withdrawn one for the latest, so the upload has to say that 1.4.1 is.
 func (r *Release) IsBelowWithdrawn() bool {
 	isAbove := func(v version.Version) bool { return !v.IsPrerelease() && v.Compare(r.New) > 0 }
 	for _, a := range r.Base.History {
@@ -32,12 +33,15 @@ func (r *Release) IsBelowWithdrawn() bool {
 	return slices.ContainsFunc(r.Base.disowned, func(tag ReleaseTag) bool { return isAbove(tag.Version) })
 }
 
-// previewsAfterWithdrawal reports whether the last release is a pre-release that has stepped over a withdrawn version, as
-// 2.0.1-rc.0 does. Its number does not show that it has spent a breaking change, and a clone may lack the mark that does.
+// previewsAfterWithdrawal reports whether the last release is a pre-release that has stepped over a withdrawn version. After
+// 1.4.0 and a withdrawn 2.0.0, the candidate for a breaking change is 2.0.1-rc.0. That number looks like a patch, so its final
+// version must be counted from 1.4.0 again. The withdrawn tag shows this even in a clone that lacks the marks.
 func (b *Base) previewsAfterWithdrawal() bool {
-	return b.Last.IsPrerelease() && slices.ContainsFunc(b.takenBack, func(tag ReleaseTag) bool {
-		return !tag.Version.IsPrerelease() && tag.Version.Compare(b.LastFinal()) > 0 && tag.Version.Compare(b.Last) < 0
-	})
+	isSteppedOver := func(tag ReleaseTag) bool {
+		v := tag.Version
+		return !v.IsPrerelease() && v.Compare(b.LastFinal()) > 0 && v.Compare(b.Last) < 0
+	}
+	return b.Last.IsPrerelease() && slices.ContainsFunc(b.takenBack, isSteppedOver)
 }
 
 // sameLine reports whether a range such as ^a accepts versions like b. Below 1.0, each minor version is a line.
@@ -69,9 +73,11 @@ func (w withdrawal) String() string {
 	return "the withdrawn " + w.version.String()
 }
 
-// skipWithdrawnLines returns v, unless v starts a new line in which one of the packages has withdrawn a final version.
-// Then it returns the start of the next line, and that version. Users of ^2.0.0 would take a 2.0.1 for a harmless patch.
-// A pre-release skips nothing, because such a range does not accept it.
+// skipWithdrawnLines returns v, unless v starts a new line in which one of the packages has withdrawn a final version. Then
+// it returns the start of the next line, and the withdrawal that it has skipped.
+//
+// For example, a breaking change after 1.4.0 and a withdrawn 2.0.0 gets 3.0.0. Users who still require ^2.0.0 would take a
+// 2.0.1 for a harmless patch. A pre-release skips nothing, because such a range does not accept it.
 func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
 	if bs.Preid != "" || v.IsPrerelease() {
 		return v, skipped
@@ -90,7 +96,8 @@ func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next versio
 	return v, skipped
 }
 
-// currentFinal returns the final version in whose line some packages are.
+// currentFinal returns the highest final version that some packages have reached, which says in which line they are. A pending
+// version does not count, because it may be the one that has to skip a line.
 func currentFinal(set []*Base) (current version.Version) {
 	for _, b := range set {
 		current = version.Max(current, b.LastFinal())
@@ -102,7 +109,8 @@ func currentFinal(set []*Base) (current version.Version) {
 }
 
 // checkLineIsNotShared returns a [*ConflictError] if the final version v enters a line that has both a withdrawn version and
-// a release of another branch. The withdrawn version would otherwise be stepped over, into the line of that other release.
+// a release of another branch. For example, 2.0.0 is withdrawn, main has released 2.1.0, and the branch 1.x makes a breaking
+// change. Stepping over 2.0.0 would give it 2.0.1, in the middle of main's line.
 func (bs *Bases) checkLineIsNotShared(set []*Base, v version.Version) error {
 	isFinal := bs.Preid == "" && !v.IsPrerelease()
 	if !isFinal || bs.NextFree || !v.HasLines() || sameLine(currentFinal(set), v) {
@@ -113,7 +121,7 @@ func (bs *Bases) checkLineIsNotShared(set []*Base, v version.Version) error {
 	if i < 0 || withdrawn.version.IsZero() {
 		return nil
 	}
-	if b := set[i]; b.isRelease(b.History.Get(v)) || b.Tags.Has(v) && !b.History.Get(v).Is(Reverted) {
+	if b := set[i]; b.isRelease(b.History.Get(v)) || b.hasStandingTag(v) {
 		return nil // v itself is released, which is the plainer conflict
 	}
 	return Conflictf("%s@%s would enter a line that has a release of another branch, and %s.\nPull that release, or name a version for this branch with %s.",
@@ -152,10 +160,16 @@ func (p *Package) hasFinalInLine(v version.Version) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(p.Tags, func(tag ReleaseTag) bool { return isInLine(tag.Version) && !p.History.Get(tag.Version).Is(Reverted) })
+	return slices.ContainsFunc(p.Tags, func(tag ReleaseTag) bool { return isInLine(tag.Version) && p.hasStandingTag(tag.Version) })
 }
 
-// warnOfWithdrawals reports the versions that are withdrawn in the cluster or in the settings, but still count.
+// hasStandingTag reports whether a version has a tag, and is not withdrawn in the cluster.
+func (p *Package) hasStandingTag(v version.Version) bool {
+	return p.Tags.Has(v) && !p.History.Get(v).Is(Reverted)
+}
+
+// warnOfWithdrawals reports the withdrawals that are only half done. A complete one reverts the commit that wrote the version,
+// and adds its tag to "ignore-tags". If either is missing, the next version still counts from the withdrawn one.
 func (p *planner) warnOfWithdrawals() {
 	for _, b := range p.List {
 		current := version.Max(b.Declared, b.Last)
@@ -174,18 +188,22 @@ func (p *planner) warnOfWithdrawals() {
 	}
 }
 
-// warnOfUnreverted reports the newest release that is withdrawn only in git. The cluster reverts the older ones only after it.
+// warnOfUnreverted reports a release that is withdrawn in git, but that the cluster still shows to everybody as released. It
+// names only the newest, because the cluster reverts an older one only after that.
 func (p *planner) warnOfUnreverted() {
 	var (
 		newest *Allocation
 		name   string
 	)
+	byAge := func(a, b *Allocation) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Version.Compare(b.Version))
+	}
 	for _, b := range p.List {
 		for _, a := range b.History {
 			if !a.isWithdrawnOnlyInGit() || a.Version.Compare(b.Last) <= 0 {
 				continue
 			}
-			if newest == nil || cmp.Or(cmp.Compare(a.Revision, newest.Revision), a.Version.Compare(newest.Version)) > 0 {
+			if newest == nil || byAge(a, newest) > 0 {
 				newest = a
 				name = b.ID + "@" + a.Version.String()
 			}

@@ -103,7 +103,7 @@ func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit s
 // any text that would turn off the pipeline, because the job of its merge has to publish.
 func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checkout.Edits) (commit string, err error) {
 	subject := p.title(next) + "\n\n"
-	body := strings.TrimSpace(skipMarker.ReplaceAllString(p.CommitBody(next.Plan), ""))
+	body := strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitBody(next.Plan), ""))
 	prepare := newTools(p.Checkout, p.options, p.runner).unreserved(next.Plan).prepare(ctx)
 	err = p.Journal().Commit(ctx, p.head, edits, prepare, func() (err error) {
 		commit, err = p.Repo.CommitAll(ctx, subject+body)
@@ -118,7 +118,7 @@ func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checko
 
 // title returns the subject of the commit, which is also the title of the pull request.
 func (p *proposer) title(next *decision) string {
-	return strings.TrimSpace(skipMarker.ReplaceAllString(p.CommitSubject(next.Plan), ""))
+	return strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitSubject(next.Plan), ""))
 }
 
 // describeProposal updates the open pull request, or else opens one. It returns the URL.
@@ -127,7 +127,7 @@ func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest
 	if isEmpty {
 		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."
 	}
-	body += "\n\n" + skipMarker.ReplaceAllString(next.Markdown(), "")
+	body += "\n\n" + skipDirective.ReplaceAllString(next.Markdown(), "")
 	verb := "updated"
 	if open != nil {
 		err = p.forge.UpdatePullRequest(ctx, open.Number, p.title(next), body)

@@ -12,8 +12,8 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// skipMarker matches the texts with which a commit message turns off the pipeline that would publish the release.
-var skipMarker = lazyregexp.New(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
+// skipDirective matches the texts with which a commit message turns off the pipeline that would publish the release.
+var skipDirective = lazyregexp.New(`(?i) ?(\[(skip[ -](ci|actions)|(ci|actions)[ -]skip|no ci)\]|\*\*\*NO_CI\*\*\*)`)
 
 // A remoteBranch is the branch of HEAD at the remote. It decides what is released.
 type remoteBranch struct {
@@ -128,9 +128,9 @@ func (b *remoteBranch) checkTipStartsJob(ctx context.Context, summary string) er
 	if err := b.repo.Log(ctx, b.remote.Tip, 1, func(g git.Commit) { tip = g }); err != nil {
 		return err
 	}
-	marker := skipMarker.FindStringSubmatch(tip.Message)
-	if marker == nil || checkout.IsReleaseCommit(tip) {
+	directive := skipDirective.FindStringSubmatch(tip.Message)
+	if directive == nil || checkout.IsReleaseCommit(tip) {
 		return nil
 	}
-	return plan.Conflictf("%s.\nThat commit says %s, so no job will start for it. Start the pipeline of %s by hand, or push another commit.", summary, marker[1], b.name)
+	return plan.Conflictf("%s.\nThat commit says %s, so no job will start for it. Start the pipeline of %s by hand, or push another commit.", summary, directive[1], b.name)
 }
