@@ -138,11 +138,13 @@ func (in *inference) chooseChangelog(dir string, documents []string, packages []
 			continue
 		}
 		v, listsAny := in.latestListed(name, packages)
-		usual := path.Dir(name) == dir && usualName.MatchString(path.Base(name))
-		current := !v.IsZero() && !isOutdated(packages, v.String())
-		better := !settled && (usual || current) && v.Compare(highest) > 0
-		if better || best == "" && usual && listsAny {
-			best, highest, settled = name, v, usual && current
+		isUsual := path.Dir(name) == dir && usualName.MatchString(path.Base(name))
+		isCurrent := !v.IsZero() && !isOutdated(packages, v.String())
+		isBetter := !settled && (isUsual || isCurrent) && v.Compare(highest) > 0
+		isFirstUsual := best == "" && isUsual && listsAny
+		if isBetter || isFirstUsual {
+			best, highest = name, v
+			settled = isUsual && isCurrent
 		}
 	}
 	return best
@@ -184,7 +186,8 @@ func hasMoved(log changelog.Log, packages []*plan.Package) bool {
 	}
 	isTemplate := strings.Contains(text, "this file") || strings.Contains(text, "keepachangelog")
 	hasLink := strings.Contains(text, "://") || strings.Contains(text, "](")
-	return retiredNotice.MatchString(text) || len(text) < maxPointer && hasLink && !isTemplate
+	isOnlyLink := len(text) < maxPointer && hasLink && !isTemplate
+	return retiredNotice.MatchString(text) || isOnlyLink
 }
 
 // currentReleases is how many of the latest releases a changelog can end with, and still count as maintained.
@@ -193,7 +196,8 @@ const currentReleases = 4
 // isOutdated reports whether the packages have had several releases since a version.
 func isOutdated(packages []*plan.Package, text string) bool {
 	return text != "" && !slices.ContainsFunc(packages, func(p *plan.Package) bool {
-		return p.Version == text || p.Tags != nil && last(p.Tags, currentReleases)[0].Version.Compare(p.Parse(text)) <= 0
+		isRecent := p.Tags != nil && last(p.Tags, currentReleases)[0].Version.Compare(p.Parse(text)) <= 0
+		return p.Version == text || isRecent
 	})
 }
 

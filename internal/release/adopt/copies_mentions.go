@@ -76,13 +76,18 @@ func (s *copySearch) findFollowers(ctx context.Context) (found []finding, err er
 		if !confirmed[m.key()] {
 			continue
 		}
-		if at, ok := s.place(m.path, m.line, len(m.before), m.text); ok {
-			f, more := finding{pkg: m.pkg, at: at, format: m.format, evidence: m.evidence()}, s.corroboration(m)
-			if m.isDoubtful() && (more == nil || slices.ContainsFunc(more, func(earlier mention) bool { return !earlier.followed(texts) })) {
-				f.weak, f.evidence = true, fmt.Sprintf("This place followed the release %s, perhaps by chance.", m.to.Name)
-			}
-			found = append(found, f)
+		at, ok := s.place(m.path, m.line, len(m.before), m.text)
+		if !ok {
+			continue
 		}
+		f := finding{pkg: m.pkg, at: at, format: m.format, evidence: m.evidence()}
+		earlier := s.corroboration(m)
+		wasMissed := func(then mention) bool { return !then.followed(texts) }
+		isCorroborated := earlier != nil && !slices.ContainsFunc(earlier, wasMissed)
+		if m.isDoubtful() && !isCorroborated {
+			f.weak, f.evidence = true, fmt.Sprintf("This place followed the release %s, perhaps by chance.", m.to.Name)
+		}
+		found = append(found, f)
 	}
 	return found, err
 }
@@ -115,7 +120,8 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 	}
 	err = s.repo.Grep(ctx, pattern, nil, func(name string, number int, line string) {
 		pages, _ := changelog.SplitPage(name)
-		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
+		isNamedLikeChangelog := usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
+		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || isNamedLikeChangelog
 		// The manifest of release-please goes away with that tool.
 		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
 		if skipped := hasNotes || isSettings || workspace.IsGenerated(name); !skipped && len(line) <= maxCopyLine {

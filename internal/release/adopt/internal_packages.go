@@ -35,13 +35,16 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 	}
 	var settings []config.Setting
 	for _, p := range candidates {
-		helperCrate := p.Private && p.Ecosystem == workspace.Cargo && len(private) > 1
-		evidence := "The latest releases left this package out."
+		wasSkipped := files.existed(p, latest...) >= precedents
+		isHelperCrate := p.Private && p.Ecosystem == workspace.Cargo && len(private) > 1
+		looksLikeTool := len(latest) == precedents && (p.InAuxiliaryDir() || isHelperCrate)
+		var evidence string
 		switch {
-		case in.changelogOf(p).Planned() != "":
+		case in.changelogOf(p).Planned() != "": // a pull request has planned its release
 			continue
-		case files.existed(p, latest...) >= precedents:
-		case p.IsScaffolding(), len(latest) == precedents && (p.InAuxiliaryDir() || helperCrate):
+		case wasSkipped:
+			evidence = "The latest releases left this package out."
+		case p.IsScaffolding(), looksLikeTool:
 			evidence = "This package has no release tag, and looks like a test or a tool."
 		default:
 			continue

@@ -125,19 +125,21 @@ func (in *inference) abandonedTags(p *plan.Package) (abandoned []plan.ReleaseTag
 // wasDropped reports whether the project went back to lower versions after a tag of this branch. A later patch can be a
 // merged hotfix, so it is evidence only against a pre-release, and only if the manifest is lower too.
 func (in *inference) wasDropped(p *plan.Package, tag plan.ReleaseTag) bool {
-	pre := tag.Version.IsPrerelease()
-	suspect := pre
-	if !p.TagsOnly {
-		suspect = tag.Version.Compare(declared(p)) > 0
-	}
-	if !suspect {
+	isPrerelease := tag.Version.IsPrerelease()
+	if p.TagsOnly && !isPrerelease {
 		return false
 	}
-	patchesCount := pre && !p.TagsOnly
+	if !p.TagsOnly && tag.Version.Compare(declared(p)) <= 0 {
+		return false
+	}
+	patchesCount := isPrerelease && !p.TagsOnly
 	later := filter(p.Tags, func(t plan.ReleaseTag) bool {
 		lowerFinal := !t.Version.IsPrerelease() && t.Version.Compare(tag.Version) < 0
 		followsHere := t.Time.After(tag.Time) && in.Ancestry.Contains(t.Commit)
 		return lowerFinal && followsHere && (patchesCount || !isPatch(t.Version))
 	})
-	return len(later) >= precedents || pre && later != nil
+	if isPrerelease {
+		return len(later) > 0
+	}
+	return len(later) >= precedents
 }
