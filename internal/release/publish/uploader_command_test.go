@@ -1,0 +1,84 @@
+package publish
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestCalls(t *testing.T) {
+	const private = "packages: {a: {private: true}}"
+	for _, c := range []struct {
+		name, settings, command string
+		each                    bool
+		want                    string // the folder and the releases of each call
+		uploaded                string // the packages that count as having a command
+	}{
+		{"no command", "", "", false, "", ""},
+		{"once", "", "upload", false, ".: a@1.1.0 b@1.1.0", "ab"},
+		{"once, also for a private package", private, "upload", false, ".: a@1.1.0 b@1.1.0", "ab"},
+		{"each", "", "upload", true, "a: a@1.1.0; b: b@1.1.0", "ab"},
+		{"each public package", private, "upload", true, "b: b@1.1.0", "b"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := scenario{settings: c.settings, args: "a=minor b=minor"}.open(t)
+			releases := f.decide(t).Releases
+			u := f.uploader(c.command)
+			u.each = c.each
+			got := describe(u.calls(releases), "; ", func(call call) string {
+				dir, err := filepath.Rel(f.checkout.Root, call.cmd.Dir)
+				must(t, err)
+				return dir + ": " + describeReleases(call.releases)
+			})
+			expect(t, got, c.want)
+
+			uploaded := ""
+			for _, r := range releases {
+				if commandOf(u, r) != "" {
+					uploaded += r.EntityID
+				}
+			}
+			expect(t, uploaded, c.uploaded)
+		})
+	}
+}
+
+// Clusters have the digests that earlier releases of tesd have computed, and a rerun must get the same.
+func TestDigestOfCommandIsStable(t *testing.T) {
+	f := scenario{args: "a=minor"}.open(t)
+	command := commandOf(f.uploader("npm publish"), f.decide(t).Releases[0])
+	expect(t, command, `false ["npm" "publish"]`)
+	expect(t, commandDigest("id", command), "1362016cf56605607ab9fec388777f223af868e03eb5527d8c99dea3475499a3") // from "openssl dgst -sha256 -hmac id"
+}
+
+func TestDistTagOfCommand(t *testing.T) {
+	repo := newRepository(t)
+	crate := map[string]string{"Cargo.toml": "[package]\nname = \"c\"\nversion = \"1.0.0\"\n"}
+	for _, c := range []struct {
+		name string
+		scenario
+		env, want string
+	}{
+		{"the highest version", scenario{args: "a=minor"}, "", ""},
+		{"pre-releases", scenario{args: "a=minor b=patch", preid: "rc"}, "", "npm_config_tag=rc"},
+		{"backport", scenario{args: "a=patch", tags: "a@2.0.0=side"}, "", "npm_config_tag=backport"},
+		{
+			"below a withdrawn version",
+			scenario{args: "a=minor b=minor", ledger: []string{"b@2.0.0 withdrawn one"}}, "", "npm_config_tag=latest",
+		},
+		{"the packages differ", scenario{args: "a=1.1.0-rc.0 b=minor"}, "", ""},
+		{
+			"a private package differs",
+			scenario{args: "a=1.1.0-rc.0 b=minor", settings: "packages: {b: {private: true}}"}, "", "npm_config_tag=rc",
+		},
+		{"another ecosystem differs", scenario{args: "a=1.1.0-rc.0 c=minor", files: crate}, "", "npm_config_tag=rc"},
+		{"the user has chosen", scenario{args: "a=minor", preid: "rc"}, "npm_config_tag=next", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := c.open(t)
+			releases := f.decide(t).Releases
+			f.checkout.Repo = repo.open(t, strings.Fields(c.env)...)
+			expect(t, strings.Join(f.uploader("upload").distTagEnv(releases), " "), c.want)
+		})
+	}
+}
