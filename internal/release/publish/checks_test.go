@@ -55,7 +55,7 @@ func mistakes() []mistake {
 			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", spares: "continued restoring superseded",
 		},
 		{
-			name: "no identity", env: []string{"GIT_COMMITTER_NAME="}, message: "git has no identity",
+			name: "no identity", env: []string{"GIT_COMMITTER_NAME="}, message: `run "git config user.name NAME"`,
 			refusedBy: "proposal publish",
 		},
 	}

@@ -33,6 +33,11 @@ func TestMergeIsPublishedAsItIs(t *testing.T) {
 			scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "packages: {b: {version-from: tags}}"},
 			"a@1.1.0", "", true,
 		},
+		{
+			"a package with only a manifest to write",
+			scenario{files: oneRaised, args: "a=1.1.0 b=patch", settings: "changelog: false"},
+			"a@1.1.0", "", true,
+		},
 		{"a late changeset waits for the next release", scenario{files: changesets}, "a@1.1.0", "", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

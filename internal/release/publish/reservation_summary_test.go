@@ -32,6 +32,7 @@ func TestSummary(t *testing.T) {
 		want string // after the command line
 	}{
 		{"no notes", releases{noted("a")}, ""},
+		{"raised, without notes", releases{noted("b")}, ""},
 		{"one package", releases{noted("a", "one", "two")}, ": one; two"},
 		{"the first notes come first", releases{noted("a", "one", "two"), noted("b", "three")}, ": a: one; b: three; a: two"},
 		{"shared note", releases{noted("a", "one", "one"), noted("b", "one")}, ": a, b: one"},

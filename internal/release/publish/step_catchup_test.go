@@ -151,6 +151,27 @@ func TestTagsToSend(t *testing.T) {
 			f := scenario{ledger: ledger, tags: c.tags, state: c.state, repeats: "a@1.2.0"}.open(t)
 			lists := f.tagsToSend(f.taggedVersions(c.created), c.remote)
 			expect(t, describe(lists, "; ", describeTags), c.want)
+			expect(t, lists == nil, c.want == "")
+		})
+	}
+}
+
+// TestUnpushedTags is about a@1.1.0, which tesd has released unless the row says otherwise.
+func TestUnpushedTags(t *testing.T) {
+	released := []string{"a@1.1.0 released one"}
+	for _, c := range []struct {
+		name string
+		scenario
+		remote *git.Remote
+		want   bool
+	}{
+		{"only in the clone", scenario{ledger: released, tags: "a@1.1.0=one"}, remoteWith(), true},
+		{"pushed, on a commit that HEAD lacks", scenario{ledger: released, tags: "a@1.1.0=side"}, remoteWith("a@1.1.0"), false},
+		{"made by a person", scenario{tags: "a@1.1.0=one"}, remoteWith(), false},
+		{"no longer gets tags", scenario{ledger: released, tags: "a@1.1.0=one", settings: "tag: false"}, remoteWith(), false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			expect(t, c.open(t).unpushedTags(c.remote) != nil, c.want)
 		})
 	}
 }

@@ -15,6 +15,7 @@ func TestEndOfUploads(t *testing.T) {
 		tags     = ""
 		noTags   = "tag: false"
 		someTags = "packages: {a: {tag: false}}"
+		private  = "tag: false\npackages: {b: {private: true}}"
 	)
 	reserved := &client.Reservation{}
 	var (
@@ -48,6 +49,7 @@ func TestEndOfUploads(t *testing.T) {
 		{"restoring without tags", history.StateRestoring, complete, noTags, "upload", false, true},
 		{"restoring without tags, and an upload is missing", history.StateRestoring, partial, noTags, "upload", false, false},
 		{"restoring without tags and uploads", history.StateRestoring, complete, noTags, "", false, false},
+		{"restoring without tags, and the rest is private", history.StateRestoring, partial, private, "upload", false, true},
 		{"superseded", history.StateSuperseded, complete, noTags, "upload", false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -57,8 +59,10 @@ func TestEndOfUploads(t *testing.T) {
 				f.earlier = &c.earlier
 			}
 			d := f.decide(t)
-			expect(t, d.dropsUploads(f.uploader(c.command)), c.drops)
-			expect(t, d.needsEndMark(f.uploader(c.command)), c.needsMark)
+			u := f.uploader(c.command)
+			u.each = true
+			expect(t, d.dropsUploads(u), c.drops)
+			expect(t, d.needsEndMark(u), c.needsMark)
 		})
 	}
 }

@@ -72,6 +72,7 @@ func (r *trackedRun) uploadElsewhere(command string, ids ...string) {
 // continueRelease makes the run a rerun, whose plan knows of the uploads so far.
 func (r *trackedRun) continueRelease() {
 	r.state = history.StateContinued
+	r.tracker.reservation.response.Replayed = true
 	r.earlier = &history.Release{Digests: history.DigestsOf(r.read().Release)}
 }
 
@@ -107,9 +108,12 @@ func TestTrack(t *testing.T) {
 		{name: "first run", before: func(*trackedRun) {}, sent: "first", reported: "a b"},
 		{name: "rerun", before: (*trackedRun).continueRelease, sent: "rerun", reported: "a b"},
 		{
-			name:   "after a mark of tesd 0.3",
-			before: func(r *trackedRun) { r.history.HasOldMark = true },
-			sent:   "rerun", reported: "a b",
+			name: "after a mark of tesd 0.3",
+			before: func(r *trackedRun) {
+				r.history.HasOldMark = true
+				r.tracker.reservation.response.Replayed = true
+			},
+			sent: "rerun", reported: "a b",
 		},
 		{
 			name: "an earlier run has uploaded all",
@@ -203,7 +207,7 @@ func TestTrack(t *testing.T) {
 			sent := ""
 			err := r.tracker.track(t.Context(), r.tracker.decision.Releases, func(j Job, isRerun bool) error {
 				expect(t, describeReleases(j.Releases), "a@1.1.0 b@1.1.0")
-				expect(t, j.Reserved.Replayed, r.tracker.reservation.lease.Rejoined())
+				expect(t, j.Reserved.Replayed, isRerun)
 				sent = "first"
 				if isRerun {
 					sent = "rerun"
@@ -244,6 +248,7 @@ func TestUploadSeesHigherVersionReleasedSinceThePlan(t *testing.T) {
 	}))
 	expect(t, sent.Backport, true)
 	expect(t, sent.Current, "2.0.0")
+	expect(t, r.reported(), "a")
 }
 
 // A turnTaker is a command that takes turns, as the package managers do.
@@ -257,7 +262,6 @@ func TestSecondRunAwaitsItsTurn(t *testing.T) {
 	must(t, err)
 	r.finishAtEnd(second)
 	r.tracker.reservation.lease = second
-	r.tracker.uploader = turnTaker{r.uploader("upload")}
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -265,6 +269,10 @@ func TestSecondRunAwaitsItsTurn(t *testing.T) {
 		expectPart(t, format, "waiting for the run")
 		cancel()
 	}
-	err = r.tracker.track(ctx, r.tracker.decision.Releases, func(Job, bool) error { return errors.New("both runs upload") })
-	expect(t, err, context.Canceled)
+	errSent := errors.New("both runs upload")
+	send := func(Job, bool) error { return errSent }
+	expect(t, r.tracker.track(ctx, r.tracker.decision.Releases, send), errSent) // a user's command does not wait
+
+	r.tracker.uploader = turnTaker{r.uploader("upload")}
+	expect(t, r.tracker.track(ctx, r.tracker.decision.Releases, send), context.Canceled)
 }
