@@ -127,10 +127,7 @@ func (r *repository) do(step string) {
 	case "pick":
 		r.pick(r.commits[commitNumber(args[len(args)-1])], args[0] == "-x", message)
 	case "revert":
-		original := r.commits[commitNumber(rest)]
-		title, _, _ := strings.Cut(original.message, "\n")
-		message = cmp.Or(message, `Revert "`+title+"\"\n\nThis reverts commit "+original.id+".")
-		r.commit(message).tree.apply(original.tree, original.before())
+		r.revert(r.commits[commitNumber(rest)], message)
 	case "merge", "squash":
 		other := r.branches[rest]
 		base := r.mergeBase(other)
@@ -181,6 +178,16 @@ func (r *repository) pick(original *commit, namesOriginal bool, message string) 
 	}
 	c.original = original
 	c.tree.apply(original.before(), original.tree)
+}
+
+func (r *repository) revert(original *commit, message string) {
+	title, _, _ := strings.Cut(original.message, "\n")
+	body := "This reverts commit " + original.id
+	if len(original.parents) > 1 {
+		body += ", reversing\nchanges made to " + original.parents[0].id
+	}
+	c := r.commit(cmp.Or(message, `Revert "`+title+"\"\n\n"+body+"."))
+	c.tree.apply(original.tree, original.before())
 }
 
 func (r *repository) importBranch(other *commit, dir string) {
