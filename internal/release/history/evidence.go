@@ -68,8 +68,8 @@ func AllocationOf(row client.ReleaseInfo, scheme version.Scheme) *plan.Allocatio
 	return a
 }
 
-// Reserved returns the sorted numbers of the reservations that can affect the next release. A reader can skip all older
-// ones, so that its work does not grow with the age of the registry.
+// Reserved returns the sorted numbers of the reservations that can affect the next release. A reader can skip all others,
+// which are most of them if the packages get tags.
 func Reserved(pr *plan.Project) []uint64 {
 	return slices.Sorted(maps.Keys(recentAllocations(pr)))
 }

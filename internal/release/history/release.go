@@ -22,10 +22,6 @@ const (
 	Committed                // all its versions are released, although tags can still be missing
 )
 
-func (s Status) String() string {
-	return [...]string{"running", "failed", "freed", "superseded", "committed"}[s]
-}
-
 // A Release is an earlier release that the cluster or git shows.
 type Release struct {
 	Status   Status

@@ -24,7 +24,7 @@ func recentAllocations(pr *plan.Project) map[uint64]reservedVersions {
 				continue
 			}
 			isOld := a.Version.Compare(lastTags[p]) < 0
-			lacksTag := a.Is(plan.Released) && !p.Tags.Has(a.Version)
+			lacksTag := a.Is(plan.Released) && !p.Tags.Has(a.Version) && !p.Disowns(a.Version)
 			if isOld && !lacksTag {
 				continue
 			}
@@ -62,7 +62,7 @@ func addReservations(pr *plan.Project, records map[uint64]Record) []*Release {
 		if record.SourceIsLost && r.Status != Running && r.Status != Committed {
 			orphanUploads(r)
 		}
-		if !allocations.all(plan.Reverted) {
+		if allocations.count(plan.Reverted) < len(allocations) {
 			releases = append(releases, r)
 		}
 	}
@@ -111,9 +111,10 @@ func statusInCluster(reservation *client.Reservation, allocations reservedVersio
 	switch {
 	// The ledger was read before the reservation. If the release has ended in between, the plan is still based on its
 	// reserved versions. So it counts as running, and a run that meets it plans again.
-	case allocations.any(plan.Reserved), reservation.State == ReservationOpen:
+	case allocations.count(plan.Reserved) > 0, reservation.State == ReservationOpen:
 		return Running
-	case claim == nil && allocations.all(plan.Released): // the cluster forgets a legacy reservation, but not its versions
+	// The cluster forgets a legacy reservation with its history, but not its versions.
+	case claim == nil && allocations.count(plan.Released) == len(allocations):
 		return Committed
 	case claim == nil:
 		return Failed
@@ -146,24 +147,14 @@ func orphanUploads(r *Release) {
 	}
 }
 
-// any reports whether one of the versions has a state.
-func (versions reservedVersions) any(state string) bool {
+// count returns how many of the versions have a state.
+func (versions reservedVersions) count(state string) (n int) {
 	for _, a := range versions {
 		if a.Is(state) {
-			return true
+			n++
 		}
 	}
-	return false
-}
-
-// all reports whether each of the versions has a state.
-func (versions reservedVersions) all(state string) bool {
-	for _, a := range versions {
-		if !a.Is(state) {
-			return false
-		}
-	}
-	return true
+	return n
 }
 
 // DigestsOf returns the digests of the commands that have uploaded the packages of a release, by id.

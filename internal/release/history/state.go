@@ -12,7 +12,7 @@ import (
 //
 //	that release                                      the run is    it plans       uploads     tags
 //
-//	does not exist, is freed or withdrawn,            new           next versions  all         all
+//	does not exist, is freed or withdrawn,            new           what is due    all         all
 //	  or HEAD was amended since
 //	is running or has failed                          continued     the same       the rest    all
 //	gets no tags and has no mark, so its end is       continued     the same       all again   nothing
@@ -20,6 +20,8 @@ import (
 //	is committed, but HEAD lacks its commit or tags   restoring     the same       nothing     all
 //	is superseded, and an upload lacks its tag        superseded    the same       nothing     the uploads
 //	is committed and tagged                           finished      nothing        nothing     nothing
+//
+// A restoring or finished run can still make a late upload, if the release has never had one; see [Release.Uploads].
 //
 // Only the cluster knows which packages a release has uploaded. So "the rest" of a release that only git shows is all of
 // it, and the uploader is told that this is a rerun.

@@ -55,7 +55,7 @@ func (r *Release) Uploads(uploader Uploader) Uploads {
 	if r.HasTriedUploads() {
 		return UploadsDone
 	}
-	// A run without uploads leaves a mark only if it makes no commit. Otherwise, only its own clone remembers it.
+	// A new run without uploads leaves a mark only if it makes no commit. Otherwise, only its own clone remembers it.
 	if len(r.Marks) > 0 || r.isNotedWithoutUpload {
 		return UploadsForgotten
 	}

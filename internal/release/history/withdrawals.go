@@ -7,7 +7,7 @@ import (
 
 // A version is withdrawn if it was released and then taken back. Its allocation then has the state [plan.Reverted], so
 // no plan gives it out again, and no run repeats or uploads its release. The cluster learns of a withdrawal from
-// "tesd revert". Git shows it too, so that a plan is the same without a cluster. There are two signs:
+// "tesd revert". The steps that a withdrawal takes in git leave two signs, so that a plan is the same without a cluster:
 //
 //   - "ignore-tags" names the tag of a release that tesd has made, and the files have gone back to another version.
 //   - The commit of the release is reverted, and the version has no tag.

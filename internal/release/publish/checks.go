@@ -38,14 +38,14 @@ func forPublish(c check) reaction  { return c.publish }
 
 // checks says which command makes which check of a plan, in this order. A command that a row does not name skips it.
 //
-// A command that only looks warns of what would stop "tesd publish". But it says nothing about the branch or git's
-// identity, because those are wrong in every pull request. The owners of the packages and the uploads are not in the table,
-// because only a command with an [allocator] and an [uploader] can check them.
+// The other commands warn of what would stop "tesd publish", or refuse it too. But "tesd plan" and the dry run say nothing
+// about the branch or git's identity, because those are wrong in every pull request. The owners of the packages and the uploads
+// are not in the table, because only a command with an [allocator] and an [uploader] can check them.
 func checks() []check {
 	return []check{
 		{run: checkMerged, publish: refuse},
 		{run: checkBranch, proposal: refuse, publish: refuse},
-		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, dryRun: warn, publish: refuse},
+		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, dryRun: warn, publish: refuse}, // see also attempt.decide
 		{run: checkInstallable, plan: warn, write: refuse, proposal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkNotBehind, plan: warn, write: warn, dryRun: warn, publish: refuse},
 		{run: checkTags, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},

@@ -65,11 +65,8 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 		return nil, err
 	}
 	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
-	if err := runChecks(ctx, c, d, forWrite); err != nil {
-		return d.Plan, err
-	}
 	edits, err := c.Edits(ctx, d.Plan, plan.ForPullRequest, o.Now)
-	if err != nil || len(edits.Files) == 0 {
+	if err = cmp.Or(runChecks(ctx, c, d, forWrite), err); err != nil || len(edits.Files) == 0 {
 		return d.Plan, err
 	}
 	return d.Plan, c.Write(edits, func(script string, env []string) error { return prepare(c.Root, script, env) })

@@ -74,7 +74,7 @@ func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
 	if err == nil || !hasLaterCommits || ctx.Err() != nil {
 		return result, err
 	}
-	// If only a tag or a page of a rerun was refused, the release has failed like that before. It must not fail every job.
+	// If a rerun lacks only a tag or a page, the job goes on, because an old release must never block a new one.
 	if unsent, ok := errors.AsType[*unsentError](err); ok && unsent.state != history.StateNew {
 		p.Logf("the earlier release at commit %.7s stays incomplete: %v", merge, err)
 		return cmp.Or(result, &Result{Plan: plan.Nothing()}), nil

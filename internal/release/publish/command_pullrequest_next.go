@@ -84,11 +84,8 @@ func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit s
 	if next, err = p.planner().decideNext(ctx, p.branch.remote); err != nil || len(next.Releases) == 0 {
 		return next, "", err
 	}
-	if err := cmp.Or(runChecks(ctx, p.Checkout, next, forProposal), p.RequireClean(ctx)); err != nil {
-		return nil, "", err
-	}
 	edits, err := p.Edits(ctx, next.Plan, plan.ForPullRequest, p.options.Now)
-	if err != nil {
+	if err = cmp.Or(runChecks(ctx, p.Checkout, next, forProposal), err, p.RequireClean(ctx)); err != nil {
 		return nil, "", err
 	}
 	back, err := p.Repo.Visit(ctx, p.head)

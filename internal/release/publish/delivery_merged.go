@@ -12,7 +12,7 @@ import (
 type mergedDelivery struct{ *pushDelivery }
 
 // decide plans the versions that the pull request has written, and no others, because nobody has reviewed others. A package
-// that has neither a manifest nor a changelog counts as written. If the merge needs a higher version than its files have, as
+// with its version only in tags, and no changelog, counts as written. If the merge needs a higher version than its files have, as
 // when a feature has landed since the pull request was updated, nothing is released.
 func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
 	d, err := p.decide(ctx, s)

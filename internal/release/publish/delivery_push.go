@@ -153,16 +153,15 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 	if b.leadsTo(ctx, commit) {
 		return "", nil
 	}
-	// The branch has moved on. The job of its tip takes over, unless this release has already reached the branch, as its
-	// own commit or as that of another run, or is too far along to be replaced.
+	// The branch has moved on, so the job of its tip takes over, with three exceptions.
 	hasStarted := commit != d.source() || d.state != history.StateNew
-	if hasStarted && b.contains(ctx, commit) {
+	if hasStarted && b.contains(ctx, commit) { // the branch has the commit of this release
 		return commit, nil
 	}
-	if other, err := p.pushedCommit(ctx, d.situation, d.Names()); other != "" || err != nil {
+	if other, err := p.pushedCommit(ctx, d.situation, d.Names()); other != "" || err != nil { // it has that of another run
 		return other, err
 	}
-	if r.committed.Load() {
+	if r.committed.Load() { // the versions are released, and need their tags
 		p.warnOfLeftCommit()
 		return commit, nil
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 // summary returns the reason for the cluster's history: the command line, and as much as fits of why each package moved,
-// as in "tesd publish: ui: Add a button; app and docs: depends on ui".
+// as in "tesd publish: ui: Add a button; app, docs: depends on ui".
 func (d *decision) summary() string {
 	causes, moved := d.causes()
 	text, separator := string(d.arguments.Command), summarySeparator

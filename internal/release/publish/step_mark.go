@@ -8,12 +8,19 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// A mark is a git ref that tells jobs without the cluster what the commit and the tags of a release cannot: that its
-// uploads have started, or that they have ended. Package history reads the marks.
+// A mark is a git ref that tells jobs without the cluster what the commit and the tags of a release cannot. A run writes it
+// up to twice, and package history reads it:
+//
+//	when              if                                                 it says
+//
+//	before uploading  the release has no commit, or has uploads          these versions are used
+//	                  it has uploads, but gets no tags                   also that the uploads have started
+//	afterwards        no tags show the end, or they would mislead        that the release is finished
+//
+// Without a push, the first mark is left out if a release commit already says the same; see [localDelivery.sendMark].
 
 // markStart leaves a trace of the release in git before the first upload, so that no later job takes its versions. A
-// release commit is such a trace too, but a force-push can remove it. So only a release that has a commit and uploads
-// nothing goes without a mark.
+// release commit is such a trace too, but a force-push can remove it.
 //
 // A remote may refuse refs that it does not know. That is only a warning, unless nothing else would show that the versions
 // are used.
@@ -53,8 +60,9 @@ func (a *attempt) commitInsteadOfMark(ctx context.Context, refusal error) (err e
 	return a.sendCommit(ctx)
 }
 
-// markEnd says in the mark that the release is finished, and whether this run has had uploads. The versions are released
-// by now, so a failure is only a warning.
+// markEnd says in the mark that the release is finished, and whether this run has had uploads. A new release without
+// uploads may have no mark, so the journal of the clone notes that instead. A failure is only a warning, because the versions
+// are released by now.
 func (a *attempt) markEnd(ctx context.Context) error {
 	d := a.decision
 	if d.state == history.StateNew && !hasUploads(a.uploader, d.Plan) {
@@ -76,9 +84,10 @@ func (d *decision) needsEndMark(u uploader) bool {
 	case history.StateNew:
 		return uploadsWithoutTags
 	case history.StateContinued:
-		// A cluster that this run does not see may have the release as failed. And the mark of the first run may say
-		// that the uploads have started, or that the release has had uploads, neither of which is the last word.
-		return d.earlier.IsOnlyInGit() || !d.createsTags() || d.dropsUploads(u)
+		clusterMayHaveFailure := d.earlier.IsOnlyInGit() // a cluster that this run does not see would never learn of the end
+		markMaySayStarted := !d.createsTags()
+		markMaySayUploaded := d.dropsUploads(u) // which would prevent a late upload
+		return clusterMayHaveFailure || markMaySayStarted || markMaySayUploaded
 	case history.StateRestoring:
 		// This run has uploaded nothing, so it can only pass on that the cluster has all uploads.
 		lacksUpload := func(r *plan.Release) bool { return commandOf(u, r) != "" && !d.earlier.IsUploaded(r.Base.Package) }

@@ -26,7 +26,7 @@ func (a *attempt) decide(ctx context.Context) error {
 		return nil
 	}
 	d, err := a.delivery.decide(ctx, a.planner, s)
-	if err == nil { // this check cannot wait for the others, because a running release can be its cause
+	if err == nil { // this check comes early, because a running release can be its cause, and resolve then waits
 		err = checkFresh(ctx, a.checkout.Repo, d)
 	}
 	if _, isFinal := errors.AsType[*finalError](err); isFinal {

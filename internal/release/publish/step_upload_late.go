@@ -34,8 +34,10 @@ func (e *lateError) Unwrap() error { return e.error }
 // uploadLate is the last step. It makes a late upload if the run has had no uploads of its own. That is so if it had
 // nothing to release, or has only restored a release that lacks its uploads.
 func (a *attempt) uploadLate(ctx context.Context) error {
-	hadOwnUploads := len(a.decision.Releases) > 0 && !a.restoresWithoutUploads()
-	if a.lateUploader == nil || hadOwnUploads {
+	if a.lateUploader == nil || a.decision == nil {
+		return nil
+	}
+	if hadOwnUploads := len(a.decision.Releases) > 0 && !a.restoresWithoutUploads(); hadOwnUploads {
 		return nil
 	}
 	if err := a.findAndUploadLate(ctx); err != nil {
@@ -58,6 +60,7 @@ func (a *attempt) findAndUploadLate(ctx context.Context) error {
 	if err := a.lock(ctx); err != nil {
 		return err
 	}
+	defer a.unlock()
 	s := a.situation
 	if hasChangedClone := a.commit != "" || a.tagged != nil; hasChangedClone { // the release of HEAD may be finished only now
 		found, err := a.planner.read(ctx, a.remote)
@@ -126,8 +129,8 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	return late, nil
 }
 
-// isWithdrawn reports whether somebody has withdrawn a version of the release of HEAD, or has reverted HEAD on the remote
-// branch. A late upload must not bring such a release back.
+// isWithdrawn reports whether somebody has withdrawn one version of the release of HEAD, or has reverted HEAD on the remote
+// branch. A late upload must not bring such a release back. One that is withdrawn as a whole is not even in the history.
 func (f *findings) isWithdrawn(ctx context.Context, repo *git.Repo, r *history.Release) (bool, error) {
 	for p, v := range r.Versions {
 		if p.History.Get(v).Is(plan.Reverted) {

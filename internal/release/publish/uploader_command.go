@@ -26,10 +26,6 @@ type userCommand struct {
 	workDir  string
 }
 
-func newUserCommand(c *checkout.Checkout, o Options, runner Runner) userCommand {
-	return userCommand{runner: runner, checkout: c, args: o.Command, each: o.Each, workDir: o.Dir}
-}
-
 func (userCommand) checkIndexes(context.Context, *decision) ([]*upload.Package, error) {
 	return nil, nil
 }
@@ -120,7 +116,7 @@ func (c userCommand) checkNPM(releases []*plan.Release) error {
 	return nil
 }
 
-// takesTurns is false, because the command may be long, and must cope with a rerun anyway.
+// takesTurns is false, because a command must cope with "already published" anyway.
 func (userCommand) takesTurns() bool { return false }
 
 func (c userCommand) upload(ctx context.Context, u uploads) error {

@@ -131,7 +131,7 @@ func (m *packageManagers) command(p *plan.Package, v version.Version) string {
 	return "--upload " + u.Script
 }
 
-// takesTurns is true, because an index refuses the second of two uploads that run at the same time.
+// takesTurns is true, because two runs could otherwise both find that the index lacks a version, and one of them would fail.
 func (*packageManagers) takesTurns() bool { return true }
 
 // upload uploads the packages of the batch in parallel, each after its dependencies.
