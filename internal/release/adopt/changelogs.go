@@ -49,9 +49,9 @@ func (in *inference) inferChangelogs(context.Context) (err error) {
 		case in.given.Packages[p.ID].Changelog.Path != "":
 		case own[p.ID] != "":
 			paths[p.ID] = own[p.ID]
-		case followsGroup[p.Peers]:
+		case followsGroup[p.VersionGroup]:
 			paths[p.ID] = cmp.Or(p.Changelog.Path, config.Off)
-		case root != "" && (owners[p.Peers] || p.Peers == main || majorOfRootModule):
+		case root != "" && (owners[p.VersionGroup] || p.VersionGroup == main || majorOfRootModule):
 			paths[p.ID] = root
 		default:
 			paths[p.ID] = path.Join(p.Dir, changelog.DefaultName)
@@ -133,7 +133,7 @@ func (in *inference) namedGroups(log changelog.Log) map[*plan.Group]bool {
 		if title.VersionOnly || in.Changesets != nil {
 			break
 		} else if p := in.Package(title.Name); p != nil {
-			groups[p.Peers] = true
+			groups[p.VersionGroup] = true
 		}
 	}
 	return groups
@@ -146,7 +146,7 @@ func (in *inference) ownerOfRootChangelog(log changelog.Log) *plan.Group {
 		return nil
 	}
 	if released := filter(in.Packages, func(p *plan.Package) bool { return p.Dir == "." && !p.Private && p.Tags != nil }); released != nil {
-		return released[0].Peers
+		return released[0].VersionGroup
 	}
 	var best []*plan.Package
 	for title := range log.Titles {
@@ -159,7 +159,7 @@ func (in *inference) ownerOfRootChangelog(log changelog.Log) *plan.Group {
 			return ok && (len(p.Tags) >= precedents || slices.Contains(in.plainPrefixes, tag.Prefix))
 		})
 		if plan.SoleGroup(tagged) != nil {
-			return tagged[0].Peers
+			return tagged[0].VersionGroup
 		} else if tagged != nil {
 			best = tagged
 		}
@@ -168,7 +168,7 @@ func (in *inference) ownerOfRootChangelog(log changelog.Log) *plan.Group {
 	for _, p := range best {
 		namesOthers := !slices.ContainsFunc(best, func(other *plan.Package) bool { return !strings.Contains(other.ID, p.ID) })
 		if namesOthers || slices.Contains(in.plainPrefixes, p.TagFormat.Prefix()) {
-			return p.Peers
+			return p.VersionGroup
 		}
 	}
 	return nil
@@ -221,7 +221,7 @@ func (in *inference) notesElsewhere(p *plan.Package) string {
 			return "Another tool maintains " + name + "."
 		}
 	}
-	if len(p.Tags) >= sampledTags && hasMoved(in.changelogOf(p), p.Peers.Members) {
+	if len(p.Tags) >= sampledTags && hasMoved(in.changelogOf(p), p.VersionGroup.Members) {
 		return p.Changelog.Path + " says that the notes are elsewhere."
 	}
 	return ""

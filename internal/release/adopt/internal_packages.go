@@ -17,11 +17,11 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 		return nil
 	}
 	releases, wanted := in.regularReleases(), in.wantedPackages(args)
-	private := filter(in.Packages, func(p *plan.Package) bool { return p.Private && len(p.Peers.Members) == 1 })
+	private := filter(in.Packages, func(p *plan.Package) bool { return p.Private && len(p.VersionGroup.Members) == 1 })
 	privateAreTagged := 2*len(filter(private, func(p *plan.Package) bool { return p.Tags != nil })) >= len(private)
 	candidates := filter(in.Packages, func(p *plan.Package) bool {
 		_, configured := in.given.Packages[p.ID]
-		if configured || wanted[p.ID] || len(p.Peers.Members) > 1 {
+		if configured || wanted[p.ID] || len(p.VersionGroup.Members) > 1 {
 			return false
 		}
 		untaggedKind := p.Private && !privateAreTagged

@@ -39,7 +39,7 @@ func (s *tagSearch) formats() fact[config.TagFormat] {
 		if tag := p.Tags.Highest(); tag.Name != "" {
 			prefix, examples[p.ID] = tag.Prefix, tag.Name
 		}
-		if other := users[prefix]; other != nil && other.Peers != p.Peers { // two packages cannot have the same format
+		if other := users[prefix]; other != nil && other.VersionGroup != p.VersionGroup { // two packages cannot have the same format
 			prefix, examples[p.ID] = tagForms()[0].prefix(p), ""
 		}
 		users[prefix], f.want[p.ID] = p, config.TagFormat(prefix+spelling(p))

@@ -37,7 +37,7 @@ func (s *tagSearch) findPlainTags(ctx context.Context) error {
 	if partners != nil && s.plainTags != nil {
 		owners = mergeGroups(s.Project, append(slices.Clone(owners), partners[0]))
 	}
-	if g := owners[0].Peers; !configured[g] {
+	if g := owners[0].VersionGroup; !configured[g] {
 		s.groups = append(s.groups, groupSetting(s.Project, g.Members, fmt.Sprintf("These packages share tags such as %s.", s.plainTags[0].Name)))
 	}
 	for _, p := range owners {
@@ -144,7 +144,7 @@ func (s *tagSearch) findLockstep(ctx context.Context) ([]*plan.Package, error) {
 		return nil, nil
 	}
 	if len(sharers) == 1 { // nothing has shared the tags, so a new package has the version by chance
-		return sharers[0].Peers.Members, nil
+		return sharers[0].VersionGroup.Members, nil
 	}
 	leader := slices.MaxFunc(leaders, func(a, b *plan.Package) int {
 		return cmp.Or(len(byVersion[canonical(a.Version)])-len(byVersion[canonical(b.Version)]), declared(a).Compare(declared(b)))

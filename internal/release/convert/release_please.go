@@ -77,7 +77,7 @@ func (f *releasePleaseFile) excludeUnlisted() {
 	isListed := func(p *plan.Package) bool { return slices.Contains(f.ids, p.ID) }
 	var batch []convertedSetting
 	for _, p := range f.project.Packages {
-		if !p.Excluded && !slices.ContainsFunc(p.Peers.Members, isListed) {
+		if !p.Excluded && !slices.ContainsFunc(p.VersionGroup.Members, isListed) {
 			s := f.defaults.get("packages").exclusion(p)
 			s.Weak = p.Tags != nil
 			batch = append(batch, s)

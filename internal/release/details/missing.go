@@ -30,7 +30,7 @@ func Missing(pr *plan.Project, now *plan.Facts, created []checkout.TaggedVersion
 	for _, p := range pr.Packages {
 		for _, a := range now.Histories[p.ID] {
 			isCurrent := a.Version.String() == now.Entities[p.ID].CurrentVersion
-			isReleased := a.Is(plan.Released) && !a.IsUnrecorded()
+			isReleased := a.Is(plan.Released) && !a.NeedsRecording()
 			if !isReleased || a.Described || !wanted(a, isCurrent) {
 				continue
 			}

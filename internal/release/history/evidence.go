@@ -16,8 +16,8 @@ type Evidence struct {
 	// has allocated, each as [AllocationOf] returns it.
 	Project *plan.Project
 
-	// Records has the reservations that [Reserved] and [Traced] ask for, by number. It is empty without a cluster.
-	Records map[uint64]Record
+	// Reservations has the reservations that [Reserved] and [Traced] ask for, by number. It is empty without a cluster.
+	Reservations map[uint64]Reservation
 
 	// Traces has those of the release commits, newest first, and then those of the marks.
 	Traces []plan.Trace
@@ -29,8 +29,8 @@ type Evidence struct {
 	ReleasedWithoutUpload string
 }
 
-// A Record is what a command has read about one reservation.
-type Record struct {
+// A Reservation is what a command has read about one reservation.
+type Reservation struct {
 	*client.Reservation // only its number is set if the cluster does not have it
 
 	// WasRefused is set if the cluster has not let this run join the release. Older nodes show in no other way that

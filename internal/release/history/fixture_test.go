@@ -72,9 +72,9 @@ func (s scenario) evidence(t *testing.T) history.Evidence {
 		t.Fatal(err)
 	}
 	if s.cluster != nil { // like the real reader, it has only what the package asks for
-		e.Records = make(map[uint64]history.Record)
+		e.Reservations = make(map[uint64]history.Reservation)
 		for _, n := range slices.Concat(history.Reserved(e.Project), history.Traced(e.Project, e.Traces)) {
-			e.Records[n] = s.cluster.record()
+			e.Reservations[n] = s.cluster.record()
 		}
 	}
 	return e
@@ -172,7 +172,7 @@ func (s scenario) ledger() map[string]plan.VersionHistory {
 	return ledger
 }
 
-func (r *reservation) record() history.Record {
+func (r *reservation) record() history.Reservation {
 	found := &client.Reservation{
 		Reservation: number, State: r.state, Ref: "source", Reason: r.reason, Since: time.Unix(reservedAt, 0).UnixMilli(),
 		Reserved: []client.Change{{EntityID: "a", NewVersion: new("1.1.0")}, {EntityID: "b", NewVersion: new("1.1.0")}},
@@ -180,7 +180,7 @@ func (r *reservation) record() history.Record {
 	if r.isOfOtherSource {
 		found.Ref = "other"
 	}
-	record := history.Record{Reservation: found, WasRefused: r.wasRefused, SourceIsLost: r.sourceIsLost, IsCompacted: r.isCompacted}
+	record := history.Reservation{Reservation: found, WasRefused: r.wasRefused, SourceIsLost: r.sourceIsLost, IsCompacted: r.isCompacted}
 	if r.isLegacy {
 		if !r.isCompacted {
 			record.LegacyCommand = plan.BareCommand
@@ -214,7 +214,7 @@ func describeVersions(pr *plan.Project) string {
 			states = append(states, "-")
 		case a.Orphaned:
 			states = append(states, "orphaned")
-		case a.IsUnrecorded():
+		case a.NeedsRecording():
 			states = append(states, "unrecorded")
 		default:
 			states = append(states, a.State)

@@ -28,8 +28,8 @@ type History struct {
 // Reconcile returns the history that the evidence shows. It changes nothing in the evidence.
 func Reconcile(e Evidence) *History {
 	pr := e.Project.WithHistories(allocatedVersions(e.Project))
-	reserved := addReservations(pr, e.Records)
-	traced := addTraces(pr, e.Traces, e.Records) // the cluster knows more than git, so it comes first
+	reserved := addReservations(pr, e.Reservations)
+	traced := addTraces(pr, e.Traces, e.Reservations) // the cluster knows more than git, so it comes first
 
 	h := &History{Project: pr, Releases: slices.Concat(traced, reserved), headTree: e.HeadTree}
 	for _, r := range h.Releases {

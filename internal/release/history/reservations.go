@@ -39,12 +39,12 @@ func recentAllocations(pr *plan.Project) map[uint64]reservedVersions {
 
 // addReservations returns the releases of the recent reservations, oldest first, and tells their allocations in pr what
 // became of them. It leaves out a release whose versions are all withdrawn, so that no run repeats it.
-func addReservations(pr *plan.Project, records map[uint64]Record) []*Release {
+func addReservations(pr *plan.Project, reservations map[uint64]Reservation) []*Release {
 	var releases []*Release
 	recent := recentAllocations(pr)
 	for _, number := range slices.Sorted(maps.Keys(recent)) {
-		allocations, record := recent[number], records[number]
-		r := reservedRelease(pr, record, allocations)
+		allocations, found := recent[number], reservations[number]
+		r := reservedRelease(pr, found, allocations)
 		for _, a := range allocations {
 			a.Ref = r.Source
 			a.Branch = r.Branch
@@ -56,10 +56,10 @@ func addReservations(pr *plan.Project, records map[uint64]Record) []*Release {
 			for _, a := range allocations {
 				a.State = plan.Released
 			}
-		case r.Status == Failed && record.WasRefused:
+		case r.Status == Failed && found.WasRefused:
 			r.Status = Freed
 		}
-		if record.SourceIsLost && r.Status != Running && r.Status != Committed {
+		if found.SourceIsLost && r.Status != Running && r.Status != Committed {
 			orphanUploads(r)
 		}
 		if allocations.count(plan.Reverted) < len(allocations) {
@@ -70,26 +70,26 @@ func addReservations(pr *plan.Project, records map[uint64]Record) []*Release {
 }
 
 // reservedRelease returns the release of a reservation, as far as the cluster knows it.
-func reservedRelease(pr *plan.Project, record Record, allocations reservedVersions) *Release {
+func reservedRelease(pr *plan.Project, found Reservation, allocations reservedVersions) *Release {
 	r := &Release{
-		Status:      statusInCluster(record.Reservation, allocations),
-		Reservation: record.Reservation,
+		Status:      statusInCluster(found.Reservation, allocations),
+		Reservation: found.Reservation,
 		Versions:    make(map[*plan.Package]version.Version),
 	}
-	if record.Since != 0 {
-		r.Time = time.UnixMilli(record.Since)
+	if found.Since != 0 {
+		r.Time = time.UnixMilli(found.Since)
 	}
 	for p, a := range allocations {
 		r.Source = a.Ref
 		r.Versions[p] = a.Version
 	}
 	// The ledger was read in several requests, so it may show only a part of a concurrent run.
-	for _, change := range record.Reserved {
+	for _, change := range found.Reserved {
 		if p := pr.Package(change.EntityID); p != nil {
 			r.Versions[p] = version.Adopt(p.Versioning, *change.NewVersion)
 		}
 	}
-	switch claim := record.Release; {
+	switch claim := found.Release; {
 	case claim != nil:
 		r.Source = claim.Source.Commit
 		r.Branch = claim.Source.Branch
@@ -97,10 +97,10 @@ func reservedRelease(pr *plan.Project, record Record, allocations reservedVersio
 		r.Commit = claim.Commit
 		r.Tree = claim.Tree
 		r.Digests = DigestsOf(claim)
-	case record.IsCompacted && r.Status == Committed:
+	case found.IsCompacted && r.Status == Committed:
 		r.Command = plan.BareCommand // the guess that releases nothing twice
 	default:
-		r.Command = record.LegacyCommand
+		r.Command = found.LegacyCommand
 	}
 	return r
 }

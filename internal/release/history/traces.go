@@ -12,9 +12,9 @@ import (
 
 // addTraces adds the versions that only traces explain to the packages of pr. It returns the releases that only git
 // shows, oldest first. If several traces list a version, as a release commit and its mark do, the first one decides.
-func addTraces(pr *plan.Project, traces []plan.Trace, records map[uint64]Record) []*Release {
+func addTraces(pr *plan.Project, traces []plan.Trace, reservations map[uint64]Reservation) []*Release {
 	var releases []*Release
-	reader := traceReader{project: pr, records: records, lastTags: lastFinalTags(pr), lastTagged: pr.LastTaggedCommit()}
+	reader := traceReader{project: pr, reservations: reservations, lastTags: lastFinalTags(pr), lastTagged: pr.LastTaggedCommit()}
 	for _, t := range traces {
 		if r := reader.add(t); r != nil {
 			releases = append(releases, r)
@@ -26,10 +26,10 @@ func addTraces(pr *plan.Project, traces []plan.Trace, records map[uint64]Record)
 
 // A traceReader turns traces into what a cluster would know of their releases.
 type traceReader struct {
-	project    *plan.Project
-	records    map[uint64]Record
-	lastTags   map[*plan.Package]version.Version // see [lastFinalTags]
-	lastTagged *plan.Commit                      // the latest commit with a release tag; can be nil
+	project      *plan.Project
+	reservations map[uint64]Reservation
+	lastTags     map[*plan.Package]version.Version // see [lastFinalTags]
+	lastTagged   *plan.Commit                      // the latest commit with a release tag; can be nil
 }
 
 // add allocates the versions of a trace that nothing has explained yet. It returns the release of the trace if a run can
@@ -85,16 +85,16 @@ func (tr traceReader) precedesTag(t plan.Trace) bool {
 // stateInCluster returns the state of the reservation that has left a trace, or "" if this cluster has not made it. The
 // number alone does not tell, because each offline run has a registry of its own that counts from one.
 func (tr traceReader) stateInCluster(t plan.Trace) string {
-	record, ok := tr.records[t.Reservation]
+	found, ok := tr.reservations[t.Reservation]
 	if !ok {
 		return ""
 	}
-	hasSameSource := t.Source == "" || t.Source == record.Ref
-	hasSameDate := time.UnixMilli(record.Since).Unix() == t.Time
+	hasSameSource := t.Source == "" || t.Source == found.Ref
+	hasSameDate := time.UnixMilli(found.Since).Unix() == t.Time
 	if !hasSameSource || !hasSameDate {
 		return ""
 	}
-	return record.State
+	return found.State
 }
 
 // tracedRelease returns the release of a trace, as far as its packages still exist.

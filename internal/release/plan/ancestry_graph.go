@@ -56,9 +56,9 @@ func (a *Ancestry) between(tips []*Commit, excluded ...*Commit) (commits []*Comm
 	return commits
 }
 
-// descent returns a function that reports whether a commit contains one of the given targets. To make many such
+// containment returns a function that reports whether a commit contains one of the given targets. To make many such
 // questions cheap, one pass from the oldest target to HEAD gives each commit a bit set of the targets that it contains.
-func (a *Ancestry) descent(targets []*Commit) (contains func(c, target *Commit) bool) {
+func (a *Ancestry) containment(targets []*Commit) (contains func(c, target *Commit) bool) {
 	bits := make(map[*Commit]int)
 	oldest := int32(-1)
 	for _, c := range targets {

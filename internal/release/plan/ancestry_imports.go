@@ -38,7 +38,7 @@ func (a *Ancestry) FindImports() (imports []*Import) {
 	if !slices.ContainsFunc(a.Commits, isOtherRoot) {
 		return nil
 	}
-	contains := a.descent([]*Commit{root})
+	contains := a.containment([]*Commit{root})
 	isOwn := func(id string) bool { return contains(a.byID[id], root) }
 	for _, c := range a.Commits {
 		for _, id := range c.Parents {

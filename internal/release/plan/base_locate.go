@@ -325,6 +325,6 @@ func (l *locator) isInRelease(c *Commit) bool {
 			released = append(released, l.Ancestry.Get(a.Ref))
 		}
 	}
-	contains := l.Ancestry.descent([]*Commit{c})
+	contains := l.Ancestry.containment([]*Commit{c})
 	return slices.ContainsFunc(released, func(release *Commit) bool { return release != nil && contains(release, c) })
 }

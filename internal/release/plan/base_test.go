@@ -23,7 +23,7 @@ func uploaded(a *plan.Allocation) { a.Uploaded = true }
 // section returns an adjustment that gives the unreleased version of the package a its notes in the changelog.
 func section(notes ...changelog.Note) func(*plan.Bases, *plan.Changes) {
 	return func(bases *plan.Bases, changes *plan.Changes) {
-		changes.Superseded = map[*plan.Package][]changelog.Note{bases.Package("a"): notes}
+		changes.Replaced = map[*plan.Package][]changelog.Note{bases.Package("a"): notes}
 	}
 }
 

@@ -20,8 +20,8 @@ type Changes struct {
 	// Waiting has the changesets of the folder if the plan does not need them. They can be invalid.
 	Waiting []*intent.Changeset
 
-	// Lives has the commits that added or deleted each changeset, by its path, newest first.
-	Lives map[string][]Event
+	// ChangesetEvents has the commits that added or deleted each changeset, by its path, newest first.
+	ChangesetEvents map[string][]Event
 
 	// Files has the files of the diffs that [Changes.Deletions] returns.
 	Files map[Diff][]FileChange
@@ -32,9 +32,9 @@ type Changes struct {
 	// Old has the files that [Bases.OldFiles] names.
 	Old OldFiles
 
-	// Superseded has the notes that the changelog of a package lists under [Base.Superseded], and Published those
+	// Replaced has the notes that the changelog of a package lists under [Base.Replaced], and Published those
 	// under [Bases.Published].
-	Superseded, Published map[*Package][]changelog.Note
+	Replaced, Published map[*Package][]changelog.Note
 
 	// Announced has the least scope of a package, if anything asks for its release.
 	Announced map[*Package]intent.Level
@@ -82,7 +82,7 @@ type Event struct {
 // files show whether they were releases, in which case the changeset may have been released before.
 func (c *Changes) Deletions() (diffs []Diff) {
 	for _, s := range c.Changesets {
-		for _, e := range c.Lives[s.Path] {
+		for _, e := range c.ChangesetEvents[s.Path] {
 			if e.Deleted && !slices.Contains(diffs, e.Commit.Diff()) {
 				diffs = append(diffs, e.Commit.Diff())
 			}

@@ -32,7 +32,7 @@ func (bs *Bases) NeedChangesets() bool {
 // states before its deletions, at the last pre-releases, and at the sources of unpushed releases.
 func (bs *Bases) oldChangesets(c *Changes) (names []string) {
 	for _, s := range c.Changesets {
-		for _, e := range c.Lives[s.Path] {
+		for _, e := range c.ChangesetEvents[s.Path] {
 			if e.Deleted {
 				names = append(names, e.Commit.Diff().From+":"+s.Path)
 			}
@@ -157,9 +157,9 @@ func (p *planner) unpushedReleaseOf(s *changeset, b *Base) *PastRelease {
 	return nil
 }
 
-// isReleased reports whether a changeset has served its purpose after the given releases, so that its file can go. One
+// isUsedUp reports whether a changeset has served its purpose after the given releases, so that its file can go. One
 // final release is enough. Otherwise the file stays if a package got only a pre-release, or cannot be released.
-func (s *changeset) isReleased(released map[*Base]*Release) bool {
+func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
 	waiting := s.deferred
 	for b := range s.levels {
 		if r := released[b]; r != nil && !r.New.IsPrerelease() {

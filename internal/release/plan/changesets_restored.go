@@ -12,7 +12,7 @@ import (
 // merge has since restored. It returns nil for a new changeset. It also does so if the change was reverted after its
 // release, because the restored changeset then announces that the change is back.
 func (p *planner) releaseOfRestored(s *changeset, b *Base) *PastRelease {
-	events := p.changes.Lives[s.Path]
+	events := p.changes.ChangesetEvents[s.Path]
 	for i, e := range events {
 		if !e.Deleted || !p.consumesChangesets(e.Commit, b) {
 			continue
@@ -35,7 +35,7 @@ func (p *planner) releaseOfRestored(s *changeset, b *Base) *PastRelease {
 // firstFinalWith returns the lowest final release of a package that contains a commit, or nil. A release also has its
 // own release commit, although its source comes before that.
 func (p *planner) firstFinalWith(c *Commit, b *Base) *PastRelease {
-	contains := p.Ancestry.descent([]*Commit{c})
+	contains := p.Ancestry.containment([]*Commit{c})
 	for _, r := range b.Past {
 		isReleaseCommit := p.Ancestry.ReleaseCommit(b.Package, r.Version) == c
 		isAncestor := r.Commit != nil && contains(r.Commit, c)
@@ -61,7 +61,7 @@ func (p *planner) consumesChangesets(c *Commit, b *Base) bool {
 // addedBy returns the commit that added a changeset, to which its note links, or nil if it is not committed. If that
 // commit is truncated, a shallow clone hides the real one.
 func (p *planner) addedBy(s *changeset) *Commit {
-	events := p.changes.Lives[s.Path]
+	events := p.changes.ChangesetEvents[s.Path]
 	if len(events) == 0 || events[0].Deleted {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (p *planner) checkDepth(s *changeset) error {
 	if c := p.addedBy(s); needsLink && c != nil && c.Truncated {
 		return ShallowError("the commit that added " + s.Path + ", to which its note links")
 	}
-	showsDeletion := slices.ContainsFunc(p.changes.Lives[s.Path], func(e Event) bool { return e.Deleted })
+	showsDeletion := slices.ContainsFunc(p.changes.ChangesetEvents[s.Path], func(e Event) bool { return e.Deleted })
 	if showsDeletion || s.Summary == "" {
 		return nil
 	}

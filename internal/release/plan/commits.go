@@ -11,7 +11,7 @@ import (
 //
 //	FindWork
 //	Diffs                     says whose files to read
-//	Layout.SharedVersions     says which old files to read
+//	Layout.OldSharedFiles     says which old files to read
 //	Assign                    finds the packages of each commit
 //	Comparisons               says which fingerprints to read for [Changes]
 type Work struct {
@@ -136,7 +136,7 @@ func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 			moves = append(moves, c.Commit)
 		}
 	}
-	contains := w.ancestry.descent(moves)
+	contains := w.ancestry.containment(moves)
 	whole := w.bases.Whole()
 	for _, c := range w.commits {
 		c.isEmpty = files[c.Diff()] == nil

@@ -37,7 +37,7 @@ func (w *Work) findLateBranches() error {
 	for _, cuts := range w.byPackage {
 		releases = append(releases, cuts.released.tips...)
 	}
-	contains := w.ancestry.descent(releases)
+	contains := w.ancestry.containment(releases)
 	lacking := make(map[*Commit][]*Commit) // by release, the new commits that do not contain it
 	for _, c := range w.commits {
 		for _, v := range c.newTo {
@@ -164,7 +164,7 @@ func (j *judge) releasedCopies(late *lateBranches) map[*Commit]*Commit {
 	for _, m := range matches {
 		released = append(released, m.other)
 	}
-	contains := j.ancestry.descent(released)
+	contains := j.ancestry.containment(released)
 	releasedAs := make(map[*Commit]*Commit)
 	for _, m := range slices.Backward(matches) { // children first
 		if restores := contains(m.commit, m.other); restores || releasedAs[m.commit] != nil {
@@ -257,7 +257,7 @@ func (j *judge) unreleasedCopies() map[*Commit]*Commit {
 	for _, m := range matches {
 		matched = append(matched, m.commit, m.other)
 	}
-	contains := j.ancestry.descent(matched)
+	contains := j.ancestry.containment(matched)
 
 	// If one of the two was reverted before the other was merged, the survivor is a change of its own.
 	survives := func(c, other *Commit) bool {

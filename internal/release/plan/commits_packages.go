@@ -124,9 +124,9 @@ func lastMatch(patterns []string, name string) (included, matched bool) {
 	return false, false
 }
 
-// SharedVersions returns the names of the [OldFiles] that show which shared declarations the diffs change. Those are
+// OldSharedFiles returns the names of the [OldFiles] that show which shared declarations the diffs change. Those are
 // the shared files before and after each diff that modifies them.
-func (l *Layout) SharedVersions(files map[Diff][]FileChange) (names []string) {
+func (l *Layout) OldSharedFiles(files map[Diff][]FileChange) (names []string) {
 	for d, list := range files {
 		for _, f := range list {
 			if l.changesShared(f) {

@@ -62,7 +62,7 @@ func (r *PullRequest) Diffs() []Diff {
 
 // OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that the check needs.
 func (r *PullRequest) OldFiles() []string {
-	names := r.layout.SharedVersions(r.Files)
+	names := r.layout.OldSharedFiles(r.Files)
 	for _, s := range r.Changesets {
 		names = append(names, r.whole.From+":"+s.Path)
 	}

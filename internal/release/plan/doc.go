@@ -3,17 +3,30 @@
 // A plan is a function of the settings, the [Facts] of the checkout and the cluster, a [Request], and the [Changes]
 // since the last releases. The package does no I/O and guesses nothing. It never looks at the date of a commit or a tag.
 //
-// Reading every change of a long history would be slow, so the function comes in three steps. The result of each step
+// Reading every change of an old repository would be slow, so the function comes in three steps. The result of each step
 // tells the caller what to read for the next:
 //
-//	Configure  applies the settings: groups, tags and changelogs   (project.go, group.go, tags.go, changelogs.go)
-//	Locate     finds the last release of each package              (base.go, locate.go)
-//	Make       turns the changes into versions and notes           (commits.go, changesets.go, solve.go, release.go)
+//	Configure  applies the settings: groups, tags and changelogs   project*.go
+//	Locate     finds where each package stands, for a request      request.go, base*.go
+//	Make       reads what the changes ask for                      commits*.go, changesets*.go
+//	           chooses the versions                                version_*.go, withdrawn.go
+//	           describes and checks the releases                   release.go, check_*.go
 //
-// Commits pass through three more steps: [Work] finds their packages (work.go, owners.go, imports.go), reverts.go and
-// repeats.go find work that is undone or arrives twice, and verdicts.go decides which commits count.
+// Between Configure and Locate, package history says what became of the earlier versions (facts_history.go).
 //
-// withdrawn.go has the rules for versions that were released and then taken back.
+// Commits become intents, such as "a minor release of ui", by way of these questions:
 //
-// [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change.
+//	commits.go           Which commits have come since the last releases?
+//	commits_cutoffs.go   Which of them does the last release of each package already have?
+//	commits_packages.go  Which packages does a commit change?
+//	commits_copies.go    Has the same work arrived before, on another branch?
+//	commits_reverts.go   Has it been undone?
+//	commits_verdicts.go  So does the commit count for a package?
+//	commits_intents.go   Which level and which note does it ask for?
+//
+// A package with an intent gets a move (version_moves.go). The solver spreads the moves to groups and dependents
+// (version_solve.go), counts each version (version_next.go), and skips or refuses those that are taken (version_conflicts.go).
+//
+// [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change. coverage.go checks
+// that a pull request describes its changes.
 package plan

@@ -61,14 +61,14 @@ func (pr *Project) WithHistories(histories map[string]VersionHistory) *Project {
 	}
 	groups := make(map[*Group]*Group) // the copies, by their originals
 	for _, p := range project.Packages {
-		if groups[p.Peers] == nil {
-			group := &Group{Linked: p.Peers.Linked}
-			for _, member := range p.Peers.Members {
+		if groups[p.VersionGroup] == nil {
+			group := &Group{Linked: p.VersionGroup.Linked}
+			for _, member := range p.VersionGroup.Members {
 				group.Members = append(group.Members, project.byID[member.ID])
 			}
-			groups[p.Peers] = group
+			groups[p.VersionGroup] = group
 		}
-		p.Peers = groups[p.Peers]
+		p.VersionGroup = groups[p.VersionGroup]
 	}
 	return &project
 }
@@ -89,8 +89,8 @@ func (a *Allocation) IsByTesd() bool { return a.HasReservation() || a.command() 
 // IsInCluster reports whether the cluster has allocated the version.
 func (a *Allocation) IsInCluster() bool { return a != nil && a.LedgerState != "" }
 
-// IsUnrecorded reports whether the cluster still has the version as abandoned, although a run has uploaded it.
-func (a *Allocation) IsUnrecorded() bool { return a.LedgerState == Abandoned && a.State != Abandoned }
+// NeedsRecording reports whether the cluster still has the version as abandoned, although a run has uploaded it.
+func (a *Allocation) NeedsRecording() bool { return a.LedgerState == Abandoned && a.State != Abandoned }
 
 // isWithdrawnOnlyInGit reports whether git shows that the version is withdrawn, although the cluster has it as released.
 func (a *Allocation) isWithdrawnOnlyInGit() bool {
@@ -143,7 +143,7 @@ func (p *Package) missedRelease(v version.Version) bool {
 	if own == nil || own.Uploaded || own.Is(Released) || !own.HasReservation() {
 		return false
 	}
-	return slices.ContainsFunc(p.Peers.Members, func(member *Package) bool {
+	return slices.ContainsFunc(p.VersionGroup.Members, func(member *Package) bool {
 		other := member.History.Get(v)
 		return other != nil && other.Uploaded && other.Reservation == own.Reservation
 	})

@@ -33,7 +33,7 @@ func (pr *Project) assignChangelogs() {
 		own, defaultPath := pr.Config.Packages[p.ID].Changelog, path.Join(p.Dir, changelog.DefaultName)
 		source := own // the setting that has the path
 		if source.Path == "" && !exists[defaultPath] {
-			source = ofGroup[p.Peers]
+			source = ofGroup[p.VersionGroup]
 		}
 		if source.Path == "" {
 			source = top
@@ -76,9 +76,9 @@ func (pr *Project) assignLabels(settings map[*Package]*bool) {
 func (pr *Project) groupChangelogs() map[*Group]config.Changelog {
 	settings := make(map[*Group]config.Changelog)
 	for _, p := range pr.Packages {
-		own, found := pr.Config.Packages[p.ID].Changelog, settings[p.Peers].Path
-		if own.Path != "" && len(p.Peers.Members) > 1 && (found == "" || found == config.Off) {
-			settings[p.Peers] = own
+		own, found := pr.Config.Packages[p.ID].Changelog, settings[p.VersionGroup].Path
+		if own.Path != "" && len(p.VersionGroup.Members) > 1 && (found == "" || found == config.Off) {
+			settings[p.VersionGroup] = own
 		}
 	}
 	return settings

@@ -21,8 +21,8 @@ func SoleGroup(packages []*Package) []*Package {
 	if len(packages) == 0 {
 		return nil
 	}
-	g := packages[0].Peers
-	if slices.ContainsFunc(packages[1:], func(p *Package) bool { return p.Peers != g || g.Linked }) {
+	g := packages[0].VersionGroup
+	if slices.ContainsFunc(packages[1:], func(p *Package) bool { return p.VersionGroup != g || g.Linked }) {
 		return nil
 	}
 	if g.Linked {
@@ -56,23 +56,23 @@ func (pr *Project) assignGroups() error {
 	for _, members := range pr.merge(sets) {
 		g := &Group{Members: members}
 		for _, p := range members {
-			p.Peers = g
+			p.VersionGroup = g
 		}
 	}
 	if pr.Changesets != nil {
 		for _, patterns := range pr.Changesets.Linked {
 			g := &Group{Members: pr.selected(patterns), Linked: true}
 			for _, p := range g.Members {
-				if p.Peers != nil {
+				if p.VersionGroup != nil {
 					return fmt.Errorf("%s: %s is linked, but already belongs to another group", pr.Changesets.ConfigPath(), p)
 				}
-				p.Peers = g
+				p.VersionGroup = g
 			}
 		}
 	}
 	for _, p := range pr.Packages {
-		if p.Peers == nil {
-			p.Peers = &Group{Members: []*Package{p}}
+		if p.VersionGroup == nil {
+			p.VersionGroup = &Group{Members: []*Package{p}}
 		}
 	}
 	return nil

@@ -63,7 +63,7 @@ func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 	if isNamed && !isDeclared {
 		p.disowned = append(p.disowned, tag)
 		if pr.Ancestry.Contains(tag.Commit) {
-			p.takenBack = append(p.takenBack, tag)
+			p.disownedInHead = append(p.disownedInHead, tag)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func (pr *Project) oldFormats(p *Package, owner *Group) (formats []config.TagFor
 // only the owner. One with the folder cannot serve the package in the root, whose tags would start with a dot.
 func (p *Package) canHave(format config.TagFormat, owner *Group) bool {
 	if !format.NamesPackage() {
-		return p.Peers == owner
+		return p.VersionGroup == owner
 	}
 	namesFolder := strings.Contains(string(format), "{dir}") || strings.Contains(string(format), "{folder}")
 	return p.Dir != "." || !namesFolder
@@ -127,12 +127,12 @@ func (pr *Project) ownerOfNamelessFormats() (*Group, error) {
 	var all, preferred []*Package // one package of each group
 	seen := make(map[*Group]bool)
 	for _, p := range pr.Packages {
-		if p.Excluded || p.TagPrefix != "" || pr.Config.Packages[p.ID].Tag != "" || seen[p.Peers] {
+		if p.Excluded || p.TagPrefix != "" || pr.Config.Packages[p.ID].Tag != "" || seen[p.VersionGroup] {
 			continue
 		}
-		seen[p.Peers] = true
+		seen[p.VersionGroup] = true
 		all = append(all, p)
-		if p.Dir == "." || len(p.Peers.Members) > 1 {
+		if p.Dir == "." || len(p.VersionGroup.Members) > 1 {
 			preferred = append(preferred, p)
 		}
 	}
@@ -143,7 +143,7 @@ func (pr *Project) ownerOfNamelessFormats() (*Group, error) {
 	case 0:
 		return nil, nil
 	case 1:
-		return preferred[0].Peers, nil
+		return preferred[0].VersionGroup, nil
 	}
 	return nil, sameTagsError(pr.Config.Position(key), preferred[0], preferred[1], format)
 }
@@ -160,7 +160,7 @@ func (pr *Project) CheckTagFormats() error {
 		other := cmp.Or(users[prefix], p)
 		users[prefix] = other
 		majorsOfOneModule := prefix != "" && prefix == p.TagPrefix && prefix == other.TagPrefix
-		if other.Peers == p.Peers || majorsOfOneModule {
+		if other.VersionGroup == p.VersionGroup || majorsOfOneModule {
 			continue
 		}
 		configured := p

@@ -51,7 +51,7 @@ func (bs *Bases) mergedFinals() map[*Base]bool {
 			}
 		}
 	}
-	contains := bs.Ancestry.descent(slices.Collect(maps.Values(finals)))
+	contains := bs.Ancestry.containment(slices.Collect(maps.Values(finals)))
 	merged := make(map[*Base]bool)
 	for b, final := range finals {
 		merged[b] = !contains(bs.lastCandidate(b), final)

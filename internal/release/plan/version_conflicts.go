@@ -56,7 +56,7 @@ func (p *Package) checkFree(v version.Version, hotfixAdvice string) (usedUp bool
 	a := p.History.Get(v)
 	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
 		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", p, v, tag.Name, chooseAnother)
-		return p.takenBack.Has(v), err
+		return p.disownedInHead.Has(v), err
 	}
 	switch {
 	case a == nil:

@@ -71,7 +71,7 @@ func combineIntents(b *Base, intents []intent.Intent) (*move, error) {
 // lateLevel returns the highest level of the changes that reached the branch between the last update of a release pull
 // request and its merge. They are the ones that the section of the raised version in the changelog does not list.
 func (p *planner) lateLevel(b *Base) (level intent.Level) {
-	section := p.changes.Superseded[b.Package]
+	section := p.changes.Replaced[b.Package]
 	if !p.comesFromPullRequest(b, section) {
 		return intent.None
 	}

@@ -13,7 +13,7 @@ import (
 // nextVersion returns the version for a set of packages that share one. It takes their exact version or counts one,
 // skips what is taken, and applies --preid. For example, 1.0.0 counts to 1.1.0, skips to 1.1.1, and gives 1.1.1-rc.0.
 func (s *solver) nextVersion(set []*Base) (version.Version, error) {
-	from := maxVersion(s.members(set[0].Peers), (*Base).countsFrom)
+	from := maxVersion(s.members(set[0].VersionGroup), (*Base).countsFrom)
 	want, err := s.combineMoves(set, from)
 	if err != nil {
 		return version.Version{}, err
@@ -94,7 +94,7 @@ func (b *Base) lastMissedWithGroup() (missed version.Version) {
 	}
 	for _, v := range failed {
 		hasReleased := func(member *Package) bool { return member.History.Get(v).Is(Released) || member.Tags.Has(v) }
-		if !v.IsPrerelease() && slices.ContainsFunc(b.Peers.Members, hasReleased) {
+		if !v.IsPrerelease() && slices.ContainsFunc(b.VersionGroup.Members, hasReleased) {
 			missed = version.Max(missed, v)
 		}
 	}

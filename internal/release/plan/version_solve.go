@@ -24,7 +24,7 @@ func (p *planner) chooseVersions() (err error) {
 		if !isUnfit || !commitsDecide {
 			break
 		}
-		for _, member := range p.members(unfit.base.Peers) {
+		for _, member := range p.members(unfit.base.VersionGroup) {
 			p.held[member] = true
 		}
 		reasons = append(reasons, err)
@@ -91,14 +91,14 @@ func (s *solver) start(b *Base, m *move) {
 	if s.moves[b] != nil || isOutsideRerun {
 		return
 	}
-	inheritsVersion := b.Group != "" && m.cause != nil && m.cause.Peers == b.Peers
+	inheritsVersion := b.Group != "" && m.cause != nil && m.cause.VersionGroup == b.VersionGroup
 	if (b.Excluded || s.held[b]) && !inheritsVersion {
 		return
 	}
 	s.moves[b] = m
-	if !s.queued[b.Peers] {
-		s.queued[b.Peers] = true
-		s.queue = append(s.queue, b.Peers)
+	if !s.queued[b.VersionGroup] {
+		s.queued[b.VersionGroup] = true
+		s.queue = append(s.queue, b.VersionGroup)
 	}
 }
 

@@ -41,7 +41,7 @@ func (b *Base) previewsAfterWithdrawal() bool {
 		v := tag.Version
 		return !v.IsPrerelease() && v.Compare(b.LastFinal()) > 0 && v.Compare(b.Last) < 0
 	}
-	return b.Last.IsPrerelease() && slices.ContainsFunc(b.takenBack, isSteppedOver)
+	return b.Last.IsPrerelease() && slices.ContainsFunc(b.disownedInHead, isSteppedOver)
 }
 
 // sameLine reports whether a range such as ^a accepts versions like b. Below 1.0, each minor version is a line.
@@ -137,7 +137,7 @@ func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
 	}
 	for _, b := range set {
 		// A clone without the marks has only the tags. One from the middle of a line, such as v2.5.0, may be a stray tag.
-		for _, tag := range b.takenBack {
+		for _, tag := range b.disownedInHead {
 			if startsLine(tag.Version) {
 				consider(withdrawal{version: tag.Version})
 			}
@@ -220,7 +220,7 @@ func (p *planner) warnOfUnreverted() {
 func (p *planner) warnOfPartialWithdrawals() {
 	withdrawn := make(map[string]string) // the name of a tag, by its commit
 	for _, b := range p.List {
-		for _, tag := range b.takenBack {
+		for _, tag := range b.disownedInHead {
 			withdrawn[tag.Commit] = tag.Name
 		}
 	}

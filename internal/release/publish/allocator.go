@@ -11,7 +11,7 @@ import (
 // An allocator decides who gets a version, and remembers what git cannot. It is a [clusterAllocator], an [olderAllocator] or an
 // [offlineAllocator].
 type allocator interface {
-	records
+	clusterReader
 
 	// begin starts an attempt. A reservation is refused if a release of its packages has changed since.
 	begin(ctx context.Context) error

@@ -166,7 +166,7 @@ func (l *clusterAllocator) restore(d *decision) *reservation {
 		wasFinishedOffline := d.state == history.StateRestoring && earlier.Reservation.State != history.ReservationCommitted
 		r.hasClaim = earlier.HasClaim() && !wasFinishedOffline // otherwise the cluster lacks some uploads
 	}
-	r.committed.Store(true)
+	r.committedByOther.Store(true)
 	return r
 }
 

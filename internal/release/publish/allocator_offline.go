@@ -12,7 +12,7 @@ import (
 // An offlineAllocator knows nothing, so a plan depends on git alone. It reserves in a temporary registry, because the
 // commands of a release may call tesd to read their versions.
 type offlineAllocator struct {
-	noRecords
+	noCluster
 	temporary *clusterAllocator
 }
 
@@ -34,7 +34,7 @@ func (offlineAllocator) howToSkip(id, _ string) string {
 }
 
 // reservations refuses a shallow clone, because only a cluster could make up for the tags that it hides.
-func (offlineAllocator) reservations(_ context.Context, pr *plan.Project, _ []plan.Trace) (map[uint64]history.Record, error) {
+func (offlineAllocator) reservations(_ context.Context, pr *plan.Project, _ []plan.Trace) (map[uint64]history.Reservation, error) {
 	if pr.Ancestry.Shallow {
 		return nil, plan.ShallowError("release tags")
 	}

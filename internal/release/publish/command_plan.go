@@ -17,7 +17,7 @@ func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := newPlanner(c, o, openRecords(o.Client))
+	p := newPlanner(c, o, readerOf(o.Client))
 	found, err := p.read(ctx, remote)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
-	d, err := newPlanner(c, o, openRecords(o.Client)).decideNext(ctx, remote)
+	d, err := newPlanner(c, o, readerOf(o.Client)).decideNext(ctx, remote)
 	if err != nil {
 		return nil, err
 	}

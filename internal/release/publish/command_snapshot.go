@@ -28,7 +28,7 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	if err := c.RequireClean(ctx); err != nil { // the version names the commit
 		return nil, err
 	}
-	d, err := newPlanner(c, o, noRecords{}).decideNext(ctx, nil)
+	d, err := newPlanner(c, o, noCluster{}).decideNext(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

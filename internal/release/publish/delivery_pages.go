@@ -165,9 +165,9 @@ func groupTags(tags []checkout.TaggedVersion) (groups [][]checkout.TaggedVersion
 		return cmp.Or(len(a.Package.Dir)-len(b.Package.Dir), strings.Compare(a.Tag, b.Tag))
 	})
 	for _, t := range slices.CompactFunc(sorted, func(a, b checkout.TaggedVersion) bool { return a.Tag == b.Tag }) {
-		peers := t.Package.Peers
+		peers := t.Package.VersionGroup
 		i := slices.IndexFunc(groups, func(g []checkout.TaggedVersion) bool {
-			sharesPage := g[0].Package.Peers == peers && !peers.Linked // linked packages are released one by one
+			sharesPage := g[0].Package.VersionGroup == peers && !peers.Linked // linked packages are released one by one
 			return sharesPage && g[0].Version == t.Version
 		})
 		if i >= 0 {

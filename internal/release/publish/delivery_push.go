@@ -161,7 +161,7 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 	if other, err := p.pushedCommit(ctx, d.situation, d.Names()); other != "" || err != nil { // it has that of another run
 		return other, err
 	}
-	if r.committed.Load() { // the versions are released, and need their tags
+	if r.committedByOther.Load() { // the versions are released, and need their tags
 		p.warnOfLeftCommit()
 		return commit, nil
 	}

@@ -14,7 +14,7 @@ import (
 // A planner reads a checkout and plans its release. All commands go through it, so that they agree.
 type planner struct {
 	checkout *checkout.Checkout
-	records  records
+	cluster  clusterReader
 
 	args     []string
 	preid    string
@@ -22,8 +22,8 @@ type planner struct {
 	now      time.Time
 }
 
-func newPlanner(c *checkout.Checkout, o Options, r records) planner {
-	return planner{checkout: c, records: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, now: o.Now}
+func newPlanner(c *checkout.Checkout, o Options, r clusterReader) planner {
+	return planner{checkout: c, cluster: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, now: o.Now}
 }
 
 // findings are what a command has read about its checkout and its arguments. Nobody changes them.
@@ -62,7 +62,7 @@ func (p planner) read(ctx context.Context, remote *git.Remote) (*findings, error
 // nil, the remote branch counts as it was last fetched.
 func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.History, error) {
 	c := p.checkout
-	pr, err := c.ReadProject(ctx, p.records, p.args)
+	pr, err := c.ReadProject(ctx, p.cluster, p.args)
 	if err != nil {
 		return nil, err
 	}
@@ -70,12 +70,12 @@ func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.
 	if e.Traces, err = c.ReadTraces(ctx, pr, tipOf(pr, remote)); err != nil {
 		return nil, err
 	}
-	if e.Records, err = p.records.reservations(ctx, pr, e.Traces); err != nil {
+	if e.Reservations, err = p.cluster.reservations(ctx, pr, e.Traces); err != nil {
 		return nil, err
 	}
-	for number, record := range e.Records {
-		record.SourceIsLost = hasLostSource(ctx, c.Repo, pr, remote, record)
-		e.Records[number] = record
+	for number, found := range e.Reservations {
+		found.SourceIsLost = hasLostSource(ctx, c.Repo, pr, remote, found)
+		e.Reservations[number] = found
 	}
 	if head := pr.Ancestry.Head(); head != "" {
 		e.HeadTree = c.Repo.Tree(ctx, head)
@@ -94,12 +94,12 @@ func tipOf(pr *plan.Project, remote *git.Remote) string {
 
 // hasLostSource reports whether a failed release of this branch has uploaded something from a commit that a force-push
 // has since removed. If the clone cannot be sure, it reports false.
-func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, record history.Record) bool {
-	claim := record.Release
+func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, found history.Reservation) bool {
+	claim := found.Release
 	if claim == nil || claim.Source.Branch != pr.Branch.Name || len(claim.Uploads) == 0 {
 		return false
 	}
-	if record.State == history.ReservationOpen || record.State == history.ReservationCommitted {
+	if found.State == history.ReservationOpen || found.State == history.ReservationCommitted {
 		return false
 	}
 	ancestry, tip := &pr.Ancestry, tipOf(pr, remote)
@@ -107,7 +107,7 @@ func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote
 		return false
 	}
 	// A clone that has not fetched since the release started lacks its source too.
-	headIsOlder := ancestry.Get(ancestry.Head()).Time < time.UnixMilli(record.Since).Unix()
+	headIsOlder := ancestry.Get(ancestry.Head()).Time < time.UnixMilli(found.Since).Unix()
 	if remote == nil && headIsOlder {
 		return false
 	}

@@ -33,9 +33,9 @@ type reservation struct {
 	lease         lease // nil if the release was over before this run, and after finish
 	keepsVersions bool  // somebody may have seen the versions, so a failure no longer frees them
 
-	// committed is set if another run has committed the reservation, before this one or meanwhile. This run then uploads
+	// committedByOther is set if another run has committed the reservation, before this one or meanwhile. This run then uploads
 	// nothing more, and goes on to the tags.
-	committed atomic.Bool
+	committedByOther atomic.Bool
 }
 
 func (r *reservation) number() uint64 { return r.response.Reservation }
@@ -57,7 +57,7 @@ func (r *reservation) progress(ctx context.Context) (*client.ReleaseState, error
 
 // confirm renews the lease, so that no other release of the branch can start before the next step ends.
 func (r *reservation) confirm(ctx context.Context) error {
-	if r.committed.Load() {
+	if r.committedByOther.Load() {
 		return nil
 	}
 	return r.unlessCommitted(ctx, r.lease.Confirm(ctx))
@@ -67,7 +67,7 @@ func (r *reservation) confirm(ctx context.Context) error {
 // lease has expired is last in line when it joins again.
 func (r *reservation) awaitTurn(ctx context.Context) error {
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
-		if err := r.confirm(ctx); err != nil || r.committed.Load() {
+		if err := r.confirm(ctx); err != nil || r.committedByOther.Load() {
 			return err
 		}
 		if first, err := r.lease.IsFirst(ctx); first || err != nil {
@@ -85,7 +85,7 @@ func (r *reservation) awaitTurn(ctx context.Context) error {
 // report tells the cluster the tree of the release, and uploads if there are any. An upload is reported even if the release
 // has ended meanwhile, because the index has the package either way.
 func (r *reservation) report(ctx context.Context, progress client.ProgressRequest) error {
-	if r.committed.Load() && progress.Uploads == nil {
+	if r.committedByOther.Load() && progress.Uploads == nil {
 		return nil
 	}
 	return r.unlessCommitted(ctx, r.lease.Report(ctx, progress))
@@ -102,7 +102,7 @@ func (r *reservation) unlessCommitted(ctx context.Context, err error) error {
 	case readErr != nil:
 		return err
 	case now.State == history.ReservationCommitted:
-		r.committed.Store(true)
+		r.committedByOther.Store(true)
 		r.logf("a concurrent run has released reservation %d", r.number())
 		return nil
 	case now.Release != nil && now.Release.SupersededBy != 0:

@@ -7,7 +7,7 @@ import (
 
 // build builds and packs the release commit before the remote or an index sees it, so that a mistake costs no version.
 func (a *attempt) build(ctx context.Context) error {
-	if a.reservation.committed.Load() {
+	if a.reservation.committedByOther.Load() {
 		return nil
 	}
 	a.stage = &stage{checkout: a.checkout, aside: a.work.leftovers}

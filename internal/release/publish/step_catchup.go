@@ -92,7 +92,7 @@ func (s *situation) unrecordedUploads() (versions []client.RecordedVersion) {
 	for _, p := range s.project.Packages {
 		for _, key := range slices.Sorted(maps.Keys(p.History)) {
 			a := p.History[key]
-			if !a.IsUnrecorded() {
+			if !a.NeedsRecording() {
 				continue
 			}
 			isRestored := s.state.IsOver() && s.repeats(p, a.Version)

@@ -60,7 +60,7 @@ func (s *situation) missingTags(r *history.Release) (missing []checkout.TaggedVe
 // unrecorded, because no job has seen its upload yet.
 func (s *situation) isTagDue(t checkout.TaggedVersion, remote *git.Remote) bool {
 	v := t.Package.Parse(t.Version)
-	return t.Package.History.Get(v).IsUnrecorded() || v.Compare(s.lastTag(t.Package, remote)) > 0
+	return t.Package.History.Get(v).NeedsRecording() || v.Compare(s.lastTag(t.Package, remote)) > 0
 }
 
 // uploadedCommit returns a commit that has the tree from which a release has uploaded, or "" if the clone has none. Only
@@ -130,7 +130,7 @@ func (s *situation) deservesWarning(t checkout.TaggedVersion, canCreate bool) bo
 	switch {
 	case t.Package.IgnoredTags.Has(v): // it exists, but does not count
 		return false
-	case a.Orphaned && !a.IsUnrecorded(): // the run that has recorded it has warned, and nothing can be done
+	case a.Orphaned && !a.NeedsRecording(): // the run that has recorded it has warned, and nothing can be done
 		return false
 	case s.isTagDue(t, nil):
 		return !canCreate

@@ -176,7 +176,7 @@ func (a *attempt) progress(ctx context.Context) client.ProgressRequest {
 func (a *attempt) fixTree(ctx context.Context) error {
 	r := a.reservation
 	err := r.report(ctx, a.progress(ctx))
-	otherRunWasFirst := hasCode(err, client.CodeTreeMismatch) || r.committed.Load()
+	otherRunWasFirst := hasCode(err, client.CodeTreeMismatch) || r.committedByOther.Load()
 	if !otherRunWasFirst {
 		return err
 	}

@@ -28,7 +28,7 @@ func (a *attempt) markStart(ctx context.Context) error {
 	d := a.decision
 	hasCommit := a.commit != d.source()
 	uploads := hasUploads(a.uploader, d.Plan)
-	if a.reservation.committed.Load() || hasCommit && !uploads {
+	if a.reservation.committedByOther.Load() || hasCommit && !uploads {
 		return nil
 	}
 	outcome := ""

@@ -17,7 +17,7 @@ import (
 // upload lets the uploader publish the release commit.
 func (a *attempt) upload(ctx context.Context) error {
 	defer a.unlock()
-	if a.reservation.committed.Load() {
+	if a.reservation.committedByOther.Load() {
 		return a.stage.leave(ctx)
 	}
 	t := &reservationTracker{decision: a.decision, reservation: a.reservation, uploader: a.uploader, progress: a.progress(ctx)}
@@ -55,7 +55,7 @@ func (t *reservationTracker) track(ctx context.Context, releases []*plan.Release
 	if t.uploader.takesTurns() {
 		renew = r.awaitTurn
 	}
-	if err := renew(ctx); err != nil || r.committed.Load() {
+	if err := renew(ctx); err != nil || r.committedByOther.Load() {
 		return err
 	}
 	current, isPublished := t.refresh(ctx, releases)
@@ -137,7 +137,7 @@ func (t *reservationTracker) refresh(ctx context.Context, releases []*plan.Relea
 // would otherwise believe that the command has published the packages.
 func (a *attempt) checkCommand(ctx context.Context) error {
 	r := a.reservation
-	if !r.committed.Load() || !r.hasClaim || a.restoresWithoutUploads() {
+	if !r.committedByOther.Load() || !r.hasClaim || a.restoresWithoutUploads() {
 		return nil
 	}
 	now, err := r.registry.client.Reservation(ctx, r.number())

@@ -15,13 +15,13 @@ import (
 // DefaultName is the name of a new changelog.
 const DefaultName = "CHANGELOG.md"
 
-// plannedMarker is a comment under the heading of a version that the manifest alone cannot announce: the package has its
+// plannedComment is a comment under the heading of a version that the manifest alone cannot announce: the package has its
 // version only in tags, or no earlier release to compare the manifest with.
-const plannedMarker = "version planned by tesd"
+const plannedComment = "version planned by tesd"
 
 var (
-	markerLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedMarker)
-	markerParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedMarker + `( -->)?(\r?\n){1,2}`)
+	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
+	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
 )
 
 const byteOrderMark = "\ufeff"
@@ -247,7 +247,7 @@ func (l Log) Notes(version string) []Note {
 	return parseNotes(l.body(s))
 }
 
-// Planned returns the newest version if [Entry.Marked] was set for it, and otherwise "".
+// Planned returns the newest version if [Entry.Planned] was set for it, and otherwise "".
 func (l Log) Planned() string { return l.PlannedOr(func(string) bool { return false }) }
 
 // PlannedOr is like [Log.Planned], but also accepts a version for which written holds.
@@ -255,7 +255,7 @@ func (l Log) PlannedOr(written func(version string) bool) string {
 	for s := range l.sections {
 		switch {
 		case s.version == "":
-		case markerLine.MatchString(l.body(s)), written(s.version):
+		case plannedLine.MatchString(l.body(s)), written(s.version):
 			return s.version
 		case !l.isUnreleased(s):
 			return ""

@@ -65,7 +65,7 @@ func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
 }
 
 func TestPlannedVersionBelowAFutureOne(t *testing.T) {
-	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Marked: true})
+	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Planned: true})
 	if got := (Log{text: text}).Planned(); got != "1.1.0" {
 		t.Errorf("got %q from %q, want 1.1.0", got, text)
 	}
@@ -109,7 +109,7 @@ func TestChangelogFollowsTheStyleOfTheFile(t *testing.T) {
 
 func TestChangelogInRST(t *testing.T) {
 	const body = "\n\n.. version planned by tesd\n\n**Features**\n\n- Add ``x``\n\n"
-	e := Entry{Version: "1.10.0", Marked: true, Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}
+	e := Entry{Version: "1.10.0", Planned: true, Notes: []Note{{Heading: HeadingFeatures, Text: "Add `x`"}}}
 	for text, want := range map[string]string{
 		"Log\n===\n\n.. _v1:\n\n1.9.0\n~~~~~\n":         "Log\n===\n\n1.10.0\n~~~~~~" + body + ".. _v1:\n\n1.9.0\n~~~~~\n",
 		"=====\n1.9.0\n=====\n":                         "======\n1.10.0\n======" + body + "=====\n1.9.0\n=====\n",

@@ -33,7 +33,7 @@ type Entry struct {
 	Heading string
 
 	Verbatim bool     // the notes that people wrote are already in the format of the changelog
-	Marked   bool     // the section gets a comment that [Log.Planned] finds
+	Planned  bool     // the section gets a comment that [Log.Planned] finds
 	Stale    []string // the result of [Log.Unreleased] at the last final release; these items do not describe this one
 }
 
@@ -161,7 +161,7 @@ func (l Log) isAboutAnotherPackage(example section, e Entry) bool {
 }
 
 // With returns the text with an entry. It changes nothing if the entry is there already. Of the other sections, it only
-// removes the marker of the previous version, which has served its purpose.
+// removes the planned comment of the previous version, which has served its purpose.
 func (l Log) With(e Entry) string {
 	if l.onlyCR {
 		l.onlyCR = false
@@ -178,7 +178,7 @@ func (l Log) With(e Entry) string {
 	if s.version == e.Version && body == old && !l.isUnreleased(s) {
 		return l.text
 	}
-	before, after := l.withoutMarkerAfter(s).surroundings(e, s, example, newline)
+	before, after := l.withoutPlannedCommentAfter(s).surroundings(e, s, example, newline)
 	if after != "" {
 		body += "\n"
 	}
@@ -189,11 +189,11 @@ func (l Log) With(e Entry) string {
 	return text
 }
 
-// withoutMarkerAfter returns the changelog without the marker of the package's first version below a section.
-func (l Log) withoutMarkerAfter(s section) Log {
+// withoutPlannedCommentAfter returns the changelog without the planned comment of the package's first version below a section.
+func (l Log) withoutPlannedCommentAfter(s section) Log {
 	for older := range l.sections {
 		if older.version != "" && older.heading.start >= s.end {
-			l.text = l.text[:older.body] + markerParagraph.ReplaceAllString(l.body(older), "") + l.text[older.end:]
+			l.text = l.text[:older.body] + plannedParagraph.ReplaceAllString(l.body(older), "") + l.text[older.end:]
 			break
 		}
 	}
@@ -203,10 +203,10 @@ func (l Log) withoutMarkerAfter(s section) Log {
 // extendBody adds an entry to the body of a section, whose heading has the given level. example is the body of an earlier
 // section. undated is set unless the section was written for a release.
 func (l Log) extendBody(e Entry, old string, level int, example string, undated bool) string {
-	style, comment, body := level3Notes, "<!-- "+plannedMarker+" -->", unreleasedLine.ReplaceAllString(old, "\n")
+	style, comment, body := level3Notes, "<!-- "+plannedComment+" -->", unreleasedLine.ReplaceAllString(old, "\n")
 	switch {
 	case l.rst:
-		style, comment, e.Notes = boldNotes, ".. "+plannedMarker, toRST(e, body)
+		style, comment, e.Notes = boldNotes, ".. "+plannedComment, toRST(e, body)
 	case l.plain:
 		style, e.Notes = boldNotes, toPlainText(e.Notes)
 	case level >= 3, strings.HasPrefix(strings.TrimSpace(example), "#### "):
@@ -222,7 +222,7 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 	}
 	body = addNotes(body, renameHeadings(e.Notes, body+example), style)
 	switch {
-	case !e.Marked || markerLine.MatchString(body):
+	case !e.Planned || plannedLine.MatchString(body):
 		return body
 	case l.rst && strings.HasPrefix(strings.TrimLeft(body, "\n"), " "): // indented text would continue the comment
 		return body + "\n" + comment + "\n"
