@@ -155,16 +155,12 @@ func (r *run) count(what string, n int) {
 	r.counts[what] += n
 }
 
-// mostFindings bounds the report: after one mistake, many things do not hold.
-const mostFindings = 100
-
-// fail reports something that must not happen.
+// fail reports something that must not happen. It keeps every finding: one mistake can cause thousands during the run, and the
+// checks that name the broken promise come last.
 func (r *run) fail(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.findings) < mostFindings {
-		r.findings = append(r.findings, fmt.Errorf(format, args...))
-	}
+	r.findings = append(r.findings, fmt.Errorf(format, args...))
 }
 
 // learn notes that a user knows of a revision.
