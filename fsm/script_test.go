@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"flag"
+	"github.com/tesd/tesd/internal/test/testenv"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the expected outputs in testd
 // TestMain fixes the seed of the property tests. -rapid.seed=0 picks a random one.
 func TestMain(m *testing.M) {
 	flag.Set("rapid.seed", "1")
+	testenv.CollectLessGarbage()
 	m.Run()
 }
 

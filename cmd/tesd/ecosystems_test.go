@@ -102,6 +102,7 @@ func TestTenReleases(t *testing.T) {
 	for tool := range strings.SplitSeq(*workspaceTools, ",") {
 		for seed := range *workspaceSeeds {
 			t.Run(fmt.Sprint(tool, "/", seed), func(t *testing.T) {
+				testenv.Need(t, tool)
 				t.Parallel()
 				w := newRandomWorkspace(t, tool, seed)
 				w.release("p0=minor")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,15 +47,40 @@ func (s checkoutScript) inCopy(do func()) {
 	s.Check(os.RemoveAll(dir))
 }
 
-// compareWithInit checks that "tesd init" changes nothing about what a plan or a publish command would write, and that a
-// second run adds nothing. It runs before each such command of a script if TESD_TEST_INIT is set.
-func (s checkoutScript) compareWithInit(args []string) {
-	if _, err := os.Stat(s.MkAbs(".git/HEAD")); err != nil || args[0] != "plan" && args[0] != "publish" {
-		return
+// An initSample says how many more commands of a script are compared with "tesd init".
+type initSample struct{ left int }
+
+// newInitSample returns the sample for a script in dir. It is empty unless TESD_TEST_INIT is set. A comparison costs five times
+// as much as its command, so only the full run and the scripts about inference compare every one. Others compare their first.
+func newInitSample(dir string) *initSample {
+	switch {
+	case os.Getenv("TESD_TEST_INIT") == "":
+		return &initSample{}
+	case testenv.Full() || dir == "testdata/infer":
+		return &initSample{left: math.MaxInt}
+	}
+	return &initSample{left: 1}
+}
+
+// isDueForInit reports whether a command belongs to the script's [initSample], and counts it if so.
+func (s checkoutScript) isDueForInit(args []string) bool {
+	sample, _ := s.Value("init").(*initSample) // the scripts of TestUpload have none
+	if sample == nil || sample.left == 0 || !slices.Contains([]string{"plan", "publish"}, args[0]) {
+		return false
+	}
+	if _, err := os.Stat(s.MkAbs(".git/HEAD")); err != nil {
+		return false
 	}
 	if settings, _ := os.ReadFile(s.MkAbs("tesd.yaml")); strings.Contains(string(settings), "infer: false") {
-		return
+		return false
 	}
+	sample.left--
+	return true
+}
+
+// compareWithInit checks that "tesd init" changes nothing about what a plan or a publish command would write, and that a
+// second run adds nothing.
+func (s checkoutScript) compareWithInit(args []string) {
 	write := []string{"plan", "--write", "--offline"}
 	for i, arg := range args[1:] {
 		if arg == "--" {

@@ -17,9 +17,21 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
+
+// commandName runs tesd in a process of its own.
+const commandName = "tesd-of-the-tests"
+
+func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
+	testenv.KeepFilesInMemory()
+	testenv.CollectLessGarbage()
+	testscript.Main(m, map[string]func(){commandName: main})
+}
 
 // run runs a command line and returns its exit code.
 func run(ctx context.Context, args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int {

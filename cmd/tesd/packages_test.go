@@ -45,18 +45,11 @@ func TestLauncher(t *testing.T) {
 	testenv.Need(t, "node", "openssl", "script", "zip")
 	r := newRunner(t)
 	r.installLauncher()
-	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
 	r.program("upload", `echo started; exec sleep 600`)
 	const launcher = "node_modules/tesd/tesd.js"
-	const release = "$TESD release patch @harbor/ui --reuse -- "
 	for _, tesd := range []string{"tesd", launcher} {
-		for _, c := range []struct {
-			command string
-			signal  syscall.Signal
-			input   string
-			code    int
-			want    string
-		}{
+		release := tesd + " release patch @harbor/ui --reuse -- "
+		r.checkSignals([]signalCase{
 			{release + `sh -c 'echo started; read line; printf "[%s]" "$line" "$@"; exit 5' sh 'a b' '' --help`, 0, "input\n", 5, "[input][a b][][--help]"},
 			{release + "upload", syscall.SIGTERM, "", 143, "Other releases will skip it"},
 			{release + "upload", syscall.SIGINT, "", 130, "Other releases will skip it"},
@@ -64,17 +57,7 @@ func TestLauncher(t *testing.T) {
 			{`script -qec "exec ` + release + `prompt" /dev/null`, 0, "123456\n", 0, "got 123456"},
 			{`script -qec "exec ` + release + `upload" /dev/null`, 0, "\x03", 130, "Other releases will skip it"},
 			{`bash -c "` + release + `sh -c 'echo started; kill -KILL \$PPID'; exit"`, 0, "", 137, "Killed"},
-		} {
-			cmd := r.shell("TESD=" + tesd + "; exec env --default-signal " + c.command)
-			stdin, err := cmd.StdinPipe()
-			if err != nil {
-				t.Fatal(err)
-			}
-			finish := r.background(cmd, "started")
-			cmd.Process.Signal(c.signal)
-			io.WriteString(stdin, c.input)
-			finish(c.code, c.want)
-		}
+		})
 	}
 
 	r.want(r.shell("rm -r node_modules/@tesd; "+launcher+" version"), 1, "Install again without --omit=optional")

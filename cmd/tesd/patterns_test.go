@@ -15,7 +15,7 @@ import (
 // The commands stdout, stderr and grep cannot be replaced, so it runs copies of the scripts, with the same line numbers.
 func runScripts(t *testing.T, p testscript.Params) {
 	if p.UpdateScripts { // the results belong in the originals
-		testscript.Run(t, p)
+		testscript.RunT(scriptTest{t}, p)
 		return
 	}
 	originals, err := filepath.Glob(filepath.Join(p.Dir, "*.txtar"))
@@ -33,7 +33,16 @@ func runScripts(t *testing.T, p testscript.Params) {
 			t.Fatal(err)
 		}
 	}
-	testscript.Run(t, p)
+	testscript.RunT(scriptTest{t}, p)
+}
+
+// A scriptTest is the test of a script. Unlike the wrapper of [testscript.Run], it gives access to its [testing.T].
+type scriptTest struct{ *testing.T }
+
+func (t scriptTest) Verbose() bool { return testing.Verbose() }
+
+func (t scriptTest) Run(name string, run func(testscript.T)) {
+	t.T.Run(name, func(t *testing.T) { run(scriptTest{t}) })
 }
 
 var (

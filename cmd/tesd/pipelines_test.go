@@ -15,19 +15,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/test/testenv"
 	"go.yaml.in/yaml/v4"
 )
-
-// commandName runs tesd in a process of its own.
-const commandName = "tesd-of-the-tests"
-
-func TestMain(m *testing.M) {
-	testenv.OverlapWaits()
-	testscript.Main(m, map[string]func(){commandName: main})
-}
 
 // A step is a script of a GitHub workflow or action.
 type step struct {

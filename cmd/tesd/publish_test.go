@@ -82,6 +82,7 @@ func runCheckoutScripts(t *testing.T, dir string) {
 		Setup: func(e *testscript.Env) error {
 			e.Vars = append(e.Vars, gitEnviron()...)
 			e.Setenv("TESD_ENDPOINTS", clienttest.New(e.T().(testing.TB)).URL)
+			e.Values["init"] = newInitSample(dir)
 			e.Setenv("TESD_REGISTRY", "ui")
 			e.Setenv("TESD", commandName)
 			e.Setenv("JOB", filepath.Join(e.WorkDir, "job.sh"))
@@ -106,7 +107,7 @@ type checkoutScript struct{ *testscript.TestScript }
 func (s checkoutScript) git(args ...string) { s.Check(s.Exec("git", args...)) }
 
 func (s checkoutScript) tesd(args ...string) {
-	if os.Getenv("TESD_TEST_INIT") != "" {
+	if s.isDueForInit(args) {
 		s.compareWithInit(args)
 	}
 	if testenv.Long() && args[0] == "publish" {

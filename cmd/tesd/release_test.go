@@ -119,6 +119,32 @@ func TestNestedCommands(t *testing.T) {
 	r.want(r.shell(outer+`tesd release minor b -- sh -c 'echo "$TESD_VERSION, rerun ${TESD_RERUN-unset}"'`), 0, "2.1.0, rerun unset")
 }
 
+// A signalCase is a command that gets a signal and then input, once it has printed "started". The signal 0 has no effect.
+type signalCase struct {
+	command string
+	signal  syscall.Signal
+	input   string
+	code    int
+	want    string
+}
+
+// checkSignals runs the cases in order. They can call the program "prompt", which reads a line from the terminal.
+func (r *runner) checkSignals(cases []signalCase) {
+	r.t.Helper()
+	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
+	for _, c := range cases {
+		cmd := r.shell("exec env --default-signal " + c.command)
+		stdin, err := cmd.StdinPipe()
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		finish := r.background(cmd, "started")
+		cmd.Process.Signal(c.signal)
+		io.WriteString(stdin, c.input)
+		finish(c.code, c.want)
+	}
+}
+
 func TestReleaseSignals(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs the Linux versions of script and env")
@@ -126,32 +152,15 @@ func TestReleaseSignals(t *testing.T) {
 	t.Parallel()
 	testenv.Need(t, "script", "setsid")
 	r := newRunner(t)
-	r.program("prompt", `echo started; read code < /dev/tty; echo "got $code"`)
 	r.program("upload", `sleep 600 & echo started; wait`) // a background process ignores SIGINT
 	const release = "tesd release patch @harbor/ui --reuse -- "
-	for _, c := range []struct {
-		command string
-		signal  syscall.Signal
-		input   string
-		code    int
-		want    string
-	}{
+	r.checkSignals([]signalCase{
 		{"setsid " + release + "upload", syscall.SIGINT, "", 130, "Other releases will skip it"},
 		{release + "upload", syscall.SIGHUP, "", 129, "Other releases will skip it"},
 		{"nohup " + release + "sh -c 'echo started; read line'", syscall.SIGHUP, "\n", 0, "is at 5.0.5"},
 		{"script -qec 'exec " + release + "prompt' /dev/null", 0, "123456\n", 0, "got 123456"},
 		{"script -qec 'exec " + release + "upload' /dev/null", 0, "\x03", 130, "Other releases will skip it"},
-	} {
-		cmd := r.shell("exec env --default-signal " + c.command)
-		stdin, err := cmd.StdinPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		finish := r.background(cmd, "started")
-		cmd.Process.Signal(c.signal)
-		io.WriteString(stdin, c.input)
-		finish(c.code, c.want)
-	}
+	})
 }
 
 // TestCommitOutlastsTokenService takes the token service down after the command, for longer than --timeout.

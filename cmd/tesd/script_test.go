@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -29,6 +30,7 @@ import (
 //
 //	tesd ARGS…     runs tesd, which must exit with 0; its input is the file that $STDIN names
 //	exits N ARGS…  runs tesd, which must exit with N
+//	timed N ARGS…  is like exits, for a command with a short timeout; see runInVirtualTime
 //	asked          prints the requests that the fake got since the last "asked"
 //	alter FROM TO OLD NEW  copies a file, and replaces the first OLD in it with NEW
 func TestScripts(t *testing.T) {
@@ -46,6 +48,7 @@ func TestScripts(t *testing.T) {
 			}
 			e.Defer(func() { down.Close() })
 			e.Values["fake"] = up
+			e.Values["test"] = e.T().(scriptTest).T
 			e.Setenv("EMPTY", clienttest.New(tb, clienttest.WithClock(noon)).URL)
 			e.Setenv("UP", up.URL)
 			e.Setenv("DOWN", "http://"+down.LocalAddr().String())
@@ -85,6 +88,11 @@ func TestScripts(t *testing.T) {
 				want, err := strconv.Atoi(args[0])
 				ts.Check(err)
 				runScript(ts, want, args[1:])
+			},
+			"timed": func(ts *testscript.TestScript, neg bool, args []string) {
+				want, err := strconv.Atoi(args[0])
+				ts.Check(err)
+				runInVirtualTime(ts, want, args[1:])
 			},
 			"alter": func(ts *testscript.TestScript, neg bool, args []string) {
 				text := ts.ReadFile(args[0])
@@ -137,8 +145,29 @@ func newWatched(tb testing.TB) string {
 	return srv.URL
 }
 
-// runScript runs tesd with the arguments and the environment of a script.
+// runScript runs tesd, which must exit with the code want.
 func runScript(ts *testscript.TestScript, want int, args []string) {
+	if got := exitCodeOf(ts, args); got != want {
+		ts.Fatalf("tesd exited with %d, not %d", got, want)
+	}
+}
+
+// runInVirtualTime is like runScript, but the command's clock stands still while the command computes or waits for the fake.
+// So even on a slow machine, each request gets its response before the timeout. The pauses between requests take no time.
+// A request that the fake never answers would stop the clock forever, and so would one to a real node.
+func runInVirtualTime(ts *testscript.TestScript, want int, args []string) {
+	server := ts.Value("fake").(*fake).Config
+	server.SetKeepAlivesEnabled(false) // an open connection would stop the clock forever
+	defer server.SetKeepAlivesEnabled(true)
+	var got int
+	synctest.Test(ts.Value("test").(*testing.T), func(*testing.T) { got = exitCodeOf(ts, args) })
+	if got != want {
+		ts.Fatalf("tesd exited with %d, not %d", got, want)
+	}
+}
+
+// exitCodeOf runs tesd with the arguments and the environment of a script.
+func exitCodeOf(ts *testscript.TestScript, args []string) int {
 	var env []string
 	for _, name := range []string{
 		"TESD_ENDPOINTS", "TESD_REGISTRY", "TESD_IDEMPOTENCY_KEY", "VERSION_SIGNING_KEY", "OTHER_KEY",
@@ -157,7 +186,5 @@ func runScript(ts *testscript.TestScript, want int, args []string) {
 		}
 	}
 	a := &cli.App{Environ: env, Dir: ts.MkAbs("."), Stdin: strings.NewReader(stdin), Stdout: ts.Stdout(), Stderr: ts.Stderr()}
-	if got := a.Run(context.Background(), commands(a), args); got != want {
-		ts.Fatalf("tesd exited with %d, not %d", got, want)
-	}
+	return a.Run(context.Background(), commands(a), args)
 }

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -16,9 +15,8 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// TestMain has Go collect garbage less often: the clusters are small, and half of the time went there.
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400)
+	testenv.CollectLessGarbage()
 	m.Run()
 }
 
@@ -32,15 +30,21 @@ var (
 // knownSeeds once exposed faults of the raft library or of our use of it.
 func knownSeeds() []uint64 { return []uint64{54, 217, 5002, 10199, 300983, 600509, 900006} }
 
+func seedRange(first uint64, count int) (seeds []uint64) {
+	for i := range uint64(count) {
+		seeds = append(seeds, first+i)
+	}
+	return seeds
+}
+
 // TestClusters has users bump, read and watch while faults strike clusters in virtual time.
 func TestClusters(t *testing.T) {
 	run := []uint64{2, 12} // with users over HTTP, many releases and an upgrade; with watchers
 	switch {
 	case *seeds > 0:
-		run = nil
-		for i := range uint64(*seeds) {
-			run = append(run, *first+i)
-		}
+		run = seedRange(*first, *seeds)
+	case testenv.Full():
+		run = append(seedRange(1, 48), knownSeeds()...)
 	case testenv.Long():
 		run = append(run, knownSeeds()...)
 	}

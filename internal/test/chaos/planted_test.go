@@ -13,10 +13,7 @@ import (
 // TestPlantedBugs plants bugs that nodes, stores and servers could have. The harness must find each of them, by what
 // it breaks, with a few seeds.
 func TestPlantedBugs(t *testing.T) {
-	testenv.SkipUnlessLong(t)
-	if testing.Short() {
-		t.Skip("the race detector has nothing to find here")
-	}
+	testenv.SkipUnlessFull(t)
 	quorum := []string{"leader deposed while paused", "paused", "isolated from everyone", "split in two"}
 	crashes := []string{"leader crashed", "follower crashed", "all crashed"}
 	watched := []string{"cut off from the other nodes alone", "leader crashed"}
@@ -93,7 +90,8 @@ func TestPlantedBugs(t *testing.T) {
 
 // TestNothingPlanted runs the same without a bug, and finds nothing.
 func TestNothingPlanted(t *testing.T) {
-	for _, err := range runOnce(t, chaos.Options{Storms: 6, Direct: 32, Releasers: 16, Think: 40 * time.Millisecond}).Findings {
+	findings := runOnce(t, chaos.Options{Storms: 6, Direct: 32, Releasers: 16, Think: 40 * time.Millisecond}).Findings
+	for _, err := range findings[:min(len(findings), 10)] {
 		t.Error(err)
 	}
 }

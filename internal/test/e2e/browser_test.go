@@ -24,9 +24,10 @@ import (
 // axe is an accessibility checker. scripts/check installs it.
 const axe = "../../../.node/node_modules/axe-core/axe.min.js"
 
-// newBrowser starts a headless Chromium.
+// newBrowser starts a headless Chromium. It skips the test in a quick run.
 func newBrowser(t *testing.T) context.Context {
 	t.Helper()
+	testenv.SkipUnlessLong(t)
 	path, err := exec.LookPath("chromium")
 	if err != nil {
 		testenv.Missing(t, "chromium")

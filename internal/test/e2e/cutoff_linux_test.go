@@ -15,11 +15,14 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
+// insideNamespace names the variable that tells a test process that it runs in a network namespace of its own.
+const insideNamespace = "TESD_TEST_INSIDE_NAMESPACE"
+
 // TestLeaderCutOff loses all packets from and to the leader for a while. It runs this test again in a new network
 // namespace, where each node has a namespace, too, and a link to a bridge. All of that ends with the processes.
 func TestLeaderCutOff(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	if os.Getenv(insideBinary) != "" {
+	if os.Getenv(insideNamespace) != "" {
 		cutOffLeader(t)
 		return
 	}
@@ -28,7 +31,7 @@ func TestLeaderCutOff(t *testing.T) {
 	}
 	t.Parallel()
 	inside := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-	inside.Env = append(os.Environ(), insideBinary+"="+binary)
+	inside.Env = append(os.Environ(), insideNamespace+"=1", testenv.BinaryVariable+"="+binary)
 	inside.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	out, err := inside.CombinedOutput()
 	if errors.Is(err, syscall.EPERM) {

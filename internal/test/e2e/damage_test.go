@@ -53,10 +53,23 @@ type nodeFile struct {
 	pattern string
 	damages []damage
 	cause   string // matches what a node says if it refuses to start
-	quick   bool   // the test also runs without TESD_TEST_LONG
+	quick   bool   // a quick run has this file too
 }
 
 func (f nodeFile) isSnapshot() bool { return strings.HasPrefix(f.pattern, "snapshots") }
+
+// moments returns whether the node runs when it suffers the nth damage of a file. A full run has both cases for each damage.
+// Other runs have both only for the log, which holds the last write, and let them alternate for the other files.
+func moments(file nodeFile, n int) (running []bool) {
+	if testenv.Full() || file.quick || file.pattern == "raft.db" {
+		return []bool{false, true}
+	}
+	isOdd := n%2 == 1
+	if strings.HasSuffix(file.pattern, "state.bin") { // complements meta.json, which lies beside it
+		return []bool{!isOdd}
+	}
+	return []bool{isOdd}
+}
 
 // TestDamagedFiles damages each file of one node of three, while the node runs and before it starts. The last write is
 // only on that node and on one that is down. The node must either serve that write, or refuse to start and say why.
@@ -77,8 +90,8 @@ func TestDamagedFiles(t *testing.T) {
 			}
 			t.Parallel()
 			trial := newDamageTrial(t, file)
-			for _, d := range file.damages {
-				for _, running := range []bool{false, true} {
+			for i, d := range file.damages {
+				for _, running := range moments(file, i) {
 					when := map[bool]string{true: "while it runs", false: "before it starts"}[running]
 					t.Logf("%s %s %s:", file.pattern, d.name, when)
 					t.Logf("    the node %s", trial.run(d, running))

@@ -87,7 +87,7 @@ func TestRunbookDisaster(t *testing.T) {
 	c := e2e.New(t, binary)
 	r, n1 := runbook{t, c, c.Dir()}, c.Nodes[0]
 	var teams []*team
-	for seed := range testenv.Pick(4, 100) {
+	for seed := range testenv.Scale(4, 16, 100) {
 		m := &team{t: t, registry: fmt.Sprint("seed", seed), random: rand.New(rand.NewPCG(uint64(seed), 0)), published: map[string]bool{}}
 		var err error
 		if m.client, err = client.New([]string{n1.URL}, client.WithRegistry(m.registry), client.WithHTTPClient(c.HTTP())); err != nil {

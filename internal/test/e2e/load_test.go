@@ -3,9 +3,6 @@ package e2e_test
 import (
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"reflect"
 	"sync"
 	"testing"
@@ -22,25 +19,13 @@ var binary string // immutable: set once by TestMain
 // TestMain builds the command that the tests run.
 func TestMain(m *testing.M) {
 	testenv.OverlapWaits()
-	os.Exit(func() int {
-		dir, err := os.MkdirTemp("", "tesd-e2e-")
-		if err != nil {
-			panic(err)
-		}
-		defer os.RemoveAll(dir)
-		if binary = os.Getenv(insideBinary); binary == "" {
-			binary = filepath.Join(dir, "tesd")
-			if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", binary, "github.com/tesd/tesd/cmd/tesd").CombinedOutput(); err != nil {
-				panic(fmt.Sprintf("building the command: %v\n%s", err, out))
-			}
-		}
-		return m.Run()
-	}())
+	testenv.KeepFilesInMemory()
+	testenv.CollectLessGarbage()
+	var cleanup func()
+	binary, cleanup = testenv.Command()
+	defer cleanup()
+	m.Run()
 }
-
-// insideBinary names the variable that tells a test process that it runs in a network namespace of its own. Its value
-// is the command to test.
-const insideBinary = "TESD_TEST_INSIDE_BINARY"
 
 // hot is the entity that the tests bump.
 const hot = "global:hot"

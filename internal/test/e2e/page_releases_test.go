@@ -12,7 +12,6 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
-	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A publisher writes what "tesd publish" does for a repository with a registry of the same name.
@@ -56,7 +55,6 @@ func (p publisher) publish(id, version string, details client.Details) {
 
 // TestPageOfAllRepositories follows releases of two repositories from the start page.
 func TestPageOfAllRepositories(t *testing.T) {
-	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)

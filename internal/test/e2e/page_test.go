@@ -17,7 +17,6 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
-	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestPage bumps on one node's page and watches another node's, while the nodes are killed one by one.
@@ -87,7 +86,6 @@ func TestPageGraph(t *testing.T) {
 
 // TestPageViews runs each scenario in a registry of its own, behind a proxy that serves the page under a path.
 func TestPageViews(t *testing.T) {
-	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)

@@ -13,7 +13,6 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
-	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // foldsBuildNumbers checks that a page of builds hides no release, and that a cause comes before its dependents.
@@ -162,7 +161,6 @@ func (s site) admitsWhatAnOlderNodeCannotDo() {
 
 // TestPageInTwentyTabs checks that tabs share one connection, and that each sees the changes of its own registry.
 func TestPageInTwentyTabs(t *testing.T) {
-	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
@@ -207,7 +205,6 @@ func TestPageInTwentyTabs(t *testing.T) {
 
 // TestPageWhenTheLeaderDies watches the leader's own page, and opens another one after the quorum is lost.
 func TestPageWhenTheLeaderDies(t *testing.T) {
-	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	browser := newBrowser(t)
 	c := newCluster(t)

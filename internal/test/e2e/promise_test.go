@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	promiseJobs   = flag.Int("promise.jobs", 0, "number of jobs in TestPromise (default 40, or 400 with TESD_TEST_LONG=1)")
+	promiseJobs   = flag.Int("promise.jobs", testenv.Scale(40, 80, 400), "number of jobs in TestPromise")
 	promiseBinary = flag.String("promise.binary", "", "tesd binary for TestPromise (default built from this checkout)")
 	promiseSeed   = flag.Uint64("promise.seed", 1, "seed of TestPromise")
 )
@@ -36,10 +36,7 @@ var (
 // may upload the same version, and a run that exits with 0 must have its version uploaded and committed.
 func TestPromise(t *testing.T) {
 	t.Parallel()
-	jobs := cmp.Or(*promiseJobs, 40)
-	if testenv.Long() {
-		jobs = cmp.Or(*promiseJobs, 400)
-	}
+	jobs := *promiseJobs
 	p := &promise{t: t, binary: cmp.Or(*promiseBinary, binary), uploads: make(map[string]string)}
 	p.cluster = e2e.New(t, p.binary)
 	seed(t, p.cluster)

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	publishJobs   = flag.Int("publish.jobs", 80, "number of faulty jobs with --push in TestPublishUnderFaults")
+	publishJobs   = flag.Int("publish.jobs", testenv.Scale(30, 30, 80), "number of faulty jobs with --push in TestPublishUnderFaults")
 	publishBinary = flag.String("publish.binary", "", "tesd binary for TestPublishUnderFaults (default built from this checkout)")
 	publishSeed   = flag.Uint64("publish.seed", 1, "seed of TestPublishUnderFaults")
 )

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 )
 
 var (
-	count      = flag.Uint64("histories.count", 8, "number of histories")
+	count      = flag.Uint64("histories.count", testenv.Scale[uint64](4, 4, 60), "number of histories")
 	firstSeed  = flag.Uint64("histories.first", 1, "seed of the first history")
 	binary     = flag.String("histories.binary", "", "absolute path of the command to test (default built from this checkout)")
 	reduces    = flag.Bool("histories.reduce", true, "remove the events that a failing history does not need")
@@ -42,19 +41,14 @@ func begin(t *testing.T) {
 // TestMain builds the command, unless a flag names one.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	testenv.KeepFilesInMemory()
 	if *binary != "" || !isWanted() {
 		m.Run()
 		return
 	}
-	dir, err := os.MkdirTemp("", "tesd-histories-")
-	if err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(dir)
-	*binary = filepath.Join(dir, "tesd")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", *binary, "github.com/tesd/tesd/cmd/tesd").CombinedOutput(); err != nil {
-		panic(fmt.Sprintf("building the command: %v\n%s", err, out))
-	}
+	var cleanup func()
+	*binary, cleanup = testenv.Command()
+	defer cleanup()
 	m.Run()
 }
 

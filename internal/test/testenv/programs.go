@@ -3,18 +3,26 @@ package testenv
 import (
 	"bytes"
 	"net"
+	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 )
 
-// Need ends a test, as [Missing] does, unless the programs are installed.
+// Need ends a test, as [Missing] does, unless the programs are installed. A program that TESD_TEST_WITHOUT lists only skips
+// the test, even in a long run. .ci/run lists those that it cannot install.
 func Need(t testing.TB, programs ...string) {
 	t.Helper()
 	for _, name := range programs {
-		if _, err := exec.LookPath(name); err != nil {
-			Missing(t, name)
+		if _, err := exec.LookPath(name); err == nil {
+			continue
 		}
+		if slices.Contains(strings.Fields(os.Getenv("TESD_TEST_WITHOUT")), name) {
+			t.Skipf("this run is without %s", name)
+		}
+		Missing(t, name)
 	}
 }
 

@@ -1,31 +1,52 @@
-// Package testenv tells tests how thorough to be. "go test ./..." is quick and skips what the machine
-// cannot run. With TESD_TEST_LONG=1, as in CI, everything runs.
+// Package testenv tells tests how thorough to be, and prepares the programs that they run. There are three runs:
+//
+//   - The quick run, "go test ./...", skips the slow tests and those that the machine cannot run.
+//   - The long run has TESD_TEST_LONG=1, as in .ci/run. It adds the slow tests, and a missing tool fails a test.
+//   - The full run has TESD_TEST_FULL=1, as in .ci/full. It is a long run with more seeds, releases and faults.
 package testenv
 
 import (
 	"flag"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"testing"
 )
 
-// Long reports whether TESD_TEST_LONG is 1.
-func Long() bool { return os.Getenv("TESD_TEST_LONG") == "1" }
+// Long reports whether this is a long or a full run.
+func Long() bool { return os.Getenv("TESD_TEST_LONG") == "1" || Full() }
 
-// Pick returns long in a long run, and quick otherwise.
-func Pick[T any](quick, long T) T {
-	if Long() {
+// Full reports whether this is a full run.
+func Full() bool { return os.Getenv("TESD_TEST_FULL") == "1" }
+
+// Pick returns long in a long or a full run, and quick otherwise.
+func Pick[T any](quick, long T) T { return Scale(quick, long, long) }
+
+// Scale returns the value that belongs to this run.
+func Scale[T any](quick, long, full T) T {
+	switch {
+	case Full():
+		return full
+	case Long():
 		return long
 	}
 	return quick
 }
 
-// SkipUnlessLong skips a slow test, except in a long run.
+// SkipUnlessLong skips a slow test in a quick run.
 func SkipUnlessLong(t testing.TB) {
 	t.Helper()
 	if !Long() {
 		t.Skip("slow; set TESD_TEST_LONG=1")
+	}
+}
+
+// SkipUnlessFull skips a test, except in a full run.
+func SkipUnlessFull(t testing.TB) {
+	t.Helper()
+	if !Full() {
+		t.Skip("part of the full run; set TESD_TEST_FULL=1")
 	}
 }
 
@@ -38,7 +59,11 @@ func OverlapWaits() {
 	}
 }
 
-// Missing ends a test that lacks a prerequisite: it fails in a long run, and is skipped otherwise.
+// CollectLessGarbage lets the heap grow to five times its live size. TestMain calls it in a package whose tests allocate much
+// and keep little, because up to half of their time would go to the garbage collector.
+func CollectLessGarbage() { debug.SetGCPercent(400) }
+
+// Missing ends a test that lacks a prerequisite: it is skipped in a quick run, and fails otherwise.
 func Missing(t testing.TB, what string) {
 	t.Helper()
 	Pick(t.Skipf, t.Fatalf)("this test needs %s", what)

@@ -49,13 +49,16 @@ const (
 	secondKey = "the second signing key of the test"
 )
 
-// forEachRelease runs test for each release. Building them is slow, so it needs a long run.
+// forEachRelease runs test for each release. Building a release is slow, so a long run takes only the newest one.
 func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
 	testenv.SkipUnlessLong(t)
 	testenv.DependOnSources(t)
 	t.Parallel()
-	for _, r := range releases() {
+	for age, r := range releases() {
 		t.Run(r.commit[:7], func(t *testing.T) {
+			if age > 0 {
+				testenv.SkipUnlessFull(t)
+			}
 			t.Parallel()
 			if exec.Command("git", "cat-file", "-e", r.commit).Run() != nil {
 				testenv.Missing(t, "commit "+r.commit+" from the full git history")
@@ -70,6 +73,11 @@ func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
 }
 
 func TestMain(m *testing.M) {
+	if !testenv.Long() { // no test needs a build
+		m.Run()
+		return
+	}
+	testenv.KeepFilesInMemory()
 	dir, err := os.MkdirTemp("", "tesd-upgrade-")
 	if err != nil {
 		log.Fatal(err)
@@ -77,8 +85,8 @@ func TestMain(m *testing.M) {
 	defer os.RemoveAll(dir)
 	os.Setenv(keyEnv, firstKey)
 	os.Setenv(keyEnv+"_NEXT", secondKey)
-	current := filepath.Join(dir, "tesd")
-	buildCurrent := sync.OnceValue(func() error { return build(".", current) })
+	current, cleanup := testenv.Command()
+	defer cleanup()
 	buildOnce = make(map[release]func() (*builds, error))
 	for _, r := range releases() {
 		buildOnce[r] = sync.OnceValues(func() (*builds, error) {
@@ -87,7 +95,7 @@ func TestMain(m *testing.M) {
 				return nil, err
 			}
 			b := &builds{r, source, filepath.Join(source, "tesd"), current}
-			return b, errors.Join(build(source, b.old, unoptimized), buildCurrent())
+			return b, build(source, b.old)
 		})
 	}
 	m.Run()
@@ -96,9 +104,8 @@ func TestMain(m *testing.M) {
 // unoptimized makes a release compile faster. It leaves the libraries alone, which the build cache already has.
 const unoptimized = "-gcflags=" + modulePath + "/...=-N -l -dwarf=false"
 
-func build(module, binary string, flags ...string) error {
-	command := append([]string{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary}, flags...)
-	_, err := output(module, append(command, modulePath+"/cmd/tesd")...)
+func build(source, binary string) error {
+	_, err := output(source, "go", "build", "-buildvcs=false", "-ldflags=-w", unoptimized, "-o", binary, modulePath+"/cmd/tesd")
 	return err
 }
 
