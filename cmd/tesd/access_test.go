@@ -17,6 +17,7 @@ import (
 // TestAccess founds a cluster with TLS, which accepts only callers with a token, and uses it like an administrator who
 // loses his token. The secrets may appear nowhere but where they belong.
 func TestAccess(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	read := func(name string) string {

@@ -96,7 +96,7 @@ func TestDevStopsIfOneNodeFails(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "n3"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	port := strconv.Itoa(11_000 + os.Getpid()%9_000) // below the ports that the system assigns
+	port := strconv.Itoa(1100 + os.Getpid()%800) // below the ports that the system and package loopback assign
 	dev := start(t, nil, "dev", "--port-base", port, "--data-dir", dir)
 	if code := <-dev.code; code != cli.ExitFailed || !strings.HasPrefix(dev.log.String(), "tesd: node n3: creating the data directory: ") {
 		t.Errorf("the exit code is %d and the message %q", code, dev.log)

@@ -43,6 +43,7 @@ func wantOutput(t *testing.T, env, args []string, wantCode int, texts ...string)
 
 // TestBackupBeforeRotation restores a backup with only the key that has since replaced the backup's key.
 func TestBackupBeforeRotation(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ name, key, summary, warning, problem string }{
 		{"configured", oldKey, "which restored nodes need in VERSION_SIGNING_KEY", "with the key that was in use", "when its backup was taken"},
 		{"generated", "", "it is in the backup", "without that variable", "restart the node without a signing key"},
@@ -98,6 +99,7 @@ func TestBackupWithoutCluster(t *testing.T) {
 
 // TestLeakedKey follows the manual's steps for a leaked key, in a cluster with two registries.
 func TestLeakedKey(t *testing.T) {
+	t.Parallel()
 	keys := []string{"VERSION_SIGNING_KEY=" + oldKey, "VERSION_SIGNING_KEY_NEXT=" + newKey}
 	_, env := serveAlone(t, keys, "--init", "--data-dir", t.TempDir(), "--raft", freeAddress(t))
 	registries := []string{"shop", "docs"}
@@ -123,6 +125,7 @@ func TestLeakedKey(t *testing.T) {
 
 // TestRefusedCertificate replaces the files of both ports with a certificate from another CA.
 func TestRefusedCertificate(t *testing.T) {
+	t.Parallel()
 	dir, other := t.TempDir(), t.TempDir()
 	for _, dir := range []string{dir, other} {
 		tesd(t, nil, "cert", "ca", "--dir", dir)

@@ -11,6 +11,7 @@ import (
 
 // TestOversizedDetails publishes more notes and requirements than a version, and than one request, can have.
 func TestOversizedDetails(t *testing.T) {
+	t.Parallel()
 	const packages = 20
 	m := newMonorepo(t, packages, 0, 1)
 	var changeset, dependencies strings.Builder

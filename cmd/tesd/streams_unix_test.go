@@ -135,6 +135,7 @@ func TestCommandsRefuseStreams(t *testing.T) {
 }
 
 func TestAdminTokenKeepsPipe(t *testing.T) {
+	t.Parallel()
 	dir, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
 	tesd(t, nil, "cert", "ca", "--dir", dir)
 	tesd(t, nil, "cert", "node", "n1", "--dir", dir, "--host", "127.0.0.1")
