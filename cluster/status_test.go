@@ -115,9 +115,11 @@ func TestNodeBehind(t *testing.T) {
 		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
 			seeded(cfg)
 			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &log})
+			d := &disk{}
+			disks[cfg.NodeID] = d
 			cluster.SetAboveDisk(cfg, func(l raft.LogStore) raft.LogStore {
-				disks[cfg.NodeID] = &disk{LogStore: l}
-				return disks[cfg.NodeID]
+				d.LogStore = l
+				return d
 			})
 		})
 		c.Ready()
