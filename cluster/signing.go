@@ -93,7 +93,8 @@ func (n *Node) SigningKey(id string) (*signing.Key, error) {
 	return key, nil
 }
 
-// Sign returns the hex HMAC-SHA256 of payload under the current key. It fails like [Node.SigningKeys].
+// Sign returns the hex HMAC-SHA256 of payload under the current key. It fails like [Node.SigningKeys]. A receipt
+// needs the key that its transaction names instead; see [Node.SigningKey].
 func (n *Node) Sign(payload []byte) (string, error) {
 	keys, err := n.SigningKeys()
 	if err != nil {

@@ -61,7 +61,7 @@ type snapshotState struct {
 	logged   atomic.Int64 // weight of the log that was applied since the last snapshot began
 	size     atomic.Int64 // bytes of the last snapshot, taken or received
 	replaced atomic.Int64 // how often a snapshot replaced the state
-	useless  atomic.Int64 // snapshots that were given up because another one replaced the state
+	givenUp  atomic.Int64 // snapshots that were given up because another one replaced the state
 	lost     atomic.Bool  // the newest snapshot is no longer on the disk
 
 	hurry      context.Context // canceled at shutdown to disable throttling
@@ -89,14 +89,14 @@ type snapshot struct {
 // errReplaced means that the leader sent a snapshot while this node was writing its own.
 var errReplaced = errors.New("the node received a snapshot while taking one")
 
-// Persist writes the snapshot. It aborts if the node has received a newer one, because:
+// Persist writes the snapshot. It discards the file if a snapshot from the leader has replaced the state meanwhile, because:
 //
 //   - Raft would treat this one as the newest. As the leader, it would then resend the received one
 //     forever, because the log continues only from there.
 //   - It would displace another snapshot that is retained.
 //
-// If the newer one arrives just too late, this one stays until the next snapshot. That is harmless: a
-// node starts from an older snapshot only if the log covers the gap to the newest.
+// If the other one arrives while the file is closed, the file stays until the next snapshot, and the error only keeps raft
+// from using it. That is harmless: a node starts from an older snapshot only if the log covers the gap to the newest.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	var to io.Writer = sink
 	if !s.state.lost.Load() { // pauses leave the disk to the log, but a lost snapshot is urgent
@@ -120,13 +120,13 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	return nil
 }
 
-// giveUpIfReplaced reports whether a snapshot from the leader has replaced the state. It then counts this one as useless.
+// giveUpIfReplaced reports whether a snapshot from the leader has replaced the state. It then counts this one as given up.
 func (s *snapshot) giveUpIfReplaced() bool {
 	if s.state.replaced.Load() == s.replaced {
 		return false
 	}
 	s.done = true
-	s.state.useless.Add(1)
+	s.state.givenUp.Add(1)
 	return true
 }
 
@@ -218,7 +218,7 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	uselessBefore := state.useless.Load()
+	givenUpBefore := state.givenUp.Load()
 	done := make(chan error, 1)
 	go func() { done <- t.write() }() // may hang with the disk
 	select {
@@ -227,7 +227,7 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 		return ctx.Err()
 	}
 	inPlace := t.node.checkSnapshot()
-	wasReplaced := state.useless.Load() != uselessBefore // raft does not return errReplaced
+	wasReplaced := state.givenUp.Load() != givenUpBefore // raft does not return errReplaced
 	switch {
 	case errors.Is(err, raft.ErrNothingNewToSnapshot), wasReplaced:
 		return nil

@@ -186,7 +186,7 @@ func (m *Machine) remember(name keyName, isScoped bool, request [16]byte, c *Com
 	case succeeded && c.Kind() == KindReserve:
 		m.keepReservationKey(name, request, c.Registry, result.Revision)
 	case succeeded && result.Replayed: // the reservation or the ledger remembers the result, as for a bump with Once
-	case !succeeded && !refusal.kept(): // the same key may succeed later, as when a freeze has ended
+	case !succeeded && !refusal.kept(): // the caller is to come back later with the same key
 	case !registryExists && m.level >= isolationLevel:
 		// Only a scoped name can tie the key to a registry that does not exist. It does not raise the level of backups,
 		// or one misspelled registry would do so for good. An older release may then miss the key and execute a repeated

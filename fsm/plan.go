@@ -114,8 +114,7 @@ func (p *planner) bump(b *Bump) *Refusal {
 		return p.add(s, version.Version{}, next, "")
 	}
 	c := cascade{planner: p, spreads: b.Cascade && !b.hasFrom()}
-	// Where only parent links can move an entity, its cause is implied.
-	c.causes = b.Targets != nil || p.r.dependents.Len() > 0 || p.r.groups.Len() > 0
+	c.isTree = b.Targets == nil && p.r.dependents.Len() == 0 && p.r.groups.Len() == 0
 	if refusal := c.aim(b); refusal != nil {
 		return refusal
 	}

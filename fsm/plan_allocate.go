@@ -58,8 +58,10 @@ func (p *planner) allocate(u *unit, step version.Step, withParent bool) (version
 	if base.IsPrerelease() && !u.named && step.Scope != Release && p.level >= keepPrereleasesLevel {
 		step.Scope, step.Preid = Prerelease, ""
 	}
-	adapted, err := s.scheme.Adapt(step)
-	if err != nil && step.Scope == Release && !withParent {
+	// A cascade can come from another scheme, so a step that this one lacks is replaced by the closest one. But a scheme
+	// without pre-releases has nothing to release, so its entity takes part in a [Release] only to follow its parent.
+	adapted, unsupported := s.scheme.Adapt(step)
+	if unsupported != nil && step.Scope == Release && !withParent {
 		return base, refuse(CodeNotPrerelease, id, "", old)
 	}
 	next, err := base.NextFree(adapted, allocations{p, u})

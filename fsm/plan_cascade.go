@@ -14,7 +14,10 @@ import (
 type cascade struct {
 	*planner
 	spreads bool // to children and dependents
-	causes  bool // are stored in the changes
+
+	// isTree is set if there is one target, and only parent links can move an entity. The first feature level had no other
+	// cascades, and its results must stay: the changes name no causes, and the first refusal in the tree's order is reported.
+	isTree bool
 
 	size  int     // number of nodes
 	roots []*node // the targets, by id
@@ -29,7 +32,7 @@ type wave struct {
 
 // A node is an entity that the cascade has reached.
 type node struct {
-	request int // of the batch
+	request int // the index in its batch of the request that has last used the node
 	slot    *slot
 	unit    *unit
 	named   bool
@@ -37,7 +40,8 @@ type node struct {
 
 	follower bool // it moves because of a dependency, directly or not
 
-	offers  [2]offer // from the running wave and from the last one
+	offer, patchOffer offer // from the running wave, and from the final one, which gives dependents their patch
+
 	next    version.Version
 	refusal *Refusal // reported when the entity's turn comes in the output
 
@@ -51,9 +55,11 @@ type offer struct {
 	cause          *node // the first to make the offer; nil if there is none
 }
 
-// node returns the node of an entity. The nodes of a group are created together, and a batch recycles them.
+// node returns the node of an entity. When a request first reaches a group, all its members get blank nodes. A batch reuses
+// the nodes of its earlier requests, to save allocations.
 func (c *cascade) node(s *slot) *node {
-	n, request := c.nodes[s], len(c.Items)
+	request := len(c.Items) // each earlier request of the batch has added an item
+	n := c.nodes[s]
 	if n != nil && n.request == request {
 		return n
 	}
@@ -100,12 +106,13 @@ func (w *wave) add(n *node, distance int) {
 // offerTo returns where a node keeps the offer of a wave.
 func (c *cascade) offerTo(n *node, wave int) *offer {
 	if wave == len(c.waves)-1 {
-		return &n.offers[1]
+		return &n.patchOffer
 	}
-	return &n.offers[0]
+	return &n.offer
 }
 
-// reach queues an undecided entity in a wave, unless that wave has already reached it on a path that is no longer.
+// reach queues an undecided entity in a wave. If the wave has reached it before, the first cause stays. A shorter path then
+// only queues it again for an earlier turn, and [cascade.visit] ignores the later turn of a decided entity.
 func (c *cascade) reach(s *slot, next offer) {
 	n := c.node(s)
 	switch o := c.offerTo(n, next.wave); {
@@ -150,7 +157,7 @@ func (c *cascade) run() *Refusal {
 
 func compareNodes(a, b *node) int { return strings.Compare(a.slot.def.ID, b.slot.def.ID) }
 
-// visit decides an entity and its group, and passes the wave on.
+// visit decides an entity and its group, and passes the wave on. It returns a refusal that ends the whole bump.
 func (c *cascade) visit(n *node, o offer) *Refusal {
 	if !n.next.IsZero() {
 		return nil
@@ -158,29 +165,38 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 	withParent := o.cause != nil && !o.cause.next.IsZero() && o.cause.slot.def.ID == n.slot.def.ParentVersionID
 	next, refusal := c.allocate(n.unit, c.waves[o.wave].step, withParent)
 	follower := n.follows(o.cause)
-	switch {
-	case refusal == nil:
+	if refusal == nil {
 		c.decide(n, o.cause, next)
 		for _, s := range n.unit.members {
 			c.nodes[s].follower = follower
 			c.spread(c.nodes[s], offer{o.wave, o.distance + 1, c.nodes[s]})
 		}
-	case refusal.Code == CodeNotPrerelease && o.distance > 0:
-		// Release skips a final version and continues below it. A dependency may still move the entity.
-		if !c.causes { // the output follows the parent links
-			n.attach(o.cause)
-			o.cause = n
-		}
-		c.spread(n, offer{o.wave, o.distance + 1, o.cause})
-	case follower && c.level >= ReleaseLevel:
-		// Anybody may depend on an entity, so a dependent without a next version must not block it.
-	case c.causes:
-		return refusal
-	default: // output reports the first refusal in the order of the parent links
-		n.attach(o.cause)
-		n.refusal = refusal
+		return nil
 	}
+	if refusal.Code == CodeNotPrerelease && o.distance > 0 {
+		c.passThrough(n, o)
+		return nil
+	}
+	if follower && c.level >= ReleaseLevel {
+		return nil // anybody may depend on an entity, so a dependent without a next version stays, and does not block the bump
+	}
+	if !c.isTree {
+		return refusal
+	}
+	n.attach(o.cause)
+	n.refusal = refusal // output reports it, unless an entity before it in the tree has one too
 	return nil
+}
+
+// passThrough lets the scope [Release] skip an entity that is already final, and continue with its children. The entity stays
+// undecided, so a dependency may still move it. In a tree, it keeps its place, so that its children are listed below it.
+func (c *cascade) passThrough(n *node, o offer) {
+	cause := o.cause
+	if c.isTree {
+		n.attach(cause)
+		cause = n
+	}
+	c.spread(n, offer{o.wave, o.distance + 1, cause})
 }
 
 // follows reports whether a cause reaches the node through a dependency. The cause is nil for a target.
@@ -235,7 +251,7 @@ func (c *cascade) output() *Refusal {
 	stack := c.roots
 	for slices.Reverse(stack); len(stack) > 0; {
 		n, cause := stack[len(stack)-1], ""
-		if c.causes && n.cause != nil {
+		if !c.isTree && n.cause != nil {
 			cause = n.cause.slot.def.ID
 		}
 		if !n.next.IsZero() {

@@ -216,8 +216,9 @@ func (r *Refusal) about(c *Command) *Refusal {
 	return r
 }
 
-// kept reports whether an idempotency key remembers the refusal: only if the same request could have
-// another result later.
+// kept reports whether an idempotency key remembers the refusal. It does if the refusal depends on the content of the
+// registry, such as a missing entity. A delayed copy of the request could otherwise succeed after the caller has given up.
+// It does not if the request can never succeed, or if the refusal only asks the caller to wait, as during a freeze.
 func (r *Refusal) kept() bool {
 	switch r.Code {
 	case CodeInvalidRequest: // a put that only lacks a version is valid once the entity exists

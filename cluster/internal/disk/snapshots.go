@@ -259,7 +259,8 @@ type raftSnapshots struct {
 	received func(error)
 }
 
-// Create begins a snapshot. A leader has sent it if it is beyond the end of the log.
+// Create begins a snapshot. Raft does not say where it comes from, but only a leader can send one beyond the end of the log.
+// A received snapshot within the log is treated like a local one, so its writes run without the watchdog.
 func (s raftSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
 	last, err := s.disk.LastIndex()
 	if err != nil {
