@@ -48,15 +48,15 @@ type allocator interface {
 
 // openAllocator chooses the allocator of a run.
 func openAllocator(ctx context.Context, c *checkout.Checkout, o Options) (allocator, error) {
-	l, err := newClusterAllocator(ctx, c, o)
+	alloc, err := newClusterAllocator(ctx, c, o)
 	switch {
 	case err != nil:
 		return nil, err
 	case o.Offline:
-		l.isTemporary = true
-		return offlineAllocator{temporary: l}, nil
-	case !l.owners.Available:
-		return &olderAllocator{clusterAllocator: l}, nil
+		alloc.isTemporary = true
+		return offlineAllocator{temporary: alloc}, nil
+	case !alloc.owners.Available:
+		return &olderAllocator{clusterAllocator: alloc}, nil
 	}
-	return l, nil
+	return alloc, nil
 }

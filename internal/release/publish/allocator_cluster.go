@@ -38,50 +38,50 @@ func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (
 }
 
 // begin reads the owners, because their revision must be from before everything that the plan is based on.
-func (l *clusterAllocator) begin(ctx context.Context) (err error) {
-	l.owners.OwnersResponse, err = l.client.Owners(ctx)
+func (alloc *clusterAllocator) begin(ctx context.Context) (err error) {
+	alloc.owners.OwnersResponse, err = alloc.client.Owners(ctx)
 	return err
 }
 
-func (l *clusterAllocator) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
-	return l.owners.check(ctx, pr, ids)
+func (alloc *clusterAllocator) checkOwners(ctx context.Context, pr *plan.Project, ids []string) error {
+	return alloc.owners.check(ctx, pr, ids)
 }
 
-func (l *clusterAllocator) isOpen(ctx context.Context, r *history.Release) (bool, error) {
-	now, err := l.client.Reservation(ctx, r.Number())
+func (alloc *clusterAllocator) isOpen(ctx context.Context, r *history.Release) (bool, error) {
+	now, err := alloc.client.Reservation(ctx, r.Number())
 	return err == nil && now.State == history.ReservationOpen, err
 }
 
-func (l *clusterAllocator) hasChanged(ctx context.Context) bool {
-	now, err := l.client.Owners(ctx)
-	return err == nil && now.Revision != l.owners.Revision
+func (alloc *clusterAllocator) hasChanged(ctx context.Context) bool {
+	now, err := alloc.client.Owners(ctx)
+	return err == nil && now.Revision != alloc.owners.Revision
 }
 
-func (l *clusterAllocator) isDurable() bool { return true }
+func (alloc *clusterAllocator) isDurable() bool { return true }
 
-func (l *clusterAllocator) howToSkip(id, version string) string {
+func (alloc *clusterAllocator) howToSkip(id, version string) string {
 	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
 }
 
 // reserve joins the reservation of the release that the run repeats, or else makes a new one.
-func (l *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
+func (alloc *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsReserved() {
-		return l.join(ctx, d)
+		return alloc.join(ctx, d)
 	}
-	isRerun, err := l.prepareStart(ctx, d)
+	isRerun, err := alloc.prepareStart(ctx, d)
 	if err != nil {
 		return nil, err
 	}
-	return l.start(ctx, d, isRerun)
+	return alloc.start(ctx, d, isRerun)
 }
 
 // prepareStart registers the packages for a new reservation. It reports whether an earlier run has had the same source and
 // command, so that the command gets TESD_RERUN. If that run's versions were freed, only the list of reservations shows it.
-func (l *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
-	if err := l.register(ctx, d); err != nil || d.mayHaveUploaded() {
+func (alloc *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
+	if err := alloc.register(ctx, d); err != nil || d.mayHaveUploaded() {
 		return true, err
 	}
-	for r, err := range l.client.Reservations(ctx, client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}) {
+	for r, err := range alloc.client.Reservations(ctx, client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}) {
 		if err != nil {
 			return false, err
 		}
@@ -97,68 +97,68 @@ func (l *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRer
 }
 
 // start makes a new reservation. A release that only git shows gets one too when a run continues it.
-func (l *clusterAllocator) start(ctx context.Context, d *decision, isRerun bool) (*reservation, error) {
-	source := l.owners.source(d.project)
+func (alloc *clusterAllocator) start(ctx context.Context, d *decision, isRerun bool) (*reservation, error) {
+	source := alloc.owners.source(d.project)
 	if source == nil {
 		return nil, errors.New("the branch has no commit to release")
 	}
 	source.Commit = d.source()
 	claim := client.Claim{
-		Source: *source, Arguments: string(d.arguments.Command), Basis: l.owners.Revision,
-		LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL,
+		Source: *source, Arguments: string(d.arguments.Command), Basis: alloc.owners.Revision,
+		LeaseMillis: uint64(alloc.lease.Milliseconds()), URL: alloc.jobURL,
 	}
-	run, err := l.client.StartRun(ctx, d.bump(), claim)
+	run, err := alloc.client.StartRun(ctx, d.bump(), claim)
 	if err != nil {
 		return nil, err
 	}
-	r := l.hold(d, run, run.Reserved)
+	r := alloc.hold(d, run, run.Reserved)
 	r.response.Replayed = isRerun
 	return r, nil
 }
 
 // join takes a lease in the reservation of another run. If the cluster refuses, the next attempt counts it as freed.
-func (l *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
+func (alloc *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsLegacy() {
-		return l.joinLegacy(ctx, d)
+		return alloc.joinLegacy(ctx, d)
 	}
-	run, err := l.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(l.lease.Milliseconds()), URL: l.jobURL})
+	run, err := alloc.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(alloc.lease.Milliseconds()), URL: alloc.jobURL})
 	if err != nil {
-		l.refused[d.earlier.Number()] = hasCode(err, client.CodeReservationEnded)
+		alloc.refused[d.earlier.Number()] = hasCode(err, client.CodeReservationEnded)
 		return nil, err
 	}
-	return l.hold(d, run, run.Reserved), nil
+	return alloc.hold(d, run, run.Reserved), nil
 }
 
 // hold announces a reservation in which the run has got a lease, and returns it with the versions as the plan has them.
-func (l *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
+func (alloc *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
 	switch {
-	case l.isTemporary: // the number of the reservation would mean nothing to the user
-		l.checkout.Logf("releasing %s", phrase.List(d.Releases))
+	case alloc.isTemporary: // the number of the reservation would mean nothing to the user
+		alloc.checkout.Logf("releasing %s", phrase.List(d.Releases))
 	case response.Replayed:
-		l.checkout.Logf("continuing reservation %d, which has %s", response.Reservation, phrase.List(d.Releases))
+		alloc.checkout.Logf("continuing reservation %d, which has %s", response.Reservation, phrase.List(d.Releases))
 	default:
-		l.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
+		alloc.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
 	response.Reserved = changesOf(d.Plan)
 	if d.earlier.IsOnlyInGit() { // with the date of the trace, the run can build the same files
 		response.Timestamp = d.earlier.Time.UnixMilli()
 	}
 	_, hasClaim := lease.(*client.Run)
-	return &reservation{registry: l.registry, logf: l.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
+	return &reservation{registry: alloc.registry, logf: alloc.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
 }
 
 // restore returns a reservation that counts as committed, so that the steps skip the build and the uploads. It has the
 // number and the date of the earlier release, so that the run recreates the same commit and tags.
-func (l *clusterAllocator) restore(d *decision) *reservation {
+func (alloc *clusterAllocator) restore(d *decision) *reservation {
 	earlier := d.earlier
 	outcome := "is already released"
 	if d.state == history.StateSuperseded {
 		outcome = "was superseded after some of its uploads"
 	}
-	l.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
-	r := &reservation{registry: l.registry, logf: l.checkout.Logf}
+	alloc.checkout.Logf("%s %s; restoring its commit and tags without running the command", earlier, outcome)
+	r := &reservation{registry: alloc.registry, logf: alloc.checkout.Logf}
 	r.response = client.ReserveResponse{
-		Reservation: earlier.Number(), Timestamp: cmp.Or(earlier.Time, l.now).UnixMilli(),
+		Reservation: earlier.Number(), Timestamp: cmp.Or(earlier.Time, alloc.now).UnixMilli(),
 		Reserved: changesOf(d.Plan), Replayed: true,
 	}
 	if earlier.IsReserved() {
@@ -203,24 +203,24 @@ func changesOf(p *plan.Plan) (changes []client.Change) {
 	return changes
 }
 
-func (l *clusterAllocator) recordUploads(ctx context.Context, s *situation) error {
+func (alloc *clusterAllocator) recordUploads(ctx context.Context, s *situation) error {
 	versions := s.unrecordedUploads()
 	if len(versions) == 0 {
 		return nil
 	}
-	if err := l.record(ctx, versions, l.owners.source(s.project)); err != nil {
+	if err := alloc.record(ctx, versions, alloc.owners.source(s.project)); err != nil {
 		return err
 	}
-	l.checkout.Logf("recorded %s, which an unfinished release has uploaded", listVersions(versions))
+	alloc.checkout.Logf("recorded %s, which an unfinished release has uploaded", listVersions(versions))
 	return nil
 }
 
-func (l *clusterAllocator) addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error {
+func (alloc *clusterAllocator) addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error {
 	if !r.HasClaim() {
 		return nil
 	}
 	digest := commandDigest(r.Reservation.TransactionID, command)
 	report := client.Upload{EntityID: uploaded.EntityID, Version: uploaded.NewVersion, Command: digest}
 	progress := client.ProgressRequest{Commit: r.Commit, Tree: r.Tree, Uploads: []client.Upload{report}}
-	return l.client.ReportUploads(ctx, r.Reservation, progress)
+	return alloc.client.ReportUploads(ctx, r.Reservation, progress)
 }

@@ -15,18 +15,18 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-func (l *clusterAllocator) storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion) {
-	err := l.describeOwn(ctx, d, own)
+func (alloc *clusterAllocator) storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion) {
+	err := alloc.describeOwn(ctx, d, own)
 	if err == nil {
-		err = l.describeEarlier(ctx, d.project, created)
+		err = alloc.describeEarlier(ctx, d.project, created)
 	}
 	if err != nil {
-		l.checkout.Logf("the cluster lacks the details of some versions; the next run will add them: %v", err)
+		alloc.checkout.Logf("the cluster lacks the details of some versions; the next run will add them: %v", err)
 	}
 }
 
-func (l *clusterAllocator) describeOwn(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
-	url := l.jobURL
+func (alloc *clusterAllocator) describeOwn(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
+	url := alloc.jobURL
 	if d.state.IsOver() { // another run has published the versions
 		if d.earlier.Reservation == nil { // and the cluster may not know them
 			return nil
@@ -37,21 +37,21 @@ func (l *clusterAllocator) describeOwn(ctx context.Context, d *decision, own []c
 	for _, t := range own {
 		versions = append(versions, details.Version{TaggedVersion: t, JobURL: url})
 	}
-	return details.Store(ctx, l.client, l.checkout, d.project, versions)
+	return details.Store(ctx, alloc.client, alloc.checkout, d.project, versions)
 }
 
 // describeEarlier covers the current versions and those that tesd has released. The others are left to [RecordTags],
 // because a long history would hold up the job.
-func (l *clusterAllocator) describeEarlier(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion) error {
+func (alloc *clusterAllocator) describeEarlier(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion) error {
 	wanted := func(a *plan.Allocation, isCurrent bool) bool { return isCurrent || a.HasReservation() }
-	versions, err := l.findUndescribed(ctx, pr, created, wanted)
+	versions, err := alloc.findUndescribed(ctx, pr, created, wanted)
 	if err != nil {
 		return err
 	}
-	if l.owners.check(ctx, pr, entitiesOfUndescribed(versions)) != nil { // the tags are those of namesakes
+	if alloc.owners.check(ctx, pr, entitiesOfUndescribed(versions)) != nil { // the tags are those of namesakes
 		return nil
 	}
-	err = details.Store(ctx, l.client, l.checkout, pr, versions)
+	err = details.Store(ctx, alloc.client, alloc.checkout, pr, versions)
 	if errors.Is(err, client.ErrNotAllowed) { // a token may be limited to the packages that it releases
 		return nil
 	}
@@ -59,31 +59,31 @@ func (l *clusterAllocator) describeEarlier(ctx context.Context, pr *plan.Project
 }
 
 // describeTags stores the details of all tagged versions that have none.
-func (l *clusterAllocator) describeTags(ctx context.Context, pr *plan.Project) error {
-	if !l.owners.Available {
+func (alloc *clusterAllocator) describeTags(ctx context.Context, pr *plan.Project) error {
+	if !alloc.owners.Available {
 		return nil
 	}
-	versions, err := l.findUndescribed(ctx, pr, nil, func(*plan.Allocation, bool) bool { return true })
+	versions, err := alloc.findUndescribed(ctx, pr, nil, func(*plan.Allocation, bool) bool { return true })
 	if err != nil || len(versions) == 0 {
 		return err
 	}
-	if err := l.owners.check(ctx, pr, entitiesOfUndescribed(versions)); err != nil {
+	if err := alloc.owners.check(ctx, pr, entitiesOfUndescribed(versions)); err != nil {
 		return err
 	}
-	if err := details.Store(ctx, l.client, l.checkout, pr, versions); err != nil {
+	if err := details.Store(ctx, alloc.client, alloc.checkout, pr, versions); err != nil {
 		return fmt.Errorf("the tags are recorded, but some of their details are missing: %w", err)
 	}
-	l.checkout.Logf("stored the details of %s", phrase.List(versions))
+	alloc.checkout.Logf("stored the details of %s", phrase.List(versions))
 	return nil
 }
 
 // findUndescribed reads the registry again, and returns the wanted versions that lack details.
-func (l *clusterAllocator) findUndescribed(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion, wanted details.Filter) (_ []details.Version, err error) {
+func (alloc *clusterAllocator) findUndescribed(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion, wanted details.Filter) (_ []details.Version, err error) {
 	now := &plan.Facts{Workspace: pr.Workspace}
-	if now.Entities, err = l.Entities(ctx); err != nil {
+	if now.Entities, err = alloc.Entities(ctx); err != nil {
 		return nil, err
 	}
-	if now.Histories, err = l.Histories(ctx, now); err != nil {
+	if now.Histories, err = alloc.Histories(ctx, now); err != nil {
 		return nil, err
 	}
 	return details.Missing(pr, now, created, wanted), nil

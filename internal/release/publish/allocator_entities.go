@@ -46,7 +46,7 @@ func entitiesOf(versions []client.RecordedVersion) (ids []string) {
 
 // createEntities creates the entities that recorded versions and releases need. A package without either gets no entity,
 // because its initial version would count as released.
-func (g *registry) createEntities(ctx context.Context, packages []*plan.Package, recorded []client.RecordedVersion, releases []*plan.Release) error {
+func (reg *registry) createEntities(ctx context.Context, packages []*plan.Package, recorded []client.RecordedVersion, releases []*plan.Release) error {
 	initial := make(map[string]string)
 	for _, r := range releases {
 		initial[r.EntityID] = startOf(r).String()
@@ -67,7 +67,7 @@ func (g *registry) createEntities(ctx context.Context, packages []*plan.Package,
 				Scheme: p.Scheme, CurrentVersion: initial[p.ID],
 			})
 		case p.LacksScheme: // the entity is from before schemes
-			e, err := g.client.Entity(ctx, p.ID)
+			e, err := reg.client.Entity(ctx, p.ID)
 			if err != nil {
 				return err
 			}
@@ -78,7 +78,7 @@ func (g *registry) createEntities(ctx context.Context, packages []*plan.Package,
 	if entities == nil {
 		return nil
 	}
-	_, err := g.client.Apply(ctx, client.ApplyRequest{Entities: entities})
+	_, err := reg.client.Apply(ctx, client.ApplyRequest{Entities: entities})
 	return err
 }
 
@@ -93,9 +93,9 @@ func lastReleased(h plan.VersionHistory) (last version.Version) {
 }
 
 // record records versions. source is nil if the cluster accepts none.
-func (g *registry) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
+func (reg *registry) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
 	for batch := range slices.Chunk(versions, recordBatch) {
-		if _, err := g.client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
+		if _, err := reg.client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
 			return err
 		}
 	}
@@ -104,8 +104,8 @@ func (g *registry) record(ctx context.Context, versions []client.RecordedVersion
 
 // register creates the entities of a new release, and records the tags that the plan has counted. It tries all packages
 // first. If the token is limited to some, it settles for those of the release.
-func (l *clusterAllocator) register(ctx context.Context, d *decision) error {
-	err := l.registerPackages(ctx, d, d.project.Packages)
+func (alloc *clusterAllocator) register(ctx context.Context, d *decision) error {
+	err := alloc.registerPackages(ctx, d, d.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
 	}
@@ -113,16 +113,16 @@ func (l *clusterAllocator) register(ctx context.Context, d *decision) error {
 	for _, r := range d.Releases {
 		released = append(released, r.Base.Package)
 	}
-	return l.registerPackages(ctx, d, released)
+	return alloc.registerPackages(ctx, d, released)
 }
 
 // registerPackages is register for some of the packages.
-func (l *clusterAllocator) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
+func (alloc *clusterAllocator) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
 	tagged := unrecordedTags(packages, d.hasCounted)
-	if err := l.owners.check(ctx, d.project, entitiesOf(tagged)); err != nil {
+	if err := alloc.owners.check(ctx, d.project, entitiesOf(tagged)); err != nil {
 		return err
 	}
-	if err := l.createEntities(ctx, packages, tagged, d.Releases); err != nil {
+	if err := alloc.createEntities(ctx, packages, tagged, d.Releases); err != nil {
 		return err
 	}
 	versions := slices.Clone(tagged)
@@ -133,11 +133,11 @@ func (l *clusterAllocator) registerPackages(ctx context.Context, d *decision, pa
 			versions = append(versions, client.RecordedVersion{EntityID: r.EntityID, Version: past.Version.String(), Ref: past.Commit.ID, ReleasedAt: time.Unix(past.Commit.Time, 0)})
 		}
 	}
-	if err := l.record(ctx, versions, l.owners.source(d.project)); err != nil || len(tagged) == 0 {
+	if err := alloc.record(ctx, versions, alloc.owners.source(d.project)); err != nil || len(tagged) == 0 {
 		return err
 	}
 	slices.Reverse(tagged) // the list may be cut, and the latest versions matter most
-	l.checkout.Logf("recorded from tags: %s", listVersions(tagged))
+	alloc.checkout.Logf("recorded from tags: %s", listVersions(tagged))
 	return nil
 }
 

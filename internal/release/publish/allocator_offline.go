@@ -43,19 +43,19 @@ func (offlineAllocator) reservations(_ context.Context, pr *plan.Project, _ []pl
 
 // reserve fills the temporary registry, and reserves there. That registry gets the tags of all branches, so that the command
 // of a hotfix learns the current version. The tags of the run's own release are left out, because it reserves those versions.
-func (l offlineAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
+func (alloc offlineAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	isOfOtherRelease := func(p *plan.Package, tag plan.ReleaseTag) bool { return !d.repeats(p, tag.Version) }
 	tagged := unrecordedTags(d.project.Packages, isOfOtherRelease)
-	if err := l.temporary.createEntities(ctx, d.project.Packages, tagged, d.Releases); err != nil {
+	if err := alloc.temporary.createEntities(ctx, d.project.Packages, tagged, d.Releases); err != nil {
 		return nil, err
 	}
-	if err := l.temporary.record(ctx, tagged, nil); err != nil {
+	if err := alloc.temporary.record(ctx, tagged, nil); err != nil {
 		return nil, err
 	}
-	if err := l.temporary.begin(ctx); err != nil {
+	if err := alloc.temporary.begin(ctx); err != nil {
 		return nil, err
 	}
-	return l.temporary.start(ctx, d, d.mayHaveUploaded())
+	return alloc.temporary.start(ctx, d, d.mayHaveUploaded())
 }
 
-func (l offlineAllocator) restore(d *decision) *reservation { return l.temporary.restore(d) }
+func (alloc offlineAllocator) restore(d *decision) *reservation { return alloc.temporary.restore(d) }

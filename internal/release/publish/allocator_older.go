@@ -25,43 +25,43 @@ func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []check
 
 // reserve makes a plain reservation. All runs of a release derive the same idempotency key, so the cluster tells this run if
 // another one was faster.
-func (l *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
+func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsReserved() {
-		return l.join(ctx, d)
+		return alloc.join(ctx, d)
 	}
-	isRerun, err := l.prepareStart(ctx, d)
+	isRerun, err := alloc.prepareStart(ctx, d)
 	if err != nil {
 		return nil, err
 	}
-	l.checkout.Logf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
-	req, key, err := l.legacyRequest(ctx, d)
+	alloc.checkout.Logf("not all nodes of the cluster run this version of tesd, so the release has no lease, and its progress is not kept")
+	req, key, err := alloc.legacyRequest(ctx, d)
 	if err != nil {
 		return nil, err
 	}
-	if l.wasRefused {
+	if alloc.wasRefused {
 		key = ""
 	}
-	l.wasRefused = true // if the run comes here again
-	response, err := l.client.Reserve(ctx, req, client.IdempotencyKey(key))
+	alloc.wasRefused = true // if the run comes here again
+	response, err := alloc.client.Reserve(ctx, req, client.IdempotencyKey(key))
 	if err != nil {
 		return nil, err
 	}
 	if response.Replayed {
 		return nil, errPlanAgain // and find that run in the ledger
 	}
-	r := l.hold(d, legacyLease{l.client, *response, key}, *response)
+	r := alloc.hold(d, legacyLease{alloc.client, *response, key}, *response)
 	r.response.Replayed = isRerun
 	return r, nil
 }
 
 // legacyCommand returns the command of a legacy reservation, or "" unless "tesd publish" has made it. isCompacted is set
 // if the cluster no longer has the transaction that would tell.
-func (g *registry) legacyCommand(ctx context.Context, r *client.Reservation) (_ plan.Command, isCompacted bool, _ error) {
+func (reg *registry) legacyCommand(ctx context.Context, r *client.Reservation) (_ plan.Command, isCompacted bool, _ error) {
 	if command, _, _ := strings.Cut(r.Reason, summarySeparator); history.IsPublishCommand(command) {
 		return plan.Command(command), false, nil
 	}
 	// Whoever has ended the reservation may have given another reason, so look at the transaction that has made it.
-	page, err := g.client.History(ctx, client.HistoryOptions{After: r.Reservation - 1, Limit: 1, All: true})
+	page, err := reg.client.History(ctx, client.HistoryOptions{After: r.Reservation - 1, Limit: 1, All: true})
 	switch {
 	case hasCode(err, client.CodeRevisionCompacted):
 		return "", true, nil
@@ -74,8 +74,8 @@ func (g *registry) legacyCommand(ctx context.Context, r *client.Reservation) (_ 
 }
 
 // legacyRequest returns the request that reserves the plan, and the idempotency key that all its runs derive.
-func (g *registry) legacyRequest(ctx context.Context, d *decision) (req client.BumpRequest, key string, err error) {
-	registry, err := g.client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
+func (reg *registry) legacyRequest(ctx context.Context, d *decision) (req client.BumpRequest, key string, err error) {
+	registry, err := reg.client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
 	if err != nil {
 		return req, "", err
 	}
@@ -87,8 +87,8 @@ func (g *registry) legacyRequest(ctx context.Context, d *decision) (req client.B
 
 // joinLegacy repeats the request of the first run exactly, even if another release has changed the old versions since.
 // Only that tells the cluster that the first run must no longer free the versions.
-func (l *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reservation, error) {
-	req, key, err := l.legacyRequest(ctx, d)
+func (alloc *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reservation, error) {
+	req, key, err := alloc.legacyRequest(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -102,22 +102,22 @@ func (l *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reserv
 		}
 	}
 	number := d.earlier.Number()
-	if response, err := l.client.Reserve(ctx, req, client.IdempotencyKey(key)); err == nil {
+	if response, err := alloc.client.Reserve(ctx, req, client.IdempotencyKey(key)); err == nil {
 		number = response.Reservation // a new one if the first run has just freed the versions
 	} else if !lostRace(err) {
 		return nil, err
 	}
-	r, err := l.client.Reservation(ctx, number)
+	r, err := alloc.client.Reservation(ctx, number)
 	switch {
 	case err != nil:
 		return nil, err
 	case r.State == plan.Reverted:
 		return nil, errPlanAgain
 	case r.State == history.ReservationCommitted:
-		return l.restore(d), nil
+		return alloc.restore(d), nil
 	}
 	response := client.ReserveResponse{Reservation: number, TransactionID: r.TransactionID, Timestamp: r.Since, Reserved: r.Reserved, Replayed: true}
-	return l.hold(d, legacyLease{l.client, response, ""}, response), nil
+	return alloc.hold(d, legacyLease{alloc.client, response, ""}, response), nil
 }
 
 // A legacyLease stands in for the [lease] that a legacy reservation lacks.
@@ -135,8 +135,8 @@ func (legacyLease) Rejoined() bool                                       { retur
 func (legacyLease) IsFirst(context.Context) (bool, error)                { return true, nil }
 func (legacyLease) Report(context.Context, client.ProgressRequest) error { return nil }
 
-func (l legacyLease) Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error) {
-	o.Key = l.key
-	o.Reuse = o.Reuse && l.key != ""
-	return l.client.FinishRelease(ctx, &l.reserved, req, o, failed)
+func (legacy legacyLease) Finish(ctx context.Context, req client.CommitRequest, o client.ReleaseOptions, failed error) (*client.BumpResponse, error) {
+	o.Key = legacy.key
+	o.Reuse = o.Reuse && legacy.key != ""
+	return legacy.client.FinishRelease(ctx, &legacy.reserved, req, o, failed)
 }

@@ -37,8 +37,8 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	if err := c.RequireClean(ctx); err != nil {
 		return nil, err
 	}
-	l := readOnlyAllocator(ctx, c, o)
-	r := &rehearser{checkout: c, options: o, allocator: l, planner: newPlanner(c, o, l), tools: newTools(c, o, runner)}
+	alloc := readOnlyAllocator(ctx, c, o)
+	r := &rehearser{checkout: c, options: o, allocator: alloc, planner: newPlanner(c, o, alloc), tools: newTools(c, o, runner)}
 	defer r.uploader.close()
 	d, err := r.decide(ctx)
 	if err != nil {
@@ -63,12 +63,12 @@ func readOnlyAllocator(ctx context.Context, c *checkout.Checkout, o Options) all
 	if o.Client == nil {
 		return offlineAllocator{}
 	}
-	l, err := openAllocator(ctx, c, o)
+	alloc, err := openAllocator(ctx, c, o)
 	if err != nil {
 		c.Logf("planning offline, because the cluster cannot be used: %v", err)
 		return offlineAllocator{}
 	}
-	return l
+	return alloc
 }
 
 // A rehearser makes a dry run.

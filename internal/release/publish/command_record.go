@@ -18,11 +18,11 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err != nil {
 		return nil, err
 	}
-	l, err := newClusterAllocator(ctx, c, o)
+	alloc, err := newClusterAllocator(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
-	h, err := newPlanner(c, o, l).readHistory(ctx, nil)
+	h, err := newPlanner(c, o, alloc).readHistory(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -33,16 +33,16 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	warnOfOtherTags(c, pr)
 	all := func(*plan.Package, plan.ReleaseTag) bool { return true }
 	versions := unrecordedTags(pr.Packages, all)
-	if err := l.owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
+	if err := alloc.owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
 		return versions, err
 	}
-	if err := l.createEntities(ctx, pr.Packages, versions, nil); err != nil {
+	if err := alloc.createEntities(ctx, pr.Packages, versions, nil); err != nil {
 		return nil, err
 	}
-	if err := l.record(ctx, versions, l.owners.source(pr)); err != nil {
+	if err := alloc.record(ctx, versions, alloc.owners.source(pr)); err != nil {
 		return nil, err
 	}
-	return versions, l.describeTags(ctx, pr)
+	return versions, alloc.describeTags(ctx, pr)
 }
 
 // warnOfOtherTags names the tags that belong to no package, because a wrong tag format would otherwise go unnoticed.

@@ -60,13 +60,13 @@ func (a *attempt) checkIndexes(ctx context.Context) error {
 }
 
 // existingError returns the error for planned versions that somebody else has uploaded.
-func (d *decision) existingError(existing []*upload.Package, l allocator) error {
+func (d *decision) existingError(existing []*upload.Package, alloc allocator) error {
 	first := existing[0]
 	tag := d.project.Package(first.ID).TagFormat.Tag(first.Version)
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
 		"If that commit is unknown, %s.",
-		phrase.List(existing), phrase.ShellQuote(tag), l.howToSkip(first.ID, first.Version))
+		phrase.List(existing), phrase.ShellQuote(tag), alloc.howToSkip(first.ID, first.Version))
 }
 
 // dropsUploads reports whether a run without uploads continues a release that another run has started to upload.
