@@ -29,7 +29,8 @@ func WarnOfDependents(ctx context.Context, api *client.Client, c *checkout.Check
 	}
 }
 
-// findLeftBehind describes the dependents that each release would leave behind.
+// findLeftBehind lists, for each release, the packages of other repositories whose range accepts its current version
+// but not the new one. Dependents in this repository are left out, because the plan takes care of their ranges.
 func findLeftBehind(ctx context.Context, api *client.Client, pr *plan.Project, p *plan.Plan) (map[*plan.Release][]string, error) {
 	releases := make(map[client.Package]*plan.Release)
 	var names []string
@@ -42,7 +43,8 @@ func findLeftBehind(ctx context.Context, api *client.Client, pr *plan.Project, p
 			continue
 		}
 		for _, name := range *public {
-			releases[name], names = r, append(names, name.Name)
+			releases[name] = r
+			names = append(names, name.Name)
 		}
 	}
 	if len(names) == 0 {
@@ -59,8 +61,9 @@ func findLeftBehind(ctx context.Context, api *client.Client, pr *plan.Project, p
 		}
 		r := releases[d.Package]
 		isLocal := d.RegistryID == own.RegistryID && pr.Package(d.EntityID) != nil
-		meansNamesake := d.RegistryID != own.RegistryID && d.Provider != nil && d.Provider.RegistryID == d.RegistryID
-		if r == nil || isLocal || meansNamesake {
+		// Another registry can have a package of the same name, and its dependents then mean that one.
+		meansOtherPackage := d.RegistryID != own.RegistryID && d.Provider != nil && d.Provider.RegistryID == d.RegistryID
+		if r == nil || isLocal || meansOtherPackage {
 			continue
 		}
 		if leavesRange(r, d.Requirement) {

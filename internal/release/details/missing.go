@@ -10,8 +10,8 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// maxPastCommits is for how many commits of earlier releases the requirements are read, because that takes a moment for
-// each. The current versions get theirs in any case.
+// maxPastCommits limits the earlier release commits whose manifests are read for requirements, because each takes a
+// moment. The current versions get their requirements in any case.
 const maxPastCommits = 100
 
 // A Filter selects released versions. isCurrent says whether the version is the current one of its entity.
@@ -57,6 +57,7 @@ func Missing(pr *plan.Project, now *plan.Facts, created []checkout.TaggedVersion
 			strings.Compare(a.Version, b.Version),
 		)
 	})
+	// Versions that are neither current nor recent get no requirements; see maxPastCommits.
 	recent := slices.SortedFunc(maps.Keys(times), newestFirst)
 	recent = recent[:min(len(recent), maxPastCommits)]
 	for i, v := range found {

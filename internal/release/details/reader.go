@@ -17,7 +17,7 @@ import (
 // A reader reads the notes and the requirements of released versions from the repository.
 type reader struct {
 	*checkout.Checkout
-	writers map[checkout.Section]int // how many packages write to each
+	writers map[checkout.Section]int // how many packages write to each section of a changelog
 
 	commit   string // whose manifests were read last
 	declared map[workspace.Name][]workspace.Requirement
@@ -61,8 +61,9 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 	return notes, err
 }
 
-// currentNotes prefers the changelog in the work tree, which people may have edited, to the plan, unless the changelog
-// mixes the notes of several packages or may lack late ones.
+// currentNotes returns the notes of a version from the changelog in the work tree, which people may have edited, or
+// else from the plan. The plan comes first if the changelog mixes the notes of several packages, or may lack those of
+// commits that arrived just before a release pull request was merged.
 func (r *reader) currentNotes(v Version) ([]changelog.Note, error) {
 	isShared := r.writers[checkout.SectionOf(v.Package)] > 1
 	if (isShared || v.HasLateNotes) && len(v.Notes) > 0 {
@@ -75,7 +76,7 @@ func (r *reader) currentNotes(v Version) ([]changelog.Note, error) {
 	return v.Notes, err
 }
 
-// requirements returns what the manifests of the tagged commit require.
+// requirements returns what the manifests of the tagged commit require; the work tree may have changed since.
 func (r *reader) requirements(ctx context.Context, v Version) (list []workspace.Requirement, err error) {
 	names := v.Package.Names()
 	if v.skipRequirements || len(names) == 0 {
@@ -93,7 +94,7 @@ func (r *reader) requirements(ctx context.Context, v Version) (list []workspace.
 	return list, nil
 }
 
-// readManifests copies the manifests of a commit into a temporary directory, and returns their requirements.
+// readManifests returns the requirements in the manifests of a commit. [workspace.Load] needs copies of them on disk.
 func (r *reader) readManifests(ctx context.Context, commit string) (map[workspace.Name][]workspace.Requirement, error) {
 	files, err := r.Repo.FilesAt(ctx, commit, workspace.DeclaresRequirements)
 	if err != nil {

@@ -57,7 +57,7 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 				return err
 			}
 			full := client.DescribedVersion{EntityID: v.Package.ID, Version: v.Version, Details: details}
-			described = append(described, fit(c, full, requires))
+			described = append(described, fitToLimits(c, full, requires))
 		}
 		for _, batch := range splitBySize(described) {
 			if _, err := api.Describe(ctx, client.DescribeRequest{Versions: batch}); err != nil {
@@ -68,7 +68,8 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 	return nil
 }
 
-// publicNames returns the names under which other repositories can require a package, or nil.
+// publicNames returns the names under which other repositories can require a package, or nil. A private package has
+// none, and a name that the cluster would refuse is left out.
 func publicNames(p *plan.Package) *[]client.Package {
 	var names []client.Package
 	for _, name := range p.Names() {
@@ -82,8 +83,9 @@ func publicNames(p *plan.Package) *[]client.Package {
 	return &names
 }
 
-// fit adds the requirements to a version, and leaves out whatever the cluster would refuse.
-func fit(c *checkout.Checkout, v client.DescribedVersion, requirements []workspace.Requirement) client.DescribedVersion {
+// fitToLimits adds the requirements to a version, and drops each text and requirement that the cluster would refuse.
+// Otherwise one such value would fail the request, and all its versions would lack their details.
+func fitToLimits(c *checkout.Checkout, v client.DescribedVersion, requirements []workspace.Requirement) client.DescribedVersion {
 	for _, text := range []*string{&v.Tag, &v.Repository, &v.URL} {
 		if !fitsText(*text) {
 			*text = ""
@@ -100,7 +102,7 @@ func fit(c *checkout.Checkout, v client.DescribedVersion, requirements []workspa
 		v.Requires = &kept
 	}
 	for sizeOf(v) > fsm.MaxDescribeSize {
-		kept = kept[:len(kept)/2]
+		kept = kept[:len(kept)/2] // v.Requires points to kept, so this shrinks v
 	}
 	if lost := len(requirements) - len(kept); lost > 0 {
 		c.Logf("the details of %s@%s lack %d of its requirements, which exceed the limits of the cluster", v.EntityID, v.Version, lost)
@@ -124,7 +126,8 @@ func splitBySize(versions []client.DescribedVersion) (batches [][]client.Describ
 	for i, v := range versions {
 		size := sizeOf(v)
 		if total+size > fsm.MaxDescribeSize {
-			batches, start, total = append(batches, versions[start:i]), i, 0
+			batches = append(batches, versions[start:i])
+			start, total = i, 0
 		}
 		total += size
 	}

@@ -74,9 +74,8 @@ func Reserved(pr *plan.Project) []uint64 {
 	return slices.Sorted(maps.Keys(recentAllocations(pr)))
 }
 
-// Traced returns the numbers of the reservations that must be read to understand some traces. These traces look like
-// failed releases, and have versions that the cluster lacks. The cluster may never have seen such a release, or somebody
-// may have freed its versions.
+// Traced returns the reservation numbers of the traces that look like failed releases, but have versions that the
+// cluster lacks. Only the reservation shows whether somebody has freed those versions, or the cluster never had them.
 func Traced(pr *plan.Project, traces []plan.Trace) []uint64 {
 	var numbers []uint64
 	lastTags := lastFinalTags(pr)

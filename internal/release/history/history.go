@@ -45,8 +45,7 @@ func Reconcile(e Evidence) *History {
 	return h
 }
 
-// allocatedVersions returns a copy of the versions that the cluster has allocated, by the id of their package. Those
-// that the settings take back are withdrawn.
+// allocatedVersions returns copies of the allocations for [Reconcile] to change. The settings can withdraw some.
 func allocatedVersions(pr *plan.Project) map[string]plan.VersionHistory {
 	histories := make(map[string]plan.VersionHistory, len(pr.Packages))
 	for _, p := range pr.Packages {
@@ -93,7 +92,8 @@ func (h *History) HasPublished(merge *plan.Commit) bool {
 			}
 			// A missing tag needs a run on the merge, because only the plan of the merge has all the notes.
 			isUnfinished := a.Is(plan.Reserved) || a.Is(plan.Abandoned)
-			if isUnfinished || a.Is(plan.Released) && p.LacksTag(a.Version) {
+			lacksTag := a.Is(plan.Released) && p.LacksTag(a.Version)
+			if isUnfinished || lacksTag {
 				return false
 			}
 			hasRelease = true

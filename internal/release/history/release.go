@@ -64,7 +64,7 @@ func (r *Release) HasClaim() bool { return r.IsReserved() && r.Reservation.Relea
 // cluster below feature level 7.
 func (r *Release) IsLegacy() bool { return r.IsReserved() && !r.HasClaim() }
 
-// Number returns that of the reservation, or 0.
+// Number returns the number of the reservation, or 0 if there is none.
 func (r *Release) Number() uint64 {
 	if r.Reservation == nil {
 		return 0
@@ -89,8 +89,8 @@ func (r *Release) Overlaps(p *plan.Plan) bool {
 	})
 }
 
-// CommitIn returns the commit of an ancestry that has written the versions of the release, or nil. After a rebase, that
-// is another one than [Release.Commit].
+// CommitIn returns the commit of an ancestry that has written the versions of the release, or nil. One commit writes
+// all of them, so any version finds it. After a rebase, the result differs from [Release.Commit].
 func (r *Release) CommitIn(ancestry *plan.Ancestry) *plan.Commit {
 	for p, v := range r.Versions {
 		if written := ancestry.ReleaseCommit(p, v); written != nil {

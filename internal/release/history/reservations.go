@@ -37,8 +37,9 @@ func recentAllocations(pr *plan.Project) map[uint64]reservedVersions {
 	return recent
 }
 
-// addReservations returns the releases of the recent reservations, oldest first, and tells their allocations in pr what
-// became of them. It leaves out a release whose versions are all withdrawn, so that no run repeats it.
+// addReservations returns a release for each recent reservation, oldest first. The ledger's rows say little about their
+// release, so it also copies the source, the branch and the command into the allocations of pr. It leaves out a release
+// whose versions are all withdrawn, so that no run repeats it.
 func addReservations(pr *plan.Project, reservations map[uint64]Reservation) []*Release {
 	var releases []*Release
 	recent := recentAllocations(pr)
@@ -62,7 +63,7 @@ func addReservations(pr *plan.Project, reservations map[uint64]Reservation) []*R
 		if found.SourceIsLost && r.Status != Running && r.Status != Committed {
 			orphanUploads(r)
 		}
-		if allocations.count(plan.Reverted) < len(allocations) {
+		if allocations.countInState(plan.Reverted) < len(allocations) {
 			releases = append(releases, r)
 		}
 	}
@@ -83,7 +84,7 @@ func reservedRelease(pr *plan.Project, found Reservation, allocations reservedVe
 		r.Source = a.Ref
 		r.Versions[p] = a.Version
 	}
-	// The ledger was read in several requests, so it may show only a part of a concurrent run.
+	// The ledger was read in several requests, and may show only some versions of a concurrent run. Add the others.
 	for _, change := range found.Reserved {
 		if p := pr.Package(change.EntityID); p != nil {
 			r.Versions[p] = version.Adopt(p.Versioning, *change.NewVersion)
@@ -98,7 +99,7 @@ func reservedRelease(pr *plan.Project, found Reservation, allocations reservedVe
 		r.Tree = claim.Tree
 		r.Digests = DigestsOf(claim)
 	case found.IsCompacted && r.Status == Committed:
-		r.Command = plan.BareCommand // the guess that releases nothing twice
+		r.Command = plan.BareCommand // the command is lost; with this guess, a plain rerun releases nothing again
 	default:
 		r.Command = found.LegacyCommand
 	}
@@ -111,10 +112,10 @@ func statusInCluster(reservation *client.Reservation, allocations reservedVersio
 	switch {
 	// The ledger was read before the reservation. If the release has ended in between, the plan is still based on its
 	// reserved versions. So it counts as running, and a run that meets it plans again.
-	case allocations.count(plan.Reserved) > 0, reservation.State == ReservationOpen:
+	case allocations.countInState(plan.Reserved) > 0, reservation.State == ReservationOpen:
 		return Running
-	// The cluster forgets a legacy reservation with its history, but not its versions.
-	case claim == nil && allocations.count(plan.Released) == len(allocations):
+	// The cluster forgets a legacy reservation when it drops old transactions, so its versions have to show the status.
+	case claim == nil && allocations.countInState(plan.Released) == len(allocations):
 		return Committed
 	case claim == nil:
 		return Failed
@@ -137,8 +138,8 @@ func wasFinishedOffline(pr *plan.Project, r *Release) bool {
 	return !r.IsLegacy()
 }
 
-// orphanUploads notes in the uploaded versions of a failed release that the branch has lost their source. No pull would
-// bring these versions into the branch, so the next release has to step over them.
+// orphanUploads sets [plan.Allocation.Orphaned] in the uploaded versions of a failed release whose source the branch
+// has lost. No pull would bring these versions into the branch, so the next release has to skip them.
 func orphanUploads(r *Release) {
 	for p, v := range r.Versions {
 		if a := p.History.Get(v); a.Is(plan.Released) {
@@ -147,8 +148,7 @@ func orphanUploads(r *Release) {
 	}
 }
 
-// count returns how many of the versions have a state.
-func (versions reservedVersions) count(state string) (n int) {
+func (versions reservedVersions) countInState(state string) (n int) {
 	for _, a := range versions {
 		if a.Is(state) {
 			n++

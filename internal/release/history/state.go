@@ -70,13 +70,14 @@ type Run struct {
 func (h *History) Classify(run Run) (State, *Release) {
 	r := h.LastOfHead(run.Command)
 	state := h.stateAfter(r, run.Uploader)
-	if state == StateNew || run.OnlyCatchesUp && state != StateFinished {
+	mustNotRepeat := run.OnlyCatchesUp && state != StateFinished // repeating the release would release HEAD
+	if state == StateNew || mustNotRepeat {
 		return StateNew, nil
 	}
 	return state, r
 }
 
-// stateAfter returns the state of a run that follows a release of HEAD, which can be nil.
+// stateAfter returns the state of a run, given the last release r of HEAD, or nil. It implements the table at [State].
 func (h *History) stateAfter(r *Release, uploader Uploader) State {
 	switch {
 	case r == nil, r.Status == Freed, h.isAmended(r):
@@ -84,7 +85,7 @@ func (h *History) stateAfter(r *Release, uploader Uploader) State {
 	case r.Status == Running, r.Status == Failed:
 		return StateContinued
 	case r.Status == Superseded && !r.hasUntaggedUploads():
-		return StateNew
+		return StateNew // nobody can join it, and it has nothing left to tag
 	case r.EndIsUnknown && uploader != nil && r.lacksUpload(uploader):
 		return StateContinued // a command must cope with a rerun anyway, whereas a skipped upload would be lost
 	case h.isWrittenAndTagged(r):
@@ -112,11 +113,12 @@ func (h *History) isOfHead(r *Release) bool {
 	return head != "" && (head == r.Source || h.headHasWritten(r))
 }
 
-// headHasWritten reports whether HEAD is a release commit on top of the source of a release, and lists one of its versions.
+// headHasWritten reports whether HEAD is the release commit of r: its parent is the source of r, and its message lists
+// one of the versions. It does not compare with r.Commit, because each run of a release can make its own commit.
 func (h *History) headHasWritten(r *Release) bool {
 	ancestry := &h.Project.Ancestry
 	head := ancestry.Get(ancestry.Head())
-	if len(ancestry.Traces) == 0 || ancestry.Traces[0].Commit != head.ID {
+	if len(ancestry.Traces) == 0 || ancestry.Traces[0].Commit != head.ID { // HEAD is no release commit
 		return false
 	}
 	followsSource := slices.Equal(head.Parents, []string{r.Source})
@@ -127,21 +129,22 @@ func (h *History) headHasWritten(r *Release) bool {
 	return followsSource && slices.ContainsFunc(r.Names(), isListed)
 }
 
-// isAmended reports whether HEAD looks like the commit of a release, but may have other files than were uploaded.
-// Repeating the release would then give one version two contents.
+// isAmended reports whether HEAD, which is the source or a release commit of r, may have other files than r has
+// uploaded, as after "git commit --amend". Repeating the release would then give one version two contents.
 func (h *History) isAmended(r *Release) bool {
 	ancestry := &h.Project.Ancestry
 	head := ancestry.Get(ancestry.Head())
 	switch {
-	case head.ID == r.Source:
+	case head.ID == r.Source: // the run has yet to find or make the release commit, and compares the trees then
 		return false
-	case r.IsLegacy(): // it has no tree, but its commit has the date of the reservation
+	case r.IsLegacy(): // no tree is stored, but only the original commit has the date of the reservation
 		return r.Status != Committed && head.Time != r.Time.Unix()
 	}
 	return r.Tree != "" && r.Tree != h.headTree
 }
 
-// isWrittenAndTagged reports whether the files of HEAD have all versions of a release, and HEAD contains their tags.
+// isWrittenAndTagged reports whether the manifests of HEAD have all versions of a release, and HEAD contains their
+// tags, so that a run has nothing to restore. A package that gets no tags, or has only tags, needs only the other.
 func (h *History) isWrittenAndTagged(r *Release) bool {
 	for p, v := range r.Versions {
 		tag, _ := p.Tags.Find(v)

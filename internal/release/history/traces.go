@@ -32,8 +32,8 @@ type traceReader struct {
 	lastTagged   *plan.Commit                      // the latest commit with a release tag; can be nil
 }
 
-// add allocates the versions of a trace that nothing has explained yet. It returns the release of the trace if a run can
-// repeat that release, and could not find it through the cluster. Otherwise it returns nil.
+// add allocates the versions of a trace that neither a reservation nor an earlier trace has, so that no plan takes them
+// again. It returns the release of the trace if a run can repeat it and only git shows it. Otherwise it returns nil.
 func (tr traceReader) add(t plan.Trace) *Release {
 	r := tracedRelease(tr.project, t)
 	if r.Status == Committed && !tr.isOnBranch(t) { // its tags say all that other branches need to know
@@ -61,9 +61,9 @@ func (tr traceReader) add(t plan.Trace) *Release {
 	switch {
 	case len(withdrawn) > 0, r.Source == "": // no run repeats a withdrawn release, or one whose commit was rewritten
 		return nil
-	case r.hasReservedVersion(): // its reservation stands for it
+	case r.hasReservedVersion(): // addReservations has already returned this release
 		return nil
-	case stateInCluster == "", stateInCluster == plan.Abandoned: // a rerun reserves its versions anew
+	case stateInCluster == "", stateInCluster == plan.Abandoned: // unknown or freed, so a rerun reserves anew
 		return r
 	}
 	return nil
@@ -76,7 +76,7 @@ func (tr traceReader) isOnBranch(t plan.Trace) bool {
 	return followsHead || ancestry.Contains(t.Commit)
 }
 
-// precedesTag reports whether the commit of a trace, or a later one, has a release tag.
+// precedesTag reports whether the commit of a trace, or a later one, has a release tag, so that its release has ended.
 func (tr traceReader) precedesTag(t plan.Trace) bool {
 	commit := tr.project.Ancestry.Get(t.Commit)
 	return commit != nil && tr.lastTagged != nil && tr.lastTagged.Follows(commit)
@@ -120,13 +120,13 @@ func tracedRelease(pr *plan.Project, t plan.Trace) *Release {
 	if t.Outcome == plan.Started {
 		r.Status = Failed
 	}
-	isReleaseCommit := t.Reservation != 0 // the others come from [plan.TraceAt], and have ended
-	hasMark := t.Tree != ""
+	isReleaseCommit := t.Reservation != 0 // otherwise [plan.TraceAt] has made up the trace, for a release that has ended
+	hasMark := t.Tree != ""               // only a mark gives the tree
 	r.EndIsUnknown = isReleaseCommit && !hasMark && !getsTags
 	return r
 }
 
-// tracedVersions returns the versions that a trace lists for the packages of a project.
+// tracedVersions parses the "ID@VERSION" entries of a trace, except for packages that are gone or have another scheme.
 func tracedVersions(pr *plan.Project, t plan.Trace) map[*plan.Package]version.Version {
 	versions := make(map[*plan.Package]version.Version, len(t.Versions))
 	for _, name := range t.Versions {
@@ -142,8 +142,8 @@ func tracedVersions(pr *plan.Project, t plan.Trace) map[*plan.Package]version.Ve
 	return versions
 }
 
-// unexplained returns the packages whose version in the release can affect a plan, and is not yet known to come from
-// tesd, through a reservation or an earlier trace.
+// unexplained returns the packages for which a traced release adds something to the history. It leaves out a version
+// that a reservation or an earlier trace has, a withdrawn one, and one below the last tag, which affects no plan.
 func (r *Release) unexplained(lastTags map[*plan.Package]version.Version) []*plan.Package {
 	var packages []*plan.Package
 	for p, v := range r.Versions {
@@ -175,7 +175,7 @@ func allocate(p *plan.Package, r *Release, hasEnded, isWithdrawn bool) {
 	a := p.History.Get(v) // somebody may have recorded it
 	if a == nil {
 		a = &plan.Allocation{Version: v, State: plan.Abandoned, Time: r.Time}
-		if p.Tags.Has(v) || p.Untagged && hasEnded {
+		if p.Tags.Has(v) || (p.Untagged && hasEnded) {
 			a.State = plan.Released
 		}
 		p.History[v.Key()] = a

@@ -47,12 +47,12 @@ func (r *Release) Uploads(uploader Uploader) Uploads {
 			return UploadsForgotten
 		}
 	}
-	// A run with uploads commits its reservation only after it has reported all of them, so this one had none. A person
-	// can commit a release whose command has failed, but only a run gives its command line as the reason.
-	if r.HasClaim() && IsPublishCommand(r.Reservation.Reason) {
+	// A run reports all its uploads before it commits the reservation. Some reports are missing here, so if a run has
+	// committed it, that run had no uploads. A person who commits a reservation gives no command line as the reason.
+	if wasCommittedByRun := r.HasClaim() && IsPublishCommand(r.Reservation.Reason); wasCommittedByRun {
 		return UploadsForgotten
 	}
-	if r.HasTriedUploads() {
+	if r.HasTriedUploads() { // whatever became of the uploads, they were not forgotten
 		return UploadsDone
 	}
 	// A new run without uploads leaves a mark only if it makes no commit. Otherwise, only its own clone remembers it.
@@ -105,7 +105,7 @@ func (r *Release) HasTriedUploads() bool {
 // IsPublishCommand reports whether the reason of a transaction starts with a command line of "tesd publish".
 func IsPublishCommand(reason string) bool { return strings.HasPrefix(reason, string(plan.BareCommand)) }
 
-// marksOf returns those of the marks that belong to a release.
+// marksOf returns the marks with the source and the command of a release, which together identify it.
 func marksOf(r *Release, marks []plan.Trace) []plan.Trace {
 	var own []plan.Trace
 	for _, mark := range marks {

@@ -20,8 +20,9 @@ func isWithdrawnBySettings(p *plan.Package, a *plan.Allocation) bool {
 	return a.HasReservation() && a.Is(plan.Released) && p.Disowns(a.Version)
 }
 
-// withdrawnInGit returns the packages of a traced release whose versions show one of the two signs. A package without
-// tags can show neither, so it is withdrawn together with the others if its files have gone back to a lower version.
+// withdrawnInGit returns the packages of a traced release whose versions are withdrawn: "ignore-tags" disowns the tag,
+// or the tag is missing and the release commit is reverted. A package without tags can show neither sign, so it is
+// withdrawn together with the others if its files have gone back to a lower version.
 func withdrawnInGit(pr *plan.Project, t plan.Trace, r *Release) []*plan.Package {
 	var withdrawn, untagged []*plan.Package
 	for p, v := range r.Versions {
@@ -44,7 +45,7 @@ func withdrawnInGit(pr *plan.Project, t plan.Trace, r *Release) []*plan.Package 
 	return append(withdrawn, untagged...)
 }
 
-// hasGoneBack reports whether the files of a package no longer have a version, or a higher one.
+// hasGoneBack reports whether the manifest of a package has a lower version than v, or keeps no version at all.
 func hasGoneBack(p *plan.Package, v version.Version) bool {
 	return p.TagsOnly || p.Parse(p.Version).Compare(v) < 0
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// An allocator decides who gets a version, and remembers what git cannot. It is a [clusterAllocator], an [olderAllocator] or an
-// [offlineAllocator].
+// An allocator decides who gets a version, and remembers what git cannot. It is a [clusterAllocator], an
+// [olderAllocator] or an [offlineAllocator].
 type allocator interface {
 	clusterReader
 
@@ -31,18 +31,17 @@ type allocator interface {
 	// howToSkip says how the user can get past a version that somebody else has uploaded.
 	howToSkip(id, version string) string
 
-	// recordUploads marks the versions that earlier releases have uploaded before they failed as released.
+	// recordUploads records as released the versions that earlier releases have uploaded before they failed.
 	recordUploads(ctx context.Context, s *situation) error
 
 	// addUpload notes that a command has uploaded a package of a release that was committed without that upload.
 	addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error
 
-	// reserve returns the reservation for a new or continued release, and restore that of a release that is over.
+	// reserve returns the reservation for a new or continued release. restore returns one for a release that is over.
 	reserve(ctx context.Context, d *decision) (*reservation, error)
 	restore(d *decision) *reservation
 
-	// storeDetails stores the details of the run's own versions, and those that earlier ones lack. created has the tags that
-	// are newer than the decision. The versions are released by now, so a failure is only a warning.
+	// storeDetails sends the commit, tag, notes and requirements of released versions to the cluster.
 	storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion)
 }
 
@@ -55,7 +54,7 @@ func openAllocator(ctx context.Context, c *checkout.Checkout, o Options) (alloca
 	case o.Offline:
 		alloc.isTemporary = true
 		return offlineAllocator{temporary: alloc}, nil
-	case !alloc.owners.Available:
+	case !alloc.owners.Available: // the cluster is below feature level 7
 		return &olderAllocator{clusterAllocator: alloc}, nil
 	}
 	return alloc, nil

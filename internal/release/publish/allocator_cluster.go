@@ -37,7 +37,8 @@ func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (
 	return l, l.begin(ctx)
 }
 
-// begin reads the owners, because their revision must be from before everything that the plan is based on.
+// begin reads the owners, and with them the revision of the registry. A reservation names that revision, and is refused
+// if a release of its packages has changed since. So begin must come before the reads for the plan.
 func (alloc *clusterAllocator) begin(ctx context.Context) (err error) {
 	alloc.owners.OwnersResponse, err = alloc.client.Owners(ctx)
 	return err
@@ -75,13 +76,15 @@ func (alloc *clusterAllocator) reserve(ctx context.Context, d *decision) (*reser
 	return alloc.start(ctx, d, isRerun)
 }
 
-// prepareStart registers the packages for a new reservation. It reports whether an earlier run has had the same source and
-// command, so that the command gets TESD_RERUN. If that run's versions were freed, only the list of reservations shows it.
+// prepareStart registers the packages for a new reservation. It reports whether an earlier run has had the same source
+// and command, so that the command gets TESD_RERUN.
 func (alloc *clusterAllocator) prepareStart(ctx context.Context, d *decision) (isRerun bool, err error) {
 	if err := alloc.register(ctx, d); err != nil || d.mayHaveUploaded() {
 		return true, err
 	}
-	for r, err := range alloc.client.Reservations(ctx, client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}) {
+	// The history lacks a run whose versions were freed, but the cluster still lists its reservation.
+	abandoned := client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}
+	for r, err := range alloc.client.Reservations(ctx, abandoned) {
 		if err != nil {
 			return false, err
 		}
@@ -102,7 +105,7 @@ func (alloc *clusterAllocator) start(ctx context.Context, d *decision, isRerun b
 	if source == nil {
 		return nil, errors.New("the branch has no commit to release")
 	}
-	source.Commit = d.source()
+	source.Commit = d.source() // HEAD may already be the release commit
 	claim := client.Claim{
 		Source: *source, Arguments: string(d.arguments.Command), Basis: alloc.owners.Revision,
 		LeaseMillis: uint64(alloc.lease.Milliseconds()), URL: alloc.jobURL,
@@ -116,7 +119,8 @@ func (alloc *clusterAllocator) start(ctx context.Context, d *decision, isRerun b
 	return r, nil
 }
 
-// join takes a lease in the reservation of another run. If the cluster refuses, the next attempt counts it as freed.
+// join takes a lease in the reservation of an earlier run. If the cluster answers that the reservation has ended, join
+// remembers that, so that the next attempt counts the release as freed and does not try to join it again.
 func (alloc *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsLegacy() {
 		return alloc.joinLegacy(ctx, d)
@@ -129,7 +133,7 @@ func (alloc *clusterAllocator) join(ctx context.Context, d *decision) (*reservat
 	return alloc.hold(d, run, run.Reserved), nil
 }
 
-// hold announces a reservation in which the run has got a lease, and returns it with the versions as the plan has them.
+// hold tells the user of a reservation in which the run has got a lease, and returns it as the steps need it.
 func (alloc *clusterAllocator) hold(d *decision, lease lease, response client.ReserveResponse) *reservation {
 	switch {
 	case alloc.isTemporary: // the number of the reservation would mean nothing to the user
@@ -139,16 +143,16 @@ func (alloc *clusterAllocator) hold(d *decision, lease lease, response client.Re
 	default:
 		alloc.checkout.Logf("reservation %d has %s", response.Reservation, phrase.List(d.Releases))
 	}
-	response.Reserved = changesOf(d.Plan)
-	if d.earlier.IsOnlyInGit() { // with the date of the trace, the run can build the same files
+	response.Reserved = changesOf(d.Plan) // commands get the plan's order and old versions, not the cluster's
+	if d.earlier.IsOnlyInGit() {          // changelogs have the date, so the same files need that of the earlier run
 		response.Timestamp = d.earlier.Time.UnixMilli()
 	}
 	_, hasClaim := lease.(*client.Run)
 	return &reservation{registry: alloc.registry, logf: alloc.checkout.Logf, response: response, lease: lease, hasClaim: hasClaim}
 }
 
-// restore returns a reservation that counts as committed, so that the steps skip the build and the uploads. It has the
-// number and the date of the earlier release, so that the run recreates the same commit and tags.
+// restore returns a stand-in reservation for a release whose uploads are over. It counts as committed, so that the
+// steps skip the build and the uploads. With the earlier number and date, the run recreates the same commit and tags.
 func (alloc *clusterAllocator) restore(d *decision) *reservation {
 	earlier := d.earlier
 	outcome := "is already released"
@@ -164,7 +168,7 @@ func (alloc *clusterAllocator) restore(d *decision) *reservation {
 	if earlier.IsReserved() {
 		r.response.TransactionID = earlier.Reservation.TransactionID
 		wasFinishedOffline := d.state == history.StateRestoring && earlier.Reservation.State != history.ReservationCommitted
-		r.hasClaim = earlier.HasClaim() && !wasFinishedOffline // otherwise the cluster lacks some uploads
+		r.hasClaim = earlier.HasClaim() && !wasFinishedOffline // the cluster does not know the uploads of an offline run
 	}
 	r.committedByOther.Store(true)
 	return r
@@ -195,7 +199,8 @@ func (d *decision) releasesByID() []*plan.Release {
 	return slices.SortedFunc(slices.Values(d.Releases), func(a, b *plan.Release) int { return strings.Compare(a.EntityID, b.EntityID) })
 }
 
-// changesOf returns the releases as a command sees them: dependencies first, and with the old versions of this branch.
+// changesOf returns the releases as the user's command gets them: dependencies first, and with the old versions of this
+// branch, which can differ from the current ones in the cluster.
 func changesOf(p *plan.Plan) (changes []client.Change) {
 	for _, r := range p.Releases {
 		changes = append(changes, client.Change{EntityID: r.EntityID, DisplayName: r.EntityID, OldVersion: &r.OldVersion, NewVersion: &r.NewVersion, Cause: r.Cause})
@@ -203,6 +208,7 @@ func changesOf(p *plan.Plan) (changes []client.Change) {
 	return changes
 }
 
+// recordUploads records as released what failed releases have uploaded, because the index has those versions.
 func (alloc *clusterAllocator) recordUploads(ctx context.Context, s *situation) error {
 	versions := s.unrecordedUploads()
 	if len(versions) == 0 {
@@ -215,6 +221,7 @@ func (alloc *clusterAllocator) recordUploads(ctx context.Context, s *situation) 
 	return nil
 }
 
+// addUpload reports a late upload, so that no later run repeats it. The cluster keeps uploads only for a claim.
 func (alloc *clusterAllocator) addUpload(ctx context.Context, r *history.Release, uploaded *plan.Release, command string) error {
 	if !r.HasClaim() {
 		return nil

@@ -15,20 +15,23 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
+// storeDetails stores the details of the run's own versions, and then those that earlier versions lack. created has the
+// tags that this run has made. The versions are released by now, so a failure is only a warning.
 func (alloc *clusterAllocator) storeDetails(ctx context.Context, d *decision, own, created []checkout.TaggedVersion) {
-	err := alloc.describeOwn(ctx, d, own)
+	err := alloc.storeOwnDetails(ctx, d, own)
 	if err == nil {
-		err = alloc.describeEarlier(ctx, d.project, created)
+		err = alloc.storeEarlierDetails(ctx, d.project, created)
 	}
 	if err != nil {
 		alloc.checkout.Logf("the cluster lacks the details of some versions; the next run will add them: %v", err)
 	}
 }
 
-func (alloc *clusterAllocator) describeOwn(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
+// storeOwnDetails stores the details of the run's own versions. They name this CI job only if it has published them.
+func (alloc *clusterAllocator) storeOwnDetails(ctx context.Context, d *decision, own []checkout.TaggedVersion) error {
 	url := alloc.jobURL
 	if d.state.IsOver() { // another run has published the versions
-		if d.earlier.Reservation == nil { // and the cluster may not know them
+		if d.earlier.IsOnlyInGit() { // the cluster may not have these versions
 			return nil
 		}
 		url = ""
@@ -40,16 +43,16 @@ func (alloc *clusterAllocator) describeOwn(ctx context.Context, d *decision, own
 	return details.Store(ctx, alloc.client, alloc.checkout, d.project, versions)
 }
 
-// describeEarlier covers the current versions and those that tesd has released. The others are left to [RecordTags],
-// because a long history would hold up the job.
-func (alloc *clusterAllocator) describeEarlier(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion) error {
+// storeEarlierDetails stores the details that earlier versions lack, as when a job has died before that step. It takes
+// only current versions and those of tesd. Other old tags would hold up the job, and are left to [RecordTags].
+func (alloc *clusterAllocator) storeEarlierDetails(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion) error {
 	wanted := func(a *plan.Allocation, isCurrent bool) bool { return isCurrent || a.HasReservation() }
-	versions, err := alloc.findUndescribed(ctx, pr, created, wanted)
+	versions, err := alloc.findMissingDetails(ctx, pr, created, wanted)
 	if err != nil {
 		return err
 	}
-	if alloc.owners.check(ctx, pr, entitiesOfUndescribed(versions)) != nil { // the tags are those of namesakes
-		return nil
+	if alloc.owners.check(ctx, pr, packageIDsOf(versions)) != nil {
+		return nil // another repository owns packages with these ids, so this one's tags do not describe their versions
 	}
 	err = details.Store(ctx, alloc.client, alloc.checkout, pr, versions)
 	if errors.Is(err, client.ErrNotAllowed) { // a token may be limited to the packages that it releases
@@ -58,16 +61,16 @@ func (alloc *clusterAllocator) describeEarlier(ctx context.Context, pr *plan.Pro
 	return err
 }
 
-// describeTags stores the details of all tagged versions that have none.
-func (alloc *clusterAllocator) describeTags(ctx context.Context, pr *plan.Project) error {
-	if !alloc.owners.Available {
+// storeTagDetails stores the details of all tagged versions that have none.
+func (alloc *clusterAllocator) storeTagDetails(ctx context.Context, pr *plan.Project) error {
+	if !alloc.owners.Available { // a cluster below feature level 7 gets no details
 		return nil
 	}
-	versions, err := alloc.findUndescribed(ctx, pr, nil, func(*plan.Allocation, bool) bool { return true })
+	versions, err := alloc.findMissingDetails(ctx, pr, nil, func(*plan.Allocation, bool) bool { return true })
 	if err != nil || len(versions) == 0 {
 		return err
 	}
-	if err := alloc.owners.check(ctx, pr, entitiesOfUndescribed(versions)); err != nil {
+	if err := alloc.owners.check(ctx, pr, packageIDsOf(versions)); err != nil {
 		return err
 	}
 	if err := details.Store(ctx, alloc.client, alloc.checkout, pr, versions); err != nil {
@@ -77,8 +80,8 @@ func (alloc *clusterAllocator) describeTags(ctx context.Context, pr *plan.Projec
 	return nil
 }
 
-// findUndescribed reads the registry again, and returns the wanted versions that lack details.
-func (alloc *clusterAllocator) findUndescribed(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion, wanted details.Filter) (_ []details.Version, err error) {
+// findMissingDetails returns the wanted versions that lack details. It rereads the registry, which is newer than pr.
+func (alloc *clusterAllocator) findMissingDetails(ctx context.Context, pr *plan.Project, created []checkout.TaggedVersion, wanted details.Filter) (_ []details.Version, err error) {
 	now := &plan.Facts{Workspace: pr.Workspace}
 	if now.Entities, err = alloc.Entities(ctx); err != nil {
 		return nil, err
@@ -89,7 +92,7 @@ func (alloc *clusterAllocator) findUndescribed(ctx context.Context, pr *plan.Pro
 	return details.Missing(pr, now, created, wanted), nil
 }
 
-func entitiesOfUndescribed(versions []details.Version) (ids []string) {
+func packageIDsOf(versions []details.Version) (ids []string) {
 	for _, v := range versions {
 		ids = append(ids, v.Package.ID)
 	}
@@ -104,7 +107,7 @@ func runURL(environ []string) string {
 		env[name] = value
 	}
 	run := env["GITHUB_RUN_ID"]
-	if env["GITEA_ACTIONS"] == "true" {
+	if env["GITEA_ACTIONS"] == "true" { // Gitea sets the variables of GitHub, but its addresses have the run's number
 		run = cmp.Or(env["GITHUB_RUN_NUMBER"], run)
 	}
 	if parts := []string{env["GITHUB_SERVER_URL"], env["GITHUB_REPOSITORY"], "actions/runs", run}; !slices.Contains(parts, "") {

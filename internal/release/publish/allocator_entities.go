@@ -15,8 +15,8 @@ import (
 // recordBatch keeps a request below the cluster's limit of 1 MiB.
 const recordBatch = 2000
 
-// unrecordedTags returns the tagged versions that the ledger lacks, as far as their tags count. Those of a package are in
-// ascending order. A withdrawn version is left out, because recording it would release it again.
+// unrecordedTags returns the tagged versions that the ledger lacks, among the tags that counts accepts. Those of a
+// package are in ascending order. A withdrawn version is left out, because recording it would release it again.
 func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.ReleaseTag) bool) []client.RecordedVersion {
 	versions := []client.RecordedVersion{}
 	for _, p := range packages {
@@ -56,17 +56,17 @@ func (reg *registry) createEntities(ctx context.Context, packages []*plan.Packag
 	}
 	var entities []client.Entity
 	for _, p := range packages {
-		if last := lastReleased(p.History); !p.Registered && !last.IsZero() { // its entity was deleted
+		if last := highestReleasedInCluster(p.History); !p.Registered && !last.IsZero() { // its entity was deleted
 			initial[p.ID] = last.String()
 		}
 		switch {
-		case initial[p.ID] == "":
+		case initial[p.ID] == "": // nothing to record or release
 		case !p.Registered:
 			entities = append(entities, client.Entity{
 				ID: p.ID, Type: "component", UpdateStrategy: "independent", DisplayName: p.ID, DisplayInUI: true,
 				Scheme: p.Scheme, CurrentVersion: initial[p.ID],
 			})
-		case p.LacksScheme: // the entity is from before schemes
+		case p.LacksScheme: // the entity has no scheme, but the package needs another one than the default
 			e, err := reg.client.Entity(ctx, p.ID)
 			if err != nil {
 				return err
@@ -82,8 +82,7 @@ func (reg *registry) createEntities(ctx context.Context, packages []*plan.Packag
 	return err
 }
 
-// lastReleased returns the highest version that the cluster has as released.
-func lastReleased(h plan.VersionHistory) (last version.Version) {
+func highestReleasedInCluster(h plan.VersionHistory) (last version.Version) {
 	for _, a := range h {
 		if a.IsInCluster() && a.Is(plan.Released) {
 			last = version.Max(last, a.Version)
@@ -92,7 +91,7 @@ func lastReleased(h plan.VersionHistory) (last version.Version) {
 	return last
 }
 
-// record records versions. source is nil if the cluster accepts none.
+// record adds released versions to the ledger, in batches. source is nil if the cluster accepts none.
 func (reg *registry) record(ctx context.Context, versions []client.RecordedVersion, source *client.Source) error {
 	for batch := range slices.Chunk(versions, recordBatch) {
 		if _, err := reg.client.Record(ctx, client.RecordRequest{Versions: batch, Source: source}); err != nil {
@@ -102,8 +101,8 @@ func (reg *registry) record(ctx context.Context, versions []client.RecordedVersi
 	return nil
 }
 
-// register creates the entities of a new release, and records the tags that the plan has counted. It tries all packages
-// first. If the token is limited to some, it settles for those of the release.
+// register prepares the cluster for a new reservation. It registers all packages of the project. If the token is
+// limited to some packages, the cluster refuses that, and it registers only those of the release.
 func (alloc *clusterAllocator) register(ctx context.Context, d *decision) error {
 	err := alloc.registerPackages(ctx, d, d.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
@@ -116,9 +115,10 @@ func (alloc *clusterAllocator) register(ctx context.Context, d *decision) error 
 	return alloc.registerPackages(ctx, d, released)
 }
 
-// registerPackages is register for some of the packages.
+// registerPackages creates the entities of some packages, and records the tags that the plan is based on, so that the
+// ledger has the versions from which the plan counts. It refuses to record for the packages of another repository.
 func (alloc *clusterAllocator) registerPackages(ctx context.Context, d *decision, packages []*plan.Package) error {
-	tagged := unrecordedTags(packages, d.hasCounted)
+	tagged := unrecordedTags(packages, d.isBasedOn)
 	if err := alloc.owners.check(ctx, d.project, entitiesOf(tagged)); err != nil {
 		return err
 	}
@@ -141,10 +141,10 @@ func (alloc *clusterAllocator) registerPackages(ctx context.Context, d *decision
 	return nil
 }
 
-// hasCounted reports whether the plan is based on a tag: HEAD contains it, or the plan counts from its version all the same.
-// Only such tags are recorded, because a tag of another branch may be a mistake.
-func (d *decision) hasCounted(p *plan.Package, tag plan.ReleaseTag) bool {
-	if d.repeats(p, tag.Version) { // only some tags of the run's own release were pushed
+// isBasedOn reports whether the plan is based on a tag: HEAD contains it, or it has the version of the package's last
+// release. Only such tags are recorded, because a tag of another branch may be a mistake.
+func (d *decision) isBasedOn(p *plan.Package, tag plan.ReleaseTag) bool {
+	if d.repeats(p, tag.Version) { // an earlier run has pushed this tag, but this run has yet to reserve its version
 		return false
 	}
 	return d.project.Ancestry.Contains(tag.Commit) || tag.Version.Compare(d.Bases.Of(p).Last) == 0
@@ -158,16 +158,16 @@ func listVersions(versions []client.RecordedVersion) string {
 	return phrase.List(names)
 }
 
-// startOf returns the version from which the cluster moves a package, and with which a new entity starts. That is usually
-// the old version. But the cluster counts it as released and needs it to be below the new one. So it is a placeholder such
-// as 0.0.0 if a first release takes the manifest's version, or if the old version's release has failed without the cluster.
+// startOf returns the version from which the cluster moves a package, and with which a new entity starts. That is
+// usually the old version. But the cluster counts it as released, and needs it to be below the new one. So it is a
+// placeholder such as 0.0.0 if a first release keeps the manifest's version, or if the old one has failed offline.
 func startOf(r *plan.Release) version.Version {
 	old := r.Base.History.Get(r.Old)
 	hasFailedOffline := old.Is(plan.Abandoned) && !old.IsInCluster()
 	if r.Old.Compare(r.New) < 0 && !hasFailedOffline {
 		return r.Old
 	}
-	for _, text := range []string{"0.0.0", "0", "0.dev0", "0.0.0-0"} {
+	for _, text := range []string{"0.0.0", "0", "0.dev0", "0.0.0-0"} { // the first that the scheme allows
 		if v, err := r.Base.Versioning.Parse(text); err == nil && v.Compare(r.New) < 0 {
 			return v
 		}

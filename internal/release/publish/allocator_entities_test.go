@@ -38,7 +38,7 @@ func TestUnrecordedTags(t *testing.T) {
 			c.ledger = append(c.ledger, "a@1.0.0 recorded start")
 			d := c.open(t).decide(t)
 			packages := []*plan.Package{d.project.Package("a")}
-			expect(t, describeRecords(unrecordedTags(packages, d.hasCounted)), c.want)
+			expect(t, describeRecords(unrecordedTags(packages, d.isBasedOn)), c.want)
 		})
 	}
 }

@@ -18,13 +18,13 @@ import (
 // An olderAllocator is the [allocator] for a cluster below feature level 7.
 type olderAllocator struct {
 	*clusterAllocator
-	wasRefused bool // the cluster would repeat that refusal for the same idempotency key
+	hasUsedKey bool // an earlier attempt has sent the idempotency key
 }
 
 func (*olderAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
 
-// reserve makes a plain reservation. All runs of a release derive the same idempotency key, so the cluster tells this run if
-// another one was faster.
+// reserve makes a reservation without a lease. All runs of a release derive the same idempotency key, so a replayed
+// response means that another run was faster.
 func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {
 	if d.earlier.IsReserved() {
 		return alloc.join(ctx, d)
@@ -38,16 +38,16 @@ func (alloc *olderAllocator) reserve(ctx context.Context, d *decision) (*reserva
 	if err != nil {
 		return nil, err
 	}
-	if alloc.wasRefused {
+	if alloc.hasUsedKey { // that attempt was refused, and the cluster would repeat its answer for the same key
 		key = ""
 	}
-	alloc.wasRefused = true // if the run comes here again
+	alloc.hasUsedKey = true
 	response, err := alloc.client.Reserve(ctx, req, client.IdempotencyKey(key))
 	if err != nil {
 		return nil, err
 	}
 	if response.Replayed {
-		return nil, errPlanAgain // and find that run in the ledger
+		return nil, errPlanAgain // the next attempt finds the other run's reservation, and joins it
 	}
 	r := alloc.hold(d, legacyLease{alloc.client, *response, key}, *response)
 	r.response.Replayed = isRerun
@@ -75,7 +75,7 @@ func (reg *registry) legacyCommand(ctx context.Context, r *client.Reservation) (
 
 // legacyRequest returns the request that reserves the plan, and the idempotency key that all its runs derive.
 func (reg *registry) legacyRequest(ctx context.Context, d *decision) (req client.BumpRequest, key string, err error) {
-	registry, err := reg.client.Registry(ctx, client.RegistryOptions{Limit: 1}) // keys are cluster-wide
+	registry, err := reg.client.Registry(ctx, client.RegistryOptions{Limit: 1}) // all registries share the keys
 	if err != nil {
 		return req, "", err
 	}
@@ -85,8 +85,9 @@ func (reg *registry) legacyRequest(ctx context.Context, d *decision) (req client
 	return req, fmt.Sprintf("publish-%x", sha256.Sum256(identity)), nil
 }
 
-// joinLegacy repeats the request of the first run exactly, even if another release has changed the old versions since.
-// Only that tells the cluster that the first run must no longer free the versions.
+// joinLegacy joins a reservation that has no leases, by replaying the request that has made it. Only a replay tells the
+// cluster that two runs share the versions, so that a failure of the first no longer frees them. The request must be
+// identical, so it takes the old versions from the reservation and not from the plan.
 func (alloc *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*reservation, error) {
 	req, key, err := alloc.legacyRequest(ctx, d)
 	if err != nil {
@@ -111,7 +112,7 @@ func (alloc *clusterAllocator) joinLegacy(ctx context.Context, d *decision) (*re
 	switch {
 	case err != nil:
 		return nil, err
-	case r.State == plan.Reverted:
+	case r.State == plan.Reverted: // withdrawn since the plan was made
 		return nil, errPlanAgain
 	case r.State == history.ReservationCommitted:
 		return alloc.restore(d), nil

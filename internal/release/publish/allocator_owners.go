@@ -23,7 +23,8 @@ type owners struct {
 	takeOver   bool
 }
 
-// newOwners returns owners that are not read yet.
+// newOwners finds the address by which the cluster knows this repository: the remote's web address, the setting, or the
+// path of a local remote. [clusterAllocator.begin] reads the owners themselves.
 func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owners, error) {
 	origin, err := c.Repo.Origin(ctx)
 	if err != nil {
@@ -37,8 +38,8 @@ func newOwners(ctx context.Context, c *checkout.Checkout, takeOver bool) (*owner
 	return o, nil
 }
 
-// source returns HEAD as the source of a request for entities that have passed check. It returns nil if the cluster
-// accepts no source.
+// source returns what a request says about its repository, branch and commit. It claims that the owners were checked,
+// so call [owners.check] first. It returns nil if the cluster accepts no source, or if there is no commit yet.
 func (o *owners) source(pr *plan.Project) *client.Source {
 	if !o.Available || pr.Ancestry.Head() == "" {
 		return nil
@@ -89,5 +90,5 @@ func (o *owners) isThisRepository(ctx context.Context, pr *plan.Project, owner c
 			}
 		}
 	}
-	return o.checkout.Repo.Tree(ctx, owner.Commit) != "" // the commit is on another branch
+	return o.checkout.Repo.Tree(ctx, owner.Commit) != "" // the clone may have the commit on another branch
 }

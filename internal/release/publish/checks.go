@@ -126,7 +126,8 @@ func checkNotBehind(ctx context.Context, repo *git.Repo, d *decision) error {
 		if !rival.Overlaps(d.Plan) || d.project.Ancestry.Contains(rival.Source) {
 			continue
 		}
-		// HEAD lacks the source of the rival, which is either a later commit or one that a force-push has removed.
+		// HEAD lacks the source of the rival. That is fine if a force-push has removed it. It is a later commit
+		// if the remote branch has it, or if the release of HEAD was already superseded.
 		if ownIsSuperseded || repo.OriginContains(ctx, rival.Branch, rival.Source) {
 			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (%s).\nPull it, and run the command there.",
 				rival.Branch, rival.Source, rival)
@@ -138,7 +139,7 @@ func checkNotBehind(ctx context.Context, repo *git.Repo, d *decision) error {
 // checkTags returns an error if git would refuse a tag of a new release, which would otherwise show only after the uploads.
 // Git stores tags like files, so the tags ui and ui/v1.0.0 cannot both exist.
 func checkTags(_ context.Context, _ *git.Repo, d *decision) error {
-	if d.state != history.StateNew {
+	if d.state != history.StateNew { // the tags of a rerun may exist already
 		return nil
 	}
 	existing := d.project.Tags.ByName
@@ -156,7 +157,7 @@ func checkTags(_ context.Context, _ *git.Repo, d *decision) error {
 		if !plan.ValidTag(name) {
 			return fmt.Errorf("git does not allow the tag %q of %s", name, r.EntityID)
 		}
-		for dir := name; dir != "."; dir = path.Dir(dir) {
+		for dir := name; dir != "."; dir = path.Dir(dir) { // a tag of this name, above it, or below it
 			if other := cmp.Or(existing[dir].Name, folders[name]); other != "" {
 				return plan.Conflictf("cannot create tag %s, because tag %s exists", name, other)
 			}

@@ -80,6 +80,7 @@ type rehearser struct {
 	tools
 }
 
+// decide plans as a real run would. A pull request may have no access to the remote, so a failed fetch only warns.
 func (r *rehearser) decide(ctx context.Context) (*decision, error) {
 	var remote *git.Remote
 	if r.options.Push {
@@ -110,7 +111,7 @@ func (r *rehearser) rehearseLateUpload(ctx context.Context, d *decision) (*Rehea
 
 // check is like [attempt.check], but tolerates what is wrong in every pull request: the branch and the credentials.
 func (r *rehearser) check(ctx context.Context, d *decision) error {
-	if err := r.allocator.checkOwners(ctx, d.project, d.ids()); err != nil {
+	if err := r.allocator.checkOwners(ctx, d.project, d.packageIDs()); err != nil {
 		return err
 	}
 	if err := runChecks(ctx, r.checkout, d, forDryRun); err != nil {
@@ -123,7 +124,7 @@ func (r *rehearser) check(ctx context.Context, d *decision) error {
 	if err := r.tolerateCredentials(err); err != nil || len(existing) == 0 {
 		return err
 	}
-	return d.existingError(existing, r.allocator)
+	return d.alreadyUploadedError(existing, r.allocator)
 }
 
 // tolerateCredentials turns an error about missing credentials into a warning, and returns any other error.

@@ -41,7 +41,7 @@ func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
 // situationOfWorkTree returns the situation that "tesd publish" would find once the changes of the work tree are committed.
 // Such changes make another commit, and so another release than any that HEAD has had.
 func situationOfWorkTree(ctx context.Context, c *checkout.Checkout, found *findings) (*situation, error) {
-	if found.history.LastOfHead(found.arguments.Command) == nil { // there is nothing to repeat, and perhaps no git
+	if found.history.LastOfHead(found.arguments.Command) == nil { // nothing to repeat; plan also works without git
 		return found.next(), nil
 	}
 	changes, err := c.Repo.Status(ctx)

@@ -88,7 +88,7 @@ func (p *proposer) publishMerged(ctx context.Context) (*Result, error) {
 	return result, errors.Join(err, next)
 }
 
-// newProposer finds the branch, the forge and the allocator.
+// newProposer finds the branch, the forge and the allocator, after it has undone the edits of a run that was killed.
 func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, error) {
 	c, err := checkout.OpenRepository(ctx, o.Options)
 	if err != nil {
@@ -136,7 +136,7 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 	if merge == nil && ancestry.Shallow {
 		return "", plan.ShallowError("the merge of the last release pull request")
 	}
-	if merge == nil && !p.branch.contains(ctx, merged.Commit) {
+	if merge == nil && !p.branch.contains(ctx, merged.Commit) { // otherwise the merge is merely newer than HEAD
 		merge = ancestry.Get(p.rebasedMerge(ctx, merged.Commit))
 	}
 	if merge == nil || h.HasPublished(merge) {
@@ -145,13 +145,14 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 	return merge.ID, nil
 }
 
-// rebasedMerge returns the commit of HEAD that stands for a merge which the branch lacks, or "". If GitLab rebases a merge
-// request while it merges, it still names the old commit. If that commit is gone, the last one that tesd has proposed counts.
+// rebasedMerge returns the rebased copy of a merged commit that HEAD contains, or "". If GitLab rebases a merge request
+// while it merges, it still names the old commit. If that commit cannot be fetched for a comparison, the result is the
+// newest commit that tesd has written for a pull request; see [treeTrailer].
 func (p *proposer) rebasedMerge(ctx context.Context, commit string) (found string) {
 	if copied, ok := p.Repo.CopyInHead(ctx, commit); ok {
 		return copied
 	}
-	p.Repo.Log(ctx, "HEAD", -1, func(g git.Commit) { // the project has just read this log
+	p.Repo.Log(ctx, "HEAD", -1, func(g git.Commit) { // reading this log has just succeeded for the project
 		if found == "" && strings.Contains(g.Message, treeTrailer) {
 			found = g.ID
 		}
@@ -174,7 +175,7 @@ func (p *proposer) publishMerge(ctx context.Context, merge string) (_ *Result, e
 		defer func() { err = errors.Join(err, back()) }()
 	}
 	o := p.options
-	o.Args = nil
+	o.Args = nil                                      // they are for the next pull request
 	c, err := checkout.OpenRepository(ctx, o.Options) // with the settings of that commit
 	if err != nil {
 		return nil, err

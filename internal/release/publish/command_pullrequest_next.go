@@ -59,7 +59,7 @@ func (p *proposer) propose(ctx context.Context) (url string, err error) {
 			return "", err
 		}
 	}
-	return p.describeProposal(ctx, open, next, p.Repo.Tree(ctx, commit) == p.Repo.Tree(ctx, p.head))
+	return p.savePullRequest(ctx, open, next, p.Repo.Tree(ctx, commit) == p.Repo.Tree(ctx, p.head))
 }
 
 // isEdited reports whether the tip of the release branch has other files than tesd has written. An update would
@@ -96,8 +96,8 @@ func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit s
 	return next, commit, errors.Join(err, back())
 }
 
-// commitFiles commits the files of the next release. The message then gets the hash of the tree; see [treeTrailer]. It loses
-// any text that would turn off the pipeline, because the job of its merge has to publish.
+// commitFiles commits the files of the next release, and then adds [treeTrailer] to the message. It removes texts such
+// as "[skip ci]" from the message, because the merge must start the job that publishes.
 func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checkout.Edits) (commit string, err error) {
 	subject := p.title(next) + "\n\n"
 	body := strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitBody(next.Plan), ""))
@@ -118,8 +118,8 @@ func (p *proposer) title(next *decision) string {
 	return strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitSubject(next.Plan), ""))
 }
 
-// describeProposal updates the open pull request, or else opens one. It returns the URL.
-func (p *proposer) describeProposal(ctx context.Context, open *forge.PullRequest, next *decision, isEmpty bool) (url string, err error) {
+// savePullRequest updates the open pull request, or opens one, and returns its URL. isEmpty is set if no file changes.
+func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest, next *decision, isEmpty bool) (url string, err error) {
 	body := "Merge this pull request to release these versions."
 	if isEmpty {
 		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."

@@ -42,7 +42,7 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err := alloc.record(ctx, versions, alloc.owners.source(pr)); err != nil {
 		return nil, err
 	}
-	return versions, alloc.describeTags(ctx, pr)
+	return versions, alloc.storeTagDetails(ctx, pr)
 }
 
 // warnOfOtherTags names the tags that belong to no package, because a wrong tag format would otherwise go unnoticed.

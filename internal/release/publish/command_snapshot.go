@@ -50,7 +50,8 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	return &Result{Plan: p}, nil
 }
 
-// asSnapshot returns a plan that gives one version to those npm packages of p that are uploaded.
+// asSnapshot returns a plan in which the uploaded npm packages of p all have the version text. It drops the other
+// packages, because a snapshot relies on a dist-tag, which only npm has.
 func (m *packageManagers) asSnapshot(p *plan.Plan, text string) *plan.Plan {
 	var releases []*plan.Release
 	for _, r := range p.Releases {
@@ -68,6 +69,7 @@ func (m *packageManagers) asSnapshot(p *plan.Plan, text string) *plan.Plan {
 
 func isNPM(a workspace.Artifact) bool { return a.Ecosystem == workspace.NPM }
 
+// uploadSnapshot checks, builds, packs and uploads the npm artifacts of a snapshot, with name as their dist-tag.
 func (m *packageManagers) uploadSnapshot(ctx context.Context, c commands, name string) error {
 	var packages []*upload.Package
 	for _, r := range c.plan.Releases {

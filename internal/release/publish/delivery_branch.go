@@ -53,14 +53,13 @@ func (b *remoteBranch) fetch(ctx context.Context) (*git.Remote, error) {
 	return remote, nil
 }
 
-// contains reports whether the branch has a commit.
 func (b *remoteBranch) contains(ctx context.Context, commit string) bool {
 	tip := b.remote.Tip
 	return tip == commit || tip != "" && b.repo.Contains(ctx, tip, commit)
 }
 
-// leadsTo reports whether a commit can be pushed without force.
-func (b *remoteBranch) leadsTo(ctx context.Context, commit string) bool {
+// canFastForwardTo reports whether a commit can be pushed without force.
+func (b *remoteBranch) canFastForwardTo(ctx context.Context, commit string) bool {
 	tip := b.remote.Tip
 	return tip == "" || tip == commit || b.repo.Contains(ctx, commit, tip)
 }
@@ -85,29 +84,31 @@ func (b *remoteBranch) lostCommit(ctx context.Context) string {
 	return ""
 }
 
-// checkNotLost returns the error with which a run ends if the branch has lost one of its commits.
+// checkNotLost ends the run if the remote branch has lost a commit of HEAD, because what has left the branch must not
+// be released. It returns nil otherwise. For namesPackages, see [remoteBranch.endRun].
 func (b *remoteBranch) checkNotLost(ctx context.Context, namesPackages bool) error {
 	lost := b.lostCommit(ctx)
 	switch {
 	case lost == "":
 		return nil
-	case !b.leadsTo(ctx, lost): // the branch was rewritten, and its new tip has a job of its own
+	case !b.canFastForwardTo(ctx, lost): // the branch was rewritten, and its new tip has a job of its own
 		rewritten := fmt.Sprintf("%s was rewritten at %s, and has commit %.7s instead of %.7s, so this run has uploaded nothing", b.name, b.repo.RemoteName(), b.remote.Tip, lost)
-		return b.leave(ctx, rewritten, "the job of the new commit will release what the branch has now", namesPackages)
+		return b.endRun(ctx, rewritten, "the job of the new commit will release what the branch has now", namesPackages)
 	}
 	return &finalError{plan.Conflictf("%s no longer has commit %.7s at %s, because the branch was reset or deleted, so this run has pushed and uploaded nothing.\n"+
 		"To release that commit all the same, push it first.", b.name, lost, b.repo.RemoteName())}
 }
 
-// leaveToTip returns the error with which a run ends if the branch has moved on. That is [errDone] if the job of the tip
-// will release the changes. That job does not know this run's arguments.
+// leaveToTip ends a run whose remote branch has newer commits; see [remoteBranch.endRun].
 func (b *remoteBranch) leaveToTip(ctx context.Context, namesPackages bool) error {
 	moved := fmt.Sprintf("%s has moved on to commit %.7s at %s, so this run has uploaded nothing", b.name, b.remote.Tip, b.repo.RemoteName())
-	return b.leave(ctx, moved, "the job of that commit will release its changes", namesPackages)
+	return b.endRun(ctx, moved, "the job of that commit will release its changes", namesPackages)
 }
 
-// leave is leaveToTip with other words for what has happened, and for what will happen.
-func (b *remoteBranch) leave(ctx context.Context, moved, outlook string, namesPackages bool) error {
+// endRun returns [errDone], a success, if the job of the branch's tip will release instead of this run. It returns a
+// conflict if no such job starts, or if this run's arguments name packages, which that job would not know. moved tells
+// the user what has happened, and outlook what happens next.
+func (b *remoteBranch) endRun(ctx context.Context, moved, outlook string, namesPackages bool) error {
 	if namesPackages {
 		return &finalError{plan.Conflictf("%s.\nPull, and run the command again.", moved)}
 	}
@@ -118,8 +119,8 @@ func (b *remoteBranch) leave(ctx context.Context, moved, outlook string, namesPa
 	return &finalError{errDone}
 }
 
-// checkTipStartsJob returns an error, which starts with a summary, if the message of the tip turns off the pipeline. A release
-// commit may do that, because the job that has pushed it has taken all earlier changes.
+// checkTipStartsJob returns an error that starts with summary if the tip says "[skip ci]" or the like, because a run
+// cannot leave its work to a job that never starts. A release commit may say so: its job has taken all earlier changes.
 func (b *remoteBranch) checkTipStartsJob(ctx context.Context, summary string) error {
 	if b.remote.Tip == "" {
 		return nil

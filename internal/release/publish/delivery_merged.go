@@ -30,7 +30,8 @@ func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*d
 			return s.releaseNothing(), nil
 		}
 	}
-	return &decision{situation: s, Plan: merged, hasLateNotes: s.project.Changesets == nil}, nil
+	notesComeFromCommits := s.project.Changesets == nil // a late changeset waits for the next release instead
+	return &decision{situation: s, Plan: merged, hasLateNotes: notesComeFromCommits}, nil
 }
 
 func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edits, error) {

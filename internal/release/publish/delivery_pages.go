@@ -40,14 +40,14 @@ func openForge(ctx context.Context, c *checkout.Checkout, wait time.Duration) (f
 	return f, nil
 }
 
-// maxRefusals is after how many failed pages of one release the forge is not asked for the others.
+// maxRefusals is how many pages of one release may fail before the run gives up on the others.
 const maxRefusals = 3
 
 func (p *pushDelivery) wantsPages() bool {
 	return p.checkout.Config.ForgeReleases != config.Off
 }
 
-// keepDrafts keeps a forge from publishing the drafts of the tags that this run has just pushed.
+// keepDrafts keeps the drafts of newly pushed tags unpublished. Some forges publish a draft when its tag arrives.
 func (p *pushDelivery) keepDrafts(ctx context.Context, pushed []string) error {
 	keeper, ok := p.forge.(forge.DraftKeeper)
 	if !ok || p.checkout.Config.ForgeReleases != config.Draft {
@@ -113,9 +113,9 @@ func (w pageWriter) write(ctx context.Context, r forge.Release) (bool, error) {
 	}
 	if w.drafter != nil {
 		drafts, err := w.drafts()
-		if err != nil && r.Draft { // each run would add another draft
+		if err != nil && r.Draft { // without the list, each run would add another draft
 			return false, err
-		} else if err != nil { // a repository without drafts must not depend on their list
+		} else if err != nil { // the settings ask for no drafts, so their list must not stop the release
 			w.logf("cannot tell whether the forge has a draft for %s: %v", r.Tag, err)
 		}
 		if draft, ok := drafts[r.Tag]; ok {
@@ -158,8 +158,8 @@ func (w pageWriter) useDraft(ctx context.Context, draft forge.Draft, r forge.Rel
 	return true, nil
 }
 
-// groupTags returns one list of tags for each group of packages. The first tag of a list gets the page of the group, and
-// is that of the member that is closest to the root.
+// groupTags returns one list of tags for each page on the forge. The members of a version group that have the same
+// version share a page. It belongs to the first tag of the list, that of the member closest to the root.
 func groupTags(tags []checkout.TaggedVersion) (groups [][]checkout.TaggedVersion) {
 	sorted := slices.SortedFunc(slices.Values(tags), func(a, b checkout.TaggedVersion) int {
 		return cmp.Or(len(a.Package.Dir)-len(b.Package.Dir), strings.Compare(a.Tag, b.Tag))
@@ -179,7 +179,7 @@ func groupTags(tags []checkout.TaggedVersion) (groups [][]checkout.TaggedVersion
 	return groups
 }
 
-// forgeRelease describes the release of a group with the notes in its tags, which are the same for all runs.
+// forgeRelease returns the page for a list from [groupTags]. Its notes come from the tags, so that all runs agree.
 func forgeRelease(group []checkout.TaggedVersion, messages map[string]git.TagMessage) forge.Release {
 	first := group[0]
 	v := first.Package.Parse(first.Version)

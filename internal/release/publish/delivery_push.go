@@ -34,10 +34,10 @@ func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation
 		return nil, err
 	}
 	// A release that is over can still get its tags and a late upload, wherever the branch is.
-	if s.state.IsOver() || p.branch.leadsTo(ctx, s.head()) {
+	if s.state.IsOver() || p.branch.canFastForwardTo(ctx, s.head()) {
 		return planner.decide(ctx, s)
 	}
-	// So can a release of HEAD that had other arguments, unless this run would make a further release.
+	// A finished release of HEAD with other arguments can be completed too, if this run plans nothing further.
 	if s.history.Finished != nil {
 		if d, err := planner.decide(ctx, s); err == nil && d.onlyCompletesHead() {
 			return d, nil
@@ -59,8 +59,9 @@ func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation
 	return nil, p.branch.leaveToTip(ctx, s.arguments.NamePackages())
 }
 
-// checkTipIsNotOwn returns an error if the remote branch ends in a release commit of this very source and command, which
-// the run cannot continue because some of its versions were freed. No other job comes after such a commit.
+// checkTipIsNotOwn returns an error if the tip of the remote branch is a release commit of this run's source and
+// command. The run cannot continue that release, because some of its versions were freed. It cannot leave the release
+// to the tip's job either, because no other job comes after such a commit.
 func (p *pushDelivery) checkTipIsNotOwn(ctx context.Context, s *situation) error {
 	tip := p.branch.remote.Tip
 	traces, err := p.checkout.ReleasesOnTop(ctx, s.source(), tip)
@@ -78,8 +79,8 @@ func (p *pushDelivery) pushedCommit(ctx context.Context, s *situation, versions 
 	return findReleaseCommit(ctx, p.checkout, s.source(), p.branch.remote.Tip, versions)
 }
 
-// edits leaves out a commit that would change no file, because a protected branch would refuse it. The mark replaces it. If
-// the settings have "prepare", only running that script shows whether a file changes.
+// edits leaves out a release commit that would change no file, because a protected branch would refuse it. The mark is
+// then the trace of the release. If the settings have "prepare", only running that script shows whether a file changes.
 func (p *pushDelivery) edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error) {
 	edits, err := p.localDelivery.edits(ctx, d, date)
 	if edits.Needed && len(edits.Files) == 0 {
@@ -95,7 +96,7 @@ func (p *pushDelivery) check(ctx context.Context) (err error) {
 		return nil
 	}
 	if p.forge, err = openForge(ctx, p.checkout, p.wait); errors.Is(err, forge.ErrUnavailable) {
-		if !errors.Is(err, forge.ErrNoForge) {
+		if !errors.Is(err, forge.ErrNoForge) { // there is a forge, so the user may expect pages
 			p.checkout.Logf("creating no releases on a forge, because %v. If you want none, set forge-releases to false", err)
 		}
 		return nil
@@ -103,8 +104,10 @@ func (p *pushDelivery) check(ctx context.Context) (err error) {
 	return err
 }
 
+// findCommit returns the release commit that an earlier run has pushed, or "". It fetches again, because the cluster
+// was read after the remote, and may know of a run that has pushed in between.
 func (p *pushDelivery) findCommit(ctx context.Context, d *decision) (string, error) {
-	if _, err := p.fetch(ctx); err != nil { // the cluster was read later than the remote
+	if _, err := p.fetch(ctx); err != nil {
 		return "", err
 	}
 	return p.pushedCommit(ctx, d.situation, d.earlier.Names())
@@ -134,7 +137,7 @@ func (p *pushDelivery) sendCommit(ctx context.Context, d *decision, r *reservati
 			r.keepsVersions = true // the push may have arrived, and a rerun then needs the reservation to recognize the commit
 			return "", rejected
 		}
-		if b.remote.Tip == before {
+		if b.remote.Tip == before { // no other push explains the refusal
 			return "", fmt.Errorf("%w\nIf %s is protected, release with --pull-request instead of --push", rejected, b.name)
 		}
 	}
@@ -150,12 +153,12 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 	if b.remote.Tip == commit {
 		return commit, nil
 	}
-	if b.leadsTo(ctx, commit) {
+	if b.canFastForwardTo(ctx, commit) {
 		return "", nil
 	}
 	// The branch has moved on, so the job of its tip takes over, with three exceptions.
-	hasStarted := commit != d.source() || d.state != history.StateNew
-	if hasStarted && b.contains(ctx, commit) { // the branch has the commit of this release
+	hasStarted := commit != d.source() || d.state != history.StateNew // the source alone does not show a release
+	if hasStarted && b.contains(ctx, commit) {                        // the branch has the commit of this release
 		return commit, nil
 	}
 	if other, err := p.pushedCommit(ctx, d.situation, d.Names()); other != "" || err != nil { // it has that of another run
@@ -172,7 +175,7 @@ func (p *pushDelivery) settledCommit(ctx context.Context, d *decision, r *reserv
 func (p *pushDelivery) sendFinished(ctx context.Context, commit string) error {
 	switch {
 	case p.branch.contains(ctx, commit):
-	case p.branch.leadsTo(ctx, commit):
+	case p.branch.canFastForwardTo(ctx, commit):
 		return p.branch.push(ctx, commit)
 	default:
 		p.warnOfLeftCommit()
@@ -185,7 +188,8 @@ func (p *pushDelivery) warnOfLeftCommit() {
 	p.checkout.Logf("%s has moved on at %s without the release commit; the next release will catch up with it", b.name, b.repo.RemoteName())
 }
 
-// checkNotLost leaves nothing to the job of another commit, because that job would not know what this run was asked for.
+// checkNotLost fetches, and returns an error if the branch has lost a commit of HEAD. The error is never [errDone],
+// because the job of another commit would not make this run's late upload.
 func (p *pushDelivery) checkNotLost(ctx context.Context) error {
 	if _, err := p.fetch(ctx); err != nil {
 		return err
@@ -201,7 +205,8 @@ func (p *pushDelivery) sendMark(ctx context.Context, t plan.Trace) error {
 	return p.checkout.Repo.PushMark(ctx, t.Commit)
 }
 
-// sendTags pushes the tags that the remote lacks, and creates the pages that the forge lacks.
+// sendTags pushes the tags that the remote lacks, and creates the pages that the forge lacks. If the remote refuses
+// some tags, the others still get their pages.
 func (p *pushDelivery) sendTags(ctx context.Context, tags []checkout.TaggedVersion) (changed bool, err error) {
 	missing := p.missingTags(tags)
 	changed = missing != nil

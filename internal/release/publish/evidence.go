@@ -42,7 +42,7 @@ func (f *findings) isLeftover(change git.Change) bool {
 	return change.Untracked && !f.project.Changesets.Contains(change.Path)
 }
 
-// read is readHistory for a command that plans, and also parses the arguments.
+// read reads the history, parses the arguments, and returns both as the findings from which a command plans.
 func (p planner) read(ctx context.Context, remote *git.Remote) (*findings, error) {
 	h, err := p.readHistory(ctx, remote)
 	if err != nil {
@@ -93,7 +93,7 @@ func tipOf(pr *plan.Project, remote *git.Remote) string {
 }
 
 // hasLostSource reports whether a failed release of this branch has uploaded something from a commit that a force-push
-// has since removed. If the clone cannot be sure, it reports false.
+// has since removed. The next release then skips those versions, so in doubt, as in a shallow clone, it reports false.
 func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, found history.Reservation) bool {
 	claim := found.Release
 	if claim == nil || claim.Source.Branch != pr.Branch.Name || len(claim.Uploads) == 0 {

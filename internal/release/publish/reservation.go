@@ -40,7 +40,7 @@ type reservation struct {
 
 func (r *reservation) number() uint64 { return r.response.Reservation }
 
-// date returns that of the changelogs, the commit and the tags, so that all runs of a release create the same objects.
+// date returns the date for the changelogs, the commit and the tags, so that all runs create the same objects.
 func (r *reservation) date() time.Time { return time.UnixMilli(r.response.Timestamp) }
 
 // progress reads what the runs have reported by now. It is empty without a claim.
@@ -60,7 +60,7 @@ func (r *reservation) confirm(ctx context.Context) error {
 	if r.committedByOther.Load() {
 		return nil
 	}
-	return r.unlessCommitted(ctx, r.lease.Confirm(ctx))
+	return r.explainEnd(ctx, r.lease.Confirm(ctx))
 }
 
 // awaitTurn waits while another run of the release has an older lease, so that only one of them uploads. A run whose
@@ -88,12 +88,12 @@ func (r *reservation) report(ctx context.Context, progress client.ProgressReques
 	if r.committedByOther.Load() && progress.Uploads == nil {
 		return nil
 	}
-	return r.unlessCommitted(ctx, r.lease.Report(ctx, progress))
+	return r.explainEnd(ctx, r.lease.Report(ctx, progress))
 }
 
-// unlessCommitted returns the error of a request about the reservation. If the reservation has ended, it finds out how. That
-// is no error if a concurrent run has committed it, because this run can then go on to the tags.
-func (r *reservation) unlessCommitted(ctx context.Context, err error) error {
+// explainEnd replaces the error "the reservation has ended" with its cause, and returns any other error as it is. It
+// returns nil if a concurrent run has committed the reservation, because this run can then go on to the tags.
+func (r *reservation) explainEnd(ctx context.Context, err error) error {
 	if !hasCode(err, client.CodeReservationEnded) {
 		return err
 	}
@@ -117,21 +117,22 @@ type finalError struct{ error }
 
 func (e *finalError) Unwrap() error { return e.error }
 
-// finish commits the reservation.
+// finish commits the reservation, which releases its versions. A restoring run has no lease, and nothing to commit.
 func (r *reservation) finish(ctx context.Context, d *decision) error {
 	lease := r.lease
 	if lease == nil {
 		return nil
 	}
-	r.lease = nil
+	r.lease = nil // so that giveUp does not end it a second time
 	defer time.AfterFunc(slowCommit, func() {
 		r.logf("the cluster has not committed reservation %d yet; trying for %v", r.number(), client.DefaultPatience)
 	}).Stop()
 	_, err := lease.Finish(ctx, client.CommitRequest{Ref: d.source(), Reason: d.summary()}, client.ReleaseOptions{}, nil)
-	return r.unlessCommitted(ctx, err)
+	return r.explainEnd(ctx, err)
 }
 
-// giveUp ends the run's part in the reservation after a step has failed, and returns the error for the user.
+// giveUp ends the run's lease after a step has failed, and frees the versions if nobody can have seen them. It returns
+// the error for the user: a [*client.ReleaseError], which advises a rerun, unless the failure is a [finalError].
 func (r *reservation) giveUp(ctx context.Context, step string, failed error) error {
 	if r.lease == nil {
 		return failed
@@ -146,7 +147,7 @@ func (r *reservation) giveUp(ctx context.Context, step string, failed error) err
 	}
 	_, err := r.lease.Finish(ctx, client.CommitRequest{}, client.ReleaseOptions{Reuse: !r.keepsVersions}, reported)
 	if e, ok := errors.AsType[*client.ReleaseError](err); ok {
-		e.Err = failed
+		e.Err = failed // without the harmlessError
 	}
 	if _, ok := errors.AsType[*finalError](failed); ok {
 		return failed
@@ -159,8 +160,8 @@ type harmlessError struct{ error }
 
 func (e harmlessError) As(target any) bool { return errors.As(e.error, target) }
 
-// inStep adds what the record of a failed release says about an error, unless the error has that already. id is that of
-// the package that has failed, or "".
+// inStep wraps an error with the step and the package (or "") that the cluster stores for a failed release. An error
+// that already names a step keeps that one, which is the more precise.
 func inStep(step, id string, err error) error {
 	if _, ok := errors.AsType[*client.StepError](err); ok || err == nil {
 		return err

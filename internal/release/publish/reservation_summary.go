@@ -34,8 +34,8 @@ func (d *decision) summary() string {
 	return text
 }
 
-// causes returns why the packages moved, and the ids of the packages for each cause. The main causes of all packages come
-// before any further note, so that a long list of notes cannot crowd out a package.
+// causes returns why the packages are released, and the ids of the packages for each cause. The main causes of all
+// packages come before any further note, so that a long list of notes cannot crowd a package out of the summary.
 func (d *decision) causes() (causes []string, moved map[string][]string) {
 	var main, further []string
 	moved = make(map[string][]string)
@@ -46,10 +46,10 @@ func (d *decision) causes() (causes []string, moved map[string][]string) {
 		moved[cause] = append(moved[cause], id)
 	}
 	for _, r := range d.Releases {
-		if r.Cause != "" {
+		if r.Cause != "" { // another package has brought this one along
 			add(&main, r.Why, r.EntityID)
 		} else if len(r.Notes) == 0 && len(r.Updated) > 0 && r.WasPending() {
-			// On a release commit or a merged pull request, the range that caused the move is already rewritten.
+			// On a release commit or a merged pull request the ranges are already rewritten, so the plan has no Cause.
 			add(&main, "depends on "+phrase.List(r.Updated), r.EntityID)
 		}
 		for i, note := range r.Notes {

@@ -25,7 +25,8 @@ type stage struct {
 // errHeadMoved ends a run whose work tree a person has used during the build. Undoing anything would then destroy their work.
 var errHeadMoved = errors.New("HEAD has moved, so tesd has uploaded nothing, and leaves the commits and the files as they are")
 
-// build starts the stage at a commit, which must be HEAD, and builds and packs it.
+// build starts the stage at a commit, which must be HEAD, and builds and packs it. It sets untracked files aside, so
+// that no archive has them, and borrows the work tree from the journal, so that what the build writes can be undone.
 func (s *stage) build(ctx context.Context, c commands, commit string) (archives []upload.Archive, err error) {
 	if s.aside != nil {
 		s.checkout.Logf("these untracked files are set aside while the command runs: %s", phrase.List(s.aside))
@@ -40,7 +41,7 @@ func (s *stage) build(ctx context.Context, c commands, commit string) (archives 
 	return s.buildOnLoan(ctx, c, nil)
 }
 
-// buildOnLoan is build for a stage that has its loan. prepared lists the tracked files that have changed before the build.
+// buildOnLoan builds and packs in a borrowed work tree. prepared lists the tracked files that prepare has changed.
 func (s *stage) buildOnLoan(ctx context.Context, c commands, prepared []string) (archives []upload.Archive, err error) {
 	if err := s.followHead(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
@@ -58,7 +59,7 @@ func (s *stage) buildOnLoan(ctx context.Context, c commands, prepared []string) 
 	return archives, s.warnOfChanges(ctx, c, prepared)
 }
 
-// warnOfChanges names the tracked files that the build has changed.
+// warnOfChanges names the tracked files that the build has changed, because the upload then differs from its tag.
 func (s *stage) warnOfChanges(ctx context.Context, c commands, prepared []string) error {
 	if !hasUploads(c.uploader, c.plan) {
 		return nil
@@ -78,7 +79,7 @@ func (s *stage) hasHeadMoved(ctx context.Context) bool {
 	return err != nil || now != s.position
 }
 
-// followHead notes where the run has put HEAD.
+// followHead notes where the run itself has put HEAD, so that hasHeadMoved notices only what others do.
 func (s *stage) followHead(ctx context.Context) (err error) {
 	if s.isOpen() {
 		s.position, err = s.checkout.Repo.Position(ctx)

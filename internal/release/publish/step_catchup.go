@@ -48,8 +48,8 @@ func (a *attempt) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// versionsOf returns the versions of the tags of one commit, and those of the packages without tags that were released
-// with them.
+// versionsOf returns the versions to report for the earlier release that has these tags, all of one commit. Packages
+// without tags were released together with the tagged ones, so their versions are included.
 func (s *situation) versionsOf(tags []checkout.TaggedVersion) (versions []Version) {
 	for _, t := range tags {
 		versions = append(versions, Version{t.Package.ID, t.Version})
@@ -73,9 +73,8 @@ func (s *situation) repeatsTag(t checkout.TaggedVersion) bool {
 	return s.repeats(t.Package, t.Package.Parse(t.Version))
 }
 
-// isToCatchUp reports whether catching up is responsible for a version. That is so if tesd has released it from a commit
-// that this branch has or had. The versions of the run's own release are left to the later steps, unless the run is
-// finished and takes none of them.
+// isToCatchUp reports whether [attempt.catchUp] has to record, tag and push a version. That is so if tesd has released
+// it from a commit that this branch has or had. An unfinished run leaves its own versions to its later steps.
 func (s *situation) isToCatchUp(p *plan.Package, v version.Version) bool {
 	a := p.History.Get(v)
 	if !a.Is(plan.Released) || !a.IsByTesd() {
@@ -121,7 +120,7 @@ func (s *situation) tagsToSend(created []checkout.TaggedVersion, remote *git.Rem
 		commits = append(commits, last.ID)
 	}
 
-	isSent := func(t checkout.TaggedVersion) bool {
+	shouldSend := func(t checkout.TaggedVersion) bool {
 		_, existed := s.project.Tags.ByName[t.Tag]
 		wasDeletedAtRemote := existed && remote.Lacks(t.Tag) && !isUnpushed[t.Tag]
 		isLeftToLaterSteps := s.state != history.StateFinished && s.repeatsTag(t)
@@ -133,7 +132,7 @@ func (s *situation) tagsToSend(created []checkout.TaggedVersion, remote *git.Rem
 		}
 		var tags []checkout.TaggedVersion
 		for _, t := range slices.Concat(checkout.OwnTags(s.project, commit), created) {
-			if t.Commit == commit && isSent(t) {
+			if t.Commit == commit && shouldSend(t) {
 				tags = append(tags, t)
 			}
 		}
@@ -161,7 +160,7 @@ func (s *situation) unpushedTags(remote *git.Remote) (unpushed []plan.ReleaseTag
 	return unpushed
 }
 
-// lastTag returns the highest version of a package whose tag HEAD contains. Unless remote is nil, it must have the tag too.
+// lastTag returns the highest version of a package whose tag is in HEAD and, if remote is not nil, also at the remote.
 func (s *situation) lastTag(p *plan.Package, remote *git.Remote) (last version.Version) {
 	for _, tag := range p.Tags {
 		if s.project.Ancestry.Contains(tag.Commit) && !remote.Lacks(tag.Name) {

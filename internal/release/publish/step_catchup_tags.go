@@ -114,8 +114,8 @@ func warnOfMissingTags(ctx context.Context, c *checkout.Checkout, s *situation) 
 	}
 }
 
-// commitToRepeat returns the commit on which a run would repeat a release. That is the release commit. If the branch
-// lacks that commit or has rebased it, it is the source.
+// commitToRepeat returns the commit on which the user should rerun a release. That is the release commit if it is still
+// on top of its source, because only then does a run recognize it. Otherwise it is the source.
 func commitToRepeat(r *history.Release, ancestry *plan.Ancestry) string {
 	if written := r.CommitIn(ancestry); written != nil && slices.Equal(written.Parents, []string{r.Source}) {
 		return written.ID

@@ -56,11 +56,10 @@ func (a *attempt) checkIndexes(ctx context.Context) error {
 	if a.allocator.hasChanged(ctx) {
 		return errPlanAgain // a concurrent run of this release may have uploaded them
 	}
-	return d.existingError(existing, a.allocator)
+	return d.alreadyUploadedError(existing, a.allocator)
 }
 
-// existingError returns the error for planned versions that somebody else has uploaded.
-func (d *decision) existingError(existing []*upload.Package, alloc allocator) error {
+func (d *decision) alreadyUploadedError(existing []*upload.Package, alloc allocator) error {
 	first := existing[0]
 	tag := d.project.Package(first.ID).TagFormat.Tag(first.Version)
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+

@@ -120,7 +120,7 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 	return listOtherFiles(ctx, c, edits, git.Commit{ID: a.commit, Parents: []string{d.source()}})
 }
 
-// listOtherFiles names the files of a new commit that prepare, a hook or a person has changed.
+// listOtherFiles tells the user which files of a new commit prepare, a hook or a person has changed, rather than tesd.
 func listOtherFiles(ctx context.Context, c *checkout.Checkout, edits checkout.Edits, commit git.Commit) error {
 	own := make(map[string]bool)
 	for _, f := range edits.Files {
@@ -138,19 +138,20 @@ func listOtherFiles(ctx context.Context, c *checkout.Checkout, edits checkout.Ed
 	return err
 }
 
-// sendCommit delivers the release commit. If another run of the release was faster, this run continues with that commit.
+// sendCommit delivers the release commit, and takes it back if that fails. If another run of the release was faster,
+// this run continues with that run's commit, and builds again if the files differ.
 func (a *attempt) sendCommit(ctx context.Context) error {
 	var sent string
 	err := a.stage.hideEdits(ctx, func() (err error) {
 		sent, err = a.delivery.sendCommit(ctx, a.decision, a.reservation, a.commit)
 		return err
 	})
-	if errors.Is(err, errDone) { // that is no failure, so it must not hide one
+	if errors.Is(err, errDone) { // errDone counts as success, so an error of dropCommit must replace it
 		return cmp.Or(a.dropCommit(ctx), err)
 	} else if err != nil {
 		return errors.Join(err, a.dropCommit(ctx))
 	}
-	a.reservation.keepsVersions = true
+	a.reservation.keepsVersions = true // somebody may have seen the commit
 	switch repo := a.checkout.Repo; {
 	case sent == a.commit:
 		return nil
@@ -187,7 +188,8 @@ func (a *attempt) fixTree(ctx context.Context) error {
 	return a.checkTree(ctx, fixed.Commit, fixed.Tree)
 }
 
-// checkTree returns an error if another run has fixed a commit whose tree differs from that of this run's commit.
+// checkTree takes back this run's commit and returns an error if its files differ from the tree that another run has
+// fixed, because a version would then get two contents. tree is empty if no run has fixed one.
 func (a *attempt) checkTree(ctx context.Context, commit, tree string) error {
 	if tree == "" || tree == a.progress(ctx).Tree {
 		return nil

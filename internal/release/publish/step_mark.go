@@ -28,11 +28,12 @@ func (a *attempt) markStart(ctx context.Context) error {
 	d := a.decision
 	hasCommit := a.commit != d.source()
 	uploads := hasUploads(a.uploader, d.Plan)
-	if a.reservation.committedByOther.Load() || hasCommit && !uploads {
+	commitSuffices := hasCommit && !uploads // without uploads, no index keeps a version whose commit is removed
+	if a.reservation.committedByOther.Load() || commitSuffices {
 		return nil
 	}
 	outcome := ""
-	if uploads && !d.createsTags() {
+	if uploads && !d.createsTags() { // no missing tag would show that the uploads have failed
 		outcome = plan.Started
 	}
 	err := a.stage.hideEdits(ctx, func() error { return a.delivery.sendMark(ctx, a.trace(outcome)) })

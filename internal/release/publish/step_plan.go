@@ -26,18 +26,18 @@ func (a *attempt) decide(ctx context.Context) error {
 		return nil
 	}
 	d, err := a.delivery.decide(ctx, a.planner, s)
-	if err == nil { // this check comes early, because a running release can be its cause, and resolve then waits
+	if err == nil { // check early, because a running release can be the cause, and resolveConflict then waits for it
 		err = checkFresh(ctx, a.checkout.Repo, d)
 	}
 	if _, isFinal := errors.AsType[*finalError](err); isFinal {
 		return err
 	}
 	if _, ok := errors.AsType[*plan.ConflictError](err); ok {
-		return a.resolve(ctx, err)
+		return a.resolveConflict(ctx, err)
 	} else if err != nil {
 		return err
 	}
-	if err := a.allocator.checkOwners(ctx, s.project, d.ids()); err != nil {
+	if err := a.allocator.checkOwners(ctx, s.project, d.packageIDs()); err != nil {
 		return err
 	}
 	for _, other := range s.rivals() {
@@ -49,10 +49,10 @@ func (a *attempt) decide(ctx context.Context) error {
 	return nil
 }
 
-// resolve tries to find a better answer than a conflict in the plan, such as a version that is taken. If a package belongs
-// to another repository, that is the real error. If a release of the branch is running, the run waits for it. If the remote
-// has changed since it was read, the run plans again. Otherwise the conflict stands.
-func (a *attempt) resolve(ctx context.Context, conflict error) error {
+// resolveConflict looks for the cause of a conflict in the plan, such as a version that is taken. If a package belongs
+// to another repository, that is the real error. If a release of the branch is running, the run waits for it. If the
+// remote has changed since it was read, the run plans again. Otherwise the conflict stands.
+func (a *attempt) resolveConflict(ctx context.Context, conflict error) error {
 	s := a.situation
 	var ids []string
 	for _, p := range s.project.Packages {
@@ -72,7 +72,7 @@ func (a *attempt) resolve(ctx context.Context, conflict error) error {
 	return conflict
 }
 
-// await returns [errPlanAgain] when a release is no longer running, or a conflict at the deadline.
+// await waits for a running release to end, and then returns [errPlanAgain]. At the deadline it returns a conflict.
 func (a *attempt) await(ctx context.Context, other *history.Release) error {
 	a.unlock() // the other run may be in this work tree
 	versions, origin := listChanges(other.Reservation.Reserved), originOf(other.Reservation)
@@ -80,7 +80,7 @@ func (a *attempt) await(ctx context.Context, other *history.Release) error {
 		open, err := a.allocator.isOpen(ctx, other)
 		left := time.Until(a.deadline)
 		switch {
-		case errors.Is(err, client.ErrUnavailable) && left > 0:
+		case errors.Is(err, client.ErrUnavailable) && left > 0: // the cluster may come back in time
 		case err != nil:
 			return err
 		case !open:
@@ -93,7 +93,7 @@ func (a *attempt) await(ctx context.Context, other *history.Release) error {
 		if pause == minPoll {
 			a.checkout.Logf("waiting for the release of %s (%s)", versions, origin)
 		}
-		a.attempts = 0
+		a.attempts = 0 // waiting is no lost race, so it does not count toward maxAttempts
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -110,7 +110,7 @@ func listChanges(changes []client.Change) string {
 	return phrase.List(names)
 }
 
-// originOf says where a release comes from.
+// originOf names the reservation, the commit and the actor of a release, for a message.
 func originOf(r *client.Reservation) string {
 	text := fmt.Sprintf("reservation %d, commit %.7s", r.Reservation, r.Release.Source.Commit)
 	if r.Actor != "" {

@@ -24,9 +24,9 @@ func (a *attempt) ownTags() []checkout.TaggedVersion {
 	return slices.DeleteFunc(a.ownVersions(), func(t checkout.TaggedVersion) bool { return t.Tag == "" })
 }
 
-// tag tags the release commit, also if the run was canceled meanwhile.
+// tag tags the release commit, even if the run was canceled, because the versions are released by now.
 func (a *attempt) tag(ctx context.Context) error {
-	unlock, err := a.checkout.Journal().Lock()
+	unlock, err := a.checkout.Journal().Lock() // the upload has unlocked the work tree
 	if err != nil {
 		return err
 	}

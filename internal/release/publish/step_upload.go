@@ -69,7 +69,7 @@ func (t *reservationTracker) track(ctx context.Context, releases []*plan.Release
 	reserved := r.response
 	reserved.Replayed = reserved.Replayed || hasRejoined
 	err := send(Job{Reserved: &reserved, Releases: current}, t.decision.mayHaveUploaded() || hasRejoined)
-	if err != nil && len(releases) == 1 {
+	if err != nil && len(releases) == 1 { // the record of the failure can name the package
 		return inStep("upload", releases[0].EntityID, err)
 	} else if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (t *reservationTracker) refresh(ctx context.Context, releases []*plan.Relea
 		allReleased = allReleased && a.Is(plan.Released)
 		allUploaded = allUploaded && a != nil && a.Uploaded
 	}
-	if allReleased || !allUploaded {
+	if allReleased || !allUploaded { // a released version counts as published, whoever has uploaded it
 		return current, allReleased
 	}
 	// A concurrent run has uploaded them, which counts only if it has the same command.

@@ -52,9 +52,11 @@ func (a *attempt) restoresWithoutUploads() bool {
 	if a.lateUploader == nil || d.state != history.StateRestoring {
 		return false
 	}
-	return d.earlier.Uploads(describeUploader(a.uploader)) != history.UploadsDone
+	return d.earlier.Uploads(historyUploader(a.uploader)) != history.UploadsDone
 }
 
+// findAndUploadLate uploads what the indexes lack of the finished release of HEAD. It returns an error for packages
+// with an upload command of their own, because tesd cannot ask their index whether they are published.
 func (a *attempt) findAndUploadLate(ctx context.Context) error {
 	a.unlock() // only some of the earlier steps keep the lock
 	if err := a.lock(ctx); err != nil {
@@ -92,7 +94,7 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	if m == nil || r == nil {
 		return nil, nil
 	}
-	known := r.Uploads(describeUploader(m))
+	known := r.Uploads(historyUploader(m))
 	if known == history.UploadsDone {
 		return nil, nil
 	}
@@ -107,7 +109,7 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 		return nil, err
 	}
 	late := &lateUpload{release: r, plan: made}
-	unanswered := late.sort(s.project, m.batch.LookUp(ctx), known)
+	unanswered := late.addListings(s.project, m.batch.LookUp(ctx), known)
 	if known == history.UploadsUnknown {
 		if late.missing != nil {
 			return nil, plan.Conflictf("the index lacks %s, but tesd cannot tell whether this release has had an upload or a command, so nothing was uploaded.\n"+
@@ -129,8 +131,8 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	return late, nil
 }
 
-// isWithdrawn reports whether somebody has withdrawn one version of the release of HEAD, or has reverted HEAD on the remote
-// branch. A late upload must not bring such a release back. One that is withdrawn as a whole is not even in the history.
+// isWithdrawn reports whether somebody has withdrawn one version of the release of HEAD, or has reverted HEAD on the
+// remote branch. A late upload must not bring such a release back.
 func (f *findings) isWithdrawn(ctx context.Context, repo *git.Repo, r *history.Release) (bool, error) {
 	for p, v := range r.Versions {
 		if p.History.Get(v).Is(plan.Reverted) {
@@ -147,8 +149,8 @@ func (f *findings) isWithdrawn(ctx context.Context, repo *git.Repo, r *history.R
 	return isReverted, err
 }
 
-// sort fills in the lists of the late upload from the answers of the indexes. Its error says which have not answered.
-func (late *lateUpload) sort(pr *plan.Project, listings []upload.Listing, known history.Uploads) error {
+// addListings fills late.missing and late.scripted from the answers of the indexes. Its error says which gave none.
+func (late *lateUpload) addListings(pr *plan.Project, listings []upload.Listing, known history.Uploads) error {
 	// A Python index lists a version as soon as it has one of its files, so its answer does not show that all have arrived.
 	hasSeveralFiles := func(a workspace.Artifact) bool { return a.Ecosystem == workspace.Python }
 	var unanswered []error

@@ -52,7 +52,7 @@ func TestLateUploadSortsPackages(t *testing.T) {
 			if c.isReported {
 				late.release.Digests = map[string]string{"a": "digest"}
 			}
-			expectError(t, late.sort(f.project, []upload.Listing{c.listing}, c.known), c.err)
+			expectError(t, late.addListings(f.project, []upload.Listing{c.listing}, c.known), c.err)
 			expect(t, late.missing != nil, c.isMissing)
 			expect(t, late.scripted != nil, c.isScripted)
 		})

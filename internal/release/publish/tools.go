@@ -90,13 +90,13 @@ func (c commands) build(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	if c.buildScript == "false" {
+	if c.buildScript == "false" { // the user has probably taken the flag for a switch
 		err = fmt.Errorf(`%w; the flag takes a shell command, so "--build true" builds nothing`, err)
 	}
 	return inStep("build", "", fmt.Errorf("the script of --build failed: %w", err))
 }
 
-// runManager runs a package manager to pack a package, or several if p is nil.
+// runManager runs a package manager that packs p, and tells the process of that release. p is nil if it packs several.
 func (c commands) runManager(ctx context.Context, p *upload.Package, cmd *exec.Cmd) error {
 	j := Job{Reserved: c.reserved, Parallel: true}
 	for _, r := range c.plan.Releases {

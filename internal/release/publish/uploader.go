@@ -37,7 +37,6 @@ type uploader interface {
 	close()
 }
 
-// newUploader chooses the uploader of a run.
 func newUploader(c *checkout.Checkout, o Options, runner Runner) uploader {
 	if o.Upload {
 		return newPackageManagers(c, o, runner)
@@ -53,8 +52,8 @@ func hasUploads(u uploader, p *plan.Plan) bool {
 // commandOf returns the text that identifies what uploads a planned release, or "" if nothing does.
 func commandOf(u uploader, r *plan.Release) string { return u.command(r.Base.Package, r.New) }
 
-// describeUploader returns an uploader in the form in which the history asks for it.
-func describeUploader(u uploader) history.Uploader {
+// historyUploader adapts an uploader to package history, which only asks whether a version would be uploaded.
+func historyUploader(u uploader) history.Uploader {
 	return func(p *plan.Package, v version.Version) bool { return u.command(p, v) != "" }
 }
 

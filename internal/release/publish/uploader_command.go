@@ -34,7 +34,8 @@ func (userCommand) pack(context.Context, commands, bool) ([]upload.Archive, erro
 
 func (userCommand) close() {}
 
-// command keeps the form of earlier releases, because the cluster has digests of it.
+// command identifies the command, or returns "" if it skips the package. The text must never change, because a rerun
+// compares its digest with those that older builds of tesd have stored in the cluster.
 func (c userCommand) command(p *plan.Package, _ version.Version) string {
 	if len(c.args) == 0 || c.each && p.Private {
 		return ""
@@ -61,8 +62,8 @@ func (c userCommand) calls(releases []*plan.Release) (calls []call) {
 	return calls
 }
 
-// in returns the command for a folder of the checkout. A relative path of the program is looked up in that folder, in
-// the working directory, and in the root.
+// in returns the command for a folder of the checkout. With --each, a relative program such as ./upload.sh can be meant
+// from that folder, from the working directory, or from the root, so it is looked up in this order.
 func (c userCommand) in(dir string) *exec.Cmd {
 	name, root := c.args[0], c.checkout.Root
 	cmd := exec.Command(name, c.args[1:]...)
@@ -77,7 +78,7 @@ func (c userCommand) in(dir string) *exec.Cmd {
 			break
 		}
 	}
-	shell.AdaptBatchFile(cmd) // so that check sees its refusal
+	shell.AdaptBatchFile(cmd) // this can set cmd.Err, which check reports before anything is reserved
 	return cmd
 }
 

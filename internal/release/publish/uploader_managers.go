@@ -46,7 +46,6 @@ func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *package
 	}
 }
 
-// uploadOf describes the upload of a release.
 func (m *packageManagers) uploadOf(r *plan.Release) *upload.Package {
 	return m.uploadOfVersion(r.Base.Package, r.NewVersion)
 }
@@ -66,7 +65,6 @@ func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *uplo
 	return u
 }
 
-// uploadsOf describes the uploads of a plan.
 func (m *packageManagers) uploadsOf(p *plan.Plan) (packages []*upload.Package) {
 	for _, r := range p.Releases {
 		packages = append(packages, m.uploadOf(r))
@@ -123,6 +121,7 @@ func (m *packageManagers) close() {
 // check has nothing to refuse before checkIndexes has found the package managers.
 func (*packageManagers) check([]*plan.Release) error { return nil }
 
+// command identifies the package managers or the script that upload a version, or returns "" if nothing uploads it.
 func (m *packageManagers) command(p *plan.Package, v version.Version) string {
 	u := m.uploadOfVersion(p, v.String())
 	if u.Script == "" && u.Artifacts == nil {
