@@ -66,7 +66,6 @@ const (
 	Added    = 'A'
 	Deleted  = 'D'
 	Modified = 'M'
-	Renamed  = 'R'
 )
 
 // OldFiles has the contents of files in earlier commits, by COMMIT:PATH. It lacks those that did not exist.

@@ -29,46 +29,35 @@ func (b *Base) releasedVersions() (versions []string) {
 // to be unpublished and that the plan does not release.
 func (p *Plan) CheckInstallable() error { return errors.Join(p.uninstallable...) }
 
-// checkDependencies finds the dependencies that users of the public releases could not install, or would not expect.
-// Only a public dependency that is not released now can be such a problem. Each is reported once per release.
-func (p *planner) checkDependencies() {
-	for _, r := range p.Releases {
-		if r.Private {
+// checkDependencies finds the dependencies that users of a public release could not install, or would not expect. Only
+// a public dependency that is not released now can be such a problem. Each is reported once.
+func (p *planner) checkDependencies(r *Release) {
+	if r.Private {
+		return
+	}
+	newMembers := p.newMembers(r.Base)
+	done := make(map[*Base]bool) // a manifest can name a dependency several times
+	for _, d := range r.Base.Dependencies {
+		on := p.target(d)
+		if p.moves[on] != nil || on.Private || d.Kind == workspace.Dev || done[on] {
 			continue
 		}
-		newMembers, reported := p.newMembers(r.Base), make(map[*Base]bool)
-		for _, d := range r.Base.Dependencies {
-			on := p.target(d)
-			if p.moves[on] != nil || on.Private || d.Kind == workspace.Dev || reported[on] {
-				continue
-			}
-			if d.NeedsUnreleased(on.releasedVersions()) && (slices.Contains(newMembers, on) || p.knowsAllReleases(on)) {
-				p.uninstallable = append(p.uninstallable, p.uninstallableError(r, d))
-				reported[on] = true
-			} else {
-				reported[on] = p.checkUnmovedDependency(r, d)
-			}
+		switch {
+		case d.NeedsUnreleased(on.releasedVersions()) && (slices.Contains(newMembers, on) || p.knowsAllReleases(on)):
+			p.uninstallable = append(p.uninstallable, p.uninstallableError(r, d))
+		case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
+		case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
+		case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
+			p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too",
+				r, on, on.Declared, on.Declared.Final())
+		case on.Last.IsZero():
+			p.Warnings.add("%s is a dependency of this release, but has no release tag. "+
+				"If it is new, first publish %[1]s=%s", on, on.Declared)
+		default:
+			continue
 		}
+		done[on] = true
 	}
-}
-
-// checkUnmovedDependency warns if a final release still depends on a pre-release such as 1.0.0-rc.1, or on a package
-// that may never have been published. done is set if further mentions of that package need no check.
-func (p *planner) checkUnmovedDependency(r *Release, d *workspace.Dependency) (done bool) {
-	on := p.target(d)
-	switch {
-	case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
-	case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
-	case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():
-		p.Warnings.add("%s depends on the pre-release %s@%s. To release both, pass %[2]s=%[4]s too",
-			r, on, on.Declared, on.Declared.Final())
-	case on.Last.IsZero():
-		p.Warnings.add("%s is a dependency of this release, but has no release tag. If it is new, first publish %[1]s=%s",
-			on, on.Declared)
-	default:
-		return false
-	}
-	return true
 }
 
 // knowsAllReleases reports whether a version of a package that tesd does not know of is certain to be unpublished. It

@@ -3,7 +3,6 @@ package plan
 import (
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // readCommits decides which commits count for each package, and collects their intents, newest first.
@@ -59,7 +58,7 @@ func (p *planner) addCommit(v *verdict, origin changelog.Origin) {
 		// A commit cannot be corrected, so a bad footer must not block all releases.
 		if i.Exact != "" && !b.canReach(i.Exact) {
 			p.Warnings.add(`commit %.7s: ignoring "Release-As: %s", which is not a version above %s@%s`,
-				v.ID, i.Exact, b, version.Max(b.Last, b.Declared))
+				v.ID, i.Exact, b, b.current())
 			i.Exact = ""
 		}
 		p.addIntent(b, i, v.inCandidate)

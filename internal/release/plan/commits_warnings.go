@@ -46,7 +46,7 @@ func (p *planner) warnOfCommits() {
 		if bases == nil {
 			continue
 		}
-		if w.isUnclear(c.Commit) {
+		if !c.isMerge() && !c.Intent.Understood && w.describingMerge(c.Commit) == nil {
 			unclear++
 		}
 		if c.isEmpty {
@@ -56,7 +56,9 @@ func (p *planner) warnOfCommits() {
 		}
 		if line := c.Intent.Uncounted; line != nil {
 			isCorrected := func(b *Base) bool { return corrected[b] >= line.Level }
-			p.warnOfUncounted(c.Commit, slices.DeleteFunc(bases, isCorrected))
+			if bases = slices.DeleteFunc(bases, isCorrected); len(bases) > 0 {
+				p.warnOfUncounted(c.Commit, bases)
+			}
 		}
 	}
 	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. ` +
@@ -89,13 +91,8 @@ func (p *planner) warnOfNoPackage(c *workCommit) {
 	}
 }
 
-// isUnclear reports whether nothing says what kind of change a commit is. "Try it" is unclear on main, but not inside a
-// pull request whose merge says "feat: a parser".
-func (w *Work) isUnclear(c *Commit) bool {
-	return !c.isMerge() && !c.Intent.Understood && w.describingMerge(c) == nil
-}
-
-// describingMerge returns the closest merge with a conventional title that brought a commit in, or nil.
+// describingMerge returns the closest merge with a conventional title that brought a commit in, or nil. A commit such
+// as "Try it" needs no type of its own inside a pull request whose merge says "feat: a parser".
 func (w *Work) describingMerge(c *Commit) *Commit {
 	merge := w.merges.mergeOf[c]
 	for merge != nil && !merge.isUnderstood() {
@@ -110,12 +107,10 @@ func (w *Work) describingMerge(c *Commit) *Commit {
 func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
 	uncounted := c.Intent.Uncounted
 	getsLess := func(b *Base) bool { return p.moves[b] == nil || p.moves[b].level < uncounted.Level }
-	var example *Base
+	example := bases[0]
 	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
 		example = bases[i]
-	} else if len(bases) > 0 && uncounted.Level == intent.Major {
-		example = bases[0]
-	} else {
+	} else if uncounted.Level != intent.Major {
 		return
 	}
 	titles := map[intent.Level]string{intent.Patch: "fix(%s)", intent.Minor: "feat(%s)", intent.Major: "feat(%s)!"}

@@ -41,8 +41,8 @@ func NewPullRequest(pr *Project, mergeBases []string) *PullRequest {
 	}
 	all := ancestry.between([]*Commit{ancestry.Commits[0]}, bases...)
 	for _, c := range all {
-		mergesTarget := len(c.Parents) > 1 && !slices.Contains(all, ancestry.Get(c.Parents[1]))
-		if c.hasChanges() && c.Intent.Understood && !mergesTarget {
+		mergesTarget := c.isMerge() && !slices.Contains(all, ancestry.Get(c.Parents[1]))
+		if c.isUnderstood() && !mergesTarget {
 			r.commits = append(r.commits, c)
 		}
 	}
@@ -86,37 +86,38 @@ type Coverage struct {
 
 // Check finds the packages that the pull request changes without saying how. An invalid changeset is an error.
 func (r *PullRequest) Check() (*Coverage, error) {
-	described, err := r.described()
-	if err != nil {
+	if err := r.project.checkChangesets(r.Changesets); err != nil {
 		return nil, err
 	}
-	raised := r.raised()
+	described := r.described()
+	raised := slices.DeleteFunc(slices.Clone(r.project.Packages), func(p *Package) bool { return !r.raises(p) })
 	c := &Coverage{Changed: []string{}, Undescribed: []string{}, ByChangesets: r.project.Changesets != nil}
 	for _, p := range r.layout.packages(r.whole, r.substantialFiles(len(raised) > 0), r.Old, nil) {
 		if p.Excluded {
 			continue
 		}
 		c.Changed = append(c.Changed, p.ID)
-		if !described(p) && !slices.Contains(raised, p) {
+		if !described[p] && !slices.Contains(raised, p) {
 			c.Undescribed = append(c.Undescribed, p.ID)
 		}
 	}
 	return c, nil
 }
 
-// described returns a function that reports whether a changeset or a commit of the pull request covers a package. Only
-// new or edited changesets count. An empty changeset covers all packages, because it says that no release is needed.
-func (r *PullRequest) described() (func(*Package) bool, error) {
+// described returns the packages that a changeset or a commit of the pull request covers. Only new or edited changesets
+// count. An empty changeset covers all packages, because it says that no release is needed.
+func (r *PullRequest) described() map[*Package]bool {
 	pr := r.project
-	covered, all := make(map[*Package]bool), false
-	if err := pr.checkChangesets(r.Changesets); err != nil {
-		return nil, err
-	}
+	covered := make(map[*Package]bool)
 	for _, s := range r.Changesets {
 		if old, existed := r.Old[r.whole.From+":"+s.Path]; existed && bytes.Equal(withoutCR(old), withoutCR(s.Content)) {
 			continue
 		}
-		all = all || len(s.Lines) == 0
+		if len(s.Lines) == 0 {
+			for _, p := range pr.Packages {
+				covered[p] = true
+			}
+		}
 		for _, line := range s.Lines {
 			covered[pr.byName(line.Package)] = true
 		}
@@ -130,19 +131,14 @@ func (r *PullRequest) described() (func(*Package) bool, error) {
 			covered[p] = true
 		}
 	}
-	return func(p *Package) bool { return all || covered[p] }, nil
+	return covered
 }
 
 // withoutCR undoes what core.autocrlf does to the files of a checkout.
 func withoutCR(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r"), nil) }
 
-// raised returns the packages whose version the pull request changes. They are released as they are.
-func (r *PullRequest) raised() []*Package {
-	return slices.DeleteFunc(slices.Clone(r.project.Packages), func(p *Package) bool { return !r.raises(p) })
-}
-
-// raises reports whether the pull request changes the version of a package. If no file has that version, a new planned
-// comment in the changelog shows it.
+// raises reports whether the pull request changes the version of a package, which is then released without a
+// description. If no file has that version, a new planned comment in the changelog shows the change.
 func (r *PullRequest) raises(p *Package) bool {
 	if name := p.versionFile(); name != "" {
 		old, existed := r.Old[r.whole.From+":"+name]

@@ -103,7 +103,9 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	if err := p.checkHabits(); err != nil {
 		return nil, err
 	}
-	p.checkDependencies()
+	for _, r := range p.Releases {
+		p.checkDependencies(r)
+	}
 	p.warnOfCommits()
 	p.warnOfPins()
 	for _, r := range p.Releases {

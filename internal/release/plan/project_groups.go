@@ -115,9 +115,6 @@ func (pr *Project) suggestPackage(name string) string {
 
 // merge joins the sets that overlap, and drops those with a single package. [a, b] and [b, c] become [a, b, c].
 func (pr *Project) merge(sets [][]*Package) [][]*Package {
-	if len(sets) == 0 {
-		return nil
-	}
 	parent := make(map[*Package]*Package) // a union-find forest
 	root := func(p *Package) *Package {
 		for parent[p] != nil {

@@ -66,7 +66,7 @@ func (p *planner) candidateHas(s *changeset, b *Base) bool {
 	if candidate == nil {
 		return false
 	}
-	old := intent.ParseChangeset(s.Path, p.changes.Old[candidate.ID+":"+s.Path])
+	old := p.changesetAt(candidate.ID, s)
 	return old != nil && old.Summary == s.Summary && p.levelsOf(old)[b] == s.levels[b]
 }
 

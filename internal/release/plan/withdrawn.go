@@ -49,12 +49,12 @@ func sameLine(a, b version.Version) bool {
 	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1))
 }
 
-// lineStep returns the step from the line of v to the next one.
-func lineStep(v version.Version) version.Step {
+// nextLine returns the first version of the line after that of v.
+func nextLine(v version.Version) (version.Version, error) {
 	if v.Part(0) == 0 {
-		return version.Step{Scope: version.Minor}
+		return v.Increment(version.Step{Scope: version.Minor})
 	}
-	return version.Step{Scope: version.Major}
+	return v.Increment(version.Step{Scope: version.Major})
 }
 
 // startsLine reports whether v is the first version of its line, as 2.0.0 and 0.3.0 are.
@@ -86,7 +86,7 @@ func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next versio
 	for v.HasLines() && !sameLine(current, v) {
 		withdrawn := withdrawnInLine(set, v)
 		isInUse := slices.ContainsFunc(set, func(b *Base) bool { return b.hasFinalInLine(v) })
-		following, err := v.Increment(lineStep(v))
+		following, err := nextLine(v)
 		if withdrawn.version.IsZero() || isInUse || err != nil {
 			break
 		}
@@ -172,7 +172,7 @@ func (p *Package) hasStandingTag(v version.Version) bool {
 // and adds its tag to "ignore-tags". If either is missing, the next version still counts from the withdrawn one.
 func (p *planner) warnOfWithdrawals() {
 	for _, b := range p.List {
-		current := version.Max(b.Declared, b.Last)
+		current := b.current()
 		tag, isTagged := b.Tags.Find(current)
 		switch {
 		case b.Excluded:
@@ -191,10 +191,8 @@ func (p *planner) warnOfWithdrawals() {
 // warnOfUnreverted reports a release that is withdrawn in git, but that the cluster still shows to everybody as released. It
 // names only the newest, because the cluster reverts an older one only after that.
 func (p *planner) warnOfUnreverted() {
-	var (
-		newest *Allocation
-		name   string
-	)
+	var newest *Allocation
+	var name string
 	byAge := func(a, b *Allocation) int {
 		return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Version.Compare(b.Version))
 	}
