@@ -67,24 +67,24 @@ func (imp *Import) oldDirs(packages []*Package) map[*Package]string {
 		byName[key] = cmp.Or(byName[key], path.Dir(manifest))
 	}
 	dirs := make(map[*Package]string)
-	prefix := strings.TrimPrefix(imp.target()+"/", "./")
+	prefix := strings.TrimPrefix(imp.destination()+"/", "./")
 	for _, p := range packages {
-		rest, inTarget := strings.CutPrefix(p.Dir+"/", prefix)
+		rest, isInside := strings.CutPrefix(p.Dir+"/", prefix)
 		_, differs := imp.Manifests[p.Manifest] // then the repositories have different packages at that path
 		if old, ok := imp.Placed[p.Manifest]; ok {
 			dirs[p] = path.Dir(old)
 		} else if dir, ok := byName[path.Base(p.Manifest)+" "+p.Name]; ok { // the manifest was edited or moved
 			dirs[p] = dir
-		} else if inTarget && !differs {
+		} else if isInside && !differs {
 			dirs[p] = path.Clean(rest)
 		}
 	}
 	return dirs
 }
 
-// target returns the folder into which the merge put the other repository, such as lib/ui if index.js became
+// destination returns the folder into which the merge put the other repository, such as lib/ui if index.js became
 // lib/ui/index.js. The majority of the files decides, because some may have been moved elsewhere.
-func (imp *Import) target() string {
+func (imp *Import) destination() string {
 	votes := make(map[string]int)
 	for name, old := range imp.Placed {
 		if dir, ok := strings.CutSuffix("./"+name, "/"+old); ok {

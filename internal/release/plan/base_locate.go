@@ -181,8 +181,8 @@ func (l *locator) addUnwritten(a *Allocation) {
 	}
 }
 
-// isPlaceholder reports whether an allocation is only the 0.0.0 with which a branch that is ahead has created the
-// entity for its first release. If 0.0.0 counted as a release here, a declared 1.0.0 would look raised.
+// isPlaceholder reports whether an allocation is only the 0.0.0 with which another branch has created the entity for
+// a higher first release. If 0.0.0 counted as a release here, a declared 1.0.0 would look raised.
 func (l *locator) isPlaceholder(a *Allocation) bool {
 	b := l.base
 	if a.Ref != "" || !hasOnlyZeros(a.Version) || b.History.Get(b.Declared) != nil {

@@ -36,7 +36,7 @@ type Changes struct {
 	// under [Bases.Published].
 	Replaced, Published map[*Package][]changelog.Note
 
-	// Announced has the least scope of a package, if anything asks for its release.
+	// Announced has the level that the changelog of a package has announced; see [planner.addAnnounced].
 	Announced map[*Package]intent.Level
 
 	// News has the fragments of each package whose changelog towncrier maintains.

@@ -60,8 +60,8 @@ func (p *planner) checkDependencies(r *Release) {
 	}
 }
 
-// knowsAllReleases reports whether a version of a package that tesd does not know of is certain to be unpublished. It
-// is not in an incomplete clone, or if the package is excluded or gets no tags, because other means may publish it.
+// knowsAllReleases reports whether tesd knows every published version of a package. An incomplete clone can hide some.
+// A package that is excluded, gets no tags or has no known release may be published by other means.
 func (p *planner) knowsAllReleases(b *Base) bool {
 	switch {
 	case p.Ancestry.Shallow, p.Clone.NoTags, b.neverReleased():

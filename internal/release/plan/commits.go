@@ -36,9 +36,9 @@ type Work struct {
 type workCommit struct {
 	*Commit
 	packages     []*Package // those that it changes
-	newTo        []verdict  // for each of them whose releases lack it; a [judge] completes copies of these
+	newTo        []verdict  // for each of those whose releases lack it; see [judge.verdicts] for the final ones
 	isEmpty      bool       // it changes no file
-	lacksPackage bool       // it changes no package, and comes after the releases of all
+	lacksPackage bool       // it changes no package, and is newer than the last release of each
 }
 
 // FindWork returns the commits since the last releases. forks has the fork of each of [Bases.StrayCommits].
@@ -62,8 +62,8 @@ func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 	return w, err
 }
 
-// checkRoot returns an error if a shallow clone ends before the last release of a package. isAfter describes a commit
-// without parents, behind which more unreleased commits may hide. If arguments decide, those would only give notes.
+// checkRoot returns an error if a shallow clone ends at a commit that is still new to a package, because its missing
+// parents may be unreleased too. isAfter is about that commit. If arguments decide, commits only give notes.
 func (w *Work) checkRoot(isAfter func(*cutoff) bool) error {
 	if !w.ancestry.Shallow || w.bases.NamePackages() {
 		return nil
@@ -112,7 +112,7 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 		for _, p := range c.packages {
 			if cuts := w.byPackage[p.index]; isAfter(cuts.released) {
 				v := verdict{workCommit: c, base: w.bases.Of(p)}
-				v.unpushed, v.inCandidate = cuts.firstRelease(isAfter)
+				v.unpushed, v.inCandidate = cuts.earliestRelease(isAfter)
 				c.newTo = append(c.newTo, v)
 			}
 		}

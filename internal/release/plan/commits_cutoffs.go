@@ -7,7 +7,7 @@ import (
 )
 
 // A cutoff separates the commits that some releases have from those that they lack. A commit is after the cutoff if
-// none of those releases contains it. So a commit can be after a cutoff that is newer, if its branch was merged later.
+// none of those releases contains it. That includes an older commit whose branch was merged after the releases.
 type cutoff struct {
 	commits []*Commit // at which the releases were made
 
@@ -76,8 +76,8 @@ type unpushedCutoff struct {
 	release *PastRelease
 }
 
-// addCutoffs finds where the commits of the next package of [Bases.List] start to count. That is after its releases, or
-// after the commit of its baseline if no release has a known commit.
+// addCutoffs finds where the commits of a package start to count. That is after its releases, or after the commit of
+// its baseline if no release has a known commit. The packages must come in the order of [Bases.List].
 func (w *Work) addCutoffs(b *Base, forks map[string]Fork) {
 	cuts := &packageCutoffs{released: w.newCutoff(), copies: make(map[string]bool)}
 	for _, r := range b.countedReleases() {
@@ -124,9 +124,9 @@ func (cuts *packageCutoffs) addCopies(fork Fork, releaseCopy *Commit) {
 	}
 }
 
-// firstRelease returns the first unpushed release that has the commit which a walk visits. If none has it, inCandidate
-// reports whether the last pre-release does.
-func (cuts *packageCutoffs) firstRelease(isAfter func(*cutoff) bool) (unpushed *PastRelease, inCandidate bool) {
+// earliestRelease returns the first unpushed release that has the commit which isAfter is about. If none has it,
+// inCandidate reports whether the last pre-release does.
+func (cuts *packageCutoffs) earliestRelease(isAfter func(*cutoff) bool) (unpushed *PastRelease, inCandidate bool) {
 	for _, u := range cuts.unpushed {
 		if !isAfter(u.cutoff) {
 			return u.release, false

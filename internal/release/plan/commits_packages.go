@@ -144,7 +144,7 @@ func (l *Layout) changesShared(f FileChange) bool {
 }
 
 // packages returns the packages that a diff changes, in the order of their ids. A changed entry of a shared file counts
-// for the packages that use it, and a renamed file also for the package that loses it. See innermost for precedes.
+// for the packages that use it. A renamed file also counts for its old owner. For precedes, see [Layout.innermost].
 func (l *Layout) packages(d Diff, files []FileChange, old OldFiles, precedes func(move *Commit) bool) (all []*Package) {
 	for _, f := range files {
 		owners := l.innermost(f.Path, precedes)

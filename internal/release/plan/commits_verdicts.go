@@ -120,7 +120,7 @@ func (j *judge) cancel(verdicts []*verdict) {
 
 func sameChangeAs(c *Commit) string { return fmt.Sprintf("the same change as %.7s", c.ID) }
 
-// whyReleased returns how a release of the package already has the work of a commit, or "" if none does. The releases
+// whyReleased says in which way a release of the package already has the work of a commit, or returns "". The releases
 // do not contain the commit itself, but they can have a copy, such as a cherry-pick.
 func (j *judge) whyReleased(v *verdict) string {
 	cuts := j.byPackage[v.base.index]

@@ -1,10 +1,10 @@
 // Package plan decides which packages a checkout releases, and with which versions and notes.
 //
 // A plan is a function of the settings, the [Facts] of the checkout and the cluster, a [Request], and the [Changes]
-// since the last releases. The package does no I/O and guesses nothing. It never looks at the date of a commit or a tag.
+// since the last releases. The package does no I/O, and never looks at the date of a commit or a tag.
 //
-// Reading every change of an old repository would be slow, so the function comes in three steps. The result of each step
-// tells the caller what to read for the next:
+// Reading every change of an old repository would be slow, so the function comes in three steps. The result of each
+// step tells the caller what to read for the next:
 //
 //	Configure  applies the settings: groups, tags and changelogs   project*.go
 //	Locate     finds where each package stands, for a request      request.go, base*.go
@@ -25,8 +25,8 @@
 //	commits_intents.go   Which level and which note does it ask for?
 //
 // A package with an intent gets a move (version_moves.go). The solver spreads the moves to groups and dependents
-// (version_solve.go), counts each version (version_next.go), and skips or refuses those that are taken (version_conflicts.go).
+// (version_solve.go), counts each version (version_next.go), and skips or refuses taken ones (version_conflicts.go).
 //
-// [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change. coverage.go checks
-// that a pull request describes its changes.
+// [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change. coverage.go
+// checks that a pull request describes its changes.
 package plan

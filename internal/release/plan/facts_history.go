@@ -28,8 +28,8 @@ const (
 type Allocation struct {
 	Version version.Version
 
-	// State is what all the evidence shows, and LedgerState what the cluster has. LedgerState is empty if only a [Trace]
-	// shows the version. The two also differ while the cluster has not yet heard of an upload or a withdrawal.
+	// State is what all the evidence shows, and LedgerState what the cluster has. LedgerState is empty if only a
+	// [Trace] shows the version. The two also differ while the cluster has not yet heard of an upload or a withdrawal.
 	State, LedgerState string
 
 	Ref         string // the source commit
@@ -82,8 +82,8 @@ func (a *Allocation) Is(state string) bool { return a != nil && a.State == state
 // HasReservation reports whether the version was allocated by a reservation.
 func (a *Allocation) HasReservation() bool { return a != nil && a.Reservation != 0 }
 
-// IsByTesd reports whether a reservation or a [Trace] shows that tesd has chosen the version. Otherwise it was bumped or
-// recorded.
+// IsByTesd reports whether a reservation or a [Trace] shows that tesd has chosen the version. Otherwise it was bumped
+// or recorded.
 func (a *Allocation) IsByTesd() bool { return a.HasReservation() || a.command() != "" }
 
 // IsInCluster reports whether the cluster has allocated the version.
@@ -92,7 +92,7 @@ func (a *Allocation) IsInCluster() bool { return a != nil && a.LedgerState != ""
 // NeedsRecording reports whether the cluster still has the version as abandoned, although a run has uploaded it.
 func (a *Allocation) NeedsRecording() bool { return a.LedgerState == Abandoned && a.State != Abandoned }
 
-// isWithdrawnOnlyInGit reports whether git shows that the version is withdrawn, although the cluster has it as released.
+// isWithdrawnOnlyInGit reports whether git shows a withdrawal of which the cluster has not heard.
 func (a *Allocation) isWithdrawnOnlyInGit() bool {
 	return a.Is(Reverted) && a.IsInCluster() && a.LedgerState != Reverted
 }
@@ -136,8 +136,8 @@ func (a *Allocation) command() Command {
 	return a.Command
 }
 
-// missedRelease reports whether a failed release has uploaded a version for other members of the package's group, but not
-// for the package. The tag that the group shares then does not stand for this package.
+// missedRelease reports whether a failed release has uploaded a version for other members of the package's group, but
+// not for the package. The tag that the group shares then does not stand for this package.
 func (p *Package) missedRelease(v version.Version) bool {
 	own := p.History.Get(v)
 	if own == nil || own.Uploaded || own.Is(Released) || !own.HasReservation() {

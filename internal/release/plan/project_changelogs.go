@@ -99,7 +99,7 @@ func NeedLabels(users []*Package) bool {
 }
 
 // sharesSection reports whether the notes of two packages go under one heading, as for a group with one changelog. A
-// note that one of them has moved with the other would then say nothing.
+// note that one of them was released with the other would then say nothing.
 func (p *Package) sharesSection(other *Package) bool {
 	own := p.Changelog
 	if own.Path == "" || own.Label != "" {

@@ -15,8 +15,8 @@ type Group struct {
 	Linked  bool // only the members that have a reason move
 }
 
-// SoleGroup returns the packages that always move with the first of packages, if these include all the others.
-// Otherwise it returns nil. The members of a linked group move separately, so each of them stands only for itself.
+// SoleGroup returns the members of the one group to which all the packages belong, or nil if there is no such group.
+// The members of a linked group move separately, so each of them counts as a group of its own.
 func SoleGroup(packages []*Package) []*Package {
 	if len(packages) == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (pr *Project) assignGroups() error {
 	if err != nil {
 		return err
 	}
-	for _, members := range pr.merge(sets) {
+	for _, members := range pr.joinOverlapping(sets) {
 		g := &Group{Members: members}
 		for _, p := range members {
 			p.VersionGroup = g
@@ -113,8 +113,8 @@ func (pr *Project) suggestPackage(name string) string {
 	return "; the checkout has " + phrase.List(ids)
 }
 
-// merge joins the sets that overlap, and drops those with a single package. [a, b] and [b, c] become [a, b, c].
-func (pr *Project) merge(sets [][]*Package) [][]*Package {
+// joinOverlapping turns the sets [a, b] and [b, c] into [a, b, c]. It drops the sets with a single package.
+func (pr *Project) joinOverlapping(sets [][]*Package) [][]*Package {
 	parent := make(map[*Package]*Package) // a union-find forest
 	root := func(p *Package) *Package {
 		for parent[p] != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // assignTags gives each package the format of its next tag, and the tags that it has in that format or in an earlier
-// one. A package with "tag: false" still finds the tags in the default format, because it may once have had them.
+// one. A package with "tag: false" still finds tags such as ui@1.0.0, because it may once have had them.
 func (pr *Project) assignTags() error {
 	owner, err := pr.ownerOfNamelessFormats()
 	if err != nil {

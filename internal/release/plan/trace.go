@@ -7,7 +7,7 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A Trace is what git shows of a release: its release commit, or an entry in the mark of a commit. Marks store it as JSON.
+// A Trace is what git shows of a release: its release commit, or an entry in a mark, which stores it as JSON.
 type Trace struct {
 	Commit      string   `json:"-"`      // the commit that gets the tags
 	Source      string   `json:"source"` // empty if the release commit was rewritten
@@ -16,12 +16,12 @@ type Trace struct {
 	Time        int64    `json:"time"`        // of the reservation, in Unix seconds
 	Versions    []string `json:"versions"`    // each is "ID@VERSION"
 
-	// HasUploads is set if a mark says that a run has had a package manager or a command for some of the versions. With the
-	// outcome [Finished], it is about the run that has finished the release.
+	// HasUploads is set if a mark says that a run has had a package manager or a command for some of the versions. With
+	// the outcome [Finished], it is about the run that has finished the release.
 	HasUploads bool `json:"hasUploads,omitempty"`
 
-	// RanWithoutRecord is set if a run has continued the release without knowing its reservation. The cluster may then lack
-	// some uploads.
+	// RanWithoutRecord is set if a run has continued the release without knowing its reservation. The cluster may then
+	// lack some uploads.
 	RanWithoutRecord bool `json:"ranWithoutRecord,omitempty"`
 
 	// Outcome is empty if the tags tell how the release has ended.
@@ -38,18 +38,18 @@ const (
 	Finished = "finished" // they have, or a run has finished the release without knowing its reservation
 )
 
-// IsMarkedFinished reports whether a mark says that the release of a version from a source commit was finished. An offline
-// job of another branch can have released the same version from another source.
-func (s *Facts) IsMarkedFinished(p *Package, v version.Version, source string) bool {
-	return slices.ContainsFunc(s.Marks, func(t Trace) bool {
+// IsMarkedFinished reports whether a mark says that the release of a version from a source commit was finished. An
+// offline job of another branch can have released the same version from another source.
+func (f *Facts) IsMarkedFinished(p *Package, v version.Version, source string) bool {
+	return slices.ContainsFunc(f.Marks, func(t Trace) bool {
 		return t.Outcome == Finished && t.Source == source && slices.Contains(t.Versions, p.ID+"@"+v.String())
 	})
 }
 
-// mayHaveUnknownUpload reports whether an offline run has worked on a version. Nobody has a record of what such a run has
-// uploaded before it failed.
-func (s *Facts) mayHaveUnknownUpload(p *Package, a *Allocation) bool {
-	return !a.IsInCluster() || slices.ContainsFunc(s.Marks, func(t Trace) bool {
+// mayHaveUnknownUpload reports whether an offline run has worked on a version. Nobody has a record of what such a run
+// has uploaded before it failed.
+func (f *Facts) mayHaveUnknownUpload(p *Package, a *Allocation) bool {
+	return !a.IsInCluster() || slices.ContainsFunc(f.Marks, func(t Trace) bool {
 		return t.RanWithoutRecord && t.Source == a.Ref && slices.Contains(t.Versions, p.ID+"@"+a.Version.String())
 	})
 }
@@ -64,8 +64,8 @@ func (t Trace) Lists(versions []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(t.Versions)), slices.Sorted(slices.Values(versions)))
 }
 
-// TraceAt makes up the trace for the merge of a release pull request whose mark this clone lacks. It says that the merge c has
-// released the declared version of a package.
+// TraceAt returns a trace which says that the declared version of a package was released from c, without a release
+// commit. It stands in for the mark of a merged release pull request, if this clone lacks that mark.
 func TraceAt(c *Commit, p *Package) Trace {
 	t := Trace{Commit: c.ID, Source: c.ID, Command: BareCommand, Time: c.Time, Versions: []string{p.ID + "@" + p.Version}}
 	if p.Parse(p.Version).IsPrerelease() {
@@ -74,8 +74,8 @@ func TraceAt(c *Commit, p *Package) Trace {
 	return t
 }
 
-// warnOfUnknownUploads names the versions of the failed offline releases that the plan supersedes. They may be in the index
-// without ever getting a tag, and only a person can find out. The list is never shortened, because no command can show the rest.
+// warnOfUnknownUploads names the versions of the failed offline releases that the plan supersedes, which may be in the
+// index without a tag. The list is never shortened, because no command can show the rest.
 func (p *planner) warnOfUnknownUploads() {
 	if p.Pinned != nil {
 		return

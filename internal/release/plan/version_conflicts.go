@@ -12,7 +12,8 @@ import (
 // firstFree returns v, or else the next version that is free for all packages of a set.
 //
 // A version that is used up is skipped by the smallest step, so a failed 1.1.0 leads to 1.1.1. A version that another
-// commit holds, or that an argument has named, is a conflict. With --next-free, a held 1.1.0 leads to 1.2.0 instead.
+// commit has is a conflict, and so is a used-up version that an argument has named. --next-free skips those too: if
+// another commit has 1.1.0, a minor step gives 1.2.0.
 func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, named bool) (version.Version, error) {
 	for {
 		var conflict error
@@ -100,7 +101,8 @@ func (p *Package) releasedAdvice(a *Allocation, hotfixAdvice string) string {
 }
 
 // hotfixAdvice returns the way out if a minor or major step on a side branch leads to a released version, or else "".
-// The usual advice would be wrong on 1.0.x: a pull would bring in 1.1.0, and 1.2.0 would lack the features of 1.1.0.
+// The usual advice would be wrong on the branch 1.0.x. A pull would bring in 1.1.0, and --next-free would give a 1.2.0
+// that lacks the features of 1.1.0.
 func (bs *Bases) hotfixAdvice(b *Base, step version.Step) string {
 	isSideBranch := bs.Branch.Name != "" && !bs.Branch.IsDefault
 	exceedsPatch := step.Scope == version.Minor || step.Scope == version.Major

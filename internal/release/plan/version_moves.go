@@ -26,6 +26,7 @@ type move struct {
 
 // ownMove returns what a package asks for, or nil. An argument comes first, then a raised version, then an exact
 // version from a commit, and then the highest level. So a manifest that a person raises to 1.4.0 wins over "feat!".
+// Only a change that a release pull request has missed can lead above a raised version.
 func (p *planner) ownMove(b *Base) (*move, error) {
 	m, err := combineIntents(b, p.intents[b])
 	if err != nil {
@@ -84,7 +85,8 @@ func (p *planner) lateLevel(b *Base) (level intent.Level) {
 }
 
 // comesFromPullRequest reports whether a release pull request has raised the declared version to a final one. The sign
-// is a section in the changelog with generated notes. A version that a person has chosen is never raised further.
+// is a section in the changelog with generated notes. The notes of changesets look handwritten, so any note then
+// counts. Without that sign, a person has chosen the version, and it is never raised further.
 func (p *planner) comesFromPullRequest(b *Base, section []changelog.Note) bool {
 	_, hasNews := p.changes.News[b.Package] // the section then lists fragments, and not the changes
 	if !b.raised || b.Last.IsZero() || b.Declared.IsPrerelease() || hasNews {
@@ -107,7 +109,7 @@ func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
 }
 
 // startUnfinished moves the packages that an earlier release has left unfinished, even without a new change. A plain
-// "tesd publish" also ends all candidates, unless a pull request has just raised a version to a further pre-release.
+// "tesd publish" also ends all candidates, unless somebody has raised a version to a pre-release.
 func (s *solver) startUnfinished() {
 	releasesPrerelease := slices.ContainsFunc(s.List, func(b *Base) bool { return b.raised && b.Declared.IsPrerelease() })
 	endsCandidates := s.Command == BareCommand && !releasesPrerelease

@@ -147,7 +147,6 @@ func (s *solver) versionSets(g *Group) (sets [][]*Base) {
 	return [][]*Base{s.moving(members)}
 }
 
-// moving returns those of the packages that move.
 func (s *solver) moving(bases []*Base) []*Base {
 	return slices.DeleteFunc(slices.Clone(bases), func(b *Base) bool { return s.moves[b] == nil })
 }
@@ -199,7 +198,6 @@ func (b *Base) reachesUsersThrough(d *workspace.Dependency) bool {
 	return d.Kind != workspace.Dev && d.TiedAt(b.Standing)
 }
 
-// members returns the bases of the packages in a group.
 func (bs *Bases) members(g *Group) (members []*Base) {
 	for _, p := range g.Members {
 		members = append(members, bs.Of(p))

@@ -9,8 +9,8 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// A version is withdrawn if it was released and then taken back. Package history finds out which versions are, and gives
-// them the state [Reverted]. This file has the consequences for the next version.
+// A version is withdrawn if it was released and then taken back. Package history gives such a version the state
+// [Reverted]. This file has the consequences for the next version.
 
 // Disowns reports whether "ignore-tags" names the tag of a version in full, and the files no longer have that version.
 func (p *Package) Disowns(v version.Version) bool { return p.disowned.Has(v) }
@@ -21,8 +21,8 @@ func (pr *Project) HasReverted(id string) bool {
 	return commit != nil && pr.Ancestry.isReverted(commit)
 }
 
-// IsBelowWithdrawn reports whether a higher final version was withdrawn, as when 1.4.1 follows a withdrawn 2.0.0. The index
-// may still take the withdrawn one for the latest, so the upload has to say that 1.4.1 is.
+// IsBelowWithdrawn reports whether a higher final version was withdrawn, as when 1.4.1 follows a withdrawn 2.0.0. The
+// index may still take the withdrawn one for the latest, so the upload has to say that 1.4.1 is.
 func (r *Release) IsBelowWithdrawn() bool {
 	isAbove := func(v version.Version) bool { return !v.IsPrerelease() && v.Compare(r.New) > 0 }
 	for _, a := range r.Base.History {
@@ -33,10 +33,10 @@ func (r *Release) IsBelowWithdrawn() bool {
 	return slices.ContainsFunc(r.Base.disowned, func(tag ReleaseTag) bool { return isAbove(tag.Version) })
 }
 
-// previewsAfterWithdrawal reports whether the last release is a pre-release that has stepped over a withdrawn version. After
-// 1.4.0 and a withdrawn 2.0.0, the candidate for a breaking change is 2.0.1-rc.0. That number looks like a patch, so its final
-// version must be counted from 1.4.0 again. The withdrawn tag shows this even in a clone that lacks the marks.
-func (b *Base) previewsAfterWithdrawal() bool {
+// isCandidatePastWithdrawal reports whether the last release is a pre-release that has skipped a withdrawn version.
+// After 1.4.0 and a withdrawn 2.0.0, a breaking change gives 2.0.1-rc.0. That looks like a patch, so the final version
+// must count from 1.4.0 again. The withdrawn tag shows this even in a clone that lacks the marks.
+func (b *Base) isCandidatePastWithdrawal() bool {
 	isSteppedOver := func(tag ReleaseTag) bool {
 		v := tag.Version
 		return !v.IsPrerelease() && v.Compare(b.LastFinal()) > 0 && v.Compare(b.Last) < 0
@@ -73,11 +73,11 @@ func (w withdrawal) String() string {
 	return "the withdrawn " + w.version.String()
 }
 
-// skipWithdrawnLines returns v, unless v starts a new line in which one of the packages has withdrawn a final version. Then
-// it returns the start of the next line, and the withdrawal that it has skipped.
+// skipWithdrawnLines returns v, unless v starts a new line in which one of the packages has withdrawn a final version.
+// Then it returns the start of the next line, and the withdrawal that it has skipped.
 //
-// For example, a breaking change after 1.4.0 and a withdrawn 2.0.0 gets 3.0.0. Users who still require ^2.0.0 would take a
-// 2.0.1 for a harmless patch. A pre-release skips nothing, because such a range does not accept it.
+// For example, a breaking change after 1.4.0 and a withdrawn 2.0.0 gets 3.0.0. Users who still require ^2.0.0 would
+// take a 2.0.1 for a harmless patch. A pre-release skips nothing, because such a range does not accept it.
 func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
 	if bs.Preid != "" || v.IsPrerelease() {
 		return v, skipped
@@ -96,8 +96,8 @@ func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next versio
 	return v, skipped
 }
 
-// currentFinal returns the highest final version that some packages have reached, which says in which line they are. A pending
-// version does not count, because it may be the one that has to skip a line.
+// currentFinal returns the highest final version that some packages have reached, which says in which line they are. A
+// pending version does not count, because it may be the one that has to skip a line.
 func currentFinal(set []*Base) (current version.Version) {
 	for _, b := range set {
 		current = version.Max(current, b.LastFinal())
@@ -108,8 +108,8 @@ func currentFinal(set []*Base) (current version.Version) {
 	return current
 }
 
-// checkLineIsNotShared returns a [*ConflictError] if the final version v enters a line that has both a withdrawn version and
-// a release of another branch. For example, 2.0.0 is withdrawn, main has released 2.1.0, and the branch 1.x makes a breaking
+// checkLineIsNotShared returns a [*ConflictError] if the final version v enters a line that has both a withdrawn
+// version and a release of another branch. Say that 2.0.0 is withdrawn, main has 2.1.0, and 1.x makes a breaking
 // change. Stepping over 2.0.0 would give it 2.0.1, in the middle of main's line.
 func (bs *Bases) checkLineIsNotShared(set []*Base, v version.Version) error {
 	isFinal := bs.Preid == "" && !v.IsPrerelease()
@@ -136,7 +136,7 @@ func withdrawnInLine(set []*Base, v version.Version) (highest withdrawal) {
 		}
 	}
 	for _, b := range set {
-		// A clone without the marks has only the tags. One from the middle of a line, such as v2.5.0, may be a stray tag.
+		// A clone without the marks has only the tags. One inside a line, such as v2.5.0, may never have been a release.
 		for _, tag := range b.disownedInHead {
 			if startsLine(tag.Version) {
 				consider(withdrawal{version: tag.Version})
@@ -163,13 +163,13 @@ func (p *Package) hasFinalInLine(v version.Version) bool {
 	return slices.ContainsFunc(p.Tags, func(tag ReleaseTag) bool { return isInLine(tag.Version) && p.hasStandingTag(tag.Version) })
 }
 
-// hasStandingTag reports whether a version has a tag, and is not withdrawn in the cluster.
+// hasStandingTag reports whether a version has a tag, and is not withdrawn.
 func (p *Package) hasStandingTag(v version.Version) bool {
 	return p.Tags.Has(v) && !p.History.Get(v).Is(Reverted)
 }
 
-// warnOfWithdrawals reports the withdrawals that are only half done. A complete one reverts the commit that wrote the version,
-// and adds its tag to "ignore-tags". If either is missing, the next version still counts from the withdrawn one.
+// warnOfWithdrawals reports the withdrawals that are only half done. A complete one reverts the commit that wrote the
+// version, and adds its tag to "ignore-tags". If either is missing, the withdrawn version still counts.
 func (p *planner) warnOfWithdrawals() {
 	for _, b := range p.List {
 		current := b.current()
@@ -188,8 +188,8 @@ func (p *planner) warnOfWithdrawals() {
 	}
 }
 
-// warnOfUnreverted reports a release that is withdrawn in git, but that the cluster still shows to everybody as released. It
-// names only the newest, because the cluster reverts an older one only after that.
+// warnOfUnreverted reports a release that is withdrawn in git, but that the cluster still shows to everybody as
+// released. It names only the newest, because the cluster reverts an older one only after that.
 func (p *planner) warnOfUnreverted() {
 	var newest *Allocation
 	var name string
@@ -213,8 +213,8 @@ func (p *planner) warnOfUnreverted() {
 	}
 }
 
-// warnOfPartialWithdrawals reports the tags that "ignore-tags" lacks, although their release is withdrawn and their files
-// have gone back. Such a version often requires the withdrawn one, and nothing would replace it.
+// warnOfPartialWithdrawals reports the tags that "ignore-tags" lacks, although their release is withdrawn and their
+// files have gone back. Such a version often requires the withdrawn one, and nothing would replace it.
 func (p *planner) warnOfPartialWithdrawals() {
 	withdrawn := make(map[string]string) // the name of a tag, by its commit
 	for _, b := range p.List {
