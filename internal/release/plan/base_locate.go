@@ -102,9 +102,14 @@ func (l *locator) releaseCommit(v version.Version) *Commit {
 
 // add adds a past release. A rerun of 1.1.0 leaves out 1.1.0 and all above it, because the first run did not see them.
 func (l *locator) add(r *PastRelease) {
-	if l.pinned.IsZero() || r.Version.Compare(l.pinned) < 0 {
-		l.base.Past = append(l.base.Past, r)
-		l.base.Last = version.Max(l.base.Last, r.Version)
+	if !l.pinned.IsZero() && r.Version.Compare(l.pinned) >= 0 {
+		return
+	}
+	b := l.base
+	b.Past = append(b.Past, r)
+	b.Last = version.Max(b.Last, r.Version)
+	if !r.Version.IsPrerelease() {
+		b.lastFinal = version.Max(b.lastFinal, r.Version)
 	}
 }
 
