@@ -30,7 +30,7 @@ func TestGroupTags(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			groups := groupTags(c.open(t).taggedVersions(c.versions))
-			expect(t, describe(groups, "; ", storeTagDetails), c.want)
+			expect(t, describe(groups, "; ", describeTags), c.want)
 		})
 	}
 }

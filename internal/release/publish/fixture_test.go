@@ -246,7 +246,7 @@ func describe[T any](list []T, separator string, text func(T) string) string {
 	return strings.Join(texts, separator)
 }
 
-func storeTagDetails(tags []checkout.TaggedVersion) string {
+func describeTags(tags []checkout.TaggedVersion) string {
 	return describe(tags, " ", func(t checkout.TaggedVersion) string { return t.Tag })
 }
 

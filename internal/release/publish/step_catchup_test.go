@@ -71,7 +71,7 @@ func TestMissingTags(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := c.open(t)
-			expect(t, storeTagDetails(f.missingTags(f.release(versions))), c.want)
+			expect(t, describeTags(f.missingTags(f.release(versions))), c.want)
 		})
 	}
 }
@@ -150,7 +150,7 @@ func TestTagsToSend(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f := scenario{ledger: ledger, tags: c.tags, state: c.state, repeats: "a@1.2.0"}.open(t)
 			lists := f.tagsToSend(f.taggedVersions(c.created), c.remote)
-			expect(t, describe(lists, "; ", storeTagDetails), c.want)
+			expect(t, describe(lists, "; ", describeTags), c.want)
 			expect(t, lists == nil, c.want == "")
 		})
 	}
