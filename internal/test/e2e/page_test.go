@@ -151,11 +151,14 @@ func (s site) visit(p tab, view string) {
 	p.eval(`new Promise((done) => { addEventListener("hashchange", done, {once: true}); location.hash = %q })`, s.url(view))
 }
 
+// must checks a write, and lets its millisecond end. The list of releases sorts those of one millisecond by their names and
+// versions, so the order on the page would otherwise depend on the machine's speed.
 func (s site) must(_ any, err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	<-time.After(time.Millisecond)
 }
 
 // apply creates visible entities, by default at 1.0.0.

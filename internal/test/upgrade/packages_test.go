@@ -27,6 +27,7 @@ func testExportedNamesStay(t *testing.T, b *builds) {
 		`fsm\.MaxLevel: value changed .*`,
 		// These methods return types of internal packages, which have moved. Other programs cannot name those types.
 		`(cluster|httpapi)\.\S*Node\)?\.(Feed|SigningKeys?): changed from .*/internal/.*`,
+		`httpapi\.Config\.Issuers: changed from .*/internal/.*`, // the same holds for this field
 		// apidiff does not follow aliases into another package; see TestAliasedTypes.
 		`fsm\.\S+: changed from Scope to \S+/internal/version\.Scope`,
 		`fsm\.(Version|ParseVersion|ParseScope): changed from .*`,
