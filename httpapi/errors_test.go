@@ -297,6 +297,14 @@ func TestClientUnderstands(t *testing.T) {
 	}
 }
 
+// leavingClient records a response, and leaves once a stream has begun. An event stream would otherwise never end.
+type leavingClient struct {
+	*httptest.ResponseRecorder
+	leave context.CancelFunc
+}
+
+func (c leavingClient) Flush() { c.leave() }
+
 // FuzzHandler sends any request. The response is never an internal error, and only the list of entities is redirected.
 func FuzzHandler(f *testing.F) {
 	for _, seed := range [][4]string{
@@ -308,6 +316,8 @@ func FuzzHandler(f *testing.F) {
 		{"GET", "/version/entities", "type=api", ""},
 		{"GET", "/registries/x/version/entities", "", ""},
 		{"GET", "/version/releases", "entity=global:main&range=%5E1.0", ""},
+		{"GET", "/version/events", "", ""},
+		{"GET", "/version/events", "since=0&receipts=true&entity=*", ""},
 		{"PUT", "//", ";&%", "\x00"},
 		{"*", "*", "?", "null"},
 		{"CONNECT", "", "", ""},
@@ -321,20 +331,30 @@ func FuzzHandler(f *testing.F) {
 		f.Add("POST", "/version/bump", "", `{"scope":"patch"}`, header)
 		f.Add("GET", "/version/registry", "", "", header)
 	}
-	node := newFakeNode(2)
-	s, err := httpapi.New(httpapi.Config{Node: node, DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, Log: &recorder{}})
+	s, err := httpapi.New(httpapi.Config{
+		Node: newFakeNode(2), DefaultRegistry: defaultRegistry, AlarmTimeout: time.Minute, MaxConnections: 1, Log: &recorder{},
+	})
 	if err != nil {
 		f.Fatal(err)
 	}
+	migrate := httptest.NewRequest("POST", "/version/migrate", strings.NewReader(`{"source":"s","entities":`+example()+`}`))
+	migrate.Header.Set("Content-Type", "application/json")
+	migrated := httptest.NewRecorder()
+	s.Handler().ServeHTTP(migrated, migrate)
+	if migrated.Code != 200 {
+		f.Fatalf("migrate: status %d: %s", migrated.Code, migrated.Body)
+	}
 	f.Fuzz(func(t *testing.T, method, path, query, body, header string) {
-		req := httptest.NewRequest("GET", "/", strings.NewReader(body))
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		req := httptest.NewRequestWithContext(ctx, "GET", "/", strings.NewReader(body))
 		req.Method = method
 		req.URL.Path, req.URL.RawPath, req.URL.RawQuery = path, path, query
 		req.Header.Set("Content-Type", "application/json")
 		if name, value, ok := strings.Cut(header, ": "); ok {
 			req.Header.Set(name, value)
 		}
-		w := httptest.NewRecorder()
+		w := leavingClient{httptest.NewRecorder(), leave}
 		s.Handler().ServeHTTP(w, req)
 		location, _, _ := strings.Cut(w.Header().Get("Location"), "?")
 		leadsToEntities := w.Code == 307 && strings.HasSuffix(path, "entities") && location == "registry"
