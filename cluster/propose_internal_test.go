@@ -21,7 +21,7 @@ func TestEntryLimits(t *testing.T) {
 		{"a byte larger", []kind{{4, entryBytes/2 + 1, 1}}, []int{1, 1, 1, 1}},
 		{"one larger than an entry", []kind{{1, 10, 1}, {1, 4 * entryBytes, 1}, {2, 10, 1}}, []int{1, 1, 2}},
 		{"far reaching", []kind{{3, 10, entryReach / 2}}, []int{2, 1}},
-		{"too large for the machine", []kind{{1, 10, 1}, {1, 10, math.MaxInt32}, {1, 10, 1}}, []int{1, 1, 1}},
+		{"one that reaches further than an entry", []kind{{1, 10, 1}, {1, 10, math.MaxInt32}, {1, 10, 1}}, []int{1, 1, 1}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			q := newProposer(&Node{})

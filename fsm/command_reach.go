@@ -1,7 +1,5 @@
 package fsm
 
-import "math"
-
 // A reachingOp may change more than one entity.
 type reachingOp interface{ reach(r *registry) int }
 
@@ -10,11 +8,11 @@ const typicalReach = 256
 
 // Reach quickly estimates how many entities a command may change. Nodes use it to limit the work in one log entry.
 //
-// The estimate is at least 1. It is [math.MaxInt32] only for a batch that is so large that the machine is certain to
-// refuse it. [View.Plan] returns a refusal for such a batch at once, while the machine would take seconds.
+// The estimate is 0 only for a batch that is so large that the machine is certain to refuse it. [View.Plan] returns a
+// refusal for such a batch at once, while the machine would take seconds.
 func (v View) Reach(c Command) int {
 	if v.s.isOversized(&c) {
-		return math.MaxInt32
+		return 0
 	}
 	if op, ok := c.Op.(reachingOp); ok {
 		return max(1, op.reach(v.s.registryOrEmpty(c.Registry).r))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"time"
 
 	"github.com/tesd/tesd/client"
@@ -133,7 +132,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 // refuseOversized keeps a batch out of the log if it has far too many changes. Every node would take seconds to refuse it,
 // and all other writes would wait.
 func (c *call) refuseOversized(cmd fsm.Command) error {
-	isOversized := func(view fsm.View) bool { return view.Reach(cmd) == math.MaxInt32 }
+	isOversized := func(view fsm.View) bool { return view.Reach(cmd) == 0 }
 	if cmd.Kind() != fsm.KindBatch || !isOversized(c.s.node.View()) {
 		return nil
 	}
