@@ -30,17 +30,17 @@ const (
 	Next       // the smallest step of the scheme; not a scope of npm
 )
 
-// scopes are the names of the scopes, in order.
-func scopes() []string {
+// ScopeNames returns the names of the scopes, in the order of their numbers.
+func ScopeNames() []string {
 	return []string{"major", "minor", "patch", "premajor", "preminor", "prepatch", "prerelease", "release", "next"}
 }
 
 // ParseScope parses the name of a scope, such as "minor".
 func ParseScope(s string) (Scope, error) {
-	if i := slices.Index(scopes(), s); i >= 0 {
+	if i := slices.Index(ScopeNames(), s); i >= 0 {
 		return Scope(i + 1), nil
 	}
-	return 0, fmt.Errorf("scope %s is not %s or next", Quote(s), strings.Join(scopes()[:Release], ", "))
+	return 0, fmt.Errorf("scope %s is not %s or next", Quote(s), strings.Join(ScopeNames()[:Release], ", "))
 }
 
 // String returns the name of the scope, for [ParseScope].
@@ -48,7 +48,7 @@ func (s Scope) String() string {
 	if !s.Valid() {
 		return "scope(" + strconv.Itoa(int(s)) + ")"
 	}
-	return scopes()[s-1]
+	return ScopeNames()[s-1]
 }
 
 // Valid reports whether the scope exists.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // Bump returns the command that increments a version.
@@ -94,7 +95,7 @@ func (r *Remote) completeBump(all *bool) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		switch {
 		case len(args) == 0:
-			return scopes(), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
+			return version.ScopeNames(), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveKeepOrder
 		case len(args) == 1 && (all == nil || !*all):
 			return r.CompleteEntity()(c, args, typed)
 		}

@@ -14,11 +14,6 @@ import (
 	"github.com/tesd/tesd/internal/wire"
 )
 
-// scopes returns the scopes, the most common first.
-func scopes() []string {
-	return []string{"major", "minor", "patch", "premajor", "preminor", "prepatch", "prerelease", "release", "next"}
-}
-
 // bumpArguments checks that args have the form "SCOPE [ENTITY]" or "ENTITY=SCOPE...". Neither an id nor a version can
 // contain "=".
 func bumpArguments(args []string) error {
@@ -88,17 +83,18 @@ func parseTargets(args []string) (targets []client.Target, err error) {
 // parseTarget reads a scope or an exact version for an entity. Only the cluster knows which scheme the version must fit.
 func parseTarget(id, how string) (client.Target, error) {
 	t := client.Target{EntityID: id}
+	scopes := version.ScopeNames()
 	switch {
-	case slices.Contains(scopes(), how):
+	case slices.Contains(scopes, how):
 		t.Scope = client.Scope(how)
-	case slices.Contains(scopes(), id) && !looksLikeVersion(how):
+	case slices.Contains(scopes, id) && !looksLikeVersion(how):
 		return t, fmt.Errorf("the arguments are swapped; write \"%s %s\" or \"%[2]s=%[1]s\"", id, how)
 	case looksLikeVersion(how):
 		t.Version = how
-	case id == "" && phrase.DidYouMean(how, scopes()) == "":
+	case id == "" && phrase.DidYouMean(how, scopes) == "":
 		return t, fmt.Errorf("the scope is missing; write \"patch %s\", or another scope or a version", how)
 	default:
-		return t, fmt.Errorf("%q is neither a version nor a scope (%s)%s", how, phrase.AnyOf(scopes()), phrase.DidYouMean(how, scopes()))
+		return t, fmt.Errorf("%q is neither a version nor a scope (%s)%s", how, phrase.AnyOf(scopes), phrase.DidYouMean(how, scopes))
 	}
 	if id == "" {
 		return t, nil
@@ -108,7 +104,7 @@ func parseTarget(id, how string) (client.Target, error) {
 
 // IsScopeOrVersion reports whether an argument says how to bump, as "minor" and "1.4.0" do.
 func IsScopeOrVersion(arg string) bool {
-	return slices.Contains(scopes(), arg) || looksLikeVersion(arg)
+	return slices.Contains(version.ScopeNames(), arg) || looksLikeVersion(arg)
 }
 
 func looksLikeVersion(s string) bool {
