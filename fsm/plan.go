@@ -182,7 +182,7 @@ func (p *planner) add(s *slot, from, next version.Version, cause string) *Refusa
 	if p.weight > maxPlan {
 		return refusePlanSize()
 	}
-	p.weight += len(cause) // before the check, this would change the results of existing logs
+	p.weight += len(cause) // the check above must not count it, or existing logs would get other results
 	if isHotfix := !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0; isHotfix {
 		c.OldVersion = from.String()
 	} else {

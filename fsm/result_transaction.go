@@ -101,7 +101,7 @@ func (t *Transaction) appendPayload(dst []byte) []byte {
 }
 
 func appendChanges(dst []byte, changes []Change) []byte {
-	dst = append(dst, '[') // appendArray would make dst escape to the heap
+	dst = append(dst, '[') // canonical.AppendArray would make dst escape to the heap
 	for i := range changes {
 		if i > 0 {
 			dst = append(dst, ',')

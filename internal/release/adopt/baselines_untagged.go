@@ -95,8 +95,8 @@ func (in *inference) neededSinceTags() map[*plan.Package][]string {
 		}
 		for _, d := range p.Dependencies {
 			on := in.Package(d.On.ID)
-			isNeeded := d.Kind != workspace.Dev && d.Tied()
-			if isNeeded && (on.Tags == nil || !d.Accepts(on.Tags.Highest().Version.String())) {
+			usersNeedIt := d.Kind != workspace.Dev && d.Tied()
+			if usersNeedIt && (on.Tags == nil || !d.Accepts(on.Tags.Highest().Version.String())) {
 				needed[on] = append(needed[on], tag.Commit)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 )
 
-// checkoutError gives the errors of package release their exit codes.
+// checkoutError gives the errors of the release tool their exit codes.
 func checkoutError(err error) error {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		e.IdempotencyKey = "" // a rerun needs none, so the message must not ask for it
@@ -29,7 +29,7 @@ func checkoutError(err error) error {
 // explain gives the error of a run its exit code. If the run had a reservation, it also says how to go on.
 func (p *publisher) explain(err error) error {
 	failed, hadReservation := errors.AsType[*client.ReleaseError](err)
-	_, isOfProgram := errors.AsType[*job.Error](err)
+	_, programFailed := errors.AsType[*job.Error](err)
 	switch {
 	case hadReservation && failed.Published:
 		p.tellHowToCommit(failed)
@@ -37,7 +37,7 @@ func (p *publisher) explain(err error) error {
 	case hadReservation:
 		code := p.exitCodeOf(checkoutError(failed.Err))
 		return cli.NewJobError(code, fmt.Sprintf("%v\n%s", failed.Err, p.retryAdvice(failed)))
-	case isOfProgram:
+	case programFailed:
 		return cli.NewJobError(p.exitCodeOf(err), err.Error())
 	}
 	return checkoutError(err)
@@ -56,7 +56,7 @@ func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
 	p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", state, how)
 }
 
-// retryAdvice says what became of the versions of a release that has failed earlier than that.
+// retryAdvice says what became of the versions of a release that has failed before all packages were published.
 func (p *publisher) retryAdvice(failed *client.ReleaseError) string {
 	const retry = "Run the command again to retry with the same versions.\n" +
 		"A later commit will release what is missing with the next versions."
