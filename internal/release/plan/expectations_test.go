@@ -55,6 +55,11 @@ func TestMaintenanceBranches(t *testing.T) {
 	run(t, []scenario{
 		{name: "inside", branch: "1.x", history: feature, want: "v1.1.0"},
 		{name: "minor", branch: "1.0.x", history: feature, want: "v1.1.0", warning: "1.0.x is named after a range that does not contain a@1.1.0. For a patch, pass a=patch"},
+		{
+			name: "changeset", branch: "1.0.x", history: since("v1.0.0"),
+			files: map[string]string{".changeset/x.md": "---\na: minor\n---\n\nx\n"},
+			want:  "v1.1.0", warning: "For a patch, lower the changesets of a",
+		},
 		{name: "major", branch: "1.x", history: since("v1.0.0", "a/x|feat!: x"), want: "v2.0.0", warning: "does not contain a@2.0.0"},
 		{name: "pre-release", branch: "1.0.x", history: feature, preid: "rc", want: "v1.1.0-rc.0"},
 		{name: "package of the branch", branch: "1.0.x", packages: two, history: since("a@1.0.0 b@3.0.0", "a/x b/x|feat: x"), want: "a@1.1.0 b@3.1.0", warning: "contain a@1.1.0. For"},
