@@ -21,7 +21,7 @@ type Commit struct {
 	imported *Import // set by [Ancestry.FindImports] if the commit comes from another repository
 }
 
-// Follows reports whether c is other, or is listed as newer. Unlike containment, that also orders parallel branches.
+// Follows reports whether c is other, or is newer by the order of [Ancestry.Commits], even on a parallel branch.
 func (c *Commit) Follows(other *Commit) bool { return c.position <= other.position }
 
 // newestFirst orders commits as [Ancestry.Commits] does.

@@ -36,8 +36,8 @@ func (p *planner) checkBases() error {
 		return nil
 	}
 	for _, b := range p.List {
-		matters := !p.NamePackages() || p.Arguments.intents[b.Package] != nil || p.moves[b] != nil
-		if !matters || b.Excluded || p.held[b] || p.isLastReleaseCertain(b, lacksTags) {
+		mayBeReleased := !p.NamePackages() || p.Arguments.intents[b.Package] != nil || p.moves[b] != nil
+		if !mayBeReleased || b.Excluded || p.held[b] || p.isLastReleaseCertain(b, lacksTags) {
 			continue
 		}
 		if p.Ancestry.Shallow {
@@ -48,15 +48,15 @@ func (p *planner) checkBases() error {
 	return nil
 }
 
-// isLastReleaseCertain reports whether a clone that is shallow, or that lacks all tags, still shows the last release of
-// a package. It does if it has the commit of that release. It also does if the history or a tag confirms the declared
-// 1.2.0, and nothing higher is known. If commits decide, a shallow clone is then refused later, where its commits end.
+// isLastReleaseCertain reports whether a plan can trust the last release of a package, although the clone is shallow or
+// lacks all tags. It can if the clone has the commit of that release. It also can if no branch has a release above the
+// declared version, and that version is known as released or would have no tag anyway.
 func (bs *Bases) isLastReleaseCertain(b *Base, lacksTags bool) bool {
-	mayHaveOutlivedBaseline := lacksTags && b.Baseline != nil
-	if b.lastCommit() != nil && !mayHaveOutlivedBaseline {
+	mayHideNewerTag := lacksTags && b.Baseline != nil // the setting can stay after later releases
+	if b.lastCommit() != nil && !mayHideNewerTag {
 		return true
 	}
-	commitsNeedTag := lacksTags && bs.Changesets == nil
+	commitsNeedTag := lacksTags && bs.Changesets == nil // only the tag shows where commits start to count
 	isConfirmed := !b.TagsOnly && b.Last.Compare(b.Declared) == 0 && !commitsNeedTag
 	return (isConfirmed || b.Untagged) && b.HighestFinal().Compare(b.Declared) <= 0
 }

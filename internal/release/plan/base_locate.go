@@ -62,7 +62,8 @@ type locator struct {
 	planned version.Version // the version with the planned comment in the changelog, or zero
 }
 
-// locate collects the past releases from their four sources, and then compares the declared version with them.
+// locate fills in the base. It collects the past releases from tags, allocations, the manifest and the baseline. It
+// then decides whether the declared version is pending, and whether the last release is a candidate.
 func (l *locator) locate() (err error) {
 	b := l.base
 	if b.Declared, err = b.Versioning.Parse(b.Version); err != nil {
@@ -144,18 +145,20 @@ func (pr *Project) TagsElsewhere(p *Package) (tags []ReleaseTag) {
 	return tags
 }
 
-// addAllocations adds the releases in the history that belong to this branch, although HEAD lacks their tags. The
-// history has the releases of all branches, so each one needs a sign that it is ours.
+// addAllocations adds the allocated versions that this branch has released, although HEAD lacks their tags. The
+// allocations come from all branches, so each needs a sign that it is ours, such as its release commit or its source.
+// Of those below the declared version, the highest final one is enough to show where the package stands.
 func (l *locator) addAllocations() {
 	b := l.base
 	lastTag, lastFinalTag := b.Last, b.LastFinal()
 	var older PastRelease // the highest final release below the declared version
 	for _, a := range b.History {
 		v, source := a.Version, l.Ancestry.Get(a.Ref)
-		if !b.isRelease(a) || v.Compare(lastFinalTag) <= 0 || v.Compare(lastTag) == 0 {
+		isCoveredByTags := v.Compare(lastFinalTag) <= 0 || v.Compare(lastTag) == 0
+		if !b.isRelease(a) || isCoveredByTags {
 			continue
 		}
-		isOlder := v.Compare(b.Declared) < 0 && v.Final().Compare(b.Declared) != 0
+		isOlder := v.Compare(b.Declared) < 0 && v.Final().Compare(b.Declared) != 0 // not a candidate of it
 		switch written := l.releaseCommit(v); {
 		case written != nil: // the tag was not pushed, or the commit was rebased
 			l.add(&PastRelease{Version: v, Commit: cmp.Or(source, written)})
@@ -173,15 +176,15 @@ func (l *locator) addAllocations() {
 	}
 }
 
-// addUnwritten adds a release of which HEAD has neither the tag nor a release commit. If tesd has made it from a commit
-// of this branch, it is unpushed. Otherwise it counts only if it is the declared version, and was bumped or recorded. A
-// release by tesd from an unknown commit belongs to another branch, unless a shallow clone hides that commit.
+// addUnwritten adds a release of which HEAD has neither the tag nor a release commit, if it belongs to this branch. It
+// does if "tesd publish" has made it from a commit of HEAD, but has failed to push. It also does if it is the declared
+// version, unless another branch has published it. A shallow clone cannot tell that, and accepts it.
 func (l *locator) addUnwritten(a *Allocation) {
 	source := l.Ancestry.Get(a.Ref)
 	isDeclared := a.Version.Compare(l.base.Declared) == 0
 	if source != nil && a.Command != "" {
 		l.add(&PastRelease{Version: a.Version, Commit: source, unpushed: a.Command})
-	} else if isDeclared && (a.Command == "" || l.Ancestry.Shallow) {
+	} else if isDeclared && (a.Command == "" || l.Ancestry.Shallow) { // without a command, it was bumped or recorded
 		l.add(&PastRelease{Version: a.Version, Commit: source})
 	}
 }
@@ -209,7 +212,7 @@ func (l *locator) isAfterFork(a *Allocation, lastTag version.Version) bool {
 	if !ok || l.Branch.IsDefault || fork.Commit != a.Ref || !l.base.Tags.Has(a.Version) {
 		return false
 	}
-	return a.Version.Compare(l.base.Declared) > 0 && lastTag.StepTo(a.Version) != version.Patch
+	return a.Version.Compare(l.base.Declared) > 0 && lastTag.StepTo(a.Version) != version.Patch // a patch may be ours
 }
 
 // isPrereleaseElsewhere reports whether another branch has made a pre-release, while this run is for final versions. If
@@ -219,11 +222,15 @@ func (l *locator) isPrereleaseElsewhere(a *Allocation) bool {
 	return isOtherBranch && a.Version.IsPrerelease() && l.Preid == ""
 }
 
-// addDeclared adds the declared version if the history lacks it, but git shows that it is released. Either its tag is
-// on another branch, as after a squash merge, or it has a release commit and the package gets no tags.
+// addDeclared adds the declared version to the past releases if only git shows that it was released. It would otherwise
+// look pending, and be released again. The proof is a tag on another branch, as after a squash merge.
+//
+// For a package that gets no tags, its release commit is the proof, unless the cluster knows the package. That cluster
+// lacks the version, so the release may have failed, and somebody may have freed the version for another try.
 func (l *locator) addDeclared() {
 	b := l.base
-	if b.History.Get(b.Declared) != nil || b.Declared.Compare(b.Last) <= 0 {
+	isAllocated := b.History.Get(b.Declared) != nil // then addAllocations has decided
+	if isAllocated || b.Declared.Compare(b.Last) <= 0 {
 		return
 	}
 	written := l.releaseCommit(b.Declared)
@@ -291,15 +298,16 @@ func (l *locator) awaitsRelease() bool {
 	return isAboveRelease || l.releaseCommit(b.Declared) != nil || l.planned.Compare(b.Declared) == 0
 }
 
-// hasFailed reports whether tesd has already tried to release the pending version. A failed first release has nothing
-// to count from, so it is treated as raised instead. That does not hold for 1.0.0-rc.0, which would stay a pre-release.
+// hasFailed reports whether the pending version is left over from a failed release, so that the next version counts
+// from the last release again. If there is none, a failed 1.0.0 is treated as raised, and is asked for as it is. A
+// failed 1.0.0-rc.0 is not, because the package would then stay at pre-releases.
 func (l *locator) hasFailed() bool {
 	b := l.base
 	isAbandoned := b.History.Get(b.Declared).Is(Abandoned)
 	if !b.knowsLastRelease() {
 		return isAbandoned && b.Declared.IsPrerelease()
 	}
-	return isAbandoned || l.releaseCommit(b.Declared) != nil
+	return isAbandoned || l.releaseCommit(b.Declared) != nil // a freed version has only its release commit
 }
 
 // lastFailed returns the highest failed version above the last tag whose release commit HEAD contains. That commit has

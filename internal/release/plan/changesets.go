@@ -157,8 +157,9 @@ func (p *planner) unpushedReleaseOf(s *changeset, b *Base) *PastRelease {
 	return nil
 }
 
-// isUsedUp reports whether a changeset has served its purpose after the given releases, so that its file can go. One
-// final release is enough. Otherwise the file stays if a package got only a pre-release, or cannot be released.
+// isUsedUp reports whether the file of a changeset can be deleted after the given releases. It can if any of its
+// packages gets a final version. Otherwise it stays for a package that gets only a pre-release, or that is excluded. A
+// changeset for which nothing waits, such as an empty one, is deleted too.
 func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
 	waiting := s.deferred
 	for b := range s.levels {

@@ -50,12 +50,13 @@ func (p *planner) firstFinalWith(c *Commit, b *Base) *PastRelease {
 // of discarding them. A release commit does. So does a release pull request, which edits the package's changelog, or
 // its version if it has no changelog.
 func (p *planner) consumesChangesets(c *Commit, b *Base) bool {
-	if c.Reservation != 0 {
+	if isReleaseCommit := c.Reservation != 0; isReleaseCommit {
 		return true
 	}
 	written := cmp.Or(b.Changelog.Path, b.versionFile())
 	isWritten := func(f FileChange) bool { return f.Path == written }
-	return c.Intent.Reverts == nil && slices.ContainsFunc(p.changes.Files[c.Diff()], isWritten)
+	isRevert := c.Intent.Reverts != nil // it can edit the same files, but releases nothing
+	return !isRevert && slices.ContainsFunc(p.changes.Files[c.Diff()], isWritten)
 }
 
 // addedBy returns the commit that added a changeset, to which its note links, or nil if it is not committed. If that
@@ -89,7 +90,7 @@ func (p *planner) checkDepth(s *changeset) error {
 		return ShallowError("the commit that added " + s.Path + ", to which its note links")
 	}
 	showsDeletion := slices.ContainsFunc(p.changes.ChangesetEvents[s.Path], func(e Event) bool { return e.Deleted })
-	if showsDeletion || s.Summary == "" {
+	if showsDeletion || s.Summary == "" { // releaseOfRestored can tell, or there is no note to recognize
 		return nil
 	}
 	for b := range s.levels {

@@ -26,8 +26,8 @@ func (p *Plan) CheckFresh() error {
 		"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, highest)
 }
 
-// CheckBranch returns an error if this branch must not publish the final versions of the plan, because the setting
-// "branches" does not list it. An unknown branch must not either if "publish.preid" may give it pre-releases.
+// CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.
+// It also does if the branch is unknown and "publish.preid" is set, because that may call for a pre-release instead.
 func (p *Plan) CheckBranch() error {
 	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return !r.New.IsPrerelease() })
 	if i < 0 {
@@ -58,7 +58,7 @@ var maintenanceName = lazyregexp.New(`^(\d+)(?:\.(\d+)|\.x)?\.x$`)
 func IsMaintenanceBranch(name string) bool { return maintenanceName.MatchString(name) }
 
 // warnOfLeavingRange reports a final version outside the range that the name of the branch stands for, such as 1.1.0 on
-// 1.0.x. In a workspace, that name is only about the packages that are inside the range so far.
+// 1.0.x. In a workspace, a package that is already at 3.0.0 is not what that branch maintains, and gets no warning.
 func (p *planner) warnOfLeavingRange() {
 	numbers := maintenanceName.FindStringSubmatch(p.Branch.Name)
 	if numbers == nil || p.Pinned != nil {
@@ -72,8 +72,8 @@ func (p *planner) warnOfLeavingRange() {
 	whole := p.Whole()
 	var leaving []*Release
 	for _, r := range p.Releases {
-		isMeant := slices.Contains(whole, r.Base.Package) || isInside(r.Base.LastFinal())
-		if isMeant && !r.New.IsPrerelease() && !isInside(r.New) {
+		isMaintained := slices.Contains(whole, r.Base.Package) || isInside(r.Base.LastFinal())
+		if isMaintained && !r.New.IsPrerelease() && !isInside(r.New) {
 			leaving = append(leaving, r)
 		}
 	}

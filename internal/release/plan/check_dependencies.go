@@ -29,8 +29,9 @@ func (b *Base) releasedVersions() (versions []string) {
 // to be unpublished and that the plan does not release.
 func (p *Plan) CheckInstallable() error { return errors.Join(p.uninstallable...) }
 
-// checkDependencies finds the dependencies that users of a public release could not install, or would not expect. Only
-// a public dependency that is not released now can be such a problem. Each is reported once.
+// checkDependencies looks at the public dependencies of a public release that the plan does not release too. If users
+// certainly could not install one, it keeps an error for [Plan.CheckInstallable]. It only warns if a dependency seems
+// to have no release, or stays a pre-release while its dependent becomes final.
 func (p *planner) checkDependencies(r *Release) {
 	if r.Private {
 		return
@@ -60,18 +61,21 @@ func (p *planner) checkDependencies(r *Release) {
 	}
 }
 
-// knowsAllReleases reports whether tesd knows every published version of a package. An incomplete clone can hide some.
-// A package that is excluded, gets no tags or has no known release may be published by other means.
+// knowsAllReleases reports whether a version of a package that tesd does not know as released is certainly unpublished.
+// Only then is it safe to refuse the release of a dependent that needs such a version.
 func (p *planner) knowsAllReleases(b *Base) bool {
 	switch {
-	case p.Ancestry.Shallow, p.Clone.NoTags, b.neverReleased():
+	case p.Ancestry.Shallow, p.Clone.NoTags: // the clone may hide tags
 		return false
-	case b.Ecosystem == workspace.Go: // its tags are its releases
+	case b.neverReleased(): // it may have been published without tesd and without tags
+		return false
+	case b.Ecosystem == workspace.Go: // a Go module is published by its tag, whoever makes that
 		return true
-	case b.History.Get(b.Declared).Is(Abandoned): // tesd publishes it, and has failed to
+	case b.History.Get(b.Declared).Is(Abandoned): // the failed release shows that tesd is what publishes it
 		return true
 	}
-	return !b.Excluded && !b.Untagged
+	mayBePublishedUnseen := b.Excluded || b.Untagged // by another tool, or without leaving a tag
+	return !mayBePublishedUnseen
 }
 
 // uninstallableError explains that a release needs an unreleased version of a dependency, and names the ways out.
@@ -105,7 +109,8 @@ func (p *planner) warnOfPins() {
 func (p *planner) warnOfPeers() {
 	for _, r := range p.Releases {
 		last := r.Base.LastFinal()
-		if r.Private || last.IsZero() || !sameLine(last, r.New) {
+		looksCompatible := !last.IsZero() && sameLine(last, r.New)
+		if r.Private || !looksCompatible {
 			continue
 		}
 		for _, d := range r.Base.Dependencies {
@@ -114,7 +119,7 @@ func (p *planner) warnOfPeers() {
 			if d.Kind != workspace.Peer || m == nil || sameLine(peer.current(), m.version) {
 				continue
 			}
-			keepsAlternatives := strings.Contains(d.Range, "||")
+			keepsAlternatives := strings.Contains(d.Range, "||") // users can then stay with an older major version
 			if d.TiedAt(peer.Standing) && !d.AcceptsAt(peer.Standing, m.version.String()) && !keepsAlternatives {
 				p.Warnings.add("%s will require the new major version %s of its peer %s, which can break its users. "+
 					"Give %s a breaking change too, or widen the range at %s", r, m.version, peer, r.Base, d.Position())

@@ -20,8 +20,9 @@ func (p *Package) versionFile() string {
 	return ""
 }
 
-// declares reports whether an earlier content of the [Package.versionFile] gives the package a version, by a search of
-// its text. A version that is split into numbers, such as (1, 2, 3), is recognized only if it is the current one.
+// declares reports whether content, an earlier state of the [Package.versionFile], has a given version. It searches for
+// the text that precedes the version in today's file, followed by that version. A version that is split into numbers,
+// such as (1, 2, 3), is recognized only if it is today's version, by its unchanged lines.
 func (p *Package) declares(content []byte, version string) bool {
 	spans := p.Declaration()
 	if len(spans) == 1 {
@@ -36,8 +37,9 @@ func (p *Package) declares(content []byte, version string) bool {
 	return version == p.Version && !slices.ContainsFunc(spans, hasChanged)
 }
 
-// hadText reports whether an earlier content of a file has a text such as `version = "1.2.0`, whatever the spaces and
-// quotes. So that 1.2.0-rc.1 does not match, the version must end there, or go on as the line of the span does.
+// hadText reports whether content has a text that ends in a version, such as `version = "1.2.0`, whatever the spaces
+// and quotes. To keep 1.2.0-rc.1 from matching, the version must end there, or be followed by what follows the span at
+// in today's file.
 func hadText(content []byte, at manifest.Span, text string) bool {
 	unformatted := strings.NewReplacer(" ", "", "\t", "", "'", `"`).Replace
 	end := `$|[^\w.+-]`
@@ -109,7 +111,7 @@ func (p *planner) suggestFirstRelease() {
 	var unreleased []*Base
 	var arguments []string
 	for _, b := range p.List {
-		isWaiting := b.neverReleased() && (isNewRepository || !b.Untagged)
+		isWaiting := b.neverReleased() && (isNewRepository || !b.Untagged) // without tags, a release may not show
 		if isWaiting && !b.Excluded && !b.Private {
 			unreleased = append(unreleased, b)
 			first := version.Max(b.Declared.Final(), b.Parse("0.0.1"))

@@ -85,8 +85,9 @@ func newLateBranches(a *Ancestry, release *Commit, tips []*Commit) *lateBranches
 	return late
 }
 
-// catchUpDiff returns the diff of a whole branch up to c, if c merges a newer part of the release into that branch, as
-// "git merge main" does. A squash of the branch has that diff, which is then no longer the sum of the commits.
+// catchUpDiff returns the diff that a squash of a late branch up to c would have, if c is a merge such as "git merge
+// main". The diffs of the commits then no longer add up to the squash, because the merge brings in released work. ok is
+// false for any other commit, which leaves the fork point where it was.
 func (late *lateBranches) catchUpDiff(a *Ancestry, c *Commit) (d Diff, ok bool) {
 	point, parent := late.forkPoint[c], a.firstParent(c)
 	if point == nil || point == parent || point == late.forkPoint[parent] {
@@ -98,7 +99,7 @@ func (late *lateBranches) catchUpDiff(a *Ancestry, c *Commit) (d Diff, ok bool) 
 // findSameTitles finds the sets of unreleased commits that have the same title on different branches. They may be
 // copies, which would give the same note twice. Comparing only these spares the fingerprints of all other commits.
 func (w *Work) findSameTitles() {
-	if len(w.merges.mergeOf) == 0 {
+	if len(w.merges.mergeOf) == 0 { // without merges, there is only one branch
 		return
 	}
 	byTitle := make(map[string][]*Commit)
@@ -167,7 +168,8 @@ func (j *judge) releasedCopies(late *lateBranches) map[*Commit]*Commit {
 	contains := j.ancestry.containment(released)
 	releasedAs := make(map[*Commit]*Commit)
 	for _, m := range slices.Backward(matches) { // children first
-		if restores := contains(m.commit, m.other); restores || releasedAs[m.commit] != nil {
+		restores := contains(m.commit, m.other) // it repeats its own ancestor, so it brings back what was undone
+		if restores || releasedAs[m.commit] != nil {
 			continue
 		}
 		covered := j.merges.withBrought(m.commit)
@@ -181,8 +183,9 @@ func (j *judge) releasedCopies(late *lateBranches) map[*Commit]*Commit {
 	return releasedAs
 }
 
-// matchReleased looks for a released copy of each commit of late branches, parents first. It tries three signs in turn:
-// a squash changes the same lines as the whole branch so far, a commit changes the same lines, or one names the other.
+// matchReleased pairs the commits of late branches with released commits that seem to have the same work, parents
+// first. It tries three signs in turn. A released squash changes the same lines as the whole branch up to the commit. A
+// released commit changes the same lines as the commit alone. Or the message of one names the other as its original.
 func (j *judge) matchReleased(late *lateBranches) (matches []match) {
 	byLines, byID := j.indexReleased(late.parallel)
 	branchSum := make(map[*Commit]uint64) // the Fingerprint.Sum from the fork point up to a commit

@@ -93,8 +93,8 @@ func (b *Base) levelOf(change intent.Change) intent.Level {
 	return change.Level
 }
 
-// canReach reports whether the text of a footer Release-As is a version that the next release can have. That version
-// must be above the last release. It can be below the declared version only if that is pending or in no file.
+// canReach reports whether the text of a footer Release-As is a version that the next release can have. It must be
+// above the last release. Nor may it take the manifest back, unless the declared version is unreleased or in no file.
 func (b *Base) canReach(text string) bool {
 	v, err := b.Versioning.Parse(text)
 	if err != nil || v.Compare(b.Last) <= 0 {

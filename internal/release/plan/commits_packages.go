@@ -181,8 +181,8 @@ func (l *Layout) packagesOfEmpty(c *intent.Commit, whole []*Package) (packages [
 	return slices.Clone(l.byDir["."])
 }
 
-// followMoves notes the old folder of each package that a commit moved, and reports whether there are any. It must see
-// children before their parents, so that it can follow a manifest back through several moves.
+// followMoves notes the old folder of each package whose folder a commit has renamed, and reports whether there are
+// any. It must see children before their parents, so that it can follow a manifest back through several renames.
 func (l *Layout) followMoves(c *Commit, files []FileChange) bool {
 	moved := make(map[string]*Package) // by the old path of the manifest, which another package may have taken
 	for _, f := range files {
@@ -205,7 +205,7 @@ func (l *Layout) followMoves(c *Commit, files []FileChange) bool {
 // new/x.js is a vote for old/package.json, provided that this manifest is gone.
 func (l *Layout) oldManifest(p *Package, manifest FileChange, files []FileChange) string {
 	dir, base := path.Split(manifest.Path)
-	if manifest.Status == Modified && dir != "" { // only a move to the root can replace a manifest
+	if manifest.Status == Modified && dir != "" { // it was here before; only the root can have had another one
 		return ""
 	}
 	// A package that leaves the root turns the manifest there into that of a workspace. A package without tags is more

@@ -16,7 +16,7 @@ func (w *Work) originalsOf(c *Commit) (originals []*Commit) {
 	}
 	for _, id := range c.Intent.Reverts {
 		original := w.ancestry.find(id)
-		if original != nil && original.Follows(c) {
+		if original != nil && original.Follows(c) { // a commit cannot revert a later one
 			original = nil
 		}
 		originals = append(originals, original)
@@ -63,16 +63,22 @@ func (w *Work) firstOriginal(c *Commit) *Commit {
 	return w.firstOriginal(originals[0])
 }
 
-// doubtfulRevertDiffs returns the diffs of a commit and of its originals if it is in doubt whether the commit only
-// reverts. That is so if its body says "This reverts commit ID", but its title is, say, "feat: a better parser".
-// For any other commit, the result is nil.
+// doubtfulRevertDiffs returns the diffs that show whether a commit does more than revert: its own, and those of its
+// originals. If they cancel out, [judge.addRevert] treats the commit as a mere revert.
+//
+// Reading diffs is slow, so the result is nil unless the message leaves a doubt that can change a version. That is so
+// if the body says "This reverts commit ID", but the title asks for a release, as "feat: a better parser" does.
 func (w *Work) doubtfulRevertDiffs(c *Commit) []Diff {
-	if c.Intent == nil || c.Intent.Reverts == nil || w.byCommit[c] == nil {
+	claimsRevert := c.Intent != nil && c.Intent.Reverts != nil
+	isUnreleased := w.byCommit[c] != nil
+	if !claimsRevert || !isUnreleased {
 		return nil
 	}
-	title := c.Intent.Changes[0]
-	hasOwnType := title.Source == "" && title.Type != "" && title.Type != "revert"
-	if !hasOwnType || !title.StartsRelease() || c.Intent.RevertsTitle != "" {
+	change := c.Intent.Changes[0]
+	isFromTitle := change.Source == "" // and not from the list of commits in the body of a squash
+	titleAsksForRelease := isFromTitle && change.Type != "" && change.StartsRelease()
+	titleSaysRevert := change.Type == "revert" || c.Intent.RevertsTitle != ""
+	if !titleAsksForRelease || titleSaysRevert {
 		return nil
 	}
 	diffs := []Diff{c.Diff()}
@@ -150,6 +156,7 @@ func (j *judge) cancelRevert(revert *verdict, set counted) {
 	if cancelled == nil || undoesReleased || j.whyReleased(revert) != "" {
 		return
 	}
+	// A change without a source is the title of the revert itself.
 	describesRevert := func(c intent.Change) bool { return c.Source == "" || c.Type == "revert" }
 	if others := slices.DeleteFunc(slices.Clone(revert.changes), describesRevert); len(others) > 0 {
 		revert.changes = others // a squash lists more than the revert
@@ -170,5 +177,5 @@ func (j *judge) wasReleasedBefore(original *Commit, revert *verdict) bool {
 			return !v.isInSameRelease(revert) || j.whyReleased(&v) != ""
 		}
 	}
-	return slices.Contains(c.packages, revert.base.Package)
+	return slices.Contains(c.packages, revert.base.Package) // it is not new, so it is released if it changed the package
 }

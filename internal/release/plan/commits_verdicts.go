@@ -138,8 +138,8 @@ func (j *judge) whyReleased(v *verdict) string {
 	return ""
 }
 
-// changesOf returns what a commit asks for. That is what its message says, except for two kinds of commit: the revert
-// of a revert, and the second squash of a branch.
+// changesOf returns what a commit asks for, which is usually what its message says. The revert of a revert asks for the
+// changes that it brings back. The second squash of a branch asks only for those that the first one lacked.
 func (j *judge) changesOf(c *Commit) []intent.Change {
 	if restored := j.restoredChanges(c); restored != nil {
 		return restored

@@ -23,20 +23,20 @@ type PullRequest struct {
 
 	project *Project
 	layout  *Layout
-	whole   Diff
+	whole   Diff      // from the first merge base to HEAD
 	commits []*Commit // those with a conventional title; none if changesets decide
 }
 
 // NewPullRequest returns the pull request with the given merge bases, which HEAD must contain. A merge of the target
 // branch into the pull request describes nothing, whatever its title.
-func NewPullRequest(pr *Project, mergeBases []string) *PullRequest {
-	ancestry := &pr.Ancestry
+func NewPullRequest(project *Project, mergeBases []string) *PullRequest {
+	ancestry := &project.Ancestry
 	var bases []*Commit
 	for _, id := range mergeBases {
 		bases = append(bases, ancestry.Get(id))
 	}
-	r := &PullRequest{project: pr, layout: NewLayout(pr), whole: Diff{mergeBases[0], ancestry.Head()}}
-	if pr.Changesets != nil {
+	r := &PullRequest{project: project, layout: NewLayout(project), whole: Diff{mergeBases[0], ancestry.Head()}}
+	if project.Changesets != nil {
 		return r
 	}
 	all := ancestry.between([]*Commit{ancestry.Commits[0]}, bases...)
@@ -60,7 +60,8 @@ func (r *PullRequest) Diffs() []Diff {
 	return diffs
 }
 
-// OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that the check needs.
+// OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that the check needs. They show which
+// shared declarations and changesets the pull request edits, and whether it raises a version.
 func (r *PullRequest) OldFiles() []string {
 	names := r.layout.OldSharedFiles(r.Files)
 	for _, s := range r.Changesets {
@@ -107,25 +108,24 @@ func (r *PullRequest) Check() (*Coverage, error) {
 // described returns the packages that a changeset or a commit of the pull request covers. Only new or edited changesets
 // count. An empty changeset covers all packages, because it says that no release is needed.
 func (r *PullRequest) described() map[*Package]bool {
-	pr := r.project
 	covered := make(map[*Package]bool)
 	for _, s := range r.Changesets {
 		if old, existed := r.Old[r.whole.From+":"+s.Path]; existed && bytes.Equal(withoutCR(old), withoutCR(s.Content)) {
 			continue
 		}
 		if len(s.Lines) == 0 {
-			for _, p := range pr.Packages {
+			for _, p := range r.project.Packages {
 				covered[p] = true
 			}
 		}
 		for _, line := range s.Lines {
-			covered[pr.byName(line.Package)] = true
+			covered[r.project.byName(line.Package)] = true
 		}
 	}
 	for _, c := range r.commits {
 		packages := r.layout.packages(c.Diff(), r.Files[c.Diff()], r.Old, nil)
 		if r.Files[c.Diff()] == nil {
-			packages = r.layout.packagesOfEmpty(c.Intent, pr.Whole())
+			packages = r.layout.packagesOfEmpty(c.Intent, r.project.Whole())
 		}
 		for _, p := range packages {
 			covered[p] = true
@@ -155,22 +155,22 @@ func (r *PullRequest) raises(p *Package) bool {
 // substantialFiles returns the changed files that need a description. Changelogs and changesets need none. Nor do the
 // manifests and lock files of a release pull request, which also moves ranges in packages that it does not release.
 func (r *PullRequest) substantialFiles(raisesVersions bool) []FileChange {
-	pr, files := r.project, r.Files[r.whole]
+	files := r.Files[r.whole]
 	changelogs := make(map[string]bool)
-	for _, p := range pr.Packages {
+	for _, p := range r.project.Packages {
 		changelogs[p.Changelog.Path], changelogs[p.Changelog.Summary] = true, true
 	}
 	isChangelog := func(f FileChange) bool {
 		pages, _ := changelog.SplitPage(f.Path)
 		return changelogs[f.Path] || changelogs[pages]
 	}
-	consumes := func(f FileChange) bool {
-		return f.Status == Deleted && pr.Changesets.Contains(f.Path) && intent.MayBeChangeset(path.Base(f.Path))
+	deletesChangeset := func(f FileChange) bool {
+		return f.Status == Deleted && r.project.Changesets.Contains(f.Path) && intent.MayBeChangeset(path.Base(f.Path))
 	}
-	movesNotes := slices.ContainsFunc(files, consumes) && slices.ContainsFunc(files, isChangelog)
-	isRelease := raisesVersions || movesNotes
+	turnsChangesetsIntoNotes := slices.ContainsFunc(files, deletesChangeset) && slices.ContainsFunc(files, isChangelog)
+	isRelease := raisesVersions || turnsChangesetsIntoNotes
 	return slices.DeleteFunc(slices.Clone(files), func(f FileChange) bool {
 		editedByRelease := isRelease && (workspace.IsManifest(f.Path) || workspace.IsLockFile(f.Path))
-		return editedByRelease || isChangelog(f) || pr.Changesets.Contains(f.Path)
+		return editedByRelease || isChangelog(f) || r.project.Changesets.Contains(f.Path)
 	})
 }

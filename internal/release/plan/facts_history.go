@@ -45,7 +45,8 @@ type Allocation struct {
 	Orphaned    bool      // a failed release of this branch has uploaded it, from a commit that the branch has lost
 }
 
-// WithHistories returns a copy of the project whose packages have other histories, which are given by id.
+// WithHistories returns a copy of the project whose packages have other histories, which are given by id. The packages
+// and their groups are copied too, because they point to each other, and the original must not change.
 func (pr *Project) WithHistories(histories map[string]VersionHistory) *Project {
 	facts, project := *pr.Facts, *pr
 	facts.Histories = histories

@@ -116,7 +116,7 @@ func (index TagIndex) isFloating(name, text string, v version.Version) bool {
 	}
 	switch strings.Count(text, ".") {
 	case 0:
-		return v.HasLines()
+		return v.HasLines() // for a counter or a date, one number is a whole version
 	case 1:
 		_, complete := index.ByName[name+".0"]
 		return complete

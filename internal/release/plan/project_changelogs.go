@@ -55,6 +55,7 @@ func (pr *Project) assignChangelogs() {
 // assignLabels decides which packages have their name in the headings of their changelog, as in "ui 1.2.0". settings
 // has the setting "label" of each. Where that is nil, a package gets a label if a version alone would be ambiguous.
 func (pr *Project) assignLabels(settings map[*Package]*bool) {
+	// An excluded package is still released if its manifest inherits the version of a group.
 	writesNoHeading := func(p *Package) bool { return p.Excluded && p.Group == "" }
 	writers := slices.DeleteFunc(slices.Clone(pr.Packages), writesNoHeading)
 	for _, users := range Partition(writers, func(p *Package) string { return p.Changelog.Path }) {
@@ -71,8 +72,8 @@ func (pr *Project) assignLabels(settings map[*Package]*bool) {
 	}
 }
 
-// groupChangelogs returns, for each group of several packages, the setting of the first member that has a path. A file
-// wins over false.
+// groupChangelogs returns the setting "changelog" that the members of each group follow if they have none of their own.
+// It is that of the first member that names a file, or else false if a member says so.
 func (pr *Project) groupChangelogs() map[*Group]config.Changelog {
 	settings := make(map[*Group]config.Changelog)
 	for _, p := range pr.Packages {

@@ -47,7 +47,7 @@ func (pr *Project) assignTags() error {
 // came from another repository, or if a group shares it but the upload of this member has failed.
 func (pr *Project) assignTag(p *Package, tag ReleaseTag) {
 	v := tag.Version
-	isNamed := slices.Contains(pr.Config.IgnoreTags, tag.Name)
+	isNamed := slices.Contains(pr.Config.IgnoreTags, tag.Name) // in full, which withdraws the release
 	isDeclared := !p.TagsOnly && p.Parse(p.Version).Compare(v) == 0
 	isInMark := func(t Trace) bool { return slices.Contains(t.Versions, p.ID+"@"+v.String()) }
 
@@ -113,8 +113,9 @@ func (p *Package) canHave(format config.TagFormat, owner *Group) bool {
 	return p.Dir != "." || !namesFolder
 }
 
-// ownerOfNamelessFormats returns the group that gets the top-level formats without a name, or nil. A tag such as v1.2.0
-// can serve only one group. A group of several packages or the package in the root wins over the others.
+// ownerOfNamelessFormats returns the group whose tags have the top-level formats without a package name, such as
+// "v{version}", or nil. v1.2.0 can serve only one group, so a tie is an error. A group of several packages or the
+// package in the root wins over the others. Packages that are excluded or have their own format do not compete.
 func (pr *Project) ownerOfNamelessFormats() (*Group, error) {
 	key, format := "tag", pr.Config.Tag
 	if format == "" || format == config.Off || format.NamesPackage() {

@@ -46,8 +46,8 @@ func (f *Facts) IsMarkedFinished(p *Package, v version.Version, source string) b
 	})
 }
 
-// mayHaveUnknownUpload reports whether an offline run has worked on a version. Nobody has a record of what such a run
-// has uploaded before it failed.
+// mayHaveUnknownUpload reports whether a version may be in the index although no upload is recorded. That is so if an
+// offline run has chosen the version or continued its release, because such a run reports its uploads to nobody.
 func (f *Facts) mayHaveUnknownUpload(p *Package, a *Allocation) bool {
 	return !a.IsInCluster() || slices.ContainsFunc(f.Marks, func(t Trace) bool {
 		return t.RanWithoutRecord && t.Source == a.Ref && slices.Contains(t.Versions, p.ID+"@"+a.Version.String())

@@ -20,9 +20,9 @@ func (bs *Bases) lastCandidate(b *Base) *Commit {
 		return nil
 	}
 	step, _ := b.Versioning.Adapt(version.Step{Scope: version.Prerelease, Preid: bs.Preid}) // the solver reports an error
-	named, namedErr := b.Last.Increment(step)
-	next, nextErr := b.Last.Increment(version.Step{Scope: version.Prerelease})
-	if namedErr != nil || nextErr != nil || named.Compare(next) != 0 {
+	requested, requestedErr := b.Last.Increment(step)
+	next, nextErr := b.Last.Increment(version.Step{Scope: version.Prerelease}) // keeps the name of the last one
+	if requestedErr != nil || nextErr != nil || requested.Compare(next) != 0 {
 		return nil
 	}
 	return b.lastCommit()
@@ -84,7 +84,8 @@ func (bs *Bases) CandidateDiffs() (diffs []Diff) {
 	return diffs
 }
 
-// changesetsOfCandidates names the changesets of the last pre-releases that have since been edited or deleted.
+// changesetsOfCandidates names, as COMMIT:PATH, the changesets of the last pre-releases that have since been edited or
+// deleted. Their old content shows whether a change was taken back; see [planner.findRetractions].
 func (c *Changes) changesetsOfCandidates() (names []string) {
 	for d, files := range c.SinceCandidates {
 		for _, f := range files {
@@ -96,8 +97,8 @@ func (c *Changes) changesetsOfCandidates() (names []string) {
 	return names
 }
 
-// findRetractions moves a package if its last pre-release had a changeset that is gone, or that no longer names
-// the package. The change was probably reverted, and the users of the pre-release still have it.
+// findRetractions adds the intent of a patch to a package whose last pre-release had a changeset that is now gone, or
+// that no longer asks for its release. The change was probably reverted, so users need a new pre-release without it.
 func (p *planner) findRetractions() {
 	current := make(map[string]map[*Base]intent.Level) // by path
 	for _, s := range p.changesets {

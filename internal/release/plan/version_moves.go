@@ -108,8 +108,9 @@ func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
 	return v
 }
 
-// startUnfinished moves the packages that an earlier release has left unfinished, even without a new change. A plain
-// "tesd publish" also ends all candidates, unless somebody has raised a version to a pre-release.
+// startUnfinished gives a move to each package that an earlier run has left unfinished, even without a new change. Its
+// version is reserved, or its release has failed, or it is still a candidate. A plain "tesd publish" makes candidates
+// final, unless somebody has raised a version to a pre-release, and so wants to go on with those.
 func (s *solver) startUnfinished() {
 	releasesPrerelease := slices.ContainsFunc(s.List, func(b *Base) bool { return b.raised && b.Declared.IsPrerelease() })
 	endsCandidates := s.Command == BareCommand && !releasesPrerelease
@@ -128,7 +129,8 @@ func (s *solver) startUnfinished() {
 	}
 }
 
-// reservationsWithUploads returns the numbers of the reservations of this branch that have uploaded any package.
+// reservationsWithUploads returns the reservations of this branch that have uploaded any package. Users already have a
+// part of such a release, so the packages that it has missed must follow; see [Base.missedVersion].
 func (bs *Bases) reservationsWithUploads() map[uint64]bool {
 	reservations := make(map[uint64]bool)
 	for _, b := range bs.List {

@@ -19,8 +19,8 @@ func (s *solver) nextVersion(set []*Base) (version.Version, error) {
 		return version.Version{}, err
 	}
 	v, step := want.exact, s.step(want.level)
-	isStale := !want.named && v.Compare(s.nextFreeStart(set)) < 0
-	if v.IsZero() || isStale {
+	yieldsToNextFree := !want.named && v.Compare(s.nextFreeStart(set)) < 0 // only an argument may stay below that
+	if v.IsZero() || yieldsToNextFree {
 		if v, err = s.count(set, from, step); err != nil {
 			return v, err
 		}
@@ -71,10 +71,11 @@ func (s *solver) combineMoves(set []*Base, from version.Version) (want move, err
 func (s *solver) remainingLevel(b *Base, from version.Version) intent.Level {
 	level := s.moves[b].level
 	last, missed := b.LastFinal(), b.lastMissedWithGroup()
-	if last.IsZero() || missed.Compare(last) <= 0 || missed.Compare(from) > 0 {
+	countsFromMissed := !last.IsZero() && missed.Compare(last) > 0 && missed.Compare(from) <= 0
+	if !countsFromMissed {
 		return level
 	}
-	if asked, err := last.Increment(s.step(level)); err != nil || asked.Compare(missed) > 0 {
+	if asked, err := last.Increment(s.step(level)); err != nil || asked.Compare(missed) > 0 { // it needs a larger step
 		return level
 	}
 	return min(level, intent.Patch)

@@ -84,8 +84,9 @@ func (p *planner) solve() (map[*Base]*move, error) {
 	return s.moves, nil
 }
 
-// start makes a package move, and queues its group. The first reason to move stays. A rerun moves only what the first
-// run did. An excluded or held package moves only if its manifest inherits the version of its group, as in Cargo.
+// start gives a package a move, and queues its group for a version. It does nothing if the package already has a move,
+// or if a rerun would release more than the first run did. An excluded or held package gets a move only if its manifest
+// inherits the version of its group, as in Cargo, because its version then changes anyway.
 func (s *solver) start(b *Base, m *move) {
 	isOutsideRerun := s.Pinned != nil && s.Pinned[b.Package].IsZero()
 	if s.moves[b] != nil || isOutsideRerun {
@@ -126,7 +127,9 @@ func (s *solver) versionSets(g *Group) (sets [][]*Base) {
 	last := maxVersion(members, func(b *Base) version.Version { return b.Last })
 	var shared []*Base
 	for _, b := range s.moving(members) {
-		if exact := s.moves[b].exact; !exact.IsZero() && (g.Linked || exact.Compare(last) == 0) {
+		exact := s.moves[b].exact
+		catchesUp := exact.Compare(last) == 0
+		if !exact.IsZero() && (g.Linked || catchesUp) {
 			sets = append(sets, []*Base{b})
 		} else {
 			shared = append(shared, b)
@@ -180,7 +183,7 @@ func (s *solver) follows(d dependent, on *Base, v version.Version) bool {
 	switch {
 	case setting == config.Never:
 		return false
-	case setting == config.Always && d.dependency.Kind != workspace.Peer:
+	case setting == config.Always && d.dependency.Kind != workspace.Peer: // a peer follows only by the rules below
 		return true
 	case !on.reachesUsersThrough(d.dependency):
 		return false

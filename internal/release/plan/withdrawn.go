@@ -179,7 +179,7 @@ func (p *planner) warnOfWithdrawals() {
 		case isTagged && p.IgnoresTag(tag.Name):
 			p.Warnings.add("%s: the tag %s still counts, because %s has that version. To withdraw it, revert the commit that wrote it; otherwise remove the entry",
 				p.Config.Position("ignore-tags"), tag.Name, b.versionFile())
-		case !b.History.Get(current).Is(Reverted):
+		case !b.History.Get(current).Is(Reverted): // it is not withdrawn
 		case isTagged:
 			p.Warnings.add("%s@%s is withdrawn, but the next version counts from its tag. To go back, add %s to ignore-tags in %s", b, current, tag.Name, config.FileName)
 		case !b.TagsOnly:
@@ -213,8 +213,9 @@ func (p *planner) warnOfUnreverted() {
 	}
 }
 
-// warnOfPartialWithdrawals reports the tags that "ignore-tags" lacks, although their release is withdrawn and their
-// files have gone back. Such a version often requires the withdrawn one, and nothing would replace it.
+// warnOfPartialWithdrawals reports a tag that was forgotten in "ignore-tags". Say that a@2.0.0 and b@1.0.1 were
+// released together, their commit is reverted, and only a@2.0.0 is listed. b@1.0.1 then stays the last release of b,
+// although it may require the withdrawn a@2.0.0.
 func (p *planner) warnOfPartialWithdrawals() {
 	withdrawn := make(map[string]string) // the name of a tag, by its commit
 	for _, b := range p.List {
