@@ -130,8 +130,9 @@ func (l *locator) addTags() {
 	}
 }
 
-// TagsElsewhere returns the final tags on other branches that are above every final tag that HEAD contains or that tesd
-// has reserved. The highest comes first.
+// TagsElsewhere returns the final tags on other branches that are ahead of this one, highest first. Some projects never
+// merge their releases back, and "count-tags: all" makes them count from such a tag. The list ends at a tag that HEAD
+// contains, or at a release of tesd, because the branch of that release has to be merged as usual.
 func (pr *Project) TagsElsewhere(p *Package) (tags []ReleaseTag) {
 	for _, tag := range slices.Backward(p.Tags) {
 		if tag.Version.IsPrerelease() {

@@ -157,9 +157,9 @@ func (p *planner) unpushedReleaseOf(s *changeset, b *Base) *PastRelease {
 	return nil
 }
 
-// isUsedUp reports whether the file of a changeset can be deleted after the given releases. It can if any of its
-// packages gets a final version. Otherwise it stays for a package that gets only a pre-release, or that is excluded. A
-// changeset for which nothing waits, such as an empty one, is deleted too.
+// isUsedUp reports whether the file of a changeset can be deleted after the given releases. The file stays through
+// pre-releases, because the final version needs it, and for an excluded package. But it goes as soon as any of its
+// packages gets a final version, which would otherwise seem to be due again. An empty changeset is deleted too.
 func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
 	waiting := s.deferred
 	for b := range s.levels {

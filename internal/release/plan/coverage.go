@@ -60,8 +60,9 @@ func (r *PullRequest) Diffs() []Diff {
 	return diffs
 }
 
-// OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that the check needs. They show which
-// shared declarations and changesets the pull request edits, and whether it raises a version.
+// OldFiles returns the names, as COMMIT:PATH, of the files that the caller has to read for the check. They show which
+// shared declarations and changesets the pull request edits, and whether it raises a version. A package without a version
+// in its files shows that by a new planned comment, so its changelog is needed from both ends of the pull request.
 func (r *PullRequest) OldFiles() []string {
 	names := r.layout.OldSharedFiles(r.Files)
 	for _, s := range r.Changesets {

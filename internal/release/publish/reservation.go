@@ -117,7 +117,7 @@ type finalError struct{ error }
 
 func (e *finalError) Unwrap() error { return e.error }
 
-// finish commits the reservation, which releases its versions. A restoring run has no lease, and nothing to commit.
+// finish commits the reservation, so that its versions count as released. A restoring run has no lease, and nothing to commit.
 func (r *reservation) finish(ctx context.Context, d *decision) error {
 	lease := r.lease
 	if lease == nil {

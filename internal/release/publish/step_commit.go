@@ -35,9 +35,8 @@ func (a *attempt) makeCommit(ctx context.Context) error {
 	return a.checkTree(ctx, cmp.Or(d.earlier.Commit, d.source()), d.earlier.Tree)
 }
 
-// existingCommit returns the release commit that an earlier run has made, so that a rerun tags the same commit. It looks on
-// the remote branch, then at the tags, and then for the commit that the cluster names. It returns "" if it finds none, or
-// if HEAD already is a release commit and the remote has no other.
+// existingCommit returns the release commit that an earlier run has made, so that a rerun tags the same commit. The remote
+// branch decides, or else a tag, or else the cluster. The result is "" if the run is to stay on HEAD or make its own commit.
 func (a *attempt) existingCommit(ctx context.Context) (string, error) {
 	d := a.decision
 	if d.state == history.StateNew {
@@ -49,7 +48,8 @@ func (a *attempt) existingCommit(ctx context.Context) (string, error) {
 	if d.head() != d.source() { // HEAD is the release commit
 		return "", nil
 	}
-	// The tags may have been pushed without the branch. They count only if the cluster confirms that there was a release.
+	// The tags may have been pushed without the branch. But tags are not protected as branches are, so they may choose the
+	// commit only if the cluster confirms that there was a release.
 	for _, r := range d.Releases {
 		if tag, ok := d.project.Tags.ByName[r.Tag()]; ok && d.earlier.IsReserved() {
 			return findReleaseCommit(ctx, a.checkout, d.source(), tag.Commit, d.earlier.Names())
