@@ -28,7 +28,7 @@ import (
 type State int
 
 const (
-	// StateNew means that no earlier run counts. The run plans the next versions and reserves them. That supersedes a
+	// StateNew means that the run repeats no release. If versions are due, it reserves them. That supersedes a
 	// failed release of the same packages on this branch.
 	StateNew State = iota
 
@@ -61,8 +61,9 @@ type Run struct {
 	Command  plan.Command
 	Uploader Uploader // nil for a command that uploads nothing, such as "tesd plan"
 
-	// OnlyCatchesUp is set if the run must not release HEAD, and only sends what earlier releases lack. That is the job
-	// of --pull-request while no merge is waiting. Such a run is either finished or new.
+	// OnlyCatchesUp is set if the caller will plan nothing, and only sends what earlier releases lack. That is the job of
+	// --pull-request while no merge is waiting. Such a run cannot complete an unfinished release of HEAD, so it does not
+	// repeat one, and counts as new.
 	OnlyCatchesUp bool
 }
 
@@ -137,7 +138,9 @@ func (h *History) isAmended(r *Release) bool {
 	switch {
 	case head.ID == r.Source: // the run has yet to find or make the release commit, and compares the trees then
 		return false
-	case r.IsLegacy(): // no tree is stored, but only the original commit has the date of the reservation
+	case r.IsLegacy():
+		// No tree is stored, but only the original commit has the date of the reservation. A committed release uploads
+		// nothing more, and the cluster may have forgotten its date.
 		return r.Status != Committed && head.Time != r.Time.Unix()
 	}
 	return r.Tree != "" && r.Tree != h.headTree

@@ -20,9 +20,11 @@ func (p *Package) versionFile() string {
 	return ""
 }
 
-// declares reports whether content, an earlier state of the [Package.versionFile], has a given version. It searches for
-// the text that precedes the version in today's file, followed by that version. A version that is split into numbers,
-// such as (1, 2, 3), is recognized only if it is today's version, by its unchanged lines.
+// declares reports whether content, an earlier state of the [Package.versionFile], has a given version. That shows
+// whether a tagged commit really has the version of its tag, or whether a pull request raises the version.
+//
+// It searches for the text that precedes the version in today's file, followed by that version. A version that is split
+// into numbers, such as (1, 2, 3), is recognized only if it is today's version, by its unchanged lines.
 func (p *Package) declares(content []byte, version string) bool {
 	spans := p.Declaration()
 	if len(spans) == 1 {

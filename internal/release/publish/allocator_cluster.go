@@ -83,6 +83,7 @@ func (alloc *clusterAllocator) prepareStart(ctx context.Context, d *decision) (i
 		return true, err
 	}
 	// The history lacks a run whose versions were freed, but the cluster still lists its reservation.
+	// The same source and command give the same packages, so one of them finds the reservation.
 	abandoned := client.ReservationOptions{EntityID: d.Releases[0].EntityID, State: plan.Abandoned}
 	for r, err := range alloc.client.Reservations(ctx, abandoned) {
 		if err != nil {

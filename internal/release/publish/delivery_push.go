@@ -38,6 +38,7 @@ func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation
 		return planner.decide(ctx, s)
 	}
 	// A finished release of HEAD with other arguments can be completed too, if this run plans nothing further.
+	// Anything else, even an error in the plan, is a matter for the job of the tip.
 	if s.history.Finished != nil {
 		if d, err := planner.decide(ctx, s); err == nil && d.onlyCompletesHead() {
 			return d, nil
