@@ -104,6 +104,10 @@ func TestFailedReleasesWithoutFiles(t *testing.T) {
 		{name: "reverted", settings: settings, packages: placeholder, history: after("revert 2"), ledger: abandoned},
 		{name: "reverted twice", settings: settings, packages: placeholder, history: after("revert 2", "revert 3"), ledger: abandoned, want: "v2.0.1"},
 		{
+			name: "merged", settings: settings, packages: placeholder, ledger: abandoned, want: "v2.0.1",
+			history: since("v1.0.0", "on feature", "a/x|chore: x", "release a@2.0.0", "on main", "merge feature"),
+		},
+		{
 			name: "reverted merge", settings: settings, packages: placeholder, ledger: abandoned,
 			history: since("v1.0.0", "on feature", "a/x|chore: x", "release a@2.0.0", "on main", "merge feature", "revert 3"),
 		},

@@ -1,12 +1,14 @@
 package publish
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/internal/release/history"
+	"github.com/tesd/tesd/internal/release/plan"
 )
 
 // A mistake is a run that fails one check.
@@ -16,6 +18,8 @@ type mistake struct {
 	env     []string
 	rival   *history.Release // of a@1.2.0
 	message string           // a part of it
+
+	isPlainError bool // the exit code is 1, and not the 4 of a conflict
 
 	refusedBy, warnedOfBy string // the commands; all others say nothing
 	spares                string // the states in which a release may go on all the same
@@ -42,7 +46,7 @@ func mistakes() []mistake {
 			refusedBy: "proposal publish write", warnedOfBy: "dry-run plan", spares: "restoring superseded",
 		},
 		{
-			name: "not installable", scenario: needsUnreleased, message: "nobody could install a@1.1.0",
+			name: "not installable", scenario: needsUnreleased, message: "nobody could install a@1.1.0", isPlainError: true,
 			refusedBy: "dry-run proposal publish write", warnedOfBy: "plan", spares: "continued restoring superseded",
 		},
 		{
@@ -55,7 +59,7 @@ func mistakes() []mistake {
 			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", spares: "continued restoring superseded",
 		},
 		{
-			name: "no identity", env: []string{"GIT_COMMITTER_NAME="}, message: `run "git config user.name NAME"`,
+			name: "no identity", env: []string{"GIT_COMMITTER_NAME="}, message: `run "git config user.name NAME"`, isPlainError: true,
 			refusedBy: "proposal publish",
 		},
 	}
@@ -91,6 +95,8 @@ func TestEachCommandReactsToMistakes(t *testing.T) {
 				f.printed = nil
 				if err := runChecks(t.Context(), f.checkout, d, commands[name]); err != nil {
 					expectError(t, err, m.message)
+					_, isConflict := errors.AsType[*plan.ConflictError](err)
+					expect(t, isConflict, !m.isPlainError)
 					refusing = append(refusing, name)
 				}
 				if f.printed != nil {
