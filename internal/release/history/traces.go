@@ -36,10 +36,15 @@ type traceReader struct {
 // again. It returns the release of the trace if a run can repeat it and only git shows it. Otherwise it returns nil.
 func (tr traceReader) add(t plan.Trace) *Release {
 	r := tracedRelease(tr.project, t)
-	if r.Status == Committed && !tr.isOnBranch(t) { // its tags say all that other branches need to know
-		return nil
-	}
 	unexplained := r.unexplained(tr.lastTags)
+	if r.Status == Committed && !tr.isOnBranch(t) {
+		// The tags of another branch say enough, unless a squash has brought a pre-release into the manifests here.
+		// That pre-release must end, even if its package gets no tags.
+		unexplained = slices.DeleteFunc(unexplained, func(p *plan.Package) bool {
+			v := r.Versions[p]
+			return !v.IsPrerelease() || v.Compare(p.Parse(p.Version)) != 0
+		})
+	}
 	if len(unexplained) == 0 {
 		return nil
 	}

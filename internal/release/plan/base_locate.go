@@ -91,7 +91,8 @@ func (l *locator) locate() (err error) {
 		b.raised = !b.failed
 	}
 	if b.Last.IsPrerelease() {
-		b.lastIsCandidate = b.History.Get(b.Last).command() != "" || l.releaseCommit(b.Last) != nil
+		isByTesd := b.History.Get(b.Last).command() != "" || l.releaseCommit(b.Last) != nil
+		b.lastIsCandidate = isByTesd || l.HasStrayPrerelease(b.Package, b.Last)
 	}
 	return nil
 }
@@ -228,17 +229,31 @@ func (l *locator) isPrereleaseElsewhere(a *Allocation) bool {
 //
 // For a package that gets no tags, its release commit is the proof, unless the cluster knows the package. That cluster
 // lacks the version, so the release may have failed, and somebody may have freed the version for another try.
+//
+// A pre-release in the history counts too, whichever branch has released it. A squash brings 1.1.0-rc.0 into the files
+// of main without its commits. If another branch has released the declared final version, that is a conflict instead.
 func (l *locator) addDeclared() {
 	b := l.base
-	isAllocated := b.History.Get(b.Declared) != nil // then addAllocations has decided
-	if isAllocated || b.Declared.Compare(b.Last) <= 0 {
+	if b.Declared.Compare(b.Last) <= 0 {
 		return
 	}
 	written := l.releaseCommit(b.Declared)
 	commitIsProof := b.Untagged && !b.Registered && written != nil
-	if b.Tags.Has(b.Declared) || commitIsProof {
+	isReleased := b.Tags.Has(b.Declared) || commitIsProof
+	if a := b.History.Get(b.Declared); a != nil {
+		isReleased = b.Declared.IsPrerelease() && b.isRelease(a) && !a.Orphaned
+	}
+	if isReleased {
 		l.add(&PastRelease{Version: b.Declared, Commit: written})
 	}
+}
+
+// HasStrayPrerelease reports whether v is a pre-release whose tag is on another branch. If the files have such a
+// version, that branch was squashed into this one. A shallow clone cannot tell where a tag is.
+func (pr *Project) HasStrayPrerelease(p *Package, v version.Version) bool {
+	tag, isTagged := p.Tags.Find(v)
+	isStray := isTagged && !pr.Ancestry.Contains(tag.Commit) && !pr.Ancestry.Shallow
+	return isStray && v.IsPrerelease() && !IsDevelopment(v)
 }
 
 // addBaseline applies the setting "baseline", which names a release that was made without tesd and has no tag. The

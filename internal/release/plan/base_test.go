@@ -157,6 +157,26 @@ func TestReleasesWithoutTheirTags(t *testing.T) {
 	})
 }
 
+func TestSquashedCandidates(t *testing.T) {
+	squash := func(title string) []string {
+		return since("a@1.0.0 b@1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-rc.0 b@1.0.1-rc.0",
+			"tag a@1.1.0-rc.0 b@1.0.1-rc.0", "on main", "squash next|"+title)
+	}
+	packages := []string{"a 1.1.0-rc.0", "b 1.0.1-rc.0 needs:a:1.1.0-rc.0"}
+	for name, ledger := range map[string][]string{"offline": nil, "cluster": {"a 1.1.0-rc.0 released 1", "b 1.0.1-rc.0 released 1"}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, []scenario{
+				{name: "same title", packages: packages, history: squash("feat: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
+				{name: "lower title", packages: packages, history: squash("fix: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
+				{name: "title asks for nothing", packages: packages, history: squash("chore: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
+				{name: "higher title", packages: packages, history: squash("feat!: x"), ledger: ledger, want: "a@2.0.0 b@1.0.1"},
+				{name: "next candidate", packages: packages, history: squash("feat: x"), ledger: ledger, preid: "rc", want: "a@1.1.0-rc.1 b@1.0.1-rc.1"},
+				{name: "files have gone back", packages: []string{"a 1.0.0", "b 1.0.0"}, history: squash("chore: x"), ledger: ledger},
+			})
+		})
+	}
+}
+
 func TestPendingVersions(t *testing.T) {
 	patch := []string{"a 1.0.1"}
 	listed := section(changelog.Note{Heading: changelog.HeadingFixes, Text: "x (1111111)"})
