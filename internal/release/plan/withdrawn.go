@@ -33,17 +33,6 @@ func (r *Release) IsBelowWithdrawn() bool {
 	return slices.ContainsFunc(r.Base.disowned, func(tag ReleaseTag) bool { return isAbove(tag.Version) })
 }
 
-// isCandidatePastWithdrawal reports whether the last release is a pre-release that has skipped a withdrawn version.
-// After 1.4.0 and a withdrawn 2.0.0, a breaking change gives 2.0.1-rc.0. That looks like a patch, so the final version
-// must count from 1.4.0 again. The withdrawn tag shows this even in a clone that lacks the marks.
-func (b *Base) isCandidatePastWithdrawal() bool {
-	isSteppedOver := func(tag ReleaseTag) bool {
-		v := tag.Version
-		return !v.IsPrerelease() && v.Compare(b.LastFinal()) > 0 && v.Compare(b.Last) < 0
-	}
-	return b.Last.IsPrerelease() && slices.ContainsFunc(b.disownedInHead, isSteppedOver)
-}
-
 // sameLine reports whether a range such as ^a accepts versions like b. Below 1.0, each minor version is a line.
 func sameLine(a, b version.Version) bool {
 	return a.Part(0) == b.Part(0) && (a.Part(0) > 0 || a.Part(1) == b.Part(1))
@@ -77,9 +66,9 @@ func (w withdrawal) String() string {
 // Then it returns the start of the next line, and the withdrawal that it has skipped.
 //
 // For example, a breaking change after 1.4.0 and a withdrawn 2.0.0 gets 3.0.0. Users who still require ^2.0.0 would
-// take a 2.0.1 for a harmless patch. A pre-release skips nothing, because such a range does not accept it.
-func (bs *Bases) skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
-	if bs.Preid != "" || v.IsPrerelease() {
+// take a 2.0.1 for a harmless patch. With --preid, v is the final version, so the beta is 3.0.0-beta.0.
+func (*Bases) skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
+	if v.IsPrerelease() {
 		return v, skipped
 	}
 	current := currentFinal(set)
