@@ -34,6 +34,11 @@ func TestFailedReleases(t *testing.T) {
 	abandoned := []string{"a 1.1.0 abandoned 1"}
 	run(t, []scenario{
 		{name: "next patch without a change", packages: written, history: after("README.md|docs: y"), ledger: abandoned, want: "v1.1.1"},
+		{
+			name: "revert of an announced feature", packages: written, history: after("revert 1"), ledger: abandoned, want: "v1.1.1",
+			adjustChanges: section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "x (1111111)"}),
+			notes:         `x (1111111); Revert "feat: x" (3333333)`,
+		},
 		{name: "feature counts once", packages: written, history: after("a/x|feat: y"), ledger: abandoned, want: "v1.1.1"},
 		{name: "higher level counts", packages: written, history: after("a/x|feat!: y"), ledger: abandoned, want: "v2.0.0"},
 		{name: "argument counts once", packages: written, history: failed, ledger: abandoned, args: []string{"minor"}, want: "v1.1.1"},

@@ -174,10 +174,10 @@ func (l Log) Latest() string {
 	return ""
 }
 
-// Unreleased returns the first line of each item between the heading "Unreleased" and the first release.
+// Unreleased returns the lines of the notes between the heading "Unreleased" and the first release.
 func (l Log) Unreleased() []string {
 	start, end := l.unreleasedPart()
-	return noteItems(l.text[start:end])
+	return noteLines(l.text[start:end])
 }
 
 // unreleasedPart returns the offsets of the text between the heading "Unreleased" and the first release.
@@ -204,7 +204,7 @@ var (
 )
 
 // UnreleasedHeadings returns the first heading below "Unreleased" that announces breaking changes, and the first that
-// announces features. Either can be empty. A heading without items does not count.
+// announces features. Either can be empty. A heading without notes does not count.
 func (l Log) UnreleasedHeadings() (breaking, features string) {
 	start, end := l.unreleasedPart()
 	var inner []heading
@@ -217,11 +217,11 @@ func (l Log) UnreleasedHeadings() (breaking, features string) {
 		}
 	}
 	for _, h := range slices.Backward(inner) {
-		hasItems := len(noteItems(l.text[h.end:end])) > 0
+		hasNotes := len(noteLines(l.text[h.end:end])) > 0
 		end = h.start
-		if hasItems && breakingTitle.MatchString(h.title) {
+		if hasNotes && breakingTitle.MatchString(h.title) {
 			breaking = h.title
-		} else if hasItems && featureTitle.MatchString(h.title) {
+		} else if hasNotes && featureTitle.MatchString(h.title) {
 			features = h.title
 		}
 	}

@@ -64,6 +64,50 @@ func TestFinalVersionTakesUnreleasedNotes(t *testing.T) {
 	}
 }
 
+func TestUnreleasedTextMovesInAnyForm(t *testing.T) {
+	const head, release, old = "# Changelog\n\n## Unreleased\n\n", "## 1.1.0\n\n", "## 1.0.0\n"
+	for text, moves := range map[string]bool{
+		"The parser now reads tabs.\n\n":          true,
+		"解析器现在可以读取制表符。\n\n":                       true,
+		"### Added\n\n1. Tabs\n\n":                true,
+		"| flag |\n| --- |\n| `--tabs` |\n\n":     true,
+		"> **Note:** tabs are read.\n\n":          true,
+		"**Tabs** are now **read**\n\n":           true,
+		"<details>Tabs</details>\n\n":             true,
+		"```\ntabs = true\n```\n\n":               true,
+		"_Nothing yet._\n\n":                      false,
+		"No unreleased changes.\n\n":              false,
+		"### Added\n\n**Fixed**\n\n---\n\n":       false,
+		"<!--\n- Describe your change\n-->\n\n":   false,
+		"[Commits](/r/compare/v1.0.0...HEAD)\n\n": false,
+		"Add your notes here.\n\n":                false, // it was there at the last release
+	} {
+		want := head + text + release + old
+		if moves {
+			want = head + release + text + old
+		}
+		if got := Parse("CHANGELOG.md", head+text+old).With(Entry{Version: "1.1.0", Stale: []string{"Add your notes here."}}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCombinedPlansKeepTheOrderOfHeadings(t *testing.T) {
+	notes := []Note{
+		{Heading: HeadingMajor, Text: "A"}, {Heading: HeadingMinor, Text: "B"}, {Heading: HeadingPatch, Text: "C"},
+		{Heading: HeadingDependencies, Text: "`core` 2.0.0"},
+	}
+	for _, name := range []string{"CHANGELOG.md", "CHANGES.rst"} {
+		want := Parse(name, "").With(Entry{Version: "2.0.0", Notes: notes})
+		for i := range notes[:3] {
+			first := Parse(name, "").With(Entry{Version: "1.0.1", Notes: notes[i : i+1]})
+			if got := Parse(name, first).With(Entry{Version: "2.0.0", Replaces: "1.0.1", Notes: notes}); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	}
+}
+
 func TestPlannedVersionBelowAFutureOne(t *testing.T) {
 	text := Log{text: "## 2.0.0 - TBD\n\n## 1.0.0\n"}.With(Entry{Version: "1.1.0", Planned: true})
 	if got := (Log{text: text}).Planned(); got != "1.1.0" {

@@ -13,10 +13,16 @@ import (
 var (
 	secondLevelVersion = lazyregexp.New(`\n## \[?v?\d+\.\d+\.\d`)
 	listItem           = lazyregexp.New(`(?m)^ {0,4}[-*+] +\S.*`)
-	placeholderItem    = lazyregexp.New(`^[ *+-]+(\\\[|TODO\b|(?i:nothing|none|no changes|n/a|tb[ad])( changed| here| yet)*\W*$)`)
+	placeholderItem    = lazyregexp.New(`^[ *+_(-]*(\\\[|TODO\b|(?i:nothing|none|no (unreleased )?changes|n/a|tb[ad])( changed| here| yet)*[\W_]*$)`)
+	textLine           = lazyregexp.New(`(?m)^.*\pL.*`)
 	openComparison     = lazyregexp.New(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
 	unreleasedLink     = lazyregexp.New(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)(\S+?)(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
+
+// scaffolding matches what a changelog has even without notes.
+var scaffolding = lazyregexp.New(`(?m)<!--(?s:.*?)-->|^\.\. .*` + // comments
+	`|^#+ .*|^\w.*\n[-=~^+*]{3,} *$|^\*\*[\w ]+:?\*\*:?$` + // headings
+	`|^\[.+\]: .*|^\[.+\]\(\S+/compare/\S+\)$|</?\w[^>]*>|^\(\S+\)=$`) // links and their targets
 
 // An Entry is what a release adds to a changelog.
 type Entry struct {
@@ -34,10 +40,10 @@ type Entry struct {
 
 	Verbatim bool     // the notes that people wrote are already in the format of the changelog
 	Planned  bool     // the section gets a comment that [Log.Planned] finds
-	Stale    []string // the result of [Log.Unreleased] at the last final release; these items do not describe this one
+	Stale    []string // the result of [Log.Unreleased] at the last final release; these lines do not describe this one
 }
 
-func (e Entry) isNew(item string) bool { return !slices.Contains(e.Stale, item) }
+func (e Entry) isNew(line string) bool { return !slices.Contains(e.Stale, line) }
 
 func (e Entry) wasReleased(version string) bool { return e.Released != nil && e.Released(version) }
 
@@ -91,11 +97,18 @@ func (l Log) startOfCollected(e Entry, end int) int {
 		if h.end > end {
 			break
 		}
-		if unreleasedTitle.MatchString(h.title) && slices.ContainsFunc(noteItems(l.text[h.end:end]), e.isNew) {
+		if unreleasedTitle.MatchString(h.title) && slices.ContainsFunc(noteLines(l.text[h.end:end]), e.isNew) {
 			return h.end
 		}
 	}
 	return end
+}
+
+// noteLines returns the lines that people have written into a part of a changelog, whether as a list, a paragraph or a
+// table. It leaves out the lines of a template, such as "Nothing yet".
+func noteLines(part string) []string {
+	text := scaffolding.ReplaceAllString(strings.ReplaceAll(part, "\r", ""), "")
+	return slices.DeleteFunc(textLine.FindAllString(text, -1), placeholderItem.MatchString)
 }
 
 // noteItems returns the first line of each list item in the body of a section, except those of a template.

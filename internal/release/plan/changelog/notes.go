@@ -103,13 +103,18 @@ func (n Note) item() string {
 	return "- " + strings.Join(lines, "\n") + "\n"
 }
 
-// SortNotes returns the notes in the order of their headings, without empty and repeated ones. If a project has headings
-// of its own, they all keep the order in which they first appear.
-func SortNotes(notes []Note) (sorted []Note) {
-	order := []string{
+// headingOrder returns tesd's own headings in the order in which a section lists them.
+func headingOrder() []string {
+	return []string{
 		HeadingBreaking, HeadingMajor, HeadingFeatures, HeadingAdded, HeadingMinor, HeadingFixes, HeadingFixed, HeadingPatch, HeadingPerformance,
 		HeadingOther, HeadingCommits, HeadingDependencies,
 	}
+}
+
+// SortNotes returns the notes in the order of their headings, without empty and repeated ones. If a project has headings
+// of its own, they all keep the order in which they first appear.
+func SortNotes(notes []Note) (sorted []Note) {
+	order := headingOrder()
 	var headings []string
 	seen := map[string]bool{"": true}
 	for _, n := range notes {
@@ -237,5 +242,22 @@ func addNotes(body string, notes []Note, style noteStyle) string {
 			body = strings.Replace(body, heading, heading+n.item(), 1)
 		}
 	}
-	return body + formatNotes(rest, style)
+	return addUnderNewHeadings(body, rest, style)
+}
+
+// addUnderNewHeadings adds sorted notes whose headings the body of a section lacks. Each heading goes above those that
+// follow it in [headingOrder], so that "Major Changes" stands above the "Patch Changes" of an earlier plan.
+func addUnderNewHeadings(body string, notes []Note, style noteStyle) string {
+	order := headingOrder()
+	for i, title := range order {
+		above := 0
+		for above < len(notes) && slices.Contains(order[:i], notes[above].Heading) {
+			above++
+		}
+		if heading := style.find(body, title); heading != "" && above > 0 {
+			body = strings.Replace(body, heading, formatNotes(notes[:above], style)+heading, 1)
+			notes = notes[above:]
+		}
+	}
+	return body + formatNotes(notes, style)
 }
