@@ -86,6 +86,9 @@ func writeProposal(ctx context.Context, a *cli.App, proposal *checkout.Proposal,
 	if wantsPipeline && isUnknownForge { // --ci says what runs on a host such as git.example
 		proposal.AddForge(ci.Kind)
 	}
+	if wantsPipeline {
+		proposal.AddBranches()
+	}
 	if err := proposal.AddPublish(chosen, pipeline.BuildScript(proposal.Project), wantsPipeline); err != nil {
 		return checkoutError(err)
 	}
