@@ -51,6 +51,20 @@ func (p *Plan) CheckBranch() error {
 		settings.Position("branches"), phrase.AnyOf(settings.Branches), p.Releases[i], here)
 }
 
+// WarnOfFinal returns a warning if the plan makes a candidate on a branch whose jobs release final versions. The push of
+// 1.1.0-rc.0 starts such a job, which releases 1.1.0 at once. With "pull-request", that job only proposes 1.1.0.
+func (p *Plan) WarnOfFinal() (w Warnings) {
+	settings, branch := p.Bases.Config, p.Bases.Branch
+	mayReleaseFinals := matchesAny(settings.Branches, branch.Name) || (settings.Branches == nil && branch.IsDefault)
+	jobsReleaseFinals := mayReleaseFinals && settings.PreidOf(branch.Name) == "" && !settings.Publish.PullRequest
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.New.IsPrerelease() })
+	if jobsReleaseFinals && p.Bases.Preid != "" && i >= 0 {
+		w.add("once %s is pushed, the next job of %s releases the final version %s. "+
+			"To keep a candidate, release it from a branch in publish.preid", p.Releases[i], branch.Name, p.Releases[i].New.Final())
+	}
+	return w
+}
+
 // maintenanceName matches branches such as 1.x, 1.x.x and 1.2.x. Its groups are the major and the minor version.
 var maintenanceName = lazyregexp.New(`^(\d+)(?:\.(\d+)|\.x)?\.x$`)
 

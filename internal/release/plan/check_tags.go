@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -83,23 +85,77 @@ func (p *planner) warnOfJump(b *Base) {
 	}
 }
 
-// warnOfHigherMajor reports the first release of a Go module if it is below a tag that the module cannot have. A module
-// whose path lacks /v3 cannot count from v3.1.0, so it starts again below 1.0, which would surprise its author.
-func (p *planner) warnOfHigherMajor(r *Release) {
+// HigherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
+// the module's path allows. An example is v2.4.0 for a path without /v2, as is common for programs.
+func (bs *Bases) HigherMajorTag(b *Base) (ReleaseTag, bool) {
+	if b.Ecosystem != workspace.Go || b.Untagged {
+		return ReleaseTag{}, false
+	}
+	for _, tag := range bs.Tags.Series(b.TagPrefix) {
+		if tag.Version.Part(0) <= max(1, b.Declared.Part(0)) {
+			break
+		}
+		commit := bs.Ancestry.Get(tag.Commit)
+		if commit == nil || bs.IgnoresTag(tag.Name) || bs.isUnrelated(tag.Commit, b.Package) {
+			continue
+		}
+		isLater := func(r *PastRelease) bool { return r.Commit != nil && r.Commit.Follows(commit) }
+		ownsTag := func(other *Package) bool {
+			own, _ := other.Tags.Find(other.Parse(tag.Version.String()))
+			return own.Name == tag.Name
+		}
+		if !slices.ContainsFunc(b.Past, isLater) && !slices.ContainsFunc(bs.Packages, ownsTag) {
+			return tag, true
+		}
+	}
+	return ReleaseTag{}, false
+}
+
+// checkHigherMajor reports a release that goes back below a [Bases.HigherMajorTag]. The users of a program would get the
+// code of version 2 as 1.6.1, so that is refused. A library only gets a warning, because its users go by the path.
+func (p *planner) checkHigherMajor(r *Release) {
 	b := r.Base
-	if b.Ecosystem != workspace.Go || !b.neverReleased() {
+	tag, ok := p.HigherMajorTag(b)
+	if !ok {
 		return
 	}
-	series := p.Tags.Series(b.TagPrefix)
-	if len(series) == 0 || series[0].Version.Compare(r.New) < 0 {
+	cause := fmt.Sprintf("%s is below the tag %s, whose major version the module path does not allow", r, tag.Name)
+	if !p.changes.Programs[b.Package] {
+		p.Warnings.add("%s. Correct go.mod, or add the tag to ignore-tags in %s", cause, config.FileName)
 		return
 	}
-	top := series[0]
-	isOwn := p.Ancestry.Contains(top.Commit) && !p.IgnoresTag(top.Name) && !p.isUnrelated(top.Commit, b.Package)
-	if err := b.CheckVersion(top.Version.String()); err != nil && isOwn {
-		p.Warnings.add("%s is below the tag %s, which does not count: %v. Correct go.mod, or add the tag to ignore-tags in %s",
-			r, top.Name, err, config.FileName)
+	p.uninstallable = append(p.uninstallable, Conflictf("%s.\n"+
+		"To count from that tag, release the program as a plain package, with these entries under packages in %s:\n"+
+		"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}\n"+
+		"To go back instead, add the tag to ignore-tags.",
+		cause, config.FileName, b, path.Base(b.ID), b.Dir, b.TagPrefix+"{version}"))
+}
+
+// warnOfPresumedReleases reports the versions that count as published only because of an inferred baseline. If that
+// guess is wrong, a version is never released. A version that is tagged under another name, such as v1.2.0, is no guess.
+func (p *planner) warnOfPresumedReleases() {
+	var names, arguments []string
+	for _, b := range p.List {
+		isInferred := b.Baseline != nil && p.Config.Line("packages", b.ID, "baseline") == 0
+		if isInferred && !b.Private && b.Baseline.Version.Compare(b.Declared) == 0 && !p.hasOtherTag(b.Baseline) {
+			names = append(names, b.ID+"@"+b.Declared.String())
+			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+b.Declared.String()))
+		}
 	}
+	if names != nil {
+		p.Warnings.add(`assuming that these versions were published, although they have no tag: %s. `+
+			`Run "tesd init" to record that, or release one with an argument such as %s`, phrase.List(names), arguments[0])
+	}
+}
+
+// hasOtherTag reports whether the commit of a release has a tag that ends in its version, with whichever prefix.
+func (pr *Project) hasOtherTag(r *PastRelease) bool {
+	for name, tag := range pr.Tags.ByName {
+		if r.Commit != nil && tag.Commit == r.Commit.ID && strings.HasSuffix(name, r.Version.String()) {
+			return true
+		}
+	}
+	return false
 }
 
 // suggestFirstRelease says how to release the public packages that were never released, if the plan is empty. A version

@@ -1,6 +1,10 @@
 package plan_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/tesd/tesd/internal/release/plan"
+)
 
 func TestWithdrawnLines(t *testing.T) {
 	breaking := since("v1.0.0", "a/x|feat!: x")
@@ -11,8 +15,20 @@ func TestWithdrawnLines(t *testing.T) {
 		{name: "argument", history: breaking, ledger: withdrawn, args: []string{"major"}, want: "v3.0.0"},
 		{name: "twice", history: breaking, ledger: []string{"a 2.0.0 reverted", "a 3.0.0 reverted"}, want: "v4.0.0"},
 		{name: "inside the line", history: breaking, ledger: []string{"a 2.0.0 abandoned", "a 2.0.1 reverted"}, want: "v3.0.0"},
-		{name: "candidate", history: breaking, ledger: withdrawn, preid: "rc", want: "v2.0.1-rc.0"},
-		{name: "final after a candidate", packages: []string{"a 2.0.1-rc.0"}, history: candidate, ledger: []string{"a 2.0.0 reverted", "a 2.0.1-rc.0 released"}, want: "v3.0.0"},
+		{name: "candidate", history: breaking, ledger: withdrawn, preid: "rc", want: "v3.0.0-rc.0"},
+		{
+			name: "final after its candidate", packages: []string{"a 3.0.0-rc.0"}, history: since("v1.0.0", "a/x|feat!: x", "tag v3.0.0-rc.0"),
+			ledger: []string{"a 2.0.0 reverted", "a 3.0.0-rc.0 released"}, want: "v3.0.0",
+		},
+		{
+			name: "candidate after one inside the line", packages: []string{"a 2.0.1-rc.0"}, history: append(candidate[:3:3], "a/x|fix: y"),
+			ledger: []string{"a 2.0.0 reverted", "a 2.0.1-rc.0 released"}, preid: "rc", want: "v3.0.0-rc.0",
+		},
+		{
+			name: "final without marks below 1.0", settings: "ignore-tags: [v0.3.0]\nversion-from: tags",
+			history: since("v0.2.0", "a/x|feat!: x", "tag v0.3.0 v0.3.1-rc.0"), want: "v0.4.0",
+		},
+		{name: "final after a candidate inside the line", packages: []string{"a 2.0.1-rc.0"}, history: candidate, ledger: []string{"a 2.0.0 reverted", "a 2.0.1-rc.0 released"}, want: "v3.0.0"},
 		{name: "candidate after a withdrawn one", history: breaking, ledger: []string{"a 2.0.0-rc.0 reverted"}, preid: "rc", want: "v2.0.0-rc.1"},
 		{name: "line in use", branch: "1.x", history: breaking, elsewhere: []string{"v2.0.0"}, ledger: []string{"a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
 		{name: "line in use without its tag", branch: "1.x", history: breaking, ledger: []string{"a 2.0.0 released", "a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
@@ -23,7 +39,7 @@ func TestWithdrawnLines(t *testing.T) {
 		},
 		{
 			name: "second candidate without marks", settings: "ignore-tags: [v2.0.0]\nversion-from: tags", preid: "rc",
-			history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0 v2.0.1-rc.0", "a/x|fix: y"), want: "v2.0.1-rc.1",
+			history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0 v2.0.1-rc.0", "a/x|fix: y"), want: "v3.0.0-rc.0",
 		},
 		{
 			name: "final without marks", settings: "ignore-tags: [v2.0.0]\nversion-from: tags",
@@ -68,6 +84,68 @@ func TestMaintenanceBranches(t *testing.T) {
 		{name: "in the registry", branch: "1.0.x", history: feature, ledger: []string{"a 1.1.0 released"}, err: "release a patch: pass a=patch"},
 		{name: "stale", branch: "1.0.x", history: since("v1.0.0", "a/x|fix: x"), elsewhere: []string{"v1.0.1"}, err: "Pull that release"},
 	})
+}
+
+func TestHigherMajorTags(t *testing.T) {
+	module := map[string]string{"x/go.mod": "module example.com/m/x"}
+	program := func(bases *plan.Bases, changes *plan.Changes) {
+		changes.Programs = map[*plan.Package]bool{bases.Package("example.com/m/x"): true}
+	}
+	history := since("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y")
+	for _, c := range []struct {
+		scenario
+		isRefused bool
+	}{
+		{scenario{name: "program", history: history, adjustChanges: program}, true},
+		{scenario{name: "first release", history: since("a@1.0.0 x/v2.4.0", "x/x|fix: y"), adjustChanges: program}, true},
+		{scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0"), adjustChanges: program}, true},
+		{scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history, adjustChanges: program}, false},
+		{scenario{name: "before the last release", history: since("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y"), adjustChanges: program}, false},
+		{scenario{name: "on another branch", history: since("a@1.0.0 x/v1.6.0", "x/x|fix: y"), elsewhere: []string{"x/v2.4.0"}, adjustChanges: program}, false},
+		{
+			scenario{
+				name: "of another module", history: history, adjustChanges: program,
+				files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
+			},
+			false,
+		},
+	} {
+		if c.files == nil {
+			c.files = module
+		}
+		p, err := c.plan(t)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		if err := p.CheckInstallable(); (err != nil) != c.isRefused || len(p.Releases) != 1 {
+			t.Errorf("%s: got %v and the error %v", c.name, p.Names(), err)
+		}
+	}
+	run(t, []scenario{{name: "library", files: module, history: history, want: "x/v1.6.1", warning: "is below the tag x/v2.4.0"}})
+}
+
+func TestWarningOfFinalVersion(t *testing.T) {
+	for _, c := range []struct {
+		scenario
+		warns bool
+	}{
+		{scenario{name: "default branch"}, true},
+		{scenario{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x"}, true},
+		{scenario{name: "unlisted default branch", settings: "branches: [stable]"}, false},
+		{scenario{name: "feature branch", branch: "topic"}, false},
+		{scenario{name: "branch of candidates", settings: "publish: {preid: {main: beta}}"}, false},
+		{scenario{name: "pull requests", settings: "publish: {pull-request: true}"}, false},
+	} {
+		c.history = since("v1.0.0", "a/x|feat: x")
+		c.preid = "rc"
+		p, err := c.plan(t)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		if got := p.WarnOfFinal(); (got != nil) != c.warns {
+			t.Errorf("%s: got the warnings %q", c.name, got)
+		}
+	}
 }
 
 func TestHabits(t *testing.T) {

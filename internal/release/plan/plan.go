@@ -110,7 +110,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfPins()
 	for _, r := range p.Releases {
 		p.warnOfJump(r.Base)
-		p.warnOfHigherMajor(r)
+		p.checkHigherMajor(r)
 	}
 	p.warnOfUnknownUploads()
 	p.warnOfWithdrawals()
@@ -119,6 +119,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfLeavingRange()
 	p.warnOfPeers()
 	p.warnOfWaitingChangesets()
+	p.warnOfPresumedReleases()
 	p.suggestFirstRelease()
 	return p.Plan, nil
 }

@@ -50,6 +50,9 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	if err := r.check(ctx, d); err != nil {
 		return nil, err
 	}
+	if o.Push {
+		c.Warn(d.WarnOfFinal())
+	}
 	edits, err := localDelivery{c}.edits(ctx, d, o.Now)
 	if err != nil {
 		return nil, err

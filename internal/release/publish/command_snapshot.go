@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -34,9 +35,12 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	}
 	m := newPackageManagers(c, o, runner)
 	defer m.close()
-	p := m.asSnapshot(d.Plan, fmt.Sprintf("0.0.0-%s-%.7s", name, d.head()))
+	p, leftOut := m.asSnapshot(d.Plan, fmt.Sprintf("0.0.0-%s-%.7s", name, d.head()))
+	if leftOut != nil {
+		c.Logf("a snapshot is only for packages that are uploaded to npm, so it leaves out %s", phrase.List(leftOut))
+	}
 	if len(p.Releases) == 0 {
-		return &Result{Plan: p}, nil
+		return &Result{Plan: p, HasLeftOutAll: len(d.Releases) > 0}, nil
 	}
 	edits, err := checkout.PinnedEdits(p)
 	if err != nil {
@@ -50,9 +54,9 @@ func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner)
 	return &Result{Plan: p}, nil
 }
 
-// asSnapshot returns a plan in which the uploaded npm packages of p all have the version text. It drops the other
-// packages, because a snapshot relies on a dist-tag, which only npm has.
-func (m *packageManagers) asSnapshot(p *plan.Plan, text string) *plan.Plan {
+// asSnapshot returns a plan in which the uploaded npm packages of p all have the version text. It leaves out the
+// other packages and returns their ids, because a snapshot relies on a dist-tag, which only npm has.
+func (m *packageManagers) asSnapshot(p *plan.Plan, text string) (snapshot *plan.Plan, leftOut []string) {
 	var releases []*plan.Release
 	for _, r := range p.Releases {
 		u := m.uploadOf(r)
@@ -62,9 +66,11 @@ func (m *packageManagers) asSnapshot(p *plan.Plan, text string) *plan.Plan {
 			pinned.NewVersion = text
 			pinned.New = version.Adopt(r.Base.Versioning, text)
 			releases = append(releases, &pinned)
+		} else {
+			leftOut = append(leftOut, r.EntityID)
 		}
 	}
-	return p.With(releases)
+	return p.With(releases), leftOut
 }
 
 func isNPM(a workspace.Artifact) bool { return a.Ecosystem == workspace.NPM }

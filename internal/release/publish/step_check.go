@@ -42,6 +42,9 @@ func (a *attempt) check(ctx context.Context) (err error) {
 	if err := a.delivery.check(ctx); err != nil || d.state.IsOver() {
 		return err
 	}
+	if a.delivery.reachesRemote() {
+		c.Warn(d.WarnOfFinal())
+	}
 	a.warnOfDroppedUploads()
 	return a.checkIndexes(ctx)
 }

@@ -39,7 +39,7 @@ func (p *publisher) report(result *publish.Result) error {
 // reportNoRelease prints the result of a run that has released no new version.
 func (p *publisher) reportNoRelease(result *publish.Result) error {
 	switch {
-	case result.HasUploadedLate: // an empty plan would suggest that nothing was uploaded
+	case result.HasUploadedLate, result.HasLeftOutAll: // "Nothing to release" would be untrue
 		return nil
 	case result.PullRequest != "":
 		return p.Write([]byte(cli.Printable(result.PullRequest) + "\n"))
