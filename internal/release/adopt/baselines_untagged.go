@@ -32,7 +32,7 @@ func (in *inference) readRaises(ctx context.Context, rev string, packages []*pla
 	}
 	return in.repo.Patches(ctx, rev, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
 		for _, p := range byFile[name] {
-			visit(p, in.Ancestry.Get(commit), declaredIn(p, diff, "-"), declaredIn(p, diff, "+"))
+			visit(p, in.Ancestry.Get(commit), DeclaredIn(p, diff, "-"), DeclaredIn(p, diff, "+"))
 		}
 	})
 }

@@ -24,9 +24,9 @@ func versionFile(p *plan.Package, commit string) string {
 	return commit + ":" + p.Manifest
 }
 
-// declaredIn returns the version of p in an old copy of its version file, or in the lines of a diff that start with mark.
+// DeclaredIn returns the version of p in an old copy of its version file, or in the lines of a diff that start with mark.
 // It looks for the first line that starts like today's, which works for every format.
-func declaredIn(p *plan.Package, text, mark string) (v version.Version) {
+func DeclaredIn(p *plan.Package, text, mark string) (v version.Version) {
 	at := p.Locations()
 	if at == nil {
 		return v
@@ -67,7 +67,7 @@ func (in *inference) readPastAt(ctx context.Context, packages []*plan.Package, t
 
 // version returns the version that p had at a commit, if any.
 func (files pastFiles) version(p *plan.Package, commit string) version.Version {
-	return declaredIn(p, string(files[versionFile(p, commit)]), "")
+	return DeclaredIn(p, string(files[versionFile(p, commit)]), "")
 }
 
 // existed returns at how many of the tags p existed.

@@ -25,6 +25,9 @@ type Evidence struct {
 	// HeadTree is git's hash of the files of HEAD.
 	HeadTree string
 
+	// Canceled is the commit from which HEAD would be uploaded, if the remote branch has since reverted it, or else "".
+	Canceled string
+
 	// ReleasedWithoutUpload is the last commit that this clone has released with neither an upload nor a command, or "".
 	ReleasedWithoutUpload string
 }

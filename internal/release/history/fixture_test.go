@@ -39,6 +39,8 @@ type scenario struct {
 	isNoted  bool        // the journal says that the release has had no upload
 	recorded string      // the packages whose 1.1.0 a person has recorded, without a reservation
 	cluster  *reservation
+
+	canceled string // the commit that the remote branch has reverted
 }
 
 // A reservation says what the cluster has.
@@ -61,7 +63,7 @@ func (s scenario) evidence(t *testing.T) history.Evidence {
 	}
 	s.head = cmp.Or(s.head, "release")
 	facts := &plan.Facts{Workspace: s.workspace(t, settings), Tags: s.tags(), Histories: s.ledger()}
-	e := history.Evidence{HeadTree: tree, Traces: s.addCommits(facts)}
+	e := history.Evidence{HeadTree: tree, Canceled: s.canceled, Traces: s.addCommits(facts)}
 	if s.head == "amended" {
 		e.HeadTree = "other tree"
 	}

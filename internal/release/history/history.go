@@ -22,6 +22,9 @@ type History struct {
 	// HasOldMark is set if tesd 0.3 has started to upload HEAD. Its marks do not say which versions.
 	HasOldMark bool
 
+	// Canceled is that of the [Evidence]. If it is set, no run on HEAD uploads anything.
+	Canceled string
+
 	headTree string
 }
 
@@ -31,7 +34,7 @@ func Reconcile(e Evidence) *History {
 	reserved := addReservations(pr, e.Reservations)
 	traced := addTraces(pr, e.Traces, e.Reservations) // the cluster knows more than git, so it comes first
 
-	h := &History{Project: pr, Releases: slices.Concat(traced, reserved), headTree: e.HeadTree}
+	h := &History{Project: pr, Releases: slices.Concat(traced, reserved), Canceled: e.Canceled, headTree: e.HeadTree}
 	for _, r := range h.Releases {
 		r.Marks = marksOf(r, pr.Marks)
 		r.isNotedWithoutUpload = r.Commit != "" && r.Commit == e.ReleasedWithoutUpload

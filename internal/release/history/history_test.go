@@ -36,7 +36,7 @@ func runRows(t *testing.T, rows []row) {
 			if state != r.state {
 				t.Errorf("the run is %v, want %v", state, r.state)
 			}
-			if repeats := earlier != nil; repeats != (r.state != history.StateNew) {
+			if repeats := earlier != nil; repeats != (r.state != history.StateNew && r.state != history.StateCanceled) {
 				t.Errorf("the run repeats %v", earlier)
 			} else if repeats && len(earlier.Versions) != 2 {
 				t.Errorf("the run repeats only %v", earlier.Names())
@@ -120,6 +120,10 @@ func TestWithCluster(t *testing.T) {
 		{"withdrawn in the settings", scenario{head: "revert", tagged: "a b", settings: ignoringTags, cluster: committed}, "reverted reverted", history.StateNew},
 		{"ignored, but the files still have it", scenario{tagged: "a b", settings: ignoringTags, cluster: committed}, released, history.StateFinished},
 		{"commit reverted after a failure", scenario{head: "revert", cluster: failed}, abandoned, history.StateNew},
+
+		{"reverted at the remote after an upload", scenario{canceled: "release", cluster: partial}, "unrecorded abandoned", history.StateCanceled},
+		{"reverted at the remote while it runs", scenario{canceled: "release", cluster: running}, reserved, history.StateCanceled},
+		{"reverted at the remote after all uploads", scenario{canceled: "release", cluster: committed}, released, history.StateRestoring},
 	})
 }
 
@@ -159,6 +163,10 @@ func TestWithoutCluster(t *testing.T) {
 		{"commit reverted, but the tags count", scenario{head: "revert", tagged: "a b"}, released, history.StateNew},
 		{"commit reverted, and one version recorded", scenario{head: "revert", recorded: "a"}, "released reverted", history.StateNew},
 		{"one package without tags is withdrawn with the other", scenario{head: "revert", settings: noTagsForB}, withdrawn, history.StateNew},
+
+		{"reverted at the remote before any run", scenario{head: "source", canceled: "source"}, "- -", history.StateCanceled},
+		{"reverted at the remote after a failure", scenario{head: "source", isPushed: true, canceled: "release"}, abandoned, history.StateCanceled},
+		{"reverted at the remote after its tags", scenario{tagged: "a b", canceled: "release"}, released, history.StateFinished},
 	}
 	t.Run("offline", func(t *testing.T) { runRows(t, rows) })
 

@@ -20,8 +20,11 @@ import (
 //	is committed, but HEAD lacks its commit or tags   restoring     the same       nothing     all
 //	is superseded, and an upload lacks its tag        superseded    the same       nothing     the uploads
 //	is committed and tagged                           finished      nothing        nothing     nothing
+//	would be new or continued, but the remote         canceled      nothing        nothing     the uploads
+//	  branch has reverted its commit
 //
-// A restoring or finished run can still make a late upload, if the release has never had one; see [Release.Uploads].
+// A restoring or finished run can still make a late upload, if the release has never had one and its commit is not
+// reverted; see [Release.Uploads].
 //
 // Only the cluster knows which packages a release has uploaded. So "the rest" of a release that only git shows is all of
 // it, and the uploader is told that this is a rerun.
@@ -47,10 +50,14 @@ const (
 	// StateFinished means that HEAD has the versions and the tags of the release. The run plans nothing, and only sends
 	// what the remote or the forge lacks.
 	StateFinished
+
+	// StateCanceled means that the remote branch has reverted the commit that the run would upload. The run plans nothing.
+	// Like the job of a later commit, it records and tags what earlier runs have uploaded.
+	StateCanceled
 )
 
 func (s State) String() string {
-	return [...]string{"new", "continued", "restoring", "superseded", "finished"}[s]
+	return [...]string{"new", "continued", "restoring", "superseded", "finished", "canceled"}[s]
 }
 
 // IsOver reports whether the uploads of the release are over, so that a run holds no lease and calls no command.
@@ -67,10 +74,14 @@ type Run struct {
 	OnlyCatchesUp bool
 }
 
-// Classify returns the state of a run, and the release that the run repeats. That release is nil for [StateNew].
+// Classify returns the state of a run, and the release that the run repeats. That release is nil for [StateNew] and
+// [StateCanceled].
 func (h *History) Classify(run Run) (State, *Release) {
 	r := h.LastOfHead(run.Command)
 	state := h.stateAfter(r, run.Uploader)
+	if h.Canceled != "" && !state.IsOver() && !run.OnlyCatchesUp {
+		return StateCanceled, nil
+	}
 	mustNotRepeat := run.OnlyCatchesUp && state != StateFinished // repeating the release would release HEAD
 	if state == StateNew || mustNotRepeat {
 		return StateNew, nil

@@ -15,6 +15,16 @@ import (
 // With the second sign, git cannot tell a deleted tag from a release that has failed. The version counts as withdrawn,
 // because the failed job may have uploaded it. If the cluster has reserved the version, its state decides instead.
 
+// IsWithdrawn reports whether somebody has withdrawn one of the versions of the release.
+func (r *Release) IsWithdrawn() bool {
+	for p, v := range r.Versions {
+		if p.History.Get(v).Is(plan.Reverted) {
+			return true
+		}
+	}
+	return false
+}
+
 // isWithdrawnBySettings reports whether the settings take back a version that the cluster has reserved and released.
 func isWithdrawnBySettings(p *plan.Package, a *plan.Allocation) bool {
 	return a.HasReservation() && a.Is(plan.Released) && p.Disowns(a.Version)
@@ -35,7 +45,7 @@ func withdrawnInGit(pr *plan.Project, t plan.Trace, r *Release) []*plan.Package 
 		case p.Disowns(v):
 			withdrawn = append(withdrawn, p)
 		case p.History.Get(v).IsRecorded(): // a person has said that it is released
-		case pr.HasReverted(t.Commit):
+		case pr.Ancestry.HasReverted(t.Commit):
 			withdrawn = append(withdrawn, p)
 		}
 	}

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/release/plan/intent"
@@ -36,8 +35,9 @@ type Ancestry struct {
 	Shallow bool
 
 	byID    map[string]*Commit
-	written map[string]*Commit // the release commits, by each "ID@VERSION" that they wrote
-	merged  *merges            // see [Ancestry.merges]; nil until it is needed
+	written map[string]*Commit   // the release commits, by each "ID@VERSION" that they wrote
+	byTitle map[string][]*Commit // see [Ancestry.titled]; nil until a revert needs it
+	merged  *merges              // see [Ancestry.merges]; nil until it is needed
 }
 
 // Add appends a commit, which must come after its children. A release commit has the list of what it wrote, each as
@@ -46,7 +46,7 @@ func (a *Ancestry) Add(c *Commit, wrote ...string) {
 	if a.byID == nil {
 		a.byID, a.written = make(map[string]*Commit), make(map[string]*Commit)
 	}
-	a.merged = nil
+	a.byTitle, a.merged = nil, nil
 	c.position = int32(len(a.Commits))
 	a.Commits = append(a.Commits, c)
 	a.byID[c.ID] = c
@@ -72,24 +72,6 @@ func (a *Ancestry) Head() string {
 // ReleaseCommit returns the commit in which tesd wrote a version of a package, or nil if HEAD contains none.
 func (a *Ancestry) ReleaseCommit(p *Package, v version.Version) *Commit {
 	return a.written[p.ID+"@"+v.String()]
-}
-
-// isReverted reports whether a later commit reverts c; see [Ancestry.isRevertedAfter].
-func (a *Ancestry) isReverted(c *Commit) bool { return a.isRevertedAfter(c, c) }
-
-// isRevertedAfter reports whether a commit after since says "This reverts commit ID" of c, or of a merge that brought c
-// in. A revert that has been reverted itself does not count, because the work is then back.
-func (a *Ancestry) isRevertedAfter(c, since *Commit) bool {
-	for ; c != nil; c = a.merges().mergeOf[c] {
-		namesCommit := func(id string) bool { return strings.HasPrefix(c.ID, id) }
-		for _, later := range a.Commits[:since.position] {
-			reverts := later.Intent != nil && slices.ContainsFunc(later.Intent.Reverts, namesCommit)
-			if reverts && !a.isReverted(later) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // find is like Get, but also accepts an abbreviated id, as people write it in messages and settings.

@@ -25,7 +25,6 @@ type Work struct {
 
 	commits  []*workCommit // newest first
 	byCommit map[*Commit]*workCommit
-	byTitle  map[string][]*Commit // see [Work.titled]; nil until a revert needs it
 
 	// Only these commits can be copies of each other.
 	lateBranches []*lateBranches

@@ -8,55 +8,10 @@ import (
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
-// originalsOf returns the commits that a commit says it reverts, as in "This reverts commit ID". An id that names no
-// older commit of HEAD gives nil in the list. A rebase changes ids, so the title in `Revert "TITLE"` is the fallback.
-func (w *Work) originalsOf(c *Commit) (originals []*Commit) {
-	if c.Intent == nil {
-		return nil
-	}
-	for _, id := range c.Intent.Reverts {
-		original := w.ancestry.find(id)
-		if original != nil && original.Follows(c) { // a commit cannot revert a later one
-			original = nil
-		}
-		originals = append(originals, original)
-	}
-	titleCanHelp := c.Intent.RevertsTitle != "" && len(originals) <= 1 // a title names only one commit
-	if !titleCanHelp || cmp.Or(originals...) != nil {
-		return originals
-	}
-	for _, other := range w.titled(c.Intent.RevertsTitle) {
-		if !other.Follows(c) {
-			return []*Commit{other}
-		}
-	}
-	return originals
-}
-
-// titled returns the commits with a title, newest first. A merge also has the title of its pull request, which a forge
-// puts into the body, and quotes when it reverts that pull request.
-func (w *Work) titled(title string) []*Commit {
-	if w.byTitle == nil {
-		w.byTitle = make(map[string][]*Commit)
-		for _, c := range w.ancestry.Commits {
-			if c.Intent == nil {
-				continue
-			}
-			key := intent.TitleKey(c.Intent.Title)
-			w.byTitle[key] = append(w.byTitle[key], c)
-			if mergesPull := c.isMerge() && c.Intent.Pull != ""; mergesPull && len(c.Intent.Sources) == 1 {
-				key = intent.TitleKey(c.Intent.Sources[0])
-				w.byTitle[key] = append(w.byTitle[key], c)
-			}
-		}
-	}
-	return w.byTitle[intent.TitleKey(title)]
-}
-
 // firstOriginal follows a chain of reverts back to its start, and returns any other commit itself. The revert of an
 // empty commit "feat(ui): x" has neither files nor a scope, so only that original shows its package.
 func (w *Work) firstOriginal(c *Commit) *Commit {
-	originals := w.originalsOf(c)
+	originals := w.ancestry.originalsOf(c)
 	if len(originals) != 1 || originals[0] == nil || originals[0].Intent == nil {
 		return c
 	}
@@ -82,7 +37,7 @@ func (w *Work) doubtfulRevertDiffs(c *Commit) []Diff {
 		return nil
 	}
 	diffs := []Diff{c.Diff()}
-	for _, original := range w.originalsOf(c) {
+	for _, original := range w.ancestry.originalsOf(c) {
 		if original != nil {
 			diffs = append(diffs, original.Diff())
 		}
@@ -93,7 +48,7 @@ func (w *Work) doubtfulRevertDiffs(c *Commit) []Diff {
 // addRevert notes what a commit reverts, if anything. It must see children before their parents, because a revert that
 // was reverted itself no longer undoes its originals.
 func (j *judge) addRevert(c *Commit) {
-	originals := j.originalsOf(c)
+	originals := j.ancestry.originalsOf(c)
 	if originals == nil {
 		return
 	}

@@ -48,7 +48,7 @@ type judge struct {
 	*Work
 	fingerprints map[Diff]Fingerprint
 
-	originals  map[*Commit][]*Commit // what each revert undoes; see [Work.originalsOf]
+	originals  map[*Commit][]*Commit // what each revert undoes; see [Ancestry.originalsOf]
 	revertedBy map[*Commit][]*Commit // the reverts of each commit, except those that were reverted too
 	squashes   map[string][]*Commit  // by the first commit that they list, newest first
 

@@ -84,7 +84,9 @@ func (p *planner) warnOfUnknownUploads() {
 	superseded := make(map[string]bool)   // the sources of which the plan releases a package again
 	for _, b := range p.List {
 		for _, a := range b.History {
-			hasFailedSinceLast := a.Is(Abandoned) && a.Version.Compare(b.Last) > 0
+			// A merge that is reverted before it gets its tags counts as withdrawn, but it may have uploaded too.
+			isCanceled := a.Is(Reverted) && !a.IsInCluster() && !b.Disowns(a.Version) && p.Ancestry.HasReverted(a.Ref)
+			hasFailedSinceLast := (a.Is(Abandoned) || isCanceled) && a.Version.Compare(b.Last) > 0
 			if !hasFailedSinceLast || !p.mayHaveUnknownUpload(b.Package, a) {
 				continue
 			}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tesd/tesd/internal/release/plan/changelog"
@@ -130,12 +131,17 @@ func (s *solver) startUnfinished() {
 }
 
 // reservationsWithUploads returns the reservations of this branch that have uploaded any package. Users already have a
-// part of such a release, so the packages that it has missed must follow; see [Base.missedVersion].
+// part of such a release, so the packages that it has missed must follow; see [Base.missedVersion]. They must not if
+// the branch has reverted the release.
 func (bs *Bases) reservationsWithUploads() map[uint64]bool {
 	reservations := make(map[uint64]bool)
 	for _, b := range bs.List {
 		for _, a := range b.History {
-			if a.Uploaded && bs.Ancestry.Contains(a.Ref) {
+			source := bs.Ancestry.Get(a.Ref)
+			if !a.Uploaded || source == nil {
+				continue
+			}
+			if written := cmp.Or(bs.Ancestry.ReleaseCommit(b.Package, a.Version), source); !bs.Ancestry.isReverted(written) {
 				reservations[a.Reservation] = true
 			}
 		}

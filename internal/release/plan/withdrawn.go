@@ -15,12 +15,6 @@ import (
 // Disowns reports whether "ignore-tags" names the tag of a version in full, and the files no longer have that version.
 func (p *Package) Disowns(v version.Version) bool { return p.disowned.Has(v) }
 
-// HasReverted reports whether HEAD contains a commit, and a later commit that reverts it.
-func (pr *Project) HasReverted(id string) bool {
-	commit := pr.Ancestry.Get(id)
-	return commit != nil && pr.Ancestry.isReverted(commit)
-}
-
 // IsBelowWithdrawn reports whether a higher final version was withdrawn, as when 1.4.1 follows a withdrawn 2.0.0. The
 // index may still take the withdrawn one for the latest, so the upload has to say that 1.4.1 is.
 func (r *Release) IsBelowWithdrawn() bool {

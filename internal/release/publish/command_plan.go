@@ -41,8 +41,9 @@ func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
 // situationOfWorkTree returns the situation that "tesd publish" would find once the changes of the work tree are committed.
 // Such changes make another commit, and so another release than any that HEAD has had.
 func situationOfWorkTree(ctx context.Context, c *checkout.Checkout, found *findings) (*situation, error) {
-	if found.history.LastOfHead(found.arguments.Command) == nil { // nothing to repeat; plan also works without git
-		return found.next(), nil
+	s := found.classify(history.Run{})
+	if s.state == history.StateNew { // no change would matter, and plan also works without git
+		return s, nil
 	}
 	changes, err := c.Repo.Status(ctx)
 	if err != nil {
@@ -51,7 +52,7 @@ func situationOfWorkTree(ctx context.Context, c *checkout.Checkout, found *findi
 	if slices.ContainsFunc(changes, func(change git.Change) bool { return !found.isLeftover(change) }) {
 		return found.next(), nil
 	}
-	return found.classify(history.Run{}), nil
+	return s, nil
 }
 
 // Write writes the plan into the work tree for a pull request, and calls prepare with the command of tesd.yaml if any

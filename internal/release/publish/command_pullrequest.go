@@ -122,7 +122,7 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 func (p *proposer) planner() planner { return newPlanner(p.Checkout, p.options, p.allocator) }
 
 // unpublishedMerge returns the commit that has merged a release pull request, if HEAD contains that commit and its
-// release is not done. Otherwise it returns "".
+// release is neither done nor canceled. Otherwise it returns "".
 func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullRequest) (string, error) {
 	if merged == nil {
 		return "", nil
@@ -140,6 +140,10 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 		merge = ancestry.Get(p.rebasedMerge(ctx, merged.Commit))
 	}
 	if merge == nil || h.HasPublished(merge) {
+		return "", nil
+	}
+	if ancestry.HasReverted(merge.ID) { // a run on the merge would find that too, but the merge may be too broken for a run
+		p.Logf("%s", describeCanceled(p.branch.name, merge.ID))
 		return "", nil
 	}
 	return merge.ID, nil

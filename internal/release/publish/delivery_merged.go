@@ -40,8 +40,17 @@ func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edi
 
 func (mergedDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
 
-func (m mergedDelivery) sendCommit(ctx context.Context, _ *decision, _ *reservation, commit string) (string, error) {
-	return commit, m.sendFinished(ctx, commit)
+// sendCommit ends the run if the remote branch has lost or reverted the merge during the build.
+func (m mergedDelivery) sendCommit(ctx context.Context, d *decision, _ *reservation, commit string) (string, error) {
+	if err := m.sendFinished(ctx, commit); err != nil || d.state.IsOver() {
+		return commit, err
+	}
+	canceled, err := m.checkout.CanceledCommit(ctx, d.project, m.branch.remote.Tip)
+	if err != nil || canceled == "" {
+		return commit, err
+	}
+	m.checkout.Logf("%s", describeCanceled(m.branch.name, canceled))
+	return "", &finalError{errDone}
 }
 
 // sendFinished only checks that the remote branch still has the merge.

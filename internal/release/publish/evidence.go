@@ -80,6 +80,9 @@ func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.
 	if head := pr.Ancestry.Head(); head != "" {
 		e.HeadTree = c.Repo.Tree(ctx, head)
 		e.ReleasedWithoutUpload = c.Journal().ReleasedWithoutUpload()
+		if e.Canceled, err = c.CanceledCommit(ctx, pr, tipOf(pr, remote)); err != nil {
+			return nil, err
+		}
 	}
 	return history.Reconcile(e), nil
 }

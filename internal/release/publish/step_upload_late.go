@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/release/git"
 	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/upload"
@@ -87,19 +85,17 @@ func (a *attempt) findAndUploadLate(ctx context.Context) error {
 	return nil
 }
 
-// findLateUpload returns what is left to upload of the release of HEAD, if that was finished without an upload and is not
-// withdrawn. Otherwise it returns nil. If tesd cannot be sure, it uploads nothing, and says so if something may be missing.
+// findLateUpload returns what is left to upload of the release of HEAD, if that was finished without an upload and is neither
+// withdrawn nor canceled. Otherwise it returns nil. If tesd cannot be sure, it uploads nothing, and says so if something may
+// be missing.
 func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*lateUpload, error) {
 	c, m, r := p.checkout, t.lateUploader, s.history.Finished
 	if m == nil || r == nil {
 		return nil, nil
 	}
 	known := r.Uploads(historyUploader(m))
-	if known == history.UploadsDone {
+	if known == history.UploadsDone || r.IsWithdrawn() || s.history.Canceled != "" {
 		return nil, nil
-	}
-	if isWithdrawn, err := s.isWithdrawn(ctx, c.Repo, r); isWithdrawn || err != nil {
-		return nil, err
 	}
 	made, err := p.makePlan(ctx, s, plan.Arguments{Command: r.Command}, r)
 	if err != nil {
@@ -129,24 +125,6 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 		return nil, nil
 	}
 	return late, nil
-}
-
-// isWithdrawn reports whether somebody has withdrawn one version of the release of HEAD, or has reverted HEAD on the
-// remote branch. A late upload must not bring such a release back.
-func (f *findings) isWithdrawn(ctx context.Context, repo *git.Repo, r *history.Release) (bool, error) {
-	for p, v := range r.Versions {
-		if p.History.Get(v).Is(plan.Reverted) {
-			return true, nil
-		}
-	}
-	if f.tip == "" {
-		return false, nil
-	}
-	isReverted := false
-	err := repo.Log(ctx, f.head()+".."+f.tip, -1, func(later git.Commit) {
-		isReverted = isReverted || strings.Contains(later.Message, "reverts commit "+f.head())
-	})
-	return isReverted, err
 }
 
 // addListings fills late.missing and late.scripted from the answers of the indexes. Its error says which gave none.
