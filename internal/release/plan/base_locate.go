@@ -76,8 +76,11 @@ func (l *locator) locate() (err error) {
 		b.Declared = orElse(version.Max(b.Last, unreleased), b.Declared)
 		b.Standing.Version = b.Declared.String()
 	}
+	b.taken = l.Taken[b.ID].Compare(b.Declared) == 0
 	l.addAllocations()
-	l.addDeclared()
+	if !b.taken { // its tag on another branch does not come from a squash
+		l.addDeclared()
+	}
 	if err := l.addBaseline(); err != nil {
 		return err
 	}
@@ -86,8 +89,8 @@ func (l *locator) locate() (err error) {
 	if b.knowsLastRelease() || b.Last.Compare(b.Declared) >= 0 {
 		b.Standing.Released = b.Last.String()
 	}
-	if l.awaitsRelease() {
-		b.failed = l.hasFailed()
+	if b.taken || l.awaitsRelease() {
+		b.failed = b.taken || l.hasFailed()
 		b.raised = !b.failed
 	}
 	if b.Last.IsPrerelease() {

@@ -19,6 +19,9 @@ type Request struct {
 	NextFree bool      // skips the versions of other commits instead of failing
 	Now      time.Time // for calendar versions
 
+	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.
+	Taken map[string]version.Version
+
 	// Pinned has the versions of an earlier run that this one repeats, by package. It is nil for a first run.
 	Pinned map[*Package]version.Version
 }

@@ -23,6 +23,7 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 			if err == nil {
 				continue
 			}
+			usedUp = usedUp || b.taken // a further hotfix must not strand the merge again
 			if !s.NextFree && (named || !usedUp) {
 				return v, err
 			}

@@ -120,6 +120,8 @@ func (s *solver) startUnfinished() {
 		switch missed := b.missedVersion(withUploads); {
 		case !s.Pinned[b.Package].IsZero():
 			s.start(b, &move{why: "reserved by an earlier run"})
+		case b.taken:
+			s.start(b, &move{level: intent.Patch, why: "another branch has released " + b.Declared.String()})
 		case b.failed:
 			s.start(b, &move{level: intent.Patch, why: "the release of " + b.Declared.String() + " failed"})
 		case !missed.IsZero():

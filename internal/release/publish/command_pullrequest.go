@@ -13,6 +13,7 @@ import (
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // releaseBranchPrefix starts the name of the branch of a release pull request. The name of its target follows.
@@ -28,6 +29,8 @@ type proposer struct {
 	forge     forge.Forge
 	branches  forge.Branches
 	head      string
+
+	taken map[string]version.Version // set by [proposer.unpublishedMerge] for the next pull request
 }
 
 // PublishByPullRequest publishes the release pull request that was merged last, unless that is done. Then it opens, updates
@@ -119,10 +122,14 @@ func newProposer(ctx context.Context, o Options, runner Runner) (*proposer, erro
 	return p, err
 }
 
-func (p *proposer) planner() planner { return newPlanner(p.Checkout, p.options, p.allocator) }
+func (p *proposer) planner() planner {
+	planner := newPlanner(p.Checkout, p.options, p.allocator)
+	planner.taken = p.taken
+	return planner
+}
 
 // unpublishedMerge returns the commit that has merged a release pull request, if HEAD contains that commit and its
-// release is neither done nor canceled. Otherwise it returns "".
+// release is due. If it is done or canceled, or another branch has taken one of its versions, it returns "".
 func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullRequest) (string, error) {
 	if merged == nil {
 		return "", nil
@@ -139,14 +146,49 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 	if merge == nil && !p.branch.contains(ctx, merged.Commit) { // otherwise the merge is merely newer than HEAD
 		merge = ancestry.Get(p.rebasedMerge(ctx, merged.Commit))
 	}
-	if merge == nil || h.HasPublished(merge) {
+	if merge == nil {
 		return "", nil
+	}
+	// This comes first, because the merged tag of the other branch can look like a release that follows the merge.
+	if p.taken, err = p.takenVersions(ctx, h.Project, merge); err != nil || h.HasPublished(merge) {
+		return "", err
 	}
 	if ancestry.HasReverted(merge.ID) { // a run on the merge would find that too, but the merge may be too broken for a run
 		p.Logf("%s", describeCanceled(p.branch.name, merge.ID))
 		return "", nil
 	}
+	if len(p.taken) > 0 {
+		p.Logf("commit %.7s is not released, because another branch has released one of its versions; "+
+			"the next release pull request replaces the merged one", merge.ID)
+		return "", nil
+	}
 	return merge.ID, nil
+}
+
+// takenVersions returns the final versions that a merge has written, but that another branch has released, as when a
+// hotfix takes the 1.0.1 of an open pull request. It returns none on a side branch, where the next version would put old
+// code above that of the default branch.
+func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *plan.Commit) (map[string]version.Version, error) {
+	if !pr.Branch.IsDefault || len(merge.Parents) == 0 {
+		return nil, nil
+	}
+	// A release of other files, from a commit that lacks the merge, cannot be that of the merge or of its rebased copy.
+	isOfOtherBranch := func(commit string) bool {
+		return commit != merge.ID && !p.Repo.Contains(ctx, commit, merge.ID) && p.Repo.Tree(ctx, commit) != p.Repo.Tree(ctx, merge.ID)
+	}
+	written, err := p.RaisedVersions(ctx, pr, merge.Parents[0], merge.ID)
+	taken := make(map[string]version.Version)
+	for pkg, v := range written {
+		tag, _ := pkg.Tags.Find(v)
+		releasedFrom := tag.Commit
+		if a := pkg.History.Get(v); a.Is(plan.Released) {
+			releasedFrom = cmp.Or(releasedFrom, a.Ref)
+		}
+		if releasedFrom != "" && !v.IsPrerelease() && isOfOtherBranch(releasedFrom) {
+			taken[pkg.ID] = v
+		}
+	}
+	return taken, err
 }
 
 // rebasedMerge returns the rebased copy of a merged commit that HEAD contains, or "". If GitLab rebases a merge request

@@ -9,6 +9,7 @@ import (
 	"github.com/tesd/tesd/internal/release/git"
 	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // A planner reads a checkout and plans its release. All commands go through it, so that they agree.
@@ -20,6 +21,7 @@ type planner struct {
 	preid    string
 	nextFree bool
 	now      time.Time
+	taken    map[string]version.Version // see [plan.Request.Taken]
 }
 
 func newPlanner(c *checkout.Checkout, o Options, r clusterReader) planner {
