@@ -40,7 +40,7 @@ func (p *planner) ownMove(b *Base) (*move, error) {
 		if needed := p.lateVersion(b, late); m.exact.IsZero() && needed.Compare(b.Declared) > 0 {
 			m.exact, m.why = needed, m.level.String()+", which "+b.Declared.String()+" in the files does not cover"
 		} else {
-			m.exact, m.why = b.Declared, "already in the files"
+			m.exact, m.why = b.Declared, "raised in the files, but not released yet"
 		}
 	case !m.exact.IsZero():
 		m.why = "exact version"
@@ -119,7 +119,7 @@ func (s *solver) startUnfinished() {
 	for _, b := range s.List {
 		switch missed := b.missedVersion(withUploads); {
 		case !s.Pinned[b.Package].IsZero():
-			s.start(b, &move{why: "reserved by an earlier run"})
+			s.start(b, &move{why: "its release is unfinished"})
 		case b.taken:
 			s.start(b, &move{level: intent.Patch, why: "another branch has released " + b.Declared.String()})
 		case b.failed:

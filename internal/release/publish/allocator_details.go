@@ -76,7 +76,7 @@ func (alloc *clusterAllocator) storeTagDetails(ctx context.Context, pr *plan.Pro
 	if err := details.Store(ctx, alloc.client, alloc.checkout, pr, versions); err != nil {
 		return fmt.Errorf("the tags are recorded, but some of their details are missing: %w", err)
 	}
-	alloc.checkout.Logf("stored the details of %s", phrase.List(versions))
+	alloc.checkout.Logf(`"tesd show" now has the commits and the notes of %s`, phrase.List(versions))
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/text/glob"
 	"github.com/tesd/tesd/internal/text/lazyregexp"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // changeRows returns a row for each change.
@@ -41,7 +42,7 @@ func eventVersions(e client.Event) []client.Change {
 	return allVersions(e.Allocated, e.Reserved, e.Changes)
 }
 
-// notCurrent names the allocated versions that are below the current one.
+// notCurrent names the allocated versions that have not become current.
 func (p *Page) notCurrent(allocated, changes []client.Change) {
 	moved := make(map[string]bool, len(changes))
 	for _, c := range changes {
@@ -50,10 +51,16 @@ func (p *Page) notCurrent(allocated, changes []client.Change) {
 	for _, c := range allocated {
 		if !moved[c.EntityID] && optional(c.OldVersion) != optional(c.NewVersion) { // they are equal after a repeated --once
 			moved[c.EntityID] = true // one line for each entity
-			p.Line("%s keeps its current version, which is higher.", c.EntityID)
+			reason := ", which is higher"
+			if isPrerelease(c.OldVersion) || isPrerelease(c.NewVersion) { // a candidate of a side branch is never current
+				reason = ""
+			}
+			p.Line("%s keeps its current version%s.", c.EntityID, reason)
 		}
 	}
 }
+
+func isPrerelease(text *string) bool { return text != nil && version.ParseAny(*text).IsPrerelease() }
 
 // newVersion returns the new version of an entity, or "" if it is not among the changes.
 func newVersion(changes []client.Change, entity string) string {

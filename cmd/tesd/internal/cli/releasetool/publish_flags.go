@@ -3,7 +3,6 @@ package releasetool
 import (
 	"cmp"
 	"context"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +13,6 @@ import (
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/publish/upload"
-	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 func (p *publisher) addFlags(c *cobra.Command) {
@@ -109,7 +107,6 @@ type flagDefaults struct {
 	lacksBranch bool   // the branch would choose the preid, but it is unknown
 
 	given func(flag string) bool
-	used  []string // the settings that have taken effect, as flags
 }
 
 // readFlagDefaults reads the block "publish" for the checkout in the working directory.
@@ -144,7 +141,6 @@ func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error)
 func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
 	if setting && !s.given(name) {
 		*flag = true
-		s.used = append(s.used, "--"+name)
 	}
 }
 
@@ -152,7 +148,6 @@ func (s *flagDefaults) useBool(name string, flag *bool, setting bool) {
 func (s *flagDefaults) useString(name string, flag *string, setting string) {
 	if setting != "" && !s.given(name) {
 		*flag = setting
-		s.used = append(s.used, "--"+name, phrase.ShellQuote(setting))
 	}
 }
 
@@ -177,9 +172,6 @@ func (p *publisher) applySettings(ctx context.Context) error {
 	}
 	if defaults.Build != config.Off {
 		defaults.useString("build", &o.Build, defaults.Build)
-	}
-	if defaults.used != nil {
-		p.Tell("tesd: %s adds %s\n", config.FileName, cli.Printable(strings.Join(defaults.used, " ")))
 	}
 	return nil
 }
