@@ -19,11 +19,10 @@ func (p *Plan) CheckFresh() error {
 	r := p.Releases[i]
 	highest := r.Base.HighestFinal()
 	if a := r.Base.History.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
-		return Conflictf("%s is below the released version %s (%s).\n%s, or pass --next-free to count from %[2]s.",
-			r, highest, a.origin(), a.revertAdvice())
+		return Conflictf("%s is below the released version %s (%s).\n%s.", r, highest, a.origin(), p.Bases.recordedAdvice(a))
 	}
-	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n"+
-		"Run \"git pull --tags\", release a hotfix from another branch, or pass --next-free to count from %[2]s.", r, highest)
+	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n%s. "+
+		"For a hotfix, release from another branch.", r, highest, p.Bases.mergeAdvice(r.Base, highest))
 }
 
 // CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.

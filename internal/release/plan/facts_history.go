@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -115,19 +116,10 @@ func (a *Allocation) origin() string {
 	if a.Ref != "" {
 		origin += ", commit " + a.Ref
 	}
-	if a.Actor != "" {
+	if a.Actor != "" && a.Actor != fsm.Anonymous {
 		origin += ", by " + a.Actor
 	}
 	return origin
-}
-
-// revertAdvice names the ways out for a version that was bumped or recorded, and that has no tag in this clone.
-func (a *Allocation) revertAdvice() string {
-	revert := fmt.Sprintf(`run "tesd revert %d" if that was a mistake`, a.Revision)
-	if a.Ref == "" {
-		return "It was bumped or recorded without a commit; " + revert
-	}
-	return `It was bumped or recorded. Run "git pull --tags" if it has a tag, ` + revert
 }
 
 func (a *Allocation) command() Command {

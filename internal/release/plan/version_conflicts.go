@@ -19,7 +19,7 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 		var conflict error
 		skip := version.Step{Scope: version.Next, Time: step.Time}
 		for _, b := range set {
-			usedUp, err := b.checkFree(version.Adopt(b.Versioning, v.String()), s.hotfixAdvice(b, step))
+			usedUp, err := s.checkFree(b, version.Adopt(b.Versioning, v.String()), step)
 			if err == nil {
 				continue
 			}
@@ -46,30 +46,36 @@ func (s *solver) firstFree(set []*Base, v version.Version, step version.Step, na
 	}
 }
 
-const nextFreeAdvice = "pass --next-free to take the next free version"
-
-// checkFree returns a [*ConflictError] if a tag or the history already has a version of the package. usedUp is set if
-// that release has failed or was withdrawn, so that there is nothing to pull or to wait for. hotfixAdvice can be "".
-func (p *Package) checkFree(v version.Version, hotfixAdvice string) (usedUp bool, err error) {
+// checkFree returns a [*ConflictError] if a tag or the history already has a version of a package. usedUp is set if
+// that release has failed or was withdrawn, so that there is nothing to pull or to wait for.
+func (s *solver) checkFree(b *Base, v version.Version, step version.Step) (usedUp bool, err error) {
 	conflict := func(what, origin, advice string) error {
-		return Conflictf("%s@%s %s (%s).\n%s.", p, v, what, origin, advice)
+		return Conflictf("%s@%s %s (%s).\n%s.", b, v, what, origin, advice)
 	}
 	const chooseAnother = "Choose another version, or " + nextFreeAdvice
-	a := p.History.Get(v)
-	if tag, ok := p.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
-		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", p, v, tag.Name, chooseAnother)
-		return p.disownedInHead.Has(v), err
+	a := b.History.Get(v)
+	if tag, ok := b.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
+		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", b, v, tag.Name, chooseAnother)
+		return b.disownedInHead.Has(v), err
+	}
+	tag, isTagged := b.Tags.Find(v)
+	if !isTagged { // an ignored tag counts too, because its name is taken
+		tag, isTagged = b.IgnoredTags.Find(v)
 	}
 	switch {
-	case a == nil:
-		return false, p.checkNoTag(v, cmp.Or(hotfixAdvice, "Pull that release, or "+nextFreeAdvice))
 	case a.Is(Released) && a.Orphaned:
 		return true, conflict("was uploaded by a failed release", a.origin(), chooseAnother)
+	case isTagged && (a == nil || a.Is(Released)):
+		return false, conflict("is already released", fmt.Sprintf("tag %s, commit %.7s", tag.Name, tag.Commit), s.releasedAdvice(b, v, step))
+	case a == nil:
+		return false, nil
+	case a.Is(Released) && !a.IsByTesd():
+		return false, conflict("is already released", a.origin(), s.recordedAdvice(a))
 	case a.Is(Released):
-		return false, conflict("is already released", a.origin(), p.releasedAdvice(a, hotfixAdvice))
+		return false, conflict("is already released", a.origin(), s.releasedAdvice(b, v, step))
 	case a.Is(Reserved):
-		advice := fmt.Sprintf(`Wait for it and pull; run "tesd abandon %d" if its job has died; or `, a.Reservation)
-		return false, conflict("is reserved by another release", a.origin(), advice+nextFreeAdvice)
+		advice := fmt.Sprintf(`Wait for it and pull, or run "tesd abandon %d" if its job has died`, a.Reservation)
+		return false, conflict("is reserved by another release", a.origin(), advice)
 	case a.Is(Abandoned) && a.IsInCluster():
 		advice := fmt.Sprintf(`If the package index has none of its versions, run "tesd abandon %d --reuse"`, a.Reservation)
 		return true, conflict("was used up by a failed release", a.origin(), advice+"; otherwise "+nextFreeAdvice)
@@ -77,40 +83,6 @@ func (p *Package) checkFree(v version.Version, hotfixAdvice string) (usedUp bool
 		return true, conflict("was used up by a failed release", a.origin(), chooseAnother)
 	}
 	return true, conflict("was reverted", a.origin(), chooseAnother)
-}
-
-// checkNoTag returns a [*ConflictError] if a version has a tag. An ignored tag counts too, because its name is taken.
-func (p *Package) checkNoTag(v version.Version, advice string) error {
-	for _, tags := range []ReleaseTags{p.Tags, p.IgnoredTags} {
-		if tag, ok := tags.Find(v); ok {
-			return Conflictf("%s@%s is already released: tag %s exists, at commit %.12s.\n%s.", p, v, tag.Name, tag.Commit, advice)
-		}
-	}
-	return nil
-}
-
-// releasedAdvice returns the way out if the history has a version as released, but this branch does not. A version that
-// was bumped or recorded and has no tag may be a mistake, so the advice to revert it wins even on a maintenance branch.
-func (p *Package) releasedAdvice(a *Allocation, hotfixAdvice string) string {
-	if tag, ok := p.Tags.Find(a.Version); ok {
-		return cmp.Or(hotfixAdvice, "This branch lacks the commit of its tag. Merge "+tag.Name+", or "+nextFreeAdvice)
-	}
-	if !a.IsByTesd() {
-		return a.revertAdvice() + ", or " + nextFreeAdvice
-	}
-	return cmp.Or(hotfixAdvice, `Run "git pull --tags" to get that release, or `+nextFreeAdvice)
-}
-
-// hotfixAdvice returns the way out if a minor or major step on a side branch leads to a released version, or else "".
-// The usual advice would be wrong on the branch 1.0.x. A pull would bring in 1.1.0, and --next-free would give a 1.2.0
-// that lacks the features of 1.1.0.
-func (bs *Bases) hotfixAdvice(b *Base, step version.Step) string {
-	isSideBranch := bs.Branch.Name != "" && !bs.Branch.IsDefault
-	exceedsPatch := step.Scope == version.Minor || step.Scope == version.Major
-	if !isSideBranch || !exceedsPatch || bs.Preid != "" {
-		return ""
-	}
-	return "If this branch maintains an older line, release a patch: " + bs.patchAdvice(b) + ". Otherwise merge the default branch"
 }
 
 // An unfitError reports a version that the scheme or the ecosystem of a package does not allow.

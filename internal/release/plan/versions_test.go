@@ -170,7 +170,7 @@ func TestTakenVersions(t *testing.T) {
 	run(t, []scenario{
 		{name: "reserved", history: fix, ledger: []string{"a 1.0.1 reserved"}, err: "reserved by another release (reservation 7"},
 		{name: "released", history: fix, ledger: []string{"a 1.0.1 released"}, err: "a@1.0.1 is already released"},
-		{name: "tagged", history: fix, elsewhere: []string{"v1.0.1"}, err: "tag v1.0.1 exists"},
+		{name: "tagged", history: fix, elsewhere: []string{"v1.0.1"}, err: "(tag v1.0.1, "},
 		{name: "next free", history: fix, ledger: []string{"a 1.0.1 reserved", "a 1.0.2 released"}, nextFree: true, want: "v1.0.3"},
 		{name: "abandoned", history: fix, ledger: []string{"a 1.0.1 abandoned"}, want: "v1.0.2"},
 		{name: "abandoned, but named", history: fix, ledger: []string{"a 1.0.1 abandoned"}, args: []string{"1.0.1"}, err: "used up by a failed release"},

@@ -40,7 +40,7 @@ func forPublish(c check) reaction  { return c.publish }
 //
 // The other commands warn of what would stop "tesd publish", or refuse it too. But "tesd plan" and the dry run say nothing
 // about the branch or git's identity, because those are wrong in every pull request. The owners of the packages and the uploads
-// are not in the table, because only a command with an [allocator] and an [uploader] can check them.
+// are not in the table, because they need an [allocator] and an [uploader]. For "tesd plan", see [warnOfAllocator].
 func checks() []check {
 	return []check{
 		{run: checkMerged, publish: refuse},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/details"
@@ -28,14 +29,48 @@ func Preview(ctx context.Context, o Options) (*plan.Plan, error) {
 		return nil, err
 	}
 	d, err := p.decide(ctx, s)
+	warnOfAllocator(ctx, c, o, s.project, d)
 	if err != nil {
 		return nil, err
 	}
 	if err := runChecks(ctx, c, d, forPlan); err != nil {
 		return nil, err
 	}
+	warnOfEdits(ctx, c, d, o.Now)
 	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
 	return d.released(), nil
+}
+
+// warnOfAllocator warns if the allocator of "tesd publish" would refuse the plan. A cluster refuses the packages of another
+// repository, and a run without one refuses a shallow clone. d is nil if planning has failed, which such a package can cause.
+func warnOfAllocator(ctx context.Context, c *checkout.Checkout, o Options, pr *plan.Project, d *decision) {
+	if c.Repo == nil || (d != nil && len(d.Releases) == 0) {
+		return
+	}
+	if o.Client == nil {
+		if d != nil && pr.Ancestry.Shallow {
+			c.Logf(`"tesd publish --offline" would stop, because %v`, plan.ShallowError("release tags"))
+		}
+		return
+	}
+	ids := idsOf(pr.Packages)
+	if d != nil {
+		ids = d.packageIDs()
+	}
+	if alloc, err := newClusterAllocator(ctx, c, o); err == nil { // a token for plans may not be allowed to read the owners
+		if err := alloc.checkOwners(ctx, pr, ids); err != nil {
+			c.Logf("%v", err)
+		}
+	}
+}
+
+// warnOfEdits warns if "tesd publish" could not write the files of the plan, as when a copy of a version is gone.
+func warnOfEdits(ctx context.Context, c *checkout.Checkout, d *decision, date time.Time) {
+	quiet := *c
+	quiet.Logf = func(string, ...any) {} // the other messages of the edits are for the command that writes them
+	if _, err := (localDelivery{&quiet}).edits(ctx, d, date); err != nil {
+		c.Logf(`"tesd publish" would stop: %v`, err)
+	}
 }
 
 // situationOfWorkTree returns the situation that "tesd publish" would find once the changes of the work tree are committed.
@@ -66,6 +101,7 @@ func Write(ctx context.Context, o Options, prepare func(dir, script string, env 
 	if err != nil {
 		return nil, err
 	}
+	warnOfAllocator(ctx, c, o, d.project, d)
 	details.WarnOfDependents(ctx, o.Client, c, d.project, d.Plan)
 	edits, err := c.Edits(ctx, d.Plan, plan.ForPullRequest, o.Now)
 	if err = cmp.Or(runChecks(ctx, c, d, forWrite), err); err != nil || len(edits.Files) == 0 {

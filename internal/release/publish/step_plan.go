@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -54,11 +55,7 @@ func (a *attempt) decide(ctx context.Context) error {
 // remote has changed since it was read, the run plans again. Otherwise the conflict stands.
 func (a *attempt) resolveConflict(ctx context.Context, conflict error) error {
 	s := a.situation
-	var ids []string
-	for _, p := range s.project.Packages {
-		ids = append(ids, p.ID)
-	}
-	if err := a.allocator.checkOwners(ctx, s.project, ids); err != nil {
+	if err := a.allocator.checkOwners(ctx, s.project, idsOf(s.project.Packages)); err != nil {
 		return err
 	}
 	for _, other := range s.rivals() {
@@ -102,6 +99,13 @@ func (a *attempt) await(ctx context.Context, other *history.Release) error {
 	}
 }
 
+func idsOf(packages []*plan.Package) (ids []string) {
+	for _, p := range packages {
+		ids = append(ids, p.ID)
+	}
+	return ids
+}
+
 func listChanges(changes []client.Change) string {
 	var names []string
 	for _, change := range changes {
@@ -113,7 +117,7 @@ func listChanges(changes []client.Change) string {
 // originOf names the reservation, the commit and the actor of a release, for a message.
 func originOf(r *client.Reservation) string {
 	text := fmt.Sprintf("reservation %d, commit %.7s", r.Reservation, r.Release.Source.Commit)
-	if r.Actor != "" {
+	if r.Actor != "" && r.Actor != fsm.Anonymous {
 		text += ", by " + r.Actor
 	}
 	return text

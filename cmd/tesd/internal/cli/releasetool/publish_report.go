@@ -47,18 +47,18 @@ func (p *publisher) reportNoRelease(result *publish.Result) error {
 	return printPlan(p.Remote, result.Plan)
 }
 
-// pushAdvice returns a sentence that says how to push what a run has created, or "".
+// pushAdvice returns a sentence that says how to push what a run has created, or "". It names the tags, because
+// --follow-tags would skip them once "git pull --rebase" has replaced the release commit.
 func pushAdvice(r *publish.Result, remote string) string {
-	switch {
-	case !r.Unpushed:
+	if !r.Unpushed {
 		return ""
-	case r.Branch.Detached:
-		refspec := "HEAD:refs/heads/" + cmp.Or(r.Branch.Name, "BRANCH")
-		return " HEAD is detached, so run: " + phrase.ShellCommand("git", "push", "--follow-tags", cmp.Or(remote, git.DefaultRemote), refspec)
-	case remote != "":
-		return " Now run: " + phrase.ShellCommand("git", "push", "--follow-tags", remote, "HEAD")
 	}
-	return " Now run: git push --follow-tags"
+	intro, refspec := " Now run: ", "HEAD"
+	if r.Branch.Detached {
+		intro, refspec = " HEAD is detached, so run: ", "HEAD:refs/heads/"+cmp.Or(r.Branch.Name, "BRANCH")
+	}
+	push := []string{"git", "push", "--follow-tags", cmp.Or(remote, r.Branch.Upstream, git.DefaultRemote), refspec}
+	return intro + phrase.ShellCommand(append(push, r.Tags...)...)
 }
 
 func (p *publisher) writeOutputs(result *publish.Result) error {

@@ -1,0 +1,72 @@
+package plan
+
+import (
+	"fmt"
+
+	"github.com/tesd/tesd/internal/release/config"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// This file chooses the way out if another commit has released a version. Two easy ways can do harm. --next-free gives a
+// higher version to code that lacks the other release. And a merge brings today's code into an older line.
+
+const (
+	nextFreeAdvice = "pass --next-free to take the next free version"
+	pullAdvice     = `Run "git pull --tags" to get that release`
+)
+
+// releasedAdvice returns the way out if the step of a package leads to the version v, which another commit has released.
+func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) string {
+	const ifOlderLine, otherwise = "If this branch maintains an older line, ", ". Otherwise merge the default branch"
+	cause := s.moves[b].cause
+	tag, isTagged := b.Tags.Find(v)
+	switch {
+	case s.needsPull(b, v):
+		return pullAdvice
+	case v.IsPrerelease():
+		return "Pull that release if it comes from this branch. Otherwise pass another name to --preid"
+	case !s.Branch.isSide():
+		return s.mergeAdvice(b, v)
+	case cause != nil && cause.VersionGroup != b.VersionGroup: // b only follows the package that has the hotfix
+		return ifOlderLine + `leave the dependents out with "dependents: never" in its ` + config.FileName + otherwise
+	case step.Scope == version.Minor, step.Scope == version.Major:
+		return ifOlderLine + "release a patch: " + s.patchAdvice(b) + otherwise
+	case isTagged:
+		return "Pull that release if it comes from this branch. Otherwise make the fix on a branch that starts at " + tag.Name
+	}
+	return pullAdvice
+}
+
+// needsPull reports whether the release of a version may simply be ahead of HEAD on the same branch. That is so if the
+// remote branch has further commits, or if the cluster says that this branch has made a release whose tag the clone lacks.
+func (bs *Bases) needsPull(b *Base, v version.Version) bool {
+	if bs.Branch.Fetched != "" && !bs.Ancestry.Contains(bs.Branch.Fetched) {
+		return true
+	}
+	a := b.History.Get(v)
+	return a != nil && a.Branch != "" && a.Branch == bs.Branch.Name && !b.Tags.Has(v)
+}
+
+// mergeAdvice returns the way out if the default branch lacks the release of a version, such as that of a hotfix.
+func (bs *Bases) mergeAdvice(b *Base, v version.Version) string {
+	tag, isTagged := b.Tags.Find(v)
+	if !isTagged || bs.needsPull(b, v) {
+		return pullAdvice
+	}
+	return fmt.Sprintf(`This branch lacks that commit, so run "%s". Pass --next-free only if the branch already has its changes, `+
+		"as after a cherry-pick", phrase.ShellCommand("git", "merge", tag.Name))
+}
+
+// recordedAdvice returns the way out for a version that was bumped or recorded, and that has no tag in this clone. It may
+// be a mistake. If it is not, only the default branch can be trusted to have the code for a higher version.
+func (bs *Bases) recordedAdvice(a *Allocation) string {
+	advice := fmt.Sprintf(`run "tesd revert %d" if that was a mistake`, a.Revision)
+	if !bs.Branch.isSide() {
+		advice += ", or else " + nextFreeAdvice
+	}
+	if a.Ref == "" {
+		return "It was bumped or recorded without a commit; " + advice
+	}
+	return `It was bumped or recorded. Run "git pull --tags" if it has a tag, ` + advice
+}
