@@ -1,8 +1,9 @@
 // Package histories tests "tesd publish" with generated histories of a team. It has only tests.
 //
 // A history is a repository with some settings, and a list of events: commits, jobs that release in one of several ways
-// and may suffer a fault, reruns, hotfixes and force-pushes. A team plays it with the real command and real git. The
-// cluster, the package index and the forge are stand-ins on this machine. After each job, these properties are checked:
+// and may suffer a fault, reruns, hotfixes, reverted release pull requests and force-pushes. A team plays it with the real
+// command and real git. The cluster, the package index and the forge are stand-ins on this machine. After each job,
+// these properties are checked:
 //
 //  1. "tesd plan" predicts "tesd publish".
 //  2. In a history without faults, a twin team that uses the cluster exactly when the first does not gets the same
@@ -13,6 +14,7 @@
 //  6. Exit code 0 means that the release is complete, or that another job will make it.
 //  7. The cluster's record of uploads and failures is true.
 //  8. After a failed build, the next job gets the same versions.
+//  9. Nothing is uploaded from a merge that the branch has reverted.
 //
 // The checks know nothing of how versions are computed. They compare what the command says with what the index, the
 // remote, the forge and the cluster have afterwards. One job runs at a time and none is killed, so no lease expires;

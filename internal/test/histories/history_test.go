@@ -78,6 +78,20 @@ const (
 // A hotfix releases a patch of core from a branch, if main has left a line behind.
 type hotfix struct{ conditions }
 
+// A revert merges a release pull request, and takes it back. The conditions are those of the job of the merge, which runs
+// before the revert if it has a fault, and otherwise afterwards.
+type revert struct {
+	way    way
+	byHand bool
+	conditions
+}
+
+// A race lets a hotfix of the newest line take the patch of core that a release pull request is about to release.
+type race struct {
+	way     way
+	offline bool
+}
+
 // A rerun repeats the last job in a fresh clone, unless there are new commits. The cause of a failure is repaired first.
 type rerun struct{ conditions }
 
@@ -154,6 +168,9 @@ func generate(seed uint64) history {
 		if len(moved) > 0 {
 			victims = moved
 		}
+		if h.repository.forge && !h.repository.tagsOnly && d.chance(60) {
+			h.events = append(h.events, d.detour(draw()))
+		}
 		next := release{d.way(h.repository), draw()}
 		h.events = append(h.events, next)
 
@@ -190,6 +207,18 @@ func (d dice) way(r repository) way {
 		return pick(d, byPush, byCandidate, bySquashedPullRequest, byMergedPullRequest)
 	}
 	return pick(d, byPush, byPush, byCandidate, byOwnPullRequest)
+}
+
+// detour returns an event that keeps a merged release pull request from being released as it is.
+func (d dice) detour(c conditions) event {
+	way := pick(d, bySquashedPullRequest, byMergedPullRequest)
+	if d.chance(35) {
+		return race{way, c.offline}
+	}
+	if c.fault != buildFails && c.fault != uploadFails {
+		c.fault = noFault
+	}
+	return revert{way, d.chance(50), c}
 }
 
 func (d dice) fault(r repository) fault {

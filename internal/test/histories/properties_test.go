@@ -33,6 +33,7 @@ func (t *team) check(position int) *violation {
 		p.successMeansComplete,
 		p.recordIsTrue,
 		p.failedBuildCostsNoVersion,
+		p.revertCancels,
 	} {
 		if err := property(j); err != nil {
 			return &violation{i + 1, fmt.Errorf("job %d: %w\n\nThat job has printed:\n%s", position+1, err, j.publish.stderr)}
@@ -492,6 +493,16 @@ func (p past) failedBuildCostsNoVersion(j *job) error {
 		return fmt.Errorf("the build has failed, but %s is uploaded", j.uploads[0].version)
 	case j.plan != nil && !slices.Equal(j.planned, j.plannedAfter):
 		return fmt.Errorf("the plan had %v before the build has failed, but has %v afterwards", j.planned, j.plannedAfter)
+	}
+	return nil
+}
+
+// Property 9.
+func (p past) revertCancels(j *job) error {
+	for _, u := range j.uploads {
+		if slices.Contains(j.takenBack, u.tree) {
+			return fmt.Errorf("%s is uploaded from a merge that the branch has reverted", u.version)
+		}
 	}
 	return nil
 }

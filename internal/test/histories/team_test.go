@@ -16,15 +16,17 @@ type team struct {
 	commits     int  // how many the team has made, to give each a name of its own
 	mainIsFresh bool // main has a commit that has had no job
 	jobs        []*job
+	takenBack   []string // the trees of the merges that main has reverted
 }
 
 // A command is what a job is asked to do.
 type command struct {
-	branch    string
-	arguments string // for both "tesd plan" and "tesd publish"
-	delivery  string // --push or --pull-request
-	proposes  bool   // the job is expected to open a release pull request, and not to release the new commits
-	isRerun   bool
+	branch     string
+	arguments  string // for both "tesd plan" and "tesd publish"
+	delivery   string // --push or --pull-request
+	proposes   bool   // the job is expected to open a release pull request, and not to release the new commits
+	isRerun    bool
+	isReverted bool // the branch has reverted the commit of the job
 }
 
 func (c command) isCandidate() bool { return strings.Contains(c.arguments, "--preid") }
@@ -33,8 +35,9 @@ func (c command) isCandidate() bool { return strings.Contains(c.arguments, "--pr
 type job struct {
 	command
 	conditions
-	changes map[string][]string // that its commit has, by package
-	trees   []string            // of the commits that its commit contains
+	changes   map[string][]string // that its commit has, by package
+	trees     []string            // of the commits that its commit contains
+	takenBack []string            // those of the team when the job starts
 
 	plan         *result // nil unless the job plans
 	planned      []string
@@ -129,27 +132,81 @@ func (r release) play(t *team) {
 		t.do("merge_edits")
 	case bySquashedPullRequest, byMergedPullRequest:
 		c.delivery = "--pull-request"
-		proposal := c
-		proposal.proposes = true
-		if !t.runJob(proposal, conditions{offline: r.offline}).leavesPullRequest {
+		if !t.propose(r.offline) {
 			return
 		}
-		method := map[way]string{bySquashedPullRequest: "--squash", byMergedPullRequest: "--no-ff"}[r.way]
-		t.do("merge_pull_request %d %s", t.openPullRequest(), method)
+		t.merge(r.way)
 	}
 	t.runJob(c, r.conditions)
 }
 
-func (h hotfix) play(t *team) {
-	tag := t.remote().oldLine()
-	if tag == "" {
+// propose runs a job of main with --pull-request, and reports whether a release pull request is open afterwards.
+func (t *team) propose(offline bool) bool {
+	proposal := command{branch: "main", delivery: "--pull-request", proposes: true}
+	return t.runJob(proposal, conditions{offline: offline}).leavesPullRequest
+}
+
+// merge merges the open release pull request.
+func (t *team) merge(w way) {
+	method := map[way]string{bySquashedPullRequest: "--squash", byMergedPullRequest: "--no-ff"}[w]
+	t.do("merge_pull_request %d %s", t.openPullRequest(), method)
+}
+
+func (r revert) play(t *team) {
+	if !t.mainIsFresh || !t.propose(r.offline) {
 		return
 	}
+	t.merge(r.way)
+	ofMerge := command{branch: "main", delivery: "--pull-request"}
+	if !r.hasFault() {
+		t.do("checkout main") // for the job that starts too late
+	} else if t.runJob(ofMerge, r.conditions).publish.exit == 0 {
+		return // the fault had nothing to strike, and a finished release would have to be withdrawn
+	}
+	if t.look("git -C origin.git diff --name-only main^ main") == "" {
+		return // an empty merge cannot be reverted
+	}
+	t.takenBack = append(t.takenBack, strings.TrimSpace(t.look("git -C origin.git rev-parse 'main^{tree}'")))
+	if r.byHand {
+		t.do("revert 'chore: not yet'")
+	} else {
+		t.do("revert")
+	}
+	t.explain("main", "") // so that the next merge has another tree
+	t.do("published")
+
+	ofMerge.isRerun = true
+	ofMerge.isReverted = true
+	t.runJob(ofMerge, conditions{offline: r.offline, plans: r.plans})
+	t.propose(r.offline)
+}
+
+func (r race) play(t *team) {
+	change{core, "patch"}.play(t)
+	if !t.propose(r.offline) {
+		return
+	}
+	t.releaseHotfix(t.remote().newestTag(), conditions{offline: r.offline})
+	t.merge(r.way)
+	if t.propose(r.offline) {
+		t.merge(r.way)
+		t.runJob(command{branch: "main", delivery: "--pull-request"}, conditions{offline: r.offline})
+	}
+}
+
+func (h hotfix) play(t *team) {
+	if tag := t.remote().oldLine(); tag != "" {
+		t.releaseHotfix(tag, h.conditions)
+	}
+}
+
+// releaseHotfix releases a patch of core from a new branch that starts at a tag.
+func (t *team) releaseHotfix(tag string, c conditions) {
 	t.commits++
 	branch := fmt.Sprint("hotfix-", t.commits)
 	t.do("edit %s && write p/core/%d.js && commit %s 'fix: change %[2]d'", tag, t.commits, branch)
-	h.victim = core
-	t.runJob(command{branch: branch, arguments: "core=patch", delivery: "--push"}, h.conditions)
+	c.victim = core
+	t.runJob(command{branch: branch, arguments: "core=patch", delivery: "--push"}, c)
 }
 
 func (r rerun) play(t *team) {
@@ -199,7 +256,7 @@ func (t *team) mode(c conditions) string {
 // runJob clones the repository, lets the fault happen, and runs "tesd publish".
 func (t *team) runJob(c command, conditions conditions) *job {
 	mode := t.mode(conditions)
-	j := &job{command: c, conditions: conditions}
+	j := &job{command: c, conditions: conditions, takenBack: t.takenBack}
 	j.offline = mode != ""
 	t.jobs = append(t.jobs, j)
 
@@ -310,7 +367,7 @@ const secret = "secret-of-the-job"
 // isFinished reports whether the job says that everything its commit asks for is released.
 func (j *job) isFinished() bool {
 	leftToAnother := j.proposes && j.leavesPullRequest || j.fault.changesBranch() && len(j.released) == 0
-	return j.publish.exit == 0 && !leftToAnother
+	return j.publish.exit == 0 && !leftToAnother && !j.isReverted
 }
 
 // hasUploadedAll reports whether a release has got past its uploads, whatever has become of its tags and pages.

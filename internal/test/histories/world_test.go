@@ -214,9 +214,8 @@ func packageOf(version string) string {
 
 func isPrerelease(version string) bool { return strings.Contains(version, "-") }
 
-// oldLine returns the highest final tag of core outside its highest minor line, or "".
-func (r remote) oldLine() string {
-	var versions [][3]int
+// finalsOfCore returns the final versions of core that have a tag, highest first.
+func (r remote) finalsOfCore() (versions [][3]int) {
 	for tag := range r.tags {
 		var v [3]int
 		if _, err := fmt.Sscanf(tag, "core@%d.%d.%d", &v[0], &v[1], &v[2]); err == nil && !isPrerelease(tag) {
@@ -224,9 +223,20 @@ func (r remote) oldLine() string {
 		}
 	}
 	slices.SortFunc(versions, func(a, b [3]int) int { return cmp.Or(b[0]-a[0], b[1]-a[1], b[2]-a[2]) })
+	return versions
+}
+
+func tagOfCore(v [3]int) string { return fmt.Sprintf("core@%d.%d.%d", v[0], v[1], v[2]) }
+
+// newestTag returns the highest final tag of core.
+func (r remote) newestTag() string { return tagOfCore(r.finalsOfCore()[0]) }
+
+// oldLine returns the highest final tag of core outside its highest minor line, or "".
+func (r remote) oldLine() string {
+	versions := r.finalsOfCore()
 	for _, v := range versions {
 		if highest := versions[0]; v[0] != highest[0] || v[1] != highest[1] {
-			return fmt.Sprintf("core@%d.%d.%d", v[0], v[1], v[2])
+			return tagOfCore(v)
 		}
 	}
 	return ""

@@ -128,6 +128,15 @@ merge_pull_request() (
 		"$FORGE/api/v3/repos/acme/ui/pulls/$1/merge"
 )
 
+# revert [MESSAGE]: reverts the last commit of main. With a message, nothing but the files shows that it is a revert.
+revert() (
+	set -e
+	edit main
+	git -C "$W/dev" revert -m 1 --no-edit HEAD >/dev/null
+	[ $# = 0 ] || git -C "$W/dev" commit -q --amend -m "$1"
+	push main
+)
+
 # refuse_pages PACKAGE: makes the forge refuse each new page of a package, and from then on that page. Without a
 # package, it accepts new pages again.
 refuse_pages() { echo "${1:-}" >"$W/refuse-pages"; }
