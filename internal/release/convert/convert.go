@@ -21,6 +21,7 @@ func Settings(pr *plan.Project) (settings []config.Setting, unconverted []string
 			return nil, nil, err
 		}
 	}
+	c.listUnreadTools()
 	return c.settings, c.unconverted, nil
 }
 

@@ -139,8 +139,22 @@ func (r *rehearser) tolerateCredentials(err error) error {
 	return nil
 }
 
+// nameIndexes says where the package managers would send each package, so that a wrong index shows before any upload.
+func (r *rehearser) nameIndexes() {
+	m, ok := r.uploader.(*packageManagers)
+	if !ok {
+		return
+	}
+	for _, p := range m.batch.Packages {
+		if p.HasUpload() {
+			r.checkout.Logf("would upload %s %s", p, p.Route())
+		}
+	}
+}
+
 // build writes the files of the release commit on top of HEAD, builds and packs them, and restores the work tree.
 func (r *rehearser) build(ctx context.Context, p *plan.Plan, head string, edits checkout.Edits) (_ *Rehearsal, err error) {
+	r.nameIndexes()
 	rehearsal := &Rehearsal{Plan: p}
 	commands := r.unreserved(p)
 	if edits.Needed {

@@ -1,11 +1,10 @@
 package upload
 
 import (
+	"cmp"
 	"context"
-	"os"
-	"path"
 	"path/filepath"
-	"regexp"
+	"strings"
 
 	"github.com/tesd/tesd/internal/shell"
 )
@@ -14,6 +13,21 @@ import (
 type bun struct{ nodePackage }
 
 func (bun) tool() string { return "bun" }
+
+// index reads the settings, which Bun cannot print.
+func (b bun) index(ctx context.Context) (index, error) {
+	dir := b.settingsDir()
+	scoped := cmp.Or(b.bunfigRegistry("scopes", b.scope()), b.bunfigRegistry("scopes", strings.TrimPrefix(b.scope(), "@")), b.readSetting(dir, b.scope()+":registry"))
+	variable := cmp.Or(b.getenv("BUN_CONFIG_REGISTRY"), b.getenv("NPM_CONFIG_REGISTRY"), b.getenv("npm_config_registry"))
+	return b.indexFrom(ctx, scoped, cmp.Or(variable, b.bunfigRegistry("registry"), b.readSetting(dir, "registry")))
+}
+
+// bunfigRegistry returns the address at a key of the table "install", in the bunfig.toml of the project or of the user.
+func (b bun) bunfigRegistry(key ...string) string {
+	user := readSettings(filepath.Join(cmp.Or(b.getenv("XDG_CONFIG_HOME"), b.home()), ".bunfig.toml"), "bunfig.toml")
+	registry := cmp.Or(b.settings(b.settingsDir(), "bunfig.toml").Get("install").Get(key...), user.Get("install").Get(key...))
+	return cmp.Or(registry.Str("url"), registry.Str())
+}
 
 func (b bun) check(ctx context.Context) error {
 	if err := b.refuseOwnDirectory(); err != nil {
@@ -42,16 +56,8 @@ func (b bun) hooks() hookRunner {
 
 // ignoresScripts reads the settings, which Bun cannot print.
 func (b bun) ignoresScripts() bool {
-	if b.settings(b.settingsDir(), "bunfig.toml").Str("install", "ignoreScripts") == "true" {
-		return true
-	}
-	for _, name := range []string{b.path(path.Join(b.settingsDir(), ".npmrc")), filepath.Join(b.home(), ".npmrc")} {
-		text, _ := os.ReadFile(name) // it may be missing
-		if match := regexp.MustCompile(`(?m)^ignore-scripts *= *(\w+)`).FindSubmatch(text); match != nil {
-			return string(match[1]) == "true"
-		}
-	}
-	return false
+	inBunfig := b.settings(b.settingsDir(), "bunfig.toml").Str("install", "ignoreScripts")
+	return inBunfig == "true" || b.readSetting(b.settingsDir(), "ignore-scripts") == "true"
 }
 
 func (b bun) pack(ctx context.Context, dir string, o packing) error {

@@ -49,19 +49,22 @@ func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
 	for _, name := range s.files {
 		files = append(files, c.path(name))
 	}
-	for _, folder := range []string{
-		cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(home, ".config")),
-		cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(home, ".local", "share")),
-		filepath.Join(home, "Library", "Application Support"),
-		"/etc",
-	} {
-		for _, name := range s.userFiles {
-			files = append(files, filepath.Join(folder, name))
-		}
+	for _, name := range s.userFiles {
+		files = append(files, c.userFiles(name)...)
 	}
 	mention := regexp.MustCompile(`\bpassword\b|` + s.settings)
 	return slices.ContainsFunc(files, func(name string) bool {
 		text, _ := os.ReadFile(name) // most are missing
 		return mention.Match(text)
 	})
+}
+
+// userFiles returns the places of a file in the folders in which programs keep their settings and data, the user's own first.
+func (c *Checkout) userFiles(name string) []string {
+	return []string{
+		filepath.Join(cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(c.home(), ".config")), name),
+		filepath.Join(cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(c.home(), ".local", "share")), name),
+		filepath.Join(c.home(), "Library", "Application Support", name),
+		filepath.Join("/etc", name),
+	}
 }

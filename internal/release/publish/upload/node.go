@@ -180,7 +180,7 @@ func (p nodePackage) publishFlags(o Options) []string {
 // needs one takes its turn at the terminal, and the others run in parallel.
 func (p nodePackage) publishOrAsk(ctx context.Context, o Options, c command) error {
 	c.args = append(c.args, p.publishFlags(o)...)
-	err := p.run(ctx, o.Run, c)
+	err := p.runUpload(ctx, o, c)
 	if o.Terminal != nil && failedWith(err, nodeSecondFactor) {
 		err = p.runOnTerminal(ctx, o, c)
 	}
@@ -194,7 +194,7 @@ func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) er
 	if o.Terminal != nil {
 		return p.runOnTerminal(ctx, o, c)
 	}
-	return explainNodeFailure(p.run(ctx, o.Run, c))
+	return explainNodeFailure(p.runUpload(ctx, o, c))
 }
 
 // explainNodeFailure adds advice with which the same release can be finished. A repair by a commit would skip the version.

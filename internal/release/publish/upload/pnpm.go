@@ -4,11 +4,25 @@ import (
 	"cmp"
 	"context"
 	"errors"
+
+	"golang.org/x/mod/semver"
 )
 
 type pnpm struct{ nodePackage }
 
 func (pnpm) tool() string { return "pnpm" }
+
+// index follows the rules of npm up to version 10, which uploads with npm. Later versions prefer the registry of the
+// manifest to that of the scope.
+func (p pnpm) index(ctx context.Context) (index, error) {
+	if own := cmp.Or(p.ownScopeRegistry(), p.ownRegistry()); own != "" {
+		version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}}) // check reports a broken pnpm
+		if semver.Compare("v"+version, "v11") >= 0 {
+			return p.indexAt(ctx, own), nil
+		}
+	}
+	return p.askIndex(ctx, "pnpm", p.settingsDir())
+}
 
 func (p pnpm) check(ctx context.Context) error {
 	registry, err := p.registry(ctx, "pnpm", p.settingsDir())
@@ -20,14 +34,11 @@ func (p pnpm) check(ctx context.Context) error {
 		return err
 	}
 	// A dry run of pnpm does not try trusted publishing, so npm asks the same registry.
-	if registry == "" {
-		// Without a location, pnpm 10 leaves this question to npm, which refuses it in the folder of a member.
-		c := command{dir: p.settingsDir(), args: []string{"pnpm", "config", "get", "registry", "--location=project"}}
-		if registry, err = p.sharedQuery(ctx, c); err != nil {
-			return err
-		}
+	x, err := p.index(ctx)
+	if err != nil {
+		return err
 	}
-	return p.checkTrustedPublisher(ctx, "pnpm", p.Root, registry)
+	return p.checkTrustedPublisher(ctx, "pnpm", p.Root, x.address)
 }
 
 // exists names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of

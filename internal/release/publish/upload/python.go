@@ -16,6 +16,9 @@ import (
 // "This filename has already been used", which is about a file that was deleted.
 const pythonDuplicate = `(?i)already exists?|already been taken|409 Conflict|Error 409|index\s+file\s+do\s+not\s+match|updating asset`
 
+// pythonPublicIndex is the name of the index to which uv and Poetry upload without any setting.
+const pythonPublicIndex = "PyPI"
+
 // A pythonPackage has what uv and Poetry have in common.
 type pythonPackage struct{ target }
 

@@ -79,7 +79,7 @@ func (b *Batch) Upload(ctx context.Context, p *Package, o Options) error {
 		}
 	}
 	if uploaded {
-		b.logf("uploaded %s with %s", p, p.Method())
+		b.logf("uploaded %s %s", p, p.Route())
 	} else {
 		b.logf("%s is already in the index", p)
 	}
@@ -151,8 +151,9 @@ func (b *Batch) confirmDuplicate(ctx context.Context, a *artifact, files []strin
 	case err != nil:
 		b.logf("the index refuses %s as a duplicate, which counts as uploaded, although tesd cannot confirm that the index lists it: %v", a.pkg, err)
 	case !listed:
-		return fmt.Errorf("%w\nThe index refuses this version, but does not list it. If it was uploaded a moment ago, run the command again later. "+
-			"If it was unpublished or yanked, it cannot be used again, so push another commit, which releases the next version", refusal)
+		return fmt.Errorf("%w\nThe index refuses this version, but does not list it. An index can hide a new version while it scans it, "+
+			"so wait 15 minutes and run the command again. If the version was unpublished or yanked, it cannot be used again, "+
+			"so push another commit, which releases the next version", refusal)
 	}
 	return nil
 }
@@ -176,6 +177,6 @@ func (b *Batch) runScript(ctx context.Context, p *Package, o Options) error {
 	if err := b.checkout.run(ctx, o.Run, script); err != nil {
 		return fmt.Errorf("uploading %s: %w", p, err)
 	}
-	b.logf("uploaded %s with its command", p)
+	b.logf("uploaded %s %s", p, p.Route())
 	return nil
 }

@@ -47,7 +47,7 @@ func (y yarn) settingsDir() string {
 // setting decodes a setting into value, which stays as it is if the setting is empty.
 func (y yarn) setting(ctx context.Context, name string, value any) error {
 	output, err := y.sharedQuery(ctx, command{dir: y.settingsDir(), args: []string{"yarn", "config", "get", name, "--json"}})
-	if err != nil || output == "undefined" {
+	if err != nil || output == "" || output == "undefined" {
 		return err
 	}
 	if err := json.Unmarshal([]byte(output), value); err != nil {
@@ -62,40 +62,60 @@ type yarnScope struct {
 	Uploads   string `json:"npmPublishRegistry"`
 }
 
-// uploadRegistry returns the registry that "yarn npm publish" chooses, which ignores the scope's registry for downloads.
-func (y yarn) uploadRegistry(ctx context.Context, scope yarnScope) (string, error) {
-	registry := cmp.Or(y.ownRegistry(), scope.Uploads)
+// scopeSettings returns the entry for the scope of the package, or nil if there is none.
+func (y yarn) scopeSettings(ctx context.Context) (*yarnScope, error) {
+	if y.scope() == "" {
+		return nil, nil
+	}
+	var scopes map[string]*yarnScope
+	err := y.setting(ctx, "npmScopes", &scopes)
+	return scopes[strings.TrimPrefix(y.scope(), "@")], err
+}
+
+// index returns the registry that "yarn npm publish" chooses, which ignores the scope's registry for downloads.
+func (y yarn) index(ctx context.Context) (index, error) {
+	scope, err := y.scopeSettings(ctx)
+	if err != nil {
+		return index{}, err
+	}
+	registry := y.ownRegistry()
+	if registry == "" && scope != nil {
+		registry = scope.Uploads
+	}
 	for _, name := range []string{"npmPublishRegistry", "npmRegistryServer"} {
 		if registry != "" {
 			break
 		}
 		if err := y.setting(ctx, name, &registry); err != nil {
-			return "", err
+			return index{}, err
 		}
 	}
-	return strings.TrimSuffix(registry, "/"), nil
+	file := y.settings(y.settingsDir(), ".yarnrc.yml") // in case Yarn was not asked
+	ofScope := file.Str("npmScopes", strings.TrimPrefix(y.scope(), "@"), "npmPublishRegistry")
+	x := y.indexAt(ctx, cmp.Or(registry, ofScope, file.Str("npmPublishRegistry"), file.Str("npmRegistryServer")))
+
+	// Yarn's default is another address of the public registry.
+	settings, _ := y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "config", "--json"}}) // an upload does not need it
+	x.public = x.public || strings.Contains(settings, fmt.Sprintf(`"default":%q`, x.address))
+	return x, nil
 }
 
 // exists asks the registry for uploads. By itself, "yarn npm info" would ask the one for downloads. A variable overrides
 // the general setting for downloads, but nothing overrides that of a scope.
 func (y yarn) exists(ctx context.Context) (bool, error) {
-	var scopes map[string]yarnScope
-	name := strings.TrimPrefix(y.scope(), "@")
-	if name != "" {
-		if err := y.setting(ctx, "npmScopes", &scopes); err != nil {
-			return false, err
-		}
-	}
-	scope, hasSettings := scopes[name]
-	registry, err := y.uploadRegistry(ctx, scope)
+	scope, err := y.scopeSettings(ctx)
 	if err != nil {
 		return false, err
 	}
-	if hasSettings && strings.TrimSuffix(scope.Downloads, "/") != registry {
-		return false, fmt.Errorf("%w; Yarn can only ask npmScopes.%s.npmRegistryServer, which is not the registry for uploads", ErrNoIndex, name)
+	x, err := y.index(ctx)
+	if err != nil {
+		return false, err
+	}
+	if scope != nil && !sameRegistry(scope.Downloads, x.address) {
+		return false, fmt.Errorf("%w; Yarn can only ask the npmRegistryServer of the scope %s, which is not the registry for uploads", ErrNoIndex, y.scope())
 	}
 	args := []string{"yarn", "npm", "info", y.spec(), "--json", "--fields", "versions"}
-	return y.lookUp(ctx, command{dir: y.settingsDir(), args: args, env: []string{"YARN_NPM_REGISTRY_SERVER=" + registry}})
+	return y.lookUp(ctx, command{dir: y.settingsDir(), args: args, env: []string{"YARN_NPM_REGISTRY_SERVER=" + strings.TrimSuffix(x.address, "/")}})
 }
 
 func (y yarn) pack(ctx context.Context, dir string, o packing) error {

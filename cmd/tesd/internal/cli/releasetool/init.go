@@ -95,7 +95,7 @@ func writeProposal(ctx context.Context, a *cli.App, proposal *checkout.Proposal,
 	if err := proposal.Write(); err != nil {
 		return err
 	}
-	description := cli.Printable(describeProposal(proposal), '\n')
+	description := cli.Printable(describeProposal(proposal, describeUploads(ctx, a, proposal)), '\n')
 	if err := a.Write([]byte(description)); err != nil || !wantsPipeline {
 		return err
 	}
@@ -140,17 +140,38 @@ func checkSettings(a *cli.App, p *checkout.Proposal) error {
 	return fmt.Errorf("%s lacks these settings:\n%sRun \"tesd init\" to add them. To decline one, comment it out afterwards", config.FileName, missing)
 }
 
-func describeProposal(p *checkout.Proposal) string {
+// describeUploads returns a line for each index if the proposal turns uploads on.
+func describeUploads(ctx context.Context, a *cli.App, p *checkout.Proposal) []string {
+	turnsOn := slices.ContainsFunc(p.Settings, func(s config.Setting) bool {
+		return slices.Equal(s.Key, []string{"publish", "upload"}) && s.Value == true && !s.Weak
+	})
+	if !turnsOn {
+		return nil
+	}
+	return pipeline.Destinations(ctx, p.Project, a.Environ)
+}
+
+// unconvertedAdvice follows the settings of other tools that tesd ignores, because an upload cannot be undone.
+const unconvertedAdvice = `These settings may keep packages private. Before the first upload, set packages.ID.upload to false for each such package.
+A registry belongs in .npmrc or publishConfig.registry, or in package.publish of a crate.
+`
+
+func describeProposal(p *checkout.Proposal, destinations []string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Found %s: %s\n", cli.Count(len(p.Project.Packages), "package", "packages"), phrase.List(p.Project.Packages))
 	if len(p.Settings) == 0 {
 		b.WriteString(config.FileName + " is up to date.\n")
 		return b.String()
 	}
+	unconverted := cli.Indented(p.Unconverted)
+	if unconverted != "" {
+		unconverted += unconvertedAdvice
+	}
 	for _, part := range [][2]string{
 		{"Added to " + config.FileName, listSettings(p.Settings, false)},
 		{"Added as comments, for you to decide", listSettings(p.Settings, true)},
-		{"Not converted", cli.Indented(p.Unconverted)},
+		{"Not converted", unconverted},
+		{"Uploads, as far as the files and variables show", cli.Indented(destinations)},
 		{"Caution", cli.Indented(p.Caveats)},
 	} {
 		if part[1] != "" {

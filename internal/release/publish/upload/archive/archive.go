@@ -189,7 +189,8 @@ func (f *Findings) warn(format string, args ...any) {
 
 func (f *Findings) refuseIdentity(name, version, wantName, wantVersion string) {
 	f.refuse("the archive has the name %q and the version %q, but the release is %s %s. "+
-		"If a script writes its manifest, run that script as the build, which sees the new version", name, version, wantName, wantVersion)
+		"If a script writes its manifest, run that script as the build, which sees the new version. "+
+		"A build cannot take the version from git, as Versioneer does, because the tag follows the upload; put the version into the manifest", name, version, wantName, wantVersion)
 }
 
 // Inspect returns the mistakes in the archive of a package that should have the given name and version.

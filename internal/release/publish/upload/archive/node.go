@@ -82,7 +82,8 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 		f.warn("the archive lacks these files, which main, exports or bin name: %s", phrase.List(missing))
 	default:
 		f.refuse("the archive has no code, because it lacks every file that main, exports or bin name: %s. "+
-			`Build them with --build SCRIPT or the setting publish.build, or add them to "files"`, phrase.List(missing))
+			`Build them with --build SCRIPT or the setting publish.build, or add them to "files". `+
+			"If the build writes the package to another folder, give it an upload command in tesd.yaml that publishes that folder", phrase.List(missing))
 	}
 }
 

@@ -1,0 +1,86 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// indexAt returns the registry at an address, or the default one if the address is empty. Settings often spell the default
+// out, so npm is asked which registry it would use without any.
+func (p nodePackage) indexAt(ctx context.Context, address string) index {
+	if address == "" {
+		return index{name: "the default registry", public: true}
+	}
+	public, _ := p.sharedQuery(ctx, command{ // without npm, the registry counts as a private one
+		args: []string{"npm", "config", "get", "registry", "--global", "--userconfig=no-user-settings", "--globalconfig=no-global-settings"},
+		env:  []string{"npm_config_registry=", "NPM_CONFIG_REGISTRY="},
+	})
+	return index{address: address, public: sameRegistry(address, public)}
+}
+
+func sameRegistry(a, b string) bool { return strings.TrimRight(a, "/") == strings.TrimRight(b, "/") }
+
+// indexFrom chooses the registry as npm, pnpm and Bun do: that of the scope, that of the manifest, or else the general one.
+//
+// A script of "npm run" gets the general registry of its own folder as a variable, which beats every .npmrc. If the package
+// has another one in its .npmrc, the upload would go to the wrong registry, so indexFrom returns an error.
+func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (index, error) {
+	if specific := cmp.Or(p.ownScopeRegistry(), scoped, p.ownRegistry()); specific != "" {
+		return p.indexAt(ctx, specific), nil
+	}
+	x := p.indexAt(ctx, general)
+	file := path.Join(p.Dir, ".npmrc")
+	if !p.has(p.Dir, ".npmrc") {
+		file = path.Join(p.Root, ".npmrc")
+	}
+	own := p.npmrcValue(p.path(file), "registry")
+	isInScript := p.getenv("npm_lifecycle_event") != ""
+	if isInScript && own != "" && !sameRegistry(own, general) {
+		return x, fmt.Errorf("%s names the registry %s, but under this script of package.json, %s would go to %s. "+
+			"Set publishConfig.registry in %s to the registry that you mean", file, index{address: own}, p.Name, x, p.Manifest.File.Path)
+	}
+	return x, nil
+}
+
+// askIndex returns the registry to which npm or pnpm uploads from a folder. It reads the files if the tool does not answer,
+// as npm does not for an address with a password.
+func (p nodePackage) askIndex(ctx context.Context, tool, dir string) (index, error) {
+	setting := func(key string, flags ...string) string {
+		answer, err := p.sharedQuery(ctx, command{dir: dir, args: append([]string{tool, "config", "get", key}, flags...)})
+		if err != nil || answer == "" {
+			return p.readSetting(dir, key)
+		}
+		return strings.TrimPrefix(answer, "undefined")
+	}
+	scoped := ""
+	if p.scope() != "" {
+		scoped = setting(p.scope() + ":registry")
+	}
+	// Without a location, pnpm 10 leaves this question to npm, which refuses it in the folder of a member.
+	return p.indexFrom(ctx, scoped, setting("registry", "--location=project"))
+}
+
+// readSetting returns a setting of npm from the variables, the .npmrc of a folder, or that of the user.
+func (c *Checkout) readSetting(dir, key string) string {
+	variable := func(key string) string {
+		return cmp.Or(c.getenv("npm_config_"+key), c.getenv("NPM_CONFIG_"+strings.ToUpper(key)))
+	}
+	userFile := cmp.Or(variable("userconfig"), filepath.Join(c.home(), ".npmrc"))
+	return cmp.Or(variable(key), c.npmrcValue(c.path(path.Join(dir, ".npmrc")), key), c.npmrcValue(userFile, key))
+}
+
+// npmrcValue returns the last value of a key in a file such as .npmrc, with its variables replaced. It returns "" if there is none.
+func (c *Checkout) npmrcValue(file, key string) (value string) {
+	text, _ := os.ReadFile(file) // it may be missing
+	line := regexp.MustCompile(`(?m)^[ \t]*` + regexp.QuoteMeta(key) + `[ \t]*=[ \t]*["']?([^\s"';#]*)`)
+	for _, match := range line.FindAllStringSubmatch(string(text), -1) {
+		value = match[1]
+	}
+	return os.Expand(value, c.getenv)
+}
