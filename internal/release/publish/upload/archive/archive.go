@@ -64,9 +64,10 @@ type Archive struct {
 	Size  int64    // in bytes, compressed
 	Files []string // sorted, without links, and without the folder that encloses everything in a tar file
 
-	format   format
-	manifest []byte
-	pointers []string // the files that are pointers of Git LFS
+	format      format
+	manifest    []byte
+	entryPoints []byte   // the file in which a wheel declares its programs
+	pointers    []string // the files that are pointers of Git LFS
 }
 
 // Read reads a whole archive, and verifies its checksums.
@@ -106,17 +107,22 @@ func Read(ctx context.Context, file string) (*Archive, error) {
 func (a *Archive) add(name string, size int64, content io.Reader) error {
 	a.Files = append(a.Files, name)
 	isManifest, _ := path.Match(a.format.manifest, name)
-	if isManifest && size > maxManifestSize {
+	isEntryPoints, _ := path.Match("*.dist-info/entry_points.txt", name)
+	isKept := isManifest || isEntryPoints
+	if isKept && size > maxManifestSize {
 		return fmt.Errorf("%s has %d bytes", name, size)
 	}
-	if !isManifest && size >= maxPointerSize {
+	if !isKept && size >= maxPointerSize {
 		_, err := io.Copy(io.Discard, content)
 		return err
 	}
 	text, err := io.ReadAll(content)
-	if isManifest {
+	switch {
+	case isManifest:
 		a.manifest = text
-	} else if isPointer(string(text)) {
+	case isEntryPoints:
+		a.entryPoints = text
+	case isPointer(string(text)):
 		a.pointers = append(a.pointers, name)
 	}
 	return err
@@ -173,7 +179,7 @@ func walkZip(f *os.File, size int64, visit visitor) error {
 	return nil
 }
 
-// Findings are the mistakes in an archive. Each is a sentence, often followed by advice.
+// Findings are the mistakes in an archive. Each refusal and warning is a sentence, often followed by advice.
 type Findings struct {
 	Refusals []string // the archive must not be uploaded
 	Warnings []string

@@ -152,6 +152,24 @@ func TestPythonPackages(t *testing.T) {
 	}
 }
 
+func TestWheelsWithoutCode(t *testing.T) {
+	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "refusal: the wheel has no code"
+	for _, c := range []struct{ entryPoints, requirement, file, want string }{
+		{program, "", "kelp/py.typed", noCode},
+		{"[gui_scripts]\r\nkelp=kelp:main", "", "kelp/py.typed", noCode},
+		{program + strings.Repeat("# a long file\n", 100), "", "kelp/py.typed", noCode},
+		{program, "", "kelp/__init__.py", ""},
+		{program, "", "kelp.cpython-313-x86_64-linux-gnu.so", ""},
+		{program, "", "kelp-1.0.0.data/purelib/kelp.py", ""},
+		{program, "Requires-Dist: reef\n", "kelp/py.typed", ""},
+		{"", "", "kelp-1.0.0.data/scripts/kelp", ""},
+		{"[console_scripts]\n\n[gui_scripts]\n", "", "kelp/icon.png", ""},
+	} {
+		wantFindings(t, c.want, "a.whl", "kelp-1.0.0.dist-info/METADATA", "Name: kelp\nVersion: 1.0.0\n"+c.requirement,
+			"kelp-1.0.0.dist-info/entry_points.txt", c.entryPoints, c.file, "")
+	}
+}
+
 func TestPointersOfGitLFS(t *testing.T) {
 	const metadata = "Name: kelp\nVersion: 1.0.0\n"
 	wantFindings(t, "refusal: .*Git LFS.*: kelp/model.bin", "a.whl", "a.dist-info/METADATA", metadata, "kelp/model.bin", pointer)

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"deps.dev/util/pypi"
@@ -20,7 +21,22 @@ func inspectPython(a *Archive, name, version string) (f Findings) {
 			f.refuse("the archive needs %s from %q, which is outside the archive. Require a version instead of the path", match[1], match[2])
 		}
 	}
+	if a.declaresPrograms() && !a.hasModules() && fields["requires-dist"] == nil {
+		f.refuse("the wheel has no code, because it declares programs but has neither modules nor dependencies. " +
+			"Correct the settings that tell the build backend which files to include")
+	}
 	return f
+}
+
+// declaresPrograms reports whether installing a wheel creates programs that import a module. A finished program in the
+// wheel's data folder needs no module, and does not count.
+func (a *Archive) declaresPrograms() bool {
+	return regexp.MustCompile(`\[(console|gui)_scripts\]\s+[^\s[]`).Match(a.entryPoints)
+}
+
+// hasModules reports whether a wheel has a file that Python can import, or a .pth file that leads to one.
+func (a *Archive) hasModules() bool {
+	return slices.ContainsFunc(a.Files, regexp.MustCompile(`\.(py|pyc|pyw|pyd|so|pth)$`).MatchString)
 }
 
 func isLocal(address string) bool {
