@@ -96,7 +96,8 @@ func (c *Changes) Deletions() (diffs []Diff) {
 // OldFiles returns the names, as COMMIT:PATH, of the files from earlier commits that [Make] needs.
 func (bs *Bases) OldFiles(c *Changes) []string {
 	names := slices.Concat(
-		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.oldManifestsOfNewMembers(), bs.manifestsAtJumps())
+		bs.oldChangesets(c), c.changesetsOfCandidates(), bs.manifestsAtJumps(),
+		bs.oldManifestsOfNewMembers(), bs.oldManifestsWithPrivateDependencies())
 	slices.Sort(names)
 	return slices.Compact(names)
 }

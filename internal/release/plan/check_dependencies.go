@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/workspace"
 )
 
@@ -26,7 +27,7 @@ func (b *Base) releasedVersions() (versions []string) {
 }
 
 // CheckInstallable returns an error if a public release needs, at run time, a version of a public member that is known
-// to be unpublished and that the plan does not release.
+// to be unpublished and that the plan does not release. The same goes for a new dependency on a private member.
 func (p *Plan) CheckInstallable() error { return errors.Join(p.uninstallable...) }
 
 // checkDependencies looks at the public dependencies of a public release that the plan does not release too. If users
@@ -100,6 +101,23 @@ func (p *planner) warnOfPins() {
 				p.Warnings.add(`%s: %s stays at %s %s, because the lock file takes that from the package index. `+
 					`To move it with each release, write "workspace:%[4]s"`, d.Position(), b, d.On.ID, d.Range)
 			}
+		}
+	}
+}
+
+// warnOfStuckRequirements reports the Go modules that are tagged together with a sibling, but go on requiring an older version
+// of it. Within go.work, such a module compiles against the new code. Its users get the old code, and a tag cannot be repaired.
+func (p *planner) warnOfStuckRequirements(r *Release) {
+	for _, d := range r.Base.Dependencies {
+		on := p.target(d)
+		m := p.moves[on]
+		if r.Private || m == nil || d.Kind == workspace.Dev {
+			continue
+		}
+		if d.IsStuckAt(on.Standing) && !d.AcceptsAt(on.Standing, m.version.String()) {
+			p.Warnings.add("%s: %s will still require %s %s instead of v%s, so it may not compile for its users. "+
+				`To let tesd move the requirement, require the last release, and set "go-requirements: move" in %s`,
+				d.Position(), r, on, d.Range, m.version, config.FileName)
 		}
 	}
 }

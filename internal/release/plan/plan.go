@@ -105,6 +105,8 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	}
 	for _, r := range p.Releases {
 		p.checkDependencies(r)
+		p.checkPrivateDependencies(r)
+		p.warnOfStuckRequirements(r)
 	}
 	p.warnOfCommits()
 	p.warnOfPins()

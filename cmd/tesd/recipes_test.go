@@ -1,0 +1,121 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// openRecipe makes the folder of an ecosystem in testdata/recipes.txtar a repository with one commit. Its tesd.yaml is the recipe
+// below the heading of that ecosystem in the manual.
+func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project {
+	page, err := os.ReadFile("../../docs/checking-packages.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "### "+ecosystem+"\n")
+	_, block, _ := strings.Cut(section, "```yaml\n")
+	recipe, _, found := strings.Cut(block, "```")
+	if !found {
+		t.Fatalf("the manual has no recipe for %s", ecosystem)
+	}
+	files, err := txtar.ParseFile("testdata/recipes.txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files.Files = append(files.Files, txtar.File{Name: ecosystem + "/tesd.yaml", Data: []byte(recipe)})
+	p := newProject(t, index)
+	if err := txtar.Write(files, p.dir); err != nil {
+		t.Fatal(err)
+	}
+	p.dir = filepath.Join(p.dir, ecosystem)
+	p.sh("git init -qb main; git add -A; git commit -qm 'chore: start'")
+	return p
+}
+
+// refusesMistake commits a mistake of testdata/recipes.txtar, and checks that the build fails with a message and leaves no trace.
+func (p *project) refusesMistake(mistake, message string) {
+	p.tb.Helper()
+	p.sh(`sh -e ../`+mistake+`.sh; git add -A; git commit -qm 'feat: make a mistake'; before=$(git show-ref)
+		if tesd publish; then exit 1; fi
+		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, "the script of --build failed")
+}
+
+// TestBuildRecipes lets the real tools refuse each mistake. Once that is repaired, the same version is released.
+func TestBuildRecipes(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for ecosystem, c := range map[string]struct {
+		index    func(testing.TB) *indextest.Index
+		tools    []string
+		prepare  string
+		mistakes map[string]string // the message for each
+		tag      string
+		approval string // what a tool prints for the good packages
+	}{
+		"npm": {
+			indextest.EmptyNPM, []string{"npm", "publint"},
+			`git tag kelp@1.0.0; git tag reef@1.0.0
+			mkdir -p node_modules/.bin; ln -s "$(command -v publint)" node_modules/.bin`,
+			map[string]string{"typescript-main": "kelp/index.ts", "only-sources": "ERR_MODULE_NOT_FOUND"}, "kelp@1.1.0", "Running publint",
+		},
+		"Python": {
+			indextest.Python, []string{"uv", "twine"}, "git tag kelp@1.0.0; git tag deep-reef@1.0.0",
+			map[string]string{"no-modules": "no code in kelp-1.1.0"}, "kelp@1.1.0", "PASSED",
+		},
+		"Cargo": {
+			indextest.Cargo, []string{"cargo"}, "git tag v1.0.0",
+			map[string]string{"broken-feature": "`missing`"}, "v1.1.0", "Documenting kelp",
+		},
+	} {
+		t.Run(ecosystem, func(t *testing.T) {
+			t.Parallel()
+			testenv.Need(t, c.tools...)
+			p := openRecipe(t, ecosystem, c.index(t))
+			p.sh(c.prepare)
+			for mistake, message := range c.mistakes {
+				p.refusesMistake(mistake, message)
+				p.sh("git revert -n HEAD; git commit -qm 'chore: repair'")
+			}
+			p.sh("tesd publish; git rev-parse "+c.tag, c.approval)
+		})
+	}
+}
+
+// TestGoModuleThatNeedsItsWorkspace follows the recipe for Go, and both ways in which the manual lets a module require the new
+// code of its sibling. The go command gets the tags of the repository from a folder that serves as its proxy.
+func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "go")
+	t.Parallel()
+	const serve = `serve() {
+		dir=${GOPROXY#file://}/example.test/r/$1/@v; mkdir -p "$dir"
+		git archive --format=zip --prefix=example.test/r/$1@$2/ -o "$dir/$2.zip" $1/$2:$1
+		git show $1/$2:$1/go.mod > "$dir/$2.mod"; echo "{\"Version\": \"$2\"}" > "$dir/$2.info"
+	}
+	`
+	for name, repair := range map[string]string{
+		"the sibling is released first": `tesd publish lib=minor; serve lib v1.1.0
+			go get -C app example.test/r/lib@v1.1.0; git commit -qam 'chore: require the new lib'; tesd publish`,
+		"the requirement moves": `echo 'go-requirements: move' > tesd.yaml; git commit -qam 'chore: move requirements'
+			tesd publish; serve lib v1.1.0; go mod tidy -C app`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			environ := append(testenv.Confine(t, t.TempDir()), "GOPROXY=file://"+t.TempDir(), "GOSUMDB=off", "GOTOOLCHAIN=local", "GOFLAGS=-modcacherw")
+			p := openRecipe(t, "Go", &indextest.Index{Environ: append(environ, "GOTELEMETRY=off")})
+			p.sh(serve + `git tag lib/v1.0.0; serve lib v1.0.0
+				go mod tidy -C app; git add -A; git commit -qm 'chore: add the checksums'; git tag app/v1.0.0`)
+			p.refusesMistake("only-in-workspace", "undefined: lib.New")
+			p.sh("tesd plan", "will still require example.test/r/lib v1.0.0 instead of v1.1.0")
+			p.sh(serve + repair + `
+				serve app v1.1.0; mkdir ../user; cd ../user
+				go mod init user; go get example.test/r/app@v1.1.0; go build example.test/r/app`)
+		})
+	}
+}

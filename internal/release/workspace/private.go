@@ -1,0 +1,73 @@
+package workspace
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// A PrivateDependency is a dependency of a public package on a member whose manifest says that it is private.
+type PrivateDependency struct {
+	Member   string // the ID of that member, or its name if it is no package
+	File     string // the file that names the dependency
+	Position string // as "file:line"
+	Required bool   // every installation of the package must download the member
+
+	dependency *Dependency
+}
+
+// PrivateDependencies returns the dependencies of a public package that its users cannot download, because they are private.
+// That includes members without a version, which are no packages. A Go module cannot be private in this sense.
+func (p *Package) PrivateDependencies() (found []PrivateDependency) {
+	for _, m := range p.members {
+		if p.Private || m.private || !m.hasPackageManager() {
+			continue
+		}
+		for _, d := range m.declared {
+			if d.Kind == Dev || d.to == nil || !d.to.private || !cmp.Or(d.catalog, d).meansMember() {
+				continue
+			}
+			member := d.to.name
+			if d.On != nil {
+				member = d.On.ID
+			}
+			found = append(found, PrivateDependency{member, d.at.File.Path, d.Position(), m.mustDownload(d), d})
+		}
+	}
+	return found
+}
+
+// meansMember reports whether a dependency refers to the member of the checkout, and not to a namesake in an index. If a
+// private example at 0.0.0 is called "vite", the range ^5.0.0 still means the public vite.
+func (d *Dependency) meansMember() bool {
+	if d.linked || d.hasPath() {
+		return true
+	}
+	return !d.remote && !d.to.outside && d.includes(d.Range, cmp.Or(d.to.version, "0.0.0"))
+}
+
+// mustDownload reports whether m cannot be installed without downloading a dependency. npm also installs peers.
+func (m *member) mustDownload(d *Dependency) bool {
+	if d.Kind == Optional || d.build {
+		return false
+	}
+	root := m.at.File.Root
+	bundle := cmp.Or(root.Get("bundleDependencies"), root.Get("bundledDependencies"))
+	isBundled := bundle.Str() == "true"
+	for _, name := range bundle.All() {
+		isBundled = isBundled || name.Text == d.key
+	}
+	isOptionalPeer := d.Kind == Peer && root.Str("peerDependenciesMeta", d.key, "optional") == "true"
+	return !isBundled && !isOptionalPeer
+}
+
+// IsIn reports whether an earlier content of [PrivateDependency.File] has the dependency. For Cargo and Python, which have
+// many places for a requirement, any mention of the name counts.
+func (p PrivateDependency) IsIn(content []byte) bool {
+	d := p.dependency
+	if d.to.ecosystem == (npm{}) {
+		return parseContent(p.File, content).Get(d.field, d.key) != nil
+	}
+	words := strings.FieldsFunc(string(content), func(r rune) bool { return strings.ContainsRune(notInNames, r) })
+	return slices.ContainsFunc(words, func(word string) bool { return d.to.canonical(word) == d.to.canonical(d.name) })
+}
