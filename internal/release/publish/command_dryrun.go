@@ -157,6 +157,7 @@ func (r *rehearser) build(ctx context.Context, p *plan.Plan, head string, edits 
 	r.nameIndexes()
 	rehearsal := &Rehearsal{Plan: p}
 	commands := r.unreserved(p)
+	commands.isDryRun = true
 	if edits.Needed {
 		err = r.checkout.Journal().Try(ctx, head, edits, commands.prepare(ctx), func(loan *checkout.Loan) error {
 			prepared, err := loan.OtherChanges(ctx)

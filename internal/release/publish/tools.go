@@ -43,6 +43,7 @@ type commands struct {
 	tools
 	plan     *plan.Plan
 	reserved *client.ReserveResponse
+	isDryRun bool
 }
 
 func (a *attempt) commands() commands {

@@ -19,6 +19,7 @@ type PackOptions struct {
 	Uncommitted bool      // the versions are written into the manifests, but not committed
 	Started     time.Time // when the run began; an ignored file that is older was not built by it
 	HasBuild    bool      // the user has said what builds the packages, so old ignored files deserve no warning
+	DryRun      bool      // nothing will be uploaded, so the rules of the public indexes only warn
 
 	// Run runs a command that packs, or a hook. It adds the environment of the release to the variables in cmd.Env. The
 	// package is nil if the command packs several.

@@ -10,10 +10,11 @@ import (
 
 // What npm says in a dry run of an upload.
 const (
-	npmHasNoToken   = `requires you to be logged in`
-	npmNotTrusted   = `Failed token exchange`
-	npmNoReason     = `body message: Unknown error` // as after a network error
-	npmExchangeLine = `\nnpm verbose oidc .*`
+	npmHasNoToken     = `requires you to be logged in`
+	npmNotTrusted     = `Failed token exchange`
+	npmNoReason       = `body message: Unknown error` // as after a network error
+	npmAddsProvenance = `oidc Enabling provenance`
+	npmExchangeLine   = `\nnpm verbose oidc .*`
 )
 
 // hasIDToken reports whether the job can use trusted publishing, with which the upload itself obtains a token.
@@ -37,6 +38,7 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDi
 	}
 	output, _ := p.query(ctx, command{dir: settingsDir, args: args, withStderr: true})
 	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(output) }
+	p.addsProvenance.Store(says(npmAddsProvenance))
 
 	refused := says(npmNotTrusted) && !says(npmNoReason)
 	if tool == "npm" {
@@ -47,4 +49,16 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDi
 	}
 	return noCredentials("%s has no valid token for the registry of %s, and gets none by trusted publishing. Set a token, or add this job "+
 		"to the trusted publishers of the package; npm supports them from version 11.5.1%s", tool, p.Name, regexp.MustCompile(npmExchangeLine).FindString(output))
+}
+
+// provenance reports whether npm signs the upload with provenance, and whether its trial has shown that it does so by itself.
+func (p nodePackage) provenance() (isSigned, isAutomatic bool) {
+	choice := p.Manifest.Str("publishConfig", "provenance")
+	if choice == "false" {
+		return false, false
+	}
+	settings := slices.Concat(p.environ, p.lines(p.settingsDir(), ".npmrc"))
+	isInSettings := slices.ContainsFunc(settings, regexp.MustCompile(`(?i)^(npm_config_)?provenance *= *true`).MatchString)
+	isAutomatic = p.addsProvenance.Load()
+	return choice == "true" || isInSettings || isAutomatic, isAutomatic
 }

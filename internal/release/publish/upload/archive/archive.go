@@ -183,6 +183,10 @@ func walkZip(f *os.File, size int64, visit visitor) error {
 type Findings struct {
 	Refusals []string // the archive must not be uploaded
 	Warnings []string
+
+	// These are mistakes only for some indexes.
+	URLRequirements []string // the names of the Python requirements that are URLs
+	LacksRepository bool     // an npm package has no field "repository"
 }
 
 func (f *Findings) refuse(format string, args ...any) {

@@ -36,6 +36,7 @@ func inspectNode(a *Archive, name, version string) (f Findings) {
 	}
 	a.inspectEntryPoints(m, &f)
 	a.inspectRanges(m, &f)
+	f.LacksRepository = textsIn(m["repository"]) == nil
 	return f
 }
 

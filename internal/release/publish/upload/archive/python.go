@@ -19,6 +19,8 @@ func inspectPython(a *Archive, name, version string) (f Findings) {
 	for _, requirement := range fields["requires-dist"] {
 		if match := directReference.FindStringSubmatch(requirement); match != nil && isLocal(match[2]) {
 			f.refuse("the archive needs %s from %q, which is outside the archive. Require a version instead of the path", match[1], match[2])
+		} else if match != nil {
+			f.URLRequirements = append(f.URLRequirements, match[1])
 		}
 	}
 	if a.declaresPrograms() && !a.hasModules() && fields["requires-dist"] == nil {

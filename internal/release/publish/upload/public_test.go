@@ -1,0 +1,120 @@
+package upload_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// packingTool stands in for npm, Cargo and uv, because the real ones would call the public indexes. Its wheel has the platform
+// $PLATFORM and the requirement $REQUIRES. As npm, it is logged out if it has a $TRIAL to print for trusted publishing.
+const packingTool = `#!/bin/sh
+name=${PWD##*/}
+case $1 in
+  whoami) [ -z "$TRIAL" ] || { echo ENEEDAUTH; exit 1; } ;;
+  publish) echo "$TRIAL" ;;
+  pack) tar -czf "${2#*=}/a.tgz" -C .. "$name" ;;
+  package) for flag; do case $flag in --target-dir=*) dir=${flag#*=}/package ;; esac; done
+    mkdir "$dir"; tar -czf "$dir/a-1.0.0.crate" -C .. "$name/Cargo.toml" ;;
+  build) mkdir a.dist-info
+    printf 'Name: %s\nVersion: 1.0.0\nRequires-Dist: %s\n' "$name" "${REQUIRES:-reef}" > a.dist-info/METADATA
+    zip -qr "$3/$name-1.0.0-py3-none-${PLATFORM:-any}.whl" a.dist-info; rm -r a.dist-info ;;
+esac
+`
+
+// TestRulesOfPublicIndexes packs each case for the public index and for another one, in a dry run and in a real one.
+func TestRulesOfPublicIndexes(t *testing.T) {
+	testenv.Need(t, "sh", "tar", "zip")
+	bin := t.TempDir()
+	for _, tool := range []string{"npm", "cargo", "uv"} {
+		writeFile(t, bin, tool, packingTool)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	type files = map[string]string
+	crate := func(fields string) files {
+		return files{"a/Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\n" + fields}
+	}
+	node := func(fields string) files {
+		return files{"a/package.json": `{"name": "a", "version": "1.0.0"` + fields + "}"}
+	}
+	const (
+		project    = "[project]\nname = '%s'\nversion = '1.0.0'\n"
+		signed     = `, "publishConfig": {"provenance": true}`
+		repository = `, "repository": {"url": "git+https://forge.invalid/a.git"}`
+		token      = "UV_PUBLISH_TOKEN=t"
+		idToken    = "PYPI_ID_TOKEN=t"
+	)
+	python := files{"a/pyproject.toml": fmt.Sprintf(project, "a")}
+	twoPython := files{"a/pyproject.toml": fmt.Sprintf(project, "a"), "b/pyproject.toml": fmt.Sprintf(project, "b")}
+	automatic := []string{"NPM_ID_TOKEN=t", "TRIAL=npm verbose oidc Enabling provenance"}
+	otherIndexes := []string{"npm_config_registry=http://127.0.0.1:1/", "CARGO_REGISTRY_DEFAULT=own", "UV_PUBLISH_URL=http://127.0.0.1:1/"}
+	for name, c := range map[string]struct {
+		files      files
+		environ    []string
+		want       string // what the public index refuses; empty for nothing
+		anyAddress bool   // every address counts as that of the public index
+	}{
+		"no description": {files: crate("license = 'MIT'"), want: "a crate without a description"},
+		"no license":     {files: crate("description = 'x'"), want: "a crate without a license"},
+		"license":        {files: crate("description = 'x'\nlicense = 'MIT'")},
+		"license file":   {files: crate("description = 'x'\nlicense-file = 'COPYING'")},
+		"inherited fields": {files: files{
+			"Cargo.toml":   "[workspace]\nmembers = ['a']\npackage = {description = 'x', license = 'MIT'}",
+			"a/Cargo.toml": crate("description.workspace = true\nlicense.workspace = true")["a/Cargo.toml"],
+		}},
+
+		"no provenance":          {files: node("")},
+		"provenance by manifest": {files: node(signed), want: "provenance without"},
+		"provenance by variable": {files: node(""), environ: []string{"NPM_CONFIG_PROVENANCE=true"}, want: "provenance without"},
+		"provenance by .npmrc":   {files: files{"a/package.json": node("")["a/package.json"], "a/.npmrc": "provenance = true"}, want: "provenance without"},
+		"automatic provenance":   {files: node(""), environ: automatic, want: "provenance without", anyAddress: true},
+		"declined provenance":    {files: node(`, "publishConfig": {"provenance": false}`), environ: automatic},
+		"repository":             {files: node(signed + repository), environ: automatic},
+
+		"URL":          {files: python, environ: []string{token, "REQUIRES=reef @ git+https://git.example/reef ; extra == 'x'"}, want: "a URL as the requirement of reef"},
+		"plain Linux":  {files: python, environ: []string{token, "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*"},
+		"manylinux":    {files: python, environ: []string{token, "PLATFORM=manylinux_2_17_x86_64.musllinux_1_1_x86_64"}},
+		"Raspberry Pi": {files: python, environ: []string{token, "PLATFORM=linux_armv7l"}},
+
+		"ID token for one package":  {files: python, environ: []string{idToken, "UV_PUBLISH_TOKEN="}},
+		"ID token for two packages": {files: twoPython, environ: []string{idToken, "UV_PUBLISH_TOKEN="}, want: "an ID token"},
+		"stored token for two":      {files: twoPython, environ: []string{idToken, token}},
+		"new ID token for each":     {files: twoPython, environ: []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			wantIf := func(what, got string, isExpected bool) {
+				t.Helper()
+				if strings.Contains(got, "the public index refuses "+c.want) != (isExpected && c.want != "") {
+					t.Errorf("%s: got %q", what, got)
+				}
+			}
+			for _, isPublic := range []bool{true, false} {
+				environ := append([]string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}, c.environ...)
+				if !isPublic {
+					environ = append(environ, otherIndexes...)
+				}
+				b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+				if err := b.Check(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				wantIf(fmt.Sprint("a real run with public=", isPublic), fmt.Sprint(b.pack(), b.log), isPublic || c.anyAddress)
+
+				run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
+				if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {
+					t.Fatal(err)
+				}
+				wantIf(fmt.Sprint("a dry run with public=", isPublic), b.log, true)
+			}
+		})
+	}
+}
