@@ -1,5 +1,5 @@
 # Three nodes on this machine: go tool goreman start
-# docs/cluster-tour.md shows what to do with them. Their data is in data/; remove that directory to start again.
+# docs/registry/cluster-tour.md shows what to do with them. Their data is in data/; remove that directory to start again.
 #
 # Each line builds a binary of its own, because builds of the same file at the same time disturb each other.
 # With exec, the node gets the signals of goreman, and has the process id in bin/n1/pid and so on.

@@ -17,7 +17,7 @@
 //	}
 //
 // The methods of a [Client] are named after the routes that they call. Package clienttest has a server for the
-// tests of programs that use this package. docs/go-client.md in the repository is a guide with complete programs.
+// tests of programs that use this package. docs/registry/go-client.md in the repository is a guide with complete programs.
 //
 // # Endpoints
 //

@@ -349,7 +349,7 @@ func loadIdentity(d *disk.Disk, nodeID string) (identity, error) {
 	}
 	if id.NodeID != nodeID {
 		return identity{}, fmt.Errorf("the data directory belongs to node %q, not %q; correct --node-id or --data-dir, "+
-			`but never run a node on a copy of another node's log: see "Replace a lost disk" in docs/operations.md`, id.NodeID, nodeID)
+			`but never run a node on a copy of another node's log: see "Replace a lost disk" in docs/cluster/operations.md`, id.NodeID, nodeID)
 	}
 	return id, nil
 }

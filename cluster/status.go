@@ -108,7 +108,7 @@ func (n *Node) addressProblem(c *consensus) string {
 		return ""
 	}
 	return fmt.Sprintf("its raft address has changed from %s, which the other nodes dial, to %s; "+
-		`if they have a leader, run "tesd node add %s"; otherwise see "Move all nodes" in docs/operations.md`,
+		`if they have a leader, run "tesd node add %s"; otherwise see "Move all nodes" in docs/cluster/operations.md`,
 		servers[own].Address, n.cfg.RaftAddress, phrase.ShellQuote(n.cfg.NodeID+"="+n.cfg.RaftAddress))
 }
 

@@ -82,7 +82,7 @@ var routeRequests = map[string]struct{ method, path, body string }{
 	"pageFile":        {"GET", "/web/app.js", ""},
 }
 
-// verbs has the verb that each route needs, as docs/access.md says.
+// verbs has the verb that each route needs, as docs/cluster/access.md says.
 var verbs = map[string][]string{
 	"bump":   {"bump", "batch", "revert", "reserve", "commit", "abandon", "record", "join", "renew", "progress", "describe"},
 	"write":  {"migrate", "apply", "put", "delete"},

@@ -104,7 +104,7 @@ func applyTo(b *testing.B, node *solo.Node, stamp int64, registry int, op fsm.Op
 // addReleases fills the registries of BenchmarkAcross, and returns the time of the middle release.
 func addReleases(b *testing.B, node *solo.Node) (middle int64) {
 	const registries, packages, releases = 200, 20, 200_000
-	manual, err := os.ReadFile("../docs/api.md")
+	manual, err := os.ReadFile("../docs/registry/api.md")
 	if err != nil {
 		b.Fatal(err)
 	}

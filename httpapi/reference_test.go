@@ -18,7 +18,7 @@ const routesIntroduction = `# Routes
 
 <!-- Generated from the OpenAPI document: go test ./httpapi -run Reference -update -->
 
-This page lists every route, parameter, field and error code, as ` + "`GET /openapi.json`" + ` does. [HTTP API](api.md) explains how they
+This page lists every route, parameter, field and error code, as ` + "`GET /openapi.json`" + ` does. [HTTP API](../registry/api.md) explains how they
 work together. A question mark follows what is optional. Each route lists the errors that depend on the state of the cluster.
 
 `
@@ -26,9 +26,9 @@ work together. A question mark follows what is optional. Each route lists the er
 // sharedParameterUses is the number of routes from which a parameter is described once, instead of in each route.
 const sharedParameterUses = 8
 
-// TestRouteReference checks that docs/routes.md matches the OpenAPI document.
+// TestRouteReference checks that docs/reference/routes.md matches the OpenAPI document.
 func TestRouteReference(t *testing.T) {
-	const page = "../docs/routes.md"
+	const page = "../docs/reference/routes.md"
 	document, _ := described(t)
 	want := routeReference(document)
 	if *update {
@@ -41,7 +41,7 @@ func TestRouteReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, string(got)); diff != "" {
-		t.Errorf("docs/routes.md is outdated; run this test with -update (-want +got):\n%s", diff)
+		t.Errorf("docs/reference/routes.md is outdated; run this test with -update (-want +got):\n%s", diff)
 	}
 }
 

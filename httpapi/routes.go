@@ -118,7 +118,7 @@ func routes() []route {
 		{"GET", "/version/keys", "keys", fsm.VerbRead, readCluster[client.KeysResponse]((*call).keys),
 			"List the cluster's public keys. They verify the public signatures of receipts.", ""},
 		{"GET", "/version/ws", "watch", fsm.VerbRead, watchRegistry(http.StatusSwitchingProtocols, parseWatch, (*call).openWebSocket),
-			"Watch transactions over a WebSocket. The client must offer the subprotocol " + subprotocol + "; see docs/api.md.", ""},
+			"Watch transactions over a WebSocket. The client must offer the subprotocol " + subprotocol + "; see docs/registry/api.md.", ""},
 		{"GET", "/version/events", "events", fsm.VerbRead,
 			watchRegistry(http.StatusOK, parseEvents, (*call).events).sending(eventStream, "Tes-Revision X-Accel-Buffering"),
 			"Watch transactions as server-sent events. They are named event, bookmark and error. " +

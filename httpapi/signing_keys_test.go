@@ -45,14 +45,14 @@ func TestRotateKey(t *testing.T) {
 	h.post("/cluster/keys/rotate", "").wantFailure(409, client.CodeMembership)
 }
 
-// TestReceiptWithOpenSSL runs the commands in docs/api.md that check a receipt with the public key.
+// TestReceiptWithOpenSSL runs the commands in docs/registry/api.md that check a receipt with the public key.
 func TestReceiptWithOpenSSL(t *testing.T) {
 	for _, tool := range []string{"sh", "curl", "jq", "base64", "openssl"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(err)
 		}
 	}
-	page, err := os.ReadFile("../docs/api.md")
+	page, err := os.ReadFile("../docs/registry/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,18 +23,18 @@ import (
 	"github.com/tesd/tesd/httpapi"
 )
 
-// The tests in this file read docs/api.md, and compare what it says with what a server sends.
+// The tests in this file read docs/registry/api.md, and compare what it says with what a server sends.
 
 // manualAfter returns the page from the end of a text on.
 func manualAfter(t *testing.T, text string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/api.md")
+	page, err := os.ReadFile("../docs/registry/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, found := strings.Cut(string(page), text)
 	if !found {
-		t.Fatalf("docs/api.md lacks %q", text)
+		t.Fatalf("docs/registry/api.md lacks %q", text)
 	}
 	return rest
 }

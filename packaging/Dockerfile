@@ -1,4 +1,4 @@
-# An image that contains only tesd. docs/containers.md says how to build it in a clone, or in an unpacked Linux archive.
+# An image that contains only tesd. docs/cluster/containers.md says how to build it in a clone, or in an unpacked Linux archive.
 # scripts/image replaces the first stage by a directory with the same files.
 FROM --platform=$BUILDPLATFORM golang:1.26-alpine AS build
 ARG TARGETARCH

@@ -1,4 +1,4 @@
-# Three nodes with TLS on one machine. docs/containers.md says how to start them.
+# Three nodes with TLS on one machine. docs/cluster/containers.md says how to start them.
 name: tesd
 
 x-tesd: &tesd

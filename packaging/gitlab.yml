@@ -1,4 +1,4 @@
-# A GitLab job that releases with the identity of the pipeline. See docs/pipelines.md.
+# A GitLab job that releases with the identity of the pipeline. See docs/releasing/pipelines.md.
 spec:
   inputs:
     entity:

@@ -1,4 +1,4 @@
-# Three nodes with TLS. docs/containers.md says how to create the secrets.
+# Three nodes with TLS. docs/cluster/containers.md says how to create the secrets.
 apiVersion: v1
 kind: Service
 metadata:
@@ -68,7 +68,7 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: https, scheme: HTTPS}
             periodSeconds: 2
-          resources: # enough for 100,000 releases; see docs/sizing.md
+          resources: # enough for 100,000 releases; see docs/cluster/sizing.md
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi}
           securityContext:

@@ -25,8 +25,7 @@ contents:
   - {src: completions/tesd.fish, dst: /usr/share/fish/vendor_completions.d/tesd.fish}
   - {src: copyright, dst: /usr/share/doc/tesd/copyright}
   - {src: "*.md", dst: /usr/share/doc/tesd/}
-  - {src: "docs/*.md", dst: /usr/share/doc/tesd/docs/}
-  - {src: "docs/decisions/*.md", dst: /usr/share/doc/tesd/docs/decisions/}
+  - {src: docs, dst: /usr/share/doc/tesd/docs, type: tree}
 scripts:
   postinstall: packaging/postinst
   preremove: packaging/prerm

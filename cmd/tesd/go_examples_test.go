@@ -16,7 +16,7 @@ func TestGuideToGoClient(t *testing.T) {
 	t.Parallel()
 	r := newRunner(t)
 	r.createModule()
-	page := r.page("docs/go-client.md")
+	page := r.page("docs/registry/go-client.md")
 	for _, code := range codeBlocks(page, "go") {
 		r.write(regexp.MustCompile(`^// (\S+)\n`).FindStringSubmatch(code)[1], code)
 	}

@@ -91,7 +91,7 @@ func (g *guide) follow() {
 }
 
 func TestGuideToBuildNumbers(t *testing.T) {
-	g := openGuide(t, "build-numbers.md")
+	g := openGuide(t, "registry/build-numbers.md")
 	g.follow()
 	g.write("gradlew", "#!/bin/sh\necho $2")
 	matrix := g.run("GITHUB_SHA=c0ffee1; for job in 1 2 3 4; do (" + g.blocks["sh"] + ") & done; wait")
@@ -101,18 +101,20 @@ func TestGuideToBuildNumbers(t *testing.T) {
 }
 
 func TestGuideToHotfixes(t *testing.T) {
-	g := openGuide(t, "hotfixes.md")
+	g := openGuide(t, "releasing/hotfixes.md")
 	g.run(`echo '[{"id":"api","currentVersion":"1.4.2"},{"id":"web","currentVersion":"4.0.0"}]' | tesd apply -
 		tesd bump minor api; tesd bump major api`)
 	g.follow()
 }
 
-func TestGuideToCalendarVersions(t *testing.T) { openGuide(t, "calendar-versions.md").follow() }
+func TestGuideToCalendarVersions(t *testing.T) {
+	openGuide(t, "registry/calendar-versions.md").follow()
+}
 
 const createUI = `echo '{"id":"@harbor/ui","currentVersion":"5.1.0"}' | tesd put -; `
 
 func TestGuideToRenovate(t *testing.T) {
-	g := openGuide(t, "following-releases.md")
+	g := openGuide(t, "registry/following-releases.md")
 	g.run(createUI + "tesd bump minor @harbor/ui; tesd reserve minor @harbor/ui")
 	config := strings.ReplaceAll(g.blocks["json"], "https://tesd.example", g.url)
 	g.write("renovate.json", config)
@@ -143,7 +145,7 @@ func TestGuideToRenovate(t *testing.T) {
 
 // TestGuideToChat posts a release and a hotfix, but no reservation, although the chat is down at first.
 func TestGuideToChat(t *testing.T) {
-	g, posts := openGuide(t, "following-releases.md"), newTranscript()
+	g, posts := openGuide(t, "registry/following-releases.md"), newTranscript()
 	mux := http.NewServeMux()
 	mux.HandleFunc("/up", func(_ http.ResponseWriter, r *http.Request) { io.Copy(posts, r.Body) })
 	chat := httptest.NewServer(mux)

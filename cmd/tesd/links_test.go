@@ -15,7 +15,7 @@ func TestLinks(t *testing.T) { checkLinks(t, "../..") }
 // checkLinks does that for the documents of a checkout.
 func checkLinks(t *testing.T, root string) {
 	link, code := regexp.MustCompile(`\]\(([^):]+)\)`), regexp.MustCompile("`[^`\n]*`")
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "packaging/*.md", "internal/bench/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*/*.md", "packaging/*.md", "internal/bench/*.md"} {
 		pages, _ := filepath.Glob(filepath.Join(root, pattern))
 		if len(pages) == 0 {
 			t.Errorf("no page matches %s", pattern)

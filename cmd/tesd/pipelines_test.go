@@ -263,7 +263,7 @@ func TestActionKeepsTokenOnItsServer(t *testing.T) {
 	}
 }
 
-// TestMatrixRecipe runs the steps of the workflow in docs/releases.md.
+// TestMatrixRecipe runs the steps of the workflow in docs/registry/releases.md.
 func TestMatrixRecipe(t *testing.T) {
 	t.Parallel()
 	r := newPipelineRunner(t)

@@ -14,7 +14,7 @@ import (
 // openRecipe makes the folder of an ecosystem in testdata/recipes.txtar a repository with one commit. Its tesd.yaml is the recipe
 // below the heading of that ecosystem in the manual.
 func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project {
-	page, err := os.ReadFile("../../docs/checking-packages.md")
+	page, err := os.ReadFile("../../docs/releasing/checking-packages.md")
 	if err != nil {
 		t.Fatal(err)
 	}

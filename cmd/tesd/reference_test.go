@@ -12,7 +12,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/commands.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/commands.md")
 
 const commandsIntroduction = `# Commands
 
@@ -22,9 +22,9 @@ This page has the help of every command. The flags that all client commands shar
 [Command line](cli.md).
 `
 
-// TestCommandReference checks that docs/commands.md has the current help of every command.
+// TestCommandReference checks that docs/reference/commands.md has the current help of every command.
 func TestCommandReference(t *testing.T) {
-	const path = "../../docs/commands.md"
+	const path = "../../docs/reference/commands.md"
 	want := commandReference(t)
 	if *update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
@@ -36,7 +36,7 @@ func TestCommandReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(want, string(got)); diff != "" {
-		t.Errorf("docs/commands.md is outdated; run this test with -update (-want +got):\n%s", diff)
+		t.Errorf("docs/reference/commands.md is outdated; run this test with -update (-want +got):\n%s", diff)
 	}
 }
 

@@ -58,9 +58,9 @@ func (r *runner) source(path string) string {
 	return string(text)
 }
 
-// recipe returns the first code block of a section in docs/releases.md.
+// recipe returns the first code block of a section in docs/registry/releases.md.
 func (r *runner) recipe(heading string) string {
-	return regexp.MustCompile("(?s)# " + heading + "\n.*?```\\w+\n(.*?)```").FindStringSubmatch(r.source("docs/releases.md"))[1]
+	return regexp.MustCompile("(?s)# " + heading + "\n.*?```\\w+\n(.*?)```").FindStringSubmatch(r.source("docs/registry/releases.md"))[1]
 }
 
 func (r *runner) shell(script string) *exec.Cmd {

@@ -53,7 +53,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"one is down, one has lost its disk", []client.ClusterStatus{view("n1", "c", "candidate", "down:run: x", "down")},
 			"No quorum: only n1 answers. Start n3.\nn2: run: x\n\n", false},
 		{"two have lost their disks", []client.ClusterStatus{view("n1", "c", "candidate", "down:empty", "down:empty")},
-			"No quorum: only n1 answers with its data. Start the others with theirs. If that is lost, see \"When the majority is gone\" in docs/operations.md.\nn2: empty\nn3: empty\n\n", false},
+			"No quorum: only n1 answers with its data. Start the others with theirs. If that is lost, see \"When the majority is gone\" in docs/cluster/operations.md.\nn2: empty\nn3: empty\n\n", false},
 		{"an election", []client.ClusterStatus{view("n2", "c", "down", "follower", "candidate")},
 			"No leader, although n2 and n3 answer. If this lasts longer than a few seconds, check that they reach each other at n2:9001 and n3:9001.\n\n", false},
 		{"the only voter has a problem", []client.ClusterStatus{view("n1", "c", "follower:raft.db was removed")}, "n1: raft.db was removed\n\n", false},

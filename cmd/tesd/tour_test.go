@@ -49,7 +49,7 @@ func TestTour(t *testing.T) {
 		log.awaitWithin(t, `\[INFO\]  tesd: ready: url=http://`+address, 5*time.Minute) // it may have to build everything
 	}
 
-	tour := relocate(r.source("docs/cluster-tour.md"))
+	tour := relocate(r.source("docs/registry/cluster-tour.md"))
 	commands, want := session(tour)
 	shell := r.shell(strings.Join(commands, ""))
 	shell.Dir = "../.."

@@ -17,7 +17,7 @@ func TestTutorial(t *testing.T) {
 	r.env = append(r.env, "HOME="+r.dir, "XDG_CONFIG_HOME=", "CI=", "GITHUB_ACTIONS=", "GITLAB_CI=", "GITEA_ACTIONS=", "TESD_FORCE_TTY=100")
 	script := "git config --global user.name Ada; git config --global user.email ada@example.com\n"
 	var want string
-	for _, block := range regexp.MustCompile("(?s)```(sh|console)\n(.*?)```").FindAllStringSubmatch(r.source("docs/tutorial.md"), -1) {
+	for _, block := range regexp.MustCompile("(?s)```(sh|console)\n(.*?)```").FindAllStringSubmatch(r.source("docs/releasing/tutorial.md"), -1) {
 		if block[1] == "sh" {
 			script += block[2]
 			continue
@@ -39,7 +39,7 @@ func TestTutorial(t *testing.T) {
 // TestSessionsWithExampleData runs the console sessions of the pages that start from "tesd dev".
 func TestSessionsWithExampleData(t *testing.T) {
 	t.Parallel()
-	for _, path := range []string{"README.md", "docs/api.md", "docs/releases.md", "docs/linked-versions.md"} {
+	for _, path := range []string{"README.md", "docs/registry/api.md", "docs/registry/releases.md", "docs/registry/linked-versions.md"} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
 			testenv.Need(t, "curl", "jq")

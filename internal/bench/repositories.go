@@ -58,7 +58,7 @@ func newRepositories(n node) (chan *repository, error) {
 
 // manualParagraphs returns the paragraphs of the changelog and the manual. Invented text would compress better than real notes.
 func manualParagraphs() (paragraphs []string, err error) {
-	files, _ := filepath.Glob("../../docs/*.md") // fails only for a bad pattern
+	files, _ := filepath.Glob("../../docs/*/*.md") // fails only for a bad pattern
 	for _, file := range append(files, "../../CHANGELOG.md") {
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -9,7 +9,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.job }}: no leader is ready, so writes fail"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdnowrites
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdnowrites
 
       - alert: TesdNodeNotReady
         expr: up{job=~"tesd.*"} == 0 or tesd_ready == 0
@@ -17,7 +17,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is down or not ready; if another node fails, writes may stop"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdnodenotready
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdnodenotready
 
       # If the nodes are far from each other, a bump may need more time than this.
       - alert: TesdSlowWrites
@@ -26,7 +26,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: the p99 latency of bumps is {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdslowwrites
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdslowwrites
 
       - alert: TesdDiskNearlyFull
         expr: tesd_disk_free_bytes < 10 * tesd_disk_required_bytes
@@ -34,7 +34,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space, and will soon reject writes"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesddisknearlyfull
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesddisknearlyfull
 
       # A registry can have 10,000 open reservations. Then nobody can reserve a version in it.
       - alert: TesdOldReservation
@@ -45,7 +45,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: releases in {{ $labels.registry }} reserved versions but never finished"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdoldreservation
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldreservation
 
       # Choose a shorter time if your certificates live for less than some weeks.
       - alert: TesdCertificateExpires
@@ -54,7 +54,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The {{ $labels.port }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdcertificateexpires
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdcertificateexpires
 
       # Any node may have sent the backup, and a restart resets its gauge to 0.
       - alert: TesdOldBackup
@@ -63,4 +63,4 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.job }}: no backup was taken in the last 26 hours"
-          runbook_url: https://github.com/tesd/tesd/blob/main/docs/operations.md#tesdoldbackup
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldbackup

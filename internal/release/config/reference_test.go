@@ -17,10 +17,10 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-var update = flag.Bool("update", false, "rewrite the reference in docs/settings.md")
+var update = flag.Bool("update", false, "rewrite the reference in docs/reference/settings.md")
 
 const (
-	referencePage   = "../../../docs/settings.md"
+	referencePage   = "../../../docs/reference/settings.md"
 	referenceMarker = "<!-- The rest is generated: go test ./internal/release/config -update -->\n"
 )
 
@@ -39,7 +39,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if diff := cmp.Diff(want, string(page)); diff != "" {
-		t.Errorf("docs/settings.md is outdated; run this test with -update (-want +got):\n%s", diff)
+		t.Errorf("docs/reference/settings.md is outdated; run this test with -update (-want +got):\n%s", diff)
 	}
 }
 

@@ -30,7 +30,7 @@ func checkMonitoring(t *testing.T, c *e2e.Cluster) {
 		}
 		return string(text)
 	}
-	alerts, manual := read("packaging/monitoring/alerts.yml"), read("docs/operations.md")
+	alerts, manual := read("packaging/monitoring/alerts.yml"), read("docs/cluster/operations.md")
 	used := regexp.MustCompile(`\btesd_\w+`).FindAllString(alerts+read("packaging/monitoring/dashboard.json"), -1)
 	for _, metric := range used {
 		if !regexp.MustCompile(`(?m)^` + metric + `[{ ]`).Match(exported) {
@@ -45,7 +45,7 @@ func checkMonitoring(t *testing.T, c *e2e.Cluster) {
 	names := regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(alerts, -1)
 	for _, name := range names {
 		if !strings.Contains(alerts, "operations.md#"+strings.ToLower(name[1])+"\n") || !strings.Contains(manual, "\n### "+name[1]+"\n\n```") {
-			t.Errorf("%s does not link to a section of docs/operations.md that starts with a command", name[1])
+			t.Errorf("%s does not link to a section of docs/cluster/operations.md that starts with a command", name[1])
 		}
 	}
 	if len(used) == 0 || len(names) == 0 {

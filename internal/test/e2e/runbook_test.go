@@ -27,7 +27,7 @@ type runbook struct {
 func (r runbook) block(heading string, i int) string {
 	r.t.Helper()
 	for _, name := range []string{"install.md", "operations.md"} {
-		page, err := os.ReadFile("../../../docs/" + name)
+		page, err := os.ReadFile("../../../docs/cluster/" + name)
 		if err != nil {
 			r.t.Fatal(err)
 		}

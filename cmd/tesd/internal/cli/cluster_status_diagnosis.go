@@ -183,7 +183,7 @@ func (d *diagnosis) explainNoLeader() {
 		d.say("No leader, although %s answer. If this lasts longer than a few seconds, check that they reach each other at %s.",
 			enumerate(answer, "and"), enumerate(addresses, "and"))
 	case missing > len(down): // the others have lost their data, or are other nodes
-		d.say(`No quorum: %s with its data. Start the others with theirs. If that is lost, see "When the majority is gone" in docs/operations.md.`, only)
+		d.say(`No quorum: %s with its data. Start the others with theirs. If that is lost, see "When the majority is gone" in docs/cluster/operations.md.`, only)
 	case missing == len(down):
 		d.say("No quorum: %s. Start %s.", only, enumerate(down, "and"))
 	case missing == 1:

@@ -47,7 +47,7 @@ func (o *options) checkLog(log hclog.Logger) error {
 }
 
 const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out versions again. ` +
-	`In docs/operations.md, follow "Replace a lost disk" if other nodes have the data, and "Disaster recovery" if none has.`
+	`In docs/cluster/operations.md, follow "Replace a lost disk" if other nodes have the data, and "Disaster recovery" if none has.`
 
 // withAdvice adds the way out to an error about the data directory.
 func withAdvice(err error) error {

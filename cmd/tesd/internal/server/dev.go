@@ -43,7 +43,7 @@ entities, and the others have the releases of example repositories. Only this ma
 it. Its data is temporary, unless you give --data-dir.
 
 The nodes share one process. To see what happens when one of them dies, run
-"go tool goreman start" in a clone of tesd, and follow docs/cluster-tour.md.
+"go tool goreman start" in a clone of tesd, and follow docs/registry/cluster-tour.md.
 If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
 		Example: `  tesd dev
   tesd dev --port-base 18001 --data-dir ./data`,

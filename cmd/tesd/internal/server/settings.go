@@ -58,7 +58,7 @@ func (all settings) named(name string) *setting {
 }
 
 // settings returns the settings of a node, which store their values in o. No other place defines
-// them. Help, --print-config and docs/configuration.md list them in this order.
+// them. Help, --print-config and docs/reference/configuration.md list them in this order.
 func (o *options) settings() settings {
 	return settings{
 		{name: "node-id", kind: "id", required: true, remember: true, set: store(&o.cluster.NodeID, text),

@@ -18,9 +18,9 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the table of settings in docs")
 
-// TestConfigurationDocs compares the table in docs/configuration.md with the settings.
+// TestConfigurationDocs compares the table in docs/reference/configuration.md with the settings.
 func TestConfigurationDocs(t *testing.T) {
-	const path, begin, end = "../../../../docs/configuration.md", "<!-- settings -->\n", "<!-- end of settings -->\n"
+	const path, begin, end = "../../../../docs/reference/configuration.md", "<!-- settings -->\n", "<!-- end of settings -->\n"
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
