@@ -101,7 +101,7 @@ func TestGuideToBuildNumbers(t *testing.T) {
 }
 
 func TestGuideToHotfixes(t *testing.T) {
-	g := openGuide(t, "releasing/hotfixes.md")
+	g := openGuide(t, "registry/hotfixes.md")
 	g.run(`echo '[{"id":"api","currentVersion":"1.4.2"},{"id":"web","currentVersion":"4.0.0"}]' | tesd apply -
 		tesd bump minor api; tesd bump major api`)
 	g.follow()
