@@ -20,7 +20,9 @@ import (
 type system struct {
 	name   string
 	binary string // only for tesd
-	alone  bool   // it has one node instead of three
+	// baseline marks the build that --against names. Only a comparison with that build can fail.
+	baseline bool
+	alone    bool // it has one node instead of three
 	// command returns the command line of a node. All nodes know each other as n1, n2 and n3.
 	command func(n node, dir string, peers []string) []string
 	// status says whether a node is the leader, and in which term. It fails while the node is not ready.
@@ -30,7 +32,6 @@ type system struct {
 	// connect opens a client that all workers share. It may be nil.
 	connect func(nodes []node) (disconnect func() error, err error)
 	loads   []load
-	targets targets
 	tls     *tls.Config // of its clients; nil without TLS
 }
 

@@ -29,7 +29,7 @@ func etcdGRPC(ctx context.Context, place workplace) (system, error) {
 		_, err := client.Do(ctx, op)
 		return err
 	}
-	s.name, s.targets = "etcd over gRPC", targets{"bumps over all nodes": 1.5, "linearizable reads": 2.2}
+	s.name = "etcd over gRPC"
 	s.loads = []load{
 		{"bumps over all nodes", func(*worker) error { return do(clientv3.OpPut(entityID(rand.IntN(entities)), "1.0.1")) }},
 		{"linearizable reads", func(*worker) error { return do(clientv3.OpGet(entityID(rand.IntN(entities)))) }},

@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-const targetClients = 64
+const defaultClients = 64
 
-// targets are the minimum ratios of the comparison with a system, by load. They apply with targetClients.
-type targets map[string]float64
+// minRatio is the share of the baseline's rate that each load must keep. It is below 1 because even two runs of one build differ.
+const minRatio = 0.95
 
 // A result is what one load reached in one round.
 type result struct {
@@ -34,12 +34,12 @@ type comparison struct {
 
 func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
 	c := comparison{results: map[string][]result{}}
-	f.IntVar(&c.clients, "clients", targetClients, "how `many` clients send requests at the same time")
+	f.IntVar(&c.clients, "clients", defaultClients, "how `many` clients send requests at the same time")
 	f.IntVar(&c.rounds, "rounds", 9, "how `many` times to measure each load")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "how long to measure each load in a round")
 	secure := f.Bool("tls", false, "only compare tesd with and without TLS and tokens")
 	grpc := f.Bool("grpc", false, "only compare tesd with etcd over gRPC")
-	against := f.String("against", "", "compare this checkout to tesd at another `commit`")
+	against := f.String("against", "", fmt.Sprintf("compare this checkout to tesd at another `commit`, and fail below %v of its rate", minRatio))
 	only := f.String("only", "", "run only the loads whose name contains this `text`")
 	short := f.Bool("short", false, "take a quick look: one round of one second for each load")
 	if err := f.Parse(args); err != nil {
@@ -84,9 +84,9 @@ func runLoad(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer)
 	if err := measure(ctx, place.dir); err != nil {
 		return err
 	}
-	missed := c.print(out)
+	c.print(out)
 	fmt.Fprintf(out, "\n%s\n", place.machine)
-	return missed
+	return c.verdict()
 }
 
 // measure lets the systems take turns in each round, so that whatever else the machine does affects all of them.
@@ -174,38 +174,38 @@ func (c *comparison) measureLoad(ctx context.Context, running *cluster, l load) 
 	return nil
 }
 
-// print writes the table, and returns an error if a target is missed.
-func (c *comparison) print(out io.Writer) error {
-	rows := [][]string{{fmt.Sprintf("%d clients", c.clients), c.systems[0].name, "compared with", "ratio", "target"}}
-	var missed []string
+// ratios returns the rate of tesd divided by that of another system, for each round of a load. For tesd with TLS, it returns
+// the inverse, which is the share of its rate that tesd keeps. The result is empty if the other system lacks the load.
+func (c *comparison) ratios(l load, other system) []float64 {
+	ours := c.results[c.systems[0].name+", "+l.name]
+	var ratios []float64
+	for round, theirs := range c.results[other.name+", "+l.name] {
+		ratio := ours[round].rate / theirs.rate
+		if other.tls != nil {
+			ratio = 1 / ratio
+		}
+		ratios = append(ratios, ratio)
+	}
+	return ratios
+}
+
+// print writes the table, with a row for each load and each system that tesd is compared with.
+func (c *comparison) print(out io.Writer) {
+	rows := [][]string{{fmt.Sprintf("%d clients", c.clients), c.systems[0].name, "compared with", "ratio"}}
 	for _, l := range c.systems[0].loads {
 		ours := c.results[c.systems[0].name+", "+l.name]
 		before := len(rows)
 		for _, s := range c.systems[1:] {
-			theirs := c.results[s.name+", "+l.name]
-			if theirs == nil {
+			ratios := c.ratios(l, s)
+			if len(ratios) == 0 {
 				continue
 			}
-			var ratios []float64
-			for i := range ours {
-				ratios = append(ratios, ours[i].rate/theirs[i].rate)
-				if s.tls != nil { // the share of its rate that tesd keeps
-					ratios[i] = 1 / ratios[i]
-				}
-			}
-			ratio, target := median(ratios), s.targets[l.name]
-			verdict := fmt.Sprintf("%v: reached", target)
-			if c.clients != targetClients || target == 0 {
-				verdict = ""
-			} else if ratio < target {
-				verdict = fmt.Sprintf("%v: **missed**", target)
-				missed = append(missed, l.name+" ("+s.name+")")
-			}
+			theirs := c.results[s.name+", "+l.name]
 			rows = append(rows, []string{l.name, describe(ours), s.name + ": " + describe(theirs),
-				fmt.Sprintf("%.2f (%.2f to %.2f)", ratio, slices.Min(ratios), slices.Max(ratios)), verdict})
+				fmt.Sprintf("%.2f (%.2f to %.2f)", median(ratios), slices.Min(ratios), slices.Max(ratios))})
 		}
 		if len(rows) == before {
-			rows = append(rows, []string{l.name, describe(ours), "", "", ""})
+			rows = append(rows, []string{l.name, describe(ours), "", ""})
 		}
 	}
 	printTable(out, rows)
@@ -216,10 +216,23 @@ func (c *comparison) print(out io.Writer) error {
 	for _, text := range c.incidents {
 		fmt.Fprintln(out, "-", text)
 	}
-	if missed != nil {
-		return errors.New("missed the target for " + strings.Join(missed, " and "))
+}
+
+// verdict returns an error if the median ratio of a load to the baseline is below minRatio. The ratios to other systems
+// depend on the machine, so they never fail a run.
+func (c *comparison) verdict() error {
+	var slower []error
+	for _, s := range c.systems {
+		if !s.baseline {
+			continue
+		}
+		for _, l := range s.loads {
+			if ratio := median(c.ratios(l, s)); ratio < minRatio {
+				slower = append(slower, fmt.Errorf("%s: %.3f of the rate of %s is below %v", l.name, ratio, s.name, minRatio))
+			}
+		}
 	}
-	return nil
+	return errors.Join(slower...)
 }
 
 // describe returns the medians of some results.

@@ -21,8 +21,9 @@ Measures a cluster of three tesd processes on this machine and prints a table.
   load     bumps and reads by clients that each wait for a response before they
            send the next request. Compares tesd with etcd (gateway and gRPC),
            with the raft library alone, and with itself using TLS and tokens.
-           Fails if tesd misses a target. This is the default;
-           --short is a quick run, and --against COMMIT compares two builds
+           This is the default, and --short is a quick run. --against COMMIT
+           compares two builds, and fails if a load keeps less than 0.95 of
+           the rate that it has at COMMIT
   releases reservations compared with bumps, also while 9,900 others are open
   watch    the time from a bump until all watchers have its event
   sizing   the memory, disk and restart time that one node needs for many

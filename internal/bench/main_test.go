@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -23,35 +22,45 @@ func TestWatchAndSizing(t *testing.T) {
 	}
 }
 
-// TestMissedTarget has tesd reach its target in one of three rounds.
-func TestMissedTarget(t *testing.T) {
+// TestVerdict compares reads at 950 per second with those of another system, in three rounds.
+func TestVerdict(t *testing.T) {
 	rates := func(all ...float64) (results []result) {
 		for _, rate := range all {
 			results = append(results, result{rate, time.Millisecond, time.Second})
 		}
 		return results
 	}
-	bumps, reads := load{name: "bumps over all nodes"}, load{name: "linearizable reads"}
-	c := comparison{
-		clients: targetClients,
-		systems: []system{{name: "tesd", loads: []load{bumps, reads}}, {name: "etcd", targets: targets{bumps.name: 2, reads.name: 3}, loads: []load{bumps, reads}}},
-		results: map[string][]result{
-			"tesd, " + bumps.name: rates(1000, 1000, 1000), "etcd, " + bumps.name: rates(400, 625, 1000),
-			"tesd, " + reads.name: rates(900, 900, 900), "etcd, " + reads.name: rates(300, 300, 300),
-		},
-	}
-	var out strings.Builder
-	err := c.print(&out)
-	if err == nil || err.Error() != "missed the target for bumps over all nodes (etcd)" {
-		t.Errorf("print returned %v", err)
-	}
-	for _, want := range []string{"1.60 (1.00 to 2.50) | 2: **missed** |", "3.00 (3.00 to 3.00) | 3: reached    |"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("the table lacks %q:\n%s", want, &out)
+	loads := []load{{name: "bumps"}, {name: "reads"}}
+	for _, test := range []struct {
+		name     string
+		baseline bool
+		theirs   []result
+		ratio    string
+		failure  string
+	}{
+		{"exactly at the limit", true, rates(1000, 1000, 1000), "0.95 (0.95 to 0.95)", ""},
+		{"one slow round", true, rates(950, 1900, 950), "1.00 (0.50 to 1.00)", ""},
+		{"just below the limit", true, rates(1002, 475, 1002), "0.95 (0.95 to 2.00)", "reads: 0.948 of the rate of other is below 0.95"},
+		{"slower than a system that is no baseline", false, rates(1900, 1900, 1900), "0.50 (0.50 to 0.50)", ""},
+	} {
+		c := comparison{
+			systems: []system{{name: "tesd", loads: loads}, {name: "other", baseline: test.baseline, loads: loads}},
+			results: map[string][]result{
+				"tesd, bumps": rates(300, 300, 300), "other, bumps": rates(100, 100, 100),
+				"tesd, reads": rates(950, 950, 950), "other, reads": test.theirs,
+			},
 		}
-	}
-	c.results["etcd, "+bumps.name] = rates(400, 500, 1000)
-	if err := c.print(io.Discard); err != nil {
-		t.Errorf("print returned %v though tesd reached its targets", err)
+		var out strings.Builder
+		c.print(&out)
+		if !strings.Contains(out.String(), test.ratio) {
+			t.Errorf("%s: the table lacks %q:\n%s", test.name, test.ratio, &out)
+		}
+		var failure string
+		if err := c.verdict(); err != nil {
+			failure = err.Error()
+		}
+		if failure != test.failure {
+			t.Errorf("%s: the verdict is %q, want %q", test.name, failure, test.failure)
+		}
 	}
 }

@@ -25,8 +25,7 @@ const raftCommand = "serve-raft"
 func raftLibrary(context.Context, workplace) (system, error) {
 	binary, err := os.Executable()
 	return system{
-		name:    "raft library",
-		targets: targets{"bumps at the leader": 1.2},
+		name: "raft library",
 		command: func(n node, dir string, peers []string) []string {
 			return []string{binary, raftCommand, n.id, dir, n.api, n.peer, strings.Join(peers, ",")}
 		},

@@ -14,7 +14,7 @@ import (
 
 // runReleases measures how fast reservations are compared with bumps, and whether open ones slow anything down.
 func runReleases(ctx context.Context, f *flag.FlagSet, args []string, out io.Writer) error {
-	clients := f.Int("clients", targetClients, "how `many` clients send requests at the same time")
+	clients := f.Int("clients", defaultClients, "how `many` clients send requests at the same time")
 	rounds := f.Int("rounds", 5, "how `many` times to measure, each time with a new cluster")
 	requests := f.Int("requests", 9_900, "how `many` requests to measure, and reservations to leave open; the limit is 10,000")
 	if err := f.Parse(args); err != nil {

@@ -125,7 +125,7 @@ func (s sizing) fill(ctx context.Context, c *cluster) error {
 	repeat := func(count int, write func(*repository, *conn) error) error {
 		ctx, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
-		c.run(ctx, targetClients, func(w *worker) error {
+		c.run(ctx, defaultClients, func(w *worker) error {
 			r := <-idle
 			err := write(r, w.leader)
 			if err != nil {
@@ -170,7 +170,7 @@ func (n *sizedNode) measureState(ctx context.Context) (err error) {
 
 // measureBumps runs one round of bumps.
 func (n *sizedNode) measureBumps(ctx context.Context, count int) (err error) {
-	samples, failed := n.run(ctx, targetClients, bumpAnywhere, times(count))
+	samples, failed := n.run(ctx, defaultClients, bumpAnywhere, times(count))
 	if err := errors.Join(failed.err, ctx.Err()); err != nil {
 		return fmt.Errorf("%d bumps failed: %w", failed.count, err)
 	}
@@ -242,7 +242,7 @@ func (s sizing) print(out io.Writer, nodes []*sizedNode) {
 	addRow("restart after a kill", "%.1f s", func(n *sizedNode) float64 { return n.restart.Seconds() })
 	addRow("CPU time of that restart", "%.1f s", func(n *sizedNode) float64 { return n.restartCPU.Seconds() })
 	for _, p := range []int{50, 99} {
-		name := fmt.Sprintf("p%d of %d bumps by %d clients", p, s.rounds*s.bumps, targetClients)
+		name := fmt.Sprintf("p%d of %d bumps by %d clients", p, s.rounds*s.bumps, defaultClients)
 		addRow(name, "%.1f ms", func(n *sizedNode) float64 { return percentile(n.took, p).Seconds() * 1000 })
 	}
 	printTable(out, rows)

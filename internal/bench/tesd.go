@@ -32,7 +32,7 @@ func tesdAt(ctx context.Context, place workplace, commit string) (system, error)
 	}
 	binary, err := place.build(ctx, place.dir, "./cmd/tesd")
 	s := tesdSystem("tesd "+commit, binary)
-	s.targets = targets{"bumps over all nodes": 0.9, "bumps at the leader": 0.9}
+	s.baseline = true
 	return s, err
 }
 
@@ -94,7 +94,6 @@ func tesdWithTLS(ctx context.Context, place workplace) (system, error) {
 		return s, err
 	}
 	s.name, s.tls = "tesd with TLS and tokens", &tls.Config{RootCAs: x509.NewCertPool()}
-	s.targets = targets{"bumps over all nodes": 0.85, "bumps at the leader": 0.85, "linearizable reads": 0.85}
 	s.tls.RootCAs.AppendCertsFromPEM(pem)
 	s.command = func(n node, data string, peers []string) []string {
 		file := filepath.Join(dir, n.id)
