@@ -39,7 +39,9 @@ func TestTutorial(t *testing.T) {
 // TestSessionsWithExampleData runs the console sessions of the pages that start from "tesd dev".
 func TestSessionsWithExampleData(t *testing.T) {
 	t.Parallel()
-	for _, path := range []string{"README.md", "docs/registry/api.md", "docs/registry/releases.md", "docs/registry/linked-versions.md"} {
+	for _, path := range []string{
+		"README.md", "docs/registry/api.md", "docs/registry/entities.md", "docs/registry/releases.md", "docs/registry/linked-versions.md",
+	} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
 			testenv.Need(t, "curl", "jq")

@@ -126,6 +126,27 @@ func TestRunbookSingleNode(t *testing.T) {
 	r.bump(4)
 }
 
+func TestRunbookThreeNodes(t *testing.T) {
+	t.Parallel()
+	c := e2e.NewOn(t, nil, binary)
+	r := runbook{t, c, c.Dir()}
+	var pairs []string
+	for _, k := range []string{"1", "2", "3"} {
+		n := c.Add("n" + k)
+		pairs = append(pairs, "127.0.0.1:800"+k, n.HTTP, "127.0.0.1:900"+k, n.Raft, "data/n"+k, n.DataDir)
+	}
+	block := strings.ReplaceAll(r.block("Three nodes on one machine", 0), "\\\n", "")
+	serve := regexp.MustCompile(`tesd (serve .*) 2>>`).FindStringSubmatch(block)[1]
+	for _, n := range c.Nodes {
+		command := strings.ReplaceAll(serve, "$n", n.ID[1:])
+		c.StartWith(n, strings.Fields(strings.NewReplacer(pairs...).Replace(command))...)
+	}
+	c.Ready()
+	_, afterLoop, _ := strings.Cut(block, "\ndone\n")
+	r.shell(afterLoop + r.block("One node", 1))
+	r.shell(`test "$(tesd get app -o version)" = 1.0.1`)
+}
+
 func TestRunbookRecovery(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
