@@ -1,4 +1,4 @@
-# A GitLab job that releases with the identity of the pipeline. See docs/releasing/pipelines.md.
+# A GitLab job that releases with the identity of the pipeline. See docs/reference/action.md.
 spec:
   inputs:
     entity:

@@ -161,7 +161,7 @@ func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 // releaseWithDevDependency runs the scripts of the manual's workflow for a team that has tesd in its lock file.
 func releaseWithDevDependency(t *testing.T, index *indextest.Index) {
 	testenv.Need(t, "actionlint")
-	page, err := os.ReadFile("../../docs/releasing/pipelines.md")
+	page, err := os.ReadFile("../../docs/releasing/custom-pipelines.md")
 	if err != nil {
 		t.Fatal(err)
 	}

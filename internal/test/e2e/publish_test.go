@@ -32,7 +32,7 @@ const (
 )
 
 // TestPublishUnderFaults has real publish processes release git repositories to a stand-in package index while leaders are
-// killed. It checks what docs/cluster/reliability.md promises. A fifth of the projects publish without --push.
+// killed. It checks what docs/releasing/failures.md promises. A fifth of the projects publish without --push.
 func TestPublishUnderFaults(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
