@@ -14,6 +14,7 @@ import (
 //	when              if                                                 it says
 //
 //	before uploading  the release has no commit, or has uploads          these versions are used
+//	                  it has a pre-release, but gets no tags             the same, even after a squash of its branch
 //	                  it has uploads, but gets no tags                   also that the uploads have started
 //	afterwards        no tags show the end, or they would mislead        that the release is finished
 //
@@ -28,7 +29,10 @@ func (a *attempt) markStart(ctx context.Context) error {
 	d := a.decision
 	hasCommit := a.commit != d.source()
 	uploads := hasUploads(a.uploader, d.Plan)
-	commitSuffices := hasCommit && !uploads // without uploads, no index keeps a version whose commit is removed
+	// Without uploads, no index keeps a version whose commit is removed. But a squash keeps a pre-release in the files, and
+	// without a tag it would look raised by hand.
+	hasPrerelease := slices.ContainsFunc(d.Releases, func(r *plan.Release) bool { return r.New.IsPrerelease() })
+	commitSuffices := hasCommit && !uploads && (d.createsTags() || !hasPrerelease)
 	if a.reservation.committedByOther.Load() || commitSuffices {
 		return nil
 	}
