@@ -1,9 +1,9 @@
 // Package histories tests "tesd publish" with generated histories of a team. It has only tests.
 //
 // A history is a repository with some settings, and a list of events: commits, jobs that release in one of several ways
-// and may suffer a fault, reruns, hotfixes, reverted release pull requests and force-pushes. A team plays it with the real
-// command and real git. The cluster, the package index and the forge are stand-ins on this machine. After each job,
-// these properties are checked:
+// and may suffer a fault, reruns, hotfixes, squashed candidates, reverted release pull requests and force-pushes. A team
+// plays it with the real command and real git. The cluster, the package index and the forge are stand-ins on this machine.
+// After each job, these properties are checked:
 //
 //  1. "tesd plan" predicts "tesd publish".
 //  2. In a history without faults, a twin team that uses the cluster exactly when the first does not gets the same
@@ -11,7 +11,8 @@
 //  3. After a finished release, only a change releases something.
 //  4. An earlier release never makes a job fail.
 //  5. A job whose commit has left the branch pushes and uploads nothing. Every upload gets a tag or a warning.
-//  6. Exit code 0 means that the release is complete, or that another job will make it.
+//  6. Exit code 0 means that the release is complete, or that another job will make it. A final release ends all
+//     candidates.
 //  7. The cluster's record of uploads and failures is true.
 //  8. After a failed build, the next job gets the same versions.
 //  9. Nothing is uploaded from a merge that the branch has reverted.
@@ -19,6 +20,9 @@
 // The checks know nothing of how versions are computed. They compare what the command says with what the index, the
 // remote, the forge and the cluster have afterwards. One job runs at a time and none is killed, so no lease expires;
 // TestPublishUnderFaults in package e2e covers that.
+//
+// An event can come to nothing, as when a hotfix takes a version that nobody has planned. With -v, each history lists the
+// reverts, races and squashes that have had their effect.
 //
 // A failing history is reduced to the events that matter, and printed as a shell script:
 //

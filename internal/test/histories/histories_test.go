@@ -60,6 +60,9 @@ func TestHistories(t *testing.T) {
 			t.Parallel()
 			h := generate(seed)
 			found, teams := play(t, h)
+			for _, effect := range teams[0].effects {
+				t.Log("the history has", effect)
+			}
 			if found == nil {
 				return
 			}

@@ -39,6 +39,9 @@ type repository struct {
 	forge       bool // there are pages for the tags, and release pull requests
 }
 
+// hasPullRequests reports whether the team can use release pull requests. They need a file to change.
+func (r repository) hasPullRequests() bool { return r.forge && !r.tagsOnly }
+
 // An event is something that the team does. Events make sense in any order, so a history stays valid when it is reduced.
 type event interface{ play(*team) }
 
@@ -81,8 +84,9 @@ type hotfix struct{ conditions }
 // A revert merges a release pull request, and takes it back. The conditions are those of the job of the merge, which runs
 // before the revert if it has a fault, and otherwise afterwards.
 type revert struct {
-	way    way
-	byHand bool
+	way      way
+	byHand   bool
+	isUndone bool // the team reverts the revert, which brings the release back
 	conditions
 }
 
@@ -90,6 +94,12 @@ type revert struct {
 type race struct {
 	way     way
 	offline bool
+}
+
+// A squash makes a change on a branch that releases a candidate, and then squashes that branch into main.
+type squash struct {
+	change     change
+	conditions // of the job that releases the candidate
 }
 
 // A rerun repeats the last job in a fresh clone, unless there are new commits. The cause of a failure is repaired first.
@@ -155,21 +165,27 @@ func generate(seed uint64) history {
 		return c
 	}
 	for round := range pick(d, 2, 2, 3) {
+		if h.repository.hasPullRequests() && d.chance(20) { // before the other changes, which could lead core past the patch
+			h.events = append(h.events, d.race(draw())...)
+		}
 		changes := pick(d, 0, 1, 1, 2)
 		if round == 0 {
 			changes++
 		}
 		var moved []string
 		for range changes {
-			c := change{pick(d, core, core, core, ui, ui, icons, app), pick(d, "patch", "minor", "major")}
+			c := d.change()
 			h.events = append(h.events, c)
 			moved = append(moved, c.publicEffects(h.repository)...)
 		}
 		if len(moved) > 0 {
 			victims = moved
 		}
-		if h.repository.forge && !h.repository.tagsOnly && d.chance(60) {
-			h.events = append(h.events, d.detour(draw()))
+		switch {
+		case h.repository.hasPullRequests() && d.chance(30):
+			h.events = append(h.events, d.revert(draw(), faultRate > 0)...)
+		case d.chance(20) && !h.repository.tagsOnly: // a squash brings a candidate into main only through the files
+			h.events = append(h.events, d.squash(draw()))
 		}
 		next := release{d.way(h.repository), draw()}
 		h.events = append(h.events, next)
@@ -193,11 +209,17 @@ func generate(seed uint64) history {
 }
 
 func (d dice) repository() repository {
-	r := repository{changesets: d.chance(50), group: d.chance(30), uploadFlag: d.chance(50), forge: d.chance(40)}
+	r := repository{changesets: d.chance(50), group: d.chance(30), uploadFlag: d.chance(50), forge: d.chance(50)}
 	r.tagsOnly = d.chance(15)
 	r.untaggedApp = !r.tagsOnly && d.chance(50) // its version must be somewhere
 	return r
 }
+
+func (d dice) change() change {
+	return change{pick(d, core, core, core, ui, ui, icons, app), d.scope()}
+}
+
+func (d dice) scope() string { return pick(d, "patch", "minor", "major") }
 
 func (d dice) way(r repository) way {
 	switch {
@@ -209,16 +231,37 @@ func (d dice) way(r repository) way {
 	return pick(d, byPush, byPush, byCandidate, byOwnPullRequest)
 }
 
-// detour returns an event that keeps a merged release pull request from being released as it is.
-func (d dice) detour(c conditions) event {
-	way := pick(d, bySquashedPullRequest, byMergedPullRequest)
-	if d.chance(35) {
-		return race{way, c.offline}
+func (d dice) wayToMerge() way { return pick(d, bySquashedPullRequest, byMergedPullRequest) }
+
+// revert returns a revert, after the changes that it needs. Teams often revert because the job has failed, so it has
+// a fault more often than other events.
+func (d dice) revert(c conditions, mayFail bool) []event {
+	c.fault = noFault
+	if mayFail {
+		c.fault = pick(d, noFault, buildFails, uploadFails, uploadFails)
 	}
+	events := []event{change{core, d.scope()}}
+	if c.fault == uploadFails {
+		c.victim = pick(d, core, ui, ui, ui) // ui follows core, so its failure leaves half an upload
+		events = append(events, change{ui, d.scope()})
+	}
+	return append(events, revert{way: d.wayToMerge(), byHand: d.chance(50), isUndone: d.chance(30), conditions: c})
+}
+
+// race returns a race. Its pull request may also have a version that the hotfix does not take.
+func (d dice) race(c conditions) (events []event) {
+	if d.chance(50) {
+		events = append(events, change{pick(d, ui, icons, app), d.scope()})
+	}
+	return append(events, race{d.wayToMerge(), c.offline})
+}
+
+// squash returns a squash, whose candidate may have failed.
+func (d dice) squash(c conditions) event {
 	if c.fault != buildFails && c.fault != uploadFails {
 		c.fault = noFault
 	}
-	return revert{way, d.chance(50), c}
+	return squash{d.change(), c}
 }
 
 func (d dice) fault(r repository) fault {

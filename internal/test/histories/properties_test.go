@@ -223,11 +223,11 @@ func (p past) rightExits(j *job) []int {
 		return []int{exitOfBuild}
 	case j.wasRefusedItsOwn():
 		return []int{exitFailure}
-	case j.fault.changesBranch() && j.branch != "main": // no other job knows the arguments of a hotfix
+	case j.fault.changesBranch() && j.isHotfix(): // no other job knows the arguments of a hotfix
 		return []int{exitConflict}
 	case j.fault == branchLosesCommit, j.fault == branchMovesOnWithoutJob: // property 6 decides whether 0 is right
 		return []int{0, exitConflict}
-	case j.branch != "main" && p.hasFailures() && j.before.refs == j.after.refs:
+	case j.isHotfix() && p.hasFailures() && j.before.refs == j.after.refs:
 		// A hotfix may want a version that a failed release of another branch has. Only a person can choose another one.
 		return []int{0, exitConflict}
 	}
@@ -325,6 +325,8 @@ func (p past) successMeansComplete(j *job) error {
 		return p.changesAreUploaded(j)
 	case !j.isFinished():
 		return nil
+	case j.branch == "main" && !j.isCandidate() && len(j.candidatesLeft) > 0:
+		return fmt.Errorf("publish exits with 0, but %v still name a candidate", j.candidatesLeft)
 	}
 	return errors.Join(p.changesAreUploaded(j), p.versionsAreComplete(j), p.completionIsReported(j))
 }
@@ -332,7 +334,7 @@ func (p past) successMeansComplete(j *job) error {
 // changesAreUploaded checks that the index has every change of the job's commit.
 func (p past) changesAreUploaded(j *job) error {
 	packages := publicPackages()
-	if j.branch != "main" {
+	if j.isHotfix() {
 		packages = []string{core}
 	}
 	for _, pkg := range packages {

@@ -17,6 +17,7 @@ type team struct {
 	mainIsFresh bool // main has a commit that has had no job
 	jobs        []*job
 	takenBack   []string // the trees of the merges that main has reverted
+	effects     []string // what the reverts, races and squashes have really brought about
 }
 
 // A command is what a job is asked to do.
@@ -30,6 +31,8 @@ type command struct {
 }
 
 func (c command) isCandidate() bool { return strings.Contains(c.arguments, "--preid") }
+
+func (c command) isHotfix() bool { return strings.HasPrefix(c.branch, "hotfix-") }
 
 // A job is one "tesd publish", with everything that was seen around it.
 type job struct {
@@ -50,8 +53,9 @@ type job struct {
 	refused           []string // what the forge refuses when it ends, such as "tag ui@1.1.0"
 	newRefusals       []string // those of them that the fault of this job has caused
 	before, after     remote
-	record            *record // nil if it is offline
-	leavesPullRequest bool    // a release pull request is open when it ends
+	record            *record  // nil if it is offline
+	leavesPullRequest bool     // a release pull request is open when it ends
+	candidatesLeft    []string // the manifests of its branch that name a candidate when it ends
 }
 
 func newTeam(w *world, r repository, isTwin bool) *team {
@@ -102,14 +106,21 @@ func (r repository) settings() []string {
 }
 
 func (c change) play(t *team) {
+	c.commit(t, "main")
+	t.mainIsFresh = true
+}
+
+// commit makes the change on top of main, and pushes it to a branch. It returns the title of the commit.
+func (c change) commit(t *team, branch string) (title string) {
 	t.commits++
-	title := map[string]string{"patch": "fix", "minor": "feat", "major": "feat!"}[c.scope]
+	kind := map[string]string{"patch": "fix", "minor": "feat", "major": "feat!"}[c.scope]
+	title = fmt.Sprintf("%s: change %d", kind, t.commits)
 	files := fmt.Sprintf("write p/%s/%d.js", c.pkg, t.commits)
 	if t.changesets {
 		files += fmt.Sprintf(" && write .changeset/%d.md --- '%s: %s' --- 'Change %[1]d.'", t.commits, c.pkg, c.scope)
 	}
-	t.do("edit main && %s && commit main '%s: change %d'", files, title, t.commits)
-	t.mainIsFresh = true
+	t.do("edit main && %s && commit %s '%s'", files, branch, title)
+	return title
 }
 
 // explain commits a change of the README, which asks for no release.
@@ -157,28 +168,49 @@ func (r revert) play(t *team) {
 		return
 	}
 	t.merge(r.way)
-	ofMerge := command{branch: "main", delivery: "--pull-request"}
-	if !r.hasFault() {
-		t.do("checkout main") // for the job that starts too late
-	} else if t.runJob(ofMerge, r.conditions).publish.exit == 0 {
-		return // the fault had nothing to strike, and a finished release would have to be withdrawn
-	}
-	if t.look("git -C origin.git diff --name-only main^ main") == "" {
-		return // an empty merge cannot be reverted
-	}
-	t.takenBack = append(t.takenBack, strings.TrimSpace(t.look("git -C origin.git rev-parse 'main^{tree}'")))
-	if r.byHand {
-		t.do("revert 'chore: not yet'")
+	ofMain := command{branch: "main", delivery: "--pull-request"}
+	effect := "a revert before the job"
+	if r.hasFault() {
+		failed := t.runJob(ofMain, r.conditions)
+		switch {
+		case failed.publish.exit == 0:
+			return // the fault had nothing to strike, and a finished release would have to be withdrawn
+		case failed.buildHasFailed():
+			effect = "a revert after a failed build"
+		case len(failed.uploads) > 0:
+			effect = "a revert after half an upload"
+		default:
+			effect = "a revert after a failed first upload"
+		}
 	} else {
-		t.do("revert")
+		t.do("checkout main") // for the job that starts too late
+	}
+	if t.look("git -C origin.git diff --name-only main^ main") == "" { // an empty merge cannot be reverted
+		return
+	}
+	t.effects = append(t.effects, effect)
+	earlier := t.takenBack
+	t.takenBack = slices.Concat(earlier, linesOf(t.look("git -C origin.git rev-parse 'main^{tree}'")))
+	if r.byHand {
+		t.do("revert main 'chore: not yet'")
+	} else {
+		t.do("revert main")
 	}
 	t.explain("main", "") // so that the next merge has another tree
 	t.do("published")
 
+	ofMerge := ofMain
 	ofMerge.isRerun = true
 	ofMerge.isReverted = true
 	t.runJob(ofMerge, conditions{offline: r.offline, plans: r.plans})
 	t.propose(r.offline)
+
+	if r.isUndone {
+		t.effects = append(t.effects, "a revert of a revert")
+		t.takenBack = earlier
+		t.do("revert main^")
+		t.runJob(ofMain, conditions{offline: r.offline})
+	}
 }
 
 func (r race) play(t *team) {
@@ -189,9 +221,23 @@ func (r race) play(t *team) {
 	t.releaseHotfix(t.remote().newestTag(), conditions{offline: r.offline})
 	t.merge(r.way)
 	if t.propose(r.offline) {
+		t.effects = append(t.effects, "a hotfix that takes a planned version")
 		t.merge(r.way)
 		t.runJob(command{branch: "main", delivery: "--pull-request"}, conditions{offline: r.offline})
 	}
+}
+
+func (s squash) play(t *team) {
+	branch := fmt.Sprint("next-", t.commits)
+	title := s.change.commit(t, branch)
+	j := t.runJob(command{branch: branch, arguments: "--preid rc", delivery: "--push"}, s.conditions)
+	if len(j.uploads) > 0 {
+		t.effects = append(t.effects, "a squashed candidate")
+	}
+	t.do("squash %s '%s'", branch, title)
+	t.do("published")     // without the squash, the candidates of main would collide with those of the branch
+	t.explain("main", "") // so that a fault has a commit to remove
+	t.mainIsFresh = true
 }
 
 func (h hotfix) play(t *team) {
@@ -294,6 +340,7 @@ func (t *team) runJob(c command, conditions conditions) *job {
 	j.refused = t.read("refused")
 	j.newRefusals = j.refused[earlierRefusals:]
 	j.leavesPullRequest = t.openPullRequest() != 0
+	j.candidatesLeft = linesOf(t.look("candidates " + c.branch))
 	if !j.offline {
 		j.record = t.readRecord(j)
 	}

@@ -128,12 +128,24 @@ merge_pull_request() (
 		"$FORGE/api/v3/repos/acme/ui/pulls/$1/merge"
 )
 
-# revert [MESSAGE]: reverts the last commit of main. With a message, nothing but the files shows that it is a revert.
+# squash BRANCH TITLE: squashes a branch into main, and deletes it.
+squash() (
+	set -e
+	edit main
+	git -C "$W/dev" merge -q --squash "$1" >/dev/null
+	commit main "$2"
+	delete_branch "$1"
+)
+
+# candidates BRANCH: lists the manifests of a branch that name a candidate, as a version or in a range.
+candidates() { git -C "$W/origin.git" grep -lF -e -rc. "$1" -- '*/package.json' || true; }
+
+# revert COMMIT [MESSAGE]: reverts a commit of main. With a message, nothing but the files shows that it is a revert.
 revert() (
 	set -e
 	edit main
-	git -C "$W/dev" revert -m 1 --no-edit HEAD >/dev/null
-	[ $# = 0 ] || git -C "$W/dev" commit -q --amend -m "$1"
+	git -C "$W/dev" revert -m 1 --no-edit "$1" >/dev/null
+	[ $# = 1 ] || git -C "$W/dev" commit -q --amend -m "$2"
 	push main
 )
 
