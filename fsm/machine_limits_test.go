@@ -81,9 +81,6 @@ func TestGrantLimit(t *testing.T) {
 // through it.
 func TestEntityLimit(t *testing.T) {
 	testenv.SkipUnlessLong(t)
-	if testing.Short() {
-		t.Skip("a registry of 100,000 entities takes a second or two")
-	}
 	entities := []fsm.Entity{{ID: "e0", Type: fsm.TypeGlobal, CurrentVersion: "1", UpdateStrategy: fsm.Independent}}
 	for i := 1; i < fsm.MaxEntities; i++ {
 		entities = append(entities, fsm.Entity{ID: fmt.Sprint("e", i), Type: fsm.TypeComponent, CurrentVersion: "1",
