@@ -356,3 +356,34 @@ func TestSlowWrites(t *testing.T) {
 		}
 	})
 }
+
+// TestHungInstallWithinTheLog is like TestHungInstall, for a former leader whose uncommitted entries reach beyond the snapshot.
+func TestHungInstallWithinTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, seeded)
+		c.Ready()
+		n := c.Leader()
+		c.Net.Isolate(n.ID)
+		for range 30 {
+			go n.Current().Barrier()
+			synctest.Wait()
+		}
+		leader := c.Leader(n)
+		for range 5 {
+			mustBump(t, leader, "api:a", "")
+		}
+		for _, other := range []*clustertest.Node{leader, c.Follower(n)} {
+			if err := other.Current().Snapshot(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if last, _ := n.Store.LastIndex(); last < leader.View().Index() {
+			t.Fatalf("the log ends at %d, before the snapshot of %d", last, leader.View().Index())
+		}
+
+		release := n.Disk.Hang(ofSnapshots)
+		defer release()
+		c.Net.Rejoin(n.ID)
+		mustFail(t, c, n, time.Minute, "a snapshot that was sent", "did not return")
+	})
+}

@@ -69,7 +69,8 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 				return
 			}
 		}
-		if r, err = raft.NewRaft(cfg, n.state, n.disk.RaftLog(cache), n.disk.RaftStable(), n.disk.RaftSnapshots(n.snapshotReceived), transport); err != nil {
+		snapshots := n.disk.RaftSnapshots(n.state.snapshots.claimFile, n.snapshotReceived)
+		if r, err = raft.NewRaft(cfg, n.state, n.disk.RaftLog(cache), n.disk.RaftStable(), snapshots, transport); err != nil {
 			err = fmt.Errorf("starting raft: %w", err)
 		}
 	}()

@@ -63,10 +63,14 @@ type snapshotState struct {
 	replaced atomic.Int64 // how often a snapshot replaced the state
 	givenUp  atomic.Int64 // snapshots that were given up because another one replaced the state
 	lost     atomic.Bool  // the newest snapshot is no longer on the disk
+	awaited  atomic.Bool  // raft has the view for a local snapshot, and has not yet created its file
 
 	hurry      context.Context // canceled at shutdown to disable throttling
 	stopPauses func()
 }
+
+// claimFile reports whether a local snapshot waits for the file that raft creates. It returns true once for each snapshot.
+func (s *snapshotState) claimFile() bool { return s.awaited.Swap(false) }
 
 // Snapshot returns the state as it is, in O(1). It is written while later entries are applied.
 func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
@@ -74,6 +78,7 @@ func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, s.broken
 	}
 	state := &s.snapshots
+	state.awaited.Store(true)
 	return &snapshot{view: s.machine.View(), state: state, logged: state.logged.Swap(0), replaced: state.replaced.Load()}, nil
 }
 
@@ -132,6 +137,7 @@ func (s *snapshot) giveUpIfReplaced() bool {
 
 // Release restores the log weight if the snapshot was not written, so that it is retried soon.
 func (s *snapshot) Release() {
+	s.state.awaited.Store(false) // raft may have given up before it created the file
 	if !s.done {
 		s.state.logged.Add(s.logged)
 	}

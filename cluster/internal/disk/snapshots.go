@@ -245,28 +245,30 @@ func (d *Disk) Snapshots() (all []*raft.SnapshotMeta, err error) {
 }
 
 // RaftSnapshots returns raft's snapshot store. received gets the outcome of each snapshot from a leader.
+// isLocal reports whether the snapshot that raft begins is one that the node has asked for.
 //
 // Local snapshots are written in the background, where a failure is retried and a hang delays only the
 // next one. But raft installs a received snapshot on its main goroutine, so those writes run under the
 // watchdog. After an error, the leader resends the snapshot.
-func (d *Disk) RaftSnapshots(received func(error)) raft.SnapshotStore {
-	return raftSnapshots{d.storage.Snapshots, d, received}
+func (d *Disk) RaftSnapshots(isLocal func() bool, received func(error)) raft.SnapshotStore {
+	return raftSnapshots{d.storage.Snapshots, d, isLocal, received}
 }
 
 type raftSnapshots struct {
 	raft.SnapshotStore
 	disk     *Disk
+	isLocal  func() bool
 	received func(error)
 }
 
 // Create begins a snapshot. Raft does not say where it comes from, but only a leader can send one beyond the end of the log.
-// A received snapshot within the log is treated like a local one, so its writes run without the watchdog.
+// A snapshot within the log can be from a leader too, if the log ends with entries that were never committed.
 func (s raftSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport) (sink raft.SnapshotSink, err error) {
 	last, err := s.disk.LastIndex()
 	if err != nil {
 		return nil, err
 	}
-	if index <= last {
+	if index <= last && s.isLocal() {
 		return s.SnapshotStore.Create(version, index, term, c, cIndex, t)
 	}
 	err = s.disk.call(operation{what: "beginning a snapshot that was sent"}, func() (err error) {
