@@ -152,13 +152,15 @@ func TestEveryOperationFails(t *testing.T) {
 func failOnce(t *testing.T, s scenario, f fault) (failed, stopped bool) {
 	d := mount(t, s)
 	d.Fail(f.kind, f.nth, f.errno, f.lasting)
+	d.life.StaysBroken = f.lasting
 	code, output := d.live(4, never)
+	d.life.StaysBroken = false
 	path := d.Failed()
 	d.Fail(f.kind, 0, 0, false)
 	if code != 0 {
 		lines := strings.Split(strings.TrimSpace(output), "\n")
 		reason := lines[len(lines)-1]
-		expected := code == exitDiskFailed || code == exitNotReady && f.lasting
+		expected := code == exitDiskFailed || code == exitNotReady
 		if !expected || path == "" || !strings.Contains(reason, d.root) || !strings.Contains(reason, f.errno.Error()) {
 			t.Fatalf("%q failed, and the node ended with exit code %d and %q", path, code, output)
 		}

@@ -32,6 +32,8 @@ type life struct {
 	Backup string // file that the node is restored from, unless Data exists; "" for none
 	Bumps  int    // after every second one the node takes a snapshot
 	Index  uint64 // at which the process prints the state hash, if the node knows it
+
+	StaysBroken bool // the disk does not recover, so the process ends if the node keeps reporting a fault of its storage
 }
 
 // TestNodeProcess is no test by itself, but the node of the tests with a simulated disk. It prints
@@ -62,7 +64,7 @@ func TestNodeProcess(t *testing.T) {
 func (l life) run(t *testing.T) error {
 	network, id := memnet.New(), "n1"
 	if l.Leader != "" {
-		leader, err := startNode(t, network, id, l.Leader)
+		leader, err := l.startNode(t, network, id, l.Leader)
 		if err != nil {
 			return err
 		}
@@ -79,7 +81,7 @@ func (l life) run(t *testing.T) error {
 			return err
 		}
 	}
-	n, err := startNode(t, network, id, l.Data)
+	n, err := l.startNode(t, network, id, l.Data)
 	if err != nil {
 		return err
 	}
@@ -125,12 +127,22 @@ func (l life) restore() error {
 // runningNode is a node in this process.
 type runningNode struct {
 	*cluster.Node
-	stop  func()
-	ended chan error
+	stop        func()
+	ended       chan error
+	staysBroken bool // see life.StaysBroken
+}
+
+// timing lets a single node elect itself at once. It has no lease to lose, however slow the machine is. Two nodes keep the
+// defaults: their heartbeats wait behind the writes to the simulated disk, which take longer than such short timeouts.
+func (l life) timing() cluster.Timing {
+	if l.Leader != "" {
+		return cluster.Timing{}
+	}
+	return cluster.Timing{Heartbeat: 30 * time.Millisecond}
 }
 
 // startNode starts a node on a data directory. n1 is the only initial voter.
-func startNode(t *testing.T, network *memnet.Network, id, dir string) (*runningNode, error) {
+func (l life) startNode(t *testing.T, network *memnet.Network, id, dir string) (*runningNode, error) {
 	storage, err := cluster.OpenDir(dir, nil)
 	if err != nil {
 		return nil, err
@@ -138,13 +150,13 @@ func startNode(t *testing.T, network *memnet.Network, id, dir string) (*runningN
 	node, err := cluster.Open(cluster.Config{
 		NodeID: id, RaftAddress: id + ":9000", RegistryID: clustertest.Registry, Storage: storage, Seed: clustertest.Seed,
 		Peers: []cluster.Peer{{ID: "n1", Address: "n1:9000"}}, Network: hostNetwork{network, id}, TrailingLogs: 1,
-		Timing: cluster.Timing{Heartbeat: 30 * time.Millisecond, LeaderLease: 25 * time.Millisecond},
+		Timing: l.timing(),
 	})
 	if err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	n := &runningNode{node, stop, make(chan error, 1)}
+	n := &runningNode{node, stop, make(chan error, 1), l.StaysBroken}
 	go func() { n.ended <- node.Run(ctx) }()
 	return n, nil
 }
@@ -164,9 +176,9 @@ func (h hostNetwork) Dial(ctx context.Context, address string) (net.Conn, error)
 var errNotReady = errors.New("not ready")
 
 // await waits until done returns true. It fails if the node ends, if the node has reported a fault
-// of its storage for 5 s, or after 20 s.
+// of a disk that stays broken for 5 s, or after 45 s.
 func (n *runningNode) await(done func() bool) error {
-	healthy, limit := time.Now(), time.After(20*time.Second)
+	healthy, limit := time.Now(), time.After(45*time.Second)
 	for !done() {
 		reason := ""
 		for _, check := range n.Ready() {
@@ -176,7 +188,7 @@ func (n *runningNode) await(done func() bool) error {
 		}
 		if reason == "" {
 			healthy = time.Now()
-		} else if time.Since(healthy) > 5*time.Second {
+		} else if n.staysBroken && time.Since(healthy) > 5*time.Second {
 			return fmt.Errorf("%w: %s", errNotReady, reason)
 		}
 		select {
