@@ -377,13 +377,17 @@ func TestHungInstallWithinTheLog(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if last, _ := n.Store.LastIndex(); last < leader.View().Index() {
-			t.Fatalf("the log ends at %d, before the snapshot of %d", last, leader.View().Index())
-		}
+		snapshotIndex := leader.View().Index()
+		c.Crash(leader) // it would repeat an append from before the snapshot, which removes the uncommitted entries
+		c.Start(leader)
+		c.Leader(n)
 
 		release := n.Disk.Hang(ofSnapshots)
 		defer release()
 		c.Net.Rejoin(n.ID)
 		mustFail(t, c, n, time.Minute, "a snapshot that was sent", "did not return")
+		if last, _ := n.Store.LastIndex(); last < snapshotIndex {
+			t.Errorf("the log ends at %d, so the snapshot of %d was not within it", last, snapshotIndex)
+		}
 	})
 }
