@@ -66,6 +66,41 @@ func TestFailedReleases(t *testing.T) {
 	})
 }
 
+func TestRevertsOfInheritedNotes(t *testing.T) {
+	const reverted = `Turbo; Revert "feat: x" (3333333)`
+	written := []string{"a 1.1.0"}
+	abandoned := []string{"a 1.1.0 abandoned 1"}
+	failed := func(steps ...string) []string {
+		return append(since("v1.0.0", "a/x|feat: x", "release a@1.1.0"), steps...)
+	}
+	reworded := section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "Turbo"})
+	listed := section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "x (1111111)"})
+	run(t, []scenario{
+		{name: "reworded", packages: written, history: failed("revert 1"), ledger: abandoned, adjustChanges: reworded, want: "v1.1.1", notes: reverted},
+		{name: "freed", packages: written, history: failed("revert 1"), adjustChanges: reworded, want: "v1.1.0", notes: reverted},
+		{
+			name: "changeset", settings: "intents: changesets", packages: written, history: failed("revert 1"), ledger: abandoned,
+			adjustChanges: reworded, want: "v1.1.1", notes: reverted,
+		},
+		{
+			name: "reverted twice", packages: written, history: failed("revert 1", "revert 3"), ledger: abandoned,
+			adjustChanges: listed, want: "v1.1.1", notes: "x (1111111)",
+		},
+		{
+			name: "both after the failure", packages: written, history: failed("a/y|feat!: y", "revert 3"), ledger: abandoned,
+			adjustChanges: reworded, want: "v1.1.1", notes: "Turbo; x (1111111)",
+		},
+		{
+			name: "both before the failure", packages: written, history: since("v1.0.0", "a/x|feat: x", "revert 1", "release a@1.1.0"),
+			ledger: []string{"a 1.1.0 abandoned 2"}, adjustChanges: reworded, want: "v1.1.1", notes: "Turbo",
+		},
+		{
+			name: "before the merge of a pull request", packages: written, history: since("v1.0.0", "a/x|feat: x", "revert 1"),
+			adjustChanges: listed, want: "v1.1.0", notes: `x (1111111); Revert "feat: x" (2222222)`,
+		},
+	})
+}
+
 func TestPartlyUploadedReleases(t *testing.T) {
 	two := []string{"a 1.0.0", "b 1.0.0"}
 	unpushed := since("a@1.0.0 b@1.0.0", "a/x|feat: x", "README.md|docs: y")
@@ -176,7 +211,7 @@ func TestSquashedCandidates(t *testing.T) {
 				{name: "title asks for nothing", packages: packages, history: squash("chore: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
 				{name: "higher title", packages: packages, history: squash("feat!: x"), ledger: ledger, want: "a@2.0.0 b@1.0.1"},
 				{name: "next candidate", packages: packages, history: squash("feat: x"), ledger: ledger, preid: "rc", want: "a@1.1.0-rc.1 b@1.0.1-rc.1"},
-				{name: "files have gone back", packages: []string{"a 1.0.0", "b 1.0.0"}, history: squash("chore: x"), ledger: ledger},
+				{name: "files have gone back", packages: []string{"a 1.0.0", "b 1.0.0"}, history: squash("chore: x"), ledger: ledger, want: ""}, // nothing is released
 			})
 		})
 	}

@@ -111,14 +111,15 @@ func (j *judge) cancelRevert(revert *verdict, set counted) {
 	if cancelled == nil || undoesReleased || j.whyReleased(revert) != "" {
 		return
 	}
-	// A change without a source is the title of the revert itself.
-	describesRevert := func(c intent.Change) bool { return c.Source == "" || c.Type == "revert" }
 	if others := slices.DeleteFunc(slices.Clone(revert.changes), describesRevert); len(others) > 0 {
 		revert.changes = others // a squash lists more than the revert
 		return
 	}
 	set.drop(revert, fmt.Sprintf("reverts %.7s, which was not released", cancelled.ID))
 }
+
+// describesRevert reports whether a change of a revert is about the revert itself, as its title is, which has no source.
+func describesRevert(c intent.Change) bool { return c.Source == "" || c.Type == "revert" }
 
 // wasReleasedBefore reports whether users of the revert's package got the work of an original before the revert. The
 // revert is then a change for them, and needs a release.

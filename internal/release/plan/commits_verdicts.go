@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/release/plan/intent"
 )
 
@@ -15,8 +14,6 @@ type verdict struct {
 	unpushed    *PastRelease // the first unpushed release that has the commit, or nil
 	inCandidate bool         // no unpushed release has the commit, but the last pre-release does
 
-	section []changelog.Note // what the changelog already lists under [Base.Replaced]
-
 	changes []intent.Change // those that count
 	reason  string          // why the commit does not count; empty if it does
 }
@@ -25,13 +22,7 @@ func (v *verdict) counts() bool { return v.reason == "" }
 
 // isInSameRelease reports whether users get two commits together. Only then can a revert cancel its original.
 func (v *verdict) isInSameRelease(other *verdict) bool {
-	return v.unpushed == other.unpushed && v.inCandidate == other.inCandidate && v.isAnnounced() == other.isAnnounced()
-}
-
-// isAnnounced reports whether the changelog already lists the commit, under a version that was never released. If a failed
-// 1.1.0 has announced a feature, 1.1.1 takes over that note, and so it must also list the revert of the feature.
-func (v *verdict) isAnnounced() bool {
-	return len(changelog.Lacking(v.section, []changelog.Note{{Commit: fmt.Sprintf("%.7s", v.ID)}})) == 0
+	return v.unpushed == other.unpushed && v.inCandidate == other.inCandidate
 }
 
 // counted has the verdicts of the commits that count for one package.
@@ -80,13 +71,12 @@ func newJudge(w *Work, fingerprints map[Diff]Fingerprint) *judge {
 }
 
 // verdicts returns a verdict for each commit and each package to which it is new. It first looks at each commit alone,
-// and then lets the commits of a package cancel each other. replaced is [Changes.Replaced].
-func (j *judge) verdicts(replaced map[*Package][]changelog.Note) map[*Commit][]*verdict {
+// and then lets the commits of a package cancel each other.
+func (j *judge) verdicts() map[*Commit][]*verdict {
 	byCommit := make(map[*Commit][]*verdict, len(j.commits))
 	byPackage := make([][]*verdict, len(j.bases.List))
 	for _, c := range j.commits {
 		for _, v := range c.newTo {
-			v.section = replaced[v.base.Package]
 			v.changes = j.changesOf(c.Commit)
 			v.reason = j.whyReleased(&v)
 			if len(v.changes) == 0 {
