@@ -228,7 +228,8 @@ func (l Log) UnreleasedHeadings() (breaking, features string) {
 	return breaking, features
 }
 
-// Announced returns the versions above last for which people have already collected notes.
+// Announced returns the versions above last for which people have already collected notes. These can raise a version, so
+// only a list counts: a paragraph may just say "In development".
 func (l Log) Announced(last version.Version) (versions []version.Version) {
 	for s := range l.sections {
 		v := version.ParseAny(strings.TrimSuffix(s.version, "-dev"))

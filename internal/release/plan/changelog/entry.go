@@ -13,16 +13,16 @@ import (
 var (
 	secondLevelVersion = lazyregexp.New(`\n## \[?v?\d+\.\d+\.\d`)
 	listItem           = lazyregexp.New(`(?m)^ {0,4}[-*+] +\S.*`)
-	placeholderItem    = lazyregexp.New(`^[ *+_(-]*(\\\[|TODO\b|(?i:nothing|none|no (unreleased )?changes|n/a|tb[ad])( changed| here| yet)*[\W_]*$)`)
+	placeholderItem    = lazyregexp.New(`^[ *+_(-]*(\\\[|TODO *([^\w ]|$)|(?i:nothing|none|no (unreleased )?changes|n/a|tb[ad])( changed| here| yet)*[\W_]*$)`)
 	textLine           = lazyregexp.New(`(?m)^.*\pL.*`)
 	openComparison     = lazyregexp.New(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
 	unreleasedLink     = lazyregexp.New(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)(\S+?)(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
 )
 
-// scaffolding matches what a changelog has even without notes.
+// scaffolding matches what a changelog has even without notes. A heading of more than two words is a note by itself.
 var scaffolding = lazyregexp.New(`(?m)<!--(?s:.*?)-->|^\.\. .*` + // comments
-	`|^#+ .*|^\w.*\n[-=~^+*]{3,} *$|^\*\*[\w ]+:?\*\*:?$` + // headings
-	`|^\[.+\]: .*|^\[.+\]\(\S+/compare/\S+\)$|</?\w[^>]*>|^\(\S+\)=$`) // links and their targets
+	`|^#+ [^\pL\n]*(\pL+[^\pL\n]*){0,2}$|^\w\S*( \S+)?\n[-=~^+*]{3,} *$|^\*\*\w+( \w+)?:?\*\*:?$` + // headings
+	`|^\[.+\]: +\S+( +["'(].*)? *$|^\[.+\]\(\S+/compare/\S+\)$|</?\w[^>]*>|^\(\S+\)=$`) // links and their targets
 
 // An Entry is what a release adds to a changelog.
 type Entry struct {
