@@ -48,17 +48,22 @@ func (p *publisher) reportNoRelease(result *publish.Result) error {
 }
 
 // pushAdvice returns a sentence that says how to push what a run has created, or "". It names the tags, because
-// --follow-tags would skip them once "git pull --rebase" has replaced the release commit.
+// --follow-tags would skip them once "git pull --rebase" has replaced the release commit. Without --atomic, the tags
+// would arrive even if the branch is rejected.
 func pushAdvice(r *publish.Result, remote string) string {
 	if !r.Unpushed {
 		return ""
 	}
-	intro, refspec := " Now run: ", "HEAD"
-	if r.Branch.Detached {
-		intro, refspec = " HEAD is detached, so run: ", "HEAD:refs/heads/"+cmp.Or(r.Branch.Name, "BRANCH")
+	b := r.Branch
+	push := []string{"git", "push", "--follow-tags", "--atomic", cmp.Or(remote, b.Upstream, git.DefaultRemote)}
+	switch {
+	case b.Detached:
+		refspec := "HEAD:refs/heads/" + cmp.Or(b.Name, "BRANCH")
+		return " HEAD is detached, so run: " + phrase.ShellCommand(slices.Concat(push, []string{refspec}, r.Tags)...)
+	case b.Upstream != "" && b.Fetched == "": // it may track a branch of another name, so git's settings must decide
+		return " Now run: " + phrase.ShellCommand(push...)
 	}
-	push := []string{"git", "push", "--follow-tags", cmp.Or(remote, r.Branch.Upstream, git.DefaultRemote), refspec}
-	return intro + phrase.ShellCommand(append(push, r.Tags...)...)
+	return " Now run: " + phrase.ShellCommand(slices.Concat(push, []string{"HEAD"}, r.Tags)...)
 }
 
 func (p *publisher) writeOutputs(result *publish.Result) error {
