@@ -54,7 +54,8 @@ func (p *Plan) CheckBranch() error {
 // 1.1.0-rc.0 starts such a job, which releases 1.1.0 at once. With "pull-request", that job only proposes 1.1.0.
 func (p *Plan) WarnOfFinal() (w Warnings) {
 	settings, branch := p.Bases.Config, p.Bases.Branch
-	mayReleaseFinals := matchesAny(settings.Branches, branch.Name) || (settings.Branches == nil && branch.IsDefault)
+	usuallyReleases := branch.IsDefault || IsMaintenanceBranch(branch.Name)
+	mayReleaseFinals := matchesAny(settings.Branches, branch.Name) || (settings.Branches == nil && usuallyReleases)
 	jobsReleaseFinals := mayReleaseFinals && settings.PreidOf(branch.Name) == "" && !settings.Publish.PullRequest
 	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.New.IsPrerelease() })
 	if jobsReleaseFinals && p.Bases.Preid != "" && i >= 0 {

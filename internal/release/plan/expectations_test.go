@@ -131,6 +131,8 @@ func TestWarningOfFinalVersion(t *testing.T) {
 	}{
 		{scenario{name: "default branch"}, true},
 		{scenario{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x"}, true},
+		{scenario{name: "maintenance branch", branch: "1.x"}, true},
+		{scenario{name: "unlisted maintenance branch", settings: "branches: [main]", branch: "1.x"}, false},
 		{scenario{name: "unlisted default branch", settings: "branches: [stable]"}, false},
 		{scenario{name: "feature branch", branch: "topic"}, false},
 		{scenario{name: "branch of candidates", settings: "publish: {preid: {main: beta}}"}, false},

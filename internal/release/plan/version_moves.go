@@ -105,7 +105,7 @@ func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
 		return version.Version{}
 	}
 	v, _ := b.Last.Increment(p.step(level)) // zero with an error, and the declared version then stays
-	v, _ = p.skipWithdrawnLines([]*Base{b}, v)
+	v, _ = skipWithdrawnLines([]*Base{b}, v)
 	return v
 }
 

@@ -120,7 +120,7 @@ func (s *solver) count(set []*Base, from version.Version, step version.Step) (ve
 		v = orElse(announcedPrerelease(scheme, from, v), v)
 	}
 	v = version.Max(v, maxVersion(set, (*Base).minimum))
-	v, skipped := s.skipWithdrawnLines(set, v)
+	v, skipped := skipWithdrawnLines(set, v)
 	for _, b := range set {
 		s.moves[b].skipped = skipped
 	}

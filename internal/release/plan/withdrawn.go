@@ -61,7 +61,7 @@ func (w withdrawal) String() string {
 //
 // For example, a breaking change after 1.4.0 and a withdrawn 2.0.0 gets 3.0.0. Users who still require ^2.0.0 would
 // take a 2.0.1 for a harmless patch. With --preid, v is the final version, so the beta is 3.0.0-beta.0.
-func (*Bases) skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
+func skipWithdrawnLines(set []*Base, v version.Version) (next version.Version, skipped withdrawal) {
 	if v.IsPrerelease() {
 		return v, skipped
 	}
