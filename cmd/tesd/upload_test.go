@@ -49,6 +49,7 @@ esac
 //	forge KIND             starts a stand-in for github or gitlab that hosts the origin
 //	forge-fails METHOD N   makes it answer such requests with the status N; 0 ends that. A third argument is the end of their path
 //	forge-draft TAG NOTES  adds a draft to it
+//	forge-close N          closes a pull request
 //	forge-state            prints its releases and pull requests
 //	merge N ARGS…          merges a pull request in a new clone with "git merge ARGS…", and pushes
 //	uploaded LINE…         checks the uploads since the last check, in any order
@@ -64,6 +65,7 @@ func TestUpload(t *testing.T) {
 		"init": uploadScript.init, "clone": uploadScript.clone, "commit": uploadScript.commit, "changeset": uploadScript.changeset,
 		"forge": uploadScript.forge, "forge-fails": uploadScript.forgeFails, "forge-state": uploadScript.forgeState,
 		"forge-draft": uploadScript.forgeDraft, "merge": uploadScript.merge, "uploaded": uploadScript.uploaded,
+		"forge-close": uploadScript.forgeClose,
 	} {
 		commands[name] = func(ts *testscript.TestScript, negated bool, args []string) {
 			if negated {
@@ -123,6 +125,12 @@ func (s uploadScript) forgeFails(args ...string) {
 
 func (s uploadScript) forgeDraft(args ...string) {
 	s.standIn.AddRelease(forgetest.Release{Tag: args[0], Notes: args[1], Draft: true})
+}
+
+func (s uploadScript) forgeClose(args ...string) {
+	number, err := strconv.Atoi(args[0])
+	s.Check(err)
+	s.standIn.ClosePull(number)
 }
 
 func (s uploadScript) forgeState(...string) {

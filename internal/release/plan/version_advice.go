@@ -9,12 +9,10 @@ import (
 )
 
 // This file chooses the way out if another commit has released a version. Two easy ways can do harm. --next-free gives a
-// higher version to code that lacks the other release. And a merge brings today's code into an older line.
+// higher version to code that lacks the other release. And a merge brings today's code into an older line. So both are
+// advised only on the default branch. A detached HEAD of an unknown branch may be a hotfix too.
 
-const (
-	nextFreeAdvice = "pass --next-free to take the next free version"
-	pullAdvice     = `Run "git pull --tags" to get that release`
-)
+const pullAdvice = `Run "git pull --tags" to get that release`
 
 // releasedAdvice returns the way out if the step of a package leads to the version v, which another commit has released.
 func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) string {
@@ -26,7 +24,7 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 		return pullAdvice
 	case v.IsPrerelease():
 		return "Pull that release if it comes from this branch. Otherwise pass another name to --preid"
-	case !s.Branch.isSide():
+	case s.Branch.IsDefault:
 		return s.mergeAdvice(b, v)
 	case cause != nil && cause.VersionGroup != b.VersionGroup: // b only follows the package that has the hotfix
 		return ifOlderLine + `leave the dependents out with "dependents: never" in its ` + config.FileName + otherwise
@@ -59,14 +57,20 @@ func (bs *Bases) mergeAdvice(b *Base, v version.Version) string {
 }
 
 // recordedAdvice returns the way out for a version that was bumped or recorded, and that has no tag in this clone. It may
-// be a mistake. If it is not, only the default branch can be trusted to have the code for a higher version.
+// be a mistake.
 func (bs *Bases) recordedAdvice(a *Allocation) string {
-	advice := fmt.Sprintf(`run "tesd revert %d" if that was a mistake`, a.Revision)
-	if !bs.Branch.isSide() {
-		advice += ", or else " + nextFreeAdvice
-	}
+	advice := bs.orNextFree(fmt.Sprintf(`run "tesd revert %d" if that was a mistake`, a.Revision))
 	if a.Ref == "" {
 		return "It was bumped or recorded without a commit; " + advice
 	}
 	return `It was bumped or recorded. Run "git pull --tags" if it has a tag, ` + advice
+}
+
+// orNextFree adds --next-free to some advice on the default branch. No other branch can be trusted to have the code for a
+// higher version.
+func (bs *Bases) orNextFree(advice string) string {
+	if bs.Branch.IsDefault {
+		return advice + ", or else pass --next-free to take the next free version"
+	}
+	return advice
 }

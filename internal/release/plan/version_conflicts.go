@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -52,9 +53,9 @@ func (s *solver) checkFree(b *Base, v version.Version, step version.Step) (usedU
 	conflict := func(what, origin, advice string) error {
 		return Conflictf("%s@%s %s (%s).\n%s.", b, v, what, origin, advice)
 	}
-	const chooseAnother = "Choose another version, or " + nextFreeAdvice
+	chooseAnother := s.orNextFree("Choose another version with " + phrase.ShellQuote(b.ID+"=VERSION"))
 	a := b.History.Get(v)
-	if tag, ok := b.disowned.Find(v); ok && (a == nil || a.IsRecorded()) {
+	if tag, ok := b.IgnoredTags.Find(v); ok && (a == nil || a.IsRecorded()) {
 		err := Conflictf("%s@%s is taken: tag %s exists, although it is ignored.\n%s.", b, v, tag.Name, chooseAnother)
 		return b.disownedInHead.Has(v), err
 	}
@@ -77,8 +78,8 @@ func (s *solver) checkFree(b *Base, v version.Version, step version.Step) (usedU
 		advice := fmt.Sprintf(`Wait for it and pull, or run "tesd abandon %d" if its job has died`, a.Reservation)
 		return false, conflict("is reserved by another release", a.origin(), advice)
 	case a.Is(Abandoned) && a.IsInCluster():
-		advice := fmt.Sprintf(`If the package index has none of its versions, run "tesd abandon %d --reuse"`, a.Reservation)
-		return true, conflict("was used up by a failed release", a.origin(), advice+"; otherwise "+nextFreeAdvice)
+		advice := fmt.Sprintf(`%s. If the package index has no version of that release, "tesd abandon %d --reuse" frees them`, chooseAnother, a.Reservation)
+		return true, conflict("was used up by a failed release", a.origin(), advice)
 	case a.Is(Abandoned):
 		return true, conflict("was used up by a failed release", a.origin(), chooseAnother)
 	}

@@ -111,7 +111,7 @@ func TestAdviceForTakenVersions(t *testing.T) {
 		{name: "next free after a failure", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, nextFree: true, want: "v1.1.1"},
 		{name: "next free after a bump", history: fix, ledger: released, adjust: byHand, nextFree: true, want: "v1.1.1"},
 		{name: "tag was not fetched", history: feature, ledger: released, err: `Run "git pull --tags" to get that release`},
-		{name: "failed in the cluster", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, err: `run "tesd abandon 7 --reuse"`},
+		{name: "failed in the cluster", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, err: `"tesd abandon 7 --reuse" frees`},
 		{name: "next free by the whole step", history: feature, ledger: []string{"a 1.1.0 reserved"}, nextFree: true, want: "v1.2.0"},
 		{name: "next free above another branch", history: fix, elsewhere: []string{"v2.0.0"}, nextFree: true, want: "v2.0.1"},
 		{name: "next free for a hotfix", branch: "1.x", history: fix, elsewhere: []string{"v2.0.0"}, nextFree: true, want: "v1.0.1"},

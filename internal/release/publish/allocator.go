@@ -28,9 +28,6 @@ type allocator interface {
 	// isDurable reports whether a later run will find the reservation of this one.
 	isDurable() bool
 
-	// howToSkip says how the user can get past a version that somebody else has uploaded.
-	howToSkip(id, version string) string
-
 	// recordUploads records as released the versions that earlier releases have uploaded before they failed.
 	recordUploads(ctx context.Context, s *situation) error
 

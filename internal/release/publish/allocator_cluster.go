@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -59,10 +58,6 @@ func (alloc *clusterAllocator) hasChanged(ctx context.Context) bool {
 }
 
 func (alloc *clusterAllocator) isDurable() bool { return true }
-
-func (alloc *clusterAllocator) howToSkip(id, version string) string {
-	return fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", id, version))
-}
 
 // reserve joins the reservation of the release that the run repeats, or else makes a new one.
 func (alloc *clusterAllocator) reserve(ctx context.Context, d *decision) (*reservation, error) {

@@ -6,7 +6,6 @@ import (
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/history"
 	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // An offlineAllocator knows nothing, so a plan depends on git alone. It reserves in a temporary registry, because the
@@ -28,10 +27,6 @@ func (offlineAllocator) addUpload(context.Context, *history.Release, *plan.Relea
 }
 
 func (offlineAllocator) storeDetails(_ context.Context, _ *decision, _, _ []checkout.TaggedVersion) {}
-
-func (offlineAllocator) howToSkip(id, _ string) string {
-	return "ask for a higher version with " + phrase.ShellQuote(id+"=VERSION")
-}
 
 // reservations refuses a shallow clone, because only a cluster could make up for the tags that it hides.
 func (offlineAllocator) reservations(_ context.Context, pr *plan.Project, _ []plan.Trace) (map[uint64]history.Reservation, error) {

@@ -48,6 +48,7 @@ func checks() []check {
 		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, dryRun: warn, publish: refuse}, // see also attempt.decide
 		{run: checkInstallable, plan: warn, write: refuse, proposal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkNotBehind, plan: warn, write: warn, dryRun: warn, publish: refuse},
+		{run: checkNoneRunning, plan: warn, write: warn, dryRun: warn}, // a release waits in attempt.decide
 		{run: checkTags, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkIdentity, proposal: refuse, publish: refuse},
 	}
@@ -132,6 +133,14 @@ func checkNotBehind(ctx context.Context, repo *git.Repo, d *decision) error {
 			return plan.Conflictf("a later commit of %s, %.7s, has started to release these packages (%s).\nPull it, and run the command there.",
 				rival.Branch, rival.Source, rival)
 		}
+	}
+	return nil
+}
+
+// checkNoneRunning returns an error if another commit of the branch is releasing a package of the plan.
+func checkNoneRunning(_ context.Context, _ *git.Repo, d *decision) error {
+	if other := d.runningRival(); other != nil {
+		return fmt.Errorf("another commit of %s is releasing these packages (%s), so this plan may change. Pull when that release has ended", other.Branch, other)
 	}
 	return nil
 }

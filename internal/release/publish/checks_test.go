@@ -55,6 +55,11 @@ func mistakes() []mistake {
 			refusedBy: "publish", warnedOfBy: "dry-run plan write", spares: "continued restoring superseded",
 		},
 		{
+			name: "running release", rival: &history.Release{Status: history.Running, Branch: "main", Source: "one"},
+			message:    "another commit of main is releasing",
+			warnedOfBy: "dry-run plan write", spares: "continued restoring superseded",
+		},
+		{
 			name: "tag in the way", scenario: scenario{tags: "a@1.1.0/docs=one"}, message: "cannot create tag a@1.1.0",
 			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", spares: "continued restoring superseded",
 		},

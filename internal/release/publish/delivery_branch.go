@@ -32,7 +32,7 @@ func findRemoteBranch(ctx context.Context, c *checkout.Checkout, o Options, flag
 		return nil, err
 	}
 	if b.Name == "" {
-		return nil, fmt.Errorf(`%s needs a branch, but HEAD is detached and the CI system names none; run "git switch -C BRANCH" first`, flag)
+		return nil, fmt.Errorf(`%s needs a branch, but HEAD is detached and the CI system names none; switch to it, or create it with "git switch -c BRANCH"`, flag)
 	}
 	if o.Remote == "" && b.Upstream != "" && b.Upstream != git.DefaultRemote {
 		c.Logf("%s tracks the remote %s, but the release goes to %s; to change that, pass --remote %s",

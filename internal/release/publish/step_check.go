@@ -2,6 +2,7 @@ package publish
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/git"
@@ -62,13 +63,19 @@ func (a *attempt) checkIndexes(ctx context.Context) error {
 	return d.alreadyUploadedError(existing, a.allocator)
 }
 
+// alreadyUploadedError says how to get past versions that somebody else has uploaded. It advises --next-free only on the
+// default branch. On a hotfix branch, that flag can skip from 1.1.0 to 1.2.0, and so put old code on top.
 func (d *decision) alreadyUploadedError(existing []*upload.Package, alloc allocator) error {
 	first := existing[0]
 	tag := d.project.Package(first.ID).TagFormat.Tag(first.Version)
+	howToSkip := "choose another version for this branch with " + phrase.ShellQuote(first.ID+"=VERSION")
+	if alloc.isDurable() && d.project.Branch.IsDefault {
+		howToSkip = fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", first.ID, first.Version))
+	}
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
 		"If that commit is unknown, %s.",
-		phrase.List(existing), phrase.ShellQuote(tag), alloc.howToSkip(first.ID, first.Version))
+		phrase.List(existing), phrase.ShellQuote(tag), howToSkip)
 }
 
 // dropsUploads reports whether a run without uploads continues a release that another run has started to upload.
@@ -77,7 +84,8 @@ func (d *decision) dropsUploads(u uploader) bool {
 }
 
 // warnOfDroppedUploads names the packages that a run without uploads is about to release, although an earlier run has not
-// finished uploading them. That is no error, because the user may have uploaded them by hand.
+// finished uploading them. That is no error, because the user may have uploaded them by hand. --upload is no
+// substitute for a command, which may have had another index.
 func (a *attempt) warnOfDroppedUploads() {
 	d := a.decision
 	if !d.dropsUploads(a.uploader) {
@@ -86,6 +94,7 @@ func (a *attempt) warnOfDroppedUploads() {
 	dropped := d.Only(func(r *plan.Release) bool { return !r.Private && !d.earlier.IsUploaded(r.Base.Package) })
 	if len(dropped.Releases) > 0 {
 		a.checkout.Logf(`an earlier run may have failed to upload %s, and this run uploads nothing. `+
-			`To upload what the index lacks, run "tesd publish --upload" on the release commit`, phrase.List(dropped.Releases))
+			`To upload what the index lacks, check out the release commit. `+
+			`Run "tesd publish --upload" there if the earlier run had --upload, and otherwise run its command yourself`, phrase.List(dropped.Releases))
 	}
 }

@@ -41,10 +41,8 @@ func (a *attempt) decide(ctx context.Context) error {
 	if err := a.allocator.checkOwners(ctx, s.project, d.packageIDs()); err != nil {
 		return err
 	}
-	for _, other := range s.rivals() {
-		if other.Status == history.Running && other.Overlaps(d.Plan) {
-			return a.await(ctx, other)
-		}
+	if other := d.runningRival(); other != nil {
+		return a.await(ctx, other)
 	}
 	a.decision = d
 	return nil

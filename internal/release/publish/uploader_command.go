@@ -108,7 +108,7 @@ func (c userCommand) checkNPM(releases []*plan.Release) error {
 				continue
 			}
 			if err := upload.CheckForNPM(a); err != nil && c.args[0] == "npm" {
-				return fmt.Errorf("%w.\nPass --upload instead of the command", err)
+				return err
 			} else if err != nil {
 				c.checkout.Logf("%v", err)
 			}

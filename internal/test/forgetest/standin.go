@@ -94,6 +94,13 @@ func (s *StandIn) AddPull(p Pull) {
 	s.pulls = append(s.pulls, p)
 }
 
+// ClosePull closes a pull request without a merge.
+func (s *StandIn) ClosePull(number int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pulls[number-1].Closed = true
+}
+
 // MarkMerged records that a commit has merged a pull request.
 func (s *StandIn) MarkMerged(number int, commit string) {
 	s.mu.Lock()

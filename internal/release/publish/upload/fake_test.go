@@ -47,13 +47,16 @@ func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
 		environ    []string
 		want       string // matches the end of the last call, or of the error
 	}{
-		"Poetry's default":          {"pyproject.toml", poetry, nil, `/upload-\d+`},
-		"Poetry's settings":         {"pyproject.toml", poetry, []string{listed}, "--repository=listed"},
-		"Poetry's variables":        {"pyproject.toml", poetry, []string{set}, "--repository=in-house"},
-		"two repositories":          {"pyproject.toml", poetry, []string{listed, set}, "an upload command in tesd.yaml"},
-		"uv's default":              {"pyproject.toml", python, nil, ".tar.gz"},
-		"uv's only index":           {"pyproject.toml", python + index + "name = 'one'\n", nil, "--index=one"},
-		"two indexes":               {"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", nil, "to the one for a"},
+		"Poetry's default":   {"pyproject.toml", poetry, nil, `/upload-\d+`},
+		"Poetry's settings":  {"pyproject.toml", poetry, []string{listed}, "--repository=listed"},
+		"Poetry's variables": {"pyproject.toml", poetry, []string{set}, "--repository=in-house"},
+		"two repositories":   {"pyproject.toml", poetry, []string{listed, set}, "an upload command in tesd.yaml"},
+		"uv's default":       {"pyproject.toml", python, nil, ".tar.gz"},
+		"uv's only index":    {"pyproject.toml", python + index + "name = 'one'\n", nil, "--index=one"},
+		"two indexes":        {"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", nil, "to the one for a"},
+		"the chosen one of two": {
+			"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", []string{"UV_PUBLISH_INDEX=two"}, "--index=two",
+		},
 		"Cargo's default":           {"Cargo.toml", crate, nil, "--registry=crates-io --no-verify --allow-dirty"},
 		"Cargo's variable":          {"Cargo.toml", crate, []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=set .*"},
 		"the crate's only registry": {"Cargo.toml", crate + "publish = ['own']\n", []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=own .*"},

@@ -43,17 +43,14 @@ func (p *publisher) explain(err error) error {
 	return checkoutError(err)
 }
 
-// tellHowToCommit says how to finish a release that has failed after its last upload.
+// tellHowToCommit says how to finish a release that has failed after its last upload. The rerun must keep COMMAND.
+// Without it, the setting publish.upload would apply, and could send the packages to another index.
 func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
 	state := fmt.Sprintf("reservation %d is not committed", failed.Reservation)
 	if p.options.Offline { // the number is that of a temporary registry
 		state = "the release is not finished"
 	}
-	how := "again"
-	if p.hasCommand() {
-		how = "again without COMMAND"
-	}
-	p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", state, how)
+	p.Tell("tesd: the packages are published, but %s. To finish, run the command again.\n", state)
 }
 
 // retryAdvice says what became of the versions of a release that has failed before all packages were published.
