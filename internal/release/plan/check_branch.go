@@ -22,7 +22,7 @@ func (p *Plan) CheckFresh() error {
 		return Conflictf("%s is below the released version %s (%s).\n%s.", r, highest, a.origin(), p.Bases.recordedAdvice(a))
 	}
 	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n%s. "+
-		"For a hotfix, release from another branch.", r, highest, p.Bases.mergeAdvice(r.Base, highest))
+		"For a hotfix, release from another branch.", r, highest, p.Bases.catchUpAdvice(r.Base, highest))
 }
 
 // CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.

@@ -16,7 +16,6 @@ const pullAdvice = `Run "git pull --tags" to get that release`
 
 // releasedAdvice returns the way out if the step of a package leads to the version v, which another commit has released.
 func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) string {
-	const ifOlderLine, otherwise = "If this branch maintains an older line, ", ". Otherwise merge the default branch"
 	cause := s.moves[b].cause
 	tag, isTagged := b.Tags.Find(v)
 	switch {
@@ -25,11 +24,12 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 	case v.IsPrerelease():
 		return "Pull that release if it comes from this branch. Otherwise pass another name to --preid"
 	case s.Branch.IsDefault:
-		return s.mergeAdvice(b, v)
+		return s.catchUpAdvice(b, v)
 	case cause != nil && cause.VersionGroup != b.VersionGroup: // b only follows the package that has the hotfix
-		return ifOlderLine + `leave the dependents out with "dependents: never" in its ` + config.FileName + otherwise
+		return fmt.Sprintf(`If this branch maintains an older line, leave the dependents out with "dependents: never" in its %s. `+
+			"Otherwise merge the default branch", config.FileName)
 	case step.Scope == version.Minor, step.Scope == version.Major:
-		return ifOlderLine + "release a patch: " + s.patchAdvice(b) + otherwise
+		return fmt.Sprintf("If this branch maintains an older line, release a patch: %s. Otherwise merge the default branch", s.patchAdvice(b))
 	case isTagged:
 		return "Pull that release if it comes from this branch. Otherwise make the fix on a branch that starts at " + tag.Name
 	}
@@ -46,8 +46,9 @@ func (bs *Bases) needsPull(b *Base, v version.Version) bool {
 	return a != nil && a.Branch != "" && a.Branch == bs.Branch.Name && !b.Tags.Has(v)
 }
 
-// mergeAdvice returns the way out if the default branch lacks the release of a version, such as that of a hotfix.
-func (bs *Bases) mergeAdvice(b *Base, v version.Version) string {
+// catchUpAdvice returns the way out if the default branch lacks the release of a version, such as that of a hotfix.
+// That is a pull if the clone is behind or lacks the tag, and otherwise a merge.
+func (bs *Bases) catchUpAdvice(b *Base, v version.Version) string {
 	tag, isTagged := b.Tags.Find(v)
 	if !isTagged || bs.needsPull(b, v) {
 		return pullAdvice

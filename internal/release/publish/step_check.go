@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/git"
@@ -60,22 +59,23 @@ func (a *attempt) checkIndexes(ctx context.Context) error {
 	if a.allocator.hasChanged(ctx) {
 		return errPlanAgain // a concurrent run of this release may have uploaded them
 	}
-	return d.alreadyUploadedError(existing, a.allocator)
+	return d.alreadyUploadedError(existing)
 }
 
-// alreadyUploadedError says how to get past versions that somebody else has uploaded. It advises --next-free only on the
-// default branch. On a hotfix branch, that flag can skip from 1.1.0 to 1.2.0, and so put old code on top.
-func (d *decision) alreadyUploadedError(existing []*upload.Package, alloc allocator) error {
+// alreadyUploadedError says how to get past versions that somebody else has uploaded. The user chooses the next version,
+// because on a hotfix branch, the next free one can put old code on top. A raised manifest works in every mode, whereas an
+// argument leaves out the changesets, and does not change a merged release pull request.
+func (d *decision) alreadyUploadedError(existing []*upload.Package) error {
 	first := existing[0]
-	tag := d.project.Package(first.ID).TagFormat.Tag(first.Version)
-	howToSkip := "choose another version for this branch with " + phrase.ShellQuote(first.ID+"=VERSION")
-	if alloc.isDurable() && d.project.Branch.IsDefault {
-		howToSkip = fmt.Sprintf(`run "%s", and pass --next-free`, phrase.ShellCommand("tesd", "record", first.ID, first.Version))
+	p := d.project.Package(first.ID)
+	howToSkip := "write it into the manifest of " + p.ID
+	if p.TagsOnly {
+		howToSkip = "pass " + phrase.ShellQuote(p.ID+"=VERSION")
 	}
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
-		"If that commit is unknown, %s.",
-		phrase.List(existing), phrase.ShellQuote(tag), howToSkip)
+		"If that commit is unknown, choose a free version for this branch, and %s.",
+		phrase.List(existing), phrase.ShellQuote(p.TagFormat.Tag(first.Version)), howToSkip)
 }
 
 // dropsUploads reports whether a run without uploads continues a release that another run has started to upload.
