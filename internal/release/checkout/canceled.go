@@ -2,18 +2,15 @@ package checkout
 
 import (
 	"context"
+	"maps"
+	"slices"
 
-	"github.com/tesd/tesd/internal/release/adopt"
 	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/version"
 )
 
-// CanceledCommit returns the commit from which HEAD would be uploaded, if the remote branch has since taken that commit
-// back. Otherwise it returns "". That commit is HEAD, or the release commit that an earlier run has pushed on top of HEAD.
-//
-// Either of two signs is enough. A later commit says that it reverts the commit, and is not reverted itself. Or the files
-// at tip have gone back from a version of the commit, as after a revert by hand, whose message can say anything.
+// CanceledCommit returns the commit from which HEAD would be uploaded, if the remote branch has since reverted that commit.
+// Otherwise it returns "". That commit is HEAD, or the release commit that an earlier run has pushed on top of HEAD.
 func (c *Checkout) CanceledCommit(ctx context.Context, pr *plan.Project, tip string) (string, error) {
 	commit := pr.Ancestry.Head()
 	if isBehind := tip != "" && tip != commit && c.Repo.Contains(ctx, tip, commit); !isBehind {
@@ -28,58 +25,68 @@ func (c *Checkout) CanceledCommit(ctx context.Context, pr *plan.Project, tip str
 			commit = t.Commit
 		}
 	}
-	if remote.HasReverted(commit) {
-		return commit, nil
+	if isCanceled, err := c.IsCanceled(ctx, pr, &remote, commit); err != nil || !isCanceled {
+		return "", err
 	}
-	raised, err := c.RaisedVersions(ctx, pr, tip, commit)
-	for p, v := range raised {
-		tag, isTagged := p.Tags.Find(v)
-		if isOfOtherRelease := isTagged && tag.Commit != commit; !isOfOtherRelease {
-			return commit, nil
-		}
-	}
-	return "", err
+	return commit, nil
 }
 
-// RaisedVersions returns the versions that the files have at the commit to, if they are higher than at the commit from.
-// A package whose manifest cannot be read at from is left out, because it may only have moved.
-func (c *Checkout) RaisedVersions(ctx context.Context, pr *plan.Project, from, to string) (map[*plan.Package]version.Version, error) {
-	var names []string
-	for _, p := range pr.Packages {
-		if path := fileWithVersion(p); path != "" {
-			names = append(names, from+":"+path, to+":"+path)
-		}
+// IsCanceled reports whether a later commit of a branch has reverted the commit of a release, and is not reverted itself.
+//
+// A revert by hand can have any message, so a commit also counts if it takes one of the versions out of the files. The
+// tip of the branch alone does not tell: after a revert of 2.0.0, somebody may have raised the version again, for other code.
+func (c *Checkout) IsCanceled(ctx context.Context, pr *plan.Project, branch *plan.Ancestry, release string) (bool, error) {
+	if branch.HasReverted(release) {
+		return true, nil
 	}
-	files, err := c.Repo.Blobs(ctx, names)
+	files, err := c.readPast(ctx, pr.Packages, release)
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	raised := make(map[*plan.Package]version.Version)
+	versions := make(map[*plan.Package]version.Version)
 	for _, p := range pr.Packages {
-		path := fileWithVersion(p)
-		before, after := versionIn(p, files[from+":"+path]), versionIn(p, files[to+":"+path])
-		isComparable := !before.IsZero() || p.TagsOnly // the first release creates the changelog
-		if isComparable && after.Compare(before) > 0 {
-			raised[p] = after
+		v := files.version(p, release)
+		tag, isTagged := p.Tags.Find(v)
+		if isOfOtherRelease := isTagged && tag.Commit != release; !v.IsZero() && !isOfOtherRelease {
+			versions[p] = v
 		}
 	}
-	return raised, nil
+	packages := slices.Collect(maps.Keys(versions))
+	changes, err := c.Repo.CommitsThatChange(ctx, release, branch.Head(), filesWithVersions(packages))
+	if err != nil {
+		return false, err
+	}
+	for _, later := range slices.DeleteFunc(changes, branch.HasReverted) {
+		laterFiles, err := c.readPast(ctx, packages, later)
+		if err != nil {
+			return false, err
+		}
+		maps.Copy(laterFiles, files)
+		for p, v := range versions {
+			if laterFiles.hasLost(p, v, release, later) && !laterFiles.hasLost(p, v, release, parentOf(later)) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
 }
 
-// fileWithVersion returns the path of the file into which a release writes the version of a package, or "". That is
-// the changelog if only tags have the version.
-func fileWithVersion(p *plan.Package) string {
-	if at := p.Locations(); at != nil && !p.TagsOnly {
-		return at[0].File.Path
+// hasLost reports whether the files at a later commit lack the version v, which the package has at the commit of a release.
+//
+// The manifest decides if the release has raised it, and it can still be read. Otherwise the section in the changelog
+// does, as for a Go module, or for a first release whose version the manifest already had. A missing changelog may only have
+// moved, so it counts only if the release has created it.
+func (f pastFiles) hasLost(p *plan.Package, v version.Version, release, later string) bool {
+	if declared := f.version(p, later); !p.TagsOnly && !declared.IsZero() {
+		if declared.Compare(v) < 0 {
+			return true
+		}
+		if f.version(p, parentOf(release)).Compare(v) != 0 {
+			return false
+		}
 	}
-	return p.Changelog.Path
-}
-
-// versionIn returns the version in the content of [fileWithVersion] at some commit, or zero if it has none.
-func versionIn(p *plan.Package, content []byte) version.Version {
-	if !p.TagsOnly {
-		return adopt.DeclaredIn(p, string(content), "")
-	}
-	v, _ := p.Versioning.Parse(changelog.Parse(p.Changelog.Path, string(content)).For(p.Changelog.Label).Latest())
-	return v
+	hasSection := func(commit string) bool { return f.changelog(p, commit).Has(v.String()) }
+	wasAdded := hasSection(release) && (p.TagsOnly || !hasSection(parentOf(release)))
+	mayHaveMoved := !f.hasChangelog(p, later) && f.hasChangelog(p, parentOf(release))
+	return wasAdded && !hasSection(later) && !mayHaveMoved
 }

@@ -25,6 +25,16 @@ func (r *Repo) Log(ctx context.Context, rev string, limit int, visit func(Commit
 	return r.revList(ctx, "", "%B", visit, "--ignore-missing", "--date-order", "-n", strconv.Itoa(limit), rev, "--")
 }
 
+// CommitsThatChange returns the commits after base, along the first parents of tip, that change one of the files.
+func (r *Repo) CommitsThatChange(ctx context.Context, base, tip string, paths []string) ([]string, error) {
+	if len(paths) == 0 {
+		return nil, nil
+	}
+	stdin := base + ".." + tip + "\n--\n" + strings.Join(paths, "\n") + "\n"
+	out, err := r.with("GIT_LITERAL_PATHSPECS=1").run(ctx, stdin, "rev-list", "--first-parent", "--stdin")
+	return strings.Fields(out), err
+}
+
 // revList visits the commits that args select, with messages in the given format.
 func (r *Repo) revList(ctx context.Context, stdin, format string, visit func(Commit), args ...string) error {
 	args = append([]string{"rev-list", "--parents", "--encoding=UTF-8", "--format=%ct %at " + format + "%x00"}, args...)

@@ -128,6 +128,19 @@ func (p *proposer) planner() planner {
 	return planner
 }
 
+// findMerge returns the commit that has merged a release pull request, or nil if HEAD does not contain it.
+func (p *proposer) findMerge(ctx context.Context, ancestry *plan.Ancestry, merged *forge.PullRequest) (*plan.Commit, error) {
+	switch merge := ancestry.Get(merged.Commit); {
+	case merge != nil:
+		return merge, nil
+	case ancestry.Shallow:
+		return nil, plan.ShallowError("the merge of the last release pull request")
+	case p.branch.contains(ctx, merged.Commit): // the merge is merely newer than HEAD
+		return nil, nil
+	}
+	return ancestry.Get(p.rebasedMerge(ctx, merged.Commit)), nil
+}
+
 // unpublishedMerge returns the commit that has merged a release pull request, if HEAD contains that commit and its
 // release is due. If it is done or canceled, or another branch has taken one of its versions, it returns "".
 func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullRequest) (string, error) {
@@ -138,33 +151,26 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 	if err != nil {
 		return "", err
 	}
-	ancestry := &h.Project.Ancestry
-	merge := ancestry.Get(merged.Commit)
-	if merge == nil && ancestry.Shallow {
-		return "", plan.ShallowError("the merge of the last release pull request")
-	}
-	if merge == nil && !p.branch.contains(ctx, merged.Commit) { // otherwise the merge is merely newer than HEAD
-		merge = ancestry.Get(p.rebasedMerge(ctx, merged.Commit))
-	}
-	if merge == nil {
-		return "", nil
-	}
-	written, err := p.writtenBy(ctx, h.Project, merge)
-	if err != nil {
+	merge, err := p.findMerge(ctx, &h.Project.Ancestry, merged)
+	if err != nil || merge == nil {
 		return "", err
 	}
 	// This comes first, because the merged tag of the other branch can look like a release that follows the merge.
-	p.taken = p.takenVersions(ctx, h.Project, merge, written)
+	if p.taken, err = p.takenVersions(ctx, h.Project, merge); err != nil {
+		return "", err
+	}
 	if h.HasPublished(merge) {
 		return "", nil
 	}
-	if isReverted, err := p.isReverted(ctx, h.Project, merge, written); err != nil {
+	// A run on the merge would find a revert too, but the merge may be too broken for a run.
+	isCanceled, err := p.IsCanceled(ctx, h.Project, &h.Project.Ancestry, merge.ID)
+	switch {
+	case err != nil:
 		return "", err
-	} else if isReverted {
+	case isCanceled:
 		p.Logf("%s", describeCanceled(p.branch.name, merge.ID))
 		return "", nil
-	}
-	if len(p.taken) > 0 {
+	case len(p.taken) > 0:
 		p.Logf("commit %.7s is not released, because another branch has released one of its versions; "+
 			"the next release pull request replaces the merged one.\n"+
 			"To keep the changes of that branch in the next version, merge its tag first.", merge.ID)
@@ -173,46 +179,20 @@ func (p *proposer) unpublishedMerge(ctx context.Context, merged *forge.PullReque
 	return merge.ID, nil
 }
 
-// writtenBy returns the versions that a merge has raised.
-func (p *proposer) writtenBy(ctx context.Context, pr *plan.Project, merge *plan.Commit) (map[*plan.Package]version.Version, error) {
-	if len(merge.Parents) == 0 {
-		return nil, nil
-	}
-	return p.RaisedVersions(ctx, pr, merge.Parents[0], merge.ID)
-}
-
-// isReverted reports whether a commit of HEAD has reverted a merge, and is not reverted itself. A revert by hand can have
-// any message, so a commit also counts if it lowers a version that the merge has written. The files of HEAD do not tell:
-// after a revert of 2.0.0, somebody may have raised the version again, for other code.
-func (p *proposer) isReverted(ctx context.Context, pr *plan.Project, merge *plan.Commit, written map[*plan.Package]version.Version) (bool, error) {
-	ancestry := &pr.Ancestry
-	if ancestry.HasReverted(merge.ID) {
-		return true, nil
-	}
-	for c := ancestry.Get(p.head); c != nil && !merge.Follows(c) && len(c.Parents) > 0; c = ancestry.Get(c.Parents[0]) {
-		lowered, err := p.RaisedVersions(ctx, pr, c.ID, c.Parents[0])
-		if err != nil {
-			return false, err
-		}
-		for pkg, v := range lowered {
-			if v.Compare(written[pkg]) == 0 && !ancestry.HasReverted(c.ID) {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
-}
-
 // takenVersions returns the final versions that a merge has written, but that another branch has released, as when a
 // hotfix takes the 1.0.1 of an open pull request. It returns none on a side branch, where the next version would put old
 // code above that of the default branch.
-func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *plan.Commit, written map[*plan.Package]version.Version) map[string]version.Version {
+func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *plan.Commit) (map[string]version.Version, error) {
 	if !pr.Branch.IsDefault {
-		return nil
+		return nil, nil
 	}
 	// A release of other files, from a commit that lacks the merge, cannot be that of the merge or of its rebased copy.
 	isOfOtherBranch := func(commit string) bool {
 		return commit != merge.ID && !p.Repo.Contains(ctx, commit, merge.ID) && p.Repo.Tree(ctx, commit) != p.Repo.Tree(ctx, merge.ID)
+	}
+	written, err := p.RaisedVersions(ctx, pr, merge.ID)
+	if err != nil {
+		return nil, err
 	}
 	taken := make(map[string]version.Version)
 	for pkg, v := range written {
@@ -225,7 +205,7 @@ func (p *proposer) takenVersions(ctx context.Context, pr *plan.Project, merge *p
 			taken[pkg.ID] = v
 		}
 	}
-	return taken
+	return taken, nil
 }
 
 // rebasedMerge returns the rebased copy of a merged commit that HEAD contains, or "". If GitLab rebases a merge request
