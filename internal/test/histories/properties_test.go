@@ -230,8 +230,30 @@ func (p past) rightExits(j *job) []int {
 	case j.isHotfix() && p.hasFailures() && j.before.refs == j.after.refs:
 		// A hotfix may want a version that a failed release of another branch has. Only a person can choose another one.
 		return []int{0, exitConflict}
+	case p.meetsOtherCandidate(j) && j.before.refs == j.after.refs: // only a person can choose another name for it
+		return []int{0, exitConflict}
 	}
 	return []int{0}
+}
+
+// meetsOtherCandidate reports whether a job has asked for a candidate that another branch has released, and that its own
+// manifest does not have. That happens if a final version is written after a squash, but is not released. Nothing then shows
+// that the job has the changes of that candidate.
+func (p past) meetsOtherCandidate(j *job) bool {
+	for _, earlier := range p.jobs {
+		versions := slices.Clone(earlier.released)
+		for _, u := range earlier.uploads {
+			versions = append(versions, u.version)
+		}
+		for _, version := range versions {
+			pkg, number, _ := strings.Cut(version, "@")
+			isOfOtherBranch := earlier.branch != j.branch && !strings.Contains(j.manifests[pkg], `"version": "`+number+`"`)
+			if isPrerelease(version) && isOfOtherBranch && strings.Contains(j.publish.stderr, version+" is already released") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // mentions reports whether a text has a version, and not only a pre-release of it.

@@ -39,6 +39,7 @@ type job struct {
 	command
 	conditions
 	changes   map[string][]string // that its commit has, by package
+	manifests map[string]string   // likewise
 	trees     []string            // of the commits that its commit contains
 	takenBack []string            // those of the team when the job starts
 
@@ -315,6 +316,7 @@ func (t *team) runJob(c command, conditions conditions) *job {
 		t.mainIsFresh = false
 	}
 	j.changes = t.changesInClone()
+	j.manifests = t.manifestsInClone()
 	j.trees = linesOf(t.look("git -C job log --format=%T"))
 	variable := t.prepareFault(j)
 	if j.plans && !j.fault.changesBranch() && !t.isTwin {

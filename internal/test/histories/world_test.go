@@ -180,6 +180,15 @@ func (w *world) changesInClone() map[string][]string {
 	return changes
 }
 
+// manifestsInClone returns the package.json of each package, as the clone of the job has it.
+func (w *world) manifestsInClone() map[string]string {
+	manifests := make(map[string]string)
+	for _, pkg := range allPackages() {
+		manifests[pkg] = strings.Join(w.read(filepath.Join("job", "p", pkg, "package.json")), "\n")
+	}
+	return manifests
+}
+
 // A remote is what the forge has at one moment.
 type remote struct {
 	refs  string            // all of them, with their objects
