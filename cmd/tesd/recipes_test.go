@@ -112,7 +112,7 @@ func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
 			p.sh(serve + `git tag lib/v1.0.0; serve lib v1.0.0
 				go mod tidy -C app; git add -A; git commit -qm 'chore: add the checksums'; git tag app/v1.0.0`)
 			p.refusesMistake("only-in-workspace", "undefined: lib.New")
-			p.sh("tesd plan", "will still require example.test/r/lib v1.0.0 instead of v1.1.0")
+			p.sh("tesd plan", "example.test/r/lib v1.0.0). To let tesd move these requirements")
 			p.sh(serve + repair + `
 				serve app v1.1.0; mkdir ../user; cd ../user
 				go mod init user; go get example.test/r/app@v1.1.0; go build example.test/r/app`)

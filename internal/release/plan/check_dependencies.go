@@ -8,6 +8,7 @@ import (
 
 	"github.com/tesd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // releasedVersions returns the versions of a package that any branch has released.
@@ -107,18 +108,25 @@ func (p *planner) warnOfPins() {
 
 // warnOfStuckRequirements reports the Go modules that are tagged together with a sibling, but go on requiring an older version
 // of it. Within go.work, such a module compiles against the new code. Its users get the old code, and a tag cannot be repaired.
-func (p *planner) warnOfStuckRequirements(r *Release) {
-	for _, d := range r.Base.Dependencies {
-		on := p.target(d)
-		m := p.moves[on]
-		if r.Private || m == nil || d.Kind == workspace.Dev {
-			continue
+// There is one warning for all of them, because modules that move in lockstep easily have dozens of such requirements.
+func (p *planner) warnOfStuckRequirements() {
+	var stuck []string
+	for _, r := range p.Releases {
+		for _, d := range r.Base.Dependencies {
+			on := p.target(d)
+			m := p.moves[on]
+			if r.Private || m == nil || d.Kind == workspace.Dev {
+				continue
+			}
+			if d.IsStuckAt(on.Standing) && !d.AcceptsAt(on.Standing, m.version.String()) {
+				stuck = append(stuck, fmt.Sprintf("%s (%s %s)", d.Position(), on, d.Range))
+			}
 		}
-		if d.IsStuckAt(on.Standing) && !d.AcceptsAt(on.Standing, m.version.String()) {
-			p.Warnings.add("%s: %s will still require %s %s instead of v%s, so it may not compile for its users. "+
-				`To let tesd move the requirement, require the last release, and set "go-requirements: move" in %s`,
-				d.Position(), r, on, d.Range, m.version, config.FileName)
-		}
+	}
+	if stuck != nil {
+		p.Warnings.add("the released modules will still require older siblings, so they may not compile for their users: %s. "+
+			`To let tesd move these requirements, require the last release of each sibling, and set "go-requirements: move" in %s`,
+			phrase.List(stuck), config.FileName)
 	}
 }
 

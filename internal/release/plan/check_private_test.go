@@ -104,11 +104,15 @@ func TestStuckGoRequirements(t *testing.T) {
 			"app/go.sum": sum,
 		}
 	}
-	const sum, both, stuck = "example.com/m/lib v1.0.0 h1:x", "lib/v1.1.0 app/v1.1.0", "app/go.mod:2: example.com/m/app@1.1.0 will still require"
+	const sum, both, stuck = "example.com/m/lib v1.0.0 h1:x", "lib/v1.1.0 app/v1.1.0", "may not compile for their users: app/go.mod:2"
 	const tags, replace = "a@1.0.0 lib/v1.0.0 app/v1.0.0", "\nreplace example.com/m/lib => ../lib"
 	history := since(tags, "lib/x app/x|feat: x")
+	several := app("v1.0.0", sum)
+	several["cli/go.mod"] = "module example.com/m/cli\nrequire example.com/m/lib v0.9.0"
 	run(t, []scenario{
-		{name: "checksum", files: app("v1.0.0", sum), history: history, want: both, warning: stuck + " example.com/m/lib v1.0.0 instead of v1.1.0"},
+		{name: "checksum", files: app("v1.0.0", sum), history: history, want: both, warning: stuck + " (example.com/m/lib v1.0.0). "},
+		{name: "several modules", files: several, history: since(tags+" cli/v1.0.0", "lib/x app/x cli/x|feat: x"), want: both + " cli/v1.1.0",
+			warning: stuck + " (example.com/m/lib v1.0.0), cli/go.mod:2 (example.com/m/lib v0.9.0). "},
 		{name: "older version", files: app("v0.9.0", ""), history: history, want: both, warning: stuck},
 		{name: "setting", settings: "go-requirements: move", files: app("v1.0.0", sum), history: history, want: both},
 		{name: "replaced", files: app("v1.0.0"+replace, sum), history: history, want: both},

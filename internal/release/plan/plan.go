@@ -106,8 +106,8 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	for _, r := range p.Releases {
 		p.checkDependencies(r)
 		p.checkPrivateDependencies(r)
-		p.warnOfStuckRequirements(r)
 	}
+	p.warnOfStuckRequirements()
 	p.warnOfCommits()
 	p.warnOfPins()
 	for _, r := range p.Releases {
