@@ -46,6 +46,8 @@ func (e *editor) acceptsOlder(d *Dependency, built string) bool {
 		}
 	case d.implicit, d.to.placeholder: // the upload writes the current version
 		return false
+	case d.linked && d.Range == "": // Cargo and Poetry cannot publish a bare path, so it has no bound to raise
+		return false
 	case !d.Tied(): // the package is built with a version from the index
 		return false
 	}
