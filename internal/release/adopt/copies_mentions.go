@@ -122,7 +122,8 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 		pages, _ := changelog.SplitPage(name)
 		isNamedLikeChangelog := usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
 		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || isNamedLikeChangelog
-		isSettings := slices.Contains([]string{".gitmodules", config.FileName, releasePleaseManifest}, name)
+		// The manifest of release-please goes away with that tool.
+		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
 		if skipped := hasNotes || isSettings || workspace.IsGenerated(name); !skipped && len(line) <= maxCopyLine {
 			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, byteOrderMark))...)
 		}

@@ -25,13 +25,6 @@ func (c *converter) listUnreadTools() {
 	}
 }
 
-// MayKeepPrivate reports whether a line about an unconverted option deserves a warning that it may keep a package private.
-// release-please does not upload, and the options by which release-plz keeps a crate private are converted.
-func MayKeepPrivate(unconverted string) bool {
-	file, _, _ := strings.Cut(unconverted, ":")
-	return !strings.Contains(file, "release-please") && !strings.Contains(file, "release-plz")
-}
-
 // listKeys lists those of some dotted keys that a file has.
 func (c *converter) listKeys(tool, file string, keys ...string) {
 	root, _ := c.open(file) // a broken file of another tool must not stop tesd

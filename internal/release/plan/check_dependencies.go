@@ -108,7 +108,6 @@ func (p *planner) warnOfPins() {
 
 // warnOfStuckRequirements reports the Go modules that are tagged together with a sibling, but go on requiring an older version
 // of it. Within go.work, such a module compiles against the new code. Its users get the old code, and a tag cannot be repaired.
-// There is one warning for all of them, because modules that move in lockstep easily have dozens of such requirements.
 func (p *planner) warnOfStuckRequirements() {
 	var stuck []string
 	for _, r := range p.Releases {

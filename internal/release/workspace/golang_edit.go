@@ -2,7 +2,6 @@ package workspace
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -22,16 +21,12 @@ func (golang) updateLock(e *editor, _ string, members []*member) {
 		}
 		// A local module that requires a new version raises the indirect requirements too.
 		hasLocal := slices.ContainsFunc(m.requires, (*Dependency).hasPath)
-		var wanted []string
 		for _, d := range m.requires {
 			v := e.moved[d.to]
 			if isNeeded := d.Kind != Dev || hasLocal; isNeeded && d.remote && v != "" {
-				wanted = append(wanted, phrase.ShellQuote(d.name+"@v"+v))
+				const advice = `no replace directive makes this requirement local; after the push, run "go get %s"`
+				e.result.Notes = append(e.result.Notes, d.at.Errorf(advice, phrase.ShellQuote(d.name+"@v"+v)).Error())
 			}
-		}
-		if wanted != nil {
-			const advice = `%s requires siblings without a replace directive; after the push, run "go get %s" in its folder`
-			e.result.Notes = append(e.result.Notes, fmt.Sprintf(advice, path.Join(m.dir, "go.mod"), strings.Join(wanted, " ")))
 		}
 	}
 }

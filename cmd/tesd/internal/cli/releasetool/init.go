@@ -10,7 +10,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/convert"
 	"github.com/tesd/tesd/internal/release/pipeline"
 	"github.com/tesd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/release/publish/forge"
@@ -165,7 +164,7 @@ func describeProposal(p *checkout.Proposal, destinations []string) string {
 		return b.String()
 	}
 	unconverted := cli.Indented(p.Unconverted)
-	if slices.ContainsFunc(p.Unconverted, convert.MayKeepPrivate) {
+	if unconverted != "" {
 		unconverted += unconvertedAdvice
 	}
 	for _, part := range [][2]string{
