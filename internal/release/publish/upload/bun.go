@@ -29,7 +29,7 @@ func (b bun) bunfigRegistry(key ...string) string {
 	return cmp.Or(registry.Str("url"), registry.Str())
 }
 
-func (b bun) check(ctx context.Context) error {
+func (b bun) check(ctx context.Context, _ *index) error {
 	if err := b.refuseOwnDirectory(); err != nil {
 		return err
 	}

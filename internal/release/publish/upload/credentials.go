@@ -35,8 +35,7 @@ func WithoutEmptySecrets(environ []string) []string {
 type credentialSources struct {
 	variables string   // matches NAME=VALUE for the variables that have credentials or lead to them
 	settings  string   // matches the same in the files
-	files     []string // of the checkout
-	userFiles []string // from the folders in which programs keep their settings and data
+	files     []string // of the checkout and of the user
 }
 
 // mayHaveCredentials returns false only if none of the sources mentions credentials, and the user has no netrc file.
@@ -44,14 +43,7 @@ func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
 	if slices.ContainsFunc(c.environ, regexp.MustCompile(`^NETRC=.|`+s.variables).MatchString) {
 		return true
 	}
-	home := c.home()
-	files := []string{filepath.Join(home, ".netrc"), filepath.Join(home, "_netrc")}
-	for _, name := range s.files {
-		files = append(files, c.path(name))
-	}
-	for _, name := range s.userFiles {
-		files = append(files, c.userFiles(name)...)
-	}
+	files := append([]string{filepath.Join(c.home(), ".netrc"), filepath.Join(c.home(), "_netrc")}, s.files...)
 	mention := regexp.MustCompile(`\bpassword\b|` + s.settings)
 	return slices.ContainsFunc(files, func(name string) bool {
 		text, _ := os.ReadFile(name) // most are missing
@@ -59,12 +51,14 @@ func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
 	})
 }
 
-// userFiles returns the places of a file in the folders in which programs keep their settings and data, the user's own first.
-func (c *Checkout) userFiles(name string) []string {
-	return []string{
-		filepath.Join(cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(c.home(), ".config")), name),
-		filepath.Join(cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(c.home(), ".local", "share")), name),
-		filepath.Join(c.home(), "Library", "Application Support", name),
-		filepath.Join("/etc", name),
+// userFiles returns the places of files in the folders in which programs keep their settings and data, the user's own first.
+func (c *Checkout) userFiles(names ...string) (files []string) {
+	for _, name := range names {
+		files = append(files,
+			filepath.Join(cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(c.home(), ".config")), name),
+			filepath.Join(cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(c.home(), ".local", "share")), name),
+			filepath.Join(c.home(), "Library", "Application Support", name),
+			filepath.Join("/etc", name))
 	}
+	return files
 }

@@ -26,10 +26,20 @@ func TestDescribeIndex(t *testing.T) {
 		source = poetry + "[[tool.poetry.source]]\nname = 'wheels'\nurl = 'https://wheels.example/'\n"
 		trial  = "[repositories.testing]\nurl = 'https://trial.example/'\n"
 		script = "npm_lifecycle_event=release"
+
+		auth         = "home/.config/pypoetry/auth.toml"
+		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
+		job          = "CI=true" // which has no keyring
+		skipped      = "PyPI (sources without a token for uploads: wheels)"
+		mayBePrivate = "refused: set POETRY_REPOSITORIES_WHEELS_URL to the address for uploads. To make it public on PyPI, set POETRY_PYPI_TOKEN_PYPI"
 	)
 	uvIndex := func(name, host string) files {
 		return files{"pyproject.toml": fmt.Sprintf("%s[[tool.uv.index]]\nname = '%s'\npublish-url = 'https://%s/'\n", python, name, host)}
 	}
+	withUserAddress := uvIndex("corp", "own.example")
+	withUserAddress["home/.config/uv/uv.toml"] = "publish-url = 'other'"
+	withSource := files{"pyproject.toml": source}
+	twoRepositories := files{"pyproject.toml": poetry, "poetry.toml": trial + "[repositories.own]\nurl = 'up'\n"}
 	own := files{"package.json": node, ".npmrc": "registry = 'https://own.example/' # ours\n"}
 	for name, c := range map[string]struct {
 		files   files // the home folder is "home"
@@ -45,23 +55,40 @@ func TestDescribeIndex(t *testing.T) {
 			own, []string{script, "npm_config_registry=https://own.example"}, "https://own.example",
 		},
 		"Yarn's file": {files{"package.json": node, ".yarnrc.yml": "npmRegistryServer: down\nnpmPublishRegistry: up"}, nil, "up"},
+		"pnpm's file": {files{"package.json": node, ".npmrc": "registry=other", "pnpm-workspace.yaml": "registry: own"}, nil, "own"},
 		"Bun's file":  {files{"package.json": node, "bun.lockb": "", "bunfig.toml": "install.registry.url = 'own'"}, nil, "own"},
 		"a crate":     {files{"Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['testing']\n"}, nil, "testing"},
 
-		"uv's default":            {files{"pyproject.toml": python}, nil, "PyPI"},
-		"the user's uv":           {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}, nil, "own"},
-		"uv's only index":         {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
-		"a test name":             {uvIndex("TestPyPI", "own.example"), nil, "refused: UV_PUBLISH_INDEX"},
-		"a test host":             {uvIndex("trial", "ada:secret@test.example"), nil, "refused: trial (https://test.example/)"},
-		"a chosen test index":     {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_INDEX=testing"}, "testing (https://own.example/)"},
-		"an address beside it":    {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_URL=chosen"}, "chosen"},
-		"a source":                {files{"pyproject.toml": source}, []string{"POETRY_HTTP_BASIC_WHEELS_PASSWORD=p", "POETRY_PYPI_TOKEN_WHEELS="}, "PyPI"},
-		"a source with a token":   {files{"pyproject.toml": source}, []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, "wheels (https://wheels.example/)"},
-		"a source with a login":   {files{"pyproject.toml": source, "home/.config/pypoetry/auth.toml": "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)"},
+		"uv's default":                {files{"pyproject.toml": python}, nil, "PyPI"},
+		"the user's uv":               {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}, nil, "own"},
+		"uv's only index":             {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
+		"a test name":                 {uvIndex("TestPyPI", "own.example"), nil, "refused: UV_PUBLISH_INDEX"},
+		"a test host":                 {uvIndex("trial", "ada:secret@test.example"), nil, "refused: trial (https://test.example/)"},
+		"a chosen test index":         {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_INDEX=testing"}, "testing (https://own.example/)"},
+		"an address beside it":        {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_URL=chosen"}, "chosen"},
+		"the project before the user": {withUserAddress, nil, "corp (https://own.example/)"},
+
+		"a source with a token":   {withSource, []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, "wheels (https://wheels.example/)"},
+		"a source with a login":   {files{"pyproject.toml": source, auth: "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)"},
 		"a source for look-ups":   {files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, nil, "wheels (up)"},
 		"a test repository":       {files{"pyproject.toml": poetry, "poetry.toml": trial}, nil, "refused: POETRY_REPOSITORIES_NAME_URL"},
 		"a repository beside it":  {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
 		"a chosen one for trials": {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_TESTING_URL=up"}, "testing (up)"},
+		"two repositories":        {twoRepositories, nil, "refused: set POETRY_REPOSITORIES_NAME_URL for only one of them"},
+		"the chosen one of two":   {twoRepositories, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
+		"a token among the settings": {
+			files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)",
+		},
+
+		"a source for downloads":        {withSource, []string{job, "POETRY_PYPI_TOKEN_WHEELS="}, skipped},
+		"a source and a stored token":   {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{"POETRY_KEYRING_ENABLED=false"}, skipped},
+		"a source and a keyring":        {withSource, nil, mayBePrivate},
+		"a source with a password":      {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{job, password}, mayBePrivate},
+		"a stored password":             {files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"}, []string{job}, mayBePrivate},
+		"a password in the address":     {files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)}, []string{job}, mayBePrivate},
+		"the public index by name":      {files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"}, []string{job, password}, mayBePrivate},
+		"a source that is chosen":       {withSource, []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, "wheels (up)"},
+		"a package that is made public": {withSource, []string{password, "POETRY_PYPI_TOKEN_PYPI=t"}, skipped},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()

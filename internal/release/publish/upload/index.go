@@ -1,47 +1,32 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"strings"
 
 	"github.com/tesd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/redact"
 )
 
-// An index is the place to which a package manager uploads an artifact. It has a name, an address, or both.
+// An index is the place to which a package manager uploads an artifact.
 type index struct {
-	name    string
-	address string // for uploads; it can contain credentials
+	name        string // in the settings; it can be empty
+	address     string // for uploads; it can be empty, or contain credentials
+	description string // replaces the name and the address in messages
 
-	public   bool // it is the public index of its ecosystem
-	inferred bool // tesd has picked it from the settings, whereas the package manager alone would not use it
+	public         bool // it is the public index of its ecosystem
+	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
 }
 
 // String describes the index for people, without credentials.
 func (x index) String() string {
 	address := redact.URLs(x.address)
 	if x.name != "" && address != "" {
-		return fmt.Sprintf("%s (%s)", x.name, address)
+		address = " (" + address + ")"
 	}
-	return x.name + address
-}
-
-// isInferredTest reports whether tesd has inferred an index that seems to be for trials. Many Python projects list such an
-// index beside the public one, which needs no setting. The settings then have only one index, but it is not meant for releases.
-func (x index) isInferredTest() bool {
-	isTest := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), "test") }
-	address, err := url.Parse(x.address)
-	return x.inferred && (isTest(x.name) || err == nil && isTest(address.Host))
-}
-
-// checkInferred refuses an inferred test index. The public index cannot replace it, because the package may be private.
-func (x index) checkInferred(a workspace.Artifact, advice string) error {
-	if !x.isInferredTest() {
-		return nil
-	}
-	return fmt.Errorf("the only index for uploads in the settings of %s is %s, which looks like a test index. %s", a.Name, x, advice)
+	return cmp.Or(x.description, x.name+address)
 }
 
 // DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because

@@ -32,14 +32,12 @@ const (
 type nodePackage struct {
 	target
 	isNew *atomic.Bool // a look-up has shown that the registry has no version of it
-
-	addsProvenance *atomic.Bool // the trial of trusted publishing has shown that npm adds provenance by itself
 }
 
 // nodeManager chooses the package manager that the workspace declares, or else the one whose files it has. Yarn 1 shares
 // its settings with npm and cannot publish without editing the manifest, so npm stands in for it.
 func (t target) nodeManager() manager {
-	p := nodePackage{target: t, isNew: new(atomic.Bool), addsProvenance: new(atomic.Bool)}
+	p := nodePackage{target: t, isNew: new(atomic.Bool)}
 	name, version, _ := strings.Cut(t.settings(t.Root, "package.json").Str("packageManager"), "@")
 	switch {
 	case name == "pnpm":

@@ -12,10 +12,10 @@ import (
 )
 
 // indexAt returns the registry at an address, or the default one if the address is empty. Settings often spell the default
-// out, so npm is asked which registry it would use without any.
+// out, so npm is asked which registry it would use without any. For that, it gets the names of files that do not exist.
 func (p nodePackage) indexAt(ctx context.Context, address string) index {
 	if address == "" {
-		return index{name: "the default registry", public: true}
+		return index{description: "the default registry", public: true}
 	}
 	public, _ := p.sharedQuery(ctx, command{ // without npm, the registry counts as a private one
 		args: []string{"npm", "config", "get", "registry", "--global", "--userconfig=no-user-settings", "--globalconfig=no-global-settings"},
@@ -48,22 +48,27 @@ func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (ind
 	return x, nil
 }
 
-// askIndex returns the registry to which npm or pnpm uploads from a folder. It reads the files if the tool does not answer,
-// as npm does not for an address with a password.
+// askIndex returns the registry to which npm or pnpm uploads from a folder.
 func (p nodePackage) askIndex(ctx context.Context, tool, dir string) (index, error) {
-	setting := func(key string, flags ...string) string {
-		answer, err := p.sharedQuery(ctx, command{dir: dir, args: append([]string{tool, "config", "get", key}, flags...)})
-		if err != nil || answer == "" {
-			return p.readSetting(dir, key)
-		}
-		return strings.TrimPrefix(answer, "undefined")
-	}
 	scoped := ""
 	if p.scope() != "" {
-		scoped = setting(p.scope() + ":registry")
+		scoped = p.askSetting(ctx, tool, dir, p.scope()+":registry")
 	}
 	// Without a location, pnpm 10 leaves this question to npm, which refuses it in the folder of a member.
-	return p.indexFrom(ctx, scoped, setting("registry", "--location=project"))
+	return p.indexFrom(ctx, scoped, p.askSetting(ctx, tool, dir, "registry", "--location=project"))
+}
+
+// askSetting returns a setting of npm or pnpm in a folder. It reads the files if the tool gives no answer. For example, npm
+// refuses to print an address that has a password.
+func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flags ...string) string {
+	answer, err := p.sharedQuery(ctx, command{dir: dir, args: append([]string{tool, "config", "get", key}, flags...)})
+	if err == nil && answer != "" {
+		return strings.TrimPrefix(answer, "undefined")
+	}
+	if value := p.settings(p.Root, "pnpm-workspace.yaml").Str(key); tool == "pnpm" && value != "" {
+		return value
+	}
+	return p.readSetting(dir, key)
 }
 
 // readSetting returns a setting of npm from the variables, the .npmrc of a folder, or that of the user.

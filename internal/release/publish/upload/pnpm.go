@@ -3,7 +3,6 @@ package upload
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"golang.org/x/mod/semver"
 )
@@ -16,7 +15,7 @@ func (pnpm) tool() string { return "pnpm" }
 // manifest to that of the scope.
 func (p pnpm) index(ctx context.Context) (index, error) {
 	if own := cmp.Or(p.ownScopeRegistry(), p.ownRegistry()); own != "" {
-		version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}}) // check reports a broken pnpm
+		version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}}) // packing reports a broken pnpm
 		if semver.Compare("v"+version, "v11") >= 0 {
 			return p.indexAt(ctx, own), nil
 		}
@@ -24,21 +23,13 @@ func (p pnpm) index(ctx context.Context) (index, error) {
 	return p.askIndex(ctx, "pnpm", p.settingsDir())
 }
 
-func (p pnpm) check(ctx context.Context) error {
-	registry, err := p.registry(ctx, "pnpm", p.settingsDir())
-	if err != nil {
-		return err
-	}
-	err = p.checkLogin(ctx, p.registryCommand(ctx, append([]string{"whoami"}, flag("registry", registry)...)...))
-	if !errors.Is(err, ErrCredentials) || !p.hasIDToken() {
-		return err
-	}
-	// A dry run of pnpm does not try trusted publishing, so npm asks the same registry.
-	x, err := p.index(ctx)
-	if err != nil {
-		return err
-	}
-	return p.checkTrustedPublisher(ctx, "pnpm", p.Root, x.address)
+// check lets npm try trusted publishing, because a dry run of pnpm does not.
+func (p pnpm) check(ctx context.Context, to *index) error {
+	return p.checkLoginOrTrust(ctx, p.registryCommand(ctx, "whoami"), p.Root, to)
+}
+
+func (p pnpm) asksForProvenance(ctx context.Context) bool {
+	return p.askSetting(ctx, "pnpm", p.settingsDir(), "provenance") == "true"
 }
 
 // exists names only the registry of the manifest. Whether a setting for the scope beats that one depends on the version of

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"context"
 	"regexp"
 	"slices"
 
@@ -13,35 +14,46 @@ import (
 //
 // Another index may accept the artifact, so only an upload to the public one is refused. A dry run warns whichever the index,
 // because the job that releases often has other settings than the one that rehearses.
-func (b *Batch) applyPublicRules(a *artifact, f *archive.Findings, isDryRun bool) {
-	isPublic := a.destination.public
-	rule := func(isBroken bool, mistake string) {
+func (b *Batch) applyPublicRules(ctx context.Context, a *artifact, f *archive.Findings, isDryRun bool) {
+	for _, mistake := range b.publicMistakes(ctx, a, *f) {
 		finding := "the public index refuses " + mistake
 		switch {
-		case !isBroken:
-		case isDryRun && isPublic:
+		case isDryRun && a.destination.public:
 			f.Warnings = append(f.Warnings, "a real run would stop here, because "+finding)
 		case isDryRun:
 			f.Warnings = append(f.Warnings, finding)
-		case isPublic:
+		case a.destination.public:
 			f.Refusals = append(f.Refusals, finding)
 		}
 	}
-	switch m := a.manager.(type) {
-	case cargo:
-		lacks := func(field string) bool { return m.packageField(field).Str() == "" }
+}
+
+// publicMistakes returns what the public index refuses in an artifact, each with its remedy.
+func (b *Batch) publicMistakes(ctx context.Context, a *artifact, f archive.Findings) (mistakes []string) {
+	rule := func(isBroken bool, mistake string) {
+		if isBroken {
+			mistakes = append(mistakes, mistake)
+		}
+	}
+	if c, isCrate := a.manager.(cargo); isCrate {
+		lacks := func(field string) bool { return c.packageField(field).Str() == "" }
 		rule(lacks("description"), `a crate without a description. Add "description" to the table [package]`)
 		rule(lacks("license") && lacks("license-file"), `a crate without a license. Add "license" or "license-file" to the table [package]`)
-	case uv, poetry:
-		rule(f.URLRequirements != nil, "a URL as the requirement of "+phrase.List(distinct(f.URLRequirements))+". Require a version instead")
-		rule(slices.ContainsFunc(a.files, isPlainLinuxWheel), "a wheel for plain linux_*. Build one for manylinux, with an upload command in tesd.yaml")
-		rule(b.reusesIDToken(a), "an ID token that an earlier package has used, and this job has only one. Set UV_PUBLISH_TOKEN")
-	case bun: // it cannot sign
-	case interface{ provenance() (bool, bool) }:
-		isSigned, isAutomatic := m.provenance()
-		isPublic = isPublic || isAutomatic // only the public registry offers that, whichever address leads there
-		rule(isSigned && f.LacksRepository, `provenance without the field "repository". Set that field to the address of this repository`)
 	}
+	rule(f.LacksRepository && a.hasProvenance(ctx), `provenance without the field "repository". Set that field to the address of this repository`)
+	rule(f.URLRequirements != nil, "a URL as the requirement of "+phrase.List(distinct(f.URLRequirements))+". Require a version instead")
+	rule(slices.ContainsFunc(a.files, isPlainLinuxWheel), "a wheel for plain linux_*. Build one for manylinux, with an upload command in tesd.yaml")
+	rule(b.reusesIDToken(a), "an ID token that an earlier package has used, and this job has only one. Set UV_PUBLISH_TOKEN")
+	return mistakes
+}
+
+// hasProvenance reports whether the upload is signed with provenance, which Bun cannot do. The manifest beats the settings.
+func (a *artifact) hasProvenance(ctx context.Context) bool {
+	signer, canSign := a.manager.(interface{ asksForProvenance(context.Context) bool })
+	if choice := a.Manifest.Str("publishConfig", "provenance"); choice != "" {
+		return canSign && choice == "true"
+	}
+	return canSign && (a.destination.addsProvenance || signer.asksForProvenance(ctx))
 }
 
 // isPlainLinuxWheel reports whether the name of a wheel has a platform such as linux_x86_64, which does not say what libraries

@@ -1,6 +1,7 @@
 package upload_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,31 +13,37 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// packingTool stands in for npm, Cargo and uv, because the real ones would call the public indexes. Its wheel has the platform
-// $PLATFORM and the requirement $REQUIRES. As npm, it is logged out if it has a $TRIAL to print for trusted publishing.
+// packingTool stands in for the package managers, because the real ones would call the public indexes. Its wheel has the platform
+// $PLATFORM and the requirement $REQUIRES. As npm, it prints $TRIAL for trusted publishing, and is then logged out unless it has
+// a $TOKEN. As Yarn, it has the setting $SIGNS.
 const packingTool = `#!/bin/sh
 name=${PWD##*/}
 case $1 in
-  whoami) [ -z "$TRIAL" ] || { echo ENEEDAUTH; exit 1; } ;;
+  config) [ "$3" != npmPublishProvenance ] || echo "$SIGNS" ;;
+  whoami) [ -z "$TRIAL" ] || [ -n "$TOKEN" ] || { echo ENEEDAUTH; exit 1; } ;;
   publish) echo "$TRIAL" ;;
-  pack) tar -czf "${2#*=}/a.tgz" -C .. "$name" ;;
+  pack) tar -czf "${3:-${2#*=}/a.tgz}" -C .. "$name" ;;
   package) for flag; do case $flag in --target-dir=*) dir=${flag#*=}/package ;; esac; done
     mkdir "$dir"; tar -czf "$dir/a-1.0.0.crate" -C .. "$name/Cargo.toml" ;;
   build) mkdir a.dist-info
-    printf 'Name: %s\nVersion: 1.0.0\nRequires-Dist: %s\n' "$name" "${REQUIRES:-reef}" > a.dist-info/METADATA
+    version=$(sed -n "s/^version = '\(.*\)'/\1/p" pyproject.toml) # or else the one that git describes
+    printf 'Name: %s\nVersion: %s\nRequires-Dist: %s\n' "$name" "${version:-0.9.0+1.gabcdef}" "${REQUIRES:-reef}" > a.dist-info/METADATA
     zip -qr "$3/$name-1.0.0-py3-none-${PLATFORM:-any}.whl" a.dist-info; rm -r a.dist-info ;;
 esac
 `
 
-// TestRulesOfPublicIndexes packs each case for the public index and for another one, in a dry run and in a real one.
-func TestRulesOfPublicIndexes(t *testing.T) {
+func usePackingTool(t *testing.T) {
 	testenv.Need(t, "sh", "tar", "zip")
 	bin := t.TempDir()
-	for _, tool := range []string{"npm", "cargo", "uv"} {
+	for _, tool := range []string{"npm", "yarn", "cargo", "uv"} {
 		writeFile(t, bin, tool, packingTool)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	type files = map[string]string
+}
+
+// TestRulesOfPublicIndexes packs each case for the public index and for another one, in a dry run and in a real one.
+func TestRulesOfPublicIndexes(t *testing.T) {
+	usePackingTool(t)
 	crate := func(fields string) files {
 		return files{"a/Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\n" + fields}
 	}
@@ -50,6 +57,7 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 		token      = "UV_PUBLISH_TOKEN=t"
 		idToken    = "PYPI_ID_TOKEN=t"
 	)
+	nodeWith := func(file, text string) files { return files{"a/package.json": node("")["a/package.json"], file: text} }
 	python := files{"a/pyproject.toml": fmt.Sprintf(project, "a")}
 	twoPython := files{"a/pyproject.toml": fmt.Sprintf(project, "a"), "b/pyproject.toml": fmt.Sprintf(project, "b")}
 	automatic := []string{"NPM_ID_TOKEN=t", "TRIAL=npm verbose oidc Enabling provenance"}
@@ -69,16 +77,25 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 			"a/Cargo.toml": crate("description.workspace = true\nlicense.workspace = true")["a/Cargo.toml"],
 		}},
 
-		"no provenance":          {files: node("")},
-		"provenance by manifest": {files: node(signed), want: "provenance without"},
-		"provenance by variable": {files: node(""), environ: []string{"NPM_CONFIG_PROVENANCE=true"}, want: "provenance without"},
-		"provenance by .npmrc":   {files: files{"a/package.json": node("")["a/package.json"], "a/.npmrc": "provenance = true"}, want: "provenance without"},
-		"automatic provenance":   {files: node(""), environ: automatic, want: "provenance without", anyAddress: true},
-		"declined provenance":    {files: node(`, "publishConfig": {"provenance": false}`), environ: automatic},
-		"repository":             {files: node(signed + repository), environ: automatic},
+		"no provenance":             {files: node("")},
+		"provenance by manifest":    {files: node(signed), want: "provenance without"},
+		"provenance by variable":    {files: node(""), environ: []string{"NPM_CONFIG_PROVENANCE=true"}, want: "provenance without"},
+		"provenance by .npmrc":      {files: nodeWith("a/.npmrc", "provenance = true"), want: "provenance without"},
+		"automatic provenance":      {files: node(""), environ: automatic, want: "provenance without", anyAddress: true},
+		"automatic despite a token": {files: node(""), environ: append(automatic, "TOKEN=t"), want: "provenance without", anyAddress: true},
+		"provenance by the user":    {files: nodeWith("home/.npmrc", "provenance=true"), want: "provenance without"},
+		"provenance turned off":     {files: nodeWith("a/.npmrc", "provenance=true"), environ: []string{"NPM_CONFIG_PROVENANCE=false"}},
+		"provenance of Yarn":        {files: nodeWith("a/.yarnrc.yml", ""), environ: []string{"SIGNS=true"}, want: "provenance without", anyAddress: true},
+		"Yarn beside npm's setting": {files: nodeWith("a/.yarnrc.yml", ""), environ: []string{"SIGNS=false", "NPM_CONFIG_PROVENANCE=true"}},
+		"declined provenance":       {files: node(`, "publishConfig": {"provenance": false}`), environ: automatic},
+		"repository":                {files: node(signed + repository), environ: automatic},
 
-		"URL":          {files: python, environ: []string{token, "REQUIRES=reef @ git+https://git.example/reef ; extra == 'x'"}, want: "a URL as the requirement of reef"},
-		"plain Linux":  {files: python, environ: []string{token, "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*"},
+		"URL":         {files: python, environ: []string{token, "REQUIRES=reef @ git+https://git.example/reef ; extra == 'x'"}, want: "a URL as the requirement of reef"},
+		"plain Linux": {files: python, environ: []string{token, "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*"},
+		"the public index by name": {
+			files:   files{"a/pyproject.toml": fmt.Sprintf(project, "a") + "[[tool.uv.index]]\nname = 'pypi'\npublish-url = 'up'\n"},
+			environ: []string{token, "UV_PUBLISH_INDEX=pypi", "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*", anyAddress: true,
+		},
 		"manylinux":    {files: python, environ: []string{token, "PLATFORM=manylinux_2_17_x86_64.musllinux_1_1_x86_64"}},
 		"Raspberry Pi": {files: python, environ: []string{token, "PLATFORM=linux_armv7l"}},
 
@@ -99,7 +116,7 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 				}
 			}
 			for _, isPublic := range []bool{true, false} {
-				environ := append([]string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}, c.environ...)
+				environ := append([]string{"HOME=" + root + "/home", "PATH=" + os.Getenv("PATH")}, c.environ...)
 				if !isPublic {
 					environ = append(environ, otherIndexes...)
 				}
@@ -114,6 +131,46 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 					t.Fatal(err)
 				}
 				wantIf(fmt.Sprint("a dry run with public=", isPublic), b.log, true)
+			}
+		})
+	}
+}
+
+// TestAdviceAboutArchives follows the advice of the refusals that no other build can repair.
+func TestAdviceAboutArchives(t *testing.T) {
+	usePackingTool(t)
+	const project = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+	for advice, c := range map[string]struct {
+		file, text, platform string
+		repaired, script     string // the new text of the manifest, or the upload command
+	}{
+		"put the version into the manifest": {file: "pyproject.toml", text: "[project]\nname = 'a'\ndynamic = ['version']\n", repaired: project},
+		"Build one for manylinux, with an upload command": {
+			file: "pyproject.toml", text: project, platform: "linux_x86_64",
+			script: "mkdir dist; PLATFORM=manylinux_2_17_x86_64 uv build --out-dir dist; uv publish dist/*manylinux*.whl",
+		},
+		"an upload command in tesd.yaml that publishes that folder": {
+			file: "package.json", text: `{"name": "a", "version": "1.0.0", "main": "src/index.js"}`, script: "npm publish ../dist/a",
+		},
+	} {
+		t.Run(advice, func(t *testing.T) {
+			root := t.TempDir()
+			repaired := cmp.Or(c.repaired, c.text)
+			writeFile(t, root, "a/"+c.file, repaired)
+			artifacts := artifactsOf(t, root) // a real run has the version from the tags
+			release := func(manifest, script string) error {
+				writeFile(t, root, "a/"+c.file, manifest)
+				packages := packagesOf(artifacts)
+				packages[0].Script = script
+				b := newBatch(t, root, []string{"PATH=" + os.Getenv("PATH"), "UV_PUBLISH_TOKEN=t", "PLATFORM=" + c.platform}, packages)
+				if err := cmp.Or(b.Check(t.Context()), b.pack()); err != nil {
+					return err
+				}
+				return b.upload(upload.Options{})
+			}
+			wantError(t, release(c.text, ""), advice)
+			if err := release(repaired, c.script); err != nil {
+				t.Error(err)
 			}
 		})
 	}

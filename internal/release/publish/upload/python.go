@@ -3,6 +3,8 @@ package upload
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -19,6 +21,15 @@ const pythonDuplicate = `(?i)already exists?|already been taken|409 Conflict|Err
 // pythonPublicIndex is the name of the index to which uv and Poetry upload without any setting.
 const pythonPublicIndex = "PyPI"
 
+// pythonIndex returns the index that has a name, an address or both in the settings, and otherwise the public one. tesd knows
+// no address of the public index, so it recognizes an entry for that index only by its name.
+func pythonIndex(name, address string) index {
+	if name == "" && address == "" {
+		return index{description: pythonPublicIndex, public: true}
+	}
+	return index{name: name, address: address, public: strings.EqualFold(name, pythonPublicIndex)}
+}
+
 // A pythonPackage has what uv and Poetry have in common.
 type pythonPackage struct{ target }
 
@@ -30,6 +41,17 @@ func (t target) pythonManager() manager {
 		return poetry{p}
 	}
 	return uv{p}
+}
+
+// checkInferred refuses an index that tesd has inferred, if it seems to be for trials. Many projects list only such an index,
+// because the public one needs no setting. The public index cannot replace it, because the package may be private.
+func (p pythonPackage) checkInferred(x index, variables string) error {
+	isTest := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), "test") }
+	if address, err := url.Parse(x.address); isTest(x.name) || err == nil && isTest(address.Host) {
+		return fmt.Errorf("the only index for uploads in the settings of %s is %s, which looks like a test index. "+
+			"Choose an index with %s, or remove that one from the settings to upload to %s", p.Name, x, variables, pythonPublicIndex)
+	}
+	return nil
 }
 
 // build runs a command that writes the wheel and the source archive.

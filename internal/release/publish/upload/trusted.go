@@ -22,23 +22,42 @@ func (p nodePackage) hasIDToken() bool {
 	return p.getenv("ACTIONS_ID_TOKEN_REQUEST_URL") != "" || p.getenv("NPM_ID_TOKEN") != ""
 }
 
+// checkLoginOrTrust returns an error if npm or pnpm has neither a valid token nor the trust of the registry. Both prefer
+// trusted publishing to a token, so its trial, which runs in trialDir, also matters with a token: it can turn provenance on.
+func (p nodePackage) checkLoginOrTrust(ctx context.Context, whoami command, trialDir string, to *index) error {
+	if regexp.MustCompile(urlWithUser).MatchString(to.address) {
+		return nil // a command line would show the password to every user of the machine
+	}
+	whoami.args = append(whoami.args, flag("registry", to.address)...)
+	loggedOut := p.checkLogin(ctx, whoami)
+	if !p.hasIDToken() {
+		return loggedOut
+	}
+	untrusted := p.checkTrustedPublisher(ctx, whoami.args[0], trialDir, to)
+	if loggedOut == nil {
+		return nil
+	}
+	return untrusted
+}
+
 // checkTrustedPublisher lets npm exchange the ID token of the job, as it does in a dry run of an upload. The dry run gets
 // an empty package of the same name, so that it runs no hook. Only a clear refusal is an error.
 //
 // If another tool uploads, npm may be missing, too old, or set up differently. Then only the registry's own words count.
-func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDir, registry string) error {
+func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDir string, to *index) error {
 	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"name": %q, "version": %q}`, p.Name, p.Version)})
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	args := slices.Concat([]string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}, flag("registry", registry))
+	args := slices.Concat([]string{"npm", "publish", dir, "--dry-run", "--force", "--loglevel=verbose"}, flag("registry", to.address))
 	if p.scope() != "" {
-		args = append(args, flag(p.scope()+":registry", registry)...)
+		args = append(args, flag(p.scope()+":registry", to.address)...)
 	}
 	output, _ := p.query(ctx, command{dir: settingsDir, args: args, withStderr: true})
 	says := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(output) }
-	p.addsProvenance.Store(says(npmAddsProvenance))
+	to.addsProvenance = says(npmAddsProvenance)
+	to.public = to.public || to.addsProvenance // only the public registry offers that, whichever address leads there
 
 	refused := says(npmNotTrusted) && !says(npmNoReason)
 	if tool == "npm" {
@@ -49,16 +68,4 @@ func (p nodePackage) checkTrustedPublisher(ctx context.Context, tool, settingsDi
 	}
 	return noCredentials("%s has no valid token for the registry of %s, and gets none by trusted publishing. Set a token, or add this job "+
 		"to the trusted publishers of the package; npm supports them from version 11.5.1%s", tool, p.Name, regexp.MustCompile(npmExchangeLine).FindString(output))
-}
-
-// provenance reports whether npm signs the upload with provenance, and whether its trial has shown that it does so by itself.
-func (p nodePackage) provenance() (isSigned, isAutomatic bool) {
-	choice := p.Manifest.Str("publishConfig", "provenance")
-	if choice == "false" {
-		return false, false
-	}
-	settings := slices.Concat(p.environ, p.lines(p.settingsDir(), ".npmrc"))
-	isInSettings := slices.ContainsFunc(settings, regexp.MustCompile(`(?i)^(npm_config_)?provenance *= *true`).MatchString)
-	isAutomatic = p.addsProvenance.Load()
-	return choice == "true" || isInSettings || isAutomatic, isAutomatic
 }

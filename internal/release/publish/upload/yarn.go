@@ -17,20 +17,19 @@ type yarn struct{ nodePackage }
 
 func (yarn) tool() string { return "yarn" }
 
-func (y yarn) check(ctx context.Context) error {
+func (y yarn) check(ctx context.Context, _ *index) error {
 	if err := y.refuseOwnDirectory(); err != nil {
 		return err
-	}
-	if version, err := y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "--version"}}); err != nil {
-		return err
-	} else if strings.HasPrefix(version, "1.") {
-		return fmt.Errorf(`the workspace of %s needs Yarn 2 or later, but yarn is version %s; run "corepack enable"`, y.Name, version)
 	}
 	if y.ownRegistry() != "" || y.hasIDToken() {
 		return nil // "yarn npm whoami" can neither ask that registry nor use trusted publishing
 	}
 	args := append([]string{"yarn", "npm", "whoami", "--publish"}, flag("scope", strings.TrimPrefix(y.scope(), "@"))...)
 	return y.checkLogin(ctx, command{dir: y.settingsDir(), args: args})
+}
+
+func (y yarn) asksForProvenance(ctx context.Context) (asks bool) {
+	return y.setting(ctx, "npmPublishProvenance", &asks) == nil && asks // older versions lack the setting
 }
 
 // settingsDir returns the highest folder that has the same settings as the package, so that packages can share a query.
@@ -74,6 +73,11 @@ func (y yarn) scopeSettings(ctx context.Context) (*yarnScope, error) {
 
 // index returns the registry that "yarn npm publish" chooses, which ignores the scope's registry for downloads.
 func (y yarn) index(ctx context.Context) (index, error) {
+	if version, err := y.sharedQuery(ctx, command{dir: y.Root, args: []string{"yarn", "--version"}}); err != nil {
+		return index{}, err
+	} else if strings.HasPrefix(version, "1.") {
+		return index{}, fmt.Errorf(`the workspace of %s needs Yarn 2 or later, but yarn is version %s; run "corepack enable"`, y.Name, version)
+	}
 	scope, err := y.scopeSettings(ctx)
 	if err != nil {
 		return index{}, err

@@ -28,6 +28,9 @@ const (
 	maxPointerSize  = 1024     // from the specification of Git LFS
 )
 
+// generatedManifestAdvice is for an archive whose manifest does not have the version of the release.
+const generatedManifestAdvice = "If a script writes its manifest, run that script as the build, which sees the new version"
+
 // A format is a kind of archive.
 type format struct {
 	extension string
@@ -184,7 +187,7 @@ type Findings struct {
 	Refusals []string // the archive must not be uploaded
 	Warnings []string
 
-	// These are mistakes only for some indexes.
+	// Only the public indexes refuse these, so the caller decides, which knows the index.
 	URLRequirements []string // the names of the Python requirements that are URLs
 	LacksRepository bool     // an npm package has no field "repository"
 }
@@ -197,10 +200,9 @@ func (f *Findings) warn(format string, args ...any) {
 	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (f *Findings) refuseIdentity(name, version, wantName, wantVersion string) {
-	f.refuse("the archive has the name %q and the version %q, but the release is %s %s. "+
-		"If a script writes its manifest, run that script as the build, which sees the new version. "+
-		"A build cannot take the version from git, as Versioneer does, because the tag follows the upload; put the version into the manifest", name, version, wantName, wantVersion)
+// refuseIdentity refuses an archive of another package or version. The advice fits the usual cause in its ecosystem.
+func (f *Findings) refuseIdentity(name, version, wantName, wantVersion, advice string) {
+	f.refuse("the archive has the name %q and the version %q, but the release is %s %s. %s", name, version, wantName, wantVersion, advice)
 }
 
 // Inspect returns the mistakes in the archive of a package that should have the given name and version.

@@ -10,7 +10,7 @@ func inspectCrate(a *Archive, name, version string) (f Findings) {
 	if err := toml.Unmarshal(a.manifest, &manifest); err != nil {
 		f.refuse("the Cargo.toml in the archive is not valid: %v", err)
 	} else if crate := manifest.Package; crate.Name != name || crate.Version != version {
-		f.refuseIdentity(crate.Name, crate.Version, name, version)
+		f.refuseIdentity(crate.Name, crate.Version, name, version, generatedManifestAdvice)
 	}
 	return f
 }

@@ -32,7 +32,7 @@ func inspectNode(a *Archive, name, version string) (f Findings) {
 		return f
 	}
 	if m.text("name") != name || withoutBuild(m.text("version")) != withoutBuild(version) {
-		f.refuseIdentity(m.text("name"), m.text("version"), name, version)
+		f.refuseIdentity(m.text("name"), m.text("version"), name, version, generatedManifestAdvice)
 	}
 	a.inspectEntryPoints(m, &f)
 	a.inspectRanges(m, &f)

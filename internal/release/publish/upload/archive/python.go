@@ -13,7 +13,8 @@ func inspectPython(a *Archive, name, version string) (f Findings) {
 	gotName := strings.Join(fields["name"], " ")
 	gotVersion := strings.Join(fields["version"], " ")
 	if pypi.CanonPackageName(gotName) != pypi.CanonPackageName(name) || pypi.CanonVersion(gotVersion) != pypi.CanonVersion(version) {
-		f.refuseIdentity(gotName, gotVersion, name, version)
+		f.refuseIdentity(gotName, gotVersion, name, version,
+			"A build cannot take the version from git, as Versioneer does, because the tag follows the upload; put the version into the manifest")
 	}
 	directReference := regexp.MustCompile(`^([^@;]+?)\s*@\s*(\S+)`) // NAME @ ADDRESS
 	for _, requirement := range fields["requires-dist"] {

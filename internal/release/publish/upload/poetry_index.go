@@ -1,0 +1,106 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// index returns the repository that a variable names. Poetry has no other setting that selects one, so without such a
+// variable, tesd infers the only repository that could receive uploads.
+func (p poetry) index(ctx context.Context) (index, error) {
+	chosen := make(map[string]string)
+	for _, pair := range p.environ {
+		if match := regexp.MustCompile(`^POETRY_REPOSITORIES_(\w+)_URL=(.+)`).FindStringSubmatch(pair); match != nil {
+			chosen[strings.ReplaceAll(strings.ToLower(match[1]), "_", "-")] = match[2]
+		}
+	}
+	if len(chosen) > 0 {
+		return p.onlyRepository(chosen)
+	}
+	inferred, settingsErr := p.inferredRepositories(ctx)
+	x, err := p.onlyRepository(inferred)
+	if err = cmp.Or(settingsErr, err, p.checkInferred(x, "POETRY_REPOSITORIES_NAME_URL")); err != nil || !x.public {
+		return x, err
+	}
+	return p.skipSources(ctx, x)
+}
+
+// onlyRepository returns the only one of some addresses by name, or the public index if there are none.
+func (p poetry) onlyRepository(addresses map[string]string) (index, error) {
+	if len(addresses) > 1 {
+		return index{}, fmt.Errorf("the settings of Poetry have the repositories %s; set POETRY_REPOSITORIES_NAME_URL for only one of them, "+
+			"or give %s an upload command in tesd.yaml", phrase.List(slices.Sorted(maps.Keys(addresses))), p.Name)
+	}
+	for name, address := range addresses {
+		return pythonIndex(name, address), nil
+	}
+	return pythonIndex("", ""), nil
+}
+
+// inferredRepositories returns the addresses of the repositories of the user and of the project, by name. Poetry can also
+// upload to a source of the project. But most sources are only for downloads, so one counts only if it has a token for uploads.
+func (p poetry) inferredRepositories(ctx context.Context) (map[string]string, error) {
+	addresses := make(map[string]string)
+	for _, source := range p.Manifest.All("tool", "poetry", "source") {
+		if source.Str("url") != "" && p.hasToken(source.Str("name")) {
+			addresses[source.Str("name")] = source.Str("url")
+		}
+	}
+	// Within the project, Poetry would list every source as a repository.
+	settings, err := p.sharedQuery(ctx, command{dir: p.Dir, args: []string{"poetry", "config", "--list", "--no-ansi", "--directory", os.TempDir()}})
+	for _, match := range regexp.MustCompile(`(?m)^repositories\.(.+)\.url = "(.*)"`).FindAllStringSubmatch(settings, -1) {
+		addresses[match[1]] = match[2]
+	}
+	for _, repository := range p.settings(p.Dir, "poetry.toml").All("repositories") {
+		addresses[repository.Key.Text] = repository.Str("url")
+	}
+	return addresses, err
+}
+
+// hasToken reports whether a variable or a file has a token for uploads under the name of a repository.
+func (p poetry) hasToken(name string) bool {
+	isInFile := func(file string) bool { return readSettings(file, "auth.toml").Str("pypi-token", name) != "" }
+	return p.getenv(poetryTokenVariable(name)) != "" || slices.ContainsFunc(p.settingsFiles(), isInFile)
+}
+
+// skipSources returns the public index, with a description that names the sources which tesd has passed over.
+//
+// A source with a password may be the home of a private package, and a stored token for the public index may be meant for
+// other projects. So beside such a source, only a token in the environment shows that the package is to become public.
+func (p poetry) skipSources(ctx context.Context, public index) (index, error) {
+	var err error
+	var skipped []string
+	for _, source := range p.Manifest.All("tool", "poetry", "source") {
+		name, address := source.Str("name"), source.Str("url")
+		if address == "" || name == public.name {
+			continue
+		}
+		skipped = append(skipped, name)
+		if p.getenv(poetryTokenVariable("")) == "" && p.mayHavePassword(ctx, name, address) {
+			err = noCredentials("%s may be private, because Poetry may have credentials for its source %s. To upload it there, set "+
+				"POETRY_REPOSITORIES_%s_URL to the address for uploads. To make it public on %s, set %s",
+				p.Name, name, inVariable(name), pythonPublicIndex, poetryTokenVariable(""))
+		}
+	}
+	if skipped != nil {
+		public.description = fmt.Sprintf("%s (sources without a token for uploads: %s)", public, phrase.List(skipped))
+	}
+	return public, err
+}
+
+// mayHavePassword returns false only if tesd can see that Poetry has no credentials for a source.
+func (p poetry) mayHavePassword(ctx context.Context, name, address string) bool {
+	return regexp.MustCompile(urlWithUser).MatchString(address) || p.mayUseKeyring(ctx) || p.mayHaveCredentials(credentialSources{
+		variables: `^POETRY_(HTTP_BASIC|CERTIFICATES)_` + regexp.QuoteMeta(inVariable(name)) + `_\w+=.`,
+		settings:  `http-basic|client-cert`,
+		files:     p.settingsFiles(),
+	})
+}
