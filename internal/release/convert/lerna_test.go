@@ -46,5 +46,13 @@ func TestConvertLerna(t *testing.T) {
 		name: "beside Changesets",
 		file: `{"version": "1.2.0", "allowBranch": "a"}`,
 		more: map[string]string{".changeset/config.json": "{}"},
+	}, {
+		name: "uploads beside Changesets",
+		file: `{"command": {"publish": {"registry": "x"}}}`,
+		more: map[string]string{".changeset/config.json": "{}"},
+		unconverted: []string{
+			"command.publish.registry is not converted: tesd does not read the settings of Lerna",
+			"command.publish is not converted: tesd does not read the settings of Lerna",
+		},
 	}})
 }

@@ -9,6 +9,9 @@ import (
 // listUnreadTools lists the settings of the release tools that have no converter, at the root and in each package. Such a
 // setting may keep a package private, as "npm.publish: false" of release-it does, so the user must learn that tesd ignores it.
 func (c *converter) listUnreadTools() {
+	if c.project.Changesets != nil { // Lerna is then not converted, but it may still upload what Changesets has versioned
+		c.listKeys("Lerna", "lerna.json", "registry", "command.publish.registry", "command.publish")
+	}
 	dirs := []string{"."}
 	for _, p := range c.project.Packages {
 		dirs = append(dirs, p.Dir)
@@ -16,6 +19,7 @@ func (c *converter) listUnreadTools() {
 	for _, dir := range dirs {
 		c.listKeys("Nx", path.Join(dir, "nx.json"), "release", "targetDefaults.nx-release-publish")
 		c.listKeys("Nx", path.Join(dir, "project.json"), "release", "targets.nx-release-publish")
+		c.listKeys("Nx", path.Join(dir, "package.json"), "nx.release", "nx.targets.nx-release-publish")
 		c.listKeys("release-it", path.Join(dir, "package.json"), "release-it")
 		for _, extension := range []string{"json", "yaml", "yml", "toml", "js", "cjs", "mjs", "ts"} {
 			c.listFile("release-it", path.Join(dir, ".release-it."+extension))
