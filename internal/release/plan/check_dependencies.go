@@ -122,11 +122,15 @@ func (p *planner) warnOfStuckRequirements() {
 			}
 		}
 	}
-	if stuck != nil {
-		p.Warnings.add("the released modules will still require older siblings, so they may not compile for their users: %s. "+
-			`To let tesd move these requirements, require the last release of each sibling, and set "go-requirements: move" in %s`,
-			phrase.List(stuck), config.FileName)
+	if stuck == nil {
+		return
 	}
+	advice := "require the last release of each sibling"
+	if p.Config.GoRequirements != config.Move {
+		advice += `, and set "go-requirements: move" in ` + config.FileName
+	}
+	p.Warnings.add("the released modules will still require older siblings, so they may not compile for their users: %s. "+
+		"To let tesd move these requirements, %s", phrase.List(stuck), advice)
 }
 
 // warnOfPeers reports the releases that look compatible, but whose users must upgrade a peer to a new major version. An

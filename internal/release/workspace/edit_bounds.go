@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version/ranges"
 )
 
@@ -33,7 +32,7 @@ func (e *editor) warnOfLowBounds() {
 	}
 	if low != nil {
 		e.result.Warnings = append(e.result.Warnings, "this release accepts older siblings than it is built with: "+
-			phrase.List(slices.Compact(low))+". Raise a lower bound if the package relies on the newer version")
+			strings.Join(slices.Compact(low), ", ")+". Raise a lower bound if the package relies on the newer version")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // updateLock updates vendor folders. It notes the requirements that stay because go.sum would need the checksum of an
-// unpublished version.
+// unpublished version. The plan has already warned of the direct requirements of a module that is released.
 func (golang) updateLock(e *editor, _ string, members []*member) {
 	for _, m := range members {
 		e.updateGoVendor(m)
@@ -23,7 +23,11 @@ func (golang) updateLock(e *editor, _ string, members []*member) {
 		hasLocal := slices.ContainsFunc(m.requires, (*Dependency).hasPath)
 		for _, d := range m.requires {
 			v := e.moved[d.to]
-			if isNeeded := d.Kind != Dev || hasLocal; isNeeded && d.remote && v != "" {
+			deservesNote := !e.releases(m)
+			if d.Kind == Dev {
+				deservesNote = hasLocal
+			}
+			if deservesNote && d.remote && v != "" {
 				const advice = `no replace directive makes this requirement local; after the push, run "go get %s"`
 				e.result.Notes = append(e.result.Notes, d.at.Errorf(advice, phrase.ShellQuote(d.name+"@v"+v)).Error())
 			}
