@@ -9,8 +9,8 @@ import (
 
 // checkPrivateDependencies reports the private members that a public release needs, because its users cannot download them.
 //
-// That is an error only if it is certain: a package manager uploads the manifest as it is, and the dependency is required and
-// new. An older one has been released before, so the member may reach the users in a way that tesd does not know.
+// That is an error only if it is certain: the dependency is required and new, and the package has no upload command, which could
+// bundle the member. An older dependency has been released before, so the member may reach the users in a way that tesd does not know.
 func (p *planner) checkPrivateDependencies(r *Release) {
 	ownUpload := p.Config.Packages[r.EntityID].Upload
 	if ownUpload == config.Off {
@@ -23,7 +23,7 @@ func (p *planner) checkPrivateDependencies(r *Release) {
 		problem := fmt.Errorf("%s: %s needs %s, which is private, so users cannot download it. "+
 			"Make %[3]s public and release it first, or build its code into %s and make it a development dependency",
 			d.Position, r, d.Member, r.Base)
-		if p.Uploads && ownUpload == "" && d.Required && p.isNewDependency(r.Base, d) {
+		if ownUpload == "" && d.Required && p.isNewDependency(r.Base, d) {
 			p.uninstallable = append(p.uninstallable, problem)
 		} else {
 			p.Warnings.add("%v", problem)

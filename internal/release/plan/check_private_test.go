@@ -19,7 +19,6 @@ func TestPrivateDependencies(t *testing.T) {
 		now, before string // fields of the public package a
 		member      string // the manifest of b; the default is private
 		settings    string
-		noUploads   bool
 		want        string
 	}{
 		"new":                      {now: needs, want: refusal},
@@ -33,7 +32,9 @@ func TestPrivateDependencies(t *testing.T) {
 		"optional peer":    {now: `"peerDependencies": {"b": "*"}, "peerDependenciesMeta": {"b": {"optional": true}}`, want: warning},
 		"bundled":          {now: needs + `, "bundleDependencies": ["b"]`, want: warning},
 		"all bundled":      {now: needs + `, "bundledDependencies": true`, want: warning},
-		"only tagged":      {now: needs, noUploads: true, want: warning},
+		"with a hook":      {now: needs + `, "scripts": {"prepack": "strip"}`, want: warning},
+		"with a last hook": {now: needs + `, "scripts": {"prepublishOnly": "strip"}`, want: warning},
+		"from a folder":    {now: needs + `, "publishConfig": {"directory": "dist"}`, want: warning},
 		"with own command": {now: needs, settings: "packages: {a: {upload: make}}", want: warning},
 
 		"for development":       {now: `"devDependencies": {"b": "*"}`, want: nothing},
@@ -47,7 +48,7 @@ func TestPrivateDependencies(t *testing.T) {
 				c.member = private
 			}
 			got := judgePrivate(t, scenario{
-				settings: "tag: '{name}@{version}'\n" + c.settings, uploads: !c.noUploads, history: since("a@1.0.0", "a/x|feat: x"),
+				settings: "tag: '{name}@{version}'\n" + c.settings, history: since("a@1.0.0", "a/x|feat: x"),
 				files:         map[string]string{"a/package.json": `{"name": "a", "version": "1.0.0", ` + c.now + "}", "b/package.json": c.member},
 				adjustChanges: oldFile(0, "a/package.json", "{"+c.before+"}"),
 			})
@@ -73,7 +74,7 @@ func TestWhetherPrivateDependencyIsNew(t *testing.T) {
 		{name: "first release", history: never, want: "refusal"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
-			s.files, s.uploads = files, true
+			s.files = files
 			if got := judgePrivate(t, s); got != s.want {
 				t.Errorf("got %s, want %s", got, s.want)
 			}
@@ -115,6 +116,8 @@ func TestStuckGoRequirements(t *testing.T) {
 			warning: stuck + " (example.com/m/lib v1.0.0), cli/go.mod:2 (example.com/m/lib v0.9.0). "},
 		{name: "older version", files: app("v0.9.0", ""), history: history, want: both, warning: stuck},
 		{name: "setting", settings: "go-requirements: move", files: app("v1.0.0", sum), history: history, want: both},
+		{name: "older version despite the setting", settings: "go-requirements: move", files: app("v0.9.0", ""), history: history, want: both,
+			warning: "require the last release of each sibling"},
 		{name: "replaced", files: app("v1.0.0"+replace, sum), history: history, want: both},
 		{name: "placeholder", files: app("v0.0.0"+replace, ""), history: history, want: both},
 		{name: "raised by hand", files: app("v1.1.0", sum), history: history, want: both},

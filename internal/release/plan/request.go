@@ -17,7 +17,6 @@ import (
 type Request struct {
 	Arguments
 	NextFree bool      // skips the versions of other commits instead of failing
-	Uploads  bool      // the package managers upload the release, so tesd knows what its users get
 	Now      time.Time // for calendar versions
 
 	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.

@@ -31,7 +31,7 @@ func (p *Package) PrivateDependencies() (found []PrivateDependency) {
 			if d.On != nil {
 				member = d.On.ID
 			}
-			found = append(found, PrivateDependency{member, d.at.File.Path, d.Position(), m.mustDownload(d), d})
+			found = append(found, PrivateDependency{Member: member, File: d.at.File.Path, Position: d.Position(), Required: m.mustDownload(d), dependency: d})
 		}
 	}
 	return found
@@ -47,11 +47,13 @@ func (d *Dependency) meansMember() bool {
 }
 
 // mustDownload reports whether m cannot be installed without downloading a dependency. npm also installs peers.
+// A manifest that a hook may rewrite, or that is uploaded from another folder, proves nothing: a build may bundle the member.
 func (m *member) mustDownload(d *Dependency) bool {
-	if d.Kind == Optional || d.build {
+	root := m.at.File.Root
+	mayBeRewritten := cmp.Or(root.Get("scripts", "prepack"), root.Get("scripts", "prepublishOnly"), root.Get("publishConfig", "directory")) != nil
+	if d.Kind == Optional || d.build || mayBeRewritten {
 		return false
 	}
-	root := m.at.File.Root
 	bundle := cmp.Or(root.Get("bundleDependencies"), root.Get("bundledDependencies"))
 	isBundled := bundle.Str() == "true"
 	for _, name := range bundle.All() {
