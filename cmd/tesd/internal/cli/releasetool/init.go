@@ -164,7 +164,8 @@ func describeProposal(p *checkout.Proposal, destinations []string) string {
 		return b.String()
 	}
 	unconverted := cli.Indented(p.Unconverted)
-	if unconverted != "" {
+	mayAffectUploads := func(line string) bool { return !strings.Contains(line, "release-please") } // that tool uploads nothing
+	if slices.ContainsFunc(p.Unconverted, mayAffectUploads) {
 		unconverted += unconvertedAdvice
 	}
 	for _, part := range [][2]string{
