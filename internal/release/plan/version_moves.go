@@ -134,7 +134,7 @@ func (s *solver) startUnfinished() {
 
 // reservationsWithUploads returns the reservations of this branch that have uploaded any package. Users already have a
 // part of such a release, so the packages that it has missed must follow; see [Base.missedVersion]. They must not if
-// the branch has reverted the release.
+// the branch has reverted the release. After a revert by hand, only the manifest shows that, which has gone back.
 func (bs *Bases) reservationsWithUploads() map[uint64]bool {
 	reservations := make(map[uint64]bool)
 	for _, b := range bs.List {
@@ -143,7 +143,11 @@ func (bs *Bases) reservationsWithUploads() map[uint64]bool {
 			if !a.Uploaded || source == nil {
 				continue
 			}
-			if written := cmp.Or(bs.Ancestry.ReleaseCommit(b.Package, a.Version), source); !bs.Ancestry.isReverted(written) {
+			written := bs.Ancestry.ReleaseCommit(b.Package, a.Version)
+			tag, _ := b.Tags.Find(a.Version)
+			wasInFiles := written != nil || bs.Ancestry.Contains(tag.Commit)
+			isRevertedByHand := wasInFiles && !b.TagsOnly && b.Declared.Compare(a.Version) < 0
+			if !isRevertedByHand && !bs.Ancestry.isReverted(cmp.Or(written, source)) {
 				reservations[a.Reservation] = true
 			}
 		}
