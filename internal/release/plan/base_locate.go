@@ -30,8 +30,12 @@ func (pr *Project) MayHavePlannedComment(p *Package) bool {
 	if p.TagsOnly || p.Untagged || pr.Config.Packages[p.ID].Baseline.Version != "" {
 		return true
 	}
-	tagged := slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return pr.Ancestry.Contains(t.Commit) })
-	return !tagged || IsDevelopment(p.Parse(p.Version))
+	return !pr.containsTagOf(p) || IsDevelopment(p.Parse(p.Version))
+}
+
+// containsTagOf reports whether HEAD contains a release tag of a package.
+func (pr *Project) containsTagOf(p *Package) bool {
+	return slices.ContainsFunc(p.Tags, func(t ReleaseTag) bool { return pr.Ancestry.Contains(t.Commit) })
 }
 
 // Locate finds the base of each package. For a rerun, that is the base which the first run saw. planned has the version
