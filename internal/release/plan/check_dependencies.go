@@ -29,7 +29,8 @@ func (b *Base) releasedVersions() (versions []string) {
 
 // CheckInstallable returns an error if a public release needs, at run time, a version of a public member that is known
 // to be unpublished and that the plan does not release. The same goes for a new dependency on a private member.
-func (p *Plan) CheckInstallable() error { return errors.Join(p.uninstallable...) }
+// It also refuses a Go program that goes back below a [Bases.HigherMajorTag].
+func (p *Plan) CheckInstallable() error { return errors.Join(p.refusals...) }
 
 // checkDependencies looks at the public dependencies of a public release that the plan does not release too. If users
 // certainly could not install one, it keeps an error for [Plan.CheckInstallable]. It only warns if a dependency seems
@@ -47,7 +48,7 @@ func (p *planner) checkDependencies(r *Release) {
 		}
 		switch {
 		case d.NeedsUnreleased(on.releasedVersions()) && (slices.Contains(newMembers, on) || p.knowsAllReleases(on)):
-			p.uninstallable = append(p.uninstallable, p.uninstallableError(r, d))
+			p.refusals = append(p.refusals, p.uninstallableError(r, d))
 		case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
 		case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help
 		case on.Declared.IsPrerelease() && r.Old.IsPrerelease() && !r.New.IsPrerelease():

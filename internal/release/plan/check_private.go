@@ -24,7 +24,7 @@ func (p *planner) checkPrivateDependencies(r *Release) {
 			"Make %[3]s public and release it first, or build its code into %s and make it a development dependency",
 			d.Position, r, d.Member, r.Base)
 		if ownUpload == "" && d.Required && p.isNewDependency(r.Base, d) {
-			p.uninstallable = append(p.uninstallable, problem)
+			p.refusals = append(p.refusals, problem)
 		} else {
 			p.Warnings.add("%v", problem)
 		}

@@ -124,7 +124,7 @@ func (p *planner) checkHigherMajor(r *Release) {
 		p.Warnings.add("%s. Correct go.mod, or add the tag to ignore-tags in %s", cause, config.FileName)
 		return
 	}
-	p.uninstallable = append(p.uninstallable, Conflictf("%s.\n"+
+	p.refusals = append(p.refusals, Conflictf("%s.\n"+
 		"To count from that tag, release the program as a plain package, with these entries under packages in %s:\n"+
 		"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}\n"+
 		"To go back instead, add the tag to ignore-tags.",

@@ -18,7 +18,7 @@ type Plan struct {
 	changesets    []*changeset
 	unpushedNotes map[*PastRelease][]changelog.Note
 	verdicts      map[*Commit][]*verdict
-	uninstallable []error
+	refusals      []error
 }
 
 // Nothing returns the plan that releases nothing.
