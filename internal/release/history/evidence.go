@@ -44,6 +44,9 @@ type Reservation struct {
 	// its source from the branch.
 	SourceIsLost bool
 
+	// Copy is set if the source is lost, but a commit of HEAD has the files that were uploaded, as after a rebase.
+	Copy string
+
 	// A legacy reservation does not store its command, which the reader takes from the transaction that has made the
 	// reservation. If the cluster no longer has that transaction, LegacyCommand is empty and IsCompacted is set.
 	LegacyCommand plan.Command

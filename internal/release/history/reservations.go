@@ -61,7 +61,7 @@ func addReservations(pr *plan.Project, reservations map[uint64]Reservation) []*R
 			r.Status = Freed
 		}
 		if found.SourceIsLost && r.Status != Running && r.Status != Committed {
-			orphanUploads(r)
+			orphanUploads(r, found.Copy)
 		}
 		if allocations.countInState(plan.Reverted) < len(allocations) {
 			releases = append(releases, r)
@@ -140,11 +140,13 @@ func wasFinishedOffline(pr *plan.Project, r *Release) bool {
 }
 
 // orphanUploads sets [plan.Allocation.Orphaned] in the uploaded versions of a failed release whose source the branch
-// has lost. No pull would bring these versions into the branch, so the next release has to skip them.
-func orphanUploads(r *Release) {
+// has lost. No pull would bring these versions into the branch, so the next release has to skip them, unless HEAD
+// has a copy of the uploaded commit.
+func orphanUploads(r *Release, copied string) {
 	for p, v := range r.Versions {
 		if a := p.History.Get(v); a.Is(plan.Released) {
 			a.Orphaned = true
+			a.Copy = copied
 		}
 	}
 }

@@ -171,6 +171,8 @@ func (l *locator) addAllocations() {
 		switch written := l.releaseCommit(v); {
 		case written != nil: // the tag was not pushed, or the commit was rebased
 			l.add(&PastRelease{Version: v, Commit: cmp.Or(source, written)})
+		case a.Copy != "":
+			l.add(&PastRelease{Version: v, Commit: l.Ancestry.Get(a.Copy)})
 		case isOlder:
 			standsInForTag := lastFinalTag.IsZero() && !l.isPlaceholder(a) // even if another branch has released it
 			if (source != nil || standsInForTag) && !v.IsPrerelease() && v.Compare(older.Version) > 0 {

@@ -44,6 +44,7 @@ type Allocation struct {
 	Described   bool      // the cluster has its details
 	Uploaded    bool      // its release has reported the upload
 	Orphaned    bool      // a failed release of this branch has uploaded it, from a commit that the branch has lost
+	Copy        string    // of an orphaned version: the commit of HEAD that has the same files, and gets the tag; can be empty
 }
 
 // WithHistories returns a copy of the project whose packages have other histories, which are given by id. The packages

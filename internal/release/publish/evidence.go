@@ -77,6 +77,11 @@ func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.
 	}
 	for number, found := range e.Reservations {
 		found.SourceIsLost = hasLostSource(ctx, c.Repo, pr, remote, found)
+		if found.SourceIsLost {
+			if found.Copy, err = c.Repo.CommitWithTree(ctx, found.Release.Tree); err != nil {
+				return nil, err
+			}
+		}
 		e.Reservations[number] = found
 	}
 	if head := pr.Ancestry.Head(); head != "" {
