@@ -23,9 +23,6 @@ func URLs(text string) string {
 		b.WriteString(withoutCredentials(text[start:end]))
 		text = text[end:]
 	}
-	if b.Len() == 0 {
-		return text
-	}
 	return b.String() + text
 }
 
@@ -73,7 +70,7 @@ func withoutValues(url, separators string) string {
 }
 
 // isWidePunctuation reports whether a character is punctuation such as "，", which no space follows in Chinese and Japanese.
-func isWidePunctuation(r rune) bool { return r > unicode.MaxLatin1 && unicode.IsPunct(r) }
+func isWidePunctuation(r rune) bool { return r >= '\u3000' && unicode.IsPunct(r) }
 
 // isSecret reports whether a parameter has a name such as access_token, apiKey or X-Amz-Signature.
 func isSecret(name string) bool {

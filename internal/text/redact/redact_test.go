@@ -42,6 +42,10 @@ func TestURLs(t *testing.T) {
 		"https://ada.king:5€SECRET@h.example/shop.git":             "https://h.example/shop.git",
 		"https://ada.king:1.SECRET@h.example，感谢@alice":             "https://h.example，感谢@alice",
 		"https://ada@example.com:7(SECRET@h.example,@alice":        "https://h.example,@alice",
+		"https://ada.king:2024!@gitlab/shop.git":                   "https://gitlab/shop.git",
+		"https://ada.king:2024!@SECRET@h.example":                  "https://h.example",
+		"https://ada.o'brien:SEC{RET!@db":                          "https://db",
+		"https://h.example/?password=SEC…RET":                      "https://h.example/?password=",
 		"https://bot:SECRET@h.example,@alice":                      "https://h.example,@alice",
 		"https://h.example/?token=SECRET，感谢":                       "https://h.example/?token=，感谢",
 		"https://h.example/#安装，token=SECRET":                       "https://h.example/#安装，token=",
@@ -79,6 +83,8 @@ func TestURLsKeepsHarmlessText(t *testing.T) {
 		"https://h.example，感谢@alice:1处修复",
 		"git+ssh://git@h.example:team/shop.git@v1",
 		"https://host,@alice",
+		"https://h.example,@scope/name",
+		"https://h.example:8080,感谢ada@example.com",
 		"https://h.example,ada@example.com",
 		"http://wiki:8080，感谢@alice",
 		"https://пример.рф,@alice",
@@ -102,6 +108,9 @@ func TestURLsKeepsProseAfterALink(t *testing.T) {
 		}
 		for _, punctuation := range []string{",", ".", ";", "!", ")", "),cc:", "(", "**", "|", "'"} {
 			for _, mention := range mentions {
+				if strings.Contains(mention, "/") && strings.Count(link+punctuation, ":") > 1 {
+					continue // it has the form of "ada.king:2024!@gitlab/shop"
+				}
 				texts = append(texts, link+punctuation+mention)
 			}
 		}
@@ -119,6 +128,11 @@ func TestURLsRemovesAnyPassword(t *testing.T) {
 	for _, r := range "!\"$%&'()*+,-.:;<=>@[\\]^_`{|}~é§€，密ж🎉" {
 		c := string(r)
 		passwords = append(passwords, c+"SECRET", "SEC"+c+"RET", "SECRET"+c)
+		// After a user with a dot, a leading number looks like a port.
+		passwords = append(passwords, "1.SEC"+c+"RET", "7(SEC"+c+"RET)")
+		if !strings.Contains("\"<>[]`|，密ж🎉", c) { // these also separate a port from an e-mail address
+			passwords = append(passwords, "2024"+c+"SECRET", "2024"+c+"SECRET!")
+		}
 	}
 	users := []string{"", "bot", "ada.king", "ada@example.com", "o'brien", "josé", "иван", "用户", `DOMAIN\bot`, "${USER}"}
 	for _, host := range []string{"h.example", "h.example/x", "db", "db/shop", "db:5432", "localhost", "[::1]"} {

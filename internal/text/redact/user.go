@@ -48,43 +48,51 @@ func withoutUser(url string) string {
 // Prose need not have a space after a link, so the link may end before a mention or an e-mail address, as in
 // "example.com,@alice". If the text can be read both ways and may have a password, it needs further evidence to count as prose.
 func isProse(before, after string, mayHavePassword bool) bool {
-	host, next, ends := endOfLink(before)
-	if !ends {
+	host, prose := endOfLink(before)
+	if prose == "" {
 		return false
 	}
 	name, rest := cutName(after)
-	last := rune(before[len(before)-1])
-	followsWord := last <= unicode.MaxASCII && isAlphanumeric(last)
-	isMention := !isDomain(name) && !followsWord
+	followsWord := isASCIIAlphanumeric(rune(before[len(before)-1]))
+	isMention := name != "" && !isDomain(name) && !followsWord && !strings.HasPrefix(rest, "@")
 	hasPort := len(rest) > 1 && rest[0] == ':' && unicode.IsDigit(rune(rest[1]))
-	hasPath := !isMention && strings.HasPrefix(rest, "/") // unlike the package @scope/name
-	leavesASCII := next > unicode.MaxASCII
+	hasPath := strings.HasPrefix(rest, "/")
+	leavesASCII := prose[0] > unicode.MaxASCII
+	separator := prose[:indexOrEnd(prose, isASCIIAlphanumeric)]
 	switch {
 	case leavesASCII && !mayHavePassword: // as in "example.com，root@db:22"
 		return true
-	case hasPort || hasPath:
+	case hasPort, hasPath && !isMention: // unlike the package @scope/name
 		return false
-	case isDomain(host): // as in "example.com:8080,@alice"
-		return !mayHavePassword || isMention || strings.ContainsFunc(before, notInUserinfo)
+	case !mayHavePassword: // as in "example.com,ada@example.com" and "wiki,@alice"
+		return isDomain(host) || isMention
+	case strings.ContainsFunc(separator, suggestsProse): // as in "example.com:8080>ada@example.com" and "wiki:8080，@alice"
+		return isDomain(host) || isMention && leavesASCII
 	}
-	return isMention && (leavesASCII || !mayHavePassword) // as in "wiki:8080，@alice" and "wiki,@alice"
+	// "example.com:8080,@alice" is prose, but "ada.king:2024!Secret!@db" and "ada.king:2024!@db/shop" are not.
+	afterLabel := prose[strings.LastIndexByte(prose, ':')+1:] // a label such as "cc:" may precede a mention
+	hasWord := strings.ContainsFunc(afterLabel, isAlphanumeric)
+	return isDomain(host) && isMention && !hasPath && !hasWord
 }
 
-// endOfLink reports whether a text starts with a host and an optional port that prose follows. next is the first
-// character of the prose.
-func endOfLink(text string) (host string, next rune, ends bool) {
+// endOfLink splits a text into a host and the prose after that host and its optional port. The prose is "" if the text
+// cannot be read in this way.
+func endOfLink(text string) (host, prose string) {
 	host, rest := cutName(text)
 	if end := strings.IndexByte(text, ']'); strings.HasPrefix(text, "[") && end > 0 { // an IPv6 address
 		host, rest = text[:end+1], text[end+1:]
 	}
 	if port, found := strings.CutPrefix(rest, ":"); found {
 		if rest = strings.TrimLeft(port, digits); rest == port {
-			return "", 0, false
+			return "", ""
 		}
 	}
-	next, _ = utf8.DecodeRuneInString(rest)
+	next, _ := utf8.DecodeRuneInString(rest)
 	startsProse := next > unicode.MaxASCII || strings.ContainsRune(",;.!*|([]<"+closers, next)
-	return host, next, host != "" && rest != "" && startsProse
+	if host == "" || !startsProse {
+		return "", ""
+	}
+	return host, rest
 }
 
 // cutName splits a text after the name of a host or a user. A change from ASCII to another script also ends the name,
@@ -109,14 +117,17 @@ const firstSymbol = '\u2000'
 
 func isAlphanumeric(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Mark, unicode.Digit) }
 
+func isASCIIAlphanumeric(r rune) bool { return r <= unicode.MaxASCII && isAlphanumeric(r) }
+
 // isDomain reports whether a name is more likely that of a server than that of a user.
 func isDomain(name string) bool {
 	return name == "localhost" || strings.Contains(name, ".") || strings.HasPrefix(name, "[")
 }
 
-// notInUserinfo reports whether RFC 3986 forbids a character in a user name and a password.
-func notInUserinfo(r rune) bool {
-	return r > unicode.MaxASCII || strings.ContainsRune("\"<>[]\\^`{|}/?#", r)
+// suggestsProse reports whether a character after a link is more likely markup or another script than part of a password.
+// It is false for characters such as "é" and "€", which Western keyboards have.
+func suggestsProse(r rune) bool {
+	return r > unicode.MaxLatin1 && !unicode.Is(unicode.Sc, r) || strings.ContainsRune("\"<>[]`|", r)
 }
 
 // endsInParameter reports whether the start of an authority is like "db:1433;user=sa;password=abc". An "@" after it is
