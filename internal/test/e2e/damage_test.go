@@ -101,21 +101,44 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
-// TestAllLogsLost removes the log of every node. The nodes still have their peers, but must not start a new cluster.
+// TestAllLogsLost removes the log of every node. The nodes still have their peers, but must not start a new cluster, not even
+// after a restart. They then join a node that was restored from a backup, and restart as its members.
 func TestAllLogsLost(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := e2e.New(t, binary, "--election-timeout", "200ms")
+	d := &damageTrial{Cluster: c, t: t}
+	seed(t, c)
+	d.bump()
+	backup := filepath.Join(c.Dir(), "backup")
+	d.mustRun("backup", backup)
 	c.Kill(c.Nodes...)
 	for _, n := range c.Nodes {
-		if err := os.Remove(filepath.Join(n.DataDir, "raft.db")); err != nil {
-			t.Fatal(err)
-		}
-		c.Start(n)
+		d.must(os.Remove(filepath.Join(n.DataDir, "raft.db")))
 	}
-	for _, n := range c.Nodes {
-		c.Wait(n.ID+" does not wait to be added", 30*time.Second, func() bool {
-			return strings.Contains(c.Log(n), "waiting to join an existing cluster")
-		})
+	for range 2 {
+		before := make(map[string]int)
+		for _, n := range c.Nodes {
+			before[n.ID] = len(c.Log(n))
+			c.Start(n)
+		}
+		for _, n := range c.Nodes {
+			c.Wait(n.ID+" does not wait to be added", 30*time.Second, func() bool {
+				return strings.Contains(c.Log(n)[before[n.ID]:], "waiting to join an existing cluster")
+			})
+		}
+		c.Kill(c.Nodes...)
+	}
+
+	restored := c.Nodes[0]
+	d.must(os.RemoveAll(restored.DataDir))
+	d.mustRun("restore", backup, "--data-dir", restored.DataDir, "--node-id", restored.ID, "--peers", c.Peers())
+	for range 2 {
+		for _, n := range c.Nodes {
+			c.Start(n)
+		}
+		c.Ready()
+		d.bump()
+		c.Kill(c.Nodes...)
 	}
 }
 

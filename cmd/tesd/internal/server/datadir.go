@@ -13,15 +13,19 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 )
 
+// lostLogFile marks a data directory whose log was lost. The node creates a new log while it waits to be added, so its next
+// start could not tell otherwise.
+const lostLogFile = "lost-log"
+
 // hasLostLog reports whether the data directory has files of a node, but no log.
 func (o *options) hasLostLog() bool {
 	const logFile = "raft.db"
 	if info, err := os.Stat(filepath.Join(o.dataDir, logFile)); err == nil && info.Size() > 0 {
 		return false
 	}
-	names := []string{logFile, "damaged-snapshots", cli.SettingsFile, "admin-token"}
+	names := []string{logFile, lostLogFile, "damaged-snapshots", cli.SettingsFile, "admin-token"}
 	// A new node may find the folder of snapshots as an empty mount point. If it is not empty, opening the directory fails.
-	if mayBeNew := len(o.cluster.Peers) > 0 || o.cluster.Join; !mayBeNew {
+	if len(o.cluster.Peers) == 0 && !o.cluster.Join {
 		names = append(names, "snapshots")
 	}
 	return slices.ContainsFunc(names, func(name string) bool {
@@ -33,17 +37,22 @@ func (o *options) hasLostLog() bool {
 // checkLog keeps a node that has lost its log from starting a new cluster. A node that has other peers waits to be added,
 // as with --join, because those peers may have lost their logs too.
 func (o *options) checkLog(log hclog.Logger) error {
+	marker := filepath.Join(o.dataDir, lostLogFile)
 	if !o.hasLostLog() {
+		if _, err := os.Lstat(marker); err == nil {
+			o.cluster.Join = true // it has no effect once the node is a member again
+		}
 		return nil
 	}
 	lost := fmt.Sprintf("%s has files of a node, but its log raft.db is missing or empty", o.dataDir)
+	const startOver = "If the node has never been part of a cluster, empty the directory to start over."
 	isOther := func(p cluster.Peer) bool { return p.ID != o.cluster.NodeID }
 	if o.cluster.Join || slices.ContainsFunc(o.cluster.Peers, isOther) {
 		o.cluster.Join = true
-		log.Warn(lost, "advice", lostDataAdvice)
-		return nil
+		log.Warn(lost, "advice", startOver+" "+lostDataAdvice)
+		return os.WriteFile(marker, nil, 0o600)
 	}
-	return fmt.Errorf("%w: %s", cluster.ErrDiskFailed, lost)
+	return fmt.Errorf("%w: %s\n%s", cluster.ErrDiskFailed, lost, startOver)
 }
 
 const lostDataAdvice = `If the node's data is lost, do not start a new cluster, because that would hand out versions again. ` +
