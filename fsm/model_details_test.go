@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/version"
 	"pgregory.net/rapid"
 )
 
@@ -155,9 +154,7 @@ func sortLedgers(t rapid.TB, timed []fsm.TimedRegistry, f fsm.VersionFilter) (al
 		}
 	}
 	slices.SortFunc(all, func(a, b fsm.RegistryVersion) int {
-		highestFirst := version.Adopt(version.SemVer{}, b.Version).Compare(version.Adopt(version.SemVer{}, a.Version))
-		return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.RegistryID, b.RegistryID), cmp.Compare(a.EntityID, b.EntityID),
-			highestFirst, cmp.Compare(a.Version, b.Version))
+		return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.RegistryID, b.RegistryID), cmp.Compare(a.EntityID, b.EntityID), cmp.Compare(a.Version, b.Version))
 	})
 	return all
 }

@@ -37,40 +37,6 @@ func TestNewestByRef(t *testing.T) {
 	}
 }
 
-// TestNewestInOneMillisecond records all versions of an entity with one time, in the order of their texts.
-func TestNewestInOneMillisecond(t *testing.T) {
-	for scheme, want := range map[string][]string{
-		"semver":  {"1.10.0", "1.10.0-rc.10", "1.10.0-rc.9", "1.9.0"},
-		"counter": {"100", "99", "10", "9"},
-		"numeric": {"1.2.3.10", "1.2.3.9", "1.2.3.0"},
-		"pep440":  {"1.10.post1", "1.10", "1.10rc10", "1.10rc9", "1.10.dev1", "1.9"},
-	} {
-		m := withVersions(fsm.MaxLevel, 0, 0, nil)
-		entity := fsm.Entity{ID: "app", Type: fsm.TypeComponent, Scheme: scheme, CurrentVersion: want[len(want)-1], UpdateStrategy: fsm.Independent}
-		mustApply(t, m, "other", fsm.Migrate{Source: "test", Entities: []fsm.Entity{entity}})
-		var record fsm.Record
-		for _, text := range slices.Sorted(slices.Values(want)) {
-			record.Versions = append(record.Versions, fsm.Recorded{EntityID: "app", Version: text, Ref: "main", ReleasedAt: 1000})
-		}
-		mustApply(t, m, "other", record)
-		timed := updateTimelines(t, make(map[string]fsm.Timeline), m.View())
-
-		for _, filter := range []fsm.VersionFilter{{EntityID: "app"}, {Ref: "main"}} { // from the timeline, and from the ref index
-			var got []string
-			for v, err := range fsm.Newest(timed, fsm.NewestFilter{VersionFilter: filter}) {
-				if err != nil {
-					t.Fatal(err)
-				}
-				got = append(got, v.Version)
-			}
-			if !slices.Equal(got, want) {
-				t.Errorf("%s with %+v: got %v, want %v", scheme, filter, got, want)
-			}
-			checkPages(t, timed, filter)
-		}
-	}
-}
-
 // checkPages compares the results of Newest with sorting all ledgers, from the start and after several positions.
 func checkPages(t *testing.T, timed []fsm.TimedRegistry, filter fsm.VersionFilter) {
 	t.Helper()

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/fsm/internal/packed"
-	"github.com/tesd/tesd/internal/version"
 )
 
 // A Timeline orders the versions of one registry by time. It is immutable, and no part of the state: a reader derives it
@@ -88,8 +87,7 @@ func (t *Timeline) keysOf(r *registry, entries iter.Seq[ledgerEntry]) (keys []st
 	return keys
 }
 
-// A Position is the place of a version among those of all registries, newest first. Versions of the same millisecond are
-// sorted by registry and entity, and then from the highest to the lowest.
+// A Position is the place of a version among those of all registries: newest first, and then by the other fields.
 type Position struct {
 	Timestamp                     int64
 	RegistryID, EntityID, Version string
@@ -99,21 +97,12 @@ func (p Position) compare(q Position) int {
 	if p.Timestamp != q.Timestamp {
 		return cmp.Compare(q.Timestamp, p.Timestamp)
 	}
-	if order := cmp.Or(strings.Compare(p.RegistryID, q.RegistryID), strings.Compare(p.EntityID, q.EntityID)); order != 0 {
-		return order
-	}
-	return strings.Compare(highestFirst(p.Version), highestFirst(q.Version))
-}
-
-// highestFirst returns a key that sorts 1.10.0 before 1.9.0, and that ends with a separator and the text. It ignores the
-// entity's scheme, because a position must keep its place when the scheme changes between two pages.
-func highestFirst(text string) string {
-	return invert(version.Adopt(version.SemVer{}, text).Key()) + separator + text
+	return cmp.Or(strings.Compare(p.RegistryID, q.RegistryID), strings.Compare(p.EntityID, q.EntityID), strings.Compare(p.Version, q.Version))
 }
 
 // timeKey sorts like the positions in one registry.
-func timeKey(timestamp int64, id, text string) string {
-	return timePrefix(timestamp) + id + separator + highestFirst(text)
+func timeKey(timestamp int64, id, version string) string {
+	return timePrefix(timestamp) + id + separator + version
 }
 
 const timePrefixSize = 8
@@ -222,10 +211,9 @@ func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 		start = timePrefix(p.Timestamp - 1)
 	}
 	for key := range t.Timeline.keys.Scan(l.prefix(), start) {
-		id, _, _ := strings.Cut(key[timePrefixSize:], separator)
-		text := key[strings.LastIndex(key, separator)+len(separator):]
+		id, version, _ := strings.Cut(key[timePrefixSize:], separator)
 		timestamp := math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:timePrefixSize])))
-		return Position{timestamp, t.Registry.r.id, id, text}, true
+		return Position{timestamp, t.Registry.r.id, id, version}, true
 	}
 	return Position{}, false
 }

@@ -151,8 +151,8 @@ func (s site) visit(p tab, view string) {
 	p.eval(`new Promise((done) => { addEventListener("hashchange", done, {once: true}); location.hash = %q })`, s.url(view))
 }
 
-// must checks a write, and lets its millisecond end. The list of releases sorts those of one millisecond by registry and
-// entity, so the order of different entities on the page would otherwise depend on the machine's speed.
+// must checks a write, and lets its millisecond end. The list of releases sorts those of one millisecond by their names and
+// versions, so the order on the page would otherwise depend on the machine's speed.
 func (s site) must(_ any, err error) {
 	s.t.Helper()
 	if err != nil {
