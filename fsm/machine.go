@@ -229,7 +229,7 @@ func (d *draft) view() Registry { return Registry{&d.m.state, d.r} }
 
 // begin starts the next transaction of the registry. After it, the command must not fail.
 func (d *draft) begin() {
-	if isNew := int(d.r.ordinal) == len(d.m.names); isNew {
+	if d.m.isNew(d.r) {
 		d.m.audit(d.c, Audit{"registry.create", d.r.id, ""})
 	}
 	d.r = d.m.writable(d.r)
@@ -315,9 +315,12 @@ func (m *Machine) insert(r *registry) {
 	m.sum.Add(r.sum)
 }
 
+// isNew reports whether a registry has yet to be inserted.
+func (m *Machine) isNew(r *registry) bool { return int(r.ordinal) == len(m.names) }
+
 // writable returns the registry for changes: a copy if a view may have the original.
 func (m *Machine) writable(r *registry) *registry {
-	if isNew := int(r.ordinal) == len(m.names); isNew {
+	if m.isNew(r) {
 		m.insert(r)
 	}
 	if r.epoch != m.epoch {

@@ -183,7 +183,8 @@ func (p *planner) add(s *slot, from, next version.Version, cause string) *Refusa
 		return refusePlanSize()
 	}
 	p.weight += len(cause) // the check above must not count it, or existing logs would get other results
-	if isHotfix := !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0; isHotfix {
+	isHotfix := !from.IsZero() && next.Compare(s.parse(c.OldVersion)) < 0
+	if isHotfix {
 		c.OldVersion = from.String()
 	} else {
 		p.Changes = append(p.Changes, c)

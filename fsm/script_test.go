@@ -2,11 +2,12 @@ package fsm_test
 
 import (
 	"flag"
-	"github.com/tesd/tesd/internal/test/testenv"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // rewrite makes the tests write their output to testdata. Read the difference before you commit it.

@@ -344,7 +344,8 @@ func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	}
 	r.ledger, s.ledgerHash = newLedger(), d.Hash()
 	r.ledger.ordinals, r.ledger.essential = d.Uint(), d.Bool()
-	if hasBackfill := d.Bool(); hasBackfill {
+	hasBackfill := d.Bool()
+	if hasBackfill {
 		b := &backfill{d.Uint(), d.Uint(), d.String(), d.Uint()}
 		if s.m.level >= LedgerLevel || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
 			return errors.New("the backfill does not match the history")
