@@ -29,7 +29,8 @@ func Explain(message string, text []byte, line int) string {
 // blameHidden returns an error for the invisible character that has caused a syntax error, or nil if none has. The YAML
 // library reports such an error in a later line, or as an unexpected colon.
 func blameHidden(text []byte, syntax *yaml.LoadError) *Error {
-	for i, line := range splitLines(text) {
+	lines := bytes.Split(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark)), []byte("\n"))
+	for i, line := range lines {
 		column, r := misplaced(line)
 		if column == 0 || i >= syntax.Mark.Line {
 			continue
@@ -42,10 +43,6 @@ func blameHidden(text []byte, syntax *yaml.LoadError) *Error {
 		return &Error{textfile.Place{Line: i + 1, Column: column}, "is not valid YAML: " + describeHidden(r)}
 	}
 	return nil
-}
-
-func splitLines(text []byte) [][]byte {
-	return bytes.Split(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark)), []byte("\n"))
 }
 
 func describeHidden(r rune) string {

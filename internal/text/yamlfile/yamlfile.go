@@ -83,19 +83,12 @@ func check(n *yaml.Node, depth int, merged bool, budget *int) error {
 
 // syntaxError rewords an error of the YAML library for the most common mistakes.
 func syntaxError(text []byte, err error) error {
-	why, hint, place := err.Error(), "", textfile.Place{}
+	why, place := err.Error(), textfile.Place{}
 	if e, ok := errors.AsType[*yaml.LoadError](err); ok {
 		if cause := blameHidden(text, e); cause != nil {
 			return cause
 		}
 		why, place = e.Message, textfile.Place{Line: e.Mark.Line, Column: e.Mark.Column}
-	}
-	lines := splitLines(text)
-	for n := max(1, place.Line-1); n <= min(place.Line, len(lines)); n++ { // the cause may be on the previous line
-		if i := bytes.IndexFunc(lines[n-1], textfile.Hidden); i >= 0 {
-			r, _ := utf8.DecodeRune(lines[n-1][i:])
-			hint = fmt.Sprintf("; line %d has an invisible character that is not a space, %U", n, r)
-		}
 	}
 	switch {
 	case strings.Contains(why, "cannot start any token"):
@@ -105,7 +98,7 @@ func syntaxError(text []byte, err error) error {
 	case strings.Contains(why, "unknown anchor"):
 		why += "; quote text that begins with *"
 	}
-	return &Error{place, "is not valid YAML: " + why + hint}
+	return &Error{place, "is not valid YAML: " + why}
 }
 
 // Resolve returns the node that an alias refers to, or n itself if it is not an alias.

@@ -52,6 +52,13 @@ func TestParseNamesInvisibleCharacters(t *testing.T) {
 	}
 }
 
+func TestParseDoesNotBlameHarmlessCharacters(t *testing.T) {
+	_, err := Parse([]byte("a: \"Note\u00a0: x\"\nc: d: e"))
+	if err == nil || strings.Contains(err.Error(), "invisible") {
+		t.Errorf("Parse returned %v, want an error only about the colon", err)
+	}
+}
+
 func TestMergePrecedence(t *testing.T) {
 	documents, err := Parse([]byte("- &x {a: x, b: x, <<: {c: inner}}\n- {<<: [*x, {b: y, c: y, d: y}], a: own}"))
 	if err != nil {
