@@ -13,11 +13,11 @@ func chooseAction(o Options) action {
 	if o.Action != "" {
 		return action(o.Action)
 	}
-	return action("YOUR_ORG/tesd@v" + o.Version) // scripts/move writes the name of the repository here
+	return action("YOUR_ORG/tesd@v" + o.Version) // scripts/move keeps the name of the repository up to date
 }
 
-// isPlaceholder reports whether the action stands for the original while tesd has no public home. Nobody can register
-// that owner on GitHub, because of its underscore.
+// isPlaceholder reports whether the action has the owner that examples use. Nobody can register that owner on GitHub,
+// because of its underscore.
 func (a action) isPlaceholder() bool { return strings.Contains(string(a), "YOUR_ORG/") }
 
 // IsRelease reports whether the ref is a version tag, at which the action downloads tesd instead of compiling it. The
