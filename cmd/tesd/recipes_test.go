@@ -43,7 +43,7 @@ func (p *project) refusesMistake(mistake, message string) {
 	p.tb.Helper()
 	p.sh(`sh -e ../`+mistake+`.sh; git add -A; git commit -qm 'feat: make a mistake'; before=$(git show-ref)
 		if tesd publish; then exit 1; fi
-		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, "the script of --build failed")
+		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, "the build script (--build or publish.build) failed")
 }
 
 // TestBuildRecipes lets the real tools refuse each mistake. Once that is repaired, the same version is released.

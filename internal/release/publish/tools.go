@@ -94,7 +94,7 @@ func (c commands) build(ctx context.Context) error {
 	if c.buildScript == "false" { // the user has probably taken the flag for a switch
 		err = fmt.Errorf(`%w; the flag takes a shell command, so "--build true" builds nothing`, err)
 	}
-	return inStep("build", "", fmt.Errorf("the script of --build failed: %w", err))
+	return inStep("build", "", fmt.Errorf("the build script (--build or publish.build) failed: %w", err))
 }
 
 // runManager runs a package manager that packs p, and tells the process of that release. p is nil if it packs several.

@@ -17,10 +17,7 @@ import (
 // checkPoints rejects arguments that cannot be points, such as file names.
 func checkPoints(points ...string) error {
 	for _, point := range points {
-		_, notRevision := strconv.ParseUint(point, 10, 64)
-		_, notDate := time.Parse(time.DateOnly, point)
-		_, notTime := time.Parse(time.RFC3339, point)
-		if point != "" && strings.LastIndexByte(point, '@') < 1 && notRevision != nil && notDate != nil && notTime != nil {
+		if point != "" && !isPoint(point) {
 			const forms = "a revision (12), a time (2026-12-01 or 2026-12-01T09:00:00Z) or a release (ENTITY@VERSION)"
 			if fsm.CheckEntityID(point) == nil && !unicode.IsDigit(rune(point[0])) {
 				return Usagef("%q is not %s; for an entity, run: tesd get %s", point, forms, phrase.ShellQuote(point))
@@ -29,6 +26,15 @@ func checkPoints(points ...string) error {
 		}
 	}
 	return nil
+}
+
+// isPoint reports whether a text has the form of a revision, a date, a time or a release.
+func isPoint(text string) bool {
+	_, revisionErr := strconv.ParseUint(text, 10, 64)
+	_, dateErr := time.Parse(time.DateOnly, text)
+	_, timeErr := time.Parse(time.RFC3339, text)
+	_, _, isRelease := splitRelease(text)
+	return revisionErr == nil || dateErr == nil || timeErr == nil || isRelease
 }
 
 // splitRelease splits a point of the form ENTITY@VERSION.

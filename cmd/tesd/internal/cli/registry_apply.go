@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -78,10 +79,7 @@ func (r *Remote) warnOfRaisedVersions(ctx context.Context, c *client.Client, lis
 			continue
 		}
 		if version.Adopt(scheme, e.CurrentVersion).Compare(version.Adopt(scheme, current.CurrentVersion)) > 0 {
-			command := "tesd bump " + e.CurrentVersion + " " + e.ID
-			if r.Given("registry") {
-				command += " --registry " + r.registry
-			}
+			command := phrase.ShellCommand("tesd", "bump", e.CurrentVersion, e.ID) + r.target()
 			r.Tell("tesd: warning: %s stays at %s, because apply does not change versions. To give it the version in the file, run %q.\n",
 				e.ID, Printable(current.CurrentVersion), command)
 		}

@@ -176,7 +176,7 @@ func (r *releaser) release(ctx context.Context) error {
 		if failed.Published {
 			return r.explainCommit(failed.Err)
 		}
-		return &jobError{codeError{JobExitCode(failed.Err), fmt.Sprintf("%s: %v\n%s", r.command.Args[0], failed.Err, r.advice(failed))}}
+		return NewJobError(JobExitCode(failed.Err), fmt.Sprintf("%s: %v\n%s", r.command.Args[0], failed.Err, r.advice(failed)))
 	} else if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func Publish(a *cli.App) *cobra.Command {
 		Long: `Releases what "tesd plan" shows. It reserves the versions, writes manifests and changelogs,
 makes one git commit, builds, runs COMMAND in the root, commits the reservation, and creates
 tags. It needs a clean work tree. With --push, it pushes the commit between the build and COMMAND,
-and the tags afterwards. Otherwise, run "git push --follow-tags --atomic" when it has ended.
+and the tags afterwards. Otherwise, it prints the "git push" command to run when it has ended.
 
 With --upload, the package managers of the workspace replace COMMAND. tesd then packs and
 inspects every package before it pushes or uploads anything, so a refusal costs no version.

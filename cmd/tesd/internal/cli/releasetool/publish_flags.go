@@ -116,13 +116,6 @@ func readFlagDefaults(ctx context.Context, r *cli.Remote) (*flagDefaults, error)
 	if err != nil {
 		return nil, err
 	}
-	// A tesd.yml in the root is an error, and one below it gets a warning when the client is created. Only the checkout
-	// knows its root, so it is opened first. Otherwise the user would get the warning and then the same text as the error.
-	if file.Misnamed != nil {
-		if _, err := checkout.Open(ctx, checkout.Options{Dir: dir, Environ: r.Environ}); err != nil {
-			return nil, err
-		}
-	}
 	s := &flagDefaults{Publish: file.Publish, given: r.Given}
 	if len(s.Preid) == 0 || r.Given("preid") {
 		return s, nil

@@ -1,7 +1,6 @@
 package releasetool
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -62,7 +61,9 @@ has none. Use it when you start with tesd, and after a restore.`,
 				recorded = resp.Changes
 			}
 			for _, change := range recorded {
-				done.Versions = append(done.Versions, client.RecordedVersion{EntityID: change.EntityID, Version: *cmp.Or(change.NewVersion, new("-")), Ref: ref})
+				if change.NewVersion != nil {
+					done.Versions = append(done.Versions, client.RecordedVersion{EntityID: change.EntityID, Version: *change.NewVersion, Ref: ref})
+				}
 			}
 			writeRecorded(p, done)
 		})
