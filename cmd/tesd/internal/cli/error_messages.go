@@ -34,6 +34,9 @@ func (a *App) exit(command *cobra.Command, err error) int {
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok {
 		a.Tell("%s", refusalText(refused))
+		if a.mayWantOffline(command, refused) {
+			a.Tell("If this repository releases without a cluster, pass --offline.\n")
+		}
 	} else if errors.Is(err, context.Canceled) {
 		a.Tell("tesd: interrupted\n")
 	} else {
@@ -47,6 +50,13 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		a.Tell("Run '%s --help' for usage.\n", command.CommandPath())
 	}
 	return exitCode(err)
+}
+
+// mayWantOffline reports whether a command that can work without a cluster has failed because the user may have none. If a
+// named cluster is merely down, --offline would be bad advice, because that cluster may have given the versions to another job.
+func (a *App) mayWantOffline(command *cobra.Command, e *client.Error) bool {
+	unanswered := e.Status == 0 && exitCode(e) == ExitUnavailable
+	return unanswered && a.namesNoCluster && command.Flags().Lookup("offline") != nil
 }
 
 // invalidValue says what is wrong with the value of a flag.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -47,6 +48,33 @@ func TestUnknownRouteSuggestsOldNode(t *testing.T) {
 		e.Context.Operation = operation
 		if text := refusalText(e); strings.Contains(text, "older release") != want {
 			t.Errorf("operation %s:\n%s", operation, text)
+		}
+	}
+}
+
+// The commands only pretend to call, because a real cluster may be listening at the default endpoints.
+func TestAdviceToWorkOffline(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		flag      string // that the command has
+		endpoints string
+		status    int
+		want      bool
+	}{
+		{"no cluster is named", "offline", "", 0, true},
+		{"the named cluster is down", "offline", "http://127.0.0.1:1", 0, false},
+		{"a default node has no leader", "offline", "", 503, false},
+		{"the command needs a cluster", "dry-run", "", 0, false},
+	} {
+		var stderr strings.Builder
+		a := &App{Dir: t.TempDir(), Environ: []string{"HOME=" + t.TempDir(), "TESD_ENDPOINTS=" + c.endpoints}, Stderr: &stderr}
+		command := &cobra.Command{Use: "plan"}
+		command.Flags().Bool(c.flag, false, "")
+		endpoint := a.Remote(command).endpointList()[0]
+		a.started = true
+		a.exit(command, &client.Error{Status: c.status, Endpoint: endpoint, Outcome: client.OutcomeNotApplied})
+		if strings.Contains(stderr.String(), "pass --offline") != c.want {
+			t.Errorf("%s:\n%s", c.name, &stderr)
 		}
 	}
 }

@@ -66,6 +66,7 @@ func (r *Remote) settings() (c connection, err error) {
 	}
 	if c.endpoints == nil {
 		c.endpoints = strings.Split(DefaultEndpoints, ",")
+		r.namesNoCluster = true
 	}
 	inherited, _ := strconv.ParseBool(r.Getenv("TESD_INSECURE_TOKEN")) // TESD_INSECURE is a setting of "tesd serve"
 	c.insecure = r.insecure || inherited && !r.Given("insecure")
