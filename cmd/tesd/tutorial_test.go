@@ -16,8 +16,11 @@ func TestTutorial(t *testing.T) {
 	r := newRunner(t)
 	r.env = append(r.env, "HOME="+r.dir, "XDG_CONFIG_HOME=", "CI=", "GITHUB_ACTIONS=", "GITLAB_CI=", "GITEA_ACTIONS=", "TESD_FORCE_TTY=100")
 	script := "git config --global user.name Ada; git config --global user.email ada@example.com\n"
+	script += "cluster=$TESD_ENDPOINTS; TESD_ENDPOINTS=http://127.0.0.1:1\n"
+	// Only the last section may use the cluster.
+	page := strings.Replace(r.source("docs/releasing/tutorial.md"), "## Optional: add a cluster", "```sh\nTESD_ENDPOINTS=$cluster\n```", 1)
 	var want string
-	for _, block := range regexp.MustCompile("(?s)```(sh|console)\n(.*?)```").FindAllStringSubmatch(r.source("docs/releasing/tutorial.md"), -1) {
+	for _, block := range regexp.MustCompile("(?s)```(sh|console)\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		if block[1] == "sh" {
 			script += block[2]
 			continue

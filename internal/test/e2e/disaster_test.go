@@ -62,6 +62,11 @@ func (m *team) release(req client.BumpRequest) {
 	}
 }
 
+// taggedVersions returns the versions that only the tags show, in the format of the index.
+func (m *team) taggedVersions() string {
+	return strings.NewReplacer("create refs/tags/v", "app ", " HEAD", "").Replace(m.tags)
+}
+
 // work makes n random releases.
 func (m *team) work(n int) {
 	for range n {
@@ -122,16 +127,24 @@ func TestRunbookDisaster(t *testing.T) {
 		t.Errorf("the status does not say that the registries are frozen:\n%s", out)
 	}
 
+	// The first team has no checkout, and records the versions of one entity at a time.
+	alone := teams[0]
+	env := []string{"TESD_REGISTRY=" + alone.registry, "FILE=" + alone.file}
+	r.shell(`printf %s "$FILE" > registry.yaml; tesd apply registry.yaml`, env...)
+	for line := range strings.Lines(alone.index + alone.taggedVersions()) {
+		r.shell(strings.Replace(r.block("Disaster recovery", 1), "app 1.4.2 1.4.3 2.0.0", line, 1), env...)
+	}
+
 	const checkout = `mkdir -p checkouts/$REGISTRY; cd checkouts/$REGISTRY
 		printf %s "$FILE" > registry.yaml; printf %s "$INDEX" > published.txt
 		echo '{"name": "app", "version": "1.0.0"}' > package.json
 		git init -q --template=; git add .; git -c user.name=t -c user.email=t@example.com commit -qm start
 		printf %s "$TAGS" | git update-ref --stdin
 	`
-	for _, m := range teams {
+	for _, m := range teams[1:] {
 		r.shell(checkout, "REGISTRY="+m.registry, "FILE="+m.file, "INDEX="+m.index, "TAGS="+m.tags)
 	}
-	r.shell("{\n" + r.block("Disaster recovery", 1) + "} > log; ! grep FAILED log")
+	r.shell("{\n" + r.block("After a restore of the cluster", 0) + "} > log; ! grep FAILED log")
 	for _, m := range teams {
 		r.shell(r.block("Disaster recovery", 2), "TESD_REGISTRY="+m.registry)
 	}

@@ -26,8 +26,8 @@ type runbook struct {
 // block returns the i-th shell block below a heading.
 func (r runbook) block(heading string, i int) string {
 	r.t.Helper()
-	for _, name := range []string{"install.md", "operations.md"} {
-		page, err := os.ReadFile("../../../docs/cluster/" + name)
+	for _, name := range []string{"cluster/install.md", "cluster/operations.md", "releasing/failures.md"} {
+		page, err := os.ReadFile("../../../docs/" + name)
 		if err != nil {
 			r.t.Fatal(err)
 		}
