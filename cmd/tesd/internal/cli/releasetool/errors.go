@@ -43,14 +43,18 @@ func (p *publisher) explain(err error) error {
 	return checkoutError(err)
 }
 
-// tellHowToCommit says how to finish a release that has failed after its last upload. The rerun must keep COMMAND.
-// Without it, the setting publish.upload would apply, and could send the packages to another index.
+// tellHowToCommit says how to finish a release that has failed after its last upload. COMMAND must not run again,
+// because the index would refuse the duplicates. Nor may the setting publish.upload take its place, and choose another index.
 func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
 	state := fmt.Sprintf("reservation %d is not committed", failed.Reservation)
 	if p.options.Offline { // the number is that of a temporary registry
 		state = "the release is not finished"
 	}
-	p.Tell("tesd: the packages are published, but %s. To finish, run the command again.\n", state)
+	how := "again"
+	if p.hasCommand() {
+		how = "again with --upload=false and without COMMAND"
+	}
+	p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", state, how)
 }
 
 // retryAdvice says what became of the versions of a release that has failed before all packages were published.
