@@ -45,11 +45,11 @@ func (o *options) checkLog(log hclog.Logger) error {
 		return nil
 	}
 	lost := fmt.Sprintf("%s has files of a node, but its log raft.db is missing or empty", o.dataDir)
-	const startOver = "If the node has never been part of a cluster, empty the directory to start over."
+	const startOver = "Only if the directory has never stored a version, empty it to start over."
 	isOther := func(p cluster.Peer) bool { return p.ID != o.cluster.NodeID }
 	if o.cluster.Join || slices.ContainsFunc(o.cluster.Peers, isOther) {
 		o.cluster.Join = true
-		log.Warn(lost, "advice", startOver+" "+lostDataAdvice)
+		log.Warn(lost, "advice", lostDataAdvice+" "+startOver)
 		return os.WriteFile(marker, nil, 0o600)
 	}
 	return fmt.Errorf("%w: %s\n%s", cluster.ErrDiskFailed, lost, startOver)
