@@ -52,7 +52,6 @@ func TestConvertLerna(t *testing.T) {
 		more: map[string]string{".changeset/config.json": "{}"},
 		unconverted: []string{
 			"command.publish.registry is not converted: tesd does not read the settings of Lerna",
-			"command.publish is not converted: tesd does not read the settings of Lerna",
 		},
 	}})
 }

@@ -10,7 +10,7 @@ import (
 // setting may keep a package private, as "npm.publish: false" of release-it does, so the user must learn that tesd ignores it.
 func (c *converter) listUnreadTools() {
 	if c.project.Changesets != nil { // Lerna is then not converted, but it may still upload what Changesets has versioned
-		c.listKeys("Lerna", "lerna.json", "registry", "command.publish.registry", "command.publish")
+		c.listKeys("Lerna", "lerna.json", "registry", "command.publish.registry")
 	}
 	dirs := []string{"."}
 	for _, p := range c.project.Packages {
