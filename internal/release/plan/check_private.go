@@ -21,7 +21,8 @@ func (p *planner) checkPrivateDependencies(r *Release) {
 			continue
 		}
 		problem := fmt.Errorf("%s: %s needs %s, which is private, so users cannot download it. "+
-			"Make %[3]s public and release it first, or build its code into %s and make it a development dependency",
+			"Make %[3]s public and release it first, or build its code into %s and make it a development dependency. "+
+			"If %[4]s goes to no package index, mark it as private too",
 			d.Position, r, d.Member, r.Base)
 		if ownUpload == "" && d.Required && p.isNewDependency(r.Base, d) {
 			p.refusals = append(p.refusals, problem)

@@ -25,6 +25,7 @@ func TestPrivateDependencies(t *testing.T) {
 		"formerly for development": {now: needs, before: `"devDependencies": {"b": "*"}`, want: refusal},
 		"member without a version": {now: needs, member: `{"name": "b", "private": true}`, want: refusal},
 		"peer":                     {now: `"peerDependencies": {"b": "workspace:^"}`, want: refusal},
+		"built by a hook":          {now: needs + `, "scripts": {"prepack": "tsc"}`, want: refusal},
 		"member without uploads":   {now: needs, settings: "packages: {b: {upload: false}}", want: refusal},
 
 		"released before":  {now: needs, before: needs, want: warning},
@@ -32,8 +33,6 @@ func TestPrivateDependencies(t *testing.T) {
 		"optional peer":    {now: `"peerDependencies": {"b": "*"}, "peerDependenciesMeta": {"b": {"optional": true}}`, want: warning},
 		"bundled":          {now: needs + `, "bundleDependencies": ["b"]`, want: warning},
 		"all bundled":      {now: needs + `, "bundledDependencies": true`, want: warning},
-		"with a hook":      {now: needs + `, "scripts": {"prepack": "strip"}`, want: warning},
-		"with a last hook": {now: needs + `, "scripts": {"prepublishOnly": "strip"}`, want: warning},
 		"from a folder":    {now: needs + `, "publishConfig": {"directory": "dist"}`, want: warning},
 		"with own command": {now: needs, settings: "packages: {a: {upload: make}}", want: warning},
 

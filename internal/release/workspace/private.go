@@ -47,11 +47,11 @@ func (d *Dependency) meansMember() bool {
 }
 
 // mustDownload reports whether m cannot be installed without downloading a dependency. npm also installs peers.
-// A manifest that a hook may rewrite, or that is uploaded from another folder, proves nothing: a build may bundle the member.
+// A package that is uploaded from another folder has another manifest there, so its own manifest proves nothing.
 func (m *member) mustDownload(d *Dependency) bool {
 	root := m.at.File.Root
-	mayBeRewritten := cmp.Or(root.Get("scripts", "prepack"), root.Get("scripts", "prepublishOnly"), root.Get("publishConfig", "directory")) != nil
-	if d.Kind == Optional || d.build || mayBeRewritten {
+	hasOtherManifest := root.Get("publishConfig", "directory") != nil
+	if d.Kind == Optional || d.build || hasOtherManifest {
 		return false
 	}
 	bundle := cmp.Or(root.Get("bundleDependencies"), root.Get("bundledDependencies"))
