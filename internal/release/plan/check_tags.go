@@ -74,15 +74,20 @@ func (bs *Bases) manifestsAtJumps() (names []string) {
 }
 
 // warnOfJump reports a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
-// have changed the manifest. An argument with an exact version makes the tag irrelevant.
+// have changed the manifest. An argument with an exact version makes the tag irrelevant. So does a member of the group that
+// has reached the tag, as when Lerna leaves an unchanged package at 5.4.1 and tags the others as v5.6.1.
 func (p *planner) warnOfJump(b *Base) {
 	tag, jumps := p.jumpTag(b)
 	old := p.changes.Old[tag.Commit+":"+b.versionFile()]
-	if jumps && old != nil && !b.declares(old, b.Last.String()) && !p.moves[b].named {
-		p.Warnings.add(`%s counts from the tag %s, although %s has another version there. `+
-			`If the tag is no release, add it to ignore-tags in %s. If the version exists only in tags, set "version-from: tags"`,
-			b, tag.Name, b.versionFile(), config.FileName)
+	hasReachedTag := func(member *Package) bool { return p.Of(member).Declared.Compare(b.Last) >= 0 }
+	if !jumps || old == nil || b.declares(old, b.Last.String()) || p.moves[b].named || slices.ContainsFunc(b.VersionGroup.Members, hasReachedTag) {
+		return
 	}
+	advice := "If the tag is no release, add it to ignore-tags in " + config.FileName
+	if len(b.VersionGroup.Members) == 1 { // the setting can take a package out of its group, and so away from the shared tags
+		advice += `. If the version exists only in tags, set "version-from: tags" under packages.` + b.ID
+	}
+	p.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
 }
 
 // HigherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
