@@ -127,7 +127,7 @@ func (r *rehearser) check(ctx context.Context, d *decision) error {
 	if err := r.tolerateCredentials(err); err != nil || len(existing) == 0 {
 		return err
 	}
-	return d.alreadyUploadedError(existing)
+	return d.alreadyUploadedError(existing, false)
 }
 
 // tolerateCredentials turns an error about missing credentials into a warning, and returns any other error.

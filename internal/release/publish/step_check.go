@@ -59,18 +59,23 @@ func (a *attempt) checkIndexes(ctx context.Context) error {
 	if a.allocator.hasChanged(ctx) {
 		return errPlanAgain // a concurrent run of this release may have uploaded them
 	}
-	return d.alreadyUploadedError(existing)
+	_, isMerged := a.delivery.(mergedDelivery)
+	return d.alreadyUploadedError(existing, isMerged)
 }
 
 // alreadyUploadedError says how to get past versions that somebody else has uploaded. The user chooses the next version,
 // because on a hotfix branch, the next free one can put old code on top. A raised manifest works in every mode, whereas an
-// argument leaves out the changesets, and does not change a merged release pull request.
-func (d *decision) alreadyUploadedError(existing []*upload.Package) error {
+// argument leaves out the changesets, and does not change a merged release pull request. Only a later commit gets a
+// pull request that replaces the merged one.
+func (d *decision) alreadyUploadedError(existing []*upload.Package, isMerged bool) error {
 	first := existing[0]
 	p := d.project.Package(first.ID)
 	howToSkip := "write it into the manifest of " + p.ID
 	if p.TagsOnly {
 		howToSkip = "pass " + phrase.ShellQuote(p.ID+"=VERSION")
+		if isMerged {
+			howToSkip += " after you have pushed another commit, which may be empty"
+		}
 	}
 	return plan.Conflictf("the index already has %s, which this release has not uploaded, so nothing was reserved.\n"+
 		"For each such version, tag the commit that it was published from, and push the tag: git tag %s COMMIT\n"+
