@@ -1,6 +1,7 @@
 package plan_test
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -75,6 +76,20 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 
 	reserved := scenario{name: "job has died", history: fix, ledger: []string{"a 1.0.1 reserved"}, err: `run "tesd abandon 7" if its job has died`}
 	followAdvice(t, reserved, func(s *scenario) { s.ledger = []string{"a 1.0.1 abandoned"} }, "v1.0.2")
+
+	recorded := scenario{
+		name: "recorded release", history: feature, ledger: []string{"a 1.1.0 released 3"}, err: `Run "git pull --tags" if it has a tag`,
+		adjust: func(f *plan.Facts) {
+			for _, a := range f.Histories["a"] {
+				a.Reservation, a.Command = 0, ""
+			}
+		},
+	}
+	pullAndFix := func(s *scenario) {
+		setPackages("a 1.1.0")(s)
+		inGit("a/x|chore: release by hand", "tag v1.1.0", "a/x|fix: y")(s)
+	}
+	followAdvice(t, recorded, pullAndFix, "v1.1.1")
 
 	sharedLine := scenario{
 		name: "line of another branch", branch: "stable", settings: "ignore-tags: [v2.0.0]",
@@ -218,6 +233,23 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 		want: "v1.0.1", warning: `a pattern such as "*.x"`,
 	}
 	followAdvice(t, pattern, func(s *scenario) { s.settings, s.branch = `branches: [main, "*.x"]`, "1.x" }, "v1.0.1")
+
+	unmatched := scenario{
+		name: "pattern that matches no package", settings: `groups: [[a, "@x/*"]]`, packages: two, history: after("a/x|fix: x"),
+		want: "a@1.0.1", warning: "matches no package; correct or remove it",
+	}
+	followAdvice(t, unmatched, configure(`groups: [[a, "b*"]]`), "a@1.0.1 b@1.0.1")
+	followAdvice(t, unmatched, configure(""), "a@1.0.1")
+
+	const ofB = "---\nb: minor\n---\nx\n"
+	secondFolder := scenario{
+		name: "second folder of changesets", packages: two, history: after(), warning: "Move those in b/.changeset there",
+		files: map[string]string{".changeset/config.json": "{}", "b/.changeset/config.json": "{}", "b/.changeset/x.md": ofB},
+	}
+	moveChangesets := func(s *scenario) {
+		s.files = map[string]string{".changeset/config.json": "{}", ".changeset/x.md": ofB}
+	}
+	followAdvice(t, secondFolder, moveChangesets, "b@1.1.0")
 }
 
 func TestFollowingAdviceOnDependencies(t *testing.T) {
@@ -277,5 +309,38 @@ func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 				t.Errorf("got %v, want a@1.1.0 among them", p.Names())
 			}
 		})
+	}
+}
+
+func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
+	requiring := func(version string) string {
+		return "module example.com/m/app\nrequire example.com/m/lib " + version + "\nreplace example.com/m/lib => ../lib"
+	}
+	unreleased := scenario{
+		files:   map[string]string{"lib/go.mod": "module example.com/m/lib", "app/go.mod": requiring("v1.1.0")},
+		history: since("a@1.0.0 lib/v1.0.0 app/v1.0.0", "app/x|feat: x"),
+	}
+	check := func(follow action, want string) error {
+		s := unreleased
+		follow(&s)
+		p, err := s.plan(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(p.Names(), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		return p.CheckInstallable()
+	}
+	const app, advice = "example.com/m/app@1.1.0", "first, with the argument example.com/m/lib=VERSION, or depend on a released version"
+	if err := check(pass(), app); err == nil || !strings.Contains(err.Error(), advice) {
+		t.Fatalf("got the refusal %v, want %q", err, advice)
+	}
+	err := errors.Join(
+		check(pass("example.com/m/lib=1.1.0"), "example.com/m/lib@1.1.0"),
+		check(inGit("tag lib/v1.1.0"), app),
+		check(writeFile("app/go.mod", requiring("v1.0.0")), app))
+	if err != nil {
+		t.Error(err)
 	}
 }

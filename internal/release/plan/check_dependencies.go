@@ -84,7 +84,7 @@ func (p *planner) knowsAllReleases(b *Base) bool {
 // uninstallableError explains that a release needs an unreleased version of a dependency, and names the ways out.
 func (p *planner) uninstallableError(r *Release, d *workspace.Dependency) error {
 	on := p.target(d)
-	advice := fmt.Sprintf("Release it first, with an argument such as %s=patch, or depend on a released version", on)
+	advice := fmt.Sprintf("Release the version that it needs first, with the argument %s=VERSION, or depend on a released version", on)
 	if on.Excluded {
 		advice = p.excludedBy(on.Package) + " leaves it out. " +
 			"Let tesd release it, tag the version if it is published, or remove the dependency"
