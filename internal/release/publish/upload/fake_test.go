@@ -15,9 +15,11 @@ import (
 )
 
 // fakeTool logs its arguments. As "config --list" it prints $SETTINGS, and as "build" or "package" it makes an archive.
+// As "owner" it needs Cargo's token for the registry "own".
 const fakeTool = `#!/bin/sh
 echo "$*" >> "$CALLS"
 case $1 in
+  owner) [ -n "$CARGO_REGISTRIES_OWN_TOKEN" ] || { echo "no token found"; exit 101; } ;;
   config) printf '%s\n' "$SETTINGS" ;;
   build) mkdir a; printf 'Name: a\nVersion: 1.0.0\n' > a/PKG-INFO; tar -czf "$3/a-1.0.0.tar.gz" a ;;
   package) mkdir "${4#*=}/package"; tar -czf "${4#*=}/package/a-1.0.0.crate" -C .. "${PWD##*/}/Cargo.toml" ;;
@@ -191,6 +193,39 @@ esac
 	}
 }
 
+// TestFollowingAdviceOnLookUps names an index for look-ups as each error says. That index must then be asked.
+func TestFollowingAdviceOnLookUps(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	writeFile(t, bin, "uv", "#!/bin/sh\n{ echo \"$*\"; env; } >> \"$CALLS\"\n")
+	writeFile(t, bin, "poetry", "#!/bin/sh\n[ $1 != search ] || cat \"$3/pyproject.toml\" >> \"$CALLS\"\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	const python, address = "[project]\nname = 'a'\nversion = '1.0.0'\n", "http://127.0.0.1:1/simple"
+	lookUp := func(manifest string, environ ...string) (asked string, err error) {
+		root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
+		writeFile(t, root, "pyproject.toml", manifest)
+		environ = append(environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
+		err = newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).LookUp(t.Context())[0].Err
+		log, _ := os.ReadFile(calls) // missing if no index was asked
+		return strings.ReplaceAll(string(log), "UV_PUBLISH_CHECK_URL="+address, ""), err
+	}
+
+	const uvUploads = "UV_PUBLISH_URL=http://127.0.0.1:1/upload"
+	_, err := lookUp(python, uvUploads)
+	wantError(t, err, "set UV_PUBLISH_CHECK_URL")
+	if asked, err := lookUp(python, uvUploads, "UV_PUBLISH_CHECK_URL="+address); err != nil || !strings.Contains(asked, address) {
+		t.Errorf("uv: got %v after\n%s", err, asked)
+	}
+
+	const poetryUploads = "POETRY_REPOSITORIES_OWN_URL=http://127.0.0.1:1/upload"
+	_, err = lookUp(python+"[tool.poetry]\n", poetryUploads)
+	wantError(t, err, `add a source named "own" to pyproject.toml`)
+	withSource := python + "[[tool.poetry.source]]\nname = 'own'\nurl = '" + address + "'\n"
+	if asked, err := lookUp(withSource, poetryUploads); err != nil || !strings.Contains(asked, address) {
+		t.Errorf("Poetry: got %v after\n%s", err, asked)
+	}
+}
+
 func TestEveryMemberIsPackedDespiteFailures(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin, root := t.TempDir(), t.TempDir()
@@ -215,12 +250,13 @@ func TestRefusals(t *testing.T) {
 	const (
 		python    = "[project]\nname = 'a'\nversion = '1.0.0'\n"
 		poetry    = python + "[tool.poetry]\n"
+		crate     = "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['own']\n"
 		noKeyring = "SETTINGS=keyring.enabled = false"
 		fromDist  = `{"name": "a", "version": "1.0.0", "publishConfig": {"directory": "dist"}}`
 	)
 	type files = map[string]string // the home folder is "home"
 	bin := t.TempDir()
-	for _, tool := range []string{"poetry", "uv", "npm", "pnpm"} {
+	for _, tool := range []string{"poetry", "uv", "npm", "pnpm", "cargo"} {
 		writeFile(t, bin, tool, fakeTool)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
@@ -245,6 +281,9 @@ func TestRefusals(t *testing.T) {
 		"Poetry with another token": {
 			files{"pyproject.toml": poetry}, []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"}, "set POETRY_PYPI_TOKEN_IN_HOUSE",
 		},
+
+		"Cargo without a token": {files{"Cargo.toml": crate}, nil, "set CARGO_REGISTRIES_OWN_TOKEN"},
+		"Cargo with a token":    {files{"Cargo.toml": crate}, []string{"CARGO_REGISTRIES_OWN_TOKEN=t"}, ""},
 
 		"npm with a directory":  {files{"package.json": fromDist}, nil, "only pnpm"},
 		"pnpm with a directory": {files{"package.json": fromDist, "pnpm-lock.yaml": ""}, nil, ""},
