@@ -52,7 +52,8 @@ const (
 	StateFinished
 
 	// StateCanceled means that the remote branch has reverted the commit that the run would upload. The run plans nothing.
-	// Like the job of a later commit, it records and tags what earlier runs have uploaded.
+	// Like the job of a later commit, it records and tags what earlier runs have uploaded. A run that has already
+	// planned goes on, except that the run for a merged release pull request looks again after its build.
 	StateCanceled
 )
 

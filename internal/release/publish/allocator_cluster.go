@@ -32,8 +32,8 @@ func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (
 	if err != nil {
 		return nil, err
 	}
-	l := &clusterAllocator{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(o.Environ)}
-	return l, l.begin(ctx)
+	alloc := &clusterAllocator{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(c.Repo.Getenv)}
+	return alloc, alloc.begin(ctx)
 }
 
 // begin reads the owners, and with them the revision of the registry. A reservation names that revision, and is refused

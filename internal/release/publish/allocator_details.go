@@ -36,10 +36,7 @@ func (alloc *clusterAllocator) storeOwnDetails(ctx context.Context, d *decision,
 		}
 		url = ""
 	}
-	var versions []details.Version
-	for _, t := range own {
-		versions = append(versions, details.Version{TaggedVersion: t, JobURL: url})
-	}
+	versions := mapSlice(own, func(t checkout.TaggedVersion) details.Version { return details.Version{TaggedVersion: t, JobURL: url} })
 	return details.Store(ctx, alloc.client, alloc.checkout, d.project, versions)
 }
 
@@ -92,26 +89,18 @@ func (alloc *clusterAllocator) findMissingDetails(ctx context.Context, pr *plan.
 	return details.Missing(pr, now, created, wanted), nil
 }
 
-func packageIDsOf(versions []details.Version) (ids []string) {
-	for _, v := range versions {
-		ids = append(ids, v.Package.ID)
-	}
-	return ids
+func packageIDsOf(versions []details.Version) []string {
+	return mapSlice(versions, func(v details.Version) string { return v.Package.ID })
 }
 
 // runURL returns the address of the CI run that the environment belongs to, or "".
-func runURL(environ []string) string {
-	env := make(map[string]string)
-	for _, variable := range environ {
-		name, value, _ := strings.Cut(variable, "=")
-		env[name] = value
+func runURL(getenv func(string) string) string {
+	run := getenv("GITHUB_RUN_ID")
+	if getenv("GITEA_ACTIONS") == "true" { // Gitea sets the variables of GitHub, but its addresses have the run's number
+		run = cmp.Or(getenv("GITHUB_RUN_NUMBER"), run)
 	}
-	run := env["GITHUB_RUN_ID"]
-	if env["GITEA_ACTIONS"] == "true" { // Gitea sets the variables of GitHub, but its addresses have the run's number
-		run = cmp.Or(env["GITHUB_RUN_NUMBER"], run)
-	}
-	if parts := []string{env["GITHUB_SERVER_URL"], env["GITHUB_REPOSITORY"], "actions/runs", run}; !slices.Contains(parts, "") {
+	if parts := []string{getenv("GITHUB_SERVER_URL"), getenv("GITHUB_REPOSITORY"), "actions/runs", run}; !slices.Contains(parts, "") {
 		return strings.Join(parts, "/")
 	}
-	return cmp.Or(env["CI_JOB_URL"], env["CI_PIPELINE_URL"], env["CIRCLE_BUILD_URL"], env["BUILDKITE_BUILD_URL"], env["BUILD_URL"])
+	return cmp.Or(getenv("CI_JOB_URL"), getenv("CI_PIPELINE_URL"), getenv("CIRCLE_BUILD_URL"), getenv("BUILDKITE_BUILD_URL"), getenv("BUILD_URL"))
 }

@@ -37,11 +37,8 @@ func unrecordedTags(packages []*plan.Package, counts func(*plan.Package, plan.Re
 	return versions
 }
 
-func entitiesOf(versions []client.RecordedVersion) (ids []string) {
-	for _, v := range versions {
-		ids = append(ids, v.EntityID)
-	}
-	return ids
+func entitiesOf(versions []client.RecordedVersion) []string {
+	return mapSlice(versions, func(v client.RecordedVersion) string { return v.EntityID })
 }
 
 // createEntities creates the entities that recorded versions and releases need. A package without either gets no entity,
@@ -108,10 +105,7 @@ func (alloc *clusterAllocator) register(ctx context.Context, d *decision) error 
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
 	}
-	var released []*plan.Package
-	for _, r := range d.Releases {
-		released = append(released, r.Base.Package)
-	}
+	released := mapSlice(d.Releases, func(r *plan.Release) *plan.Package { return r.Base.Package })
 	return alloc.registerPackages(ctx, d, released)
 }
 
@@ -151,11 +145,7 @@ func (d *decision) isBasedOn(p *plan.Package, tag plan.ReleaseTag) bool {
 }
 
 func listVersions(versions []client.RecordedVersion) string {
-	var names []string
-	for _, v := range versions {
-		names = append(names, v.EntityID+"@"+v.Version)
-	}
-	return phrase.List(names)
+	return phrase.List(mapSlice(versions, func(v client.RecordedVersion) string { return v.EntityID + "@" + v.Version }))
 }
 
 // startOf returns the version from which the cluster moves a package, and with which a new entity starts. That is

@@ -57,6 +57,9 @@ func DryRun(ctx context.Context, o Options, runner Runner) (*Rehearsal, error) {
 	if err != nil {
 		return nil, err
 	}
+	if m, ok := r.uploader.(*packageManagers); ok {
+		r.nameIndexes(m.batch.Packages)
+	}
 	return r.build(ctx, d.Plan, d.head(), edits)
 }
 
@@ -96,19 +99,23 @@ func (r *rehearser) decide(ctx context.Context) (*decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.planner.decide(ctx, found.classify(history.Run{}))
+	return r.planner.decide(ctx, found.classify(history.Run{Uploader: historyUploader(r.uploader)}))
 }
 
 // rehearseLateUpload builds and packs the release of HEAD if a real run would upload it late. Otherwise there is nothing
 // to build.
 func (r *rehearser) rehearseLateUpload(ctx context.Context, d *decision) (*Rehearsal, error) {
 	late, err := r.findLateUpload(ctx, r.planner, d.situation)
-	if late == nil {
+	if late != nil && late.scripted != nil {
+		r.checkout.Logf("a real run would fail: %v", late.scriptedError())
+	}
+	if late == nil || late.missing == nil {
 		return &Rehearsal{Plan: d.released()}, err
 	}
 	if err := r.tolerateCredentials(r.checkLateUpload(ctx, late)); err != nil {
 		return nil, err
 	}
+	r.nameIndexes(late.missing)
 	return r.build(ctx, late.plan, d.head(), checkout.Edits{})
 }
 
@@ -140,12 +147,8 @@ func (r *rehearser) tolerateCredentials(err error) error {
 }
 
 // nameIndexes says where the package managers would send each package, so that a wrong index shows before any upload.
-func (r *rehearser) nameIndexes() {
-	m, ok := r.uploader.(*packageManagers)
-	if !ok {
-		return
-	}
-	for _, p := range m.batch.Packages {
+func (r *rehearser) nameIndexes(packages []*upload.Package) {
+	for _, p := range packages {
 		if p.HasUpload() {
 			r.checkout.Logf("would upload %s %s", p, p.Route())
 		}
@@ -154,7 +157,6 @@ func (r *rehearser) nameIndexes() {
 
 // build writes the files of the release commit on top of HEAD, builds and packs them, and restores the work tree.
 func (r *rehearser) build(ctx context.Context, p *plan.Plan, head string, edits checkout.Edits) (_ *Rehearsal, err error) {
-	r.nameIndexes()
 	rehearsal := &Rehearsal{Plan: p}
 	commands := r.unreserved(p)
 	commands.isDryRun = true

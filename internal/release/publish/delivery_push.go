@@ -33,6 +33,13 @@ func (p *pushDelivery) decide(ctx context.Context, planner planner, s *situation
 	if err := p.branch.checkNotLost(ctx, s.arguments.NamePackages()); err != nil {
 		return nil, err
 	}
+	// A canceled run leaves the commits before the reverted one to the job of the tip, so that job has to start.
+	if s.state == history.StateCanceled && !s.arguments.NamePackages() {
+		canceled := describeCanceled(p.branch.name, s.history.Canceled)
+		if err := p.branch.checkTipStartsJob(ctx, fmt.Sprintf("%s. The branch ends in commit %.7s", canceled, p.branch.remote.Tip)); err != nil {
+			return nil, &finalError{err}
+		}
+	}
 	// A release that is over can still get its tags and a late upload, wherever the branch is.
 	if s.state.IsOver() || p.branch.canFastForwardTo(ctx, s.head()) {
 		return planner.decide(ctx, s)

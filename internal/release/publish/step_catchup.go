@@ -34,7 +34,7 @@ func (a *attempt) catchUp(ctx context.Context) error {
 	for _, tags := range d.tagsToSend(created, a.remote) {
 		commit := tags[0].Commit
 		hasSent, err := a.delivery.sendTags(ctx, tags)
-		isOwn := d.repeatsTag(tags[0])
+		isOwn := d.repeats(tags[0].Package, tags[0].Package.Parse(tags[0].Version))
 		hasCreated := slices.ContainsFunc(created, func(t checkout.TaggedVersion) bool { return t.Commit == commit })
 		switch {
 		case err != nil && (isOwn || ctx.Err() != nil):
@@ -68,9 +68,9 @@ func (s *situation) versionsOf(tags []checkout.TaggedVersion) (versions []Versio
 	return versions
 }
 
-// repeatsTag reports whether a tag belongs to the release that the run repeats.
-func (s *situation) repeatsTag(t checkout.TaggedVersion) bool {
-	return s.repeats(t.Package, t.Package.Parse(t.Version))
+// isLeftToLaterSteps reports whether a version belongs to an unfinished release that the run repeats.
+func (s *situation) isLeftToLaterSteps(p *plan.Package, v version.Version) bool {
+	return s.state != history.StateFinished && s.repeats(p, v)
 }
 
 // isToCatchUp reports whether [attempt.catchUp] has to record, tag and push a version. That is so if tesd has released
@@ -81,8 +81,7 @@ func (s *situation) isToCatchUp(p *plan.Package, v version.Version) bool {
 		return false
 	}
 	isOfBranch := a.Orphaned || s.project.Ancestry.Contains(a.Ref)
-	isLeftToLaterSteps := s.state != history.StateFinished && s.repeats(p, v)
-	return isOfBranch && !isLeftToLaterSteps
+	return isOfBranch && !s.isLeftToLaterSteps(p, v)
 }
 
 // unrecordedUploads returns the uploaded versions that the cluster still has as abandoned, and that this run tags. A run
@@ -107,10 +106,7 @@ func (s *situation) unrecordedUploads() (versions []client.RecordedVersion) {
 // for each commit. These are the releases with a tag that was just created or never pushed. The last release is always
 // among them, because its job may have died before it created the pages on the forge.
 func (s *situation) tagsToSend(created []checkout.TaggedVersion, remote *git.Remote) (lists [][]checkout.TaggedVersion) {
-	var commits []string
-	for _, t := range created {
-		commits = append(commits, t.Commit)
-	}
+	commits := mapSlice(created, func(t checkout.TaggedVersion) string { return t.Commit })
 	isUnpushed := make(map[string]bool)
 	for _, tag := range s.unpushedTags(remote) {
 		isUnpushed[tag.Name] = true
@@ -123,8 +119,7 @@ func (s *situation) tagsToSend(created []checkout.TaggedVersion, remote *git.Rem
 	shouldSend := func(t checkout.TaggedVersion) bool {
 		_, existed := s.project.Tags.ByName[t.Tag]
 		wasDeletedAtRemote := existed && remote.Lacks(t.Tag) && !isUnpushed[t.Tag]
-		isLeftToLaterSteps := s.state != history.StateFinished && s.repeatsTag(t)
-		return !wasDeletedAtRemote && !isLeftToLaterSteps
+		return !wasDeletedAtRemote && !s.isLeftToLaterSteps(t.Package, t.Package.Parse(t.Version))
 	}
 	for i, commit := range commits {
 		if slices.Index(commits, commit) < i { // it already has a list

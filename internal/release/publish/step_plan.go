@@ -70,7 +70,8 @@ func (a *attempt) resolveConflict(ctx context.Context, conflict error) error {
 // await waits for a running release to end, and then returns [errPlanAgain]. At the deadline it returns a conflict.
 func (a *attempt) await(ctx context.Context, other *history.Release) error {
 	a.unlock() // the other run may be in this work tree
-	versions, origin := listChanges(other.Reservation.Reserved), originOf(other.Reservation)
+	versions := phrase.List(mapSlice(other.Reservation.Reserved, func(c client.Change) string { return c.EntityID + "@" + *c.NewVersion }))
+	origin := originOf(other.Reservation)
 	for pause := minPoll; ; pause = min(2*pause, maxPoll) {
 		open, err := a.allocator.isOpen(ctx, other)
 		left := time.Until(a.deadline)
@@ -97,19 +98,16 @@ func (a *attempt) await(ctx context.Context, other *history.Release) error {
 	}
 }
 
-func idsOf(packages []*plan.Package) (ids []string) {
-	for _, p := range packages {
-		ids = append(ids, p.ID)
-	}
-	return ids
+func idsOf(packages []*plan.Package) []string {
+	return mapSlice(packages, func(p *plan.Package) string { return p.ID })
 }
 
-func listChanges(changes []client.Change) string {
-	var names []string
-	for _, change := range changes {
-		names = append(names, change.EntityID+"@"+*change.NewVersion)
+// mapSlice returns the result of f for each item.
+func mapSlice[T, R any](items []T, f func(T) R) (results []R) {
+	for _, item := range items {
+		results = append(results, f(item))
 	}
-	return phrase.List(names)
+	return results
 }
 
 // originOf names the reservation, the commit and the actor of a release, for a message.

@@ -90,11 +90,7 @@ func (t *reservationTracker) reportOf(releases []*plan.Release) client.ProgressR
 }
 
 func (t *reservationTracker) digestOf(r *plan.Release) string {
-	return t.reservation.digest(commandOf(t.uploader, r))
-}
-
-func (r *reservation) digest(command string) string {
-	return commandDigest(r.response.TransactionID, command)
+	return commandDigest(t.reservation.response.TransactionID, commandOf(t.uploader, r))
 }
 
 // commandDigest hides a command, which can contain secrets. The salt is the id of the reservation.
@@ -150,7 +146,7 @@ func (a *attempt) checkCommand(ctx context.Context) error {
 		reported, isReported := uploads[own.EntityID]
 		// If only some packages lack a report, a person has finished those. If all do, no command has run.
 		wasFinishedByHand := !isReported && len(uploads) > 0
-		if command == "" || reported == r.digest(command) || wasFinishedByHand {
+		if command == "" || reported == commandDigest(r.response.TransactionID, command) || wasFinishedByHand {
 			continue
 		}
 		return plan.Conflictf("%s was published with another command (%s). Its commit and tags are restored, but this command did not run.\n"+

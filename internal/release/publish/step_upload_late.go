@@ -78,11 +78,16 @@ func (a *attempt) findAndUploadLate(ctx context.Context) error {
 			return err
 		}
 	}
-	if late.scripted != nil {
-		return plan.Conflictf("this commit was released without an upload, but tesd cannot tell whether %s is published, because it has an upload command of its own.\n"+
-			"If it is not, run that command yourself.", phrase.List(late.scripted))
+	return late.scriptedError()
+}
+
+// scriptedError returns the error for the packages with an upload command of their own, or nil if there are none.
+func (late *lateUpload) scriptedError() error {
+	if late.scripted == nil {
+		return nil
 	}
-	return nil
+	return plan.Conflictf("this commit was released without an upload, but tesd cannot tell whether %s is published, because it has an upload command of its own.\n"+
+		"If it is not, run that command yourself.", phrase.List(late.scripted))
 }
 
 // findLateUpload returns what is left to upload of the release of HEAD, if that was finished without an upload and is neither
@@ -97,13 +102,15 @@ func (t tools) findLateUpload(ctx context.Context, p planner, s *situation) (*la
 	if known == history.UploadsDone || r.IsWithdrawn() || s.history.Canceled != "" {
 		return nil, nil
 	}
-	made, err := p.makePlan(ctx, s, plan.Arguments{Command: r.Command}, r)
+	// The warnings of this plan are not printed, because they are about versions that are released by now.
+	made, err := c.MakePlan(ctx, s.project, plan.Request{Arguments: plan.Arguments{Command: r.Command}, Pinned: r.Versions, Now: p.now})
 	if err != nil {
 		return nil, err
 	}
-	if err := m.openBatch(m.uploadsOf(made)); err != nil {
+	if err := m.openBatch(mapSlice(made.Releases, m.uploadOf)); err != nil {
 		return nil, err
 	}
+	m.batch.IsSpent = true
 	late := &lateUpload{release: r, plan: made}
 	unanswered := late.addListings(s.project, m.batch.LookUp(ctx), known)
 	if known == history.UploadsUnknown {

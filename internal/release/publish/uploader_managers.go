@@ -65,13 +65,6 @@ func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *uplo
 	return u
 }
 
-func (m *packageManagers) uploadsOf(p *plan.Plan) (packages []*upload.Package) {
-	for _, r := range p.Releases {
-		packages = append(packages, m.uploadOf(r))
-	}
-	return packages
-}
-
 // openBatch finds the package managers of some packages.
 func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
 	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
@@ -85,9 +78,10 @@ func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
 // checkIndexes checks the credentials, and asks the indexes for the planned versions. A rerun does not ask, because its
 // earlier runs may have uploaded them.
 func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error) {
-	if err := m.openBatch(m.uploadsOf(d.Plan)); err != nil {
+	if err := m.openBatch(mapSlice(d.Releases, m.uploadOf)); err != nil {
 		return nil, err
 	}
+	m.batch.IsSpent = d.mayHaveUploaded()
 	err := m.batch.Check(ctx)
 	canAsk := err == nil || errors.Is(err, upload.ErrCredentials) // a dry run goes on without credentials
 	if !canAsk || d.mayHaveUploaded() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,7 +32,7 @@ func TestDescribeIndex(t *testing.T) {
 		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
 		job          = "CI=true" // which has no keyring
 		skipped      = "PyPI (sources without a token for uploads: wheels)"
-		mayBePrivate = "refused: set POETRY_REPOSITORIES_WHEELS_URL to the address for uploads. To make it public on PyPI, set POETRY_PYPI_TOKEN_PYPI"
+		mayBePrivate = "refused: set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, set POETRY_PYPI_TOKEN_PYPI"
 	)
 	uvIndex := func(name, host string) files {
 		return files{"pyproject.toml": fmt.Sprintf("%s[[tool.uv.index]]\nname = '%s'\npublish-url = 'https://%s/'\n", python, name, host)}
@@ -61,6 +62,8 @@ func TestDescribeIndex(t *testing.T) {
 
 		"uv's default":                {files{"pyproject.toml": python}, nil, "PyPI"},
 		"the user's uv":               {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}, nil, "own"},
+		"uv's file further up":        {files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, nil, "own"},
+		"uv's nearer table":           {files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"}, nil, "PyPI"},
 		"uv's only index":             {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
 		"a test name":                 {uvIndex("TestPyPI", "own.example"), nil, "refused: UV_PUBLISH_INDEX"},
 		"a test host":                 {uvIndex("trial", "ada:secret@test.example"), nil, "refused: trial (https://test.example/)"},
@@ -103,6 +106,55 @@ func TestDescribeIndex(t *testing.T) {
 				t.Errorf("got %q, %v; want %q", got, err, c.want)
 			}
 		})
+	}
+}
+
+// TestPoetryTokenOfAnotherPackage has a job with a token for the public index, and a password for a source of the package b.
+func TestPoetryTokenOfAnotherPackage(t *testing.T) {
+	usePackingTool(t)
+	const (
+		project = "[project]\nname = '%s'\nversion = '1.0.0'\n[tool.poetry]\n"
+		source  = "[[tool.poetry.source]]\nname = 'corp'\nurl = 'http://127.0.0.1:1/'\n"
+		public  = "with poetry to PyPI"
+		skipped = public + " (sources without a token for uploads: corp)"
+	)
+	for name, c := range map[string]struct {
+		sourceOfA, settingsOfB, scriptOfB string
+		want                              []string // the routes of a and b; nil for a refusal
+	}{
+		"a explains the token":     {},
+		"nothing else explains it": {sourceOfA: source, want: []string{skipped, skipped}},
+		"the advised setting":      {settingsOfB: "repositories.corp.url = 'up'", want: []string{public, "with poetry to corp (up)"}},
+		"the advised command":      {scriptOfB: "poetry publish --build", want: []string{public, "with its command"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			writeFile(t, root, "a/pyproject.toml", fmt.Sprintf(project, "a")+c.sourceOfA)
+			writeFile(t, root, "b/pyproject.toml", fmt.Sprintf(project, "b")+source)
+			writeFile(t, root, "b/poetry.toml", c.settingsOfB)
+			packages := packagesOf(artifactsOf(t, root))
+			packages[1].Script = c.scriptOfB
+			environ := []string{"HOME=" + root, "CI=true", "POETRY_PYPI_TOKEN_PYPI=t", "POETRY_HTTP_BASIC_CORP_PASSWORD=p"}
+			err := newBatch(t, root, environ, packages).Check(t.Context())
+			if c.want == nil {
+				wantError(t, err, "set repositories.corp.url in its poetry.toml")
+				wantError(t, err, `public on PyPI, give it the upload command "poetry publish --build"`)
+			} else if got := []string{packages[0].Route(), packages[1].Route()}; err != nil || !slices.Equal(got, c.want) {
+				t.Errorf("got %q, %v; want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+// TestUVIsToldTheAddress checks that the upload goes where tesd says, even if uv reads no settings.
+func TestUVIsToldTheAddress(t *testing.T) {
+	usePackingTool(t)
+	root := t.TempDir()
+	writeFile(t, root, "a/pyproject.toml", "[project]\nname = 'a'\nversion = '1.0.0'\n[tool.uv]\npublish-url = 'http://127.0.0.1:1/'\n")
+	environ := []string{"PATH=" + os.Getenv("PATH"), "UV_PUBLISH_TOKEN=t", "UV_NO_CONFIG=1", "WANTED_URL=http://127.0.0.1:1/"}
+	b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+	if err := cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})); err != nil {
+		t.Error(err)
 	}
 }
 

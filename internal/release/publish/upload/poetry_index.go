@@ -27,7 +27,8 @@ func (p poetry) index(ctx context.Context) (index, error) {
 	}
 	inferred, settingsErr := p.inferredRepositories(ctx)
 	x, err := p.onlyRepository(inferred)
-	if err = cmp.Or(settingsErr, err, p.checkInferred(x, "POETRY_REPOSITORIES_NAME_URL")); err != nil || !x.public {
+	mayBePublic := x.public || strings.EqualFold(x.name, pythonPublicIndex) // tesd knows no address of the public index
+	if err = cmp.Or(settingsErr, err, p.checkInferred(x, "POETRY_REPOSITORIES_NAME_URL")); err != nil || !mayBePublic {
 		return x, err
 	}
 	return p.skipSources(ctx, x)
@@ -76,7 +77,6 @@ func (p poetry) hasToken(name string) bool {
 // A source with a password may be the home of a private package, and a stored token for the public index may be meant for
 // other projects. So beside such a source, only a token in the environment shows that the package is to become public.
 func (p poetry) skipSources(ctx context.Context, public index) (index, error) {
-	var err error
 	var skipped []string
 	for _, source := range p.Manifest.All("tool", "poetry", "source") {
 		name, address := source.Str("name"), source.Str("url")
@@ -84,16 +84,37 @@ func (p poetry) skipSources(ctx context.Context, public index) (index, error) {
 			continue
 		}
 		skipped = append(skipped, name)
-		if p.getenv(poetryTokenVariable("")) == "" && p.mayHavePassword(ctx, name, address) {
-			err = noCredentials("%s may be private, because Poetry may have credentials for its source %s. To upload it there, set "+
-				"POETRY_REPOSITORIES_%s_URL to the address for uploads. To make it public on %s, set %s",
-				p.Name, name, inVariable(name), pythonPublicIndex, poetryTokenVariable(""))
+		if p.mayHavePassword(ctx, name, address) {
+			public.privateSource = name
 		}
 	}
 	if skipped != nil {
 		public.description = fmt.Sprintf("%s (sources without a token for uploads: %s)", public, phrase.List(skipped))
 	}
-	return public, err
+	if token := poetryTokenVariable(""); public.privateSource != "" && p.getenv(token) == "" {
+		return public, mayBePrivateError(p.Name, public.privateSource, "set "+token)
+	}
+	return public, nil
+}
+
+// checkPublicToken refuses a package that only the token in the environment would make public, if another package of the
+// batch explains that token. For example, a job has the token for a public library, and a password for a private one.
+func (b *Batch) checkPublicToken() error {
+	explainsToken := func(a *artifact) bool {
+		return a.tool() == "poetry" && a.destination.public && a.destination.privateSource == ""
+	}
+	for _, a := range b.artifacts() {
+		if source := a.destination.privateSource; source != "" && slices.ContainsFunc(b.artifacts(), explainsToken) {
+			return mayBePrivateError(a.Name, source, `give it the upload command "poetry publish --build" in tesd.yaml`)
+		}
+	}
+	return nil
+}
+
+// mayBePrivateError advises a file instead of POETRY_REPOSITORIES_NAME_URL, which would redirect every package of the job.
+func mayBePrivateError(name, source, howToPublish string) error {
+	return noCredentials("%s may be private, because Poetry may have credentials for its source %s. To upload it there, set "+
+		"repositories.%[2]s.url in its poetry.toml to the address for uploads. To make it public on %s, %s", name, source, pythonPublicIndex, howToPublish)
 }
 
 // mayHavePassword returns false only if tesd can see that Poetry has no credentials for a source.

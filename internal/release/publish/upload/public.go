@@ -13,17 +13,19 @@ import (
 // after the push, so the commit that repairs the mistake would skip the version.
 //
 // Another index may accept the artifact, so only an upload to the public one is refused. A dry run warns whichever the index,
-// because the job that releases often has other settings than the one that rehearses.
+// because the job that releases often has other settings than the one that rehearses. If the versions are spent, the
+// rules only warn, because the artifact may be one that is already uploaded.
 func (b *Batch) applyPublicRules(ctx context.Context, a *artifact, f *archive.Findings, isDryRun bool) {
+	refuses := a.destination.public && !b.IsSpent
 	for _, mistake := range b.publicMistakes(ctx, a, *f) {
 		finding := "the public index refuses " + mistake
 		switch {
-		case isDryRun && a.destination.public:
+		case refuses && isDryRun:
 			f.Warnings = append(f.Warnings, "a real run would stop here, because "+finding)
-		case isDryRun:
-			f.Warnings = append(f.Warnings, finding)
-		case a.destination.public:
+		case refuses:
 			f.Refusals = append(f.Refusals, finding)
+		case isDryRun, a.destination.public:
+			f.Warnings = append(f.Warnings, finding)
 		}
 	}
 }

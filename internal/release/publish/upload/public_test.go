@@ -15,13 +15,13 @@ import (
 
 // packingTool stands in for the package managers, because the real ones would call the public indexes. Its wheel has the platform
 // $PLATFORM and the requirement $REQUIRES. As npm, it prints $TRIAL for trusted publishing, and is then logged out unless it has
-// a $TOKEN. As Yarn, it has the setting $SIGNS.
+// a $TOKEN. As Yarn, it has the setting $SIGNS. As uv, it uploads only to $WANTED_URL, if that is set.
 const packingTool = `#!/bin/sh
 name=${PWD##*/}
 case $1 in
   config) [ "$3" != npmPublishProvenance ] || echo "$SIGNS" ;;
   whoami) [ -z "$TRIAL" ] || [ -n "$TOKEN" ] || { echo ENEEDAUTH; exit 1; } ;;
-  publish) echo "$TRIAL" ;;
+  publish) echo "$TRIAL"; [ -z "$WANTED_URL" ] || [ "$UV_PUBLISH_URL" = "$WANTED_URL" ] ;;
   pack) tar -czf "${3:-${2#*=}/a.tgz}" -C .. "$name" ;;
   package) for flag; do case $flag in --target-dir=*) dir=${flag#*=}/package ;; esac; done
     mkdir "$dir"; tar -czf "$dir/a-1.0.0.crate" -C .. "$name/Cargo.toml" ;;
@@ -35,13 +35,13 @@ esac
 func usePackingTool(t *testing.T) {
 	testenv.Need(t, "sh", "tar", "zip")
 	bin := t.TempDir()
-	for _, tool := range []string{"npm", "yarn", "cargo", "uv"} {
+	for _, tool := range []string{"npm", "yarn", "cargo", "uv", "poetry"} {
 		writeFile(t, bin, tool, packingTool)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 }
 
-// TestRulesOfPublicIndexes packs each case for the public index and for another one, in a dry run and in a real one.
+// TestRulesOfPublicIndexes packs each case for the public index and for another one, in a real run, a rerun and a dry run.
 func TestRulesOfPublicIndexes(t *testing.T) {
 	usePackingTool(t)
 	crate := func(fields string) files {
@@ -67,6 +67,7 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 		environ    []string
 		want       string // what the public index refuses; empty for nothing
 		anyAddress bool   // every address counts as that of the public index
+		noAddress  bool   // no address does
 	}{
 		"no description": {files: crate("license = 'MIT'"), want: "a crate without a description"},
 		"no license":     {files: crate("description = 'x'"), want: "a crate without a license"},
@@ -92,9 +93,9 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 
 		"URL":         {files: python, environ: []string{token, "REQUIRES=reef @ git+https://git.example/reef ; extra == 'x'"}, want: "a URL as the requirement of reef"},
 		"plain Linux": {files: python, environ: []string{token, "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*"},
-		"the public index by name": {
+		"an own index named pypi": {
 			files:   files{"a/pyproject.toml": fmt.Sprintf(project, "a") + "[[tool.uv.index]]\nname = 'pypi'\npublish-url = 'up'\n"},
-			environ: []string{token, "UV_PUBLISH_INDEX=pypi", "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*", anyAddress: true,
+			environ: []string{token, "UV_PUBLISH_INDEX=pypi", "PLATFORM=linux_x86_64"}, want: "a wheel for plain linux_*", noAddress: true,
 		},
 		"manylinux":    {files: python, environ: []string{token, "PLATFORM=manylinux_2_17_x86_64.musllinux_1_1_x86_64"}},
 		"Raspberry Pi": {files: python, environ: []string{token, "PLATFORM=linux_armv7l"}},
@@ -124,7 +125,15 @@ func TestRulesOfPublicIndexes(t *testing.T) {
 				if err := b.Check(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				wantIf(fmt.Sprint("a real run with public=", isPublic), fmt.Sprint(b.pack(), b.log), isPublic || c.anyAddress)
+				isPublic = (isPublic || c.anyAddress) && !c.noAddress
+				wantIf(fmt.Sprint("a real run with public=", isPublic), fmt.Sprint(b.pack()), isPublic)
+
+				b.IsSpent = true
+				if err := b.pack(); err != nil {
+					t.Errorf("a rerun: %v", err)
+				}
+				wantIf(fmt.Sprint("a rerun with public=", isPublic), b.log, isPublic)
+				b.IsSpent, b.log = false, ""
 
 				run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
 				if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {

@@ -21,13 +21,12 @@ const pythonDuplicate = `(?i)already exists?|already been taken|409 Conflict|Err
 // pythonPublicIndex is the name of the index to which uv and Poetry upload without any setting.
 const pythonPublicIndex = "PyPI"
 
-// pythonIndex returns the index that has a name, an address or both in the settings, and otherwise the public one. tesd knows
-// no address of the public index, so it recognizes an entry for that index only by its name.
+// pythonIndex returns the index that has a name, an address or both in the settings, and otherwise the public one.
 func pythonIndex(name, address string) index {
 	if name == "" && address == "" {
 		return index{description: pythonPublicIndex, public: true}
 	}
-	return index{name: name, address: address, public: strings.EqualFold(name, pythonPublicIndex)}
+	return index{name: name, address: address}
 }
 
 // A pythonPackage has what uv and Poetry have in common.

@@ -45,15 +45,6 @@ func (b *Batch) sendPatiently(ctx context.Context, a *artifact, o Options) (sent
 	return sent, err
 }
 
-// existsPatiently is like exists, but waits while the index limits the rate.
-func (b *Batch) existsPatiently(ctx context.Context, a *artifact) (exists bool, err error) {
-	err = b.patiently(ctx, a.pkg, func() error {
-		exists, err = a.exists(ctx)
-		return err
-	})
-	return exists, err
-}
-
 // waitDeadline returns when the batch stops waiting. The time runs from the first refusal of any package.
 func (b *Batch) waitDeadline() time.Time {
 	b.limitedOnce.Do(func() { b.limitedSince = time.Now() })
