@@ -190,10 +190,9 @@ func forgeRelease(group []checkout.TaggedVersion, messages map[string]git.TagMes
 	if len(group) == 1 {
 		return r
 	}
-	var sections []string
-	for _, t := range group {
-		sections = append(sections, strings.TrimSpace(fmt.Sprintf("## `%s`\n\n%s", t.Tag, messages[t.Tag].Body)))
-	}
+	sections := mapSlice(group, func(t checkout.TaggedVersion) string {
+		return strings.TrimSpace(fmt.Sprintf("## `%s`\n\n%s", t.Tag, messages[t.Tag].Body))
+	})
 	r.Notes = strings.Join(sections, "\n\n")
 	return r
 }
