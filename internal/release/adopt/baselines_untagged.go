@@ -20,23 +20,6 @@ type publication struct {
 
 func (in *inference) isPublished(p *plan.Package) bool { return in.published[p.ID].evidence != "" }
 
-// readRaises visits each change to the version of the packages in the commits of rev, newest first.
-func (in *inference) readRaises(ctx context.Context, rev string, packages []*plan.Package, visit func(p *plan.Package, c *plan.Commit, from, to version.Version)) error {
-	byFile := make(map[string][]*plan.Package)
-	for _, p := range packages {
-		name := p.Locations()[0].File.Path
-		byFile[name] = append(byFile[name], p)
-	}
-	if len(byFile) == 0 {
-		return nil
-	}
-	return in.repo.Patches(ctx, rev, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
-		for _, p := range byFile[name] {
-			visit(p, in.Ancestry.Get(commit), DeclaredIn(p, diff, "-"), DeclaredIn(p, diff, "+"))
-		}
-	})
-}
-
 // findUntagged handles packages that the project publishes without tagging them. It presumes that the version which a
 // package had at the latest release without tesd is published, and that the commit which raised it stands in for the tag.
 //
@@ -57,14 +40,22 @@ func (in *inference) findUntagged(ctx context.Context) error {
 		return err
 	}
 	shipped := make(map[*plan.Package]version.Version)
-	candidates = filter(candidates, func(p *plan.Package) bool {
+	byFile := make(map[string][]*plan.Package)
+	for _, p := range candidates {
 		v := files.version(p, latest.Commit)
-		shipped[p] = v
 		isAfterLastTag := v.Compare(p.Tags.Highest().Version) > 0 && v.Compare(declared(p)) <= 0
-		return !v.IsZero() && isAfterLastTag && !plan.IsDevelopment(v) && in.ReleasedOutsideTesd(p, v)
-	})
+		if !v.IsZero() && isAfterLastTag && !plan.IsDevelopment(v) && in.ReleasedOutsideTesd(p, v) {
+			shipped[p] = v
+			name := p.Locations()[0].File.Path
+			byFile[name] = append(byFile[name], p)
+		}
+	}
+	if len(byFile) == 0 {
+		return nil
+	}
 	needed := in.neededSinceTags()
-	return in.readRaises(ctx, latest.Commit, candidates, func(p *plan.Package, c *plan.Commit, from, to version.Version) {
+	judgeChange := func(p *plan.Package, c *plan.Commit, diff string) {
+		from, to := DeclaredIn(p, p.Locations(), diff, "-"), DeclaredIn(p, p.Locations(), diff, "+")
 		if in.isPublished(p) || to.Compare(shipped[p]) != 0 || from.Compare(to) == 0 {
 			return
 		}
@@ -81,6 +72,11 @@ func (in *inference) findUntagged(ctx context.Context) error {
 			}
 		case !p.Tags.Has(from) || isRelease || isNeeded:
 			in.published[p.ID] = found
+		}
+	}
+	return in.repo.Patches(ctx, latest.Commit, slices.Sorted(maps.Keys(byFile)), func(commit, name, diff string) {
+		for _, p := range byFile[name] {
+			judgeChange(p, in.Ancestry.Get(commit), diff)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/version"
 )
@@ -25,9 +26,8 @@ func versionFile(p *plan.Package, commit string) string {
 }
 
 // DeclaredIn returns the version of p in an old copy of its version file, or in the lines of a diff that start with mark.
-// It looks for the first line that starts like today's, which works for every format.
-func DeclaredIn(p *plan.Package, text, mark string) (v version.Version) {
-	at := p.Locations()
+// It looks for the first line that starts like today's line of at[0], which works for every format.
+func DeclaredIn(p *plan.Package, at []manifest.Span, text, mark string) (v version.Version) {
 	if at == nil {
 		return v
 	}
@@ -67,7 +67,7 @@ func (in *inference) readPastAt(ctx context.Context, packages []*plan.Package, t
 
 // version returns the version that p had at a commit, if any.
 func (files pastFiles) version(p *plan.Package, commit string) version.Version {
-	return DeclaredIn(p, string(files[versionFile(p, commit)]), "")
+	return DeclaredIn(p, p.Locations(), string(files[versionFile(p, commit)]), "")
 }
 
 // existed returns at how many of the tags p existed.

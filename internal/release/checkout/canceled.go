@@ -76,17 +76,18 @@ func (c *Checkout) IsCanceled(ctx context.Context, pr *plan.Project, branch *pla
 // The manifest decides if the release has raised it, and it can still be read. Otherwise the section in the changelog
 // does, as for a Go module, or for a first release whose version the manifest already had. A missing changelog may only have
 // moved, so it counts only if the release has created it.
+//
+// A lower manifest says nothing if the package has no part in the release, as when a new package goes from 1.0.0 to 0.1.0.
 func (f pastFiles) hasLost(p *plan.Package, v version.Version, release, later string) bool {
-	if declared := f.version(p, later); !p.TagsOnly && !declared.IsZero() {
-		if declared.Compare(v) < 0 {
-			return true
-		}
-		if f.version(p, parentOf(release)).Compare(v) != 0 {
-			return false
-		}
-	}
 	hasSection := func(commit string) bool { return f.changelog(p, commit).Has(v.String()) }
 	wasAdded := hasSection(release) && (p.TagsOnly || !hasSection(parentOf(release)))
+	if declared := f.version(p, later); !p.TagsOnly && !declared.IsZero() {
+		wasRaised := f.version(p, parentOf(release)).Compare(v) != 0
+		if isLower := declared.Compare(v) < 0; isLower || wasRaised {
+			wasPending := p.Tags != nil && !p.Excluded // an earlier commit may have raised it
+			return isLower && (wasRaised || wasAdded || wasPending)
+		}
+	}
 	mayHaveMoved := !f.hasChangelog(p, later) && f.hasChangelog(p, parentOf(release))
 	return wasAdded && !hasSection(later) && !mayHaveMoved
 }

@@ -18,14 +18,14 @@ func (p editor) addLateNotes(ctx context.Context, entries map[*plan.Package][]ch
 	if commit == nil {
 		return nil
 	}
-	messages, err := p.checkout.Repo.TagMessages(ctx, commit.ID)
+	tags := p.tagsWithOneChangelog(commit.ID)
+	bodies, err := p.checkout.ReadTagBodies(ctx, tags)
 	if err != nil {
 		return err
 	}
-	tags := p.tagsWithOneChangelog(commit.ID)
 	files, err := p.checkout.ReadTaggedChangelogs(ctx, tags)
 	for _, t := range tags {
-		tagged := changelog.Parse("tag.md", "## "+t.Version+"\n\n"+messages[t.Tag].Body+"\n").Notes(t.Version)
+		tagged := changelog.Parse("tag.md", "## "+t.Version+"\n\n"+bodies[t.Tag]+"\n").Notes(t.Version)
 		listed := t.NotesIn(files)
 		late := slices.DeleteFunc(changelog.Lacking(listed, tagged), func(n changelog.Note) bool { return !n.IsFromCommit() })
 		if len(listed) > 0 && len(late) > 0 {

@@ -27,7 +27,7 @@ func parentOf(commit string) string { return commit + "^" }
 // filesWithVersions returns the paths of the manifests and changelogs into which a release writes the versions of packages.
 func filesWithVersions(packages []*plan.Package) (paths []string) {
 	for _, p := range packages {
-		if at := p.Locations(); at != nil {
+		if at := p.Declaration(); at != nil {
 			paths = append(paths, at[0].File.Path)
 		}
 		if p.Changelog.Path != "" {
@@ -38,14 +38,12 @@ func filesWithVersions(packages []*plan.Package) (paths []string) {
 }
 
 // version returns the version in the manifest of a package at a commit, or zero if it cannot be read. If only tags have the
-// version, it returns the latest one in the changelog.
-func (f pastFiles) version(p *plan.Package, commit string) (v version.Version) {
-	if p.TagsOnly {
-		v, _ = p.Versioning.Parse(f.changelog(p, commit).Latest())
-	} else if at := p.Locations(); at != nil {
-		v = adopt.DeclaredIn(p, string(f[commit+":"+at[0].File.Path]), "")
+// version, or the manifest splits it into numbers, it returns the latest one in the changelog.
+func (f pastFiles) version(p *plan.Package, commit string) version.Version {
+	if at := p.Declaration(); len(at) == 1 && !p.TagsOnly {
+		return adopt.DeclaredIn(p, at, string(f[commit+":"+at[0].File.Path]), "")
 	}
-	return v
+	return p.Parse(f.changelog(p, commit).Latest())
 }
 
 func (f pastFiles) changelog(p *plan.Package, commit string) changelog.Log {

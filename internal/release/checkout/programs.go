@@ -2,11 +2,14 @@ package checkout
 
 import (
 	"go/build"
-	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
+	"slices"
+
+	"github.com/tesd/tesd/internal/text/lazyregexp"
 )
+
+var unimportedFolder = lazyregexp.New(`^[._]|^(cmd|internal|vendor|testdata|node_modules)$`)
 
 // isGoProgram reports whether the Go module in a folder is a program. The package in that folder decides, because a
 // library can have tools in cmd. Without such a package, a program has cmd, and no code that others could import.
@@ -16,13 +19,20 @@ func (c *Checkout) isGoProgram(dir string) bool {
 		return pkg.IsCommand()
 	}
 	commands, _ := c.readDir(dir + "/cmd")
-	hasLibrary := false
-	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, _ error) error { // skips what it cannot read
-		if name == "cmd" || name == "internal" || name == "vendor" {
-			return fs.SkipDir
+	return len(commands) > 0 && !hasGoLibrary(root)
+}
+
+// hasGoLibrary reports whether others could import a package below a folder. Tests, commands and nested modules do not count.
+func hasGoLibrary(parent string) bool {
+	entries, _ := os.ReadDir(parent)
+	return slices.ContainsFunc(entries, func(entry os.DirEntry) bool {
+		dir := filepath.Join(parent, entry.Name())
+		if !entry.IsDir() || unimportedFolder.MatchString(entry.Name()) {
+			return false
 		}
-		hasLibrary = hasLibrary || path.Ext(name) == ".go"
-		return nil
+		pkg, _ := build.ImportDir(dir, 0)
+		_, err := os.Stat(filepath.Join(dir, "go.mod"))
+		isLibrary, isOtherModule := len(pkg.GoFiles) > 0 && !pkg.IsCommand(), err == nil
+		return !isOtherModule && (isLibrary || hasGoLibrary(dir))
 	})
-	return len(commands) > 0 && !hasLibrary
 }

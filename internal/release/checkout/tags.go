@@ -25,6 +25,15 @@ func (t TaggedVersion) changelogName() string {
 	return t.Commit + ":" + changelog.Page(t.Package.Changelog.Path, t.Version)
 }
 
+// ReadTagBodies returns the messages of the tags by name, without their first lines.
+func (c *Checkout) ReadTagBodies(ctx context.Context, tags []TaggedVersion) (map[string]string, error) {
+	var names []string
+	for _, t := range tags {
+		names = append(names, t.Tag)
+	}
+	return c.Repo.TagBodies(ctx, names)
+}
+
 // NotesIn returns the notes of the version in its changelog, among the files of [Checkout.ReadTaggedChangelogs].
 func (t TaggedVersion) NotesIn(files map[string][]byte) []changelog.Note {
 	settings := t.Package.Changelog

@@ -36,7 +36,6 @@ func newReader(c *checkout.Checkout, pr *plan.Project) *reader {
 func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error) {
 	notes := make([]string, len(versions))
 	var lacking []checkout.TaggedVersion
-	var tags []string
 	for i, v := range versions {
 		found, err := r.currentNotes(v)
 		if err != nil {
@@ -44,14 +43,13 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 		}
 		if notes[i] = changelog.Markdown(found); notes[i] == "" {
 			lacking = append(lacking, v.TaggedVersion)
-			tags = append(tags, v.Tag)
 		}
 	}
 	logs, err := r.ReadTaggedChangelogs(ctx, lacking)
 	if err != nil {
 		return nil, err
 	}
-	bodies, err := r.Repo.TagBodies(ctx, tags)
+	bodies, err := r.ReadTagBodies(ctx, lacking)
 	for i, v := range versions {
 		if notes[i] == "" {
 			notes[i] = changelog.Markdown(v.NotesIn(logs))

@@ -62,25 +62,11 @@ func (r *Repo) TagBodies(ctx context.Context, names []string) (map[string]string
 		header, message, _ := strings.Cut(string(object), "\n\n")
 		if isTag := strings.HasPrefix(header, "object "); isTag { // a lightweight tag yields its commit
 			message, _, _ = strings.Cut(message, "\n-----BEGIN ")
-			_, bodies[strings.TrimPrefix(ref, prefix)], _ = strings.Cut(message, "\n")
+			_, body, _ := strings.Cut(message, "\n")
+			bodies[strings.TrimPrefix(ref, prefix)] = strings.TrimSpace(body)
 		}
 	}
 	return bodies, err
-}
-
-// A TagMessage is the message of an annotated tag, without its signature.
-type TagMessage struct{ Subject, Body string }
-
-// TagMessages returns the messages of the annotated tags of a commit, by name.
-func (r *Repo) TagMessages(ctx context.Context, commit string) (map[string]TagMessage, error) {
-	const format = "--format=%(objecttype) %(refname:strip=2) %(contents:subject)%0a%(contents:body)%00"
-	messages := make(map[string]TagMessage)
-	return messages, r.records(ctx, "", []string{"for-each-ref", format, "--points-at=" + commit, "refs/tags"}, func(record string) {
-		header, body, _ := strings.Cut(strings.TrimPrefix(record, "\n"), "\n")
-		if fields := strings.SplitN(header, " ", 3); fields[0] == "tag" {
-			messages[fields[1]] = TagMessage{fields[2], strings.TrimSpace(body)}
-		}
-	})
 }
 
 // CreateTags creates annotated tags of a commit from their messages by name. It never moves a tag: one that names another

@@ -262,7 +262,7 @@ func (l *locator) addDeclared() {
 func (pr *Project) HasStrayPrerelease(p *Package, v version.Version) bool {
 	tag, isTagged := p.Tags.Find(v)
 	isStray := isTagged && !pr.Ancestry.Contains(tag.Commit) && !pr.Ancestry.Shallow
-	return isStray && v.IsPrerelease() && !IsDevelopment(v)
+	return isStray && v.IsPrerelease()
 }
 
 // addBaseline applies the setting "baseline", which names a release that was made without tesd and has no tag. The

@@ -83,6 +83,15 @@ func TestRevertsOfInheritedNotes(t *testing.T) {
 			adjustChanges: reworded, want: "v1.1.1", notes: reverted,
 		},
 		{
+			name: "commit of no package", settings: "intents: changesets", packages: written, ledger: abandoned, adjustChanges: reworded,
+			history: since("v1.0.0", "ci.yml|ci: x", "release a@1.1.0", "revert 1"), want: "v1.1.1", notes: "Turbo",
+		},
+		{
+			name: "commit of another package", settings: "intents: changesets", packages: []string{"a 1.1.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "b/x|feat: x", "release a@1.1.0", "revert 1"), ledger: abandoned,
+			adjustChanges: reworded, want: "a@1.1.1", notes: "Turbo",
+		},
+		{
 			name: "reverted twice", packages: written, history: failed("revert 1", "revert 3"), ledger: abandoned,
 			adjustChanges: listed, want: "v1.1.1", notes: "x (1111111)",
 		},
@@ -215,6 +224,8 @@ func TestSquashedCandidates(t *testing.T) {
 			})
 		})
 	}
+	development := since("v1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-dev.0", "tag v1.1.0-dev.0", "on main", "squash next|chore: x")
+	run(t, []scenario{{name: "development version", packages: []string{"a 1.1.0-dev.0"}, history: development, want: "v1.1.0"}})
 }
 
 func TestPendingVersions(t *testing.T) {
@@ -235,4 +246,12 @@ func TestPendingVersions(t *testing.T) {
 		{name: "outdated tags", settings: untagged, packages: []string{"a 1.4.0"}, history: since("a@1.0.0")},
 		{name: "release commit without a tag", settings: untagged, packages: patch, history: []string{"a/x|fix: x", "release a@1.0.1"}},
 	})
+}
+
+func TestMergingHotfixWithoutTag(t *testing.T) {
+	hotfix := scenario{
+		name: "default branch lacks it", settings: "tag: false", history: []string{"on hotfix", "a/x|fix: x", "on main", "a/y|fix: y"},
+		ledger: []string{"a 1.0.0 released 0", "a 1.0.1 released 1"}, err: `run "git merge 1111111"`,
+	}
+	followAdvice(t, hotfix, inGit("merge hotfix"), "(a@1.0.2)")
 }

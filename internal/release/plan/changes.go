@@ -29,6 +29,9 @@ type Changes struct {
 	// SinceCandidates has the files of [Bases.CandidateDiffs] that are in the folder of the changesets.
 	SinceCandidates map[Diff][]FileChange
 
+	// Reverts has the files of [Bases.RevertDiffs].
+	Reverts map[Diff][]FileChange
+
 	// Old has the files that [Bases.OldFiles] names.
 	Old OldFiles
 
@@ -88,6 +91,17 @@ func (c *Changes) Deletions() (diffs []Diff) {
 			if e.Deleted && !slices.Contains(diffs, e.Commit.Diff()) {
 				diffs = append(diffs, e.Commit.Diff())
 			}
+		}
+	}
+	return diffs
+}
+
+// RevertDiffs returns the diffs of the reverts after a failed release. Their files show whose notes must list them.
+func (bs *Bases) RevertDiffs() (diffs []Diff) {
+	for _, c := range bs.Ancestry.Commits {
+		followsFailure := func(b *Base) bool { return bs.failedBefore(b, c) != nil }
+		if bs.Ancestry.originalsOf(c) != nil && slices.ContainsFunc(bs.List, followsFailure) {
+			diffs = append(diffs, c.Diff())
 		}
 	}
 	return diffs

@@ -21,8 +21,8 @@ func (p *Plan) CheckFresh() error {
 	if a := r.Base.History.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
 		return Conflictf("%s is below the released version %s (%s).\n%s.", r, highest, a.origin(), p.Bases.recordedAdvice(a))
 	}
-	return Conflictf("%s is below the released version %s, so this clone of the default branch is stale.\n%s. "+
-		"For a hotfix, release from another branch.", r, highest, p.Bases.catchUpAdvice(r.Base, highest))
+	return Conflictf("%s is below the released version %s.\n%s. For a hotfix, release from another branch.",
+		r, highest, p.Bases.catchUpAdvice(r.Base, highest))
 }
 
 // CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.

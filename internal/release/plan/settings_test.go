@@ -75,7 +75,7 @@ func TestBranches(t *testing.T) {
 		{name: "not listed", settings: branches, branch: "topic", history: fix, err: "tesd.yaml:1: only"},
 		{name: "pre-release", settings: branches, branch: "topic", history: fix, preid: "rc", want: "v1.0.1-rc.0"},
 		{name: "backport", branch: "1.x", history: fix, elsewhere: []string{"v2.0.0"}, want: "v1.0.1"},
-		{name: "stale default branch", history: fix, elsewhere: []string{"v2.0.0"}, err: "is stale"},
+		{name: "stale default branch", history: fix, elsewhere: []string{"v2.0.0"}, err: "is below the released version 2.0.0.\nThis branch lacks that release"},
 		{name: "all tags count", settings: "count-tags: all", history: fix, elsewhere: []string{"v2.0.0"}, want: "v2.0.1"},
 		{name: "all tags count, but not for a backport", settings: "count-tags: all", branch: "1.x", history: fix, elsewhere: []string{"v2.0.0"}, want: "v1.0.1"},
 	})

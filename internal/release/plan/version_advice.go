@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/tesd/tesd/internal/release/config"
@@ -47,14 +48,18 @@ func (bs *Bases) needsPull(b *Base, v version.Version) bool {
 }
 
 // catchUpAdvice returns the way out if the default branch lacks the release of a version, such as that of a hotfix.
-// That is a pull if the clone is behind or lacks the tag, and otherwise a merge.
+// That is a pull if the clone is behind or lacks the tag, and otherwise a merge. A package without tags merges the source.
 func (bs *Bases) catchUpAdvice(b *Base, v version.Version) string {
-	tag, isTagged := b.Tags.Find(v)
-	if !isTagged || bs.needsPull(b, v) {
+	tag, _ := b.Tags.Find(v)
+	release := tag.Name
+	if a := b.History.Get(v); a != nil && b.Untagged {
+		release = cmp.Or(release, a.Ref)
+	}
+	if release == "" || bs.needsPull(b, v) {
 		return pullAdvice
 	}
-	return fmt.Sprintf(`This branch lacks that commit, so run "%s". Pass --next-free only if the branch already has its changes, `+
-		"as after a cherry-pick", phrase.ShellCommand("git", "merge", tag.Name))
+	return fmt.Sprintf(`This branch lacks that release, so run "%s". Pass --next-free only if the branch already has its changes, `+
+		"as after a cherry-pick", phrase.ShellCommand("git", "merge", release))
 }
 
 // recordedAdvice returns the way out for a version that was bumped or recorded, and that has no tag in this clone. It may

@@ -115,9 +115,8 @@ func (p *planner) lateVersion(b *Base, level intent.Level) version.Version {
 func (s *solver) startUnfinished() {
 	releasesPrerelease := slices.ContainsFunc(s.List, func(b *Base) bool { return b.raised && b.Declared.IsPrerelease() })
 	endsCandidates := s.Command == BareCommand && !releasesPrerelease
-	withUploads := s.reservationsWithUploads()
 	for _, b := range s.List {
-		switch missed := b.missedVersion(withUploads); {
+		switch missed := s.missedVersion(b); {
 		case !s.Pinned[b.Package].IsZero():
 			s.start(b, &move{why: "its release is unfinished"})
 		case b.taken:
@@ -132,36 +131,34 @@ func (s *solver) startUnfinished() {
 	}
 }
 
-// reservationsWithUploads returns the reservations of this branch that have uploaded any package. Users already have a
-// part of such a release, so the packages that it has missed must follow; see [Base.missedVersion]. They must not if
-// the branch has reverted the release. After a revert by hand, only the manifest shows that, which has gone back.
-func (bs *Bases) reservationsWithUploads() map[uint64]bool {
-	reservations := make(map[uint64]bool)
+// hasUploads reports whether a reservation of this branch has uploaded any package. Users already have a part of such a
+// release, so the packages that it has missed must follow; see [Bases.missedVersion]. They must not if the branch has
+// reverted the release. After a revert by hand, only the manifest shows that, which has gone back.
+func (bs *Bases) hasUploads(reservation uint64) bool {
 	for _, b := range bs.List {
 		for _, a := range b.History {
-			source := bs.Ancestry.Get(a.Ref)
-			if !a.Uploaded || source == nil {
+			if a.Reservation != reservation || !a.Uploaded || !bs.Ancestry.Contains(a.Ref) {
 				continue
 			}
 			written := bs.Ancestry.ReleaseCommit(b.Package, a.Version)
 			tag, _ := b.Tags.Find(a.Version)
 			wasInFiles := written != nil || bs.Ancestry.Contains(tag.Commit)
 			isRevertedByHand := wasInFiles && !b.TagsOnly && b.Declared.Compare(a.Version) < 0
-			if !isRevertedByHand && !bs.Ancestry.isReverted(cmp.Or(written, source)) {
-				reservations[a.Reservation] = true
+			if !isRevertedByHand && !bs.Ancestry.isReverted(cmp.Or(written, bs.Ancestry.Get(a.Ref))) {
+				return true
 			}
 		}
 	}
-	return reservations
+	return false
 }
 
-// missedVersion returns the final version that one of the reservations has failed to upload for the package, or zero if
+// missedVersion returns the final version that a reservation with uploads has failed to upload for a package, or zero if
 // the package has since reached it. Say that a release has uploaded core@1.1.0, has failed at ui@1.1.0, and was never
 // pushed. The manifest of ui then still has 1.0.0, and only the history shows that ui lacks its release.
-func (b *Base) missedVersion(reservations map[uint64]bool) (missed version.Version) {
+func (bs *Bases) missedVersion(b *Base) (missed version.Version) {
 	for _, a := range b.History {
 		isAhead := !a.Version.IsPrerelease() && a.Version.Compare(b.current()) > 0
-		if isAhead && a.Is(Abandoned) && reservations[a.Reservation] {
+		if isAhead && a.Is(Abandoned) && bs.hasUploads(a.Reservation) {
 			missed = version.Max(missed, a.Version)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/tesd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/git"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -68,7 +67,7 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	if p.forge == nil || !p.wantsPages() || len(tags) == 0 {
 		return false, nil
 	}
-	messages, err := p.checkout.Repo.TagMessages(ctx, tags[0].Commit)
+	bodies, err := p.checkout.ReadTagBodies(ctx, tags)
 	if err != nil {
 		return false, err
 	}
@@ -83,7 +82,7 @@ func (p *pushDelivery) createPages(ctx context.Context, tags []checkout.TaggedVe
 	}
 	var refusals []error
 	for _, group := range groupTags(tags) {
-		r := forgeRelease(group, messages)
+		r := forgeRelease(group, bodies)
 		r.Draft = w.drafter != nil && p.checkout.Config.ForgeReleases == config.Draft
 		if written, err := w.write(ctx, r); err != nil {
 			refusals = append(refusals, fmt.Errorf("%s is released and pushed, but the forge lacks its release; run the command again: %w", r.Tag, err))
@@ -180,18 +179,18 @@ func groupTags(tags []checkout.TaggedVersion) (groups [][]checkout.TaggedVersion
 }
 
 // forgeRelease returns the page for a list from [groupTags]. Its notes come from the tags, so that all runs agree.
-func forgeRelease(group []checkout.TaggedVersion, messages map[string]git.TagMessage) forge.Release {
+func forgeRelease(group []checkout.TaggedVersion, bodies map[string]string) forge.Release {
 	first := group[0]
 	v := first.Package.Parse(first.Version)
 	r := forge.Release{
-		Tag: first.Tag, Title: first.Tag, Notes: messages[first.Tag].Body,
+		Tag: first.Tag, Title: first.Tag, Notes: bodies[first.Tag],
 		Prerelease: v.IsPrerelease(), Backport: v.Compare(first.Package.HighestFinal()) < 0,
 	}
 	if len(group) == 1 {
 		return r
 	}
 	sections := mapSlice(group, func(t checkout.TaggedVersion) string {
-		return strings.TrimSpace(fmt.Sprintf("## `%s`\n\n%s", t.Tag, messages[t.Tag].Body))
+		return strings.TrimSpace(fmt.Sprintf("## `%s`\n\n%s", t.Tag, bodies[t.Tag]))
 	})
 	r.Notes = strings.Join(sections, "\n\n")
 	return r

@@ -3,7 +3,6 @@ package publish
 import (
 	"testing"
 
-	"github.com/tesd/tesd/internal/release/git"
 	"github.com/tesd/tesd/internal/release/publish/forge"
 )
 
@@ -36,7 +35,7 @@ func TestGroupTags(t *testing.T) {
 }
 
 func TestForgeRelease(t *testing.T) {
-	messages := map[string]git.TagMessage{"a@1.1.0": {Subject: "a@1.1.0", Body: "- A feature"}}
+	bodies := map[string]string{"a@1.1.0": "- A feature"}
 	for _, c := range []struct {
 		name, tags, group string
 		want              forge.Release // without the tag and the title, which are the first of the group
@@ -51,7 +50,7 @@ func TestForgeRelease(t *testing.T) {
 			group := scenario{tags: c.tags}.open(t).taggedVersions(c.group)
 			c.want.Tag = group[0].Tag
 			c.want.Title = group[0].Tag
-			expect(t, forgeRelease(group, messages), c.want)
+			expect(t, forgeRelease(group, bodies), c.want)
 		})
 	}
 }

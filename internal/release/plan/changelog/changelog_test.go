@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/tesd/tesd/internal/version"
 )
 
 func TestChangelogKeepsWhatIsThere(t *testing.T) {
@@ -80,6 +82,7 @@ func TestUnreleasedTextMovesInAnyForm(t *testing.T) {
 		"Tabs are now read\n---\n\n":              true,
 		"[#12]: Tabs are now read\n\n":            true,
 		"TODO comments are now read\n\n":          true,
+		"- TODO add changes here\n\n":             false,
 		"TODO: describe the changes\n\n":          false,
 		"### ⚠ Breaking Changes\n\n":              false,
 		"[#12]: /r/pull/12 \"Tabs\"\n\n":          false,
@@ -226,6 +229,15 @@ func TestHeadingSettingDecidesTheTitle(t *testing.T) {
 	for range 2 {
 		if text = Parse("NEWS.md", text).With(e); text != want {
 			t.Errorf("got %q, want %q", text, want)
+		}
+	}
+}
+
+func TestTemplateAnnouncesNoVersion(t *testing.T) {
+	for item, want := range map[string]int{"- Tabs are now read": 1, "- TODO add changes here": 0} {
+		log := Parse("CHANGELOG.md", "## 1.3.0 (unreleased)\n\n"+item+"\n\n## 1.2.0\n")
+		if got := log.Announced(version.ParseAny("1.2.0")); len(got) != want {
+			t.Errorf("%q announces %v, want %d versions", item, got, want)
 		}
 	}
 }

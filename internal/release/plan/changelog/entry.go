@@ -13,7 +13,7 @@ import (
 var (
 	secondLevelVersion = lazyregexp.New(`\n## \[?v?\d+\.\d+\.\d`)
 	listItem           = lazyregexp.New(`(?m)^ {0,4}[-*+] +\S.*`)
-	placeholderItem    = lazyregexp.New(`^[ *+_(-]*(\\\[|TODO *([^\w ]|$)|(?i:nothing|none|no (unreleased )?changes|n/a|tb[ad])( changed| here| yet)*[\W_]*$)`)
+	placeholderItem    = lazyregexp.New(`^[ *+-]+TODO\b|^[ *+_(-]*(\\\[|TODO *([^\w ]|$)|(?i:nothing|none|no (unreleased )?changes|n/a|tb[ad])( changed| here| yet)*[\W_]*$)`)
 	textLine           = lazyregexp.New(`(?m)^.*\pL.*`)
 	openComparison     = lazyregexp.New(`(?m)(/compare/\S+?\.\.\.?)(?:HEAD|main|master)([)>]|$)`)
 	unreleasedLink     = lazyregexp.New(`(?im)^((?:\[unreleased\]: +|#+ \[(?:\w+ \()?unreleased\)?\]\(|\.\. _unreleased: |\x60unreleased <)\S+/compare/)(\S+?)(\.\.\.?(?:HEAD|main|master|develop|\d+\.x))`)
