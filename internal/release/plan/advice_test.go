@@ -301,7 +301,7 @@ func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = p.CheckInstallable()
+			err = p.Refusals()
 			if (err != nil) != (c.refusal != "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
 				t.Errorf("got the refusal %v, want %q", err, c.refusal)
 			}
@@ -330,7 +330,7 @@ func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
 		if got := strings.Join(p.Names(), " "); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		return p.CheckInstallable()
+		return p.Refusals()
 	}
 	const app, advice = "example.com/m/app@1.1.0", "first, with the argument example.com/m/lib=VERSION, or depend on a released version"
 	if err := check(pass(), app); err == nil || !strings.Contains(err.Error(), advice) {

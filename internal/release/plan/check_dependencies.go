@@ -27,13 +27,12 @@ func (b *Base) releasedVersions() (versions []string) {
 	return versions
 }
 
-// CheckInstallable returns an error if a public release needs, at run time, a version of a public member that is known
-// to be unpublished and that the plan does not release. The same goes for a new dependency on a private member.
-// It also refuses a Go program that goes back below a [Bases.HigherMajorTag].
-func (p *Plan) CheckInstallable() error { return errors.Join(p.refusals...) }
+// Refusals returns the reasons for which a new release must not start, or nil. A public release may need a version of a
+// member that is unpublished, or newly need a private member. A Go program may go back below a [Bases.HigherMajorTag].
+func (p *Plan) Refusals() error { return errors.Join(p.refusals...) }
 
 // checkDependencies looks at the public dependencies of a public release that the plan does not release too. If users
-// certainly could not install one, it keeps an error for [Plan.CheckInstallable]. It only warns if a dependency seems
+// certainly could not install one, it keeps an error for [Plan.Refusals]. It only warns if a dependency seems
 // to have no release, or stays a pre-release while its dependent becomes final.
 func (p *planner) checkDependencies(r *Release) {
 	if r.Private {

@@ -88,7 +88,7 @@ func judgePrivate(t *testing.T, s scenario) string {
 		t.Fatalf("nothing is released: %v", err)
 	}
 	switch {
-	case strings.Contains(fmt.Sprint(p.CheckInstallable()), "which is private"):
+	case strings.Contains(fmt.Sprint(p.Refusals()), "which is private"):
 		return "refusal"
 	case strings.Contains(fmt.Sprint(p.Warnings), "which is private"):
 		return "warning"

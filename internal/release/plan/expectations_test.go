@@ -117,7 +117,7 @@ func TestHigherMajorTags(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		if err := p.CheckInstallable(); (err != nil) != c.isRefused || len(p.Releases) != 1 {
+		if err := p.Refusals(); (err != nil) != c.isRefused || len(p.Releases) != 1 {
 			t.Errorf("%s: got %v and the error %v", c.name, p.Names(), err)
 		}
 	}

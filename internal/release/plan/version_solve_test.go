@@ -43,7 +43,7 @@ func TestNewMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.CheckInstallable(); err == nil || !strings.Contains(err.Error(), "nobody could install a@1.1.0") {
+	if err := p.Refusals(); err == nil || !strings.Contains(err.Error(), "nobody could install a@1.1.0") {
 		t.Errorf("got %v for a member that is left out, want a refusal", err)
 	}
 }

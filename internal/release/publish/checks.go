@@ -46,7 +46,7 @@ func checks() []check {
 		{run: checkMerged, publish: refuse},
 		{run: checkBranch, proposal: refuse, publish: refuse},
 		{run: checkFresh, plan: warn, write: refuse, proposal: refuse, dryRun: warn, publish: refuse}, // see also attempt.decide
-		{run: checkInstallable, plan: warn, write: refuse, proposal: refuse, dryRun: refuse, publish: refuse},
+		{run: checkRefusals, plan: warn, write: refuse, proposal: refuse, dryRun: refuse, publish: refuse},
 		{run: checkNotBehind, plan: warn, write: warn, dryRun: warn, publish: refuse},
 		{run: checkNoneRunning, plan: warn, write: warn, dryRun: warn}, // a release waits in attempt.decide
 		{run: checkTags, plan: warn, write: warn, proposal: refuse, dryRun: refuse, publish: refuse},
@@ -108,13 +108,13 @@ func checkFresh(_ context.Context, _ *git.Repo, d *decision) error {
 	return d.CheckFresh()
 }
 
-// checkInstallable returns an error if users could not install a new release. A rerun is past that point, because a part
-// of its release may be in the index.
-func checkInstallable(_ context.Context, _ *git.Repo, d *decision) error {
+// checkRefusals returns the [plan.Plan.Refusals] of a new release. A rerun is past that point, because a part of its
+// release may be in the index.
+func checkRefusals(_ context.Context, _ *git.Repo, d *decision) error {
 	if d.state != history.StateNew {
 		return nil
 	}
-	return d.CheckInstallable()
+	return d.Refusals()
 }
 
 // checkNotBehind returns an error if the plan would supersede the release of a later commit of the branch. That happens
