@@ -391,7 +391,9 @@ func (t *team) prepareFault(j *job) string {
 func (j *job) uploadHasFailed() bool { return strings.Contains(j.publish.stderr, secret) }
 
 // buildHasFailed reports whether the fault of the job had a build to strike.
-func (j *job) buildHasFailed() bool { return strings.Contains(j.publish.stderr, "publish.build) failed") }
+func (j *job) buildHasFailed() bool {
+	return strings.Contains(j.publish.stderr, "publish.build) failed")
+}
 
 // hasTried reports whether the job has started an upload of a package.
 func (j *job) hasTried(pkg string) bool {
