@@ -74,6 +74,18 @@ func TestFollowingAdviceOnVersions(t *testing.T) {
 	}
 	followAdvice(t, detached, pass("a=patch"), "v1.0.1")
 
+	for _, line := range []string{"1.0", "0.3"} {
+		patches := scenario{
+			name: "several patches of " + line, branch: line + ".x", packages: []string{"a " + line + ".0"}, history: since("v"+line+".0", "a/x|fix: x"),
+			elsewhere: []string{"v" + line + ".1", "v" + line + ".2", "v" + line + ".3", "v" + line + ".4-rc.0", "v0.4.0", "v1.1.0"},
+			ledger:    []string{"a " + line + ".3 reverted"}, err: "a branch that starts at v" + line + ".2.",
+		}
+		startThere := func(s *scenario) {
+			s.packages, s.history, s.elsewhere = []string{"a " + line + ".2"}, since("v"+line+".2", "a/x|fix: x"), s.elsewhere[2:]
+		}
+		followAdvice(t, patches, startThere, "v"+line+".4")
+	}
+
 	reserved := scenario{name: "job has died", history: fix, ledger: []string{"a 1.0.1 reserved"}, err: `run "tesd abandon 7" if its job has died`}
 	followAdvice(t, reserved, func(s *scenario) { s.ledger = []string{"a 1.0.1 abandoned"} }, "v1.0.2")
 

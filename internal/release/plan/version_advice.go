@@ -18,7 +18,8 @@ const pullAdvice = `Run "git pull --tags" to get that release`
 // releasedAdvice returns the way out if the step of a package leads to the version v, which another commit has released.
 func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) string {
 	cause := s.moves[b].cause
-	tag, isTagged := b.Tags.Find(v)
+	tag, isTagged := b.Tags.Find(b.highestPatch(v))
+	start := "a branch that starts at " + cmp.Or(tag.Name, "its highest patch")
 	switch {
 	case s.needsPull(b, v):
 		return pullAdvice
@@ -26,15 +27,29 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 		return "Pull that release if it comes from this branch. Otherwise pass another name to --preid"
 	case s.Branch.IsDefault:
 		return s.catchUpAdvice(b, v)
+	case b.failed && b.Declared.StepTo(v) == version.Patch: // b moves even without a change or a dependency
+		return fmt.Sprintf("This branch still has the failed %s. If it maintains an older line, set packages.%s.release to false there, "+
+			"or make the fix on %s. Otherwise merge the default branch", b.Declared, b, start)
 	case cause != nil && cause.VersionGroup != b.VersionGroup: // b only follows the package that has the hotfix
 		return fmt.Sprintf(`If this branch maintains an older line, leave the dependents out with "dependents: never" in its %s. `+
-			"Otherwise merge the default branch", config.FileName)
+			"Otherwise merge the default branch.\n"+
+			"A dependent that is left out keeps the unfixed version that it pins; to fix %s too, repeat the fix on %s", config.FileName, b, start)
 	case step.Scope == version.Minor, step.Scope == version.Major:
 		return fmt.Sprintf("If this branch maintains an older line, release a patch: %s. Otherwise merge the default branch", s.patchAdvice(b))
 	case isTagged:
-		return "Pull that release if it comes from this branch. Otherwise make the fix on a branch that starts at " + tag.Name
+		return "Pull that release if it comes from this branch. Otherwise make the fix on " + start
 	}
 	return pullAdvice
+}
+
+// highestPatch returns the release that a further fix in the line of v must follow, such as a tagged 1.5.3 for 1.5.1.
+func (b *Base) highestPatch(v version.Version) version.Version {
+	for _, tag := range b.Tags {
+		if v.StepTo(tag.Version) == version.Patch && !tag.Version.IsPrerelease() && !b.History.Get(tag.Version).Is(Reverted) {
+			v = version.Max(v, tag.Version)
+		}
+	}
+	return v
 }
 
 // needsPull reports whether the release of a version may simply be ahead of HEAD on the same branch. That is so if the

@@ -40,7 +40,7 @@ func (p *planner) ownMove(b *Base) (*move, error) {
 		if needed := p.lateVersion(b, late); m.exact.IsZero() && needed.Compare(b.Declared) > 0 {
 			m.exact, m.why = needed, m.level.String()+", which "+b.Declared.String()+" in the files does not cover"
 		} else {
-			m.exact, m.why = b.Declared, "raised in the files, but not released yet"
+			m.exact, m.why = b.Declared, "raised in the files"
 		}
 	case !m.exact.IsZero():
 		m.why = "exact version"

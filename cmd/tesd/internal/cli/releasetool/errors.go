@@ -59,11 +59,16 @@ func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
 
 // retryAdvice says what became of the versions of a release that has failed before all packages were published.
 func (p *publisher) retryAdvice(failed *client.ReleaseError) string {
-	const retry = "Run the command again to retry with the same versions.\n" +
-		"A later commit will release what is missing with the next versions."
+	free := "Nothing was published, and the versions are free again."
+	later := "A later commit will release what is missing with the next versions."
+	if p.pullRequest { // a later job releases the merge as it is
+		free += "\nIf the cause is in the repository, push a repair, and merge the next release pull request. Otherwise run the command again."
+		later = "The job of a later commit retries them too, with the files of the merged pull request."
+	}
+	retry := "Run the command again to retry with the same versions.\n" + later
 	switch {
 	case failed.Reusable:
-		return "Nothing was published, and the versions are free again."
+		return free
 	case cli.HasCode(failed.AbandonErr, client.CodeReservationEnded):
 		return "A concurrent run has released these versions. Run the command again to get its tags."
 	case p.options.Offline:
