@@ -293,9 +293,9 @@ func (p past) remoteBranchDecides(j *job) error {
 	if !j.isFinished() {
 		return nil
 	}
-	warnings := j.publish.stderr         // of the jobs after the one that has uploaded
-	released := slices.Clone(j.released) // by those jobs
+	released := slices.Clone(j.released) // by the jobs after the one that has uploaded
 	for _, earlier := range p.onBranch(j.branch) {
+		warnings := p.warningsAfter(earlier) + j.publish.stderr
 		isSuperseded := slices.ContainsFunc(released, func(version string) bool { return earlier.hasTried(packageOf(version)) })
 		for _, u := range earlier.uploads {
 			// Git has no place to note a warning. So if only git shows a lost release, only the job that supersedes it warns.
@@ -315,10 +315,19 @@ func (p past) remoteBranchDecides(j *job) error {
 				return fmt.Errorf("%s was uploaded from a tree of the branch, but has got no tag", u.version)
 			}
 		}
-		warnings += earlier.publish.stderr
 		released = append(released, earlier.released...)
 	}
 	return nil
+}
+
+// warningsAfter returns what the jobs after an earlier one have printed. All branches count, because a branch of
+// candidates can be the first to supersede a failed release of main.
+func (p past) warningsAfter(earlier *job) string {
+	var warnings strings.Builder
+	for _, later := range p.jobs[slices.Index(p.jobs, earlier)+1:] {
+		warnings.WriteString(later.publish.stderr)
+	}
+	return warnings.String()
 }
 
 // hasLaterUpload reports whether the index has got another version of a package after an upload, up to the end of a job.
