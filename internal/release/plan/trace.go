@@ -84,16 +84,14 @@ func (p *planner) warnOfUnknownUploads() {
 	superseded := make(map[string]bool)   // the sources of which the plan releases a package again
 	for _, b := range p.List {
 		for _, a := range b.History {
+			// The version may have its tag, while another package of the same release has none and does not move again.
+			if p.moves[b] != nil && a.IsByTesd() && a.Version.Compare(b.Last) >= 0 {
+				superseded[a.Ref] = true
+			}
 			// A merge that is reverted before it gets its tags counts as withdrawn, but it may have uploaded too.
 			isCanceled := a.Is(Reverted) && !a.IsInCluster() && !b.Disowns(a.Version) && p.Ancestry.HasReverted(a.Ref)
 			hasFailedSinceLast := (a.Is(Abandoned) || isCanceled) && a.Version.Compare(b.Last) > 0
-			if !hasFailedSinceLast || !p.mayHaveUnknownUpload(b.Package, a) {
-				continue
-			}
-			if p.moves[b] != nil {
-				superseded[a.Ref] = true
-			}
-			if !b.Untagged {
+			if hasFailedSinceLast && !b.Untagged && p.mayHaveUnknownUpload(b.Package, a) {
 				untagged[a.Ref] = append(untagged[a.Ref], b.ID+"@"+a.Version.String())
 			}
 		}
