@@ -21,7 +21,12 @@ import (
 
 var (
 	workspaceSeeds = flag.Uint64("workspace-seeds", 1, "number of random workspaces for each package manager")
-	workspaceTools = flag.String("workspace-tools", "npm,cargo,uv,go", "package managers that judge them; also pnpm, yarn and bun")
+	workspaceTools = flag.String("workspace-tools", testenv.Scale(mainTools, mainTools, allTools), "package managers that judge them")
+)
+
+const (
+	mainTools = "npm,cargo,uv,go"
+	allTools  = mainTools + ",pnpm,yarn,bun"
 )
 
 // A packageManager describes how to generate a workspace for a tool, and how the tool judges it. In the templates, NAME
