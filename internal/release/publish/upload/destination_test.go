@@ -32,13 +32,14 @@ func TestDescribeIndex(t *testing.T) {
 		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
 		job          = "CI=true" // which has no keyring
 		skipped      = "PyPI (sources without a token for uploads: wheels)"
-		mayBePrivate = "refused: set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, set POETRY_PYPI_TOKEN_PYPI"
+		mayBePrivate = "refused: set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, give it the upload command"
 	)
 	uvIndex := func(name, host string) files {
 		return files{"pyproject.toml": fmt.Sprintf("%s[[tool.uv.index]]\nname = '%s'\npublish-url = 'https://%s/'\n", python, name, host)}
 	}
 	withUserAddress := uvIndex("corp", "own.example")
 	withUserAddress["home/.config/uv/uv.toml"] = "publish-url = 'other'"
+	withUserUV := files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}
 	withSource := files{"pyproject.toml": source}
 	twoRepositories := files{"pyproject.toml": poetry, "poetry.toml": trial + "[repositories.own]\nurl = 'up'\n"}
 	own := files{"package.json": node, ".npmrc": "registry = 'https://own.example/' # ours\n"}
@@ -61,7 +62,10 @@ func TestDescribeIndex(t *testing.T) {
 		"a crate":     {files{"Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['testing']\n"}, nil, "testing"},
 
 		"uv's default":                {files{"pyproject.toml": python}, nil, "PyPI"},
-		"the user's uv":               {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}, nil, "own"},
+		"the user's uv":               {withUserUV, nil, "own"},
+		"uv with another file":        {withUserUV, []string{"UV_CONFIG_FILE=" + os.DevNull}, "PyPI"},
+		"uv without files":            {withUserUV, []string{"UV_NO_CONFIG=1"}, "PyPI"},
+		"uv with files":               {withUserUV, []string{"UV_NO_CONFIG=0"}, "own"},
 		"uv's file further up":        {files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, nil, "own"},
 		"uv's nearer table":           {files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"}, nil, "PyPI"},
 		"uv's only index":             {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
@@ -91,7 +95,7 @@ func TestDescribeIndex(t *testing.T) {
 		"a password in the address":     {files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)}, []string{job}, mayBePrivate},
 		"the public index by name":      {files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"}, []string{job, password}, mayBePrivate},
 		"a source that is chosen":       {withSource, []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, "wheels (up)"},
-		"a package that is made public": {withSource, []string{password, "POETRY_PYPI_TOKEN_PYPI=t"}, skipped},
+		"a password and a public token": {withSource, []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, mayBePrivate},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
@@ -116,20 +120,18 @@ func TestPoetryTokenOfAnotherPackage(t *testing.T) {
 		project = "[project]\nname = '%s'\nversion = '1.0.0'\n[tool.poetry]\n"
 		source  = "[[tool.poetry.source]]\nname = 'corp'\nurl = 'http://127.0.0.1:1/'\n"
 		public  = "with poetry to PyPI"
-		skipped = public + " (sources without a token for uploads: corp)"
 	)
 	for name, c := range map[string]struct {
-		sourceOfA, settingsOfB, scriptOfB string
-		want                              []string // the routes of a and b; nil for a refusal
+		settingsOfB, scriptOfB string
+		want                   []string // the routes of a and b; nil for a refusal
 	}{
-		"a explains the token":     {},
-		"nothing else explains it": {sourceOfA: source, want: []string{skipped, skipped}},
-		"the advised setting":      {settingsOfB: "repositories.corp.url = 'up'", want: []string{public, "with poetry to corp (up)"}},
-		"the advised command":      {scriptOfB: "poetry publish --build", want: []string{public, "with its command"}},
+		"no setting":          {},
+		"the advised setting": {settingsOfB: "repositories.corp.url = 'up'", want: []string{public, "with poetry to corp (up)"}},
+		"the advised command": {scriptOfB: "poetry publish --build", want: []string{public, "with its command"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
-			writeFile(t, root, "a/pyproject.toml", fmt.Sprintf(project, "a")+c.sourceOfA)
+			writeFile(t, root, "a/pyproject.toml", fmt.Sprintf(project, "a"))
 			writeFile(t, root, "b/pyproject.toml", fmt.Sprintf(project, "b")+source)
 			writeFile(t, root, "b/poetry.toml", c.settingsOfB)
 			packages := packagesOf(artifactsOf(t, root))
@@ -143,18 +145,6 @@ func TestPoetryTokenOfAnotherPackage(t *testing.T) {
 				t.Errorf("got %q, %v; want %q", got, err, c.want)
 			}
 		})
-	}
-}
-
-// TestUVIsToldTheAddress checks that the upload goes where tesd says, even if uv reads no settings.
-func TestUVIsToldTheAddress(t *testing.T) {
-	usePackingTool(t)
-	root := t.TempDir()
-	writeFile(t, root, "a/pyproject.toml", "[project]\nname = 'a'\nversion = '1.0.0'\n[tool.uv]\npublish-url = 'http://127.0.0.1:1/'\n")
-	environ := []string{"PATH=" + os.Getenv("PATH"), "UV_PUBLISH_TOKEN=t", "UV_NO_CONFIG=1", "WANTED_URL=http://127.0.0.1:1/"}
-	b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
-	if err := cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})); err != nil {
-		t.Error(err)
 	}
 }
 

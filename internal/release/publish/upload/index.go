@@ -18,8 +18,6 @@ type index struct {
 
 	public         bool // it is the public index of its ecosystem
 	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
-
-	privateSource string // a source of Poetry that may be the home of the package instead of this index
 }
 
 // String describes the index for people, without credentials.

@@ -74,8 +74,9 @@ func (p poetry) hasToken(name string) bool {
 
 // skipSources returns the public index, with a description that names the sources which tesd has passed over.
 //
-// A source with a password may be the home of a private package, and a stored token for the public index may be meant for
-// other projects. So beside such a source, only a token in the environment shows that the package is to become public.
+// A source with a password may be the home of a private package, so tesd refuses to choose. A token for the public index
+// proves nothing, because it may be meant for another package. The advice names a file instead of POETRY_REPOSITORIES_NAME_URL,
+// which would redirect every package of the job.
 func (p poetry) skipSources(ctx context.Context, public index) (index, error) {
 	var skipped []string
 	for _, source := range p.Manifest.All("tool", "poetry", "source") {
@@ -83,38 +84,17 @@ func (p poetry) skipSources(ctx context.Context, public index) (index, error) {
 		if address == "" || name == public.name {
 			continue
 		}
-		skipped = append(skipped, name)
 		if p.mayHavePassword(ctx, name, address) {
-			public.privateSource = name
+			return public, noCredentials("%s may be private, because Poetry may have credentials for its source %s. "+
+				"To upload it there, set repositories.%[2]s.url in its poetry.toml to the address for uploads. "+
+				`To make it public on %s, give it the upload command "poetry publish --build" in tesd.yaml`, p.Name, name, pythonPublicIndex)
 		}
+		skipped = append(skipped, name)
 	}
 	if skipped != nil {
 		public.description = fmt.Sprintf("%s (sources without a token for uploads: %s)", public, phrase.List(skipped))
 	}
-	if token := poetryTokenVariable(""); public.privateSource != "" && p.getenv(token) == "" {
-		return public, mayBePrivateError(p.Name, public.privateSource, "set "+token)
-	}
 	return public, nil
-}
-
-// checkPublicToken refuses a package that only the token in the environment would make public, if another package of the
-// batch explains that token. For example, a job has the token for a public library, and a password for a private one.
-func (b *Batch) checkPublicToken() error {
-	explainsToken := func(a *artifact) bool {
-		return a.tool() == "poetry" && a.destination.public && a.destination.privateSource == ""
-	}
-	for _, a := range b.artifacts() {
-		if source := a.destination.privateSource; source != "" && slices.ContainsFunc(b.artifacts(), explainsToken) {
-			return mayBePrivateError(a.Name, source, `give it the upload command "poetry publish --build" in tesd.yaml`)
-		}
-	}
-	return nil
-}
-
-// mayBePrivateError advises a file instead of POETRY_REPOSITORIES_NAME_URL, which would redirect every package of the job.
-func mayBePrivateError(name, source, howToPublish string) error {
-	return noCredentials("%s may be private, because Poetry may have credentials for its source %s. To upload it there, set "+
-		"repositories.%[2]s.url in its poetry.toml to the address for uploads. To make it public on %s, %s", name, source, pythonPublicIndex, howToPublish)
 }
 
 // mayHavePassword returns false only if tesd can see that Poetry has no credentials for a source.

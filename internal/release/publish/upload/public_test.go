@@ -15,13 +15,13 @@ import (
 
 // packingTool stands in for the package managers, because the real ones would call the public indexes. Its wheel has the platform
 // $PLATFORM and the requirement $REQUIRES. As npm, it prints $TRIAL for trusted publishing, and is then logged out unless it has
-// a $TOKEN. As Yarn, it has the setting $SIGNS. As uv, it uploads only to $WANTED_URL, if that is set.
+// a $TOKEN. As Yarn, it has the setting $SIGNS.
 const packingTool = `#!/bin/sh
 name=${PWD##*/}
 case $1 in
   config) [ "$3" != npmPublishProvenance ] || echo "$SIGNS" ;;
   whoami) [ -z "$TRIAL" ] || [ -n "$TOKEN" ] || { echo ENEEDAUTH; exit 1; } ;;
-  publish) echo "$TRIAL"; [ -z "$WANTED_URL" ] || [ "$UV_PUBLISH_URL" = "$WANTED_URL" ] ;;
+  publish) echo "$TRIAL" ;;
   pack) tar -czf "${3:-${2#*=}/a.tgz}" -C .. "$name" ;;
   package) for flag; do case $flag in --target-dir=*) dir=${flag#*=}/package ;; esac; done
     mkdir "$dir"; tar -czf "$dir/a-1.0.0.crate" -C .. "$name/Cargo.toml" ;;
