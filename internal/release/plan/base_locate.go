@@ -99,7 +99,8 @@ func (l *locator) locate() (err error) {
 	}
 	if b.Last.IsPrerelease() {
 		isByTesd := b.History.Get(b.Last).command() != "" || l.releaseCommit(b.Last) != nil
-		b.lastIsCandidate = isByTesd || l.HasStrayPrerelease(b.Package, b.Last)
+		isSquashed := l.HasStrayPrerelease(b.Package, b.Last) && !IsDevelopment(b.Last) // a nightly build can tag 1.3.0-dev
+		b.lastIsCandidate = isByTesd || isSquashed
 	}
 	return nil
 }

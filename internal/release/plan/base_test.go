@@ -225,7 +225,12 @@ func TestSquashedCandidates(t *testing.T) {
 		})
 	}
 	development := since("v1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-dev.0", "tag v1.1.0-dev.0", "on main", "squash next|chore: x")
-	run(t, []scenario{{name: "development version", packages: []string{"a 1.1.0-dev.0"}, history: development, want: "v1.1.0"}})
+	nightly := since("v1.0.0", "a/x|chore: start the next cycle", "on nightly", "a/x|chore: build", "tag v1.1.0-dev.0", "on main")
+	packages = []string{"a 1.1.0-dev.0"}
+	run(t, []scenario{
+		{name: "development version of tesd", packages: packages, history: development, ledger: []string{"a 1.1.0-dev.0 released 1"}, want: "v1.1.0"},
+		{name: "development version of a nightly build", packages: packages, history: nightly, want: ""},
+	})
 }
 
 func TestPendingVersions(t *testing.T) {
