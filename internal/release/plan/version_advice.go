@@ -64,6 +64,7 @@ func (bs *Bases) needsPull(b *Base, v version.Version) bool {
 
 // catchUpAdvice returns the way out if the default branch lacks the release of a version, such as that of a hotfix.
 // That is a pull if the clone is behind or lacks the tag, and otherwise a merge. A package without tags merges the source.
+// A hotfix may have left packages out with a setting, which must not reach the default branch.
 func (bs *Bases) catchUpAdvice(b *Base, v version.Version) string {
 	tag, _ := b.Tags.Find(v)
 	release := tag.Name
@@ -73,8 +74,9 @@ func (bs *Bases) catchUpAdvice(b *Base, v version.Version) string {
 	if release == "" || bs.needsPull(b, v) {
 		return pullAdvice
 	}
-	return fmt.Sprintf(`This branch lacks that release, so run "%s". Pass --next-free only if the branch already has its changes, `+
-		"as after a cherry-pick", phrase.ShellCommand("git", "merge", release))
+	return fmt.Sprintf(`This branch lacks that release, so run "%s", but keep the settings that %s has here. `+
+		"Pass --next-free only if the branch already has its changes, as after a cherry-pick",
+		phrase.ShellCommand("git", "merge", release), config.FileName)
 }
 
 // recordedAdvice returns the way out for a version that was bumped or recorded, and that has no tag in this clone. It may
