@@ -156,7 +156,9 @@ func (p *planner) warnOfPresumedReleases() {
 // hasOtherTag reports whether the commit of a release has a tag that ends in its version, with whichever prefix.
 func (pr *Project) hasOtherTag(r *PastRelease) bool {
 	for name, tag := range pr.Tags.ByName {
-		if r.Commit != nil && tag.Commit == r.Commit.ID && strings.HasSuffix(name, r.Version.String()) {
+		prefix, hasSuffix := strings.CutSuffix(name, r.Version.String())
+		hasVersion := hasSuffix && strings.TrimRight(prefix, "0123456789") == prefix // v11.3.0 does not have 1.3.0
+		if hasVersion && r.Commit != nil && tag.Commit == r.Commit.ID {
 			return true
 		}
 	}
