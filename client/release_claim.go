@@ -10,7 +10,7 @@ import (
 // A Source says where a release or a record comes from. An entity belongs to the repository of its first source.
 type Source struct {
 	Repository string `json:"repository,omitzero" doc:"Its URL. Credentials are removed."`
-	Branch     string `json:"branch,omitzero" doc:"Releases of one branch exclude each other."`
+	Branch     string `json:"branch,omitzero" doc:"Releases of one branch exclude each other if they share an entity."`
 	Commit     string `json:"commit"`
 	Side       bool   `json:"side,omitzero" doc:"The branch is not the default one, so its pre-releases do not become current."`
 	Checked    uint64 `json:"checked,omitzero" doc:"The revision up to which the caller has found the owners to be its own repository, whatever their URL."`
