@@ -74,8 +74,9 @@ func (bs *Bases) catchUpAdvice(b *Base, v version.Version) string {
 	if release == "" || bs.needsPull(b, v) {
 		return pullAdvice
 	}
-	return fmt.Sprintf(`This branch lacks that release, so run "%s", but keep the settings that %s has here. `+
-		"Pass --next-free only if the branch already has its changes, as after a cherry-pick",
+	return fmt.Sprintf(`This branch lacks that release, so run "%s". `+
+		"Pass --next-free only if the branch already has its changes, as after a cherry-pick.\n"+
+		`If the merge changes "release" or "dependents" in %s, undo that change before you push`,
 		phrase.ShellCommand("git", "merge", release), config.FileName)
 }
 

@@ -97,7 +97,7 @@ func TestAdviceForTakenVersions(t *testing.T) {
 		{name: "bumped, on a maintenance branch", branch: "1.0.x", history: feature, ledger: released, adjust: byHand, err: `run "tesd revert 4"`},
 		{name: "below a bumped one", history: fix, ledger: released, adjust: byHand, err: "a@1.0.1 is below the released version 1.1.0 (revision 4)"},
 		{name: "tag was fetched", history: feature, ledger: released, elsewhere: []string{"v1.1.0"}, err: `(tag v1.1.0, commit`},
-		{name: "tag of another branch", history: feature, elsewhere: []string{"v1.1.0"}, err: `run "git merge v1.1.0", but keep the settings that tesd.yaml has here. Pass --next-free only if`},
+		{name: "tag of another branch", history: feature, elsewhere: []string{"v1.1.0"}, err: `run "git merge v1.1.0". Pass --next-free only if`},
 		{
 			name: "tag ahead on this branch", history: feature, elsewhere: []string{"v1.1.0"},
 			adjust: func(f *plan.Facts) { f.Branch.Fetched = unknownCommit }, err: `Run "git pull --tags" to get that release.`,

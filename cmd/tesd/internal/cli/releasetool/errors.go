@@ -52,7 +52,7 @@ func (p *publisher) tellHowToCommit(failed *client.ReleaseError) {
 	}
 	how := "again"
 	if p.hasCommand() {
-		how = "again with --upload=false, and without COMMAND and --each"
+		how = "again with --upload=false, and without COMMAND or --each"
 	}
 	p.Tell("tesd: the packages are published, but %s. To finish, run the command %s.\n", state, how)
 }
