@@ -48,7 +48,7 @@ spec:
               labelSelector: {matchLabels: {app.kubernetes.io/name: tesd}}
       containers:
         - name: tesd
-          image: localhost/tesd:0.4.0
+          image: localhost/tesd:0.5.0
           env:
             - name: TESD_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
