@@ -421,6 +421,27 @@ func TestCallerSeesOnlyItsRegistries(t *testing.T) {
 	}
 }
 
+func TestCallerSeesOnlyItsWatchers(t *testing.T) {
+	h := start(t)
+	h.migrate("/registries/shop", example())
+	h.allow("shop", "shop", 0, "read")
+	h.allow("other", "other", 0, "read")
+	d := websocket.Dialer{Subprotocols: []string{"tes-subproto-v1", "tes-token.shop"}}
+	conn, _, err := d.Dial(strings.Replace(h.url, "http", "ws", 1)+"/registries/shop/version/ws", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, _, err := conn.ReadMessage(); err != nil { // after the greeting, the node lists the connection
+		t.Fatal(err)
+	}
+	for token, want := range map[string]int{"shop": 1, "other": 0} {
+		if got := decodeAs[client.ClusterStatus](h.get("/cluster", bearer(token))).Connections; len(got) != want {
+			t.Errorf("the token %s sees the watchers %v, want %d", token, got, want)
+		}
+	}
+}
+
 func TestAdministrationIsLogged(t *testing.T) {
 	h := start(t)
 	h.allow("ci", "", 0, "read")

@@ -13,14 +13,17 @@ import (
 func (c *call) clusterStatus(none) (*response, error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
 	defer cancel()
-	return c.s.describeCluster(ctx)
+	return c.describeCluster(ctx)
 }
 
-func (s *Server) describeCluster(ctx context.Context) (*response, error) {
+// describeCluster responds with the status. It lists only the watchers of the registries that the caller may read.
+func (c *call) describeCluster(ctx context.Context) (*response, error) {
+	s := c.s
+	watchers := slices.DeleteFunc(s.connections.list(), func(w client.Connection) bool { return c.may(fsm.VerbRead, w.RegistryID) != nil })
 	members := slices.SortedFunc(slices.Values(s.node.Members(ctx)), func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
 	status := s.node.Status()
 	resp := client.ClusterStatus{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Nodes: []client.NodeStatus{},
-		Node: s.nodeID, Level: s.node.View().Level(), Connections: s.connections.list()}
+		Node: s.nodeID, Level: s.node.View().Level(), Connections: watchers}
 	for _, m := range members {
 		node := client.NodeStatus{ID: m.ID, Address: m.RaftAddress, Voter: m.Voter, Reachable: m.Status != nil, Problem: m.Problem}
 		if st := m.Status; st != nil {
@@ -83,5 +86,5 @@ func (c *call) changeCluster(change membershipChange) (*response, error) {
 	if err := change(cluster.WithOrigin(ctx, cluster.Origin{RequestID: c.id, Caller: c.caller}), c.s.node); err != nil {
 		return nil, err
 	}
-	return c.s.describeCluster(ctx)
+	return c.describeCluster(ctx)
 }
