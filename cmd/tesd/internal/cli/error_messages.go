@@ -124,7 +124,7 @@ func refusalText(e *client.Error) string {
 	case e.Code == client.CodeUnauthenticated:
 		b.WriteString("Run \"tesd login\", or pass a token in TESD_TOKEN or --token-file. \"tesd token create\" creates one.\n")
 	case e.Code == client.CodeNoLeader:
-		b.WriteString("\"tesd status\" says which nodes to start. Until then, reads work with --stale.\n")
+		b.WriteString("\"tesd status\" says which nodes to start. Until then, reads work with --stale at the nodes that have kept running.\n")
 	case e.Code == client.CodeNotFound && e.Context.Operation == "route": // no route matched
 		b.WriteString("The node may run an older release of tesd, which lacks this feature.\n")
 	}
