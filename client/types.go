@@ -85,7 +85,7 @@ type BumpRequest struct {
 	Version         string    `json:"version,omitzero" doc:"An exact version for entityId, instead of a scope."`
 	Ref             string    `json:"ref,omitzero" doc:"The git commit or artifact digest, up to 256 bytes."`
 	From            string    `json:"from,omitzero" doc:"The version to count from instead of the current one, or a line such as 1.4.x."`
-	Once            bool      `json:"once,omitzero" doc:"If the same bump was made with this ref before, return its version."`
+	Once            bool      `json:"once,omitzero" doc:"If the same bump was made with this ref before, return its version. Not for batches or reservations."`
 	Targets         *[]Target `json:"targets,omitzero" doc:"Several entities to bump in one plan, instead of entityId."`
 }
 

@@ -57,7 +57,7 @@ type File struct {
 	Pattern        string `json:"pattern" doc:"RE2. The first group is the version."`
 	Replacement    string `json:"replacement" default:"" empty:"allowed" doc:"The text to put in place of the match, with $1 for the new version. If empty, only the first group is replaced."`
 	Description    string `json:"description" default:"" empty:"allowed" doc:"A free-form description."`
-	DefaultVersion string `json:"defaultVersion,omitzero" empty:"allowed" doc:"The version if the file has none."`
+	DefaultVersion string `json:"defaultVersion,omitzero" empty:"allowed" doc:"Stored, but not used by tesd."`
 	Required       bool   `json:"required,omitzero" doc:"Whether the file must exist."`
 	From           string `json:"from,omitzero" doc:"The smallest step from the version in the file that changes it: patch, minor or major. Without it, every other version does."`
 }

@@ -58,7 +58,7 @@ func writeRegistry[Resp any](parse func(*input) (op fsm.Op, dryRun bool), serve 
 	return handle[Resp](o, func(in *input) (cmd command) {
 		in.rejectUnknown()
 		cmd.Command = fsm.Command{Registry: in.c.registry, Actor: in.c.caller.Actor, Grant: in.c.caller.Grant, IfMatch: in.ifMatch()}
-		key, given := in.header("Idempotency-Key", "idempotencyKey", "Requests with the same key are applied once.")
+		key, given := in.header("Idempotency-Key", "idempotencyKey", "Requests with the same key are applied once. A key is kept for at least 24 hours.")
 		if given && in.check("Idempotency-Key", fsm.CheckKey(key)) {
 			cmd.Key = key
 		}

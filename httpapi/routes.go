@@ -46,7 +46,7 @@ func routes() []route {
 				"Retrying or committing a reverted request fails with REVERTED.",
 			pastErrors + " VERSION_CONFLICT REVERTED"},
 		{"POST", "/version/record", "record", fsm.VerbBump, writeRegistry[client.BumpResponse](parseRecord, (*call).bump),
-			"Record versions that were released elsewhere. The highest becomes current, and nothing cascades. " +
+			"Record versions that were released elsewhere. The highest becomes current if it is above the current one. Nothing cascades. " +
 				"Released and reverted versions are skipped. " +
 				"Reserved and abandoned ones become released, and reuse never frees them. A request has up to 10,000 versions of existing entities.", "ENTITY_NOT_FOUND OTHER_REPOSITORY"},
 		{"POST", "/version/describe", "describe", fsm.VerbBump, writeRegistry[client.BumpResponse](parseDescribe, (*call).continueRelease),
@@ -84,7 +84,8 @@ func routes() []route {
 
 		{"POST", "/version/migrate", "migrate", fsm.VerbWrite, writeRegistry[client.MigrateResponse](parseMigrate, (*call).migrate),
 			"Import a registry. It is created if necessary. If it already has transactions, nothing is imported. " +
-				"The errors of the validation are NO_ENTITIES, DUPLICATE_ID, MISSING_PARENT, CYCLE, NO_PARENT, BAD_VERSION, BAD_PATTERN and BAD_PATH. " +
+				"The errors of the validation are NO_ENTITIES, DUPLICATE_ID, MISSING_PARENT, CYCLE, NO_PARENT, " +
+				"BAD_DEPENDENCY, MIXED_SCHEMES, BAD_VERSION, BAD_PATTERN and BAD_PATH. " +
 				"Its warnings are NO_GLOBAL_ANCESTOR, NO_ENDPOINT_PREFIX and NO_COMMAND_NAME, and its notes NO_GROUP and NOT_STRICT_SEMVER.", "REGISTRY_INVALID"},
 		{"GET", "/version/registry", "registry", fsm.VerbRead, readRegistry[client.RegistryResponse](parseFilter, (*call).entities),
 			"List entities. Sorted by id, and paginated if there is a limit. GET /version/entities redirects here. " +
@@ -176,14 +177,14 @@ func routes() []route {
 		{"POST", "/cluster/tokens", "createToken", fsm.VerbAdmin, writeCluster[client.TokensResponse](parseToken, (*call).grant),
 			"Create an API token. The caller generates the secret and sends its hash. Creating anonymous replaces it.", "NAME_TAKEN LAST_ADMIN"},
 		{"DELETE", "/cluster/tokens/{name}", "revokeToken", fsm.VerbAdmin, writeCluster[client.TokensResponse](parseName, (*call).revokeToken),
-			"Revoke an API token. It stops working immediately, and its watches close within a second.", "NOT_FOUND LAST_ADMIN"},
+			"Revoke an API token. It stops working immediately for writes, and within a second for reads and watches.", "NOT_FOUND LAST_ADMIN"},
 		{"GET", "/cluster/trusts", "trusts", fsm.VerbAdmin, readCluster[client.TrustsResponse]((*call).trusts),
 			"List trusted OIDC issuers. Each has the claims that a token must match.", ""},
 		{"POST", "/cluster/trusts", "addTrust", fsm.VerbAdmin, writeCluster[client.TrustsResponse](parseTrust, (*call).grant),
 			"Trust an OIDC issuer. The actor of its requests is NAME:SUBJECT. " +
 				"If several trusts accept a token, the first by name applies. Nodes cache an issuer's keys, and use them while it is down.", "NAME_TAKEN"},
 		{"DELETE", "/cluster/trusts/{name}", "removeTrust", fsm.VerbAdmin, writeCluster[client.TrustsResponse](parseName, (*call).removeTrust),
-			"Stop trusting an OIDC issuer. Its tokens stop working immediately.", "NOT_FOUND"},
+			"Stop trusting an OIDC issuer. Its tokens stop working as revoked ones do.", "NOT_FOUND"},
 
 		{"GET", "/version/health", "health", open, readNode[client.Health](noParams, (*call).health),
 			"Get the state of a node. Available even when the node is not ready. " +

@@ -27,7 +27,7 @@ type watch struct {
 func parseWatch(in *input) (w watch) {
 	w.since, w.given = in.uint("since", "revision", "Start after this revision. Default: the current one.")
 	w.cluster, _ = in.param("cluster", "string", "The id of the cluster that since refers to.")
-	w.entity = in.checked("entity", "string", "Only entities whose id matches this glob of up to 256 bytes.", checkGlob)
+	w.entity = in.checked("entity", "string", "Only transactions with an entity that matches this glob of up to 256 bytes.", checkGlob)
 	w.entityType = in.entityType()
 	w.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
 	return w

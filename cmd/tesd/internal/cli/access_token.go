@@ -46,8 +46,9 @@ record NAME as the actor. --allow takes VERB or VERB:GLOB:
   backup  only backups
   admin   everything, including membership and tokens
 
-A GLOB limits bump or write to matching entities. "create anonymous" sets the
-rights of requests without a token, and prints nothing.`,
+A release also needs read, and write if it creates entities. A GLOB limits the
+entities that bump or write may name, but not the cascade. "create anonymous"
+sets the rights of requests without a token, and prints nothing.`,
 		Example: `  tesd token create ci --allow read --allow 'bump:component:*' --expires 720h
   tesd token create anonymous --allow read`,
 	}

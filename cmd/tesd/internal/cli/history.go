@@ -21,7 +21,7 @@ func History(a *App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "history [ENTITY] [flags]",
 		Short: "List the transactions of a registry",
-		Long: `Lists all transactions, or those that changed ENTITY, oldest first. "tesd verify
+		Long: `Lists all transactions, or those that involve ENTITY, oldest first. "tesd verify
 FILE" checks a history that was saved with --receipts -o json.
 
 ` + pointHelp,

@@ -41,7 +41,8 @@ the --since that retries that transaction. After SIGINT or SIGTERM, the watch
 waits for a running command; a second signal ends the wait.
 
 The exit code is 5 after --timeout, 8 if --verify fails, and 3 if the watch
-would have a gap: --since is compacted, in the future, or from another cluster.`,
+would have a gap: --since is compacted or in the future, or the cluster is
+replaced during the watch.`,
 		Example: `  tesd watch
   tesd watch --since 0 -o json
   tesd watch --filter 'component:*' --exec 'jq -r .changes[].newVersion'
@@ -53,8 +54,8 @@ would have a gap: --since is compacted, in the future, or from another cluster.`
 	timeout.Usage = "timeout for the whole watch (default none)"
 	timeout.DefValue = "0s" // which help does not show
 	c.Flags().Uint64Var(&o.Since, "since", 0, "start after this `revision`; 0 for the whole history (default now)")
-	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that changed an entity matching this `glob` (* and ?)")
-	addType(c, &o.Type, "only transactions that changed an entity")
+	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that involve an entity matching this `glob` (* and ?)")
+	addType(c, &o.Type, "only transactions that involve an entity")
 	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "join", "progress", "abandon", "describe", "put", "delete", "apply", "migrate"}
 	c.Flags().StringSliceVar(&o.kinds, "kind", nil, "only transactions of these comma-separated `kinds`: "+phrase.AnyOf(kinds))
 	completeFlag(c, "kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))

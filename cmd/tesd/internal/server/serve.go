@@ -46,10 +46,10 @@ An empty data directory needs one of these flags:
   --init   create a single-node cluster, which can grow later
   --peers  bootstrap a cluster once all the listed nodes are running
   --join   wait to be added to an existing cluster with "tesd node add"
-Later starts need only --data-dir, which remembers the node's id, addresses and certificate paths.
+Later starts can omit what --data-dir remembers: the node's id, addresses and certificate paths.
 
-Each flag can also be an environment variable or a key in the --config file. Flags override the
-environment, which overrides the file. Empty values are ignored.
+Each flag that lists an environment variable can also be a key in the --config file. Flags override
+the environment, which overrides the file. Empty values are ignored.
 
 The signing key is read from the variable named by --signing-key-env and must be the same on every
 node. Without one, the cluster generates a key and stores it in the data directories.

@@ -33,7 +33,7 @@ func Plan(a *cli.App) *cobra.Command {
 checkout. It reserves nothing. The first of these that applies decides what moves:
 
   1. arguments: PACKAGE=major, minor, patch or an exact version; a single package needs no name
-  2. the changesets in the folder .changeset
+  2. the changesets, if there is a folder .changeset
   3. the conventional commits since each package's last release
 
 A dependent gets a patch when a new version leaves its range.

@@ -37,7 +37,8 @@ GitLab or Gitea, with $TESD_FORGE_TOKEN.
 
 The block "publish" in tesd.yaml holds the defaults of --upload, --push, --pull-request, --offline,
 --build, --remote and --preid, so that a plain "tesd publish" is enough. A flag wins, as in
---upload=false. If HEAD was released without an upload, --upload uploads what the index lacks.
+--upload=false. If HEAD was released without an upload, only the flag --upload uploads what the
+index lacks.
 
 If it fails or is killed, run it again, here or in a fresh clone: the same commit and arguments
 get the same versions, and --each skips the packages that are done. If another commit has a

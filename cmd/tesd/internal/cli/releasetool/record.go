@@ -21,8 +21,8 @@ func Record(a *cli.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "record <ENTITY | --tags> [VERSION...] [flags]",
 		Short: "Record versions that were released elsewhere",
-		Long: `Marks versions as released, so that they are never allocated again. The highest becomes current,
-and nothing cascades. Versions that are already released or reverted are skipped.
+		Long: `Marks versions as released, so that they are never allocated again. The highest becomes current
+if it is above the current one. Nothing cascades. Released and reverted versions are skipped.
 
 With --tags, it records the release tags of all branches of this checkout, and creates missing
 entities. It also stores the commit, the notes and the requirements of each tagged version that
