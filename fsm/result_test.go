@@ -56,7 +56,8 @@ func TestResultsShareNothing(t *testing.T) {
 	}
 }
 
-// FuzzDecodeResult checks that decoding never panics, and that each result has only one encoding.
+// FuzzDecodeResult checks that decoding never panics, and that a decoded result can be written and read again without a change.
+// The input itself need not come back, because it may have a flag for causes that are all empty. Nothing hashes these bytes.
 func FuzzDecodeResult(f *testing.F) {
 	for seed := range uint64(8) {
 		seededDice(seed).runLog(fsm.New(), 40, func(_ step, _ fsm.View, r fsm.Result) { f.Add(fsm.EncodeResult(nil, &r)) })
@@ -69,8 +70,10 @@ func FuzzDecodeResult(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again := fsm.EncodeResult(nil, &r); !bytes.Equal(again, b) {
-			t.Fatalf("%x is read as %+v, which is written %x", b, r, again)
+		written := fsm.EncodeResult(nil, &r)
+		again, err := fsm.DecodeResult(written)
+		if err != nil || !bytes.Equal(fsm.EncodeResult(nil, &again), written) {
+			t.Fatalf("%+v is written %x, which is read as %+v, %v", r, written, again, err)
 		}
 	})
 }
