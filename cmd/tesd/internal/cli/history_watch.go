@@ -47,7 +47,7 @@ replaced during the watch.`,
   tesd watch --since 0 -o json
   tesd watch --filter 'component:*' --exec 'jq -r .changes[].newVersion'
   tesd watch --since 41 --limit 1 --timeout 10m
-  tesd watch --since "$(cat seen)" --exec 'notify && echo $TESD_REVISION > seen'  # misses nothing`,
+  tesd watch --since "$(cat seen)" --exec 'notify && echo $TESD_REVISION > seen'  # survives a restart`,
 	}
 	r := a.Remote(c)
 	timeout := c.Flags().Lookup("timeout")
