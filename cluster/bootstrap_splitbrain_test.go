@@ -8,11 +8,13 @@ import (
 
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/test/clustertest"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestSoleInitialPeerLosesDisk grows a cluster from n1 to three nodes and wipes n1. Whether or not
 // the others are up when it starts again, it ends up serving only the original cluster.
 func TestSoleInitialPeerLosesDisk(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	for _, tc := range []struct {
 		name             string
 		othersDown, join bool

@@ -10,6 +10,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 const (
@@ -43,6 +44,7 @@ func wantOutput(t *testing.T, env, args []string, wantCode int, texts ...string)
 
 // TestBackupBeforeRotation restores a backup with only the key that has since replaced the backup's key.
 func TestBackupBeforeRotation(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	for _, c := range []struct{ name, key, summary, warning, problem string }{
 		{"configured", oldKey, "which restored nodes need in VERSION_SIGNING_KEY", "with the key that was in use", "when its backup was taken"},

@@ -13,6 +13,7 @@ import (
 // TestMoveAndRelease moves a copy of this repository, and lets the copy release itself. packaging/test-release also builds
 // such a copy.
 func TestMoveAndRelease(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	testenv.Need(t, "bash", "git", "perl")
 	root, err := filepath.Abs("../..")

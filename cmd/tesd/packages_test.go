@@ -41,6 +41,7 @@ func (r *runner) installLauncher() {
 
 // TestLauncher runs each case without the launcher too, so that the program itself confirms the exit code.
 func TestLauncher(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	testenv.Need(t, "node", "openssl", "script", "zip")
 	r := newRunner(t)

@@ -78,10 +78,11 @@ func runCheckoutScripts(t *testing.T, dir string) {
 		Dir:           dir,
 		Cmds:          commands,
 		UpdateScripts: os.Getenv("UPDATE_SCRIPTS") != "",
-		Condition:     isLong,
 		Setup: func(e *testscript.Env) error {
+			tb := e.T().(testing.TB)
+			skipUnlessInSample(tb)
 			e.Vars = append(e.Vars, gitEnviron()...)
-			e.Setenv("TESD_ENDPOINTS", clienttest.New(e.T().(testing.TB)).URL)
+			e.Setenv("TESD_ENDPOINTS", clienttest.New(tb).URL)
 			e.Values["init"] = newInitSample(dir)
 			e.Setenv("TESD_REGISTRY", "ui")
 			e.Setenv("TESD", commandName)
@@ -92,14 +93,6 @@ func runCheckoutScripts(t *testing.T, dir string) {
 			return txtar.Write(txtar.Parse([]byte(npmCheckout)), e.WorkDir)
 		},
 	})
-}
-
-// isLong is the condition [long] of a script.
-func isLong(name string) (bool, error) {
-	if name != "long" {
-		return false, fmt.Errorf("unknown condition %q", name)
-	}
-	return testenv.Long(), nil
 }
 
 type checkoutScript struct{ *testscript.TestScript }

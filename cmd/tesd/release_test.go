@@ -165,6 +165,7 @@ func TestReleaseSignals(t *testing.T) {
 
 // TestCommitOutlastsTokenService takes the token service down after the command, for longer than --timeout.
 func TestCommitOutlastsTokenService(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	r := newRunner(t)
 	token := strings.TrimSpace(tesd(t, r.env, "token", "create", "job", "--allow", "admin"))

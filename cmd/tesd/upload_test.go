@@ -74,8 +74,9 @@ func TestUpload(t *testing.T) {
 			command(uploadScript{checkoutScript{ts}, ts.Value("state").(*uploadState)}, args...)
 		}
 	}
-	runScripts(t, testscript.Params{Dir: "testdata/upload", Cmds: commands, Condition: isLong, Setup: func(e *testscript.Env) error {
+	runScripts(t, testscript.Params{Dir: "testdata/upload", Cmds: commands, Setup: func(e *testscript.Env) error {
 		tb := e.T().(testing.TB)
+		skipUnlessInSample(tb)
 		e.Values["state"] = &uploadState{tb: tb}
 		e.Vars = append(append(e.Vars, testenv.Confine(tb, e.WorkDir)...), gitEnviron()...)
 		e.Vars = append(e.Vars, "PATH="+bin+":"+os.Getenv("PATH"), "TESD="+commandName, "GORACE=atexit_sleep_ms=0",

@@ -53,15 +53,15 @@ type nodeFile struct {
 	pattern string
 	damages []damage
 	cause   string // matches what a node says if it refuses to start
-	quick   bool   // a quick run has this file too
 }
 
 func (f nodeFile) isSnapshot() bool { return strings.HasPrefix(f.pattern, "snapshots") }
 
 // moments returns whether the node runs when it suffers the nth damage of a file. A full run has both cases for each damage.
-// Other runs have both only for the log, which holds the last write, and let them alternate for the other files.
+// A long run has both for a file with only one damage, and for the log, which holds the last write. For the other files, the
+// cases alternate.
 func moments(file nodeFile, n int) (running []bool) {
-	if testenv.Full() || file.quick || file.pattern == "raft.db" {
+	if testenv.Full() || len(file.damages) == 1 || file.pattern == "raft.db" {
 		return []bool{false, true}
 	}
 	isOdd := n%2 == 1
@@ -75,6 +75,7 @@ func moments(file nodeFile, n int) (running []bool) {
 // only on that node and on one that is down. The node must either serve that write, or refuse to start and say why.
 // After following the node's advice, the cluster must continue with the next version.
 func TestDamagedFiles(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	const badSnapshot = `a snapshot cannot be used.*(meta.json|state.bin)`
 	for _, file := range []nodeFile{
@@ -82,12 +83,9 @@ func TestDamagedFiles(t *testing.T) {
 		{pattern: "settings.json", damages: damages(), cause: `settings.json|belongs to node "n3", not "n1"`},
 		{pattern: "snapshots/*/meta.json", damages: damages(), cause: badSnapshot},
 		{pattern: "snapshots/*/state.bin", damages: damages(), cause: badSnapshot},
-		{pattern: "snapshots", damages: damages()[:1], cause: `a snapshot is missing`, quick: true},
+		{pattern: "snapshots", damages: damages()[:1], cause: `a snapshot is missing`},
 	} {
 		t.Run(filepath.Base(file.pattern), func(t *testing.T) {
-			if !file.quick {
-				testenv.SkipUnlessLong(t)
-			}
 			t.Parallel()
 			trial := newDamageTrial(t, file)
 			for i, d := range file.damages {
@@ -104,6 +102,7 @@ func TestDamagedFiles(t *testing.T) {
 // TestAllLogsLost removes the log of every node. The nodes still have their peers, but must not start a new cluster, not even
 // after a restart. They then join a node that was restored from a backup, and restart as its members.
 func TestAllLogsLost(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := e2e.New(t, binary, "--election-timeout", "200ms")
 	d := &damageTrial{Cluster: c, t: t}

@@ -88,11 +88,12 @@ func nextBuild() client.BumpRequest {
 // TestRunbookDisaster loses all nodes, follows the manual, and repeats every request. Each seed is a team. They share one
 // cluster, because starting it is the expensive part.
 func TestRunbookDisaster(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := e2e.New(t, binary)
 	r, n1 := runbook{t, c, c.Dir()}, c.Nodes[0]
 	var teams []*team
-	for seed := range testenv.Scale(4, 16, 100) {
+	for seed := range testenv.Scale(16, 16, 100) {
 		m := &team{t: t, registry: fmt.Sprint("seed", seed), random: rand.New(rand.NewPCG(uint64(seed), 0)), published: map[string]bool{}}
 		var err error
 		if m.client, err = client.New([]string{n1.URL}, client.WithRegistry(m.registry), client.WithHTTPClient(c.HTTP())); err != nil {

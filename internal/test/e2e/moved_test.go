@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/loopback"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestMovedNodes restarts all nodes at new raft addresses, so that they cannot reach each other. The status must name
 // the cause for each node, and must not call a node down that answers.
 func TestMovedNodes(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	c.Status()

@@ -11,11 +11,13 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestReleasesWhileLeadersDie has 200 clients release versions of ten entities through all nodes. A third of the jobs
 // fail at first and run again.
 func TestReleasesWhileLeadersDie(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	const clients, entities = 200, 10
@@ -97,6 +99,7 @@ var errPublishing = errors.New("publishing failed")
 // TestReleaseAcrossRestore restores a backup while three jobs run. The backup has only the reservation of the first, and
 // the numbers of the others go to new reservations, which they must leave alone.
 func TestReleaseAcrossRestore(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := newCluster(t)
 	kept := startRelease(t, c, binary, "kept", nil)

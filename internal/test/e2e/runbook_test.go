@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // A runbook runs the commands of the manual. It substitutes the paths and addresses of a
@@ -94,6 +95,7 @@ func (r runbook) bump(patch int) {
 }
 
 func TestRunbookSingleNode(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	c := e2e.NewOn(t, nil, binary)
 	r, n1 := runbook{t, c, c.Dir()}, c.Add("n1")
@@ -166,6 +168,7 @@ func TestRunbookRecovery(t *testing.T) {
 }
 
 func TestRunbookGrowWithTLS(t *testing.T) {
+	testenv.SkipUnlessLong(t)
 	t.Parallel()
 	const heading = "From one node to three with TLS"
 	c := e2e.NewOn(t, nil, binary)

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// quickSample returns the scripts of the release tool that a quick run has. Each script starts dozens of processes, so all of
+// them together would take longer than the other tests of the project.
+func quickSample() []string {
+	return []string{
+		// These are an ordinary release, and the interruptions after which a version could be lost or used twice.
+		"TestPublish/killed",
+		"TestPublish/push_moved_on",
+		"TestPublish/push_result_unknown",
+		"TestPublish/release",
+		"TestPublish/rerun",
+		"TestUpload/failed_upload_is_continued",
+
+		// For the time that they take, these scripts reach the most statements that no other quick test reaches.
+		"TestPublish/backport_by_pull_request",
+		"TestPublish/changelog_in_manual",
+		"TestPublish/check_pull_request",
+		"TestPublish/check_release_pull_request",
+		"TestPublish/failed_release_list",
+		"TestPublish/forged_mark",
+		"TestPublish/go_program_major",
+		"TestPublish/guide_withdrawing",
+		"TestPublish/imported_history",
+		"TestPublish/init_after_releases",
+		"TestPublish/init_ci",
+		"TestPublish/init_ci_branches",
+		"TestPublish/mistakes",
+		"TestPublish/moved_package",
+		"TestPublish/planned_comment_lasts",
+		"TestPublish/python_companion_project",
+		"TestPublish/python_tags_shared_with_assets",
+		"TestPublish/record_stores_details",
+		"TestPublish/refused_tag",
+		"TestPublish/repeated_work",
+		"TestPublish/rerun_untracked",
+		"TestPublish/revert_by_hand",
+		"TestPublish/settings_mistakes",
+		"TestPublish/snapshot_without_npm",
+		"TestPublish/towncrier_shared_fragments",
+		"TestPublish/tuple_version",
+		"TestPublish/unfinished_release_unpushed",
+		"TestPublish/unreleased_notes_understate",
+		"TestPublish/write_checks_prepare",
+		"TestUpload/dry_run",
+		"TestUpload/late_changeset_counts_once",
+		"TestUpload/nested_publish_is_refused",
+		"TestUpload/pull_request_job",
+		"TestUpload/snapshot",
+	}
+}
+
+// skipUnlessInSample skips the test of a script in a quick run, unless [quickSample] has that script.
+func skipUnlessInSample(t testing.TB) {
+	t.Helper()
+	if !slices.Contains(quickSample(), t.Name()) {
+		testenv.SkipUnlessLong(t)
+	}
+}
+
+// TestQuickSampleExists keeps a renamed script from leaving the quick run unnoticed.
+func TestQuickSampleExists(t *testing.T) {
+	folders := map[string]string{"TestPublish": "testdata/publish", "TestUpload": "testdata/upload"}
+	for _, name := range quickSample() {
+		test, script, _ := strings.Cut(name, "/")
+		if _, err := os.Stat(filepath.Join(folders[test], script+".txtar")); err != nil {
+			t.Errorf("the sample names %s: %v", name, err)
+		}
+	}
+}
