@@ -10,11 +10,11 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// quickSample returns the scripts of the release tool that a quick run has. Each script starts dozens of processes, so all of
-// them together would take longer than the other tests of the project.
+// quickSample returns the scripts of the release tool that a quick run includes. Each script starts dozens of processes, so all
+// of them together would take longer than the other tests of the project.
 func quickSample() []string {
 	return []string{
-		// These are an ordinary release, and the interruptions after which a version could be lost or used twice.
+		// These scripts cover an ordinary release, and the interruptions after which a version could be lost or used twice.
 		"TestPublish/killed",
 		"TestPublish/push_moved_on",
 		"TestPublish/push_result_unknown",
@@ -22,7 +22,7 @@ func quickSample() []string {
 		"TestPublish/rerun",
 		"TestUpload/failed_upload_is_continued",
 
-		// For the time that they take, these scripts reach the most statements that no other quick test reaches.
+		// These scripts add the most statement coverage per second to the other quick tests.
 		"TestPublish/backport_by_pull_request",
 		"TestPublish/changelog_in_manual",
 		"TestPublish/check_pull_request",
@@ -60,7 +60,7 @@ func quickSample() []string {
 	}
 }
 
-// skipUnlessInSample skips the test of a script in a quick run, unless [quickSample] has that script.
+// skipUnlessInSample skips the test of a script in a quick run, unless [quickSample] lists that script.
 func skipUnlessInSample(t testing.TB) {
 	t.Helper()
 	if !slices.Contains(quickSample(), t.Name()) {
