@@ -44,6 +44,22 @@ func (n *Node) ApplyRaw(entry []byte) error { return n.started().raft.Apply(entr
 // LastLogIndex returns the index of the last entry of the node's log.
 func (n *Node) LastLogIndex() uint64 { return n.started().raft.LastIndex() }
 
+// HasUpgradeInLog reports whether the node's log has an [fsm.Upgrade], committed or not.
+func (n *Node) HasUpgradeInLog() bool {
+	for index := n.LastLogIndex(); ; index-- {
+		var stored raft.Log
+		if n.disk.GetLog(index, &stored) != nil {
+			return false
+		}
+		entry, _ := fsm.DecodeEntry(stored.Data) // an entry of raft's own has no commands
+		for _, command := range entry.Commands {
+			if _, ok := command.Op.(fsm.Upgrade); ok {
+				return true
+			}
+		}
+	}
+}
+
 // LastSnapshot returns the index of the newest snapshot that raft knows.
 func (n *Node) LastSnapshot() string { return n.started().raft.Stats()["last_snapshot_index"] }
 

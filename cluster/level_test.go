@@ -229,16 +229,17 @@ func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 		c := clustertest.New(t, 3, old.configure)
 		c.Ready()
 		members := c.Nodes[:3]
-		joiner := c.Add()
-		c.Start(joiner)
 		last := members[2]
 		delete(old, last.ID)
 		c.Stop(last)
-		c.Start(last)
-		leader, by := c.Leader(joiner), c.Follower(joiner)
+		leader, by := c.Leader(), c.Follower()
+		// One follower gets the upgrade before the other can acknowledge it.
 		slow(c, members, 20*time.Millisecond)
-		before := leader.Current().LastLogIndex()
-		c.Wait("the level does not rise", 10*time.Second, func() bool { return by.Current().LastLogIndex() > before })
+		slow(c, []*clustertest.Node{leader, by}, 2*time.Millisecond)
+		joiner := c.Add()
+		c.Start(joiner)
+		c.Start(last)
+		c.Wait("the level does not rise", 10*time.Second, by.Current().HasUpgradeInLog)
 		c.Crash(leader)
 		slow(c, members, 100*time.Millisecond) // the next leader needs longer to learn what is committed
 		if level := by.View().Level(); level != 1 {
