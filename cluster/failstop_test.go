@@ -19,8 +19,6 @@ import (
 	"github.com/tesd/tesd/internal/test/clustertest"
 )
 
-func all(string) bool { return true }
-
 func ofSnapshots(what string) bool { return what == "snapshot" }
 
 // snapshotting returns a cluster of one node that often takes a snapshot.
@@ -130,7 +128,7 @@ func TestHungDiskStopsTheNode(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
 		n := c.Leader()
-		release := n.Disk.Hang(all)
+		release := n.Disk.Stall()
 		began := time.Now()
 		result := make(chan error, 1)
 		go func() {
@@ -165,7 +163,7 @@ func TestSlowDiskIsNotHung(t *testing.T) {
 		c := clustertest.New(t, 3, seeded)
 		c.Ready()
 		n := c.Follower()
-		release := n.Disk.Hang(all)
+		release := n.Disk.Stall()
 		mustBump(t, c.Leader(), "api:a", "")
 		if err, ended := c.Ended(n, 7500*time.Millisecond); ended {
 			t.Fatalf("the node ended: %v", err)
@@ -335,7 +333,7 @@ func TestSlowWrites(t *testing.T) {
 		n := c.Nodes[0]
 		c.Ready()
 		bump := func(takes time.Duration) {
-			release := n.Disk.Hang(all)
+			release := n.Disk.Stall()
 			time.AfterFunc(takes, release)
 			mustBump(t, n, "api:a", "")
 		}
