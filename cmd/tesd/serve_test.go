@@ -63,9 +63,9 @@ func awaitNotice(t *testing.T, systemd net.PacketConn, want string) {
 }
 
 // TestServe runs a cluster of one node. The first start imports a registry file; the second needs
-// no file, and tells systemd how it does.
+// no file, and tells systemd how it does. The test is not parallel, because raft sends its metrics to the node that has
+// started last in the process.
 func TestServe(t *testing.T) {
-	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "registry.json")
 	if err := os.WriteFile(file, exampleRegistry, 0o600); err != nil {
