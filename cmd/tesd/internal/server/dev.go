@@ -74,19 +74,19 @@ If the environment variable VERSION_SIGNING_KEY is set, it is the signing key.`,
 
 // nodes returns the options of the nodes, without their data directories.
 func (f devFlags) nodes(key, nextKey []byte) ([]options, error) {
-	addresses, err := f.addresses()
-	if err != nil {
-		return nil, err
-	}
 	nodes := make([]options, devNodes)
 	var peers []cluster.Peer
 	for i := range nodes {
 		o := &nodes[i]
+		var err error
 		if *o, err = defaultOptions(); err != nil {
 			return nil, err
 		}
 		o.api.OnlyLocal = true
-		o.http, o.cluster.RaftListen, o.cluster.RaftAddress = addresses[i], addresses[devNodes+i], addresses[devNodes+i]
+		if err := f.choosePorts(o, i); err != nil {
+			return nil, err
+		}
+		o.cluster.RaftListen = o.cluster.RaftAddress
 		o.cluster.NodeID, o.cluster.SigningKey, o.cluster.NextSigningKey = fmt.Sprintf("n%d", i+1), key, nextKey
 		peers = append(peers, cluster.Peer{ID: o.cluster.NodeID, Address: o.cluster.RaftAddress})
 	}
@@ -96,27 +96,38 @@ func (f devFlags) nodes(key, nextKey []byte) ([]options, error) {
 	return nodes, nil
 }
 
-// addresses returns the HTTP addresses of the nodes, followed by their raft addresses.
-func (f devFlags) addresses() ([]string, error) {
+// choosePorts sets the HTTP address and the raft address of the node with the index i.
+func (f devFlags) choosePorts(o *options, i int) error {
 	const distance = 1000 // from a node's HTTP port to its raft port
 	if f.portBase > 65535-distance-devNodes+1 {
-		return nil, cli.Usagef("--port-base %d leaves no room for the raft ports, 1000 above", f.portBase)
+		return cli.Usagef("--port-base %d leaves no room for the raft ports, 1000 above", f.portBase)
 	}
-	var addresses []string
-	for i := range 2 * devNodes {
-		if f.portBase != 0 {
-			port := int(f.portBase) + i%devNodes + i/devNodes*distance
-			addresses = append(addresses, net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-			continue
-		}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, fmt.Errorf("looking for a free port: %w", err)
-		}
-		defer l.Close() // held until the function returns, so that the ports differ
-		addresses = append(addresses, l.Addr().String())
+	if f.portBase != 0 {
+		port := int(f.portBase) + i
+		o.http = fmt.Sprintf("127.0.0.1:%d", port)
+		o.cluster.RaftAddress = fmt.Sprintf("127.0.0.1:%d", port+distance)
+		return nil
 	}
-	return addresses, nil
+	const anyPort = "127.0.0.1:0"
+	listener, err := net.Listen("tcp", anyPort)
+	if err != nil {
+		return fmt.Errorf("looking for a free port: %w", err)
+	}
+	o.http = anyPort
+	o.cluster.RaftAddress = listener.Addr().String()
+	o.cluster.Network = heldPort{listener}
+	return nil
+}
+
+// A heldPort is the network of a node whose raft port the system has chosen. The peers must know that port before the node
+// starts. The listener stays open until then, because another program could otherwise take the port.
+type heldPort struct{ listener net.Listener }
+
+func (p heldPort) Listen(string) (net.Listener, error) { return p.listener, nil }
+
+func (heldPort) Dial(ctx context.Context, address string) (net.Conn, error) {
+	var dialer net.Dialer
+	return dialer.DialContext(ctx, "tcp", address)
 }
 
 // run runs the nodes until ctx ends.

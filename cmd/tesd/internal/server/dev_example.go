@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -64,10 +65,16 @@ func (r exampleRelease) source() fsm.Source {
 	return fsm.Source{Repository: "https://git.example/seaway/" + r.repository, Branch: "main", Commit: fmt.Sprintf("%x", commit[:20])}
 }
 
+// A proposer replicates commands, as a [cluster.Node] does.
+type proposer interface {
+	Propose(context.Context, fsm.Command) (fsm.Result, error)
+}
+
 // An exampleWriter proposes commands until one fails.
 type exampleWriter struct {
-	node *cluster.Node
-	err  error
+	node  proposer
+	count int // how many commands it has proposed
+	err   error
 }
 
 // propose returns the revision of the registry after the command.
@@ -75,8 +82,14 @@ func (w *exampleWriter) propose(ctx context.Context, repository string, op fsm.O
 	if w.err != nil {
 		return 0
 	}
+	w.count++
+	command := fsm.Command{Registry: "example-" + repository, Actor: "example", Key: fmt.Sprint("example-", w.count), Op: op}
 	var result fsm.Result
-	result, w.err = w.node.Propose(ctx, fsm.Command{Registry: "example-" + repository, Actor: "example", Op: op})
+	result, w.err = w.node.Propose(ctx, command)
+	// On a busy machine, the leader can change during a command. The key makes it safe to repeat the command.
+	for errors.Is(w.err, cluster.ErrUnknownOutcome) && ctx.Err() == nil {
+		result, w.err = w.node.Propose(ctx, command)
+	}
 	if result.Refusal != nil {
 		w.err = result.Refusal
 	}
@@ -85,7 +98,7 @@ func (w *exampleWriter) propose(ctx context.Context, repository string, op fsm.O
 
 // addExamples adds registries that show what "tesd publish" leaves behind, including a running and a failed release,
 // and one with a cascade and build numbers.
-func addExamples(ctx context.Context, node *cluster.Node) error {
+func addExamples(ctx context.Context, node proposer) error {
 	w := &exampleWriter{node: node}
 	revisions := make(map[string]uint64)
 	for i, r := range exampleReleases() {
