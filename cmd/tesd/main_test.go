@@ -228,7 +228,13 @@ func start(t *testing.T, env []string, args ...string) *running {
 	r := &running{out: newTranscript(), log: newTranscript(), cancel: cancel, code: make(chan int, 1)}
 	var group sync.WaitGroup
 	group.Go(func() { r.code <- run(ctx, args, env, strings.NewReader(""), r.out, r.log) })
-	t.Cleanup(func() { cancel(); group.Wait() })
+	t.Cleanup(func() {
+		cancel()
+		group.Wait()
+		if t.Failed() {
+			t.Logf("tesd %s has logged:\n%s", strings.Join(args, " "), r.log)
+		}
+	})
 	return r
 }
 
