@@ -221,8 +221,8 @@ func TestUpgradeWhileOldNodeJoins(t *testing.T) {
 	}
 }
 
-// TestNewLeaderAppliesTheUpgradeFirst crashes the leader when the followers have the upgrade in their logs but
-// do not know that it is committed. An old node asks to join the moment that one of them leads.
+// TestNewLeaderAppliesTheUpgradeFirst crashes the leader when a follower has the upgrade in its log but
+// does not know that it is committed. An old node asks to join as soon as a new leader is elected.
 func TestNewLeaderAppliesTheUpgradeFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := releases{"n3": true, "n4": true}

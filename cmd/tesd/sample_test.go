@@ -22,7 +22,7 @@ func quickSample() []string {
 		"TestPublish/rerun",
 		"TestUpload/failed_upload_is_continued",
 
-		// These scripts add the most statement coverage per second to the other quick tests.
+		// Per second of run time, these scripts cover the most statements that the other quick tests miss.
 		"TestPublish/backport_by_pull_request",
 		"TestPublish/changelog_in_manual",
 		"TestPublish/check_pull_request",

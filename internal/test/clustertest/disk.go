@@ -55,7 +55,8 @@ func (d *Disk) Fail() (mend func()) {
 }
 
 // Hang makes writes hang until release is called. Then they reach the disk, unless their process was killed. of
-// chooses them by what they write to: "log", "stable" or "snapshot".
+// chooses them by what they write to: "log", "stable" or "snapshot". Under synctest, a hung write to "stable" can stop the
+// virtual clock, because a node holds a mutex while it stores its identity.
 func (d *Disk) Hang(of func(what string) bool) (release func()) {
 	g := &gate{of, make(chan struct{})}
 	d.mu.Lock()
