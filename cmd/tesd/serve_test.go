@@ -63,7 +63,7 @@ func awaitNotice(t *testing.T, systemd net.PacketConn, want string) {
 }
 
 // TestServe runs a cluster of one node. The first start imports a registry file; the second needs
-// no file, and tells systemd how it does. The test is not parallel, because raft sends its metrics to the node that
+// no file, and reports its status to systemd. The test is not parallel, because raft sends its metrics to the node that
 // started last in the process.
 func TestServe(t *testing.T) {
 	dir := t.TempDir()

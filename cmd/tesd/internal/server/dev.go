@@ -96,7 +96,7 @@ func (f devFlags) nodes(key, nextKey []byte) ([]options, error) {
 	return nodes, nil
 }
 
-// choosePorts sets the HTTP address and the raft address of the node with the index i.
+// choosePorts sets the HTTP address and the raft address of node i.
 func (f devFlags) choosePorts(o *options, i int) error {
 	const distance = 1000 // from a node's HTTP port to its raft port
 	if f.portBase > 65535-distance-devNodes+1 {
@@ -120,7 +120,7 @@ func (f devFlags) choosePorts(o *options, i int) error {
 }
 
 // A heldPort is the network of a node whose raft port the system has chosen. The peers must know that port before the node
-// starts. The listener stays open until then, because another program could otherwise take the port.
+// starts. The node takes over the open listener, so no other program can take the port.
 type heldPort struct{ listener net.Listener }
 
 func (p heldPort) Listen(string) (net.Listener, error) { return p.listener, nil }

@@ -85,15 +85,29 @@ func (w *exampleWriter) propose(ctx context.Context, repository string, op fsm.O
 	w.count++
 	command := fsm.Command{Registry: "example-" + repository, Actor: "example", Key: fmt.Sprint("example-", w.count), Op: op}
 	var result fsm.Result
-	result, w.err = w.node.Propose(ctx, command)
-	// On a busy machine, the leader can change during a command. The key makes it safe to repeat the command.
-	for errors.Is(w.err, cluster.ErrUnknownOutcome) && ctx.Err() == nil {
-		result, w.err = w.node.Propose(ctx, command)
-	}
+	result, w.err = proposePatiently(ctx, w.node, command)
 	if result.Refusal != nil {
 		w.err = result.Refusal
 	}
 	return result.Revision
+}
+
+// proposePatiently repeats a command for up to a minute while the leader changes, as it can on a busy machine. The command
+// must have an idempotency key.
+func proposePatiently(ctx context.Context, node proposer, command fsm.Command) (fsm.Result, error) {
+	deadline := time.Now().Add(time.Minute)
+	for {
+		result, err := node.Propose(ctx, command)
+		isTemporary := errors.Is(err, cluster.ErrUnknownOutcome) || errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, cluster.ErrNotReady)
+		if !isTemporary || time.Now().After(deadline) {
+			return result, err
+		}
+		select {
+		case <-time.After(50 * time.Millisecond):
+		case <-ctx.Done():
+			return result, err
+		}
+	}
 }
 
 // addExamples adds registries that show what "tesd publish" leaves behind, including a running and a failed release,

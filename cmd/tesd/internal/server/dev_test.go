@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
@@ -31,29 +32,28 @@ func TestFreePortsStayTaken(t *testing.T) {
 	}
 }
 
-// A forgetfulNode applies each command, but loses every other result, as if the leader had changed.
-type forgetfulNode struct {
+// An unsteadyNode goes through a change of leader during each command. The command is applied, but its result is lost, and the
+// next two attempts are turned away.
+type unsteadyNode struct {
 	*solo.Node
-	hasLostLast bool
+	attempts int
 }
 
-func (n *forgetfulNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
-	result, err := n.Node.Propose(ctx, c)
-	n.hasLostLast = !n.hasLostLast
-	if n.hasLostLast {
+func (n *unsteadyNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+	n.attempts++
+	switch n.attempts % 4 {
+	case 1:
+		n.Node.Propose(ctx, c)
 		return fsm.Result{}, cluster.ErrUnknownOutcome
+	case 2:
+		return fsm.Result{}, cluster.ErrNoLeader
+	case 3:
+		return fsm.Result{}, cluster.ErrNotReady
 	}
-	return result, err
+	return n.Node.Propose(ctx, c)
 }
 
 func TestExamplesSurviveChangesOfLeader(t *testing.T) {
-	config := solo.Config{NodeID: "n1", Now: time.Now, ClusterID: "example", Registry: "default", Key: []byte("key")}
-	steady, forgetful := solo.New(config), &forgetfulNode{Node: solo.New(config)}
-	for _, node := range []proposer{steady, forgetful} {
-		if err := addExamples(t.Context(), node); err != nil {
-			t.Fatal(err)
-		}
-	}
 	revisions := func(view fsm.View) map[string]uint64 {
 		byRegistry := make(map[string]uint64)
 		for registry := range view.Registries() {
@@ -61,8 +61,17 @@ func TestExamplesSurviveChangesOfLeader(t *testing.T) {
 		}
 		return byRegistry
 	}
-	got, want := revisions(forgetful.View()), revisions(steady.View())
-	if len(want) == 0 || !maps.Equal(got, want) {
-		t.Errorf("the registries have the revisions %v, want %v", got, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		config := solo.Config{NodeID: "n1", Now: time.Now, ClusterID: "example", Registry: "default", Key: []byte("key")}
+		steady, unsteady := solo.New(config), &unsteadyNode{Node: solo.New(config)}
+		for _, node := range []proposer{steady, unsteady} {
+			if err := addExamples(t.Context(), node); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got, want := revisions(unsteady.View()), revisions(steady.View())
+		if len(want) == 0 || !maps.Equal(got, want) {
+			t.Errorf("the registries have the revisions %v, want %v", got, want)
+		}
+	})
 }
