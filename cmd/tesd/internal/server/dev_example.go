@@ -92,20 +92,21 @@ func (w *exampleWriter) propose(ctx context.Context, repository string, op fsm.O
 	return result.Revision
 }
 
-// proposePatiently repeats a command for up to a minute while the leader changes, as it can on a busy machine. The command
-// must have an idempotency key.
+// proposePatiently retries a command for up to a minute if the leader changes or is not ready, which can happen on a busy
+// machine. The command must have an idempotency key.
 func proposePatiently(ctx context.Context, node proposer, command fsm.Command) (fsm.Result, error) {
-	deadline := time.Now().Add(time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
 	for {
 		result, err := node.Propose(ctx, command)
 		isTemporary := errors.Is(err, cluster.ErrUnknownOutcome) || errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, cluster.ErrNotReady)
-		if !isTemporary || time.Now().After(deadline) {
+		if !isTemporary {
 			return result, err
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
-			return result, err
+			return result, fmt.Errorf("gave up waiting for the cluster: %w", err)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net"
 	"testing"
@@ -74,4 +75,33 @@ func TestExamplesSurviveChangesOfLeader(t *testing.T) {
 			t.Errorf("the registries have the revisions %v, want %v", got, want)
 		}
 	})
+}
+
+// A leaderlessNode turns every command away.
+type leaderlessNode struct{}
+
+func (leaderlessNode) Propose(context.Context, fsm.Command) (fsm.Result, error) {
+	return fsm.Result{}, cluster.ErrNoLeader
+}
+
+func TestExamplesDoNotWaitForever(t *testing.T) {
+	for _, test := range []struct {
+		name              string
+		interrupted, want time.Duration
+	}{
+		{"no leader", time.Hour, time.Minute},
+		{"interrupted", time.Second, time.Second},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), test.interrupted)
+				defer cancel()
+				began := time.Now()
+				err := addExamples(ctx, leaderlessNode{})
+				if waited := time.Since(began); !errors.Is(err, cluster.ErrNoLeader) || waited != test.want {
+					t.Errorf("got %v after %v, want %v after %v", err, waited, cluster.ErrNoLeader, test.want)
+				}
+			})
+		})
+	}
 }
