@@ -146,7 +146,11 @@ func (s noteStyle) heading(title string) string { return "\n" + fmt.Sprintf(stri
 
 // find returns a heading as the body of a section spells it, up to the start of its list, or "" if the body lacks it.
 func (s noteStyle) find(body, title string) string {
-	return regexp.MustCompile(`\n` + regexp.QuoteMeta(fmt.Sprintf(string(s), title)) + `[ \t]*\n([ \t]*\n)?`).FindString(body)
+	heading := "\n" + fmt.Sprintf(string(s), title)
+	if !strings.Contains(body, heading) { // the usual case, in which compiling the pattern would take most of the time
+		return ""
+	}
+	return regexp.MustCompile(regexp.QuoteMeta(heading) + `[ \t]*\n([ \t]*\n)?`).FindString(body)
 }
 
 // Markdown returns notes under headings of level 3. Unless the result is empty, it starts with a blank line.
