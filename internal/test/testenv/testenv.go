@@ -59,9 +59,13 @@ func OverlapWaits() {
 	}
 }
 
-// CollectLessGarbage lets the heap grow to five times its live size. TestMain calls it in a package whose tests allocate much
-// and keep little, because up to half of their time would go to the garbage collector.
-func CollectLessGarbage() { debug.SetGCPercent(400) }
+// CollectLessGarbage lets the heap grow to five times its live size, unless GOGC says otherwise. TestMain calls it in a package
+// whose tests allocate much and keep little, because up to half of their time would go to the garbage collector.
+func CollectLessGarbage() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+}
 
 // Missing ends a test that lacks a prerequisite: it is skipped in a quick run, and fails otherwise.
 func Missing(t testing.TB, what string) {
