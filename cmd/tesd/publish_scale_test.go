@@ -54,7 +54,7 @@ func newMonorepo(tb testing.TB, packages, fixes, changesets int) *monorepo {
 		file(folder(i%packages)+"/index.js", fmt.Sprint(i))
 	}
 	m := &monorepo{tb, tb.TempDir(), append(gitEnviron(), "PATH="+os.Getenv("PATH"), "TESD_ENDPOINTS="+clienttest.New(tb).URL)}
-	m.env = append(m.env, "GOGC=100") // Go's default, because the test binary would trade memory for time
+	m.env = append(m.env, "GOGC=100") // Go's default; otherwise the test binary trades memory for time
 	m.run("", "git", "init", "-q", "-b", "main")
 	m.run(script.String(), "git", "fast-import", "--quiet")
 	m.run("", "git", "pack-refs", "--all")

@@ -84,22 +84,34 @@ func (leaderlessNode) Propose(context.Context, fsm.Command) (fsm.Result, error) 
 	return fsm.Result{}, cluster.ErrNoLeader
 }
 
+// A stalledNode never answers.
+type stalledNode struct{}
+
+func (stalledNode) Propose(ctx context.Context, _ fsm.Command) (fsm.Result, error) {
+	<-ctx.Done()
+	return fsm.Result{}, cluster.ErrUnknownOutcome
+}
+
 func TestExamplesDoNotWaitForever(t *testing.T) {
 	for _, test := range []struct {
-		name              string
-		interrupted, want time.Duration
+		name        string
+		node        proposer
+		interrupted time.Duration
+		wantWait    time.Duration
+		wantErr     error
 	}{
-		{"no leader", time.Hour, time.Minute},
-		{"interrupted", time.Second, time.Second},
+		{"no leader", leaderlessNode{}, time.Hour, time.Minute, cluster.ErrNoLeader},
+		{"stalled", stalledNode{}, time.Hour, time.Minute, cluster.ErrUnknownOutcome},
+		{"interrupted", leaderlessNode{}, time.Second, time.Second, cluster.ErrNoLeader},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), test.interrupted)
 				defer cancel()
 				began := time.Now()
-				err := addExamples(ctx, leaderlessNode{})
-				if waited := time.Since(began); !errors.Is(err, cluster.ErrNoLeader) || waited != test.want {
-					t.Errorf("got %v after %v, want %v after %v", err, waited, cluster.ErrNoLeader, test.want)
+				err := addExamples(ctx, test.node)
+				if waited := time.Since(began); !errors.Is(err, test.wantErr) || waited != test.wantWait {
+					t.Errorf("got %v after %v, want %v after %v", err, waited, test.wantErr, test.wantWait)
 				}
 			})
 		})
