@@ -110,7 +110,7 @@ type Dependent struct {
 	Version    string `json:"version"`
 	Requirement
 	Accepts  *bool     `json:"accepts,omitzero" doc:"Whether the range accepts the provider's version. Absent if there is no provider, or the range is a URL or the like."`
-	Provider *Provider `json:"provider,omitzero" doc:"The entity that is the required package. Absent if no readable registry has one, or several do."`
+	Provider *Provider `json:"provider,omitzero" doc:"The entity that is the required package. One in the dependent's own registry takes precedence. Absent if no readable registry has one, or if only other registries do and there are several."`
 
 	// Providers is a pointer so that the type is comparable.
 	Providers *[]Provider `json:"providers,omitzero" doc:"Present instead of provider if several other registries provide the package."`
