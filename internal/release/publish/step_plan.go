@@ -82,9 +82,14 @@ func (a *attempt) await(ctx context.Context, other *history.Release) error {
 		case !open:
 			return errPlanAgain
 		case left <= 0:
-			return plan.Conflictf("%s is reserved by another release of %s (%s).\n"+
-				"Wait for it with --wait DURATION, or pull when it has ended. If its job has died, it ends when its lease expires, or with \"tesd abandon %d\".",
-				versions, other.Branch, origin, other.Number())
+			verb := "is"
+			if len(other.Reservation.Reserved) > 1 {
+				verb = "are"
+			}
+			return plan.Conflictf("%s %s reserved by another release of %s (%s).\n"+
+				"Wait for it with --wait DURATION, or pull when it has ended. "+
+				`Run "tesd abandon %d" if its job has died, or wait until its lease expires.`,
+				versions, verb, other.Branch, origin, other.Number())
 		}
 		if pause == minPoll {
 			a.checkout.Logf("waiting for the release of %s (%s)", versions, origin)
