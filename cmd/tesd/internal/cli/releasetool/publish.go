@@ -31,7 +31,7 @@ tags. It needs a clean work tree. With --push, it pushes the commit between the 
 and the tags afterwards. Otherwise, it prints the "git push" command to run when it has ended.
 
 With --upload, the package managers of the workspace replace COMMAND. tesd then packs and
-inspects every package before it pushes or uploads anything, so a refusal costs no version.
+inspects the packages before it pushes or uploads anything, so a refusal costs no version.
 --dry-run stops after that. With --push or --pull-request, tesd also creates releases on GitHub,
 GitLab or Gitea, with $TESD_FORGE_TOKEN.
 
