@@ -46,7 +46,7 @@ func (p *project) sh(script string, texts ...string) {
 // script that prepares the workspace.
 func (p *project) unpack(tool string) (prepare string) {
 	testenv.Need(p.tb, tool)
-	archive, err := txtar.ParseFile("../../internal/release/publish/upload/testdata/" + tool + ".txtar")
+	archive, err := txtar.ParseFile("internal/release/publish/upload/testdata/" + tool + ".txtar")
 	if err == nil {
 		err = txtar.Write(archive, p.dir)
 	}

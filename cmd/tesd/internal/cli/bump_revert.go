@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/git"
-	"github.com/tesd/tesd/internal/release/publish/upload"
-	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/internal/text/glob"
-	"github.com/tesd/tesd/internal/text/lazyregexp"
 	"github.com/tesd/tesd/internal/version"
 )
 

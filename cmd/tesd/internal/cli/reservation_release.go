@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/shell"
+	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 

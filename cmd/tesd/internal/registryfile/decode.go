@@ -9,8 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
 	"github.com/tesd/tesd/internal/text/textfile"
-	"github.com/tesd/tesd/internal/text/yamlfile"
 	"github.com/tesd/tesd/internal/wire"
 	"go.yaml.in/yaml/v4"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/release/manifest"
-	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
 // bind finds the entity of each package. The evidence is, from the strongest: the name and a file that has the

@@ -14,8 +14,8 @@ import (
 	"unicode"
 
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/internal/release/manifest"
-	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 

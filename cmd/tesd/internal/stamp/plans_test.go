@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/release/config"
 )
 
 // TestPlans compares dry runs with the release plans that changesets made for real workspaces. TESD_WORKSPACES names a

@@ -8,10 +8,10 @@ import (
 	"path"
 	"slices"
 
-	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/git"
-	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/mod/modfile"
 )

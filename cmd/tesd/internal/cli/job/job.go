@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tesd/tesd/internal/shell"
+	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 )
 
 // DefaultGrace is how long a canceled command has to exit. GitHub Actions and Docker kill a job 10 s after the first

@@ -1,4 +1,4 @@
-// Package releasetool implements the commands that work on a checkout. They read flags, call internal/release or package
+// Package releasetool implements the commands that work on a checkout. They read flags, call the release tool or package
 // stamp, and print the result. A command is in the file with its name, and its parts are in files with that prefix.
 // "tesd record" is here because of --tags. The commands share these files:
 //

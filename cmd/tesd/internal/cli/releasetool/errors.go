@@ -7,7 +7,7 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
 // checkoutError gives the errors of the release tool their exit codes.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/internal/release/checkout"
-	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/pipeline"
-	"github.com/tesd/tesd/internal/release/publish"
-	"github.com/tesd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/pipeline"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 

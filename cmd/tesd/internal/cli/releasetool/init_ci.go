@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/internal/release/pipeline"
-	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/pipeline"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
 )
 
 // addPipelineFlags adds the flags with which "tesd init" writes a pipeline.

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
-	"github.com/tesd/tesd/internal/release/checkout"
-	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/release/plan/changelog"
-	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 

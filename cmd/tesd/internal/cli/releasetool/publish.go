@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/internal/release/checkout"
-	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/release/publish"
-	"github.com/tesd/tesd/internal/release/publish/offline"
-	"github.com/tesd/tesd/internal/release/publish/upload"
-	"github.com/tesd/tesd/internal/shell"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/offline"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 )
 
 // Publish returns the command that releases a checkout.

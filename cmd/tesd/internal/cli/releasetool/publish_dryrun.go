@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/internal/release/plan"
-	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 )
 
 // A packedArchive is what a dry run prints about an archive.

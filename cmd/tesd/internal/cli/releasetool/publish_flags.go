@@ -9,10 +9,10 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/release/checkout"
-	"github.com/tesd/tesd/internal/release/config"
-	"github.com/tesd/tesd/internal/release/publish/upload"
 )
 
 func (p *publisher) addFlags(c *cobra.Command) {

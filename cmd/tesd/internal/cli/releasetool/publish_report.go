@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
-	"github.com/tesd/tesd/internal/release/git"
-	"github.com/tesd/tesd/internal/release/publish"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 

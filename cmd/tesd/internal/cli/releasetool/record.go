@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/release/publish"
 )
 
 // Record returns the command that adds versions that were released elsewhere to the ledger.

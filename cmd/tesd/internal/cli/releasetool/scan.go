@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/stamp"
-	"github.com/tesd/tesd/internal/release/config"
 )
 
 // Scan returns the command that creates a registry file for a checkout.

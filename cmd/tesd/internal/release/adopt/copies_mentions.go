@@ -1,0 +1,260 @@
+package adopt
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+const byteOrderMark = "\ufeff"
+
+// maxCopyLine is the length in bytes above which a line is minified code or data.
+const maxCopyLine = 400
+
+// maxAlternatives is up to how many versions git searches for by name. Beyond that, a general pattern is faster.
+const maxAlternatives = 100
+
+var (
+	versionText   = lazyregexp.New(`(\d+(?:\.\d+)+)(?:(?:-0)?[-.+]?(?i:alpha|beta|rc|dev|pre|next|canary|snapshot|post|a|b)(?:\.?\d+|\b))*|\d+, \d+, \d+`)
+	candidateText = lazyregexp.New(`^[\d.]+-([\w.-]+?\.)??\d+\b`) // with any preid
+	requirement   = lazyregexp.New(`\w[=>~]=$|= *\{.*\bversion *=\W*$`)
+	versionKey    = lazyregexp.New(`(?i)(version|release|^current)\W*$`)
+
+	// annotation matches the comments with which other release tools mark a copy.
+	annotation = lazyregexp.New(`x-releaser?-pleaser?-version`)
+
+	// toolingFile matches the files that usually pin the versions of other programs.
+	toolingFile = lazyregexp.New(`(^|/)(\.[\w-]*(versions?|rc)|\.?mise\.toml|Dockerfile[^/]*|[^/]*\.tf)$`)
+
+	// otherProgram matches a word directly before the version, as in "terraform 1.5.0", "node: 1.5.0" or "tool@1.5.0".
+	otherProgram = lazyregexp.New(`\w["']?( *[:=@] *| +)["']?v?$`)
+)
+
+// A mention is a place where a file has the current version of a package, perhaps by chance.
+type mention struct {
+	versionChange
+	path          string
+	line          int
+	before, after string // the rest of the line
+	text          string
+	named         bool // the line has the name of the package
+}
+
+// findFollowers returns the lines that followed the last release.
+func (s *copySearch) findFollowers(ctx context.Context) (found []finding, err error) {
+	mentions, err := s.findMentions(ctx)
+	if err != nil || mentions == nil {
+		return nil, err
+	}
+	var names []string
+	for _, m := range mentions {
+		names = append(names, m.revisions()...)
+		for _, earlier := range s.corroboration(m) {
+			names = append(names, earlier.revisions()...)
+		}
+	}
+	slices.Sort(names)
+	files, err := s.repo.Blobs(ctx, slices.Compact(names))
+	texts := make(map[string]string)
+	for name, content := range files {
+		texts[name] = withoutNoise("\n" + strings.TrimPrefix(string(content), byteOrderMark) + "\n")
+	}
+	confirmed := make(map[string]bool)
+	for _, m := range mentions {
+		confirmed[m.key()] = confirmed[m.key()] || m.isConfirmed(texts)
+	}
+	for _, m := range mentions {
+		if !confirmed[m.key()] {
+			continue
+		}
+		at, ok := s.place(m.path, m.line, len(m.before), m.text)
+		if !ok {
+			continue
+		}
+		f := finding{pkg: m.pkg, at: at, format: m.format, evidence: m.evidence()}
+		earlier := s.corroboration(m)
+		wasMissed := func(then mention) bool { return !then.followed(texts) }
+		isCorroborated := earlier != nil && !slices.ContainsFunc(earlier, wasMissed)
+		if m.isDoubtful() && !isCorroborated {
+			f.weak, f.evidence = true, fmt.Sprintf("This place followed the release %s, perhaps by chance.", m.to.Name)
+		}
+		found = append(found, f)
+	}
+	return found, err
+}
+
+// key is the same for the mentions that are confirmed together. A newer install instruction follows one that starts the same.
+func (m *mention) key() string {
+	if m.named && requirement.MatchString(m.before) {
+		return m.path + "\n" + m.before + m.text
+	}
+	return m.path + "\n" + m.before + m.text + m.after
+}
+
+// findMentions searches all files for the current versions of the wanted packages.
+func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err error) {
+	var texts []string
+	for text, o := range s.owners {
+		if o.wanted {
+			texts = append(texts, regexp.QuoteMeta(text))
+		}
+	}
+	pattern := strings.Join(texts, "|")
+	if texts == nil {
+		return nil, nil
+	} else if len(texts) > maxAlternatives {
+		pattern = `[0-9](\.|, )[0-9]`
+	}
+	changelogs := make(map[string]bool)
+	for _, p := range s.Packages {
+		changelogs[p.Changelog.Path], changelogs[p.Changelog.Summary] = true, true
+	}
+	err = s.repo.Grep(ctx, pattern, nil, func(name string, number int, line string) {
+		pages, _ := changelog.SplitPage(name)
+		isNamedLikeChangelog := usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
+		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || isNamedLikeChangelog
+		// The manifest of release-please goes away with that tool.
+		isSettings := slices.Contains([]string{".gitmodules", config.FileName, ".release-please-manifest.json"}, name)
+		if skipped := hasNotes || isSettings || workspace.IsGenerated(name); !skipped && len(line) <= maxCopyLine {
+			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, byteOrderMark))...)
+		}
+	})
+	return mentions, err
+}
+
+// mentionsIn returns the mentions in one line.
+func (s *copySearch) mentionsIn(name string, number int, line string) (mentions []mention) {
+	for _, at := range versionText.FindAllStringIndex(line, -1) {
+		if text := candidateText.FindString(line[at[0]:]); len(text) > at[1]-at[0] && s.owners[text] != nil {
+			at[1] = at[0] + len(text)
+		}
+		m := mention{path: name, line: number, before: line[:at[0]], text: line[at[0]:at[1]], after: line[at[1]:]}
+		if s.owners[m.text] == nil {
+			continue
+		}
+		var changes []versionChange
+		changes, m.named = s.owners[m.text].find(name, m.after+" "+m.before) // a name before the version wins
+		for _, m.versionChange = range changes {
+			if s.wanted(m.pkg.Package) && (m.named || !m.needsName()) {
+				mentions = append(mentions, m)
+			}
+		}
+	}
+	return mentions
+}
+
+// needsName reports whether a line would be about a third party, unless it names the package.
+func (m *mention) needsName() bool {
+	if requirement.MatchString(m.before) || path.Base(m.path) == "Cargo.toml" {
+		return true
+	}
+	return !versionKey.MatchString(m.before) && (m.format == minorFormat || workspace.IsManifest(m.path))
+}
+
+// isDoubtful reports whether the line may pin another program, whose version has matched by chance.
+func (m *mention) isDoubtful() bool {
+	if m.named || annotation.MatchString(m.after) {
+		return false
+	}
+	if toolingFile.MatchString(m.path) {
+		return strings.Trim(m.before, " v") != "" // a file with nothing but the version pins no named program
+	}
+	return otherProgram.MatchString(m.before) && !strings.Contains(strings.ToLower(m.path+m.before), "version")
+}
+
+// corroboration returns a doubtful mention with the version changes of the last two releases without tesd, or nil. The
+// edits of tesd itself are no evidence.
+func (s *copySearch) corroboration(m mention) (earlier []mention) {
+	if !m.isDoubtful() {
+		return nil
+	}
+	tags := filter(outsideTags(s.Project, m.pkg.Package), func(t plan.ReleaseTag) bool { return isFinal(t) && t.Version.Compare(m.to.Version) <= 0 })
+	for range precedents {
+		t, ok := lastChange(m.pkg, m.format, tags)
+		if !ok {
+			return nil
+		}
+		m.versionChange = t
+		earlier, tags = append(earlier, m), filter(tags, func(other plan.ReleaseTag) bool { return other.Version.Compare(t.from.Version) <= 0 })
+	}
+	return earlier
+}
+
+// revisions returns the git names of the file at the earlier tag, just before the later tag, and at the later tag.
+func (m *mention) revisions() []string {
+	return []string{m.from.Commit + ":" + m.path, m.to.Commit + "^:" + m.path, m.to.Commit + ":" + m.path}
+}
+
+// noise matches what can change beside a copy: line ends, the comma that the last item of a list gains, and dates.
+var noise = lazyregexp.New(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b`)
+
+func withoutNoise(text string) string { return noise.ReplaceAllString(text, "") }
+
+func (m *mention) wholeLine() string { return "\n" + m.before + m.text + m.after + "\n" }
+
+// changed reports whether a part of the line has the version of one of the earlier tags only in the text before, and that
+// of the later tag only in the text after.
+func (m *mention) changed(part, before, after string, earlier ...plan.ReleaseTag) bool {
+	onlyIn := func(text, other string, tag plan.ReleaseTag) bool {
+		then := withoutNoise(strings.ReplaceAll(part, m.text, m.spell(tag.Version)))
+		return strings.Contains(text, then) && !strings.Contains(other, then)
+	}
+	return onlyIn(after, before, m.to) && slices.ContainsFunc(earlier, func(t plan.ReleaseTag) bool { return onlyIn(before, after, t) })
+}
+
+// followed reports whether the whole line went from the earlier version to the later one. texts has the revisions of
+// the file, without noise.
+func (m *mention) followed(texts map[string]string) bool {
+	names := m.revisions()
+	from, parent, to := texts[names[0]], texts[names[1]], texts[names[2]]
+	return m.changed(m.wholeLine(), from, to, m.from) || m.changed(m.wholeLine(), parent, to, m.from)
+}
+
+// nearby is how many bytes before a version must have stayed the same, if the line says what it is the version of.
+const nearby = 20
+
+// isConfirmed reports whether the line followed the version change. If it says what it is the version of, it may also
+// have caught up late, or from an older release, and only the text near the version must have stayed the same.
+func (m *mention) isConfirmed(texts map[string]string) bool {
+	if m.followed(texts) {
+		return true
+	} else if m.format != wholeFormat {
+		return false
+	}
+	names := m.revisions()
+	from, to := texts[names[0]], texts[names[2]]
+	keyed := versionKey.MatchString(m.before) && !workspace.IsManifest(m.path)
+	namedInProse := m.named && !isData(m.path)
+	switch {
+	case annotation.MatchString(m.after) && strings.Contains(to, m.text):
+		return true
+	case path.Base(m.path) == "conf.py" && strings.HasPrefix(m.before, "release = "):
+		return true
+	case (namedInProse || strings.Contains(path.Base(m.path), "version")) && m.caughtUp(from, to):
+		return true
+	case keyed && len(m.before) > nearby && m.changed(m.before[len(m.before)-nearby:]+m.text+(m.after + "\n")[:1], from, to, m.from):
+		return true
+	}
+	return (keyed || namedInProse) && m.changed(m.wholeLine(), from, to, m.pkg.Tags...)
+}
+
+// caughtUp reports whether the line was right at the first tag, and got the version of the second only after that tag.
+func (m *mention) caughtUp(from, to string) bool {
+	previous := withoutNoise(strings.ReplaceAll(m.wholeLine(), m.text, m.from.Version.String()))
+	lagged := strings.Contains(from, previous) && strings.Contains(to, previous) && !strings.Contains(to, m.text)
+	return lagged && m.text == m.to.Version.String()
+}
+
+// isData reports whether a file holds settings, in which a similar name is more likely a dependency than the package.
+func isData(name string) bool {
+	return slices.Contains([]string{".json", ".toml", ".yaml", ".yml"}, path.Ext(name))
+}

@@ -1,0 +1,220 @@
+package adopt
+
+import (
+	"context"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// Suggestions returns what only "tesd init" writes: facts about the clone that another clone may lack, and weak settings
+// for what a person should look at. caveats says what a person should look at, although no setting can be suggested.
+func Suggestions(ctx context.Context, repo *git.Repo, bases *plan.Bases) (settings []config.Setting, caveats []string, err error) {
+	settings = []config.Setting{
+		{Key: []string{"infer"}, Value: new(false), Evidence: "This file is complete, so tesd learns nothing from the history."},
+	}
+	settings = append(settings, defaultTag(bases.Project)...)
+	if folder := bases.Changesets; folder != nil {
+		settings = append(settings, config.Setting{Key: []string{"intents"}, Value: config.FromChangesets, Evidence: "The folder " + folder.Dir + " exists."})
+	}
+	weak := slices.Concat(unreadPackages(bases.Workspace), calendarSchemes(bases), equalVersions(bases), missingChangelogs(bases))
+	registry := filepath.Base(bases.Workspace.Root())
+	var omitted []string
+	if repo != nil {
+		remote, err := remoteSettings(ctx, repo, bases.Project)
+		if err != nil {
+			return nil, nil, err
+		}
+		settings = append(settings, remote...)
+		if address := bases.Config.With(remote...).Repository; address != "" {
+			registry = path.Base(address)
+		}
+		if omitted, err = omittedFiles(ctx, repo, bases); err != nil {
+			return nil, nil, err
+		}
+	}
+	if fsm.CheckRegistryID(registry) != nil {
+		registry = "my-project"
+	}
+	weak = append(weak, config.Setting{Key: []string{"registry"}, Value: registry, Evidence: "A registry of its own keeps the packages apart from those of other repositories."})
+	prepare := prepareSettings(bases.Project, omitted)
+	if prepare == nil && omitted != nil && bases.Config.Prepare == "" {
+		caveats = append(caveats, "earlier releases also changed "+phrase.List(omitted)+". To update such files with each release, set prepare to a command")
+	}
+	weak = append(weak, prepare...)
+	for _, s := range weak {
+		if s.Weak = true; !mentionsKey(bases.Config, s) {
+			settings = append(settings, s)
+		}
+	}
+	return settings, caveats, nil
+}
+
+// mentionsKey reports whether the file has the key of a single value at the top level, if only in a comment. A person may
+// have edited the suggested value there.
+func mentionsKey(c *config.Config, s config.Setting) bool {
+	return len(s.Key) == 1 && !s.Item && c.Mentions(s.Key[0])
+}
+
+// defaultTag states the default format if neither a tag nor another tool has given one. The format then stays the same
+// when a second package is added.
+func defaultTag(pr *plan.Project) []config.Setting {
+	users := filter(pr.Packages, func(p *plan.Package) bool { return p.TagPrefix == "" && pr.Config.Packages[p.ID].Tag == "" })
+	if users == nil || slices.ContainsFunc(users, hasTags) {
+		return nil
+	}
+	format := config.NamedTag
+	if len(pr.Packages) == 1 {
+		format = config.PlainTag
+	}
+	return []config.Setting{{Key: []string{"tag"}, Value: format, Evidence: tagEvidence("")}}
+}
+
+// remoteSettings returns the address of the repository and its default branch, as far as they are known.
+func remoteSettings(ctx context.Context, repo *git.Repo, pr *plan.Project) (settings []config.Setting, err error) {
+	origin, err := repo.Origin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if address := git.WebAddress(origin.URL); address != "" {
+		settings = append(settings, config.Setting{Key: []string{"repository"}, Value: address, Evidence: `This is the address of the remote "origin".`})
+	}
+	branch, err := repo.Branch(ctx, pr.Ancestry.Head(), "")
+	if branch.Default != "" {
+		settings = append(settings, config.Setting{Key: []string{"default-branch"}, Value: branch.Default, Evidence: "This is the default branch. Other branches may release hotfixes below its version."})
+	}
+	return settings, err
+}
+
+// unreadPackages suggests the manifests that tesd has seen, but does not release.
+func unreadPackages(w *workspace.Workspace) (settings []config.Setting) {
+	for _, dir := range slices.Sorted(maps.Keys(w.Undeclared)) {
+		settings = append(settings, config.Setting{Key: keyOfPackage(w.Undeclared[dir], "dir"), Value: dir, Evidence: "No workspace lists this folder, so its package is not released."})
+	}
+	for _, u := range w.Unread {
+		if fsm.CheckEntityID(u.ID) == nil {
+			settings = append(settings, config.Setting{
+				Key: keyOfPackage(u.ID, "files"), Item: true, Value: config.File(u.File), Evidence: "This file has a version that tesd does not read by itself.",
+			})
+		}
+	}
+	return settings
+}
+
+// calendarSchemes suggests a calendar scheme for the packages whose last version starts with the year of its tag.
+func calendarSchemes(bases *plan.Bases) (settings []config.Setting) {
+	for _, b := range bases.List {
+		if tag, ok := b.Tags.Find(b.Last); ok && strings.HasPrefix(b.Last.String(), tag.Time.Format("2006.")) {
+			settings = append(settings, config.Setting{Key: keyOfPackage(b.ID, "scheme"), Value: "calver:YYYY.MM.MICRO", Evidence: "The tag " + tag.Name + " looks like a date."})
+		}
+	}
+	return settings
+}
+
+// equalVersions suggests a group for the packages that had the same versions in most of the recent releases.
+func equalVersions(bases *plan.Bases) (settings []config.Setting) {
+	for _, equal := range plan.Partition(bases.Packages, func(p *plan.Package) string {
+		if latest := bases.Of(p).Last.String(); bases.Changesets == nil && !workspace.IsInitial(latest) {
+			return latest
+		}
+		return ""
+	}) {
+		recent := last(slices.MaxFunc(equal, func(a, b *plan.Package) int { return len(a.Tags) - len(b.Tags) }).Tags, suggestiveReleases)
+		twins := filter(equal, func(p *plan.Package) bool {
+			return len(filter(recent, func(t plan.ReleaseTag) bool { return p.Tags.Has(t.Version) })) >= suggestiveReleases-1
+		})
+		if len(recent) == suggestiveReleases && len(groupsOf(twins)) > 1 {
+			settings = append(settings, groupSetting(bases.Project, twins, "These packages have had the same versions so far."))
+		}
+	}
+	return settings
+}
+
+// missingChangelogs points out the packages whose changelog lacks their releases, because these may be listed elsewhere.
+// If no package keeps a changelog, one setting at the top level covers them all.
+func missingChangelogs(bases *plan.Bases) (settings []config.Setting) {
+	seen := make(map[string]bool)
+	anyIsKept := false
+	for _, b := range bases.List {
+		name := b.Changelog.Path
+		if name == "" || seen[name] || b.Changelog.MarkersOnly {
+			continue
+		}
+		latest := readLog(bases.Workspace, name).Latest()
+		if len(b.Past) < sampledTags || latest != "" && !isOutdated(b.VersionGroup.Members, latest) {
+			anyIsKept = anyIsKept || latest != ""
+			continue
+		}
+		seen[name] = true
+		settings = append(settings, config.Setting{
+			Key: keyOfPackage(b.ID, "changelog", "path"), Value: config.Off, Evidence: "The latest releases are not in " + name + ", to which tesd would write.",
+		})
+	}
+	if anyIsKept || settings == nil {
+		return settings
+	}
+	all := config.Setting{Key: []string{"changelog", "path"}, Value: config.Off, Evidence: settings[0].Evidence}
+	if len(settings) > 1 {
+		all.Evidence = "The latest releases are in none of the changelogs to which tesd would write."
+	}
+	return []config.Setting{all}
+}
+
+// omittedFiles returns the files that the latest release commits of another tool all changed, and that tesd does not edit.
+func omittedFiles(ctx context.Context, repo *git.Repo, bases *plan.Bases) ([]string, error) {
+	i := slices.IndexFunc(bases.List, func(b *plan.Base) bool {
+		return len(b.Past) >= sampledTags && bases.ReleasedOutsideTesd(b.Package, b.Last)
+	})
+	if i < 0 || bases.Changesets != nil {
+		return nil, nil
+	}
+	var commits []git.Commit
+	for _, r := range last(bases.List[i].Past, sampledTags) {
+		if c := r.Commit; c != nil && (c.Intent == nil || !slices.ContainsFunc(c.Intent.Changes, intent.Change.StartsRelease)) {
+			commits = append(commits, git.Commit{ID: c.ID, Parents: c.Parents})
+		}
+	}
+	changes := make(map[string]int)
+	err := repo.ChangedFiles(ctx, commits, func(_, name string) { changes[name]++ })
+	for _, p := range bases.Packages {
+		delete(changes, p.Changelog.Path)
+		delete(changes, p.Changelog.Summary)
+		for _, at := range p.Locations() {
+			delete(changes, at.File.Path)
+		}
+		for _, rule := range bases.Config.Packages[p.ID].Copies {
+			delete(changes, rule.Path)
+		}
+	}
+	return filter(slices.Sorted(maps.Keys(changes)), func(name string) bool {
+		edited := workspace.IsManifest(name) || workspace.IsLockFile(name)
+		return changes[name] == sampledTags && !edited && bases.Workspace.Read(name) != nil
+	}), err
+}
+
+// SwitchSteps returns what remains to be done when a repository first gets its settings.
+func SwitchSteps(ctx context.Context, repo *git.Repo, settings *config.Config) (steps []string, err error) {
+	const otherTools = "^[^#]*(semantic-release|changesets/action|changeset publish)"
+	pipelines := []string{".github/workflows", ".gitea/workflows", ".gitlab-ci.yml"}
+	found := make(map[string]bool)
+	if err := repo.Grep(ctx, otherTools, pipelines, func(name string, _ int, _ string) { found[name] = true }); err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		steps = append(steps, name+" releases with another tool. Remove that job in the same commit, or both tools will release")
+	}
+	if branches := slices.Sorted(maps.Keys(settings.Publish.Preid)); branches != nil {
+		steps = append(steps, "each branch is released by its own "+config.FileName+", so merge the commit into the others that release, such as "+phrase.AnyOf(branches))
+	}
+	return steps, nil
+}

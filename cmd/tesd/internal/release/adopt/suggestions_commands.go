@@ -1,0 +1,109 @@
+package adopt
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// This file suggests commands. Each one is a script or a target that the repository has.
+
+// UsualPublish returns the block "publish" that most repositories want. build is the command that builds the packages, or "".
+func UsualPublish(build string) []config.Setting {
+	settings := []config.Setting{
+		{Key: []string{"publish", "upload"}, Value: true, Evidence: `This block holds the defaults of the flags of "tesd publish", such as --upload, or --offline for no cluster.`},
+		{Key: []string{"publish", "push"}, Value: true, Evidence: `A protected branch needs "pull-request: true" instead.`},
+	}
+	if build != "" {
+		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: "This script builds the packages before they are packed."})
+	}
+	return settings
+}
+
+// readJSON returns the content of a file, or nil if it is missing or invalid.
+func readJSON(w *workspace.Workspace, name string) *manifest.Value {
+	if f := w.Read(name); f != nil && f.Parse() == nil {
+		return f.Root
+	}
+	return nil
+}
+
+// script returns the text of a script in the package.json of a folder, or "".
+func script(w *workspace.Workspace, dir, name string) string {
+	return readJSON(w, path.Join(dir, "package.json")).Str("scripts", name)
+}
+
+// scriptCommand returns the command that runs a script in the package.json of a folder, or "" if there is no such script.
+func scriptCommand(w *workspace.Workspace, dir, name string) string {
+	if script(w, dir, name) == "" {
+		return ""
+	}
+	command := cmp.Or(nodeTool(w, dir), nodeTool(w, "."), "npm") + " run " + name
+	if dir == "." {
+		return command
+	}
+	return "(cd " + phrase.ShellQuote(dir) + " && " + command + ")"
+}
+
+// nodeTool returns the package manager that the files in a folder ask for, or "".
+func nodeTool(w *workspace.Workspace, dir string) string {
+	declared, _, _ := strings.Cut(readJSON(w, path.Join(dir, "package.json")).Str("packageManager"), "@")
+	has := func(name string) bool { return w.Read(path.Join(dir, name)) != nil }
+	switch {
+	case slices.Contains([]string{"npm", "pnpm", "yarn", "bun"}, declared):
+		return declared
+	case has("pnpm-lock.yaml"), has("pnpm-workspace.yaml"):
+		return "pnpm"
+	case has("yarn.lock"):
+		return "yarn"
+	case has("bun.lock"):
+		return "bun"
+	}
+	return ""
+}
+
+var (
+	// releaseTool matches a script that chooses versions itself, as "changeset version" does. tesd replaces such a script.
+	releaseTool    = lazyregexp.New(`\b(changeset|lerna|semantic-release|standard-version|release-it|tesd)\b`)
+	generateTarget = lazyregexp.New(`(?m)^generate *:`)
+)
+
+// prepareSettings suggests the scripts "version" as prepare. Without those, it suggests a script or a target "generate" if
+// earlier releases changed the omitted files.
+func prepareSettings(pr *plan.Project, omitted []string) []config.Setting {
+	w := pr.Workspace
+	dirs := []string{"."}
+	for _, p := range pr.Packages {
+		if p.Ecosystem == workspace.NPM && p.Dir != "." && !p.Excluded {
+			dirs = append(dirs, p.Dir)
+		}
+	}
+	var commands []string
+	for _, dir := range dirs {
+		if text := script(w, dir, "version"); text != "" && !releaseTool.MatchString(text) {
+			commands = append(commands, scriptCommand(w, dir, "version"))
+		}
+	}
+	if commands != nil {
+		const evidence = `"npm version" and Lerna run the script "version" after they have written a version. tesd runs only this setting.`
+		return []config.Setting{{Key: []string{"prepare"}, Value: strings.Join(commands, " && "), Evidence: evidence}}
+	}
+
+	command := scriptCommand(w, ".", "generate")
+	if makefile := w.Read("Makefile"); command == "" && makefile != nil && generateTarget.MatchString(makefile.Text) {
+		command = "make generate"
+	}
+	if command == "" || omitted == nil {
+		return nil
+	}
+	evidence := "Earlier releases also changed " + phrase.List(omitted) + ". This command would run after the versions are written."
+	return []config.Setting{{Key: []string{"prepare"}, Value: command, Evidence: evidence}}
+}

@@ -1,0 +1,149 @@
+package checkout
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A Section is a changelog as one package sees it. The members of a group can share one.
+type Section struct{ path, label string }
+
+// SectionOf returns the section to which a package writes.
+func SectionOf(p *plan.Package) Section { return Section{p.Changelog.Path, p.Changelog.Label} }
+
+// ReadChangelog reads the changelog that would have a version of a package. It is empty if there is none.
+func (c *Checkout) ReadChangelog(p *plan.Package, version string) (changelog.Log, error) {
+	if p.Changelog.Path == "" {
+		return changelog.Log{}, nil
+	}
+	name := changelog.Page(p.Changelog.Path, version)
+	text, err := c.readFile(name)
+	return changelog.Parse(name, string(text)).For(p.Changelog.Label), err
+}
+
+// readNotes returns the notes that the changelog of a package lists under some versions.
+func (c *Checkout) readNotes(p *plan.Package, versions ...string) (notes []changelog.Note, err error) {
+	logs := make(map[string]changelog.Log)
+	for _, v := range versions {
+		name := changelog.Page(p.Changelog.Path, v)
+		if _, ok := logs[name]; !ok {
+			if logs[name], err = c.ReadChangelog(p, v); err != nil {
+				return nil, err
+			}
+		}
+		notes = append(notes, logs[name].Notes(v)...)
+	}
+	return notes, nil
+}
+
+// readPlannedVersions returns the versions that have the planned comment in their changelogs. If a package has its
+// version only in tags, the section that a release commit has added needs no such comment.
+func (c *Checkout) readPlannedVersions(pr *plan.Project) (map[*plan.Package]string, error) {
+	planned := make(map[*plan.Package]string)
+	for _, p := range pr.Packages {
+		if !pr.MayHavePlannedComment(p) {
+			continue
+		}
+		// If each release has a page, there can be drafts of higher pages.
+		pages := changelog.Pages(p.Changelog.Path, pr.Workspace.Documents)
+		for _, v := range slices.Backward(append([]version.Version{{}}, pages...)) {
+			log, err := c.ReadChangelog(p, v.String())
+			if err != nil {
+				return nil, err
+			}
+			planned[p] = log.PlannedOr(func(text string) bool {
+				listed := p.Parse(text)
+				return p.TagsOnly && (!pr.ReleasedOutsideTesd(p, listed) || pr.HasStrayPrerelease(p, listed))
+			})
+			if planned[p] != "" || p.WasReleased(v.String()) {
+				break
+			}
+		}
+	}
+	return planned, nil
+}
+
+// withChangelogs returns the edits, followed by those that add the entries to the changelogs.
+func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, entries map[*plan.Package][]changelog.Entry) ([]workspace.FileEdit, error) {
+	d := &drafts{checkout: p.checkout, workspace: p.project.Workspace, files: files, index: make(map[string]int)}
+	for i, f := range files {
+		d.index[f.Path] = i
+	}
+	var withNotes []*plan.Base // under "Unreleased"
+	for pkg := range entries {
+		name := pkg.Changelog.Path
+		if name != "" && len(changelog.Parse(name, d.Read(name)).Unreleased()) > 0 {
+			withNotes = append(withNotes, p.Bases.Of(pkg))
+		}
+	}
+	stale, err := p.checkout.readStaleNotes(ctx, withNotes)
+	if err != nil {
+		return nil, err
+	}
+	// The first entry of a shared section decides its heading and link, so private packages come last.
+	for _, private := range []bool{false, true} {
+		for _, pkg := range p.project.Packages {
+			if pkg.Private != private {
+				continue
+			}
+			for _, e := range entries[pkg] {
+				e.Stale = stale[pkg]
+				d.add(pkg.Changelog.Path, pkg.Changelog.Label, e)
+				e.Notes = slices.DeleteFunc(slices.Clone(e.Notes), changelog.Note.IsAboutOthers)
+				d.add(pkg.Changelog.Summary, "", e)
+			}
+		}
+	}
+	added := slices.DeleteFunc(d.files[len(files):], func(e workspace.FileEdit) bool { return bytes.Equal(e.Old, e.New) })
+	slices.SortFunc(added, func(a, b workspace.FileEdit) int { return strings.Compare(a.Path, b.Path) })
+	return d.files[:len(files)+len(added)], d.err
+}
+
+// drafts implements [changelog.Drafts] for the files of a checkout.
+type drafts struct {
+	checkout  *Checkout
+	workspace *workspace.Workspace
+	files     []workspace.FileEdit
+	index     map[string]int // by path
+	err       error          // the first error in reading a file
+}
+
+func (d *drafts) open(name string) *workspace.FileEdit {
+	name = d.workspace.Spelling(name)
+	if _, ok := d.index[name]; !ok {
+		old, err := d.checkout.readFile(name)
+		d.index[name], d.err = len(d.files), cmp.Or(d.err, err)
+		d.files = append(d.files, workspace.FileEdit{Path: name, Old: old, New: old})
+	}
+	return &d.files[d.index[name]]
+}
+
+func (d *drafts) Names() []string         { return d.workspace.Documents }
+func (d *drafts) Read(name string) string { return string(d.open(name).New) }
+func (d *drafts) Write(name, text string) { d.open(name).New = []byte(text) }
+func (d *drafts) Remove(name string)      { d.open(name).New = nil }
+
+// add adds an entry to a changelog, unless the path is empty. It creates a missing file, but no folder.
+func (d *drafts) add(pattern, label string, e changelog.Entry) {
+	if pattern == "" {
+		return
+	}
+	if name := changelog.Page(pattern, e.Version); d.Read(name) == "" {
+		if _, err := os.Stat(filepath.Join(d.checkout.Root, path.Dir(name))); err != nil {
+			d.err = cmp.Or(d.err, fmt.Errorf("cannot create the changelog %s: %w", name, err))
+		}
+	}
+	changelog.Add(d, pattern, label, e)
+}

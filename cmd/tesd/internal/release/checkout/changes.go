@@ -1,0 +1,229 @@
+package checkout
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"golang.org/x/sync/errgroup"
+)
+
+// readChanges reads what has happened since the bases. Each field of [plan.Changes] says what it needs.
+func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes plan.Changes, err error) {
+	if bases.Changesets == nil {
+		err = c.readCommits(ctx, bases, &changes)
+	} else if bases.NeedChangesets() {
+		err = c.readChangesets(ctx, bases, &changes)
+	} else {
+		changes.Waiting, _, _ = c.readChangesetFolder(bases.Changesets.Dir) // a mistake in them must not stop this release
+	}
+	if err != nil {
+		return changes, err
+	}
+	if changes.Old, err = c.Repo.Blobs(ctx, bases.OldFiles(&changes)); err != nil {
+		return changes, err
+	}
+	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
+		return changes, err
+	}
+	changes.Replaced, changes.Published = make(map[*plan.Package][]changelog.Note), make(map[*plan.Package][]changelog.Note)
+	changes.News = make(map[*plan.Package]plan.News)
+	changes.Programs = make(map[*plan.Package]bool)
+	for _, b := range bases.List {
+		if _, ok := bases.HigherMajorTag(b); ok {
+			changes.Programs[b.Package] = c.isGoProgram(b.Dir)
+		}
+		if replaced := b.Replaced(); replaced != "" {
+			if changes.Replaced[b.Package], err = c.readNotes(b.Package, replaced); err != nil {
+				return changes, err
+			}
+		}
+		if changes.Published[b.Package], err = c.readNotes(b.Package, bases.Published(b)...); err != nil {
+			return changes, err
+		}
+		if !b.MayHaveNews() {
+			continue
+		}
+		settings, err := intent.FindTowncrier(b.Dir, bases.Workspace.Read)
+		if err != nil {
+			return changes, err
+		}
+		if settings != nil && settings.Changelog == b.Changelog.Path && !b.Changelog.MarkersOnly {
+			if changes.News[b.Package], err = c.readNews(settings); err != nil {
+				return changes, err
+			}
+		}
+	}
+	return changes, nil
+}
+
+// readCommits takes the steps that [plan.Work] lists.
+func (c *Checkout) readCommits(ctx context.Context, bases *plan.Bases, changes *plan.Changes) error {
+	if c.Repo == nil && !bases.NamePackages() {
+		return plan.Usagef("%s has neither git commits nor a .changeset folder; name what to release, such as %s", c.Root, phrase.ShellQuote(bases.Packages[0].ID+"=minor"))
+	}
+	forks, err := c.readForks(ctx, bases.StrayCommits())
+	if err != nil {
+		return err
+	}
+	work, err := bases.FindWork(forks)
+	if err != nil {
+		return err
+	}
+	files, err := c.readFiles(ctx, work.Diffs(), git.DiffOptions{Renames: true})
+	if err != nil {
+		return err
+	}
+	old, err := c.Repo.Blobs(ctx, work.Layout.OldSharedFiles(files))
+	if err != nil {
+		return err
+	}
+	if err := work.Assign(files, old); err != nil {
+		return err
+	}
+	diffs := work.Comparisons()
+	prints, err := c.Repo.Fingerprints(ctx, gitDiffs(diffs))
+	if err != nil {
+		return err
+	}
+	changes.Work, changes.Fingerprints = work, make(map[plan.Diff]plan.Fingerprint, len(diffs))
+	for i, d := range diffs {
+		changes.Fingerprints[d] = plan.Fingerprint(prints[i])
+	}
+	return nil
+}
+
+// readForks relates commits on other branches to HEAD.
+func (c *Checkout) readForks(ctx context.Context, commits []string) (map[string]plan.Fork, error) {
+	if commits == nil {
+		return nil, nil
+	}
+	found, err := c.Repo.Forks(ctx, commits)
+	forks := make(map[string]plan.Fork, len(found))
+	for id, fork := range found {
+		forks[id] = plan.Fork(fork)
+	}
+	return forks, err
+}
+
+func gitDiffs(diffs []plan.Diff) []git.Diff {
+	converted := make([]git.Diff, len(diffs))
+	for i, d := range diffs {
+		converted[i] = git.Diff(d)
+	}
+	return converted
+}
+
+// readFiles reads the files of diffs. That is most of the work of a plan, so two processes of git share it.
+func (c *Checkout) readFiles(ctx context.Context, diffs []plan.Diff, o git.DiffOptions) (map[plan.Diff][]plan.FileChange, error) {
+	var (
+		files = make(map[plan.Diff][]plan.FileChange, len(diffs))
+		mu    sync.Mutex
+		g     errgroup.Group
+	)
+	add := func(d git.Diff, f git.FileChange) {
+		mu.Lock()
+		defer mu.Unlock()
+		files[plan.Diff(d)] = append(files[plan.Diff(d)], plan.FileChange{Path: f.Path, Status: f.Status, OldPath: f.OldPath})
+	}
+	for _, half := range [][]plan.Diff{diffs[:len(diffs)/2], diffs[len(diffs)/2:]} {
+		g.Go(func() error { return c.Repo.Files(ctx, gitDiffs(half), o, add) })
+	}
+	return files, g.Wait()
+}
+
+// readChangesets reads the changesets, the commits that added and deleted files with their names, and how their folder has
+// changed since the last pre-releases.
+func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, changes *plan.Changes) (err error) {
+	folder := bases.Changesets.Dir
+	if changes.Changesets, changes.OtherFiles, err = c.readChangesetFolder(folder); err != nil {
+		return err
+	}
+	changes.SinceCandidates, err = c.readFiles(ctx, bases.CandidateDiffs(), git.DiffOptions{Dir: folder})
+	if err != nil || changes.Changesets == nil {
+		return err
+	}
+	var diffs []git.Diff
+	for _, commit := range bases.Ancestry.Commits {
+		if len(commit.Parents) < 2 {
+			diffs = append(diffs, git.Diff(commit.Diff()))
+		}
+	}
+	changes.ChangesetEvents = make(map[string][]plan.Event)
+	err = c.Repo.Files(ctx, diffs, git.DiffOptions{Dir: folder}, func(d git.Diff, f git.FileChange) {
+		if f.Status == plan.Added || f.Status == plan.Deleted {
+			changes.ChangesetEvents[f.Path] = append(changes.ChangesetEvents[f.Path], plan.Event{Commit: bases.Ancestry.Get(d.To), Deleted: f.Status == plan.Deleted})
+		}
+	})
+	if err != nil {
+		return err
+	}
+	changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{})
+	return err
+}
+
+// readChangesetFolder returns the changesets in a folder, and the number of its other files.
+func (c *Checkout) readChangesetFolder(folder string) (sets []*intent.Changeset, others int, err error) {
+	if _, err := os.Stat(filepath.Join(c.Root, folder, "pre.json")); err == nil {
+		return nil, 0, fmt.Errorf("%s/pre.json:1: tesd has no pre mode. To go on with pre-releases, first add this branch to publish.preid in %s, "+
+			"as in {BRANCH: rc}. Then delete this file", folder, config.FileName)
+	}
+	for _, dir := range []string{folder, folder + "/pre"} { // where pre mode keeps those of its pre-releases
+		files, err := c.readDir(dir)
+		if err != nil {
+			return nil, 0, err
+		}
+		others += len(files)
+		for _, f := range files {
+			if f.IsDir() || !intent.MayBeChangeset(f.Name()) {
+				continue
+			}
+			name := path.Join(dir, f.Name())
+			content, err := c.readFile(name)
+			if err != nil {
+				return nil, 0, err
+			}
+			if s := intent.ParseChangeset(name, content); s != nil {
+				sets = append(sets, s)
+			}
+		}
+	}
+	return sets, others - len(sets), nil
+}
+
+// readNews reads the news fragments of a package.
+func (c *Checkout) readNews(settings *intent.Towncrier) (plan.News, error) {
+	news := plan.News{Settings: settings}
+	for i, dir := range settings.Dirs {
+		if slices.Contains(settings.Dirs[:i], dir) {
+			continue
+		}
+		files, err := c.readDir(dir)
+		if err != nil {
+			return news, err
+		}
+		for _, f := range files {
+			if name := path.Join(dir, f.Name()); f.Type().IsRegular() && settings.IsFragment(name) {
+				content, err := c.readFile(name)
+				if err != nil {
+					return news, err
+				}
+				news.Fragments = append(news.Fragments, intent.Fragment{Path: name, Content: content})
+			}
+		}
+		if i == 0 {
+			news.Alone = len(files) > 0 && len(files) == len(news.Fragments)
+		}
+	}
+	return news, nil
+}

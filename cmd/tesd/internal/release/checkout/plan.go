@@ -1,0 +1,50 @@
+package checkout
+
+import (
+	"context"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/adopt"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
+
+// MakePlan returns the plan for a request.
+func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
+	p, err := c.decide(ctx, pr, r)
+	if err != nil || r.Pinned != nil {
+		return p, err
+	}
+	warnings, err := c.checkUnreleased(ctx, p)
+	p.Warnings = append(p.Warnings, warnings...)
+	return p, err
+}
+
+// decide takes the steps of package plan, and reads what each of them asks for.
+func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
+	bases, err := c.locate(pr, r)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := c.readChanges(ctx, bases)
+	if err != nil {
+		return nil, err
+	}
+	p, err := plan.Make(bases, changes)
+	if err != nil || !c.Config.Infers() || r.Pinned != nil {
+		return p, err
+	}
+	if err := adopt.CheckDepth(p); err != nil {
+		return nil, err
+	}
+	if changes.Announced, err = adopt.Announcements(ctx, c.Repo, p); err != nil || len(changes.Announced) == 0 {
+		return p, err
+	}
+	return plan.Make(bases, changes)
+}
+
+func (c *Checkout) locate(pr *plan.Project, r plan.Request) (*plan.Bases, error) {
+	planned, err := c.readPlannedVersions(pr)
+	if err != nil {
+		return nil, err
+	}
+	return plan.Locate(pr, r, planned)
+}

@@ -1,0 +1,64 @@
+package checkout
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+)
+
+// checkUnreleased returns a warning for each changelog whose notes under "Unreleased" will go under a version that is too
+// low for their headings. These notes start no release, so nothing else shows that they were overlooked.
+func (c *Checkout) checkUnreleased(ctx context.Context, p *plan.Plan) (warnings []string, err error) {
+	checked := make(map[string]bool)
+	for _, r := range p.Releases {
+		settings := r.Base.Changelog
+		takesNotes := settings.Path != "" && settings.Label == "" && !settings.MarkersOnly && !r.New.IsPrerelease()
+		if !takesNotes || checked[settings.Path] {
+			continue
+		}
+		checked[settings.Path] = true
+		log, err := c.ReadChangelog(r.Base.Package, r.NewVersion)
+		if err != nil {
+			return nil, err
+		}
+		heading := r.Understates(log.UnreleasedHeadings())
+		if heading == "" || log.Has(r.NewVersion) {
+			continue
+		}
+		if isStale, err := c.hasOnlyStaleNotes(ctx, r.Base, log); err != nil {
+			return nil, err
+		} else if !isStale {
+			warnings = append(warnings, fmt.Sprintf(`%s lists %q under "Unreleased", but these notes go under %s. If that version is too low, ask for a higher one`,
+				settings.Path, heading, r))
+		}
+	}
+	return warnings, nil
+}
+
+// hasOnlyStaleNotes reports whether all notes under "Unreleased" were there at the last final release, so that they stay.
+func (c *Checkout) hasOnlyStaleNotes(ctx context.Context, b *plan.Base, log changelog.Log) (bool, error) {
+	stale, err := c.readStaleNotes(ctx, []*plan.Base{b})
+	isFresh := func(item string) bool { return !slices.Contains(stale[b.Package], item) }
+	return !slices.ContainsFunc(log.Unreleased(), isFresh), err
+}
+
+// readStaleNotes returns the notes that were already under "Unreleased" at the last final release of each package. They
+// were forgotten there, and do not describe the next release.
+func (c *Checkout) readStaleNotes(ctx context.Context, bases []*plan.Base) (map[*plan.Package][]string, error) {
+	names := make(map[*plan.Package]string)
+	for _, b := range bases {
+		if tag, tagged := b.Tags.Find(b.LastFinal()); tagged {
+			names[b.Package] = tag.Commit + ":" + b.Changelog.Path
+		}
+	}
+	files, err := c.Repo.Blobs(ctx, slices.Collect(maps.Values(names)))
+	stale := make(map[*plan.Package][]string)
+	for pkg, name := range names {
+		stale[pkg] = changelog.Parse(name, string(files[name])).Unreleased()
+	}
+	return stale, err
+}

@@ -1,0 +1,68 @@
+package checkout
+
+import (
+	"fmt"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A Prepare runs the script of the setting "prepare" in the root of the checkout, with additional variables.
+type Prepare func(script string, env []string) error
+
+// ScriptEnv returns the variables for the scripts that prepare and build a plan.
+func ScriptEnv(p *plan.Plan) []string { return []string{"TESD_VERSION=" + p.CommonVersion()} }
+
+// Write applies edits to the work tree, and leaves them there even if prepare fails.
+func (c *Checkout) Write(e Edits, prepare Prepare) error {
+	written := false
+	err := c.apply(e, prepare, func() {
+		written = true
+		var paths []string
+		for _, f := range e.Files {
+			paths = append(paths, f.Path)
+		}
+		c.Logf("changed %s", phrase.List(paths))
+	})
+	if err != nil && written {
+		return fmt.Errorf("the files are written, but %w", err)
+	}
+	return err
+}
+
+// apply writes the files, calls written, runs prepare, and checks that the manifests still have the new versions.
+func (c *Checkout) apply(e Edits, prepare Prepare, written func()) error {
+	if err := workspace.Write(c.Root, e.Files); err != nil {
+		return err
+	}
+	written()
+	if !c.Config.Prepares() {
+		return nil
+	}
+	if err := prepare(c.Config.Prepare, ScriptEnv(e.Plan)); err != nil {
+		return err
+	}
+	return c.checkPrepared(e.Plan)
+}
+
+// checkPrepared returns an error if a manifest has another version than the plan.
+func (c *Checkout) checkPrepared(p *plan.Plan) error {
+	prepared, err := c.readWorkspace(p.Bases.Config, p.Bases.Entities)
+	if err != nil {
+		return fmt.Errorf("after prepare of %s: %w", config.FileName, err)
+	}
+	found := make(map[string]string)
+	for _, pkg := range prepared.Packages {
+		found[pkg.ID] = pkg.Version
+	}
+	for _, r := range p.Releases {
+		text, ok := found[r.EntityID]
+		if ok && !r.Base.TagsOnly && version.Adopt(r.Base.Versioning, text).Compare(r.New) != 0 {
+			return fmt.Errorf("prepare of %s has changed the version in %s from %s to %s", config.FileName, r.Base.Manifest, r.NewVersion, text)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,269 @@
+package config_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+)
+
+var numberedComment = regexp.MustCompile(`# c\d+\b`)
+
+// extend adds settings to a text. It checks that the result has their values and the numbered comments of the text, and
+// that a second run adds nothing.
+func extend(t *testing.T, text string, settings ...config.Setting) string {
+	t.Helper()
+	c := parse(t, text)
+	lacking := c.Lacks(settings)
+	out, err := c.Extend(lacking)
+	if err != nil {
+		t.Fatalf("%v\nadding %v to\n%s\ngives\n%s", err, lacking, text, out)
+	}
+	extended := parse(t, string(out))
+	anyOrder := cmpopts.SortSlices(func(a, b any) bool { return fmt.Sprint(a) < fmt.Sprint(b) })
+	if diff := diffSettings(c.With(lacking...), extended, anyOrder); diff != "" {
+		t.Fatalf("%s\nbecame\n%s\n(-want +got):\n%s", text, out, diff)
+	}
+	for _, comment := range numberedComment.FindAllString(text, -1) {
+		if n := len(regexp.MustCompile(comment+`\b`).FindAll(out, -1)); n != 1 {
+			t.Fatalf("%s\nbecame\n%s\nwhich has %q %d times", text, out, comment, n)
+		}
+	}
+	if again, err := extended.Extend(extended.Lacks(settings)); err != nil || string(again) != string(out) {
+		t.Fatalf("%s\nbecame\n%s\nand then\n%s\n%v", text, out, again, err)
+	}
+	return string(out)
+}
+
+func TestExtend(t *testing.T) {
+	infer, release := value("infer", new(false)), because("Why.", value("packages a release", new(false)))
+	const added = "  a:\n    # Why.\n    release: false\n"
+	for _, test := range []struct {
+		name, text string
+		settings   []config.Setting
+		want       string
+	}{
+		{"empty file", "", []config.Setting{release, infer}, "infer: false\n\npackages:\n" + added},
+		{"nothing to add", "{tag: false}", nil, "{tag: false}"},
+		{"only comments", "# c1", []config.Setting{infer}, "# c1\n\ninfer: false\n"},
+		{"CRLF and BOM", "\ufefftag: false\r\n", []config.Setting{infer}, "\ufefftag: false\r\n\r\ninfer: false\r\n"},
+		{"document start", "---\ntag: false\n", []config.Setting{infer}, "---\ntag: false\n\ninfer: false\n"},
+		{"indented file", "  tag: false\n", []config.Setting{infer}, "  tag: false\n\n  infer: false\n"},
+		{
+			"block style", "# c1\npackages: # c2\n    b:   {dir: b}  # c3\n# c4\n", []config.Setting{release},
+			"# c1\npackages: # c2\n    a:\n      # Why.\n      release: false\n    b:   {dir: b}  # c3\n# c4\n",
+		},
+		{
+			"flow style", "packages: {b: {dir: b}} # c1\n\n# c2\ntag:   false\n", []config.Setting{release},
+			"packages:\n" + added + "  # c1\n  b: {dir: b}\n\n# c2\ntag:   false\n",
+		},
+		{
+			"flow style beside a declined setting", "packages:\n  b:\n    # dir: b\n  a: {}\n", []config.Setting{release},
+			"packages:\n  b:\n    # dir: b\n" + added,
+		},
+		{"empty mapping", "packages: {}\n", []config.Setting{release}, "packages:\n" + added},
+		{"null", "packages: ~\n", []config.Setting{release}, "packages:\n" + added},
+		{"JSON", `{"tag": false}`, []config.Setting{infer}, "\"tag\": false\n\ninfer: false\n"},
+		{"JSON with comments", "# c1\n\n# c2\n{tag: false}\n\n# c3\n", []config.Setting{infer}, "# c1\n\n# c2\ntag: false\n\n# c3\n\ninfer: false\n"},
+		{"shorthand", "changelog: A.md\n", []config.Setting{value("changelog label", new(true))}, "changelog:\n  label: true\n  path: A.md\n"},
+		{"shorthand for the default", "changelog: true # c1\n", []config.Setting{value("changelog path", "A.md")}, "changelog: # c1\n  path: A.md\n"},
+		{"unindented list", "exclude:\n- a\n", []config.Setting{item("exclude", "b")}, "exclude:\n- b\n- a\n"},
+		{"document end", "tag: false\n...\n", []config.Setting{infer}, "tag: false\n\ninfer: false\n...\n"},
+		{
+			"alias", "packages:\n  b: &x {private: true}\n  a: *x\n  c: *x\n", []config.Setting{release},
+			"packages:\n  b: &x {private: true}\n" + added + "    private: true\n  c: *x\n",
+		},
+		{
+			"anchor", "packages:\n  a: &x\n    private: true # c1\n  b: *x # c2\n", []config.Setting{release},
+			"packages:\n  a: &x\n    # Why.\n    release: false\n    private: true # c1\n  b: {private: true} # c2\n",
+		},
+		{
+			"merged list", "packages:\n  b: &x {paths: [b]}\n  a:\n    <<: *x\n", []config.Setting{item("packages a paths", "a")},
+			"packages:\n  b: &x {paths: [b]}\n  a:\n    paths:\n      - a\n      - b\n    <<: *x\n",
+		},
+		{"weak", "", []config.Setting{because("Why.", weak(value("prepare", "make")))}, "# Why.\n# prepare: make\n"},
+		{"weak below weak keys", "", []config.Setting{weak(release)}, "# packages:\n#   a:\n#     # Why.\n#     release: false\n"},
+		{"declined", "infer: false\npackages:\n  # a:\n  #   release: false\n", []config.Setting{release}, "infer: false\npackages:\n  # a:\n  #   release: false\n"},
+		{"infer declined", "# infer: false\n# tag: false\n", []config.Setting{infer, value("tag", config.Off)}, "# infer: false\n# tag: false\n"},
+		{"comment from before init", "# tag: false\n", []config.Setting{value("tag", config.Off)}, "# tag: false\n\ntag: false\n"},
+		{"evidence stays a comment", "", []config.Setting{because("a\nprepare: x", infer)}, "# a prepare: x\ninfer: false\n"},
+		{
+			"repeated evidence", "", []config.Setting{because("Why.", item("exclude", "a")), because("Why.", item("exclude", "b"))},
+			"exclude:\n  # Why.\n  - a\n  - b\n",
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if diff := cmp.Diff(test.want, extend(t, test.text, test.settings...)); diff != "" {
+				t.Errorf("(-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestExtendQuotesWhatYAMLWouldMisread(t *testing.T) {
+	for _, text := range []string{"null", "True", "false", "False", "no", "1.0", "0x1", "1e3", "~", "@a/b", "*", "!a", "a: b", "a #b", "a, b", "it's", `\d "x"`, "a\tb\n", "é\u2028", " a", "<<"} {
+		extend(t, "", value("default-branch", text), item("groups", []string{text}), config.Setting{Key: []string{"patch-types"}, Item: true, Value: text})
+	}
+}
+
+// TestExtendKeepsAnchorsApart adds each subset of some settings to files whose values share anchors.
+func TestExtendKeepsAnchorsApart(t *testing.T) {
+	pool := []config.Setting{
+		value("changelog label", new(true)), value("packages a release", new(false)), item("packages a paths", "new"),
+		item("packages b paths", "other"), value("packages c changelog summary", "ALL.md"),
+	}
+	for _, text := range []string{
+		"packages:\n  a: &x\n    paths: [p] # c1\n    upload: |\n      one\n      two\n    dir:\n  b: *x # c2\n  c:\n    # c3\n    <<: *x\n    private: true\n",
+		"changelog: &log NEWS.md\npaths: &p [p]\npackages: {a: &x {upload: écho, changelog: *log, paths: *p}, b: &y {<<: *x}, c: {<<: [*y, *x]}}\n",
+		"packages:\n  a: &x {}\n  b: *x\n  c: *x\n",
+	} {
+		for subset := range 1 << len(pool) {
+			var settings []config.Setting
+			for i, s := range pool {
+				if subset&(1<<i) != 0 {
+					settings = append(settings, s)
+				}
+			}
+			extend(t, text, settings...)
+		}
+	}
+}
+
+func TestExtendFileWithoutSettings(t *testing.T) {
+	for _, text := range []string{"# c1\n{} # c2\n# c3\n", "# c1\n~ # c2\n", "null", "---", "--- # c1\n...\n", "--- {}\n", "--- {tag: false}\n", "{ # c1\n}\n"} {
+		extend(t, text, value("infer", new(false)))
+	}
+}
+
+func TestExtendRefusesWhatItCannotKeep(t *testing.T) {
+	for _, text := range []string{"<<: {packages: {b: {dir: b}}}\n", "prepare: |+\n  make\n", "tag: false\n---\n"} {
+		_, err := parse(t, text).Extend([]config.Setting{value("packages a release", new(false))})
+		if err == nil || !strings.Contains(err.Error(), "write it as one document") {
+			t.Errorf("%q: got %v, want advice", text, err)
+		}
+	}
+}
+
+func TestExtendAfterScriptWithoutFinalLineBreak(t *testing.T) {
+	got, err := parse(t, "prepare: |\n  make").Extend([]config.Setting{value("infer", new(false))})
+	if want := "prepare: |\n  make\n\ninfer: false\n"; err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestExtendRefusesUnusualLineBreaks(t *testing.T) {
+	for _, lineBreak := range []string{"\r", "\u0085", "\u2028", "\u2029"} {
+		_, err := parse(t, "\n# a"+lineBreak+"# b\npackages:\n  a:\n    dir: a\n").Extend([]config.Setting{value("packages a release", new(false))})
+		if err == nil || !strings.Contains(err.Error(), "tesd.yaml:2: the line break") {
+			t.Errorf("%q: got %v, want an error in line 2", lineBreak, err)
+		}
+	}
+}
+
+// TestExtendKeepsEverything adds random settings to files in random layouts, in two rounds.
+func TestExtendKeepsEverything(t *testing.T) {
+	pool := []config.Setting{
+		value("infer", new(false)), value("tag", "v{version}"), value("prepare", "make"), item("exclude", "new/**"), item("paths", "!new"),
+		item("groups", []string{"@x/c", "a"}), value("commits types *", "patch"), value("commits below-1.0 feat", "patch"), value("changelog label", new(true)),
+		value("packages a release", new(false)), value("packages a changelog summary", "ALL.md"), value("packages @x/c tag", config.Off),
+		value("packages b baseline", config.Baseline{Version: "1.0", Commit: "1234567"}), value("packages b changelog", config.Changelog{Path: config.Off}),
+		item("packages a copies", config.Copy{Path: "a.go", Pattern: `V = "{version}" # \d`, All: true}), item("packages b old-tags", "b-{version}"),
+	}
+	file := tree{
+		{"registry", "ui"}, {"exclude", []string{"old", "'x/*'"}}, {"paths", []string{"docs"}}, {"groups", []string{"[a, b]"}},
+		{"commits", tree{{"types", tree{{"docs", "patch"}}}, {"prefix", "'#1 '"}}}, {"changelog", "NEWS.md"},
+		{"packages", tree{
+			{"a", tree{{"dir", "a"}, {"changelog", "false"}, {"copies", []string{"{path: x.json, key: v}"}}}},
+			{"'b'", tree{{"private", "true"}, {"old-tags", []string{"'o{version}'"}}}},
+		}},
+	}
+	for seed := range uint64(150) {
+		l := &layout{Rand: rand.New(rand.NewPCG(seed, 0))}
+		text := l.block(file, "")
+		if l.IntN(4) == 0 {
+			text = "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n")
+		}
+		for range 2 {
+			var settings []config.Setting
+			for _, i := range l.Perm(len(pool))[:l.IntN(len(pool))] {
+				s := because(fmt.Sprint("Reason ", l.IntN(3)), pool[i])
+				s.Weak = l.IntN(4) == 0
+				settings = append(settings, s)
+			}
+			text = extend(t, text, settings...)
+		}
+	}
+}
+
+// A tree is a mapping. Each value is a tree, a list of texts, or a text.
+type tree []struct {
+	key   string
+	value any
+}
+
+// A layout writes a random part of a tree, in random styles and with numbered comments.
+type layout struct {
+	*rand.Rand
+	comments int
+}
+
+func (l *layout) comment(before, after string) string {
+	if l.IntN(4) > 0 {
+		return ""
+	}
+	l.comments++
+	return fmt.Sprintf("%s# c%d%s", before, l.comments, after)
+}
+
+func (l *layout) block(entries tree, margin string) (text string) {
+	for _, e := range entries {
+		if l.IntN(4) == 0 {
+			continue
+		}
+		text += l.comment("\n"+margin, "\n") + margin + e.key + ":"
+		children, isTree := e.value.(tree)
+		items, isList := e.value.([]string)
+		switch inBlock := l.IntN(2) == 0; {
+		case isTree && inBlock:
+			text += l.comment(" ", "") + "\n" + l.block(children, margin+strings.Repeat(" ", 1+l.IntN(4)))
+		case isList && inBlock:
+			text += l.comment(" ", "") + "\n"
+			indent := margin + strings.Repeat(" ", l.IntN(3))
+			for _, item := range items {
+				text += indent + "- " + item + l.comment(" ", "") + "\n"
+			}
+		default:
+			text += " " + l.flow(e.value, margin) + l.comment(" ", "") + "\n"
+		}
+		text += l.comment(margin, "\n")
+	}
+	return text
+}
+
+func (l *layout) flow(value any, margin string) string {
+	separator := func() string {
+		if comment := l.comment(" ", "\n"+margin+"  "); comment != "" {
+			return "," + comment
+		}
+		return ", "
+	}
+	switch value := value.(type) {
+	case []string:
+		return "[" + strings.Join(value[:l.IntN(len(value)+1)], separator()) + "]"
+	case tree:
+		var text string
+		for i, e := range value[:l.IntN(len(value)+1)] {
+			if i > 0 {
+				text += separator()
+			}
+			text += e.key + ": " + l.flow(e.value, margin)
+		}
+		return "{" + text + "}"
+	}
+	return value.(string)
+}

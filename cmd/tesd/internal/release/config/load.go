@@ -1,0 +1,110 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
+	"go.yaml.in/yaml/v4"
+)
+
+// Find loads the nearest tesd.yaml in dir or above it. It does not look beyond the root of a git work tree.
+func Find(dir string) (*Config, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	var misnamed *Misnamed
+	for ; ; dir = filepath.Dir(dir) {
+		c, err := Load(dir)
+		if err != nil || c.Path != "" {
+			return c, err
+		}
+		misnamed = cmp.Or(misnamed, c.Misnamed)
+		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil || dir == filepath.Dir(dir) {
+			return &Config{Misnamed: misnamed}, nil
+		}
+	}
+}
+
+// Load reads the tesd.yaml of dir, if there is one. It follows no link out of dir, because error messages quote the file.
+func Load(dir string) (*Config, error) {
+	name := filepath.Join(dir, FileName)
+	info, err := os.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return &Config{Misnamed: MisnamedIn(dir)}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	root, err := manifest.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	f, err := root.Read(FileName)
+	if err != nil && info.Mode()&fs.ModeSymlink != 0 {
+		return nil, fmt.Errorf("%s:1: the file is a symbolic link whose target cannot be used (%w); replace the link with a regular file", name, err)
+	} else if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return Parse(name, f.Raw)
+}
+
+// Parse decodes the text of a file. The error lists every problem with its line.
+func Parse(name string, text []byte) (*Config, error) {
+	documents, err := yamlfile.Parse(text)
+	if e, ok := errors.AsType[*yamlfile.Error](err); ok {
+		return nil, fmt.Errorf("%s:%d: the file %s", name, e.Line, e.Message)
+	}
+	c := &Config{Path: name, text: text, lines: make(map[string]int), order: make(map[string]int)}
+	d := &decoder{file: name, text: text, lines: c.lines, order: c.order}
+	for i, document := range documents {
+		switch root := document.Content[0]; {
+		case configuresNode(root):
+			return &Config{}, nil
+		case i == 0:
+			d.decode(root, reflect.ValueOf(c).Elem(), "", nil)
+		case !isNull(root):
+			d.errorf(root, "the file has more than one document")
+		}
+	}
+	if d.errs != nil {
+		return nil, errors.Join(d.errs...)
+	}
+	c.habits = d.habits
+	return c, nil
+}
+
+// RegistryIn returns the registry that the text of a file names, or "". The other settings need not be valid, because the
+// file may come from another branch, and be written for a newer tesd.
+func RegistryIn(text []byte) string {
+	_, value := member(rootOf(string(text)), "registry")
+	if value == nil || isNull(value) {
+		return ""
+	}
+	return yamlfile.Resolve(value).Value
+}
+
+// Text returns the content of the file, or nil if there is none.
+func (c *Config) Text() []byte { return c.text }
+
+// configuresNode reports whether a file is the configuration of "tesd serve", which may have the same name. A file that
+// also has release settings is not, so that one wrong key cannot switch all of them off.
+func configuresNode(root *yaml.Node) (found bool) {
+	if root.Kind != yaml.MappingNode {
+		return false
+	}
+	for key := range yamlfile.Members(root) {
+		if _, isSetting := fieldByKey(reflect.TypeFor[Config](), key.Value); isSetting {
+			return false
+		}
+		found = found || slices.Contains([]string{"node-id", "data-dir", "peers", "http", "raft"}, key.Value)
+	}
+	return found
+}

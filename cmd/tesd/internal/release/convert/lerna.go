@@ -1,0 +1,154 @@
+package convert
+
+import (
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// A lernaFile is a lerna.json.
+type lernaFile struct {
+	*converter
+	levels []toolOption // the objects with options of "lerna version", the strongest first
+	mode   toolOption   // "independent", or the version that all packages share
+}
+
+// lerna converts lerna.json. Beside Changesets, Lerna only runs tasks.
+func (c *converter) lerna() error {
+	root, err := c.open("lerna.json")
+	if err != nil || !root.exists() || c.project.Changesets != nil {
+		return err
+	}
+	commands := c.take(root, "command")
+	f := lernaFile{c, []toolOption{commands.get("version"), commands.get("publish"), root}, c.take(root, "version")}
+	f.mode.inherited = true
+	f.convertPrivate()
+	f.convertTags()
+	f.convertChangelog()
+	f.convertBranches()
+	f.convertIgnoredChanges()
+	f.convertMessage()
+	if o := f.option("conventionalCommits"); !o.is("true") {
+		c.noEquivalent(o)
+	}
+	for _, level := range f.levels {
+		c.listRest(level, "$schema", "lerna", "packages", "useWorkspaces", "useNx", "npmClient", "npmClientArgs", "loglevel", "yes")
+	}
+	return nil
+}
+
+// option returns the value that "lerna version" uses.
+func (f lernaFile) option(name string) (found toolOption) {
+	for _, level := range f.levels {
+		if o := f.take(level, name); !found.exists() {
+			found = o
+		}
+	}
+	found.inherited = true
+	return found
+}
+
+func (f lernaFile) independent() bool { return f.mode.is("independent") }
+
+// packages returns the packages that Lerna releases. Without independent versions, those are the ones that share a version.
+func (f lernaFile) packages() (packages []*plan.Package) {
+	if !f.mode.exists() {
+		return nil
+	}
+	all := f.independent() || len(f.project.Packages) == 1
+	for _, p := range f.project.Packages {
+		if p.Ecosystem == workspace.NPM && (all || p.Group != "") {
+			packages = append(packages, p)
+		}
+	}
+	return packages
+}
+
+func (f lernaFile) convertPrivate() {
+	o := f.option("private")
+	var batch []convertedSetting
+	for _, p := range f.packages() {
+		if o.is("false") && p.Private && !p.Excluded {
+			batch = append(batch, o.exclusion(p))
+		}
+	}
+	f.addTogether(batch...)
+}
+
+func (f lernaFile) convertTags() {
+	prefix, separator, enabled := f.option("tagVersionPrefix"), f.option("tagVersionSeparator"), f.option("gitTagVersion")
+	source, format := f.mode, string(config.PlainTag)
+	switch {
+	case enabled.is("false"):
+		source, format = enabled, config.Off
+	case f.independent() && separator.exists():
+		source, format = separator, "{name}"+separator.Text+config.WholeVersion
+	case f.independent():
+		format = string(config.NamedTag)
+	case prefix.exists():
+		source, format = prefix, prefix.Text+config.WholeVersion
+	}
+	f.addTags(sameChoice(f.packages(), source, format))
+}
+
+func (f lernaFile) convertChangelog() {
+	if o := f.option("changelog"); o.is("false") {
+		f.addChangelogs(sameChoice(f.packages(), o, config.Off))
+	} else if !o.is("true") { // the settings of lerna-changelog
+		f.noEquivalent(o)
+	}
+}
+
+func (f lernaFile) convertBranches() {
+	o := f.option("allowBranch")
+	var patterns []string
+	for _, branch := range o.list() {
+		if needsMinimatch(branch.Text) {
+			f.reject(o, "tesd has no patterns like "+branch.Text)
+			return
+		}
+		patterns = append(patterns, branch.Text)
+	}
+	if patterns != nil && !o.is("false") {
+		f.add(o, o.setting(patterns, "branches"))
+	}
+}
+
+// convertIgnoredChanges converts patterns of files. One without a slash matches a name in any folder.
+func (f lernaFile) convertIgnoredChanges() {
+	all := f.option("ignoreChanges")
+	for _, o := range all.list() {
+		switch {
+		case needsMinimatch(o.Text):
+			f.reject(o, "tesd has no patterns like "+o.Text)
+		case strings.Contains(o.Text, "/"):
+			f.add(o, all.item("!"+o.Text, "paths"))
+		default:
+			f.add(o, all.item("!**/"+o.Text, "paths"))
+		}
+	}
+}
+
+// needsMinimatch reports whether a pattern is negated or has a group such as @(a|b).
+func needsMinimatch(pattern string) bool {
+	return strings.HasPrefix(pattern, "!") || strings.Contains(pattern, "(")
+}
+
+// convertMessage converts the commit message, in which %s stands for the tag and %v for the version.
+func (f lernaFile) convertMessage() {
+	o := f.option("message")
+	if !o.exists() {
+		return
+	}
+	prefix := "v"
+	if own := f.option("tagVersionPrefix"); own.exists() {
+		prefix = own.Text
+	}
+	tag, number := prefix+"{version}", "{version}"
+	if f.independent() {
+		tag, number = "{versions}", "{versions}"
+	}
+	f.add(o, o.setting(strings.NewReplacer("%s", tag, "%v", number).Replace(o.Text), "commit-message"))
+}

@@ -1,0 +1,174 @@
+package pipeline
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// A Section is the part of a checklist that a person does in one place.
+type Section struct {
+	Place string
+	Steps []string // each can have several lines
+}
+
+func (s *Section) add(format string, args ...any) {
+	s.Steps = appendNew(s.Steps, fmt.Sprintf(format, args...))
+}
+
+// checklist returns what a person has to set up before the first run of the pipeline in a file.
+func (v values) checklist(file string) []Section {
+	sections := []Section{v.repositorySteps(file), v.forgeSteps(), v.indexSteps(file)}
+	return slices.DeleteFunc(sections, func(s Section) bool { return s.Steps == nil })
+}
+
+func (v values) repositorySteps(file string) Section {
+	s := Section{Place: "In the repository"}
+	if v.Kind == forge.GitLab {
+		v.addGitLabFileSteps(&s, file)
+	} else if v.Action.isPlaceholder() {
+		s.add("%s is only a placeholder.\n"+
+			"Replace it with your copy of tesd's repository, or delete %s and run this command again with --action.\n"+
+			"With tesd as a development dependency, you need no action: see docs/releasing/custom-pipelines.md in tesd's repository.", v.Action, file)
+	}
+	if v.Kind != forge.GitLab && v.Action.IsRelease() && (v.Options.Action != "" || v.Action.isPlaceholder()) {
+		s.add("At a version tag, the action downloads tesd from the release of that tag.\n" +
+			"If your copy of tesd's repository is private or has no such release, set the variable TESD_DOWNLOADS to the URL of your downloads.\n" +
+			"On Gitea, also set it if --action does not have the whole URL of that copy.")
+	}
+	for _, pattern := range v.Branches {
+		if strings.ContainsAny(pattern, `?+[{\`) {
+			s.add("In %s, rewrite the branch pattern %s, because only its * means the same there.", file, pattern)
+		}
+	}
+	for _, dir := range v.unpinned {
+		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies.", path.Join(dir, "package.json"))
+	}
+	if v.Publish.Upload && v.scripted != nil {
+		s.add("%s has upload commands for %s.\nAdd the secrets and the other tools that they need to %s.", config.FileName, phrase.List(v.scripted), file)
+	}
+	if v.Publish.Upload {
+		s.add("If an older job publishes these packages, remove it, because both would upload each release.")
+	}
+	if v.Publish.Build == config.Off {
+		s.add("%s says that an earlier step builds the packages, so add that step to %s.", config.FileName, file)
+	}
+	if !v.Publish.Upload {
+		s.add("%s turns off upload, so the job only tags the releases.\nIf it should upload them, run this command again with --upload.", config.FileName)
+	}
+	if !v.Publish.Push && !v.Publish.PullRequest {
+		s.add("%s turns off push, so the release commit and the tags would be lost when the job ends.\n"+
+			"Run this command again with --push, or add a step that pushes them to %s.", config.FileName, file)
+	}
+	s.add("Commit %s and %s.", config.FileName, file)
+	return s
+}
+
+func (v values) addGitLabFileSteps(s *Section, file string) {
+	if len(v.Images) > 1 {
+		s.add("In %s, choose an image that has the tools of %s.", file, strings.Join(v.Images, " and "))
+	}
+	if file == gitlabMainFile {
+		return
+	}
+	main := v.read(".", gitlabMainFile)
+	if !strings.Contains(main, file) {
+		s.add(`Add "include: [{local: %s}]" to %s, which must have the stages test and deploy.`, file, gitlabMainFile)
+	}
+	s.add("Make sure that your tests run in merge request pipelines, as with \"workflow: rules\" for merge_request_event.\n" +
+		"Otherwise such a pipeline has only \"tesd check\", and \"Pipelines must succeed\" no longer sees the tests.")
+}
+
+func (v values) forgeSteps() Section {
+	s := Section{Place: "On " + map[string]string{forge.GitHub: "GitHub", forge.GitLab: "GitLab", forge.Gitea: "Gitea"}[v.Kind]}
+	if !v.Publish.Offline {
+		s.add("Add the secret TESD_ENDPOINTS: the addresses of the cluster.")
+		s.add("Add the secret TESD_TOKEN: a token of the cluster that may read, write and bump.")
+	}
+	if v.Kind == forge.GitLab {
+		v.addGitLabSteps(&s)
+	} else {
+		v.addActionsSteps(&s)
+	}
+	if v.InstallVariables() != nil {
+		s.add("If you have private dependencies, add the secret NPM_READ_TOKEN: a token that may only read them.")
+	}
+	if v.read(".", ".gitmodules") != "" {
+		s.add("If a submodule is private, give the checkout of the release job access to it.")
+	}
+	return s
+}
+
+func (v values) addActionsSteps(s *Section) {
+	if v.Kind == forge.Gitea {
+		s.add("Enable Actions, and register a runner with the label ubuntu-latest.")
+	}
+	if !v.Publish.PullRequest {
+		s.add("If the branch is protected, add the secret %s: a token that may push to it.\nOr delete the pipeline, and run this command again with --pull-request.", forge.TokenVariable)
+		return
+	}
+	if v.IsGitHub() {
+		s.add("In the repository's settings for Actions, allow GitHub Actions to create pull requests.")
+		s.add("The checks of a release pull request start only after somebody has approved them.\n"+
+			"To avoid that step, add the secret %s: a token that may push and open pull requests.", forge.TokenVariable)
+		return
+	}
+	s.add("If pull requests have required checks, add the secret %s: a token that may push and open them.\nA pull request of the job's own token starts no checks.", forge.TokenVariable)
+}
+
+func (v values) addGitLabSteps(s *Section) {
+	role := "Maintainer"
+	if v.Publish.PullRequest {
+		role = "Developer"
+	}
+	s.add("Add the secret %s: a token with the scopes api and write_repository, and the role %s.\n"+
+		"Use a project access token, or a personal one if your plan has none.", forge.TokenVariable, role)
+	s.add("Mark all secrets as masked and protected, so that the jobs of merge requests do not get them.\nProtect each branch that releases, so that its jobs do.")
+	if v.Action.isPlaceholder() {
+		s.add("Set the variable TESD_DOWNLOADS to the URL of your downloads of tesd, or choose an image that has tesd.\nDo not protect it, because the jobs of merge requests need it.")
+	}
+	if slices.ContainsFunc(v.IDTokens, func(t idToken) bool { return strings.Contains(t.Audience, npmHostVariable) }) {
+		s.add("For trusted publishing, set the variable %s to the host that \"npm config get registry\" prints.", npmHostVariable)
+	}
+	if v.byCommits {
+		s.add("If you squash merge requests, add %%{all_commits} to the template for squash commits.\nBy default only the title remains, and a \"fix:\" commit below another title releases nothing.")
+	}
+}
+
+func (v values) indexSteps(file string) Section {
+	s := Section{Place: "On the index"}
+	publisher := "the workflow " + path.Base(file)
+	if v.Kind == forge.GitLab {
+		publisher = "the file " + gitlabMainFile
+	}
+	for _, l := range v.logins {
+		index := map[string]string{workspace.NPM: "the npm registry", workspace.Cargo: "Cargo's registry", workspace.Python: "the Python index"}[l.ecosystem]
+		token := "a token that may publish"
+		if l.ecosystem == workspace.NPM {
+			token += " without a second factor"
+		}
+		if !l.canBeTrusted(v.Kind) {
+			s.add("On %s, create %s, and add it as the secret %s.", index, token, l.secret)
+			continue
+		}
+		step := fmt.Sprintf("On %s, make this repository and %s a trusted publisher of each package.\n", index, publisher)
+		if l.ecosystem == workspace.NPM {
+			step += "Allow that publisher to run \"npm publish\", because tesd cannot stage a version.\n"
+		}
+		step += fmt.Sprintf("Or create %s, and add it as the secret %s.", token, l.secret)
+		if l.ecosystem != workspace.Python {
+			step += "\nOnly a package that exists can have a trusted publisher, so upload its first version from a terminal or with that token."
+		}
+		s.add("%s", step)
+	}
+	if v.Trusts(workspace.NPM) {
+		s.add("For provenance, check that the field repository of each package.json names this repository.")
+	}
+	return s
+}

@@ -1,0 +1,88 @@
+package pipeline
+
+import (
+	"context"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/shell"
+)
+
+// npmHostVariable stands for the host of the npm registry in a pipeline if that host is not known.
+const npmHostVariable = "NPM_REGISTRY_HOST"
+
+// A login is how one package manager proves to its index who uploads.
+type login struct {
+	tool      string
+	ecosystem string
+	secret    string // the variable for a token
+}
+
+// canBeTrusted reports whether the ID token of a job on a forge can replace the secret. Bun and Poetry cannot exchange an
+// ID token. Cargo needs an action for that, which serves only its default registry. No index trusts Gitea.
+func (l login) canBeTrusted(kind string) bool {
+	switch l.tool {
+	case "bun", "poetry":
+		return false
+	case "cargo":
+		return kind == forge.GitHub && l.secret == "CARGO_REGISTRY_TOKEN"
+	}
+	return kind != forge.Gitea
+}
+
+// Trusts reports whether the job can use trusted publishing for one of some ecosystems. Without arguments, any counts.
+func (v values) Trusts(ecosystems ...string) bool {
+	return slices.ContainsFunc(v.logins, func(l login) bool {
+		return l.canBeTrusted(v.Kind) && (len(ecosystems) == 0 || slices.Contains(ecosystems, l.ecosystem))
+	})
+}
+
+// An idToken is a variable into which GitLab puts an ID token.
+type idToken struct{ Variable, Audience string }
+
+// gitlabIDTokens returns the variables in which the package managers look for an ID token.
+func (v values) gitlabIDTokens(ctx context.Context) (tokens []idToken) {
+	if v.Trusts(workspace.NPM) {
+		tokens = append(tokens, idToken{"NPM_ID_TOKEN", "npm:" + v.npmHost(ctx)}, idToken{"SIGSTORE_ID_TOKEN", "sigstore"})
+	}
+	if v.Trusts(workspace.Python) {
+		tokens = append(tokens, idToken{"PYPI_ID_TOKEN", "pypi"})
+	}
+	return tokens
+}
+
+// npmHost returns the host to which a job uploads the first npm package, or else a reference to [npmHostVariable].
+func (v values) npmHost(ctx context.Context) string {
+	a := v.firstNPM
+	var candidates []string
+	if scope, _, ok := strings.Cut(a.Name, "/"); ok {
+		candidates = append(candidates, a.Manifest.Str("publishConfig", scope+":registry"), v.npmSetting(ctx, a.Root, scope+":registry"))
+	}
+	candidates = append(candidates, a.Manifest.Str("publishConfig", "registry"), v.npmSetting(ctx, a.Root, "registry"))
+	for _, registry := range candidates {
+		if u, err := url.Parse(registry); err == nil && u.Host != "" {
+			return u.Hostname()
+		}
+	}
+	return "$" + npmHostVariable
+}
+
+// npmSetting returns a setting of npm in a folder, or "". It leaves out the settings of this user and of this machine, such
+// as a mirror, because a job lacks them. It passes --force for the same reason as [setup.npmLogin].
+func (v values) npmSetting(ctx context.Context, dir, key string) string {
+	cmd := exec.CommandContext(ctx, "npm", "config", "get", key, "--force", "--no-update-notifier", "--logs-max=0",
+		"--userconfig="+os.DevNull, "--globalconfig="+filepath.Join(os.DevNull, "none"))
+	cmd.Dir = filepath.Join(v.root, dir)
+	cmd.Env = slices.DeleteFunc(slices.Clone(v.Environ), func(variable string) bool {
+		return strings.HasPrefix(strings.ToLower(variable), "npm_config_")
+	})
+	shell.AdaptBatchFile(cmd)
+	output, _ := cmd.Output() // npm need not be installed
+	return strings.TrimSpace(string(output))
+}

@@ -1,0 +1,358 @@
+package plan_test
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
+
+// An action is what a user does to follow some advice.
+type action func(*scenario)
+
+func pass(args ...string) action { return func(s *scenario) { s.args = slices.Concat(s.args, args) } }
+
+func passInstead(args ...string) action { return func(s *scenario) { s.args = args } }
+
+func passNextFree(s *scenario) { s.nextFree = true }
+
+func passPreid(name string) action { return func(s *scenario) { s.preid = name } }
+
+func configure(settings string) action { return func(s *scenario) { s.settings = settings } }
+
+func inGit(steps ...string) action {
+	return func(s *scenario) { s.history = slices.Concat(s.history, steps) }
+}
+
+func setPackages(packages ...string) action { return func(s *scenario) { s.packages = packages } }
+
+func writeFile(name, text string) action {
+	return func(s *scenario) {
+		s.files = maps.Clone(s.files)
+		s.files[name] = text
+	}
+}
+
+// followAdvice checks that a scenario has its error or warning. It then takes the action, which must end that message, and
+// give the releases in want.
+func followAdvice(t *testing.T, s scenario, follow action, want string) {
+	followed := s
+	followed.name += ", followed"
+	followed.warning, followed.err, followed.want = "", "", want
+	follow(&followed)
+	run(t, []scenario{s, followed})
+}
+
+func TestFollowingAdviceOnVersions(t *testing.T) {
+	fix, feature := since("v1.0.0", "a/x|fix: x"), since("v1.0.0", "a/x|feat: x")
+
+	ignored := scenario{
+		name: "ignored tag", settings: "ignore-tags: [v1.0.1]", history: fix, elsewhere: []string{"v1.0.1"},
+		err: "Choose another version with a=VERSION, or else pass --next-free",
+	}
+	followAdvice(t, ignored, pass("a=1.0.5"), "v1.0.5")
+	followAdvice(t, ignored, passNextFree, "v1.0.2")
+
+	ignoredInFiles := scenario{
+		name: "ignored tag of the declared version", settings: "ignore-tags: [v1.1.0]", packages: []string{"a 1.1.0"},
+		history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0"), err: "although it is ignored.\nChoose another version",
+	}
+	followAdvice(t, ignoredInFiles, pass("a=1.1.1"), "v1.1.1")
+
+	withdrawn := scenario{
+		name: "withdrawn version on a hotfix branch", branch: "1.0.x", history: fix, ledger: []string{"a 1.0.1 reverted"},
+		args: []string{"a=1.0.1"}, err: "Choose another version with a=VERSION.",
+	}
+	followAdvice(t, withdrawn, passInstead("a=1.0.2"), "v1.0.2")
+
+	detached := scenario{
+		name: "unknown branch", history: feature, elsewhere: []string{"v1.1.0"},
+		adjust: func(f *plan.Facts) { f.Branch = plan.Branch{} }, err: "If this branch maintains an older line, release a patch: pass a=patch",
+	}
+	followAdvice(t, detached, pass("a=patch"), "v1.0.1")
+
+	for _, line := range []string{"1.0", "0.3"} {
+		patches := scenario{
+			name: "several patches of " + line, branch: line + ".x", packages: []string{"a " + line + ".0"}, history: since("v"+line+".0", "a/x|fix: x"),
+			elsewhere: []string{"v" + line + ".1", "v" + line + ".2", "v" + line + ".3", "v" + line + ".4-rc.0", "v0.4.0", "v1.1.0"},
+			ledger:    []string{"a " + line + ".3 reverted"}, err: "a branch that starts at v" + line + ".2.",
+		}
+		startThere := func(s *scenario) {
+			s.packages, s.history, s.elsewhere = []string{"a " + line + ".2"}, since("v"+line+".2", "a/x|fix: x"), s.elsewhere[2:]
+		}
+		followAdvice(t, patches, startThere, "v"+line+".4")
+	}
+
+	reserved := scenario{name: "job has died", history: fix, ledger: []string{"a 1.0.1 reserved"}, err: `run "tesd abandon 7" if its job has died`}
+	followAdvice(t, reserved, func(s *scenario) { s.ledger = []string{"a 1.0.1 abandoned"} }, "v1.0.2")
+
+	recorded := scenario{
+		name: "recorded release", history: feature, ledger: []string{"a 1.1.0 released 3"}, err: `Run "git pull --tags" if it has a tag`,
+		adjust: func(f *plan.Facts) {
+			for _, a := range f.Histories["a"] {
+				a.Reservation, a.Command = 0, ""
+			}
+		},
+	}
+	pullAndFix := func(s *scenario) {
+		setPackages("a 1.1.0")(s)
+		inGit("a/x|chore: release by hand", "tag v1.1.0", "a/x|fix: y")(s)
+	}
+	followAdvice(t, recorded, pullAndFix, "v1.1.1")
+
+	sharedLine := scenario{
+		name: "line of another branch", branch: "stable", settings: "ignore-tags: [v2.0.0]",
+		history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"), elsewhere: []string{"v2.1.0"}, err: "name a version for this branch with a=VERSION",
+	}
+	followAdvice(t, sharedLine, pass("a=1.1.0"), "v1.1.0")
+
+	leavesRange := scenario{name: "commit leaves the range", branch: "1.0.x", history: feature, want: "v1.1.0", warning: "pass a=patch"}
+	followAdvice(t, leavesRange, pass("a=patch"), "v1.0.1")
+
+	changeset := scenario{
+		name: "changeset leaves the range", branch: "1.0.x", history: since("v1.0.0"),
+		files: map[string]string{".changeset/x.md": "---\na: minor\n---\nx\n"}, want: "v1.1.0", warning: "lower the changesets of a",
+	}
+	followAdvice(t, changeset, writeFile(".changeset/x.md", "---\na: patch\n---\nx\n"), "v1.0.1")
+
+	earlierName := scenario{
+		name: "name that sorts earlier", packages: []string{"a 1.1.0-beta.0"}, preid: "alpha",
+		history: since("v1.0.0", "a/x|feat: x", "release a@1.1.0-beta.0", "tag v1.1.0-beta.0"), err: "Choose a name that sorts later",
+	}
+	followAdvice(t, earlierName, passPreid("rc"), "v1.1.0-rc.0")
+	followAdvice(t, earlierName, passPreid(""), "v1.1.0")
+
+	unknownBranch := scenario{
+		name: "branch decides the preid", settings: "publish: {preid: {next: rc}}", history: fix,
+		adjust: func(f *plan.Facts) { f.Branch = plan.Branch{} }, err: "pass --preid for a pre-release",
+	}
+	followAdvice(t, unknownBranch, passPreid("rc"), "v1.0.1-rc.0")
+
+	unfit := scenario{
+		name: "module path", files: map[string]string{"x/go.mod": "module example.com/m/x"},
+		history: since("a@1.0.0 x/v1.0.0", "x/x|feat!: x"), err: "pass example.com/m/x=VERSION",
+	}
+	followAdvice(t, unfit, pass("example.com/m/x=1.1.0"), "x/v1.1.0")
+}
+
+func TestFollowingAdviceOnTags(t *testing.T) {
+	two := []string{"a 1.0.0", "b 1.0.0"}
+
+	otherFormat := scenario{
+		name: "other format", history: []string{"a/x|feat: x", "tag rel-1.0.0", "a/x|fix: y"},
+		want: "v1.1.0", warning: "set tag, baseline or release under packages.a",
+	}
+	followAdvice(t, otherFormat, configure("packages: {a: {tag: 'rel-{version}'}}"), "rel-1.0.1")
+	followAdvice(t, otherFormat, configure("packages: {a: {baseline: {version: 1.0.0, commit: '1111111'}}}"), "v1.0.1")
+
+	newPackage := scenario{name: "new package", packages: two, history: since("a@1.0.0", "b/x|chore: add b"), warning: `Run "tesd publish b=1.0.0"`}
+	followAdvice(t, newPackage, pass("b=1.0.0"), "b@1.0.0")
+	followAdvice(t, newPackage, configure("tag: '{name}@{version}'\npackages: {b: {release: false}}"), "")
+
+	baseline := scenario{
+		name: "baseline of another branch", settings: "packages: {a: {baseline: {version: 1.0.0, commit: abcdef0}}}",
+		history: []string{"a/x|feat: x", "a/x|fix: y"}, err: "name a commit of this branch",
+	}
+	followAdvice(t, baseline, configure("packages: {a: {baseline: {version: 1.0.0, commit: '1111111'}}}"), "v1.0.1")
+
+	library := scenario{
+		name: "tag of a higher major version", files: map[string]string{"x/go.mod": "module example.com/m/x"},
+		history: since("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y"),
+		want:    "x/v1.6.1", warning: "Correct go.mod, or add the tag to ignore-tags",
+	}
+	followAdvice(t, library, writeFile("x/go.mod", "module example.com/m/x/v2"), "x/v2.4.1")
+	followAdvice(t, library, configure("ignore-tags: [x/v2.4.0]"), "x/v1.6.1")
+
+	forgotten := scenario{
+		name: "forgotten tag of a withdrawal", settings: "ignore-tags: [a@2.0.0]", packages: two,
+		history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x", "tag a@2.0.0 b@1.0.1", "b/x|fix: y"),
+		want:    "a@3.0.0 b@1.0.2", warning: "the tag b@1.0.1 still counts",
+	}
+	followAdvice(t, forgotten, configure("ignore-tags: [a@2.0.0, b@1.0.1]"), "a@3.0.0 b@1.0.2")
+
+	stillInFiles := scenario{
+		name: "ignored tag that the files have", settings: "ignore-tags: [v1.1.0]", packages: []string{"a 1.1.0"},
+		history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0"), ledger: []string{"a 1.1.0 released"},
+		warning: "revert the commit that wrote it; otherwise remove the entry",
+	}
+	followAdvice(t, stillInFiles, func(s *scenario) { s.packages, s.ledger = []string{"a 1.0.0"}, nil }, "v1.1.1")
+	followAdvice(t, stillInFiles, configure(""), "")
+
+	withdrawn := scenario{
+		name: "withdrawn version that the files have", packages: []string{"a 2.0.0"}, history: since("v1.0.0"),
+		ledger: []string{"a 2.0.0 reverted"}, warning: "revert the commit that wrote it",
+	}
+	followAdvice(t, withdrawn, setPackages("a 1.0.0"), "")
+
+	shared := scenario{
+		name: "shared format", settings: "infer: false\ntag: 'v{version}'", packages: two, history: since("v1.0.0 b@1.0.0", "a/x|fix: x"),
+		err: `give one another format, such as "{name}@{version}", or put both into one of the groups`,
+	}
+	followAdvice(t, shared, configure(shared.settings+"\npackages: {b: {tag: '{name}@{version}'}}"), "v1.0.1")
+	followAdvice(t, shared, configure(shared.settings+"\ngroups: [[a, b]]"), "v1.0.1 v1.0.1")
+
+	needsTags := scenario{
+		name: "version only in tags", settings: "version-from: tags\ntag: false", history: since("a@1.0.0", "a/x|fix: x"),
+		err: `needs a tag format such as "{name}@{version}"`,
+	}
+	followAdvice(t, needsTags, configure("version-from: tags\ntag: '{name}@{version}'"), "a@1.0.1")
+
+	invalid := scenario{
+		name: "format that git refuses", settings: "tag: 'a b{version}'", history: []string{"a/x|fix: x"},
+		want: "(a@1.0.1)", warning: "set packages.a.tag",
+	}
+	followAdvice(t, invalid, configure(invalid.settings+"\npackages: {a: {tag: 'v{version}'}}"), "v1.0.1")
+}
+
+func TestFollowingAdviceOnChanges(t *testing.T) {
+	two := []string{"a 1.0.0", "b 1.0.0"}
+	after := func(commits ...string) []string { return since("a@1.0.0 b@1.0.0", commits...) }
+
+	squash := scenario{
+		name: "feature in the body", packages: two, history: after("b/x|fix: x (#4)\n\n* fix: x\n\n* feat: y"),
+		want: "b@1.0.1", warning: `add an empty commit such as "feat(b): ..."`,
+	}
+	followAdvice(t, squash, inGit("|feat(b): y"), "b@1.1.0")
+
+	misspelled := scenario{
+		name: "misspelled breaking change", packages: two, history: after("b/x|fix: x\n\nBREAKING: y"),
+		want: "b@1.0.1", warning: `add an empty commit such as "feat(b)!: ..."`,
+	}
+	followAdvice(t, misspelled, inGit("|feat(b)!: y"), "b@2.0.0")
+
+	empty := scenario{name: "empty commit", packages: two, history: after("|fix: x"), warning: `as in "fix(a): ..."`}
+	followAdvice(t, empty, func(s *scenario) { s.history = after("|fix(a): x") }, "a@1.0.1")
+
+	leftOut := scenario{
+		name: "changeset of a package that is left out", settings: "packages: {b: {release: false}}", packages: two, history: after(),
+		files: map[string]string{".changeset/x.md": "---\na: minor\nb: patch\n---\nx\n"},
+		want:  "a@1.1.0", warning: "x.md:3: b is not released, because it is ignored or left out; remove this line",
+	}
+	followAdvice(t, leftOut, writeFile(".changeset/x.md", "---\na: minor\n---\nx\n"), "a@1.1.0")
+
+	excluded := scenario{
+		name: "name under exclude", settings: `exclude: ["@x/b"]`, packages: []string{"a 1.0.0", "@x/b 1.0.0"},
+		history: since("a@1.0.0 @x/b@1.0.0", "a/x b/x|fix: x"), want: "@x/b@1.0.1 a@1.0.1", warning: "exclude b, or set packages.@x/b.release to false",
+	}
+	followAdvice(t, excluded, configure("tag: '{name}@{version}'\nexclude: [b]"), "a@1.0.1")
+	followAdvice(t, excluded, configure("tag: '{name}@{version}'\npackages: {'@x/b': {release: false}}"), "a@1.0.1")
+
+	pattern := scenario{
+		name: "foreign pattern of branches", settings: `branches: [main, "+([0-9]).x"]`, history: since("v1.0.0", "a/x|fix: x"),
+		want: "v1.0.1", warning: `a pattern such as "*.x"`,
+	}
+	followAdvice(t, pattern, func(s *scenario) { s.settings, s.branch = `branches: [main, "*.x"]`, "1.x" }, "v1.0.1")
+
+	unmatched := scenario{
+		name: "pattern that matches no package", settings: `groups: [[a, "@x/*"]]`, packages: two, history: after("a/x|fix: x"),
+		want: "a@1.0.1", warning: "matches no package; correct or remove it",
+	}
+	followAdvice(t, unmatched, configure(`groups: [[a, "b*"]]`), "a@1.0.1 b@1.0.1")
+	followAdvice(t, unmatched, configure(""), "a@1.0.1")
+
+	const ofB = "---\nb: minor\n---\nx\n"
+	secondFolder := scenario{
+		name: "second folder of changesets", packages: two, history: after(), warning: "Move those in b/.changeset there",
+		files: map[string]string{".changeset/config.json": "{}", "b/.changeset/config.json": "{}", "b/.changeset/x.md": ofB},
+	}
+	moveChangesets := func(s *scenario) {
+		s.files = map[string]string{".changeset/config.json": "{}", ".changeset/x.md": ofB}
+	}
+	followAdvice(t, secondFolder, moveChangesets, "b@1.1.0")
+}
+
+func TestFollowingAdviceOnDependencies(t *testing.T) {
+	candidates := scenario{
+		name: "final version that needs a candidate", packages: []string{"a 1.0.0-rc.1 needs:b:1.0.0-rc.1", "b 1.0.0-rc.1"},
+		history: since("a@1.0.0-rc.1 b@1.0.0-rc.1"), args: []string{"a=minor"}, want: "a@1.0.0", warning: "pass b=1.0.0 too",
+	}
+	followAdvice(t, candidates, pass("b=1.0.0"), "b@1.0.0 a@1.0.0")
+
+	untagged := scenario{
+		name: "dependency without a tag", packages: []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"}, history: since("a@1.0.0", "a/x|feat: x"),
+		adjustChanges: oldFile(0, "b/package.json", "{}"), want: "a@1.1.0", warning: "first publish b=0.2.0",
+	}
+	followAdvice(t, untagged, pass("b=0.2.0"), "b@0.2.0")
+
+	peer := scenario{
+		name: "new major version of a peer", packages: []string{"a 1.0.0", "b 1.0.0 peer:a:^1.0.0"},
+		history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x"), want: "a@2.0.0 b@1.0.1", warning: "Give b a breaking change too, or widen the range",
+	}
+	followAdvice(t, peer, inGit("|feat(b)!: require a 2"), "a@2.0.0 b@2.0.0")
+	followAdvice(t, peer, setPackages("a 1.0.0", "b 1.0.0 peer:a:^1.0.0||^2.0.0"), "a@2.0.0")
+
+	const lock = "lockfileVersion: '9.0'\nimporters:\n  b:\n    dependencies:\n      a: {specifier: ^1.0.0, version: 1.0.0}\n"
+	pinned := scenario{
+		name: "sibling from the index", packages: []string{"a 1.0.0", "b 1.0.0 needs:a:^1.0.0"}, history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x"),
+		files: map[string]string{"pnpm-workspace.yaml": "packages: ['*']", "pnpm-lock.yaml": lock}, want: "a@2.0.0", warning: `write "workspace:^1.0.0"`,
+	}
+	followAdvice(t, pinned, setPackages("a 1.0.0", "b 1.0.0 needs:a:workspace:^1.0.0"), "a@2.0.0 b@1.0.1")
+}
+
+func TestFollowingAdviceOnUninstallableRelease(t *testing.T) {
+	needsUnreleased := scenario{
+		packages: []string{"a 1.0.0 needs:b:^1.1.0", "b 1.1.0"}, history: since("a@1.0.0 b@1.0.0", "a/x|feat: x"),
+		settings: "packages: {b: {release: false}}", ledger: []string{"b 1.1.0 abandoned"},
+	}
+	for name, c := range map[string]struct {
+		follow  action
+		refusal string
+	}{
+		"not followed":  {func(*scenario) {}, "Let tesd release it, tag the version if it is published, or remove the dependency"},
+		"released":      {configure(""), ""},
+		"tagged":        {inGit("tag b@1.1.0"), ""},
+		"no dependency": {setPackages("a 1.0.0", "b 1.1.0"), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := needsUnreleased
+			c.follow(&s)
+			p, err := s.plan(t)
+			if err != nil {
+				t.Fatal(err)
+			}
+			err = p.Refusals()
+			if (err != nil) != (c.refusal != "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+				t.Errorf("got the refusal %v, want %q", err, c.refusal)
+			}
+			if !slices.Contains(p.Names(), "a@1.1.0") {
+				t.Errorf("got %v, want a@1.1.0 among them", p.Names())
+			}
+		})
+	}
+}
+
+func TestFollowingAdviceOnUnreleasedRequirement(t *testing.T) {
+	requiring := func(version string) string {
+		return "module example.com/m/app\nrequire example.com/m/lib " + version + "\nreplace example.com/m/lib => ../lib"
+	}
+	unreleased := scenario{
+		files:   map[string]string{"lib/go.mod": "module example.com/m/lib", "app/go.mod": requiring("v1.1.0")},
+		history: since("a@1.0.0 lib/v1.0.0 app/v1.0.0", "app/x|feat: x"),
+	}
+	check := func(follow action, want string) error {
+		s := unreleased
+		follow(&s)
+		p, err := s.plan(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Join(p.Names(), " "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		return p.Refusals()
+	}
+	const app, advice = "example.com/m/app@1.1.0", "first, with the argument example.com/m/lib=VERSION, or depend on a released version"
+	if err := check(pass(), app); err == nil || !strings.Contains(err.Error(), advice) {
+		t.Fatalf("got the refusal %v, want %q", err, advice)
+	}
+	err := errors.Join(
+		check(pass("example.com/m/lib=1.1.0"), "example.com/m/lib@1.1.0"),
+		check(inGit("tag lib/v1.1.0"), app),
+		check(writeFile("app/go.mod", requiring("v1.0.0")), app))
+	if err != nil {
+		t.Error(err)
+	}
+}

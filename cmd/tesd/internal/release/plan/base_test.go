@@ -1,0 +1,262 @@
+package plan_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// allocation returns an adjustment that changes one version in the history of a package.
+func allocation(id, text string, change func(*plan.Allocation)) func(*plan.Facts) {
+	return func(facts *plan.Facts) { change(facts.Histories[id].Get(version.ParseAny(text))) }
+}
+
+// bumped makes an allocation one that a person has made without a commit.
+func bumped(a *plan.Allocation) {
+	*a = plan.Allocation{Version: a.Version, State: a.State, LedgerState: a.State, Revision: 4}
+}
+
+func uploaded(a *plan.Allocation) { a.Uploaded = true }
+
+// section returns an adjustment that gives the unreleased version of the package a its notes in the changelog.
+func section(notes ...changelog.Note) func(*plan.Bases, *plan.Changes) {
+	return func(bases *plan.Bases, changes *plan.Changes) {
+		changes.Replaced = map[*plan.Package][]changelog.Note{bases.Package("a"): notes}
+	}
+}
+
+func TestFailedReleases(t *testing.T) {
+	failed := since("v1.0.0", "a/x|feat: x", "release a@1.1.0")
+	after := func(steps ...string) []string { return append(failed[:3:3], steps...) }
+	written := []string{"a 1.1.0"}
+	abandoned := []string{"a 1.1.0 abandoned 1"}
+	run(t, []scenario{
+		{name: "next patch without a change", packages: written, history: after("README.md|docs: y"), ledger: abandoned, want: "v1.1.1"},
+		{
+			name: "revert of an announced feature", packages: written, history: after("revert 1"), ledger: abandoned, want: "v1.1.1",
+			adjustChanges: section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "x (1111111)"}),
+			notes:         `x (1111111); Revert "feat: x" (3333333)`,
+		},
+		{name: "feature counts once", packages: written, history: after("a/x|feat: y"), ledger: abandoned, want: "v1.1.1"},
+		{name: "higher level counts", packages: written, history: after("a/x|feat!: y"), ledger: abandoned, want: "v2.0.0"},
+		{name: "argument counts once", packages: written, history: failed, ledger: abandoned, args: []string{"minor"}, want: "v1.1.1"},
+		{name: "never below the failed version", packages: written, history: failed, ledger: abandoned, args: []string{"patch"}, want: "v1.1.1"},
+		{name: "lower exact version", packages: written, history: failed, ledger: abandoned, args: []string{"1.0.1"}, want: "v1.0.1"},
+		{name: "freed", packages: written, history: after("README.md|docs: y"), want: "v1.1.0"},
+		{name: "candidate on top", packages: written, history: failed, ledger: abandoned, preid: "rc", want: "v1.1.1-rc.0"},
+		{name: "rerun", packages: written, history: failed, ledger: abandoned, pinned: map[string]string{"a": "1.1.0"}, want: "v1.1.0"},
+		{
+			name: "rerun moves nothing else", packages: []string{"a 1.0.0", "b 1.0.0"}, history: since("a@1.0.0 b@1.0.0", "a/x b/x|fix: x"),
+			pinned: map[string]string{"a": "1.2.0"}, want: "a@1.2.0",
+		},
+		{
+			name: "first release", packages: written, history: []string{"a/x|feat: x", "release a@1.1.0"}, ledger: abandoned,
+			want: "v1.1.1",
+		},
+		{
+			name: "first candidate", packages: []string{"a 1.1.0-rc.0"}, history: []string{"a/x|chore: x", "release a@1.1.0-rc.0"},
+			ledger: []string{"a 1.1.0-rc.0 abandoned 1"}, want: "v1.1.0",
+		},
+		{
+			name: "upload from a lost commit", history: since("v1.0.0", "a/x|fix: x"), ledger: []string{"a 2.0.0 released"},
+			adjust: allocation("a", "2.0.0", func(a *plan.Allocation) { a.Orphaned = true }), want: "v2.0.1",
+		},
+	})
+}
+
+func TestRevertsOfInheritedNotes(t *testing.T) {
+	const reverted = `Turbo; Revert "feat: x" (3333333)`
+	written := []string{"a 1.1.0"}
+	abandoned := []string{"a 1.1.0 abandoned 1"}
+	failed := func(steps ...string) []string {
+		return append(since("v1.0.0", "a/x|feat: x", "release a@1.1.0"), steps...)
+	}
+	reworded := section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "Turbo"})
+	listed := section(changelog.Note{Heading: changelog.HeadingFeatures, Text: "x (1111111)"})
+	run(t, []scenario{
+		{name: "reworded", packages: written, history: failed("revert 1"), ledger: abandoned, adjustChanges: reworded, want: "v1.1.1", notes: reverted},
+		{name: "freed", packages: written, history: failed("revert 1"), adjustChanges: reworded, want: "v1.1.0", notes: reverted},
+		{
+			name: "changeset", settings: "intents: changesets", packages: written, history: failed("revert 1"), ledger: abandoned,
+			adjustChanges: reworded, want: "v1.1.1", notes: reverted,
+		},
+		{
+			name: "commit of no package", settings: "intents: changesets", packages: written, ledger: abandoned, adjustChanges: reworded,
+			history: since("v1.0.0", "ci.yml|ci: x", "release a@1.1.0", "revert 1"), want: "v1.1.1", notes: "Turbo",
+		},
+		{
+			name: "commit of another package", settings: "intents: changesets", packages: []string{"a 1.1.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "b/x|feat: x", "release a@1.1.0", "revert 1"), ledger: abandoned,
+			adjustChanges: reworded, want: "a@1.1.1", notes: "Turbo",
+		},
+		{
+			name: "reverted twice", packages: written, history: failed("revert 1", "revert 3"), ledger: abandoned,
+			adjustChanges: listed, want: "v1.1.1", notes: "x (1111111)",
+		},
+		{
+			name: "both after the failure", packages: written, history: failed("a/y|feat!: y", "revert 3"), ledger: abandoned,
+			adjustChanges: reworded, want: "v1.1.1", notes: "Turbo; x (1111111)",
+		},
+		{
+			name: "both before the failure", packages: written, history: since("v1.0.0", "a/x|feat: x", "revert 1", "release a@1.1.0"),
+			ledger: []string{"a 1.1.0 abandoned 2"}, adjustChanges: reworded, want: "v1.1.1", notes: "Turbo",
+		},
+		{
+			name: "before the merge of a pull request", packages: written, history: since("v1.0.0", "a/x|feat: x", "revert 1"),
+			adjustChanges: listed, want: "v1.1.0", notes: `x (1111111); Revert "feat: x" (2222222)`,
+		},
+	})
+}
+
+func TestPartlyUploadedReleases(t *testing.T) {
+	two := []string{"a 1.0.0", "b 1.0.0"}
+	unpushed := since("a@1.0.0 b@1.0.0", "a/x|feat: x", "README.md|docs: y")
+	ledger := []string{"a 1.1.0 released 1", "b 1.0.1 abandoned 1"}
+	const group = "tag: v{version}\ngroups: [[a, b]]"
+	written := []string{"a 1.1.0", "b 1.1.0"}
+	shared := since("v1.0.0", "b/x|feat: x", "release a@1.1.0 b@1.1.0", "tag v1.1.0")
+	ofGroup := []string{"a 1.1.0 released 1", "b 1.1.0 abandoned 1"}
+	run(t, []scenario{
+		{name: "rest of a lost commit", packages: two, history: unpushed, ledger: ledger, adjust: allocation("a", "1.1.0", uploaded), want: "b@1.0.2"},
+		{name: "nothing was uploaded", packages: two, history: since("a@1.0.0 b@1.0.0", "README.md|docs: y"), ledger: ledger[1:]},
+		{
+			name: "group has taken the step", settings: group, packages: written, history: shared, ledger: ofGroup,
+			adjust: allocation("a", "1.1.0", uploaded), want: "v1.1.1 v1.1.1",
+		},
+		{
+			name: "group after a freed version", settings: "groups: [[a, b]]", packages: written, ledger: ofGroup[:1], want: "a@1.1.1 b@1.1.1",
+			history: since("a@1.0.0 b@1.0.0", "b/x|feat: x", "release a@1.1.0 b@1.1.0", "tag a@1.1.0"),
+		},
+		{
+			name: "group takes a higher step", settings: group, packages: written, history: append(shared[:4:4], "b/x|feat!: y"), ledger: ofGroup,
+			adjust: allocation("a", "1.1.0", uploaded), want: "v2.0.0 v2.0.0",
+		},
+	})
+}
+
+func TestFailedReleasesWithoutFiles(t *testing.T) {
+	const settings = "version-from: tags\nintents: changesets"
+	placeholder := []string{"a 0.0.0-development"}
+	after := func(steps ...string) []string {
+		return append(since("v1.0.0", "a/x|chore: x", "release a@2.0.0"), steps...)
+	}
+	abandoned := []string{"a 2.0.0 abandoned 1"}
+	run(t, []scenario{
+		{name: "still missing", settings: settings, packages: placeholder, history: after("README.md|docs: y"), ledger: abandoned, want: "v2.0.1"},
+		{name: "later release", settings: settings, packages: placeholder, history: after("a/x|fix: y", "tag v1.0.1"), ledger: abandoned},
+		{
+			name: "later release without its tag", settings: settings, packages: placeholder, history: after("a/x|fix: y"),
+			ledger: append(abandoned[:1:1], "a 1.0.1 released 3"),
+		},
+		{name: "reverted", settings: settings, packages: placeholder, history: after("revert 2"), ledger: abandoned},
+		{name: "reverted twice", settings: settings, packages: placeholder, history: after("revert 2", "revert 3"), ledger: abandoned, want: "v2.0.1"},
+		{
+			name: "merged", settings: settings, packages: placeholder, ledger: abandoned, want: "v2.0.1",
+			history: since("v1.0.0", "on feature", "a/x|chore: x", "release a@2.0.0", "on main", "merge feature"),
+		},
+		{
+			name: "reverted merge", settings: settings, packages: placeholder, ledger: abandoned,
+			history: since("v1.0.0", "on feature", "a/x|chore: x", "release a@2.0.0", "on main", "merge feature", "revert 3"),
+		},
+		{
+			name: "merged hotfix", settings: settings, packages: placeholder, ledger: abandoned, want: "v2.0.1",
+			history: since("v1.0.0", "on hotfix", "a/y|fix: y", "tag v1.0.1", "on main", "release a@2.0.0", "merge hotfix"),
+		},
+	})
+}
+
+func TestReleasesWithoutTheirTags(t *testing.T) {
+	feature := since("v1.0.0", "a/x|feat: x")
+	fixed := since("v1.0.0", "a/x|feat: x", "a/x|fix: y")
+	released := []string{"a 1.1.0 released 1"}
+	candidate := []string{"a 1.0.1-rc.0 released 1"}
+	ofSide := allocation("a", "1.0.1-rc.0", func(a *plan.Allocation) { a.Branch = "side" })
+	run(t, []scenario{
+		{name: "unpushed", history: feature, ledger: released},
+		{name: "fix after an unpushed release", history: fixed, ledger: released, want: "v1.1.1", notes: "y (2222222)"},
+		{
+			name: "tag was not pushed", packages: []string{"a 1.1.0"}, history: append(feature[:2:2], "release a@1.1.0", "a/x|fix: y"),
+			ledger: released, want: "v1.1.1",
+		},
+		{
+			name: "tag on another branch", packages: []string{"a 1.0.1"}, history: since("v1.0.0", "a/x|chore: 1.0.1"),
+			elsewhere: []string{"v1.0.1"},
+		},
+		{
+			name: "declared version was recorded", packages: []string{"a 1.1.0"}, history: since("v1.0.0"), ledger: released,
+			adjust: allocation("a", "1.1.0", bumped),
+		},
+		{
+			name: "another branch has the declared version", packages: []string{"a 1.1.0"}, history: since("v1.0.0"),
+			ledger: []string{"a 1.1.0 released"}, err: "a@1.1.0 is already released (reservation 7",
+		},
+		{name: "older release stands in for a tag", ledger: []string{"a 0.9.0 released"}, want: "v1.0.0"},
+		{
+			name: "placeholder of a later first release", branch: "1.x", ledger: []string{"a 0.0.0 released", "a 1.0.1 released"},
+			adjust: allocation("a", "0.0.0", bumped),
+		},
+		{
+			name: "branch starts at the source of a later release", branch: "1.0.x", history: since("v1.0.0"), elsewhere: []string{"v1.1.0"},
+			ledger: []string{"a 1.1.0 released 0"}, args: []string{"patch"}, want: "v1.0.1",
+		},
+		{name: "unpushed candidate ends", history: since("v1.0.0", "a/x|chore: x"), ledger: candidate, want: "v1.0.1"},
+		{name: "candidate of a side branch", history: since("v1.0.0", "a/x|chore: x"), ledger: candidate, adjust: ofSide},
+	})
+}
+
+func TestSquashedCandidates(t *testing.T) {
+	squash := func(title string) []string {
+		return since("a@1.0.0 b@1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-rc.0 b@1.0.1-rc.0",
+			"tag a@1.1.0-rc.0 b@1.0.1-rc.0", "on main", "squash next|"+title)
+	}
+	packages := []string{"a 1.1.0-rc.0", "b 1.0.1-rc.0 needs:a:1.1.0-rc.0"}
+	for name, ledger := range map[string][]string{"offline": nil, "cluster": {"a 1.1.0-rc.0 released 1", "b 1.0.1-rc.0 released 1"}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, []scenario{
+				{name: "same title", packages: packages, history: squash("feat: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
+				{name: "lower title", packages: packages, history: squash("fix: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
+				{name: "title asks for nothing", packages: packages, history: squash("chore: x"), ledger: ledger, want: "a@1.1.0 b@1.0.1"},
+				{name: "higher title", packages: packages, history: squash("feat!: x"), ledger: ledger, want: "a@2.0.0 b@1.0.1"},
+				{name: "next candidate", packages: packages, history: squash("feat: x"), ledger: ledger, preid: "rc", want: "a@1.1.0-rc.1 b@1.0.1-rc.1"},
+				{name: "files have gone back", packages: []string{"a 1.0.0", "b 1.0.0"}, history: squash("chore: x"), ledger: ledger, want: ""}, // nothing is released
+			})
+		})
+	}
+	development := since("v1.0.0", "on next", "a/x|feat: x", "release a@1.1.0-dev.0", "tag v1.1.0-dev.0", "on main", "squash next|chore: x")
+	nightly := since("v1.0.0", "a/x|chore: start the next cycle", "on nightly", "a/x|chore: build", "tag v1.1.0-dev.0", "on main")
+	packages = []string{"a 1.1.0-dev.0"}
+	run(t, []scenario{
+		{name: "development version of tesd", packages: packages, history: development, ledger: []string{"a 1.1.0-dev.0 released 1"}, want: "v1.1.0"},
+		{name: "development version of a nightly build", packages: packages, history: nightly, want: ""},
+	})
+}
+
+func TestPendingVersions(t *testing.T) {
+	patch := []string{"a 1.0.1"}
+	listed := section(changelog.Note{Heading: changelog.HeadingFixes, Text: "x (1111111)"})
+	planned := map[string]string{"a": "1.0.0"}
+	const untagged = "packages: {a: {tag: false}}"
+	run(t, []scenario{
+		{name: "raised without a change", packages: patch, history: since("v1.0.0", "README.md|docs: x"), want: "v1.0.1"},
+		{name: "raised too little", packages: patch, history: since("v1.0.0", "a/x|feat: x"), want: "v1.0.1", warning: "although it has a minor change"},
+		{name: "argument below it", packages: []string{"a 1.4.0"}, history: since("v1.0.0"), args: []string{"1.2.0"}, err: "a/package.json already has 1.4.0"},
+		{name: "candidate of it", packages: []string{"a 1.4.0"}, history: since("v1.0.0"), preid: "rc", want: "v1.4.0-rc.0"},
+		{name: "late fix", packages: patch, history: since("v1.0.0", "a/x|fix: x", "a/x|fix: y"), adjustChanges: listed, want: "v1.0.1"},
+		{name: "late breaking change", packages: patch, history: since("v1.0.0", "a/x|fix: x", "a/x|feat!: y"), adjustChanges: listed, want: "v2.0.0"},
+		{name: "nothing to compare with", warning: `run "tesd publish a=1.0.0"`},
+		{name: "planned comment", planned: planned, want: "v1.0.0"},
+		{name: "planned comment beats the baseline", settings: "packages: {a: {baseline: {version: 1.0.0}}}", planned: planned, want: "v1.0.0"},
+		{name: "outdated tags", settings: untagged, packages: []string{"a 1.4.0"}, history: since("a@1.0.0")},
+		{name: "release commit without a tag", settings: untagged, packages: patch, history: []string{"a/x|fix: x", "release a@1.0.1"}},
+	})
+}
+
+func TestMergingHotfixWithoutTag(t *testing.T) {
+	hotfix := scenario{
+		name: "default branch lacks it", settings: "tag: false", history: []string{"on hotfix", "a/x|fix: x", "on main", "a/y|fix: y"},
+		ledger: []string{"a 1.0.0 released 0", "a 1.0.1 released 1"}, err: `run "git merge 1111111"`,
+	}
+	followAdvice(t, hotfix, inGit("merge hotfix"), "(a@1.0.2)")
+}

@@ -1,0 +1,266 @@
+// Package changelog reads changelogs and adds entries to them, in the style that they already have. It handles Markdown,
+// reStructuredText and plain text, and does no I/O.
+package changelog
+
+import (
+	"iter"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// DefaultName is the name of a new changelog.
+const DefaultName = "CHANGELOG.md"
+
+// plannedComment is a comment under the heading of a version that the manifest alone cannot announce: the package has its
+// version only in tags, or no earlier release to compare the manifest with.
+const plannedComment = "version planned by tesd"
+
+var (
+	plannedLine      = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment)
+	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
+)
+
+const byteOrderMark = "\ufeff"
+
+// A Log is the text of a changelog, as one package sees it.
+type Log struct {
+	text  string
+	label string // precedes the version in headings if several packages share the file
+	rst   bool   // the file is not Markdown; plain text is treated as reStructuredText
+	plain bool   // the headings have no markup
+
+	onlyCR bool // the lines of the file end in carriage returns, which are line feeds in text
+}
+
+// minPlainHeadings is how many lines must start with a version before they count as headings. One can be a coincidence.
+const minPlainHeadings = 2
+
+// Parse detects the format of a changelog. Of the formats that the file name allows, it picks the first in which the
+// text lists versions.
+func Parse(name, text string) Log {
+	if strings.Contains(text, "\r") && !strings.Contains(text, "\n") {
+		l := Parse(name, strings.ReplaceAll(text, "\r", "\n"))
+		l.onlyCR = true
+		return l
+	}
+	ext := strings.ToLower(path.Ext(name))
+	rst := ext != ".md" && ext != ".markdown"
+	for _, l := range []Log{{text: text, rst: rst}, {text: text, rst: ext == ".rst"}} {
+		if l.listsAtLeast(1) {
+			return l
+		}
+	}
+	if l := (Log{text: text, rst: rst, plain: true}); l.listsAtLeast(minPlainHeadings) {
+		return l
+	}
+	return Log{text: text, rst: rst}
+}
+
+func (l Log) listsAtLeast(n int) bool {
+	for s := range l.sections {
+		if s.version != "" {
+			n--
+		}
+		if n == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// For returns the changelog as seen by a package whose name precedes its versions. An empty name changes nothing.
+func (l Log) For(name string) Log {
+	if name != "" {
+		l.label = name + " "
+	}
+	return l
+}
+
+// String returns the text.
+func (l Log) String() string { return l.text }
+
+func (l Log) headings() iter.Seq[heading] {
+	switch {
+	case l.plain:
+		return plainHeadings(l.text)
+	case l.rst:
+		return rstHeadings(l.text)
+	}
+	return markdownHeadings(l.text)
+}
+
+// defaultHeading returns the style of level 1 or 2 for a file that has no example.
+func (l Log) defaultHeading(level int) heading {
+	if l.rst {
+		return heading{level: level, underline: "=-"[level-1 : level]}
+	}
+	return heading{level: level}
+}
+
+// A Title is the heading of one release.
+type Title struct {
+	Version     string // empty if the heading has only a date
+	Name        string // the word before the version, which may be the name of a package
+	VersionOnly bool   // nothing but "Version", "Release" or "v" precedes the version
+}
+
+// Titles yields the headings of the releases, from the top.
+func (l Log) Titles(yield func(Title) bool) {
+	for s := range l.sections {
+		if !yield(Title{s.version, labelName(s.label), titlePrefix.MatchString(s.heading.title)}) {
+			return
+		}
+	}
+}
+
+var dottedNumber = lazyregexp.New(`\d\.\d|\d+, \d+, \d+`)
+
+// Introduction returns the text above the first heading that has a version or says "Unreleased". If there is no such
+// heading, it returns the whole text and false.
+func (l Log) Introduction() (text string, hasReleases bool) {
+	for h := range l.headings() {
+		if unreleasedTitle.MatchString(h.title) || dottedNumber.MatchString(h.title) {
+			return l.text[:h.start], true
+		}
+	}
+	return l.text, false
+}
+
+// find returns the section of a version. It skips a heading such as "Rust 0.11.0" below lower versions, which is about
+// another product.
+func (l Log) find(text string) (section, bool) {
+	if text == "" {
+		return section{}, false
+	}
+	if !strings.Contains(l.text, version.ParseAny(text).Final().String()) && !strings.Contains(l.text, text) {
+		return section{}, false
+	}
+	want, _ := version.SemVer{}.Parse(text) // if it is invalid, nothing is lower
+	belowLower := false
+	for s := range l.sections {
+		ours := s.label == l.label
+		if withoutDash(s.version) == withoutDash(text) && (ours || !belowLower) {
+			return s, true
+		}
+		if v, err := (version.SemVer{}).Parse(s.version); err == nil && ours && v.Compare(want) < 0 {
+			belowLower = true
+		}
+	}
+	return section{}, false
+}
+
+var optionalDash = lazyregexp.New(`-([a-z])`)
+
+// withoutDash gives 1.0.0-rc1 and 1.0.0rc1 the same spelling.
+func withoutDash(text string) string { return optionalDash.ReplaceAllString(text, "$1") }
+
+// Has reports whether a version has a section.
+func (l Log) Has(version string) bool {
+	_, ok := l.find(version)
+	return ok
+}
+
+// Latest returns the first version that the changelog lists, or "".
+func (l Log) Latest() string {
+	for s := range l.sections {
+		if s.version != "" {
+			return s.version
+		}
+	}
+	return ""
+}
+
+// Unreleased returns the lines of the notes between the heading "Unreleased" and the first release.
+func (l Log) Unreleased() []string {
+	start, end := l.unreleasedPart()
+	return noteLines(l.text[start:end])
+}
+
+// unreleasedPart returns the offsets of the text between the heading "Unreleased" and the first release.
+func (l Log) unreleasedPart() (start, end int) {
+	end = len(l.text)
+	for s := range l.sections {
+		end = s.heading.start
+		break
+	}
+	for h := range l.headings() {
+		if h.end > end {
+			break
+		}
+		if unreleasedTitle.MatchString(h.title) {
+			return h.end, end
+		}
+	}
+	return end, end
+}
+
+var (
+	breakingTitle = lazyregexp.New(`(?i)^\W*(breaking|major|removed|removals|(backwards?.)?incompatible)\b`)
+	featureTitle  = lazyregexp.New(`(?i)^\W*(added|additions|(new )?features?|minor changes|deprecated|deprecations)\b`)
+)
+
+// UnreleasedHeadings returns the first heading below "Unreleased" that announces breaking changes, and the first that
+// announces features. Either can be empty. A heading without notes does not count.
+func (l Log) UnreleasedHeadings() (breaking, features string) {
+	start, end := l.unreleasedPart()
+	var inner []heading
+	for h := range l.headings() {
+		if h.end > end {
+			break
+		}
+		if h.start >= start {
+			inner = append(inner, h)
+		}
+	}
+	for _, h := range slices.Backward(inner) {
+		hasNotes := len(noteLines(l.text[h.end:end])) > 0
+		end = h.start
+		if hasNotes && breakingTitle.MatchString(h.title) {
+			breaking = h.title
+		} else if hasNotes && featureTitle.MatchString(h.title) {
+			features = h.title
+		}
+	}
+	return breaking, features
+}
+
+// Announced returns the versions above last for which people have already collected notes. These can raise a version, so
+// only a list counts: a paragraph may just say "In development".
+func (l Log) Announced(last version.Version) (versions []version.Version) {
+	for s := range l.sections {
+		v := version.ParseAny(strings.TrimSuffix(s.version, "-dev"))
+		if v.Compare(last) <= 0 {
+			break
+		} else if !titleDate.MatchString(s.heading.title) && len(noteItems(l.body(s))) > 0 {
+			versions = append(versions, v)
+		}
+	}
+	return versions
+}
+
+// Notes returns the notes of a version.
+func (l Log) Notes(version string) []Note {
+	s, _ := l.find(version)
+	return parseNotes(l.body(s))
+}
+
+// Planned returns the newest version if [Entry.Planned] was set for it, and otherwise "".
+func (l Log) Planned() string { return l.PlannedOr(func(string) bool { return false }) }
+
+// PlannedOr is like [Log.Planned], but also accepts a version for which written holds.
+func (l Log) PlannedOr(written func(version string) bool) string {
+	for s := range l.sections {
+		switch {
+		case s.version == "":
+		case plannedLine.MatchString(l.body(s)), written(s.version):
+			return s.version
+		case !l.isUnreleased(s):
+			return ""
+		}
+	}
+	return ""
+}

@@ -1,0 +1,131 @@
+package changelog
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// Links turns references into links to the pages of a repository. The zero value leaves them as text.
+type Links struct {
+	commit, pull, issue string // each address lacks only the id
+	pullSign            string // precedes the number of a pull request
+}
+
+// NewLinks returns the links for the web address of a repository, which can be empty. forge is the kind of its host, or
+// empty if the address has to tell.
+func NewLinks(repository, forge string) Links {
+	if repository == "" {
+		return Links{}
+	}
+	base := strings.NewReplacer(" ", "%20", "(", "%28", ")", "%29").Replace(strings.TrimSuffix(strings.TrimRight(repository, "/"), ".git"))
+	_, host, _ := strings.Cut(base, "//")
+	host, _, _ = strings.Cut(host, "/")
+	is := func(kind string) bool { return forge == kind || forge == "" && strings.Contains(host, kind) }
+	// GitHub and Gitea lead from an issue to the pull request with the same number.
+	l := Links{commit: base + "/commit/", pull: base + "/issues/", issue: base + "/issues/", pullSign: "#"}
+	switch {
+	case is("github"):
+		l.pull = base + "/pull/"
+	case is("gitea"):
+		l.pull = base + "/pulls/"
+	case is("gitlab"):
+		l = Links{commit: base + "/-/commit/", pull: base + "/-/merge_requests/", issue: base + "/-/issues/", pullSign: "!"}
+	case is("bitbucket"):
+		l.commit, l.pull = base+"/commits/", base+"/pull-requests/"
+	case strings.Contains(base, "/_git/"): // Azure DevOps
+		project, _, _ := strings.Cut(base, "/_git/")
+		l.pull, l.issue, l.pullSign = base+"/pullrequest/", project+"/_workitems/edit/", "!"
+	}
+	return l
+}
+
+// An Origin says where a change came from.
+type Origin struct {
+	Commit string
+	Pull   string   // the number of the pull request, if known
+	Closes []string // the numbers of issues
+}
+
+var (
+	reference = lazyregexp.New(`(^|[\s(,])([#!])(\d+)\b`)
+
+	// commitReference matches the commit of a note, as text or as a link in Markdown or reStructuredText.
+	commitReference = lazyregexp.New(`(?m)\s\((?:([0-9a-f]{7})\)$|\[([0-9a-f]{7})\]\([^\s()]+\)\)|\x60([0-9a-f]{7}) <\S+>\x60__\))`)
+	linkedOrigin    = lazyregexp.New(`(\s\(` + inlineLink.String() + `\))+(, closes( ` + inlineLink.String() + `)+)?`)
+)
+
+// CommitNote returns the note for a change in a commit. title and explanation are in Markdown.
+func (l Links) CommitNote(heading, title, explanation string, o Origin) Note {
+	text := l.linkReferences(title, o.Pull) + l.origin(title, o) + "\n\n" + explanation
+	return Note{Heading: heading, Text: strings.TrimSpace(text), Commit: shortID(o.Commit)}
+}
+
+// WithOrigin adds links to a note that a person wrote, at the end of its first paragraph.
+func (l Links) WithOrigin(n Note, o Origin) Note {
+	if l.commit == "" || n.Text == "" || linkedOrigin.MatchString(n.Text) {
+		return n
+	}
+	end := len(n.Text)
+	if at := paragraphEnd.FindStringIndex(n.Text); at != nil {
+		end = at[0]
+	}
+	origin := l.origin("", o) // the numbers in the text are not links, so they do not stand in for these
+	if end == 0 {             // the note starts with a list or with code
+		n.Text += "\n\n" + strings.TrimSpace(origin)
+	} else {
+		n.Text = n.Text[:end] + origin + n.Text[end:]
+	}
+	return n
+}
+
+var paragraphEnd = lazyregexp.New("\n\\s*\n|(^|\n) *(```|~~~|[-*+>] |#+ |\\d+\\. |\\|)")
+
+// origin returns the references to append to a text, except those that it has already.
+func (l Links) origin(text string, o Origin) string {
+	if l.commit == "" {
+		return " (" + shortID(o.Commit) + ")"
+	}
+	var mentioned []string
+	for _, m := range reference.FindAllStringSubmatch(text, -1) {
+		mentioned = append(mentioned, m[2]+m[3])
+	}
+	var b strings.Builder
+	if o.Pull != "" && !slices.Contains(mentioned, l.pullSign+o.Pull) {
+		b.WriteString(" (" + link(l.pullSign+o.Pull, l.pull+o.Pull) + ")")
+	}
+	b.WriteString(" (" + link(shortID(o.Commit), l.commit+o.Commit) + ")")
+	separator := ", closes "
+	for _, number := range o.Closes {
+		if !slices.Contains(mentioned, "#"+number) {
+			b.WriteString(separator + link("#"+number, l.issue+number))
+			mentioned, separator = append(mentioned, "#"+number), " "
+		}
+	}
+	return b.String()
+}
+
+// linkReferences turns the numbers of issues and pull requests in a title into links.
+func (l Links) linkReferences(title, pull string) string {
+	if l.commit == "" {
+		return title
+	}
+	return outsideCode(title, func(part string) string {
+		return reference.ReplaceAllStringFunc(part, func(text string) string {
+			m := reference.FindStringSubmatch(text)
+			before, sign, number := m[1], m[2], m[3]
+			switch {
+			case sign == l.pullSign && (number == pull || sign == "!"):
+				return before + link(sign+number, l.pull+number)
+			case sign == "#":
+				return before + link(sign+number, l.issue+number)
+			}
+			return text
+		})
+	})
+}
+
+func link(text, address string) string { return "[" + text + "](" + address + ")" }
+
+func shortID(commit string) string { return commit[:min(len(commit), 7)] }

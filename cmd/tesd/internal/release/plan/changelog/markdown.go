@@ -1,0 +1,74 @@
+package changelog
+
+import (
+	"iter"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// A heading is a title in a document, with the extent of its lines.
+type heading struct {
+	level      int
+	title      string
+	underline  string // its character, if any
+	overlined  bool
+	plain      bool // a line without markup
+	start, end int
+}
+
+// frontMatter matches the YAML block that site generators read from the start of a page.
+var frontMatter = lazyregexp.New(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
+
+// markdownHeadings yields the headings that are not indented, and not in front matter, a code block or a comment.
+func markdownHeadings(text string) iter.Seq[heading] {
+	return func(yield func(heading) bool) {
+		var (
+			offset    = len(text) - len(strings.TrimPrefix(text, byteOrderMark))
+			closer    string  // ends the open code block or comment
+			paragraph heading // the previous line, if it can be underlined
+		)
+		offset += len(frontMatter.FindString(text[offset:]))
+		for line := range strings.Lines(text[offset:]) {
+			h, above := heading{start: offset, end: offset + len(line)}, paragraph
+			offset, line, paragraph = h.end, strings.TrimRight(line, " \t\r\n"), heading{}
+			marks, title, _ := strings.Cut(line, " ")
+			switch {
+			case closer != "":
+				if strings.Contains(line, closer) {
+					closer = ""
+				}
+			case strings.HasPrefix(line, "```") && !strings.Contains(strings.TrimLeft(line, "`"), "`"), strings.HasPrefix(line, "~~~"):
+				closer = line[:len(line)-len(strings.TrimLeft(line, line[:1]))]
+			case strings.HasPrefix(line, "<!--") && !strings.Contains(line, "-->"):
+				closer = "-->"
+			case marks == "", marks == "-", marks == "*":
+			case strings.Trim(marks, "#") == "":
+				h.level, h.title = len(marks), strings.TrimSpace(title)
+			case above.title != "" && (strings.Trim(line, "=") == "" || strings.Trim(line, "-") == ""):
+				h = heading{level: strings.Index("=-", line[:1]) + 1, title: above.title, underline: line[:1], start: above.start, end: h.end}
+			default:
+				paragraph = heading{title: line, start: h.start}
+			}
+			if h.level > 0 && !yield(h) {
+				return
+			}
+		}
+	}
+}
+
+// format returns a title in the style of h, without a final newline.
+func (h heading) format(title string) string {
+	if h.plain {
+		return title
+	}
+	if h.underline == "" {
+		return strings.Repeat("#", h.level) + " " + title
+	}
+	line := strings.Repeat(h.underline, max(utf8.RuneCountInString(title), 3))
+	if h.overlined {
+		title = line + "\n" + title
+	}
+	return title + "\n" + line
+}

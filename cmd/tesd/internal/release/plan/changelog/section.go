@@ -1,0 +1,96 @@
+package changelog
+
+import (
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+// A section is the part of a changelog about one release.
+type section struct {
+	heading   heading
+	version   string // empty if the heading has only a date, or belongs to another package
+	label     string
+	body, end int
+}
+
+var (
+	// versionTitle matches the titles of common tools, such as "1.2.3", "[1.2.3](url)" and "Version 1.2.3".
+	versionTitle    = lazyregexp.New(`^(?:<[^>]*>|[^[:ascii:]\pL] *)*(?:\[?\d{4}-\d\d-\d\d[] :,(-]+)?[\[*\x60]*((?i:(?:what.s new|new|changes|changelog|release notes) (?:in|for) )?(?:[^\s(]+(?: - |[ @-])(?i:version |release )?)??)\[?v?(\d+\.\d[\w.+!-]*|\d+$)`)
+	datedTitle      = lazyregexp.New(`\b\d{4}-\d\d-\d\d\b|\bv?\d+\.\d+\.\d+|\b` + month + `.{1,8}\d{4}\b`)
+	targets         = lazyregexp.New(`(?m)(^(\.\. _.*:|<(a|span) (name|id)=[^>]*>(</\w+>)?|\(\S+\)=)\s*\n)+\z`) // link targets, which belong to the next title
+	titlePrefix     = lazyregexp.New(`^\[?((?:Version |Release )?v?)\d`)
+	unreleasedTitle = lazyregexp.New(`(?i)^\W*(version |[\w-]+ - \W*)?(unreleased\b|(upcoming|v?next|pending|dev|(in )?development)( release| version| changes)?\W*$|(main|master|head|latest changes|next|dev)(\]\(.*|\W*(unreleased\b|$)))`)
+	unreleasedDate  = lazyregexp.New(`(?i)[ (\[*_/.,:–—-]+(unreleased|not (yet )?released( yet)?|(in|under) (development|progress)|upcoming|pending|\(pre-?release|tb[ad]|[\dxy?]{4}[-/][\dxm?]{2}[-/][xd?]{2})[)\]*_:]*$|-dev$`)
+	unreleasedLine  = lazyregexp.New(`(?i)\A\s*[(*_]*(release date: )?(unreleased|not (yet )?released( yet)?|release date: tb[ad]|released yyyy-mm-dd)[).*_]*\r?\n`)
+)
+
+// body returns the text of a section below its heading.
+func (l Log) body(s section) string { return l.text[s.body:s.end] }
+
+// sections yields the sections from the top. The part under "Unreleased" is not a section.
+func (l Log) sections(yield func(section) bool) {
+	var (
+		open  *section
+		level = 3 // of the heading that the current part is under
+	)
+	for h := range l.headings() {
+		label, version := l.splitTitle(h)
+		unreleased, outer := unreleasedTitle.MatchString(h.title), h.level <= min(level, 2)
+		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is not a release.
+		namesRelease := version != "" && (label == "" || label == l.label || h.level <= level)
+		datesRelease := outer && datedTitle.MatchString(h.title)
+		starts := !unreleased && (namesRelease || datesRelease)
+		if open != nil && (starts || outer) {
+			open.end = max(open.body, l.startOfTargets(h.start))
+			if !yield(*open) {
+				return
+			}
+			open = nil
+		}
+		if starts || unreleased {
+			level = h.level
+		}
+		if starts {
+			open = &section{heading: h, body: h.end, end: len(l.text)}
+			if l.label == "" || l.label == label {
+				open.label, open.version = label, version
+			}
+		}
+	}
+	if open != nil {
+		yield(*open)
+	}
+}
+
+// splitTitle returns the version in a heading and the text before it. Both are empty if the heading has no version.
+func (l Log) splitTitle(h heading) (label, version string) {
+	m := versionTitle.FindStringSubmatch(h.title)
+	if m == nil {
+		return "", ""
+	}
+	label, version = m[1], m[2]
+	// A number without dots can be part of the title of the file, such as "base-64", or of a date.
+	ambiguous := !strings.Contains(version, ".") && (h.level == 1 || datedTitle.MatchString(h.title))
+	if ambiguous && label != l.label && !titlePrefix.MatchString(h.title) {
+		return "", ""
+	}
+	if l.label != "" && labelName(label)+" " == l.label {
+		label = l.label
+	}
+	return label, version
+}
+
+// startOfTargets returns the offset of the link targets that precede the heading at an offset.
+func (l Log) startOfTargets(offset int) int {
+	const maxTargets = 200 // bytes
+	return offset - len(targets.FindString(l.text[max(0, offset-maxTargets):offset]))
+}
+
+// labelName returns the name in the text that precedes the version in a title.
+func labelName(label string) string { return strings.TrimRight(label, "`]* @-") }
+
+// isUnreleased reports whether the title or the first line of a section says that it is not released yet.
+func (l Log) isUnreleased(s section) bool {
+	return unreleasedDate.MatchString(s.heading.title) || unreleasedLine.MatchString(l.body(s))
+}

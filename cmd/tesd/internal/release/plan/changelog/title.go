@@ -1,0 +1,118 @@
+package changelog
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+)
+
+const month = `(Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)[a-z]*`
+
+var (
+	titleURL   = lazyregexp.New(`(?:https?://|\.\./)[^\s)>]+`)
+	comparison = lazyregexp.New(`/compare/\S+?(\.\.\.?)([^\s)>]+)`)
+	titleDate  = lazyregexp.New(`\b(\d{4}[-/]\d\d?[-/]\d\d?|` + month + `\.? \d\d?(st|nd|rd|th)?,? \d{4}|(\d\d?(st|nd|rd|th)?[ -])?` + month + `,?[ -]\d{4})\b`)
+	anchor     = lazyregexp.New(` *(</?a\b[^>]*>|<!--.*-->|(#+ )?\{:? *#.*\}|[^[:ascii:]\pL]+$)`) // or a final emoji
+	withdrawn  = lazyregexp.New(`(?i)[ *_\\(\[-]+(yanked|withdrawn|retracted)[\\)\]*_]*`)
+	ordinal    = lazyregexp.New(`(\d)(st|nd|rd|th)\b`)
+	decoration = lazyregexp.New(`^(?i:[[:punct:]\s–—]|released?|date|on|notes|</\w+>)*$`)
+)
+
+// title returns the title of e in the style of an earlier section: with the same prefix, and with a date and a link if that
+// has them. If the example says more, such as a code name, it follows only the prefix.
+func (e Entry) title(example section) string {
+	if example.version == "" {
+		return e.Version
+	}
+	prefix, suffix, _ := strings.Cut(anchor.ReplaceAllString(withdrawn.ReplaceAllString(example.heading.title, ""), ""), example.version)
+	complete := decoration.MatchString(titleDate.ReplaceAllString(titleURL.ReplaceAllString(suffix, ""), ""))
+	suffix = titleURL.ReplaceAllStringFunc(suffix, func(url string) string {
+		url = e.link(url, example.version)
+		complete = complete && url != ""
+		return url
+	})
+	title := titleDate.ReplaceAllStringFunc(prefix+"\n"+suffix, func(date string) string {
+		date = formatLike(date, e.Date)
+		complete = complete && date != ""
+		return date
+	})
+	if !complete {
+		return strings.NewReplacer("[", "", "*", "", "`", "").Replace(example.label+versionPrefix(prefix)) + e.Version
+	}
+	return strings.Replace(title, "\n", e.Version, 1)
+}
+
+func versionPrefix(text string) string { return text[len(strings.TrimSuffix(text, "v")):] }
+
+// dateLine returns a line such as "Released 2026-01-02." if the body of an earlier section starts with one, or "".
+func (e Entry) dateLine(example string) string {
+	line, rest, _ := strings.Cut(strings.TrimSpace(example), "\n")
+	if strings.Contains(line, plannedComment) {
+		return e.dateLine(rest)
+	}
+	old := titleDate.FindString(line)
+	if date := formatLike(old, e.Date); date != "" && decoration.MatchString(strings.Replace(line, old, "", 1)) && !listItem.MatchString(line) {
+		return strings.TrimSpace(strings.Replace(line, old, date, 1))
+	}
+	return ""
+}
+
+// link returns the counterpart of a link to the tag or the commits of an earlier version, or "".
+func (e Entry) link(example, version string) string {
+	if !strings.Contains(titleURL.FindString(example), version) {
+		return ""
+	}
+	at := comparison.FindStringSubmatchIndex(example)
+	if at == nil {
+		return strings.ReplaceAll(example, version, e.Version)
+	}
+	dots, tag := example[at[2]:at[3]], example[at[4]:at[5]]
+	if !strings.HasSuffix(tag, version) {
+		return ""
+	}
+	next := strings.NewReplacer(version, e.Version).Replace
+	return next(example[:at[0]]) + "/compare/" + tag + dots + cmp.Or(e.Tag, next(tag)) + example[at[1]:]
+}
+
+// defineLink returns a changelog with the link definition that the title of e needs, above that of the example.
+func (e Entry) defineLink(text string, example section, newline string) string {
+	if at := linkDefinition(example.version).FindStringIndex(text); at != nil && !linkDefinition(e.Version).MatchString(text) {
+		if line := e.link(text[at[0]:at[1]], example.version); line != "" {
+			return text[:at[0]] + line + newline + text[at[0]:]
+		}
+	}
+	return text
+}
+
+func linkDefinition(version string) *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^(\[|\.\. _\x60?)v?` + regexp.QuoteMeta(version) + `[\]\x60]?: [^\r\n]+`)
+}
+
+var dateField = lazyregexp.New(`\d+|[A-Z][a-z]+`)
+
+// formatLike formats a date like an example. It returns "" if the example is no date, or the date is unknown.
+func formatLike(example string, date time.Time) string {
+	example = ordinal.ReplaceAllString(example, "$1")
+	small := []string{"01", "02"}
+	layout := dateField.ReplaceAllStringFunc(example, func(field string) string {
+		switch {
+		case field[0] > '9' && len(field) == 3 && field != "May":
+			return "Jan"
+		case field[0] > '9':
+			return "January"
+		case len(field) == 4:
+			return "2006"
+		case strings.ToLower(example) != example: // the month is a word
+			return "2"
+		}
+		field, small = small[0][2-len(field):], small[1:]
+		return field
+	})
+	if _, err := time.Parse(layout, example); err != nil || date.IsZero() {
+		return ""
+	}
+	return date.UTC().Format(layout)
+}

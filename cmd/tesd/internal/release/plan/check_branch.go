@@ -1,0 +1,106 @@
+package plan
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// CheckFresh returns an error if the default branch would release a version below the highest one, such as 1.0.1 when
+// 2.0.0 exists. Hotfixes come from other branches, so either the clone is out of date, or 2.0.0 was bumped by mistake.
+func (p *Plan) CheckFresh() error {
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.Backport })
+	if i < 0 || !p.Bases.Branch.IsDefault {
+		return nil
+	}
+	r := p.Releases[i]
+	highest := r.Base.HighestFinal()
+	if a := r.Base.History.Get(highest); a != nil && !a.IsByTesd() && !r.Base.Tags.Has(highest) {
+		return Conflictf("%s is below the released version %s (%s).\n%s.", r, highest, a.origin(), p.Bases.recordedAdvice(a))
+	}
+	return Conflictf("%s is below the released version %s.\n%s. For a hotfix, release from another branch.",
+		r, highest, p.Bases.catchUpAdvice(r.Base, highest))
+}
+
+// CheckBranch returns an error if the plan has a final version, but the setting "branches" does not list this branch.
+// It also does if the branch is unknown and "publish.preid" is set, because that may call for a pre-release instead.
+func (p *Plan) CheckBranch() error {
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return !r.New.IsPrerelease() })
+	if i < 0 {
+		return nil
+	}
+	settings, name := p.Bases.Config, p.Bases.Branch.Name
+	if name == "" && len(settings.Publish.Preid) > 0 {
+		return Conflictf("%s: the branch decides whether %s is a pre-release, but HEAD is detached from any branch.\n"+
+			"Switch to the branch, or pass --preid for a pre-release.", settings.Position("publish", "preid"), p.Releases[i].EntityID)
+	}
+	isListed := name != "" && matchesAny(settings.Branches, name)
+	if settings.Branches == nil || isListed {
+		return nil
+	}
+	here := "this is the branch " + name
+	if name == "" {
+		here = "HEAD is detached from any branch"
+	}
+	return Conflictf("%s: only %s may publish a final version such as %s, but %s.\n"+
+		"Switch to such a branch, or pass --preid for a pre-release.",
+		settings.Position("branches"), phrase.AnyOf(settings.Branches), p.Releases[i], here)
+}
+
+// WarnOfFinal returns a warning if the plan makes a candidate on a branch whose jobs release final versions. The push of
+// 1.1.0-rc.0 starts such a job, which releases 1.1.0 at once. With "pull-request", that job only proposes 1.1.0.
+func (p *Plan) WarnOfFinal() (w Warnings) {
+	settings, branch := p.Bases.Config, p.Bases.Branch
+	usuallyReleases := branch.IsDefault || IsMaintenanceBranch(branch.Name)
+	mayReleaseFinals := matchesAny(settings.Branches, branch.Name) || (settings.Branches == nil && usuallyReleases)
+	jobsReleaseFinals := mayReleaseFinals && settings.PreidOf(branch.Name) == "" && !settings.Publish.PullRequest
+	i := slices.IndexFunc(p.Releases, func(r *Release) bool { return r.New.IsPrerelease() })
+	if jobsReleaseFinals && p.Bases.Preid != "" && i >= 0 {
+		w.add("once %s is pushed, the next job of %s releases the final version %s. "+
+			"To keep a candidate, release it from a branch in publish.preid", p.Releases[i], branch.Name, p.Releases[i].New.Final())
+	}
+	return w
+}
+
+// maintenanceName matches branches such as 1.x, 1.x.x and 1.2.x. Its groups are the major and the minor version.
+var maintenanceName = lazyregexp.New(`^(\d+)(?:\.(\d+)|\.x)?\.x$`)
+
+// IsMaintenanceBranch reports whether the name of a branch is a range of versions, such as 1.x or 1.2.x.
+func IsMaintenanceBranch(name string) bool { return maintenanceName.MatchString(name) }
+
+// warnOfLeavingRange reports a final version outside the range that the name of the branch stands for, such as 1.1.0 on
+// 1.0.x. In a workspace, a package that is already at 3.0.0 is not what that branch maintains, and gets no warning.
+func (p *planner) warnOfLeavingRange() {
+	numbers := maintenanceName.FindStringSubmatch(p.Branch.Name)
+	if numbers == nil || p.Pinned != nil {
+		return
+	}
+	isInside := func(v version.Version) bool {
+		major := strconv.FormatUint(v.Part(0), 10)
+		minor := strconv.FormatUint(v.Part(1), 10)
+		return !v.IsZero() && major == numbers[1] && (numbers[2] == "" || minor == numbers[2])
+	}
+	whole := p.Whole()
+	var leaving []*Release
+	for _, r := range p.Releases {
+		isMaintained := slices.Contains(whole, r.Base.Package) || isInside(r.Base.LastFinal())
+		if isMaintained && !r.New.IsPrerelease() && !isInside(r.New) {
+			leaving = append(leaving, r)
+		}
+	}
+	if leaving != nil {
+		p.Warnings.add("the branch %s is named after a range that does not contain %s. For a patch, %s",
+			p.Branch.Name, phrase.List(leaving), p.patchAdvice(leaving[0].Base))
+	}
+}
+
+// patchAdvice says how to give a package a patch, although its changes ask for more.
+func (bs *Bases) patchAdvice(b *Base) string {
+	if bs.Changesets != nil && !bs.NamePackages() {
+		return "lower the changesets of " + b.ID
+	}
+	return "pass " + phrase.ShellQuote(b.ID+"=patch")
+}

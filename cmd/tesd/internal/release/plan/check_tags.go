@@ -1,0 +1,197 @@
+package plan
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// versionFile returns the file that has the version of a package, or "".
+func (p *Package) versionFile() string {
+	if spans := p.Declaration(); spans != nil {
+		return spans[0].File.Path
+	}
+	return ""
+}
+
+// declares reports whether content, an earlier state of the [Package.versionFile], has a given version. That shows
+// whether a tagged commit really has the version of its tag, or whether a pull request raises the version.
+//
+// It searches for the text that precedes the version in today's file, followed by that version. A version that is split
+// into numbers, such as (1, 2, 3), is recognized only if it is today's version, by its unchanged lines.
+func (p *Package) declares(content []byte, version string) bool {
+	spans := p.Declaration()
+	if len(spans) == 1 {
+		before := spans[0].File.Text[:spans[0].Start]
+		key := before[strings.LastIndexAny(before, "\n{,")+1:] // such as `"version": "`
+		return hadText(content, spans[0], key+version)
+	}
+	hasChanged := func(at manifest.Span) bool {
+		upToEnd := at.File.Text[:at.End]
+		return !hadText(content, at, upToEnd[strings.LastIndexByte(upToEnd, '\n')+1:])
+	}
+	return version == p.Version && !slices.ContainsFunc(spans, hasChanged)
+}
+
+// hadText reports whether content has a text that ends in a version, such as `version = "1.2.0`, whatever the spaces
+// and quotes. To keep 1.2.0-rc.1 from matching, the version must end there, or be followed by what follows the span at
+// in today's file.
+func hadText(content []byte, at manifest.Span, text string) bool {
+	unformatted := strings.NewReplacer(" ", "", "\t", "", "'", `"`).Replace
+	end := `$|[^\w.+-]`
+	if rest, _, _ := strings.Cut(unformatted(at.File.Text[at.End:]), "\n"); rest != "" {
+		end += "|" + regexp.QuoteMeta(rest)
+	}
+	pattern := regexp.QuoteMeta(unformatted(text)) + "(" + end + ")"
+	found, _ := regexp.MatchString(pattern, unformatted(string(content))) // fails only for invalid UTF-8
+	return found
+}
+
+// jumpTag returns the tag that makes a package count from a version above the declared one, such as v2024.1.5 for a
+// manifest with 0.3.0. Unless tesd made it, such a tag may be no release at all.
+func (bs *Bases) jumpTag(b *Base) (ReleaseTag, bool) {
+	tag, tagged := b.Tags.Find(b.Last)
+	above := b.Last.Final().Compare(b.Declared.Final()) > 0 && !b.TagsOnly
+	return tag, tagged && above && bs.ReleasedOutsideTesd(b.Package, b.Last)
+}
+
+// manifestsAtJumps names the files that show whether a package ever had the version of its [Bases.jumpTag].
+func (bs *Bases) manifestsAtJumps() (names []string) {
+	for _, b := range bs.List {
+		if tag, ok := bs.jumpTag(b); ok {
+			names = append(names, tag.Commit+":"+b.versionFile())
+		}
+	}
+	return names
+}
+
+// warnOfJump reports a [Bases.jumpTag] at whose commit the manifest had another version, because a real release would
+// have changed the manifest. An argument with an exact version makes the tag irrelevant. So does a member of the group that
+// has reached the tag, as when Lerna leaves an unchanged package at 5.4.1 and tags the others as v5.6.1.
+func (p *planner) warnOfJump(b *Base) {
+	tag, jumps := p.jumpTag(b)
+	old := p.changes.Old[tag.Commit+":"+b.versionFile()]
+	hasReachedTag := func(member *Package) bool { return p.Of(member).Declared.Compare(b.Last) >= 0 }
+	if !jumps || old == nil || b.declares(old, b.Last.String()) || p.moves[b].named || slices.ContainsFunc(b.VersionGroup.Members, hasReachedTag) {
+		return
+	}
+	advice := "If the tag is no release, add it to ignore-tags in " + config.FileName
+	if len(b.VersionGroup.Members) == 1 { // the setting can take a package out of its group, and so away from the shared tags
+		advice += `. If the version exists only in tags, set "version-from: tags" under packages.` + b.ID
+	}
+	p.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
+}
+
+// HigherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
+// the module's path allows. An example is v2.4.0 for a path without /v2, as is common for programs.
+func (bs *Bases) HigherMajorTag(b *Base) (ReleaseTag, bool) {
+	if b.Ecosystem != workspace.Go || b.Untagged {
+		return ReleaseTag{}, false
+	}
+	for _, tag := range bs.Tags.Series(b.TagPrefix) {
+		if tag.Version.Part(0) <= max(1, b.Declared.Part(0)) {
+			break
+		}
+		commit := bs.Ancestry.Get(tag.Commit)
+		if commit == nil || bs.IgnoresTag(tag.Name) || bs.isUnrelated(tag.Commit, b.Package) {
+			continue
+		}
+		isLater := func(r *PastRelease) bool { return r.Commit != nil && r.Commit.Follows(commit) }
+		ownsTag := func(other *Package) bool {
+			own, _ := other.Tags.Find(other.Parse(tag.Version.String()))
+			return own.Name == tag.Name
+		}
+		if !slices.ContainsFunc(b.Past, isLater) && !slices.ContainsFunc(bs.Packages, ownsTag) {
+			return tag, true
+		}
+	}
+	return ReleaseTag{}, false
+}
+
+// checkHigherMajor reports a release that goes back below a [Bases.HigherMajorTag]. The users of a program would get the
+// code of version 2 as 1.6.1, so that is refused. A library only gets a warning, because its users go by the path.
+func (p *planner) checkHigherMajor(r *Release) {
+	b := r.Base
+	tag, ok := p.HigherMajorTag(b)
+	if !ok {
+		return
+	}
+	cause := fmt.Sprintf("%s is below the tag %s, whose major version the module path does not allow", r, tag.Name)
+	if !p.changes.Programs[b.Package] {
+		p.Warnings.add("%s. Correct go.mod, or add the tag to ignore-tags in %s", cause, config.FileName)
+		return
+	}
+	p.refusals = append(p.refusals, Conflictf("%s.\n"+
+		"To count from that tag, release the program as a plain package, with these entries under packages in %s:\n"+
+		"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}\n"+
+		"To go back instead, add the tag to ignore-tags.",
+		cause, config.FileName, b, path.Base(b.ID), b.Dir, b.TagPrefix+"{version}"))
+}
+
+// warnOfPresumedReleases reports the versions that count as published only because of an inferred baseline. If that
+// guess is wrong, a version is never released. A version that is tagged under another name, such as v1.2.0, is no guess.
+func (p *planner) warnOfPresumedReleases() {
+	var names, arguments []string
+	for _, b := range p.List {
+		isInferred := b.Baseline != nil && p.Config.Line("packages", b.ID, "baseline") == 0
+		if isInferred && !b.Private && b.Baseline.Version.Compare(b.Declared) == 0 && !p.hasOtherTag(b.Baseline) {
+			names = append(names, b.ID+"@"+b.Declared.String())
+			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+b.Declared.String()))
+		}
+	}
+	if names != nil {
+		p.Warnings.add(`assuming that these versions were published, although they have no tag: %s. `+
+			`Run "tesd init" to record that, or release one with an argument such as %s`, phrase.List(names), arguments[0])
+	}
+}
+
+// hasOtherTag reports whether the commit of a release has a tag that ends in its version, with whichever prefix.
+func (pr *Project) hasOtherTag(r *PastRelease) bool {
+	for name, tag := range pr.Tags.ByName {
+		prefix, hasSuffix := strings.CutSuffix(name, r.Version.String())
+		hasVersion := hasSuffix && strings.TrimRight(prefix, "0123456789") == prefix // v11.3.0 does not have 1.3.0
+		if hasVersion && r.Commit != nil && tag.Commit == r.Commit.ID {
+			return true
+		}
+	}
+	return false
+}
+
+// suggestFirstRelease says how to release the public packages that were never released, if the plan is empty. A version
+// in a manifest does not ask for a first release by itself, because it may have been published without tesd.
+func (p *planner) suggestFirstRelease() {
+	if len(p.Releases) > 0 {
+		return
+	}
+	isNewRepository := !slices.ContainsFunc(p.List, func(b *Base) bool { return !b.neverReleased() })
+	const shown = 3
+	var unreleased []*Base
+	var arguments []string
+	for _, b := range p.List {
+		isWaiting := b.neverReleased() && (isNewRepository || !b.Untagged) // without tags, a release may not show
+		if isWaiting && !b.Excluded && !b.Private {
+			unreleased = append(unreleased, b)
+			first := version.Max(b.Declared.Final(), b.Parse("0.0.1"))
+			arguments = append(arguments, phrase.ShellQuote(b.ID+"="+first.String()))
+		}
+	}
+	if len(arguments) > shown {
+		arguments = append(arguments[:shown], "...")
+	}
+	switch command := "tesd publish " + strings.Join(arguments, " "); {
+	case unreleased == nil:
+	case isNewRepository:
+		p.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "%s"`, command)
+	default:
+		p.Warnings.add(`found no release of %s, and no change asks for one. Run "%s", or set baseline or release under packages.%s in %s`,
+			phrase.List(unreleased), command, unreleased[0], config.FileName)
+	}
+}

@@ -1,0 +1,153 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+)
+
+// Work holds the commits that are new to at least one package. The caller completes it in this order:
+//
+//	FindWork
+//	Diffs                     says whose files to read
+//	Layout.OldSharedFiles     says which old files to read
+//	Assign                    finds the packages of each commit
+//	Comparisons               says which fingerprints to read for [Changes]
+type Work struct {
+	Layout *Layout
+
+	bases     *Bases
+	ancestry  *Ancestry
+	merges    merges
+	cutoffs   []*cutoff
+	byPackage []*packageCutoffs // in the order of Bases.List
+
+	commits  []*workCommit // newest first
+	byCommit map[*Commit]*workCommit
+
+	// Only these commits can be copies of each other.
+	lateBranches []*lateBranches
+	sameTitles   [][]*Commit // see [Work.findSameTitles]
+}
+
+// A workCommit is a commit of [Work] with its packages.
+type workCommit struct {
+	*Commit
+	packages     []*Package // those that it changes
+	newTo        []verdict  // for each of those whose releases lack it; see [judge.verdicts] for the final ones
+	isEmpty      bool       // it changes no file
+	lacksPackage bool       // it changes no package, and is newer than the last release of each
+}
+
+// FindWork returns the commits since the last releases. forks has the fork of each of [Bases.StrayCommits].
+func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
+	w = &Work{
+		Layout: NewLayout(bs.Project), bases: bs, ancestry: &bs.Ancestry, merges: bs.Ancestry.merges(),
+		byCommit: make(map[*Commit]*workCommit),
+	}
+	for _, b := range bs.List {
+		w.addCutoffs(b, forks)
+	}
+	w.ancestry.walk(w.cutoffs, func(c *Commit, isAfter func(*cutoff) bool) {
+		if !c.Truncated {
+			w.byCommit[c] = &workCommit{Commit: c}
+			w.commits = append(w.commits, w.byCommit[c])
+		}
+		if len(c.Parents) == 0 {
+			err = cmp.Or(w.checkRoot(isAfter), err)
+		}
+	})
+	return w, err
+}
+
+// checkRoot returns an error if a shallow clone ends at a commit that is still new to a package, because its missing
+// parents may be unreleased too. isAfter is about that commit. If arguments decide, commits only give notes.
+func (w *Work) checkRoot(isAfter func(*cutoff) bool) error {
+	if !w.ancestry.Shallow || w.bases.NamePackages() {
+		return nil
+	}
+	for _, b := range w.bases.List {
+		if !b.Excluded && isAfter(w.byPackage[b.index].released) {
+			return ShallowError("commits of " + b.ID)
+		}
+	}
+	return nil
+}
+
+// hasChanges reports whether a commit can stand for a change. A release commit cannot. Nor can a merge with a title
+// such as "Merge branch 'topic'", because the commits that it brings in count by themselves.
+func (c *Commit) hasChanges() bool {
+	if c.Intent == nil {
+		return false
+	}
+	describesChange := func(change intent.Change) bool { return change.Type != "" || change.StartsRelease() }
+	return !c.isMerge() || slices.ContainsFunc(c.Intent.Changes, describesChange)
+}
+
+// isUnderstood reports whether a commit stands for a change, and its message says what kind of change that is.
+func (c *Commit) isUnderstood() bool { return c.hasChanges() && c.Intent.Understood }
+
+// Diffs returns the diffs whose files [Work.Assign] needs, with renames.
+func (w *Work) Diffs() []Diff {
+	diffs := make([]Diff, 0, len(w.commits))
+	for _, c := range w.commits {
+		if c.hasChanges() {
+			diffs = append(diffs, c.Diff())
+		}
+	}
+	return diffs
+}
+
+// Assign finds the packages that each commit changes, and those of them whose releases lack the commit. It then finds
+// the commits that may be copies of others, for which [Work.Comparisons] asks.
+func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
+	w.findPackages(files, old)
+	w.ancestry.walk(w.cutoffs, func(commit *Commit, isAfter func(*cutoff) bool) {
+		c := w.byCommit[commit]
+		if c == nil { // it is truncated
+			return
+		}
+		for _, p := range c.packages {
+			if cuts := w.byPackage[p.index]; isAfter(cuts.released) {
+				v := verdict{workCommit: c, base: w.bases.Of(p)}
+				v.unpushed, v.inCandidate = cuts.earliestRelease(isAfter)
+				c.newTo = append(c.newTo, v)
+			}
+		}
+		hasReleased := func(cuts *packageCutoffs) bool { return !isAfter(cuts.released) }
+		c.lacksPackage = len(c.packages) == 0 && !slices.ContainsFunc(w.byPackage, hasReleased)
+	})
+	w.findSameTitles()
+	return w.findLateBranches()
+}
+
+// findPackages finds the packages that each commit changes. A path means what it meant at the time of the commit. So a
+// fix in old/ui counts for ui even if a later commit has moved that folder, or has imported it from another repository.
+func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
+	layouts := map[*Import]*Layout{nil: w.Layout}
+	var moves []*Commit
+	for _, c := range w.commits {
+		if layouts[c.imported] == nil {
+			layouts[c.imported] = importedLayout(w.bases.Project, c.imported)
+		}
+		if len(c.Parents) == 1 && layouts[c.imported].followMoves(c.Commit, files[c.Diff()]) {
+			moves = append(moves, c.Commit)
+		}
+	}
+	contains := w.ancestry.containment(moves)
+	whole := w.bases.Whole()
+	for _, c := range w.commits {
+		c.isEmpty = files[c.Diff()] == nil
+		if !c.hasChanges() {
+			continue
+		}
+		if c.isEmpty {
+			c.packages = w.Layout.packagesOfEmpty(w.firstOriginal(c.Commit).Intent, whole)
+		} else {
+			precedes := func(move *Commit) bool { return !contains(c.Commit, move) }
+			c.packages = layouts[c.imported].packages(c.Diff(), files[c.Diff()], old, precedes)
+		}
+		c.packages = slices.DeleteFunc(c.packages, func(p *Package) bool { return w.bases.isUnrelated(c.ID, p) })
+	}
+}

@@ -1,0 +1,229 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+)
+
+// A verdict says whether a commit counts for one package, and with which changes.
+type verdict struct {
+	*workCommit
+	base        *Base
+	unpushed    *PastRelease // the first unpushed release that has the commit, or nil
+	inCandidate bool         // no unpushed release has the commit, but the last pre-release does
+
+	changes []intent.Change // those that count
+	reason  string          // why the commit does not count; empty if it does
+}
+
+func (v *verdict) counts() bool { return v.reason == "" }
+
+// isInSameRelease reports whether users get two commits together. Only then can a revert cancel its original.
+func (v *verdict) isInSameRelease(other *verdict) bool {
+	return v.unpushed == other.unpushed && v.inCandidate == other.inCandidate
+}
+
+// counted has the verdicts of the commits that count for one package.
+type counted map[*Commit]*verdict
+
+// drop decides that a commit does not count after all.
+func (set counted) drop(v *verdict, reason string) {
+	v.reason = reason
+	delete(set, v.Commit)
+}
+
+// A judge decides which commits count. Each piece of work counts once, unless it is released or reverted.
+type judge struct {
+	*Work
+	fingerprints map[Diff]Fingerprint
+
+	originals  map[*Commit][]*Commit // what each revert undoes; see [Ancestry.originalsOf]
+	revertedBy map[*Commit][]*Commit // the reverts of each commit, except those that were reverted too
+	squashes   map[string][]*Commit  // by the first commit that they list, newest first
+
+	releasedAs map[*Commit]map[*Commit]*Commit // by the commit of a release; see [judge.releasedCopies]
+	copyOf     map[*Commit]*Commit             // see [judge.unreleasedCopies]
+}
+
+// newJudge finds the reverts, squashes and copies, which are the same for all packages.
+func newJudge(w *Work, fingerprints map[Diff]Fingerprint) *judge {
+	j := &judge{
+		Work: w, fingerprints: fingerprints,
+		originals:  make(map[*Commit][]*Commit),
+		revertedBy: make(map[*Commit][]*Commit),
+		squashes:   make(map[string][]*Commit),
+		releasedAs: make(map[*Commit]map[*Commit]*Commit),
+	}
+	for _, c := range w.ancestry.Commits {
+		if c.isSquash() {
+			first := c.Intent.Sources[0]
+			j.squashes[first] = append(j.squashes[first], c)
+		}
+		j.addRevert(c)
+	}
+	j.copyOf = j.unreleasedCopies()
+	for _, late := range w.lateBranches {
+		j.releasedAs[late.release] = j.releasedCopies(late)
+	}
+	return j
+}
+
+// verdicts returns a verdict for each commit and each package to which it is new. It first looks at each commit alone,
+// and then lets the commits of a package cancel each other.
+func (j *judge) verdicts() map[*Commit][]*verdict {
+	byCommit := make(map[*Commit][]*verdict, len(j.commits))
+	byPackage := make([][]*verdict, len(j.bases.List))
+	for _, c := range j.commits {
+		for _, v := range c.newTo {
+			v.changes = j.changesOf(c.Commit)
+			v.reason = j.whyReleased(&v)
+			if len(v.changes) == 0 {
+				v.reason = "lists only what an earlier squash has"
+			}
+			byCommit[c.Commit] = append(byCommit[c.Commit], &v)
+			byPackage[v.base.index] = append(byPackage[v.base.index], &v)
+		}
+	}
+	for _, verdicts := range byPackage {
+		j.cancel(verdicts)
+	}
+	return byCommit
+}
+
+// cancel revises the verdicts of one package, which come newest first, where its commits repeat or undo each other.
+// Copies go first, so that a revert cancels a change that has arrived twice.
+func (j *judge) cancel(verdicts []*verdict) {
+	set := make(counted)
+	for _, v := range verdicts {
+		if v.counts() {
+			set[v.Commit] = v
+		}
+	}
+	for _, v := range verdicts {
+		if original := j.copyOf[v.Commit]; v.counts() && set[original] != nil {
+			set.drop(v, sameChangeAs(original))
+		}
+	}
+	for _, v := range verdicts {
+		if j.originals[v.Commit] != nil {
+			j.cancelRevert(v, set)
+		}
+	}
+	for _, v := range slices.Backward(verdicts) { // inner merges first
+		if v.isMerge() && v.counts() {
+			j.reduceMerge(v, set)
+		}
+	}
+}
+
+func sameChangeAs(c *Commit) string { return fmt.Sprintf("the same change as %.7s", c.ID) }
+
+// whyReleased says in which way a release of the package already has the work of a commit, or returns "". The releases
+// do not contain the commit itself, but they can have a copy, such as a cherry-pick.
+func (j *judge) whyReleased(v *verdict) string {
+	cuts := j.byPackage[v.base.index]
+	if cuts.copies[v.ID] {
+		return "already released from another branch"
+	}
+	for _, release := range cuts.released.tips {
+		if released := j.releasedAs[release][v.Commit]; released != nil {
+			return fmt.Sprintf("already released as %.7s", released.ID)
+		}
+	}
+	if original := j.ancestry.Get(v.pickedFrom()); original != nil && v.isEmpty {
+		return fmt.Sprintf("an empty copy of %.7s", original.ID)
+	}
+	return ""
+}
+
+// changesOf returns what a commit asks for, which is usually what its message says. The revert of a revert asks for the
+// changes that it brings back. The second squash of a branch asks only for those that the first one lacked.
+func (j *judge) changesOf(c *Commit) []intent.Change {
+	if restored := j.restoredChanges(c); restored != nil {
+		return restored
+	}
+	earlier := j.earlierSquash(c)
+	if earlier == nil {
+		return c.Intent.Changes
+	}
+	old := earlier.Intent.Sources
+	added := c.Intent.Sources[len(old):]
+	return slices.DeleteFunc(slices.Clone(c.Intent.Changes), func(change intent.Change) bool {
+		return slices.Contains(old, change.Source) && !slices.Contains(added, change.Source)
+	})
+}
+
+// isSquash reports whether a commit is no merge, but lists the titles of other commits in its body.
+func (c *Commit) isSquash() bool {
+	return c.Intent != nil && len(c.Parents) == 1 && c.Intent.Sources != nil
+}
+
+// earlierSquash returns the last squash of the branch that c squashes again, or nil. A forge then lists the old commits
+// a second time: if one squash lists A and B, and the next lists A, B and C, only C is new.
+func (j *judge) earlierSquash(c *Commit) *Commit {
+	if !c.isSquash() {
+		return nil
+	}
+	listed := c.Intent.Sources
+	for _, earlier := range j.squashes[listed[0]] {
+		if earlier.Follows(c) || j.revertedBy[earlier] != nil { // reverted work counts again
+			continue
+		}
+		old := earlier.Intent.Sources
+		if len(old) > len(listed) || !slices.Equal(old, listed[:len(old)]) {
+			continue
+		}
+		// Titles such as "fix: typo" can be equal by chance. So a list without ids must have several, and must grow.
+		hasIDs := earlier.Intent.Copies != nil
+		hasGrown := len(old) > 1 && len(old) < len(listed)
+		if hasIDs || hasGrown {
+			return earlier
+		}
+	}
+	return nil
+}
+
+// reduceMerge keeps the title of a merge from repeating the commits that it brings in. A pull request "feat: x" with
+// one commit "feat: x" gives one note. If all of its commits are released or reverted, the merge gives none.
+func (j *judge) reduceMerge(merge *verdict, set counted) {
+	brought := j.merges.withBrought(merge.Commit)[1:]
+	isNew := func(c *Commit) bool { return set[c] != nil || c.imported != nil } // an import adds its files
+	if !slices.ContainsFunc(brought, isNew) {
+		set.drop(merge, "merges nothing new")
+		return
+	}
+	for _, c := range brought {
+		if !c.hasChanges() {
+			continue
+		}
+		for _, change := range c.Intent.Changes {
+			i := slices.IndexFunc(merge.changes, change.HasSameTitle)
+			if i < 0 {
+				continue
+			}
+			if !asksForMore(merge.changes[i], change) {
+				merge.leaveTo(c, change)
+			} else if set[c] != nil {
+				set[c].leaveTo(merge.Commit, change)
+			}
+		}
+	}
+}
+
+// asksForMore reports whether a change has a "!", a footer BREAKING CHANGE or a footer Release-As that another lacks.
+// Of two changes with the same title, that one must stay, or the version would be wrong.
+func asksForMore(change, other intent.Change) bool {
+	addsBreaking := change.Breaking && !other.Breaking
+	addsVersion := change.Exact != "" && other.Exact == ""
+	return addsBreaking || addsVersion
+}
+
+// leaveTo removes a change from a verdict, because another commit stands for it.
+func (v *verdict) leaveTo(other *Commit, change intent.Change) {
+	v.changes = slices.DeleteFunc(slices.Clone(v.changes), change.HasSameTitle)
+	if len(v.changes) == 0 {
+		v.reason = sameChangeAs(other)
+	}
+}

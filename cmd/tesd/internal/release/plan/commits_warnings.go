@@ -1,0 +1,125 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// warnOfMissingTags names the packages for which all commits count, although the repository has tags. Those may be the
+// packages' releases in a format that tesd does not expect, and old commits would then be released again.
+func (p *planner) warnOfMissingTags() {
+	if len(p.Tags.ByName) == 0 || p.NamePackages() {
+		return
+	}
+	var unreleased []*Base
+	for _, b := range p.List {
+		countsWhole := p.changes.Work.byPackage[b.index].countsWhole
+		if countsWhole && p.intents[b] != nil && !b.Excluded && !b.lastIsCandidate {
+			unreleased = append(unreleased, b)
+		}
+	}
+	if unreleased != nil {
+		p.Warnings.add("found no release tag of %s, so the whole history counts. "+
+			"To change that, set tag, baseline or release under packages.%s in %s",
+			phrase.List(unreleased), unreleased[0], config.FileName)
+	}
+}
+
+// warnOfCommits reports the commits that count for less than their authors may expect. It is silent if the commits do
+// not decide the versions, because changesets, arguments or an earlier run do.
+func (p *planner) warnOfCommits() {
+	w := p.changes.Work
+	if w == nil || p.NamePackages() || p.Pinned != nil {
+		return
+	}
+	unclear := 0
+	corrected := make(map[*Base]intent.Level) // by later empty commits, such as "feat(ui)!: ..."
+	for _, c := range w.commits {
+		if c.lacksPackage && c.hasChanges() && c.imported == nil {
+			p.warnOfNoPackage(c)
+		}
+		bases := p.countsFor(c.Commit)
+		if bases == nil {
+			continue
+		}
+		if !c.isMerge() && !c.Intent.Understood && w.describingMerge(c.Commit) == nil {
+			unclear++
+		}
+		if c.isEmpty {
+			for _, b := range bases {
+				corrected[b] = max(corrected[b], c.Intent.Changes[0].Level)
+			}
+		}
+		if line := c.Intent.Uncounted; line != nil {
+			isCorrected := func(b *Base) bool { return corrected[b] >= line.Level }
+			if bases = slices.DeleteFunc(bases, isCorrected); len(bases) > 0 {
+				p.warnOfUncounted(c.Commit, bases)
+			}
+		}
+	}
+	const advice = `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. ` +
+		`If that is normal here, set commits.types to {"*": none} in ` + config.FileName
+	if unclear == 1 {
+		p.Warnings.add("1 commit has %s", advice)
+	} else if unclear > 1 {
+		p.Warnings.add("%d commits have %s", unclear, advice)
+	}
+}
+
+// countsFor returns the packages for which a commit counts, except those that the settings never release.
+func (p *planner) countsFor(c *Commit) (bases []*Base) {
+	for _, v := range p.verdicts[c] {
+		if v.counts() && !v.base.Excluded {
+			bases = append(bases, v.base)
+		}
+	}
+	return bases
+}
+
+// warnOfNoPackage reports a commit that counts for no package, if its author has clearly expected a release. That holds
+// for an empty "fix: ...", and for a footer Release-As. A fix to the files of CI, however, is normal.
+func (p *planner) warnOfNoPackage(c *workCommit) {
+	if c.isEmpty && slices.ContainsFunc(c.Intent.Changes, intent.Change.StartsRelease) {
+		p.Warnings.add("commit %.7s changes no file, so it counts for no package. "+
+			`Name the package as its scope, as in "fix(%s): ..."`, c.ID, p.List[0])
+	} else if slices.ContainsFunc(c.Intent.Changes, func(change intent.Change) bool { return change.Exact != "" }) {
+		p.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", c.ID)
+	}
+}
+
+// describingMerge returns the closest merge with a conventional title that brought a commit in, or nil. A commit such
+// as "Try it" needs no type of its own inside a pull request whose merge says "feat: a parser".
+func (w *Work) describingMerge(c *Commit) *Commit {
+	merge := w.merges.mergeOf[c]
+	for merge != nil && !merge.isUnderstood() {
+		merge = w.merges.mergeOf[merge]
+	}
+	return merge
+}
+
+// warnOfUncounted reports a line of a commit that asks for more than the commit gives its packages, such as "feat: x"
+// in the body of a squash "fix: y". It is silent if all of the packages get that level anyway, unless the line is a
+// breaking change, which the notes should announce.
+func (p *planner) warnOfUncounted(c *Commit, bases []*Base) {
+	uncounted := c.Intent.Uncounted
+	getsLess := func(b *Base) bool { return p.moves[b] == nil || p.moves[b].level < uncounted.Level }
+	example := bases[0]
+	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
+		example = bases[i]
+	} else if uncounted.Level != intent.Major {
+		return
+	}
+	titles := map[intent.Level]string{intent.Patch: "fix(%s)", intent.Minor: "feat(%s)", intent.Major: "feat(%s)!"}
+	advice := fmt.Sprintf(`add an empty commit such as "`+titles[uncounted.Level]+`: ..."`, example)
+	if uncounted.Squashed {
+		p.Warnings.add("commit %.7s counts by its title, but its body has %.80q. If that should count, %s",
+			c.ID, uncounted.Line, advice)
+	} else {
+		p.Warnings.add("commit %.7s looks like a breaking change, but %.80q does not mark one. If it is one, %s",
+			c.ID, uncounted.Line, advice)
+	}
+}

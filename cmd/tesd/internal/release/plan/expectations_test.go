@@ -1,0 +1,191 @@
+package plan_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
+
+func TestWithdrawnLines(t *testing.T) {
+	breaking := since("v1.0.0", "a/x|feat!: x")
+	candidate := since("v1.0.0", "a/x|feat!: x", "tag v2.0.1-rc.0")
+	withdrawn := []string{"a 2.0.0 reverted"}
+	run(t, []scenario{
+		{name: "major", history: breaking, ledger: withdrawn, want: "v3.0.0"},
+		{name: "argument", history: breaking, ledger: withdrawn, args: []string{"major"}, want: "v3.0.0"},
+		{name: "twice", history: breaking, ledger: []string{"a 2.0.0 reverted", "a 3.0.0 reverted"}, want: "v4.0.0"},
+		{name: "inside the line", history: breaking, ledger: []string{"a 2.0.0 abandoned", "a 2.0.1 reverted"}, want: "v3.0.0"},
+		{name: "candidate", history: breaking, ledger: withdrawn, preid: "rc", want: "v3.0.0-rc.0"},
+		{
+			name: "final after its candidate", packages: []string{"a 3.0.0-rc.0"}, history: since("v1.0.0", "a/x|feat!: x", "tag v3.0.0-rc.0"),
+			ledger: []string{"a 2.0.0 reverted", "a 3.0.0-rc.0 released"}, want: "v3.0.0",
+		},
+		{
+			name: "candidate after one inside the line", packages: []string{"a 2.0.1-rc.0"}, history: append(candidate[:3:3], "a/x|fix: y"),
+			ledger: []string{"a 2.0.0 reverted", "a 2.0.1-rc.0 released"}, preid: "rc", want: "v3.0.0-rc.0",
+		},
+		{
+			name: "final without marks below 1.0", settings: "ignore-tags: [v0.3.0]\nversion-from: tags",
+			history: since("v0.2.0", "a/x|feat!: x", "tag v0.3.0 v0.3.1-rc.0"), want: "v0.4.0",
+		},
+		{name: "final after a candidate inside the line", packages: []string{"a 2.0.1-rc.0"}, history: candidate, ledger: []string{"a 2.0.0 reverted", "a 2.0.1-rc.0 released"}, want: "v3.0.0"},
+		{name: "candidate after a withdrawn one", history: breaking, ledger: []string{"a 2.0.0-rc.0 reverted"}, preid: "rc", want: "v2.0.0-rc.1"},
+		{name: "line in use", branch: "1.x", history: breaking, elsewhere: []string{"v2.0.0"}, ledger: []string{"a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
+		{name: "line in use without its tag", branch: "1.x", history: breaking, ledger: []string{"a 2.0.0 released", "a 2.0.1 reverted"}, err: "a@2.0.0 is already released"},
+		{name: "only the tag shows it", settings: "ignore-tags: [v2.0.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"), want: "v3.0.0"},
+		{
+			name: "forgotten tag", settings: "ignore-tags: [a@2.0.0]", packages: []string{"a 1.0.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x", "tag a@2.0.0 b@1.0.1"), want: "a@3.0.0", warning: "the tag b@1.0.1 still counts",
+		},
+		{
+			name: "second candidate without marks", settings: "ignore-tags: [v2.0.0]\nversion-from: tags", preid: "rc",
+			history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0 v2.0.1-rc.0", "a/x|fix: y"), want: "v3.0.0-rc.0",
+		},
+		{
+			name: "final without marks", settings: "ignore-tags: [v2.0.0]\nversion-from: tags",
+			history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0 v2.0.1-rc.0"), want: "v3.0.0",
+		},
+		{name: "stray tag", settings: "ignore-tags: [v2.5.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.5.0"), want: "v2.0.0"},
+		{name: "tag of another branch", settings: "ignore-tags: [v2.0.0]", history: breaking, elsewhere: []string{"v2.0.0"}, err: "is taken"},
+		{
+			name: "ignored, but still in the files", settings: "ignore-tags: [v1.1.0]", packages: []string{"a 1.1.0"},
+			history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0"), ledger: []string{"a 1.1.0 released"}, warning: "the tag v1.1.0 still counts",
+		},
+		{name: "below 1.0", packages: []string{"a 0.2.0"}, history: since("v0.2.0", "a/x|feat!: x"), ledger: []string{"a 0.3.0 reverted"}, want: "v0.4.0"},
+		{
+			name: "group", settings: "groups: [[a, b]]", packages: []string{"a 1.0.0", "b 1.0.0"},
+			history: since("a@1.0.0 b@1.0.0", "b/x|feat!: x"), ledger: withdrawn, want: "a@3.0.0 b@3.0.0",
+		},
+		{name: "minor", history: since("v1.0.0", "a/x|feat: x"), ledger: []string{"a 1.1.0 reverted"}, want: "v1.1.1"},
+		{name: "exact", history: breaking, ledger: withdrawn, args: []string{"2.0.1"}, want: "v2.0.1"},
+		{name: "withdrawn candidate", history: breaking, ledger: []string{"a 2.0.0-rc.0 reverted"}, want: "v2.0.0"},
+		{name: "never released", history: breaking, ledger: []string{"a 2.0.0 abandoned"}, want: "v2.0.1"},
+		{name: "the files still have it", packages: []string{"a 2.0.0"}, history: since("v1.0.0"), ledger: withdrawn, warning: "revert the commit that wrote it"},
+		{name: "the tag still counts", packages: []string{"a 2.0.0"}, history: since("v2.0.0", "a/x|fix: x"), ledger: withdrawn, want: "v2.0.1", warning: "add v2.0.0 to ignore-tags"},
+	})
+}
+
+func TestMaintenanceBranches(t *testing.T) {
+	feature := since("v1.0.0", "a/x|feat: x")
+	two := []string{"a 1.0.0", "b 3.0.0"}
+	run(t, []scenario{
+		{name: "inside", branch: "1.x", history: feature, want: "v1.1.0"},
+		{name: "minor", branch: "1.0.x", history: feature, want: "v1.1.0", warning: "1.0.x is named after a range that does not contain a@1.1.0. For a patch, pass a=patch"},
+		{
+			name: "changeset", branch: "1.0.x", history: since("v1.0.0"),
+			files: map[string]string{".changeset/x.md": "---\na: minor\n---\n\nx\n"},
+			want:  "v1.1.0", warning: "For a patch, lower the changesets of a",
+		},
+		{name: "major", branch: "1.x", history: since("v1.0.0", "a/x|feat!: x"), want: "v2.0.0", warning: "does not contain a@2.0.0"},
+		{name: "pre-release", branch: "1.0.x", history: feature, preid: "rc", want: "v1.1.0-rc.0"},
+		{name: "package of the branch", branch: "1.0.x", packages: two, history: since("a@1.0.0 b@3.0.0", "a/x b/x|feat: x"), want: "a@1.1.0 b@3.1.0", warning: "contain a@1.1.0. For"},
+		{name: "other package", branch: "1.0.x", packages: two, history: since("a@1.0.0 b@3.0.0", "b/x|feat: x"), want: "b@3.1.0"},
+		{name: "tagged", branch: "1.0.x", history: feature, elsewhere: []string{"v1.1.0"}, err: "release a patch: pass a=patch"},
+		{name: "in the registry", branch: "1.0.x", history: feature, ledger: []string{"a 1.1.0 released"}, err: "release a patch: pass a=patch"},
+		{name: "stale", branch: "1.0.x", history: since("v1.0.0", "a/x|fix: x"), elsewhere: []string{"v1.0.1"}, err: "Pull that release"},
+	})
+}
+
+func TestHigherMajorTags(t *testing.T) {
+	module := map[string]string{"x/go.mod": "module example.com/m/x"}
+	program := func(bases *plan.Bases, changes *plan.Changes) {
+		changes.Programs = map[*plan.Package]bool{bases.Package("example.com/m/x"): true}
+	}
+	history := since("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y")
+	for _, c := range []struct {
+		scenario
+		isRefused bool
+	}{
+		{scenario{name: "program", history: history, adjustChanges: program}, true},
+		{scenario{name: "first release", history: since("a@1.0.0 x/v2.4.0", "x/x|fix: y"), adjustChanges: program}, true},
+		{scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0"), adjustChanges: program}, true},
+		{scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history, adjustChanges: program}, false},
+		{scenario{name: "before the last release", history: since("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y"), adjustChanges: program}, false},
+		{scenario{name: "on another branch", history: since("a@1.0.0 x/v1.6.0", "x/x|fix: y"), elsewhere: []string{"x/v2.4.0"}, adjustChanges: program}, false},
+		{
+			scenario{
+				name: "of another module", history: history, adjustChanges: program,
+				files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
+			},
+			false,
+		},
+	} {
+		if c.files == nil {
+			c.files = module
+		}
+		p, err := c.plan(t)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		if err := p.Refusals(); (err != nil) != c.isRefused || len(p.Releases) != 1 {
+			t.Errorf("%s: got %v and the error %v", c.name, p.Names(), err)
+		}
+	}
+	run(t, []scenario{{name: "library", files: module, history: history, want: "x/v1.6.1", warning: "is below the tag x/v2.4.0"}})
+}
+
+func TestWarningOfFinalVersion(t *testing.T) {
+	for _, c := range []struct {
+		scenario
+		warns bool
+	}{
+		{scenario{name: "default branch"}, true},
+		{scenario{name: "listed branch", settings: "branches: ['*.x']", branch: "1.x"}, true},
+		{scenario{name: "maintenance branch", branch: "1.x"}, true},
+		{scenario{name: "unlisted maintenance branch", settings: "branches: [main]", branch: "1.x"}, false},
+		{scenario{name: "unlisted default branch", settings: "branches: [stable]"}, false},
+		{scenario{name: "feature branch", branch: "topic"}, false},
+		{scenario{name: "branch of candidates", settings: "publish: {preid: {main: beta}}"}, false},
+		{scenario{name: "pull requests", settings: "publish: {pull-request: true}"}, false},
+	} {
+		c.history = since("v1.0.0", "a/x|feat: x")
+		c.preid = "rc"
+		p, err := c.plan(t)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		if got := p.WarnOfFinal(); (got != nil) != c.warns {
+			t.Errorf("%s: got the warnings %q", c.name, got)
+		}
+	}
+}
+
+func TestHabits(t *testing.T) {
+	const fix = "a/x|fix: x"
+	run(t, []scenario{
+		{name: "message", settings: "commit-message: release v${version}", history: since("v1.0.0", fix), want: "v1.0.1", warning: "tesd.yaml:1: ${version} is a placeholder of another tool, so the $ stays in the text; write {version}"},
+		{name: "heading", settings: "changelog: {heading: '%v {version}'}", history: since("v1.0.0"), warning: "write {version}, {tag} or {date}"},
+		{name: "old tags", settings: "old-tags: ['v${version}']", history: since("v$1.0.0", fix), want: "v1.0.1", warning: "write {version}"},
+		{name: "command", settings: "prepare: off", history: since("v1.0.0", fix), want: "v1.0.1", warning: "to turn the setting off, write false"},
+		{name: "upload", settings: "packages: {a: {upload: none}}", history: since("v1.0.0", fix), want: "v1.0.1", warning: "write false"},
+		{name: "first tag", settings: "tag: v${version}", history: since("v1.0.0", fix), err: "tesd.yaml:1: ${version} is a placeholder"},
+		{name: "later tag", settings: "tag: v${version}", history: since("v$1.0.0", fix), want: "v$1.0.1", warning: "write {version}"},
+		{name: "first changelog", settings: "changelog: none", history: since("v1.0.0", fix), err: "write false"},
+		{name: "no changelog yet", settings: "changelog: none", history: since("v1.0.0"), warning: "write false"},
+		{name: "existing changelog", settings: "changelog: none", files: map[string]string{"none": ""}, history: since("v1.0.0", fix), want: "v1.0.1", warning: "write false"},
+		{name: "folder", settings: "changelog: docs/", history: since("v1.0.0", fix), err: "write docs/CHANGELOG.md"},
+	})
+}
+
+func TestNotices(t *testing.T) {
+	two := []string{"a 1.0.0", "b 1.0.0"}
+	released := since("a@1.0.0 b@1.0.0")
+	peers := []string{"a 1.0.0", "b 1.0.0 peer:a:^1.0.0"}
+	run(t, []scenario{
+		{name: "new major of a peer", packages: peers, history: since("a@1.0.0 b@1.0.0", "a/x|feat!: x"), want: "a@2.0.0 b@1.0.1", warning: "b@1.0.1 will require the new major version 2.0.0 of its peer a"},
+		{name: "both break", packages: peers, history: since("a@1.0.0 b@1.0.0", "a/x b/x|feat!: x"), want: "a@2.0.0 b@2.0.0"},
+		{name: "excluded package", settings: "exclude: [b, b/docs]", packages: two, history: since("v1.0.0")},
+		{name: "excluded installation", settings: `exclude: ["**/node_modules"]`, history: since("v1.0.0")},
+		{name: "excluded name", settings: `exclude: ["@x/b"]`, packages: []string{"a 1.0.0", "@x/b 1.0.0"}, history: since("a@1.0.0 @x/b@1.0.0"), warning: `tesd.yaml:1: "@x/b" under exclude matches no folder or file; to leave out the package with that name, exclude b`},
+		{name: "pattern in a group", settings: `groups: [[a, "@x/*"]]`, packages: two, history: released, warning: `"@x/*" under groups matches no package`},
+		{name: "negation in a group", settings: `groups: [["*", "!c"]]`, packages: two, history: released, warning: `"!c" under groups matches no package`},
+		{name: "pattern of Changesets", files: map[string]string{".changeset/config.json": `{"ignore": ["@x/*"]}`}, packages: two, history: released, warning: `"@x/*" under ignore`},
+		{name: "foreign pattern of branches", settings: `branches: [main, "+([0-9]).x"]`, packages: two, history: released, warning: "matches no branch"},
+		{name: "second folder of changesets", files: map[string]string{"a/.changeset/config.json": "{}", "b/.changeset/config.json": "{}"}, packages: two, history: released, warning: "Move those in b/.changeset"},
+		{name: "new package", packages: two, history: since("a@1.0.0", "b/x|chore: add b"), warning: `Run "tesd publish b=1.0.0"`},
+		{name: "unclear commit", history: since("v1.0.0", "a/x|Tidy up"), warning: `set commits.types to {"*": none}`},
+		{name: "unclear commits are normal", settings: `commits: {types: {"*": none}}`, history: since("v1.0.0", "a/x|Tidy up")},
+		{name: "placeholder", packages: []string{"a 0.0.0-development"}, history: []string{"a/x|feat: x"}, want: "v0.1.0"},
+		{name: "lower name of pre-releases", packages: []string{"a 1.1.0-dev.0"}, history: since("v1.0.0", "a/x|feat: x", "tag v1.1.0-dev.0"), preid: "beta", err: "sort alphabetically"},
+	})
+}

@@ -1,0 +1,285 @@
+package intent
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+)
+
+// A message is a parsed commit message.
+type message struct {
+	title    *title
+	squashed []*title // the conventional titles in the body
+	sources  []string // of those, including reverted ones
+	suspect  string   // the first line that resembles the mark of a breaking change, but is none
+
+	reverts, copies []string // ids of commits
+	listed          bool     // the body has a list of squashed commits
+	pull            string
+	closes          []string
+}
+
+// A title is the first line of a message, or of one that was squashed into it, together with its footers.
+type title struct {
+	line        string
+	kind        string // the type of a conventional commit, in lower case; otherwise empty
+	scope       string
+	description string // the line after the type, or all of it
+	reverts     string // the title that it undoes
+	revertedIDs []string
+	breaking    bool
+	migration   []line // the text of the footers BREAKING CHANGE
+	releaseAs   string
+	source      string // see [Change.Source]
+}
+
+var (
+	conventionalTitle = lazyregexp.New(`^([A-Za-z][\w-]*)(?:\((.*?)\))?(!)?:\s+(\S.*)`)
+	revertTitle       = lazyregexp.New(`^(Revert|Reapply) "(.*)"( \([#!]\d+\))*$`) // as git writes it
+	proseLabel        = lazyregexp.New(`^[A-Z][a-z]+: `)
+	pullSuffixes      = lazyregexp.New(`( \([#!]\d+\))+$`)
+
+	// titlePrefix matches what a host, a ticket or an emoji puts before the type.
+	titlePrefix = lazyregexp.New(`^(?:(?:Merged PR \d+:|Pull request #\d+:|\[[^\]]*\]:?|\(?(?:[A-Z][A-Z\d]+-|[A-Z]*#)\d+\)?[:,]?|:[\w+-]+:|[^[:ascii:]\pL\pN]+)[\s|-]*)+`)
+
+	// pullInTitle and pullInBody match the number of a pull request as the hosts write it.
+	pullInTitle = lazyregexp.New(`\([#!](\d+)\)(?: from \S+ into \S+)?$|^(?:Merge pull request #|Merged PR |Pull request #)(\d+)|\(pull request #(\d+)\)`)
+	pullInBody  = lazyregexp.New(`^See merge request \S*!(\d+)`)
+
+	closedIssues = lazyregexp.New(`(?i)\b(?:close[sd]?|fix(?:e[sd])?|resolve[sd]?):? +(#\d+\b(?:(?:,? +|,| and )#\d+\b)*)`)
+	onlyIssues   = lazyregexp.New(`^(?:(?:#\d+|https?://\S+)[\s,.]*)+$`)
+	number       = lazyregexp.New(`\d+`)
+	commitID     = lazyregexp.New(`\b[0-9a-f]{7,64}\b`)
+	revertLine   = lazyregexp.New(`^(?i:This reverts(?: the)? commits?):? (.*)`)
+	copyLine     = lazyregexp.New(`^\(cherry[ -]picked from commit ([0-9a-f]{7,64})\)`)
+
+	breakingFooter = lazyregexp.New(`^BREAKING(?: CHANGES?|-CHANGE)(?::\s*| (#))`)
+	releaseFooter  = lazyregexp.New(`^(?i:Release-As): +v?(\S.*)`)
+
+	// trailer matches the lines that end the text of a breaking change. "Before:" and "Migration: ..." belong to that text.
+	trailer = lazyregexp.New(`(?i)^(?:[a-z-]+-(?:by|to|id|on|url|origin-revid):\s|tesd-\w+: |(?:refs?|references|close[sd]?|fix(?:e[sd])?|resolve[sd]?|issues?|ticket|jira|cc|pr|bug):\s+\S+(?:,? \S*\d\S*)*\s*$|[\w-]+:? #\d+(?:(?:[\s,]|and|\w+ )*#\d+)*[.\s]*$|-{5,}\s*$)`)
+
+	// These match attempts to mark a breaking change.
+	suspectTitle = lazyregexp.New(`^\w+(?:!\(|(?:\(.*?\))? *! *:|(?:\(.*?\))?:!)|(?:^|[^-\w])BREAKING\b|(?i:^\W*breaking\b)`)
+	suspectLine  = lazyregexp.New(`^[\s*_#\x60-]*(?:(?i:\[x\]) +(?i:breaking)|BREAKING\b|(?i:breaking(?:[ _-]changes?)?[\s*_]*(?::|$)))`)
+	noBreaking   = lazyregexp.New(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:none|no|n/a)\b`)
+)
+
+// parseMessage parses a commit message.
+func (r *CommitRules) parseMessage(text string, isMerge bool) *message {
+	first, body, _ := strings.Cut(changelog.Printable(normalize(text)), "\n")
+	m := &message{title: r.parseTitle(strings.TrimSpace(first))}
+	if strings.ContainsAny(first, "#!") || strings.HasPrefix(first, "Merged PR") {
+		if found := pullInTitle.FindStringSubmatch(m.title.line); found != nil {
+			m.pull = cmp.Or(found[1:]...)
+		}
+	}
+	if mayBeSuspect(first) && (suspectTitle.MatchString(first) || suspectTitle.MatchString(titlePrefix.ReplaceAllString(first, ""))) {
+		m.suspect = m.title.line
+	}
+	if strings.TrimSpace(body) != "" {
+		b := bodyParser{rules: r, message: m, current: m.title, isMerge: isMerge}
+		b.parse(splitBody(body))
+		if b.logged != "" { // "git log" starts with the newest commit
+			slices.Reverse(m.squashed)
+		}
+		for _, t := range m.squashed {
+			m.sources = append(m.sources, t.source)
+		}
+		m.squashed = withoutReverted(m.squashed)
+		for _, t := range m.squashed {
+			m.reverts = append(m.reverts, t.revertedIDs...)
+		}
+	}
+	return m
+}
+
+// mayBeSuspect spares most lines the regular expressions for breaking changes.
+func mayBeSuspect(text string) bool {
+	return strings.Contains(text, "!") || strings.Contains(text, "reaking") || strings.Contains(text, "REAKING")
+}
+
+// parseTitle parses the first line of a message.
+func (r *CommitRules) parseTitle(text string) *title {
+	t := &title{line: text, description: text}
+	rest := text
+	if r.prefix != nil {
+		rest = strings.TrimLeft(text[len(r.prefix.FindString(text)):], " ")
+	}
+	rest = rest[len(titlePrefix.FindString(rest)):]
+	if parts := revertTitle.FindStringSubmatch(rest); parts != nil {
+		return r.parseRevert(t, parts[1] == "Reapply", parts[2])
+	}
+	parts := conventionalTitle.FindStringSubmatch(rest)
+	if parts == nil && r.prefix != nil { // the pattern may have matched the type itself
+		parts = conventionalTitle.FindStringSubmatch(text)
+	}
+	if parts == nil {
+		return t
+	}
+	t.kind, t.scope, t.breaking, t.description = strings.ToLower(parts[1]), parts[2], parts[3] != "", parts[4]
+	if t.kind == "revert" {
+		t.reverts = strings.Trim(TitleKey(t.description), `"`)
+	}
+	return t
+}
+
+// parseRevert completes a title that quotes another one. The revert of a revert asks for what the original did.
+func (r *CommitRules) parseRevert(t *title, reapplies bool, quoted string) *title {
+	t.kind, t.reverts = "revert", quoted
+	if reapplies {
+		t.reverts = `Revert "` + quoted + `"`
+	}
+	inner := revertTitle.FindStringSubmatch(t.reverts)
+	if inner == nil || inner[1] != "Revert" || strings.HasPrefix(inner[2], `Revert "`) {
+		return t
+	}
+	if original := r.parseTitle(inner[2]); r.knows(original.kind) {
+		t.kind, t.scope, t.breaking, t.description = original.kind, original.scope, original.breaking, original.description
+	}
+	return t
+}
+
+// explanation returns the text of a breaking change as Markdown that cannot affect the rest of a changelog.
+func (t *title) explanation() string {
+	var b strings.Builder
+	blank := true // the previous line is empty or code, so that indented text is code too
+	for _, l := range t.migration {
+		indented := strings.HasPrefix(l.text, "    ") || strings.HasPrefix(l.text, "\t")
+		if l.place != inCode || indented && !blank {
+			l.text, blank = changelog.EscapeProse(l.text), strings.TrimSpace(l.text) == ""
+		} else {
+			blank = true
+		}
+		b.WriteString(strings.TrimRight(l.text, " \t") + "\n")
+	}
+	return strings.TrimRight(strings.TrimLeft(b.String(), "\n"), "\n")
+}
+
+// A bodyParser adds the body of a message to its title.
+type bodyParser struct {
+	*message
+	rules       *CommitRules
+	current     *title // gets the footers
+	isMerge     bool
+	inMigration bool
+	logged      string // the id of the current commit in the output of "git log"
+}
+
+func (b *bodyParser) parse(lines []line) {
+	startsBlock, afterTitle := true, false
+	for i, l := range lines {
+		isTitle := l.place == inProse && b.readTitle(l.text, startsBlock, afterTitle)
+		switch {
+		case isTitle, l.place == inComment:
+		case l.place == inProse && b.readFooter(l.text):
+		case b.inMigration:
+			b.current.migration = append(b.current.migration, l)
+		case l.place == inProse, l.place == inUnclosed:
+			b.noteSuspect(l.text, lines[i+1:])
+		}
+		if l.place == inProse && strings.Contains(l.text, "#") {
+			for _, found := range closedIssues.FindAllStringSubmatch(l.text, -1) {
+				b.closes = append(b.closes, number.FindAllString(found[1], -1)...)
+			}
+		}
+		startsBlock, afterTitle = strings.TrimSpace(l.text) == "" || l.place == inComment, isTitle
+	}
+}
+
+// readTitle reports whether a line is the title of a squashed commit. That is an item of a list, or starts a paragraph.
+func (b *bodyParser) readTitle(text string, startsBlock, afterTitle bool) bool {
+	text = strings.TrimSpace(text)
+	isItem := strings.HasPrefix(text, "* ") || strings.HasPrefix(text, "- ")
+	if isItem {
+		text = strings.TrimSpace(text[len("* "):])
+	}
+	mayBeTitle := startsBlock || afterTitle || isItem && !b.inMigration
+	if !mayBeTitle || !strings.ContainsAny(text, `:"`) {
+		return false
+	}
+	// Where nothing suggests a list of titles, a paragraph such as "Test: ran it twice" is prose.
+	expected := isItem || b.isMerge || b.logged != ""
+	if !expected && proseLabel.MatchString(text) {
+		return false
+	}
+	t := b.rules.parseTitle(text)
+	if !b.rules.knows(t.kind) || onlyIssues.MatchString(t.description) { // "Fix: #12" is a footer
+		return false
+	}
+	b.inMigration, b.listed = false, b.listed || isItem
+	t.source = cmp.Or(b.logged, t.line)
+	b.squashed = append(b.squashed, t)
+	if !b.rules.knows(b.title.kind) { // otherwise the footers belong to the first title, which decides
+		b.current = t
+	}
+	return true
+}
+
+// withoutReverted returns squashed titles, oldest first, without the pairs of a title and its revert.
+func withoutReverted(titles []*title) (rest []*title) {
+	for _, t := range titles {
+		if i := slices.IndexFunc(rest, func(other *title) bool { return t.reverts == other.line }); i >= 0 {
+			rest = slices.Delete(rest, i, i+1)
+		} else {
+			rest = append(rest, t)
+		}
+	}
+	return rest
+}
+
+// readFooter reports whether a line is a footer, or another line with a meaning to git or to a host.
+func (b *bodyParser) readFooter(text string) bool {
+	if found := breakingFooter.FindStringSubmatch(text); found != nil {
+		if n := len(b.current.migration); n > 0 && b.current.migration[n-1].text != "" {
+			b.current.migration = append(b.current.migration, line{})
+		}
+		b.current.breaking, b.inMigration = true, true
+		b.current.migration = append(b.current.migration, line{text: found[1] + text[len(found[0]):]})
+		return true
+	}
+	if found := releaseFooter.FindStringSubmatch(text); found != nil {
+		b.current.releaseAs = strings.TrimSpace(found[1])
+	} else if found := revertLine.FindStringSubmatch(text); found != nil {
+		b.addReverts(found[1])
+	} else if ids, ok := strings.CutPrefix(text, "Refs: "); ok && b.title.kind == "revert" {
+		b.addReverts(ids)
+	} else if found := copyLine.FindStringSubmatch(text); found != nil {
+		b.copies = append(b.copies, found[1])
+	} else if found := gitLogHeader.FindStringSubmatch(text); found != nil {
+		b.copies, b.listed, b.logged = append(b.copies, found[1]), true, found[1]
+	} else if found := pullInBody.FindStringSubmatch(text); found != nil {
+		b.pull = found[1]
+	} else if !trailer.MatchString(text) {
+		return false
+	}
+	b.inMigration = false
+	return true
+}
+
+// addReverts adds the commits that a line names. In a list of squashed commits, they belong to the last title, because a
+// later one may restore the change.
+func (b *bodyParser) addReverts(text string) {
+	text, _, _ = strings.Cut(text, "reversing") // the parent of a merge follows
+	ids := commitID.FindAllString(text, -1)
+	if !b.listed || b.title.reverts != "" {
+		b.reverts = append(b.reverts, ids...)
+	} else if b.current != b.title {
+		b.current.revertedIDs = append(b.current.revertedIDs, ids...)
+	}
+}
+
+// noteSuspect remembers a line that resembles the footer of a breaking change, unless it or the text below says that
+// there is none, as in the template of a pull request.
+func (b *bodyParser) noteSuspect(text string, below []line) {
+	if b.suspect != "" || !mayBeSuspect(text) || !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
+		return
+	}
+	i := slices.IndexFunc(below, func(l line) bool { return l.place != inComment && strings.TrimSpace(l.text) != "" })
+	if i < 0 || !noBreaking.MatchString(below[i].text) {
+		b.suspect = strings.TrimSpace(text)
+	}
+}

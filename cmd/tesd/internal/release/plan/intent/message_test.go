@@ -1,0 +1,73 @@
+package intent_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+)
+
+func TestWhatAMessageAsksFor(t *testing.T) {
+	for message, want := range map[string]string{ // the changes, and after ? the line that does not count
+		"Merged PR 12: feat(ui): a":        "minor a",
+		"[SEA-12] :sparkles: feat!: a":     "major a",
+		"SEA-12: fix: a":                   "patch a",
+		"✨ feat: a":                        "minor a",
+		`Reapply "feat: a"`:                "minor a",
+		"Topic (#1)\n\n* fix: a\n* fix: a": "patch a",
+
+		"Topic\n\n* fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":     "patch a, major b",
+		"Topic\n\n* feat!: a\n\n* Revert \"feat!: a\"\n\n* fix: b": "patch b",
+		"Topic\n\nTest: ran it":                                    "none Topic",
+		"Topic\n\nNote: a\n\nFix: #12":                             "none Topic",
+		"Squashed commit of the following:\n\ncommit " + strings.Repeat("a", 40) + "\nAuthor: A\n\n    feat: a": "minor a",
+
+		"fix: a\n\n* feat: b":                          "patch a ? feat: b",
+		"feat: a\n\n* fix: b":                          "minor a",
+		"fix: a\n\n* feat: b\n\nBREAKING CHANGE: c":    "major a",
+		"fix: a\n\n```\nBREAKING CHANGE: b\n```":       "patch a",
+		"fix: a\n\n> BREAKING CHANGE: b":               "patch a",
+		"fix: a\n\n<!--\nBREAKING CHANGE: b\n-->":      "patch a",
+		"fix: a\n\n<details>\n\nfeat!: b\n</details>":  "patch a",
+		"fix: a\n\nSee <details>.\nBREAKING CHANGE: b": "major a",
+		"fix: a\n\n```\nBREAKING CHANGE: b":            "patch a ? BREAKING CHANGE: b",
+		"fix: a\n\nBREAKING CHANGE\nb":                 "patch a ? BREAKING CHANGE",
+		"fix: a\n\nbreaking change: b":                 "patch a ? breaking change: b",
+		"fix: a\n\n## Breaking changes\n\nNone.":       "patch a",
+		"fix: a\n\n- [ ] Breaking change":              "patch a",
+		"feat!(ui): a":                                 "none feat!(ui): a ? feat!(ui): a",
+		"BREAKING CHANGE: a":                           "none BREAKING CHANGE: a ? BREAKING CHANGE: a",
+		"fix: a non-breaking space":                    "patch a non-breaking space",
+	} {
+		c := rules(t, "").Parse(message, 1)
+		var changes []string
+		for _, change := range c.Changes {
+			changes = append(changes, fmt.Sprint(change.Level, " ", change.Description))
+		}
+		got := strings.Join(changes, ", ")
+		if c.Uncounted != nil {
+			got += " ? " + c.Uncounted.Line
+		}
+		if got != want {
+			t.Errorf("%q: got %q, want %q", message, got, want)
+		}
+	}
+}
+
+func TestMigrationText(t *testing.T) {
+	for text, want := range map[string]string{
+		"a\n```\ndb: failed\n<b>\n```\nRefs: 7":                   "a\n```\ndb: failed\n<b>\n```",
+		"a\n\nBefore:\n\n    f<T>()\n\nCo-authored-by: A <a@b.c>": "a\n\nBefore:\n\n    f<T>()",
+		"a\n\nMigration: b\n\n<!-- bot -->\n\n* test: c\n\nd":     "a\n\nMigration: b",
+		"a\n\nBREAKING CHANGE: b\n\n---------\n\nc":               "a\n\nb",
+		"a\nSee #12 for\nthe steps.\nCloses #3, #4":               "a\nSee #12 for\nthe steps.",
+		"a <img src=x>\n## 9.0.0":                                 "a \\<img src=x\\>\n\\## 9.0.0",
+		"a\n```\nb":                                               "a\n\\```\nb",
+	} {
+		note := rules(t, "").Parse("fix: x\n\nBREAKING CHANGE: "+text, 1).Changes[0].Note(changelog.Links{}, changelog.Origin{Commit: "abc1234"})
+		if got := strings.TrimPrefix(note.Text, "x (abc1234)\n\n"); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}

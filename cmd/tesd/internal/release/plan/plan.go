@@ -1,0 +1,168 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+)
+
+// A Plan says what a checkout releases. It does not change after it is made.
+type Plan struct {
+	Releases []*Release `json:"releases"` // dependencies first
+	Warnings Warnings   `json:"-"`
+	Bases    *Bases     `json:"-"` // nil in a plan that [Make] did not return
+
+	changes       Changes
+	changesets    []*changeset
+	unpushedNotes map[*PastRelease][]changelog.Note
+	verdicts      map[*Commit][]*verdict
+	refusals      []error
+}
+
+// Nothing returns the plan that releases nothing.
+func Nothing() *Plan { return &Plan{Releases: []*Release{}} }
+
+// With returns a copy of the plan that has other releases.
+func (p Plan) With(releases []*Release) *Plan {
+	p.Releases = append([]*Release{}, releases...)
+	return &p
+}
+
+// Only returns a copy of the plan that has only the releases for which keep returns true.
+func (p *Plan) Only(keep func(*Release) bool) *Plan {
+	return p.With(slices.DeleteFunc(slices.Clone(p.Releases), func(r *Release) bool { return !keep(r) }))
+}
+
+// Names returns each release as "ID@VERSION".
+func (p *Plan) Names() (names []string) {
+	for _, r := range p.Releases {
+		names = append(names, r.String())
+	}
+	return names
+}
+
+// CommonVersion returns the new version if all releases have the same, and otherwise "".
+func (p *Plan) CommonVersion() string {
+	if len(p.Releases) == 0 {
+		return ""
+	}
+	first := p.Releases[0].NewVersion
+	if slices.ContainsFunc(p.Releases, func(r *Release) bool { return r.NewVersion != first }) {
+		return ""
+	}
+	return first
+}
+
+// A planner builds a [Plan]. Each step of [Make] fills in some of its fields, which the later steps only read.
+type planner struct {
+	*Bases
+	*Plan
+	links       changelog.Links
+	mergedFinal map[*Base]bool // see [Bases.mergedFinals]
+
+	// From the commits, the changesets or the arguments:
+	intents               map[*Base][]intent.Intent  // newest first
+	inCandidate           map[*Base][]changelog.Note // the notes that the last pre-release had
+	changedSinceCandidate map[*Base]bool             // a change asks for a release, and the last pre-release lacks it
+
+	// From [planner.chooseVersions]:
+	moves map[*Base]*move
+	held  map[*Base]bool // the packages that cannot get the version that their commits ask for
+}
+
+// Make returns the plan for the changes since the bases. It reads what the changes ask for, chooses the versions,
+// describes each release, and then checks the result.
+func Make(bases *Bases, changes Changes) (*Plan, error) {
+	p := &planner{
+		Bases:                 bases,
+		Plan:                  &Plan{Releases: []*Release{}, Bases: bases, changes: changes},
+		links:                 changelog.NewLinks(bases.Config.Repository, bases.Config.Forge),
+		mergedFinal:           bases.mergedFinals(),
+		intents:               make(map[*Base][]intent.Intent),
+		inCandidate:           make(map[*Base][]changelog.Note),
+		changedSinceCandidate: make(map[*Base]bool),
+		held:                  make(map[*Base]bool),
+	}
+	p.unpushedNotes = make(map[*PastRelease][]changelog.Note)
+	if err := p.readIntents(); err != nil {
+		return nil, err
+	}
+	unsolved := p.chooseVersions()
+	if err := cmp.Or(p.checkBases(), unsolved); err != nil { // an incomplete clone explains other errors
+		return nil, err
+	}
+	rules := intent.NewCommitRules(p.Config)
+	for _, b := range dependenciesFirst(bases) {
+		if p.moves[b] != nil {
+			rules.Sort(p.intents[b])
+			p.Releases = append(p.Releases, p.newRelease(b))
+		}
+	}
+	if err := p.checkHabits(); err != nil {
+		return nil, err
+	}
+	for _, r := range p.Releases {
+		p.checkDependencies(r)
+		p.checkPrivateDependencies(r)
+	}
+	p.warnOfStuckRequirements()
+	p.warnOfCommits()
+	p.warnOfPins()
+	for _, r := range p.Releases {
+		p.warnOfJump(r.Base)
+		p.checkHigherMajor(r)
+	}
+	p.warnOfUnknownUploads()
+	p.warnOfWithdrawals()
+	p.warnOfUnreverted()
+	p.warnOfPartialWithdrawals()
+	p.warnOfLeavingRange()
+	p.warnOfPeers()
+	p.warnOfWaitingChangesets()
+	p.warnOfPresumedReleases()
+	p.suggestFirstRelease()
+	return p.Plan, nil
+}
+
+// readIntents collects what the commits or the changesets ask for, unless arguments such as ui=minor decide instead.
+// Changesets then stay for a later release. Commits still give their notes, because the new tag uses them up.
+func (p *planner) readIntents() error {
+	if p.Changesets == nil {
+		p.readCommits()
+	} else if err := p.readChangesets(); err != nil {
+		return err
+	}
+	if !p.NamePackages() {
+		p.addAnnounced()
+		return nil
+	}
+	ofChanges := p.intents
+	p.intents = make(map[*Base][]intent.Intent)
+	for pkg, intents := range p.Arguments.intents {
+		p.intents[p.Of(pkg)] = slices.Clone(intents)
+	}
+	if p.Changesets != nil {
+		return nil
+	}
+	for b, intents := range ofChanges {
+		for _, i := range intents {
+			p.intents[b] = append(p.intents[b], intent.Intent{Note: i.Note, Breaking: i.Breaking})
+		}
+	}
+	return nil
+}
+
+// addAnnounced raises a release to the level that the changelog has announced. If somebody has already written notes
+// under 1.3.0, a fix after 1.2.0 gives 1.3.0. The announcement alone starts no release.
+func (p *planner) addAnnounced() {
+	hasLevel := func(i intent.Intent) bool { return i.Level != intent.None }
+	for _, b := range p.List {
+		level := p.changes.Announced[b.Package]
+		if level != intent.None && slices.ContainsFunc(p.intents[b], hasLevel) {
+			p.Warnings.add("%s has notes for the next %s version of %s, so this release is at least that", b.Changelog.Path, level, b)
+			p.intents[b] = append(p.intents[b], intent.Intent{Level: level})
+		}
+	}
+}

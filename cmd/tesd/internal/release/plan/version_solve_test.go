@@ -1,0 +1,138 @@
+package plan_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
+
+// oldFile returns an adjustment that gives a file a content in the commit with a number.
+func oldFile(number int, name, content string) func(*plan.Bases, *plan.Changes) {
+	return func(_ *plan.Bases, changes *plan.Changes) { changes.Old[commitID(number)+":"+name] = []byte(content) }
+}
+
+func TestHeldBack(t *testing.T) {
+	modules := map[string]string{"x/go.mod": "module example.com/m/x", "y/go.mod": "module example.com/m/y"}
+	after := func(commits ...string) []string { return since("a@1.0.0 x/v1.0.0 y/v1.0.0", commits...) }
+	run(t, []scenario{
+		{name: "alone", files: modules, history: after("x/x|feat!: x"), err: "pass example.com/m/x=VERSION"},
+		{name: "others move", files: modules, history: after("x/x|feat!: x", "y/y|fix: y"), want: "y/v1.0.1", warning: "held back: x/go.mod:1"},
+		{name: "argument", files: modules, history: after(), args: []string{"x=major", "y=patch"}, err: "pass example.com/m/x=VERSION"},
+		{
+			name: "new path", files: map[string]string{"x/go.mod": "module example.com/m/x/v2"}, history: after("x/x|feat!: x"),
+			want: "x/v2.0.0", warning: "the whole history counts",
+		},
+	})
+}
+
+func TestNewMembers(t *testing.T) {
+	packages := []string{"a 1.0.0 needs:b:^0.2.0", "b 0.2.0"}
+	history := since("a@1.0.0", "a/x|feat: x")
+	run(t, []scenario{
+		{name: "needed", packages: packages, history: history, want: "b@0.2.0 a@1.1.0"},
+		{name: "through another", packages: []string{packages[0], "b 0.2.0 needs:c:0.1.0", "c 0.1.0"}, history: history, want: "c@0.1.0 b@0.2.0 a@1.1.0"},
+		{name: "for development", packages: []string{"a 1.0.0 dev:b:^0.2.0", packages[1]}, history: history, want: "a@1.1.0"},
+		{
+			name: "older than the last release", packages: packages, history: history, adjustChanges: oldFile(0, "b/package.json", "{}"),
+			want: "a@1.1.0", warning: "If it is new, first publish b=0.2.0",
+		},
+	})
+
+	p, err := scenario{settings: "packages: {b: {release: false}}", packages: packages, history: history}.plan(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Refusals(); err == nil || !strings.Contains(err.Error(), "nobody could install a@1.1.0") {
+		t.Errorf("got %v for a member that is left out, want a refusal", err)
+	}
+}
+
+func TestTagAboveTheManifest(t *testing.T) {
+	history := since("v1.0.0", "a/x|chore: x", "tag v2024.1.5", "a/x|fix: y")
+	then := func(content string) func(*plan.Bases, *plan.Changes) { return oldFile(1, "a/package.json", content) }
+	run(t, []scenario{
+		{name: "manifest had it", history: history, adjustChanges: then(`{"name": "a", "version": "2024.1.5"}`), want: "v2024.1.6"},
+		{
+			name: "only a dependency had it", history: history, want: "v2024.1.6", warning: "counts from the tag v2024.1.5",
+			adjustChanges: then(`{"name": "a", "version": "1.0.0", "dependencies": {"zones": "2024.1.5"}}`),
+		},
+	})
+}
+
+func TestFurtherCandidates(t *testing.T) {
+	candidate := []string{"a 1.1.0-rc.0"}
+	history := since("v1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0", "tag v1.1.0-rc.0")
+	two := []string{"a 1.1.0-rc.0", "b 1.0.1-rc.0 needs:a:^1.1.0-rc.0"}
+	together := since("a@1.0.0 b@1.0.0", "a/x|feat: x", "release a@1.1.0-rc.0 b@1.0.1-rc.0", "tag a@1.1.0-rc.0 b@1.0.1-rc.0")
+	run(t, []scenario{
+		{name: "unchanged, but named", packages: candidate, history: history, preid: "rc", args: []string{"patch"}, want: "v1.1.0-rc.1"},
+		{name: "unchanged, but another name", packages: candidate, history: history, preid: "test", want: "v1.1.0-test.0"},
+		{name: "name that sorts earlier", packages: candidate, history: history, preid: "beta", err: "sort alphabetically"},
+		{name: "dependent ends with it", packages: two, history: together, args: []string{"a=minor"}, want: "a@1.1.0 b@1.0.1"},
+		{
+			name: "merged final", packages: candidate, preid: "rc", want: "v1.1.0-rc.1", notes: "x (2222222); Includes the changes of 1.0.1",
+			history: since("v1.0.0", "on stable", "a/y|fix: y", "tag v1.0.1", "on main", history[1], history[2], history[3], "merge stable"),
+		},
+	})
+}
+
+func TestExactVersionsInGroups(t *testing.T) {
+	packages := []string{"a 1.2.0", "b 1.0.0"}
+	released := since("a@1.2.0 b@1.0.0")
+	run(t, []scenario{
+		{name: "catches up alone", settings: "groups: [[a, b]]", packages: packages, history: released, args: []string{"b=1.2.0"}, want: "b@1.2.0"},
+		{name: "brings the group along", settings: "groups: [[a, b]]", packages: packages, history: released, args: []string{"b=1.5.0"}, want: "a@1.5.0 b@1.5.0"},
+		{name: "raised below the group", settings: "groups: [[a, b]]", packages: []string{"a 1.2.0", "b 1.1.0"}, history: released, want: "a@1.2.1 b@1.2.1"},
+		{name: "two for one package", packages: packages, history: released, args: []string{"b=2.0.0", "b=2.1.0"}, err: "cannot get both"},
+	})
+}
+
+func TestAdviceForTakenVersions(t *testing.T) {
+	feature, fix := since("v1.0.0", "a/x|feat: x"), since("v1.0.0", "a/x|fix: x")
+	released := []string{"a 1.1.0 released"}
+	byHand := allocation("a", "1.1.0", bumped)
+	run(t, []scenario{
+		{name: "bumped", history: feature, ledger: released, adjust: byHand, err: `without a commit; run "tesd revert 4"`},
+		{name: "bumped, on a maintenance branch", branch: "1.0.x", history: feature, ledger: released, adjust: byHand, err: `run "tesd revert 4"`},
+		{name: "below a bumped one", history: fix, ledger: released, adjust: byHand, err: "a@1.0.1 is below the released version 1.1.0 (revision 4)"},
+		{name: "tag was fetched", history: feature, ledger: released, elsewhere: []string{"v1.1.0"}, err: `(tag v1.1.0, commit`},
+		{name: "tag of another branch", history: feature, elsewhere: []string{"v1.1.0"}, err: `run "git merge v1.1.0". Pass --next-free only if`},
+		{
+			name: "tag ahead on this branch", history: feature, elsewhere: []string{"v1.1.0"},
+			adjust: func(f *plan.Facts) { f.Branch.Fetched = unknownCommit }, err: `Run "git pull --tags" to get that release.`,
+		},
+		{name: "recorded, on a maintenance branch", branch: "1.x", history: feature, ledger: released, adjust: byHand, err: "if that was a mistake."},
+		{name: "candidate of another branch", branch: "x", history: feature, preid: "rc", elsewhere: []string{"v1.1.0-rc.0"}, err: "another name to --preid"},
+		{name: "another name for the candidate", branch: "x", history: feature, preid: "x", elsewhere: []string{"v1.1.0-rc.0"}, want: "v1.1.0-x.0"},
+		{name: "patch of another branch", branch: "1.0.x", history: fix, elsewhere: []string{"v1.0.1"}, err: "a branch that starts at v1.0.1"},
+		{name: "branch that starts at that patch", branch: "1.0.x", packages: []string{"a 1.0.1"}, history: since("v1.0.1", "a/x|fix: x"), want: "v1.0.2"},
+		{name: "patch in place of a feature", branch: "1.0.x", history: feature, elsewhere: []string{"v1.1.0"}, args: []string{"a=patch"}, want: "v1.0.1"},
+		{name: "next free after a failure", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, nextFree: true, want: "v1.1.1"},
+		{name: "next free after a bump", history: fix, ledger: released, adjust: byHand, nextFree: true, want: "v1.1.1"},
+		{name: "tag was not fetched", history: feature, ledger: released, err: `Run "git pull --tags" to get that release`},
+		{name: "failed in the cluster", history: fix, ledger: []string{"a 1.1.0 abandoned"}, args: []string{"1.1.0"}, err: `"tesd abandon 7 --reuse" frees`},
+		{name: "next free by the whole step", history: feature, ledger: []string{"a 1.1.0 reserved"}, nextFree: true, want: "v1.2.0"},
+		{name: "next free above another branch", history: fix, elsewhere: []string{"v2.0.0"}, nextFree: true, want: "v2.0.1"},
+		{name: "next free for a hotfix", branch: "1.x", history: fix, elsewhere: []string{"v2.0.0"}, nextFree: true, want: "v1.0.1"},
+		{
+			name: "line of another branch", settings: "ignore-tags: [v2.0.0]", history: since("v1.0.0", "a/x|feat!: x", "tag v2.0.0"),
+			elsewhere: []string{"v2.1.0"}, err: "a@2.0.0 would enter a line that has a release of another branch",
+		},
+	})
+}
+
+func TestVersionsOfOtherEcosystems(t *testing.T) {
+	crate := map[string]string{"x/Cargo.toml": "[package]\nname = \"x\"\nversion = \"1.0.0+zstd.1.5\"\n"}
+	python := func(version string) map[string]string {
+		return map[string]string{"x/pyproject.toml": `project = {name = "x", version = "` + version + `"}`}
+	}
+	feature := since("a@1.0.0 x@0.65", "x/x|feat: x")
+	run(t, []scenario{
+		{name: "build metadata", files: crate, history: since("a@1.0.0 x@1.0.0+zstd.1.5", "x/x|fix: x"), want: "x@1.0.1+zstd.1.5"},
+		{name: "development version", files: python("0.66.dev0"), history: feature, want: "x@0.66.0"},
+		{name: "announced pre-release", files: python("0.66b0.dev"), history: feature, want: "x@0.66b0"},
+		{name: "beta in PEP 440", files: python("0.65"), history: feature, preid: "beta", want: "x@0.66.0b0"},
+		{name: "unknown name in PEP 440", files: python("0.65"), history: feature, preid: "next", err: "has no preid"},
+	})
+}

@@ -1,0 +1,215 @@
+package publish
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
+
+// A mistake is a run that fails one check.
+type mistake struct {
+	name string
+	scenario
+	env     []string
+	rival   *history.Release // of a@1.2.0
+	message string           // a part of it
+
+	isPlainError bool // the exit code is 1, and not the 4 of a conflict
+
+	refusedBy, warnedOfBy string // the commands; all others say nothing
+	spares                string // the states in which a release may go on all the same
+}
+
+// mistakes returns one for each check. Each plans a@1.1.0.
+func mistakes() []mistake {
+	needsUnreleased := scenario{settings: "packages: {b: {release: false}}", ledger: []string{"b@1.5.0 abandoned one"}}
+	needsUnreleased.files = map[string]string{
+		"a/package.json": `{"name": "a", "version": "1.0.0", "dependencies": {"b": "^1.5.0"}}`,
+		"b/package.json": `{"name": "b", "version": "1.5.0"}`,
+	}
+	return []mistake{
+		{
+			name: "not merged", env: []string{"GITHUB_BASE_REF=side"}, message: "this is the job of a pull request",
+			refusedBy: "publish",
+		},
+		{
+			name: "wrong branch", scenario: scenario{settings: "branches: [stable]"}, message: "only stable may publish",
+			refusedBy: "proposal publish", spares: "restoring superseded",
+		},
+		{
+			name: "stale clone", scenario: scenario{tags: "a@2.0.0=later"}, message: "below the released version 2.0.0",
+			refusedBy: "proposal publish write", warnedOfBy: "dry-run plan", spares: "restoring superseded",
+		},
+		{
+			name: "not installable", scenario: needsUnreleased, message: "nobody could install a@1.1.0", isPlainError: true,
+			refusedBy: "dry-run proposal publish write", warnedOfBy: "plan", spares: "continued restoring superseded",
+		},
+		{
+			name: "behind", rival: &history.Release{Status: history.Failed, Branch: "main", Source: "later"},
+			message:   "a later commit of main",
+			refusedBy: "publish", warnedOfBy: "dry-run plan write", spares: "continued restoring superseded",
+		},
+		{
+			name: "running release", rival: &history.Release{Status: history.Running, Branch: "main", Source: "one"},
+			message:    "another commit of main is releasing",
+			warnedOfBy: "dry-run plan write", spares: "continued restoring superseded",
+		},
+		{
+			name: "tag in the way", scenario: scenario{tags: "a@1.1.0/docs=one"}, message: "cannot create tag a@1.1.0",
+			refusedBy: "dry-run proposal publish", warnedOfBy: "plan write", spares: "continued restoring superseded",
+		},
+		{
+			name: "no identity", env: []string{"GIT_COMMITTER_NAME="}, message: `run "git config user.name NAME"`, isPlainError: true,
+			refusedBy: "proposal publish",
+		},
+	}
+}
+
+// prepare returns the run that makes the mistake in a state.
+func (m mistake) prepare(t *testing.T, repo repository, state history.State) (*fixture, *decision) {
+	s := m.scenario
+	s.args = "a=minor"
+	s.repeats = "a@1.1.0"
+	s.state = state
+	f := s.open(t)
+	d := f.decide(t)
+	expect(t, describeReleases(d.Releases), "a@1.1.0")
+	f.checkout.Repo = repo.open(t, m.env...)
+	if m.rival != nil {
+		m.rival.Versions = f.release("a@1.2.0").Versions
+		f.history.Releases = []*history.Release{m.rival}
+	}
+	return f, d
+}
+
+func TestEachCommandReactsToMistakes(t *testing.T) {
+	repo := newRepository(t)
+	commands := map[string]func(check) reaction{
+		"plan": forPlan, "write": forWrite, "proposal": forProposal, "dry-run": forDryRun, "publish": forPublish,
+	}
+	for _, m := range append(mistakes(), mistake{name: "no mistake"}) {
+		t.Run(m.name, func(t *testing.T) {
+			f, d := m.prepare(t, repo, history.StateNew)
+			var refusing, warning []string
+			for _, name := range slices.Sorted(maps.Keys(commands)) {
+				f.printed = nil
+				if err := runChecks(t.Context(), f.checkout, d, commands[name]); err != nil {
+					expectError(t, err, m.message)
+					_, isConflict := errors.AsType[*plan.ConflictError](err)
+					expect(t, isConflict, !m.isPlainError)
+					refusing = append(refusing, name)
+				}
+				if f.printed != nil {
+					expectPart(t, f.output(), m.message)
+					warning = append(warning, name)
+				}
+			}
+			expect(t, strings.Join(refusing, " "), m.refusedBy)
+			expect(t, strings.Join(warning, " "), m.warnedOfBy)
+
+			// Having nothing to release is never an error.
+			must(t, runChecks(t.Context(), f.checkout, f.releaseNothing(), forPublish))
+		})
+	}
+}
+
+func TestRerunsPassSomeChecks(t *testing.T) {
+	repo := newRepository(t)
+	for _, m := range mistakes() {
+		t.Run(m.name, func(t *testing.T) {
+			var spared []string
+			for _, state := range []history.State{history.StateContinued, history.StateRestoring, history.StateSuperseded} {
+				f, d := m.prepare(t, repo, state)
+				if err := runChecks(t.Context(), f.checkout, d, forPublish); err != nil {
+					expectError(t, err, m.message)
+				} else {
+					spared = append(spared, state.String())
+				}
+			}
+			expect(t, strings.Join(spared, " "), m.spares)
+		})
+	}
+}
+
+func TestWarningHidesNoLaterCheck(t *testing.T) {
+	f := scenario{args: "a=minor", tags: "a@2.0.0=later a@1.1.0/docs=one"}.open(t)
+	err := runChecks(t.Context(), f.checkout, f.decide(t), forDryRun)
+	expectPart(t, f.output(), "below the released version")
+	expectError(t, err, "cannot create tag")
+}
+
+func TestCheckMerged(t *testing.T) {
+	repo := newRepository(t)
+	const refusal = "side does not contain its commit"
+	for _, c := range []struct{ name, env, preid, want string }{
+		{"GitLab", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME=side", "", refusal},
+		{"GitLab with an external repository", "CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME=side", "", refusal},
+		{"merged", "GITHUB_BASE_REF=main", "", ""},
+		{"pre-release", "GITHUB_BASE_REF=side", "pr7", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			d := scenario{args: "a=minor", preid: c.preid}.open(t).decide(t)
+			expectError(t, checkMerged(t.Context(), repo.open(t, c.env), d), c.want)
+		})
+	}
+}
+
+func TestCheckNotBehind(t *testing.T) {
+	repo := newRepository(t).open(t)
+	const refusal = "a later commit of main"
+	for _, c := range []struct {
+		name             string
+		versions, source string // of a failed release of this branch
+		ownIsSuperseded  bool
+		want             string
+	}{
+		{"later commit", "a@1.2.0", "later", false, refusal},
+		{"later commit with other packages", "b@1.2.0", "later", false, ""},
+		{"earlier commit", "a@1.0.1", "one", false, ""},
+		{"commit that a force-push has removed", "a@1.2.0", "lost", false, ""},
+		{"unknown commit that has superseded this release", "a@1.2.0", "lost", true, refusal},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := scenario{args: "a=minor"}.open(t)
+			d := f.decide(t)
+			own := f.release("a@1.1.0")
+			own.Status = history.Freed
+			if c.ownIsSuperseded {
+				own.Status = history.Superseded
+			}
+			rival := &history.Release{Status: history.Failed, Branch: "main", Source: c.source}
+			rival.Versions = f.release(c.versions).Versions
+			f.history.Releases = []*history.Release{own, rival}
+			expectError(t, checkNotBehind(t.Context(), repo, d), c.want)
+		})
+	}
+}
+
+func TestCheckTags(t *testing.T) {
+	const inFolder = `packages: {a: {tag: "ui/a/v{version}", old-tags: ["a@{version}"]}}`
+	for _, c := range []struct {
+		name string
+		scenario
+		want string
+	}{
+		{"other tags in the folder", scenario{settings: inFolder, tags: "ui/a/docs=one ui/b=one"}, ""},
+		{"tag in place of the folder", scenario{settings: inFolder, tags: "ui/a=one"}, "because tag ui/a exists"},
+		{"tag in place of an outer folder", scenario{settings: inFolder, tags: "ui=one"}, "because tag ui exists"},
+		{"folder in place of the tag", scenario{tags: "a@1.1.0/x/y=one"}, "because tag a@1.1.0/x/y exists"},
+		{"no tags", scenario{settings: "packages: {a: {tag: false}}", tags: "a@1.1.0/x=one"}, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			c.args = "a=minor"
+			expectError(t, checkTags(t.Context(), nil, c.open(t).decide(t)), c.want)
+		})
+	}
+	t.Run("name that git does not allow", func(t *testing.T) {
+		d := scenario{args: "a=1.1.0-rc.lock"}.open(t).decide(t)
+		expectError(t, checkTags(t.Context(), nil, d), `git does not allow the tag "a@1.1.0-rc.lock"`)
+	})
+}

@@ -1,0 +1,140 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// treeTrailer names the tree that tesd has written, so that a later run can tell whether a person has changed it.
+const treeTrailer = "Tesd-Tree: "
+
+// propose opens, updates or closes the release pull request if HEAD is the tip of the branch. It returns the URL of the
+// pull request that is open afterwards.
+func (p *proposer) propose(ctx context.Context) (url string, err error) {
+	open, err := p.forge.FindPullRequest(ctx, p.branches, forge.Opened)
+	if err != nil {
+		return "", err
+	}
+	if base, err := p.branch.fetch(ctx); err != nil {
+		return "", err
+	} else if base.Tip != p.head {
+		behind := fmt.Sprintf("HEAD is not the tip of %s at %s, so the release pull request is left to the job of that commit", p.branches.Base, p.Repo.RemoteName())
+		if err := p.branch.checkTipStartsJob(ctx, behind); err != nil {
+			return "", err
+		}
+		p.Logf("%s", behind)
+		return "", nil
+	}
+	old, err := p.Repo.ReadRemote(ctx, p.branches.Head)
+	if err != nil {
+		return "", err
+	}
+	if open != nil && p.isEdited(ctx, old.Tip) {
+		p.Logf("the release pull request has been edited, so it is not updated. Merge it, or close it to get a new one")
+		return open.URL, nil
+	}
+	next, commit, err := p.commitProposal(ctx)
+	switch {
+	case err != nil:
+		return "", err
+	case commit == "" && open == nil:
+		return "", nil
+	case commit == "":
+		p.Logf("closing the release pull request, because there is nothing to release: %s", open.URL)
+		return "", p.forge.ClosePullRequest(ctx, open.Number)
+	}
+	// Another push of the same files would only dismiss the reviews.
+	isCurrent := p.Repo.Tree(ctx, old.Tip) == p.Repo.Tree(ctx, commit) && p.Repo.Contains(ctx, old.Tip, p.head)
+	if !isCurrent {
+		if err := p.Repo.ReplaceBranch(ctx, p.branches.Head, old.Tip, commit); err != nil {
+			return "", err
+		}
+	}
+	return p.savePullRequest(ctx, open, next, p.Repo.Tree(ctx, commit) == p.Repo.Tree(ctx, p.head))
+}
+
+// isEdited reports whether the tip of the release branch has other files than tesd has written. An update would
+// then destroy the work of a person.
+func (p *proposer) isEdited(ctx context.Context, tip string) bool {
+	if tip == "" {
+		return false
+	}
+	tree := p.Repo.Tree(ctx, tip)
+	isEdited := true // also if the commit cannot be read
+	p.Repo.Log(ctx, tip, 1, func(g git.Commit) { isEdited = !strings.Contains(g.Message, treeTrailer+tree) })
+	return isEdited
+}
+
+// commitProposal commits the next release on top of HEAD, and then returns to HEAD. The commit is "" if nothing is due.
+func (p *proposer) commitProposal(ctx context.Context) (next *decision, commit string, err error) {
+	unlock, err := p.Journal().Begin(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	defer unlock()
+	if next, err = p.planner().decideNext(ctx, p.branch.remote); err != nil || len(next.Releases) == 0 {
+		return next, "", err
+	}
+	edits, err := p.Edits(ctx, next.Plan, plan.ForPullRequest, p.options.Now)
+	if err = cmp.Or(runChecks(ctx, p.Checkout, next, forProposal), err, p.RequireClean(ctx)); err != nil {
+		return nil, "", err
+	}
+	back, err := p.Repo.Visit(ctx, p.head)
+	if err != nil {
+		return nil, "", err
+	}
+	commit, err = p.commitFiles(ctx, next, edits)
+	return next, commit, errors.Join(err, back())
+}
+
+// commitFiles commits the files of the next release, and then adds [treeTrailer] to the message. It removes texts such
+// as "[skip ci]" from the message, because the merge must start the job that publishes.
+func (p *proposer) commitFiles(ctx context.Context, next *decision, edits checkout.Edits) (commit string, err error) {
+	subject := p.title(next) + "\n\n"
+	body := strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitBody(next.Plan), ""))
+	prepare := newTools(p.Checkout, p.options, p.runner).unreserved(next.Plan).prepare(ctx)
+	err = p.Journal().Commit(ctx, p.head, edits, prepare, func() (err error) {
+		commit, err = p.Repo.CommitAll(ctx, subject+body)
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	tree := p.Repo.Tree(ctx, commit) // hooks may have changed it
+	return p.Repo.Reword(ctx, subject+checkout.AddTrailers(body, treeTrailer+tree))
+}
+
+// title returns the subject of the commit, which is also the title of the pull request.
+func (p *proposer) title(next *decision) string {
+	return strings.TrimSpace(skipDirective.ReplaceAllString(p.CommitSubject(next.Plan), ""))
+}
+
+// savePullRequest updates the open pull request, or opens one, and returns its URL. isEmpty is set if no file changes.
+func (p *proposer) savePullRequest(ctx context.Context, open *forge.PullRequest, next *decision, isEmpty bool) (url string, err error) {
+	body := "Merge this pull request to release these versions."
+	if isEmpty {
+		body += " It changes no file, because the branch already has them, but its merge chooses the commit that is released."
+	}
+	body += "\n\n" + skipDirective.ReplaceAllString(next.Markdown(), "")
+	verb := "updated"
+	if open != nil {
+		err = p.forge.UpdatePullRequest(ctx, open.Number, p.title(next), body)
+	} else {
+		verb = "opened"
+		open, err = p.forge.CreatePullRequest(ctx, p.branches, p.title(next), body)
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s is pushed, but its pull request is not %s; run the command again: %w", p.branches.Head, verb, err)
+	}
+	p.Logf("%s the release pull request for %s", verb, phrase.List(next.Releases))
+	return open.URL, nil
+}

@@ -1,0 +1,107 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// PublishSnapshot uploads the planned npm packages as 0.0.0-NAME-COMMIT with the dist-tag NAME, and returns a plan with
+// those versions. It restores the work tree, and needs no client.
+func PublishSnapshot(ctx context.Context, o Options, name string, runner Runner) (*Result, error) {
+	c, err := checkout.OpenRepository(ctx, o.Options)
+	if err != nil {
+		return nil, err
+	}
+	unlock, err := c.Journal().Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if err := c.RequireClean(ctx); err != nil { // the version names the commit
+		return nil, err
+	}
+	d, err := newPlanner(c, o, noCluster{}).decideNext(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	m := newPackageManagers(c, o, runner)
+	defer m.close()
+	p, leftOut := m.asSnapshot(d.Plan, fmt.Sprintf("0.0.0-%s-%.7s", name, d.head()))
+	if leftOut != nil {
+		c.Logf("a snapshot is only for packages that are uploaded to npm, so it leaves out %s", phrase.List(leftOut))
+	}
+	if len(p.Releases) == 0 {
+		return &Result{Plan: p, HasLeftOutAll: len(d.Releases) > 0}, nil
+	}
+	edits, err := checkout.PinnedEdits(p)
+	if err != nil {
+		return nil, err
+	}
+	commands := tools{runner: runner, uploader: m, root: c.Root, buildScript: o.Build}.unreserved(p)
+	use := func(*checkout.Loan) error { return m.uploadSnapshot(ctx, commands, name) }
+	if err := c.Journal().Try(ctx, d.head(), edits, commands.prepare(ctx), use); err != nil {
+		return nil, err
+	}
+	return &Result{Plan: p}, nil
+}
+
+// asSnapshot returns a plan in which the uploaded npm packages of p all have the version text. It leaves out the
+// other packages and returns their ids, because a snapshot relies on a dist-tag, which only npm has.
+func (m *packageManagers) asSnapshot(p *plan.Plan, text string) (snapshot *plan.Plan, leftOut []string) {
+	var releases []*plan.Release
+	for _, r := range p.Releases {
+		u := m.uploadOf(r)
+		hasOwnCommand := u.Script != "" && r.Base.Ecosystem == workspace.NPM && !r.Private
+		if hasOwnCommand || slices.ContainsFunc(u.Artifacts, isNPM) {
+			pinned := *r
+			pinned.NewVersion = text
+			pinned.New = version.Adopt(r.Base.Versioning, text)
+			releases = append(releases, &pinned)
+		} else {
+			leftOut = append(leftOut, r.EntityID)
+		}
+	}
+	return p.With(releases), leftOut
+}
+
+func isNPM(a workspace.Artifact) bool { return a.Ecosystem == workspace.NPM }
+
+// uploadSnapshot checks, builds, packs and uploads the npm artifacts of a snapshot, with name as their dist-tag.
+func (m *packageManagers) uploadSnapshot(ctx context.Context, c commands, name string) error {
+	var packages []*upload.Package
+	for _, r := range c.plan.Releases {
+		u := m.uploadOf(r)
+		u.Artifacts = slices.DeleteFunc(u.Artifacts, func(a workspace.Artifact) bool { return !isNPM(a) })
+		packages = append(packages, u)
+	}
+	if err := m.openBatch(packages); err != nil {
+		return err
+	}
+	if err := m.batch.Check(ctx); err != nil {
+		return err
+	}
+	if err := c.build(ctx); err != nil {
+		return err
+	}
+	if _, err := m.pack(ctx, c, true); err != nil {
+		return err
+	}
+	return m.upload(ctx, uploads{releases: c.plan.Releases, tracker: snapshotTracker{c.reserved}, uncommitted: true, distTag: name})
+}
+
+// A snapshotTracker is the [tracker] of a snapshot, of which nobody keeps a record.
+type snapshotTracker struct{ reserved *client.ReserveResponse }
+
+// track treats every upload as a rerun, because the same commit always gets the same version.
+func (t snapshotTracker) track(_ context.Context, releases []*plan.Release, send sendFunc) error {
+	return send(Job{Reserved: t.reserved, Releases: releases}, true)
+}

@@ -1,0 +1,62 @@
+package publish
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+)
+
+// A mergedDelivery publishes the merge of a release pull request as it is. It commits nothing, and pushes only tags.
+type mergedDelivery struct{ *pushDelivery }
+
+// decide plans the versions that the pull request has written, and no others, because nobody has reviewed others. A package
+// with its version only in tags, and no changelog, counts as written. If the merge needs a higher version than its files have, as
+// when a feature has landed since the pull request was updated, nothing is released.
+func (m mergedDelivery) decide(ctx context.Context, p planner, s *situation) (*decision, error) {
+	d, err := p.decide(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	merged := d.Only(func(r *plan.Release) bool {
+		hasNoFile := r.Base.TagsOnly && r.Base.Changelog.Path == ""
+		return r.WasPending() || hasNoFile
+	})
+	for _, r := range merged.Releases {
+		if r.WasPending() && r.New.Compare(r.Base.Declared) != 0 {
+			m.checkout.Logf("%s@%s is not released, because the merged commit needs %s; the next release pull request replaces the merged one",
+				r.EntityID, r.Base.Declared, r.NewVersion)
+			return s.releaseNothing(), nil
+		}
+	}
+	notesComeFromCommits := s.project.Changesets == nil // a late changeset waits for the next release instead
+	return &decision{situation: s, Plan: merged, hasLateNotes: notesComeFromCommits}, nil
+}
+
+func (mergedDelivery) edits(context.Context, *decision, time.Time) (checkout.Edits, error) {
+	return checkout.Edits{}, nil
+}
+
+func (mergedDelivery) findCommit(context.Context, *decision) (string, error) { return "", nil }
+
+// sendCommit ends the run if the remote branch has lost or reverted the merge during the build.
+func (m mergedDelivery) sendCommit(ctx context.Context, d *decision, _ *reservation, commit string) (string, error) {
+	if err := m.sendFinished(ctx, commit); err != nil || d.state.IsOver() {
+		return commit, err
+	}
+	canceled, err := m.checkout.CanceledCommit(ctx, d.project, m.branch.remote.Tip)
+	if err != nil || canceled == "" {
+		return commit, err
+	}
+	m.checkout.Logf("%s", describeCanceled(m.branch.name, canceled))
+	return "", &finalError{errDone}
+}
+
+// sendFinished only checks that the remote branch still has the merge.
+func (m mergedDelivery) sendFinished(ctx context.Context, _ string) error {
+	if _, err := m.fetch(ctx); err != nil {
+		return err
+	}
+	return m.branch.checkNotLost(ctx, false)
+}

@@ -1,0 +1,125 @@
+package publish
+
+import (
+	"context"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A planner reads a checkout and plans its release. All commands go through it, so that they agree.
+type planner struct {
+	checkout *checkout.Checkout
+	cluster  clusterReader
+
+	args     []string
+	preid    string
+	nextFree bool
+	now      time.Time
+	taken    map[string]version.Version // see [plan.Request.Taken]
+}
+
+func newPlanner(c *checkout.Checkout, o Options, r clusterReader) planner {
+	return planner{checkout: c, cluster: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, now: o.Now}
+}
+
+// findings are what a command has read about its checkout and its arguments. Nobody changes them.
+type findings struct {
+	history   *history.History
+	project   *plan.Project // that of the history
+	arguments plan.Arguments
+	tip       string // of the remote branch; empty if unknown
+}
+
+func (f *findings) head() string { return f.project.Ancestry.Head() }
+
+// isLeftover reports whether a change can be a file that the command of an earlier run has left behind. A new changeset
+// is not, because it asks for another release.
+func (f *findings) isLeftover(change git.Change) bool {
+	return change.Untracked && !f.project.Changesets.Contains(change.Path)
+}
+
+// read reads the history, parses the arguments, and returns both as the findings from which a command plans.
+func (p planner) read(ctx context.Context, remote *git.Remote) (*findings, error) {
+	h, err := p.readHistory(ctx, remote)
+	if err != nil {
+		return nil, err
+	}
+	arguments, err := h.Project.ParseArguments(p.args, p.preid)
+	if err != nil {
+		return nil, err
+	}
+	if p.checkout.Config.Infers() {
+		p.checkout.Logf(`the settings are inferred anew on each run; run "tesd init" to write them to %s`, config.FileName)
+	}
+	return &findings{history: h, project: h.Project, arguments: arguments, tip: tipOf(h.Project, remote)}, nil
+}
+
+// readHistory reads all evidence of earlier releases from the checkout and the cluster, and reconciles it. If remote is
+// nil, the remote branch counts as it was last fetched.
+func (p planner) readHistory(ctx context.Context, remote *git.Remote) (*history.History, error) {
+	c := p.checkout
+	pr, err := c.ReadProject(ctx, p.cluster, p.args)
+	if err != nil {
+		return nil, err
+	}
+	e := history.Evidence{Project: pr}
+	if e.Traces, err = c.ReadTraces(ctx, pr, tipOf(pr, remote)); err != nil {
+		return nil, err
+	}
+	if e.Reservations, err = p.cluster.reservations(ctx, pr, e.Traces); err != nil {
+		return nil, err
+	}
+	for number, found := range e.Reservations {
+		found.SourceIsLost = hasLostSource(ctx, c.Repo, pr, remote, found)
+		if found.SourceIsLost {
+			if found.Copy, err = c.Repo.CommitWithTree(ctx, found.Release.Tree); err != nil {
+				return nil, err
+			}
+		}
+		e.Reservations[number] = found
+	}
+	if head := pr.Ancestry.Head(); head != "" {
+		e.HeadTree = c.Repo.Tree(ctx, head)
+		e.ReleasedWithoutUpload = c.Journal().ReleasedWithoutUpload()
+		if e.Canceled, err = c.CanceledCommit(ctx, pr, tipOf(pr, remote)); err != nil {
+			return nil, err
+		}
+	}
+	return history.Reconcile(e), nil
+}
+
+// tipOf returns the tip of the remote branch, or "" if that is unknown.
+func tipOf(pr *plan.Project, remote *git.Remote) string {
+	if remote != nil {
+		return remote.Tip
+	}
+	return pr.Branch.Fetched
+}
+
+// hasLostSource reports whether a failed release of this branch has uploaded something from a commit that a force-push
+// has since removed. The next release then skips those versions, so in doubt, as in a shallow clone, it reports false.
+func hasLostSource(ctx context.Context, repo *git.Repo, pr *plan.Project, remote *git.Remote, found history.Reservation) bool {
+	claim := found.Release
+	if claim == nil || claim.Source.Branch != pr.Branch.Name || len(claim.Uploads) == 0 {
+		return false
+	}
+	if found.State == history.ReservationOpen || found.State == history.ReservationCommitted {
+		return false
+	}
+	ancestry, tip := &pr.Ancestry, tipOf(pr, remote)
+	if tip == "" || ancestry.Head() == "" || ancestry.Shallow || ancestry.Contains(claim.Source.Commit) {
+		return false
+	}
+	// A clone that has not fetched since the release started lacks its source too.
+	headIsOlder := ancestry.Get(ancestry.Head()).Time < time.UnixMilli(found.Since).Unix()
+	if remote == nil && headIsOlder {
+		return false
+	}
+	return !repo.Contains(ctx, tip, claim.Source.Commit)
+}

@@ -1,0 +1,42 @@
+package forge_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/internal/test/forgetest"
+)
+
+// The advised token must take precedence over the token that every job of GitLab has.
+func TestFollowingAdviceOnJobToken(t *testing.T) {
+	server := forgetest.GitLab(t).URL
+	environ := map[string]string{"GITLAB_CI": "true", "CI_SERVER_URL": server, "CI_API_V4_URL": server + "/api/v4", "CI_JOB_TOKEN": "job"}
+	findPullRequest := func() error {
+		f, err := forge.Open(forge.Options{Remote: server + "/acme/ui.git", Logf: t.Logf, Getenv: func(name string) string { return environ[name] }})
+		must(t, err)
+		_, err = f.FindPullRequest(t.Context(), forge.Branches{Head: "next", Base: "main"}, forge.Opened)
+		return err
+	}
+	if err := findPullRequest(); err == nil || !strings.Contains(err.Error(), "set TESD_FORGE_TOKEN to a token") {
+		t.Fatalf("got %v, want advice on the token", err)
+	}
+	environ["TESD_FORGE_TOKEN"] = forgetest.Token
+	must(t, findPullRequest())
+}
+
+func TestFollowingAdviceOnMovedRepository(t *testing.T) {
+	moved := forgetest.GitHub(t).URL
+	former := httptest.NewServer(http.RedirectHandler(moved, http.StatusMovedPermanently))
+	defer former.Close()
+	findPullRequest := func(server string) error {
+		_, err := open(t, "github", server, forgetest.Token).FindPullRequest(t.Context(), forge.Branches{Head: "next", Base: "main"}, forge.Opened)
+		return err
+	}
+	if err := findPullRequest(former.URL); err == nil || !strings.Contains(err.Error(), "update the remote") {
+		t.Fatalf("got %v, want advice on the remote", err)
+	}
+	must(t, findPullRequest(moved))
+}

@@ -1,0 +1,109 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+)
+
+// tools has what a job needs to start processes, whatever its plan.
+type tools struct {
+	runner      Runner
+	uploader    uploader
+	root        string
+	buildScript string // empty for none
+
+	// lateUploader makes a late upload. It is the uploader, or nil if the user has not asked for that.
+	lateUploader *packageManagers
+}
+
+func newTools(c *checkout.Checkout, o Options, runner Runner) tools {
+	t := tools{runner: runner, uploader: newUploader(c, o, runner), root: c.Root, buildScript: o.Build}
+	if managers, ok := t.uploader.(*packageManagers); ok && o.UploadLate {
+		t.lateUploader = managers
+	}
+	return t
+}
+
+// checkReleases returns an error if the uploader or the runner refuses the releases.
+func (t tools) checkReleases(ctx context.Context, releases []*plan.Release) error {
+	if err := t.uploader.check(releases); err != nil {
+		return err
+	}
+	return t.runner.Check(ctx, releases)
+}
+
+// commands starts the scripts and the package managers for one plan.
+type commands struct {
+	tools
+	plan     *plan.Plan
+	reserved *client.ReserveResponse
+	isDryRun bool
+}
+
+func (a *attempt) commands() commands {
+	return commands{tools: a.tools, plan: a.decision.Plan, reserved: &a.reservation.response}
+}
+
+// unreserved returns the commands of a job that reserves nothing.
+func (t tools) unreserved(p *plan.Plan) commands {
+	return commands{tools: t, plan: p, reserved: &client.ReserveResponse{Reserved: changesOf(p)}}
+}
+
+// prepare returns the function that runs the setting "prepare".
+func (c commands) prepare(ctx context.Context) checkout.Prepare {
+	return func(script string, env []string) error {
+		if err := c.runner.RunScript(ctx, c.root, script, Job{Reserved: c.reserved, Env: env}); err != nil {
+			return inStep("prepare", "", fmt.Errorf("prepare of tesd.yaml failed: %w", err))
+		}
+		return nil
+	}
+}
+
+// buildAndPack gives the manifests that keep a placeholder their real versions, runs the build script, and lets the uploader
+// pack and inspect the packages.
+func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) ([]upload.Archive, error) {
+	if hasUploads(c.uploader, c.plan) {
+		files, err := checkout.PlaceholderEdits(c.plan)
+		if err != nil {
+			return nil, err
+		}
+		if err := loan.Write(files); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.build(ctx); err != nil {
+		return nil, err
+	}
+	return c.uploader.pack(ctx, c, loan.HasEdits())
+}
+
+func (c commands) build(ctx context.Context) error {
+	if c.buildScript == "" {
+		return nil
+	}
+	err := c.runner.RunScript(ctx, c.root, c.buildScript, Job{Reserved: c.reserved, Env: checkout.ScriptEnv(c.plan)})
+	if err == nil {
+		return nil
+	}
+	if c.buildScript == "false" { // the user has probably taken the flag for a switch
+		err = fmt.Errorf(`%w; the flag takes a shell command, so "--build true" builds nothing`, err)
+	}
+	return inStep("build", "", fmt.Errorf("the build script (--build or publish.build) failed: %w", err))
+}
+
+// runManager runs a package manager that packs p, and tells the process of that release. p is nil if it packs several.
+func (c commands) runManager(ctx context.Context, p *upload.Package, cmd *exec.Cmd) error {
+	j := Job{Reserved: c.reserved, Parallel: true}
+	for _, r := range c.plan.Releases {
+		if p != nil && r.EntityID == p.ID {
+			j.Releases = []*plan.Release{r}
+		}
+	}
+	return c.runner.Run(ctx, cmd, j)
+}

@@ -1,0 +1,207 @@
+package archive_test
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
+)
+
+const pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:4d7a214614ab2935c943f9e0ff69d22eadbb8f32b1258daaa5e2ca24d17e2393\nsize 12345\n"
+
+// pack returns an archive of the kind that the name implies. files alternates between names and contents.
+func pack(t testing.TB, name string, files ...string) []byte {
+	var data bytes.Buffer
+	var errs []error
+	if strings.HasSuffix(name, ".whl") {
+		w := zip.NewWriter(&data)
+		for i := 0; i < len(files); i += 2 {
+			content, err := w.Create(files[i])
+			if err == nil {
+				_, err = io.WriteString(content, files[i+1])
+			}
+			errs = append(errs, err)
+		}
+		errs = append(errs, w.Close())
+	} else {
+		zipped, _ := gzip.NewWriterLevel(&data, gzip.BestSpeed)
+		w := tar.NewWriter(zipped)
+		for i := 0; i < len(files); i += 2 {
+			errs = append(errs, w.WriteHeader(&tar.Header{Name: "top/" + files[i], Size: int64(len(files[i+1]))}))
+			_, err := io.WriteString(w, files[i+1])
+			errs = append(errs, err)
+		}
+		errs = append(errs, w.Close(), zipped.Close())
+	}
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+	return data.Bytes()
+}
+
+func read(t *testing.T, name string, data []byte) (*archive.Archive, error) {
+	file := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(file, data, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	return archive.Read(t.Context(), file)
+}
+
+// wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after "refusal: " or "warning: ".
+func wantFindings(t *testing.T, want, name string, files ...string) {
+	t.Helper()
+	a, err := read(t, name, pack(t, name, files...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	findings := a.Inspect("kelp", "1.0.0")
+	var lines []string
+	for _, text := range findings.Refusals {
+		lines = append(lines, "refusal: "+text)
+	}
+	for _, text := range findings.Warnings {
+		lines = append(lines, "warning: "+text)
+	}
+	if want != "" {
+		want += ".*"
+	}
+	if got := strings.Join(lines, "\n"); !regexp.MustCompile("^" + want + "$").MatchString(got) {
+		t.Errorf("%s with %q:\ngot  %s\nwant %s", name, files, got, want)
+	}
+}
+
+func TestNodePackages(t *testing.T) {
+	const good, noCode, partial = "", "refusal: the archive has no code.*: ", "warning: .*: "
+	for _, c := range []struct{ fields, files, want string }{
+		{`"version": "0.9.0"`, "", `refusal: .*"0.9.0", but the release is kelp 1.0.0`},
+		{`"name": "reef"`, "", `refusal: .*"reef"`},
+		{`"version": "1.0.0+7"`, "", good},
+
+		{`"main": "dist/a.js"`, "src/a.ts", noCode + "dist/a.js"},
+		{`"main": "./dist/a"`, "dist/a.js", good},
+		{`"main": "dist/"`, "dist/index.json", good},
+		{`"main": "dist"`, "dist/a.js", noCode + "dist"},
+		{`"main": "."`, "index.js", good},
+		{`"main": "../a.js"`, "a.js", noCode},
+		{`"main": "dist/a.js"`, "index.js", partial + "dist/a.js"},
+		{`"main": "dist/a.js", "exports": "./dist/a.js"`, "index.js", noCode + "dist/a.js"},
+		{`"main": "./index.js"`, "", good},
+		{`"main": "index.js", "bin": "cli.js"`, "", noCode + "cli.js"},
+		{`"main": "", "bin": {}, "exports": null`, "", good},
+		{`"main": false, "scripts": [], "dependencies": []`, "", good},
+		{`"main": "a.js", "scripts": {"postinstall": "make"}`, "", partial + "a.js"},
+		{`"main": "build/a.node"`, "binding.gyp", partial + "build/a.node"},
+		{`"main": "a.js", "scripts": {"prepack": "make"}`, "", noCode},
+
+		{`"exports": "./a"`, "a.js", noCode},
+		{`"exports": {".": {"import": "./a.mjs", "require": ["./a.cjs"]}, "./x": null}`, "a.mjs", partial + "a.cjs$"},
+		{`"exports": {".": "./a.js", "./package.json": "./package.json", "./*": "./*"}`, "", noCode + `a.js\.`},
+		{`"exports": {"./*": "./dist/*.js"}`, "dist/deep/a.js", good},
+		{`"exports": {"./*": "./dist/*.js"}`, "dist/a.ts", noCode},
+		{`"exports": {"./lib/": "./lib/"}`, "lib/a.js", good},
+		{`"bin": {"a": "./a.js", "b": "b.js"}`, "a.js b.js", good},
+
+		{`"dependencies": {"a": "^1", "b": "npm:c@1", "d": "ada/d", "e": "git+https://git.example/e", "f": "~1"}`, "", good},
+		{`"devDependencies": {"a": "workspace:*", "b": "file:../b"}`, "", good},
+		{`"dependencies": {"a": "workspace:^"}`, "", "refusal: .* a .*only the workspace"},
+		{`"peerDependencies": {"a": "catalog:"}`, "", "refusal: .*only the workspace"},
+		{`"optionalDependencies": {"a": "link:../a"}`, "", "refusal: .*only the workspace"},
+		{`"dependencies": {"a": "file:../a"}`, "a/index.js", "refusal: .*outside the archive"},
+		{`"dependencies": {"a": "../a"}`, "", "refusal: .*outside the archive"},
+		{`"dependencies": {"a": "file:vendor/a.tgz"}`, "", "refusal: .*outside the archive"},
+		{`"dependencies": {"a": "file:vendor/a.tgz", "b": "./vendor/b"}`, "vendor/a.tgz vendor/b/package.json", good},
+		{`"dependencies": {"a": "file:../a"}, "bundleDependencies": ["a"]`, "node_modules/a/package.json", good},
+		{`"dependencies": {"a": "link:../a"}, "bundleDependencies": ["a"]`, "node_modules/a/package.json", good},
+
+		{`,`, "", "refusal: the package.json in the archive is not valid"},
+	} {
+		files := []string{"package.json", `{"name": "kelp", "version": "1.0.0", ` + c.fields + "}"}
+		for name := range strings.FieldsSeq(c.files) {
+			files = append(files, name, "")
+		}
+		wantFindings(t, c.want, "a.tgz", files...)
+	}
+}
+
+func TestCrates(t *testing.T) {
+	wantFindings(t, "", "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.0'\n", "tests/Cargo.toml", "")
+	wantFindings(t, `refusal: .*"1.0.1"`, "a.crate", "Cargo.toml", "[package]\nname = 'kelp'\nversion = '1.0.1'\n")
+}
+
+func TestPythonPackages(t *testing.T) {
+	const identity = "Name: Kelp\nVersion: 1.0\n"
+	for metadata, want := range map[string]string{
+		identity + "License: text\n  \n  Version: 2\n\nRequires-Dist: a @ file:///a\n":      "",
+		identity + "Requires-Dist: a>=1\nRequires-Dist: b @ git+https://git.example/b@v1\n": "",
+		identity + "Requires-Dist: a[x] @ file:///src/a ; extra == 'x'\n":                   `refusal: .*a\[x\] from "file:///src/a"`,
+		identity + "Requires-Dist: a@../a\n":                                                `refusal: .*"../a"`,
+		"Name: kelp\nVersion: 1.0.0.dev1+g123\n":                                            `refusal: .*"1.0.0.dev1\+g123"`,
+	} {
+		wantFindings(t, want, "a.whl", "kelp-1.0.dist-info/METADATA", metadata, "vendor/b-1.dist-info/METADATA", "Name: b\n")
+		wantFindings(t, want, "a.tar.gz", "PKG-INFO", metadata)
+	}
+}
+
+func TestWheelsWithoutCode(t *testing.T) {
+	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "refusal: the wheel has no code"
+	for _, c := range []struct{ entryPoints, requirement, file, want string }{
+		{program, "", "kelp/py.typed", noCode},
+		{"[gui_scripts]\r\nkelp=kelp:main", "", "kelp/py.typed", noCode},
+		{program + strings.Repeat("# a long file\n", 100), "", "kelp/py.typed", noCode},
+		{program, "", "kelp/__init__.py", ""},
+		{program, "", "kelp.cpython-313-x86_64-linux-gnu.so", ""},
+		{program, "", "kelp-1.0.0.data/purelib/kelp.py", ""},
+		{program, "Requires-Dist: reef\n", "kelp/py.typed", ""},
+		{"", "", "kelp-1.0.0.data/scripts/kelp", ""},
+		{"[console_scripts]\n\n[gui_scripts]\n", "", "kelp/icon.png", ""},
+	} {
+		wantFindings(t, c.want, "a.whl", "kelp-1.0.0.dist-info/METADATA", "Name: kelp\nVersion: 1.0.0\n"+c.requirement,
+			"kelp-1.0.0.dist-info/entry_points.txt", c.entryPoints, c.file, "")
+	}
+}
+
+func TestPointersOfGitLFS(t *testing.T) {
+	const metadata = "Name: kelp\nVersion: 1.0.0\n"
+	wantFindings(t, "refusal: .*Git LFS.*: kelp/model.bin", "a.whl", "a.dist-info/METADATA", metadata, "kelp/model.bin", pointer)
+	wantFindings(t, "", "a.tar.gz", "PKG-INFO", metadata, "README", "A pointer looks like this:\n"+pointer)
+}
+
+func TestDamagedArchives(t *testing.T) {
+	for name, manifest := range map[string]string{"a.tgz": "package.json", "a.whl": "a.dist-info/METADATA"} {
+		whole := pack(t, name, "big", strings.Repeat("kelp and reef ", 1000), manifest, "{}")
+		flipped := bytes.Clone(whole)
+		flipped[70] ^= 1
+		for damage, data := range map[string][]byte{"empty": nil, "text": []byte("<html>"), "cut": whole[:len(whole)-4], "flipped": flipped} {
+			if _, err := read(t, name, data); err == nil || !strings.Contains(err.Error(), name+" is damaged") {
+				t.Errorf("%s, %s: got %v", name, damage, err)
+			}
+		}
+		if _, err := read(t, name, pack(t, name, "other", "")); err == nil || !strings.Contains(err.Error(), name+" has no ") {
+			t.Errorf("%s without a manifest: got %v", name, err)
+		}
+	}
+}
+
+func TestLargeFilesAreNotKept(t *testing.T) {
+	const size = 16 << 20
+	for name, manifest := range map[string]string{"a.tgz": "package.json", "a.whl": "a.dist-info/METADATA"} {
+		data := pack(t, name, manifest, "{}", "big", strings.Repeat("x", size))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := read(t, name, data)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > size/16 {
+			t.Errorf("reading %s allocates %d bytes, and gives %v", name, allocated, err)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"golang.org/x/mod/semver"
+)
+
+// What Cargo and its registries say.
+const (
+	cargoAbsent    = "could not find `[^`]+` in registry"
+	cargoDuplicate = `crate .* already (exists|uploaded)`
+	cargoLoggedOut = `no token found|provide a non-empty token`
+
+	cargoUnresolved = "(?:no matching package named|failed to select a version for the requirement) `([\\w-]+)"
+)
+
+// cargoPacksWorkspaces is the first version of Cargo that can pack a crate whose dependencies are not uploaded yet.
+const cargoPacksWorkspaces = "1.90"
+
+// cargoDefaultRegistry is Cargo's name for the registry that it uses without any setting.
+const cargoDefaultRegistry = "crates-io"
+
+type cargo struct{ target }
+
+func (cargo) tool() string { return "cargo" }
+
+func (c cargo) index(context.Context) (index, error) {
+	name := c.registry()
+	return index{name: name, public: name == cargoDefaultRegistry}, nil
+}
+
+// check lists the owners of the crate, because Cargo has no other harmless command that needs the token.
+func (c cargo) check(ctx context.Context, _ *index) error {
+	_, err := c.query(ctx, command{dir: c.Dir, args: []string{"cargo", "owner", "--list", "--registry=" + c.registry(), c.Name}})
+	if failedWith(err, cargoLoggedOut) {
+		return noCredentials("cargo has no token for the registry of %s; set %s: %w", c.Name, c.tokenVariable(), err)
+	}
+	return ctx.Err()
+}
+
+// exists always names the registry. Otherwise Cargo would describe the crate in the checkout. Without --locked,
+// Cargo would create or update the lock file; with it, a missing or outdated one is no error.
+func (c cargo) exists(ctx context.Context) (bool, error) {
+	args := []string{"cargo", "info", "--locked", "--registry=" + c.registry(), c.Name + "@" + c.Version}
+	_, err := c.query(ctx, command{dir: c.Dir, args: args})
+	if failedWith(err, cargoAbsent) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (c cargo) group() string { return fmt.Sprintf("cargo %q %q", c.Root, c.registry()) }
+
+// packGroup also compiles each crate from its archive, against the archives of the others.
+func (c cargo) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
+	if len(members) > 1 {
+		if err := c.checkPacksWorkspaces(ctx, members); err != nil {
+			return err
+		}
+	}
+	args := []string{"cargo", "package", "--color=never", "--registry=" + c.registry(), "--target-dir=" + dir}
+	for _, a := range members {
+		args = append(args, "--package="+a.Name)
+	}
+	if o.uncommitted {
+		args = append(args, "--allow-dirty")
+	}
+	if err := c.run(ctx, o.run, command{dir: c.Dir, args: args}); err != nil {
+		return cmp.Or(awaitedDependency(err, members), err)
+	}
+	for _, a := range members {
+		files, _ := os.ReadDir(filepath.Join(dir, "package")) // findArchives reports a missing archive
+		for _, file := range files {
+			if regexp.MustCompile(`^` + regexp.QuoteMeta(a.Name) + `-\d+\.\d+\.\d.*\.crate$`).MatchString(file.Name()) {
+				if err := a.take(filepath.Join(dir, "package", file.Name())); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkPacksWorkspaces returns an [*uninspectedError] if Cargo is too old to pack several crates.
+func (c cargo) checkPacksWorkspaces(ctx context.Context, members []*artifact) error {
+	output, err := c.sharedQuery(ctx, command{dir: c.Root, args: []string{"cargo", "--version"}})
+	if err != nil {
+		return err
+	}
+	match := regexp.MustCompile(`(?m)^cargo (\d+\.\d+)`).FindStringSubmatch(output)
+	if match == nil {
+		return fmt.Errorf("cargo --version has printed %q, which is not a version", output)
+	}
+	if semver.Compare("v"+match[1], "v"+cargoPacksWorkspaces) < 0 {
+		reason := fmt.Sprintf("Cargo %s cannot pack a crate before its dependencies are uploaded, as Cargo %s can", match[1], cargoPacksWorkspaces)
+		return &uninspectedError{reason, members}
+	}
+	return nil
+}
+
+// awaitedDependency returns an [*uninspectedError] if Cargo has failed to find a crate that this release uploads earlier,
+// but from another workspace, to another registry, or with a script. Otherwise it returns nil.
+func awaitedDependency(failure error, members []*artifact) error {
+	match := regexp.MustCompile(cargoUnresolved).FindStringSubmatch(failure.Error())
+	if match == nil {
+		return nil
+	}
+	name := match[1]
+	for _, a := range members {
+		if a.Name == name {
+			return nil
+		}
+	}
+	var waiting []*artifact
+	isMissing := func(p *Package) bool {
+		return p.provides(name) || slices.ContainsFunc(waiting, func(a *artifact) bool { return a.pkg == p })
+	}
+	for _, a := range members { // dependencies first
+		if slices.ContainsFunc(a.pkg.awaits, isMissing) {
+			waiting = append(waiting, a)
+		}
+	}
+	if waiting == nil {
+		return nil
+	}
+	return &uninspectedError{fmt.Sprintf("Cargo cannot pack the dependents of %s before that crate is uploaded", name), waiting}
+}
+
+func (c cargo) selection([]string) selection {
+	s := selection{dir: c.Dir, include: patternsIn(c.packageField("include")), anyDepth: true}
+	if s.include == nil {
+		s.exclude = patternsIn(c.packageField("exclude"))
+	}
+	return s
+}
+
+// upload packs again, because Cargo cannot upload an archive. It does not compile a crate that packGroup has compiled.
+func (c cargo) upload(ctx context.Context, files []string, o Options) error {
+	args := []string{"cargo", "publish", "--package=" + c.Name, "--registry=" + c.registry()}
+	if files != nil {
+		args = append(args, "--no-verify")
+	}
+	if o.Uncommitted {
+		args = append(args, "--allow-dirty")
+	}
+	return asDuplicate(c.runUpload(ctx, o, command{dir: c.Dir, args: args}), cargoDuplicate)
+}
+
+// packageField returns a field of the table "package", which the crate may inherit from its workspace.
+func (c cargo) packageField(name string) *manifest.Value {
+	v := c.Manifest.Get("package", name)
+	if v.Str("workspace") == "true" {
+		return c.settings(c.Root, "Cargo.toml").Get("workspace", "package", name)
+	}
+	return v
+}
+
+// registry returns the name of the registry that "cargo publish" chooses.
+func (c cargo) registry() string {
+	if names := c.packageField("publish").All(); len(names) == 1 {
+		return names[0].Text
+	}
+	return cmp.Or(c.getenv("CARGO_REGISTRY_DEFAULT"), c.configuredRegistry(), cargoDefaultRegistry)
+}
+
+func (c cargo) tokenVariable() string {
+	if registry := c.registry(); registry != cargoDefaultRegistry {
+		return "CARGO_REGISTRIES_" + inVariable(registry) + "_TOKEN"
+	}
+	return "CARGO_REGISTRY_TOKEN"
+}
+
+// configuredRegistry returns the setting registry.default, which stable versions of Cargo cannot print.
+func (c cargo) configuredRegistry() string {
+	var folders []string
+	for dir := c.path(c.Dir); ; dir = filepath.Dir(dir) {
+		if folders = append(folders, filepath.Join(dir, ".cargo")); dir == filepath.Dir(dir) {
+			break
+		}
+	}
+	for _, folder := range append(folders, cmp.Or(c.getenv("CARGO_HOME"), filepath.Join(c.home(), ".cargo"))) {
+		for _, base := range []string{"config", "config.toml"} {
+			if name := readSettings(filepath.Join(folder, base), "config.toml").Str("registry", "default"); name != "" {
+				return name
+			}
+		}
+	}
+	return ""
+}

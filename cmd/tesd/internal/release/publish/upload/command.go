@@ -1,0 +1,198 @@
+package upload
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/shell"
+)
+
+// queryTimeout limits a command that only reads. Packing and uploading have no limit, because they can include a build.
+const queryTimeout = time.Minute
+
+// outputDelay is how long the output of a command is read after its exit. A daemon that it started may keep the pipe open.
+const outputDelay = 2 * time.Second
+
+// A target is an artifact in a checkout. The managers embed it.
+type target struct {
+	*Checkout
+	workspace.Artifact
+}
+
+// A command is a call of a package manager, which needs no shell, or a script of the user.
+type command struct {
+	name string // for errors; by default, the first two arguments
+	dir  string // from the root of the checkout
+	args []string
+	env  []string // additional variables
+
+	script     string // replaces args; not for a query
+	withStderr bool   // a query also returns standard error
+}
+
+// A commandError is the failure of a package manager, with everything that it printed.
+type commandError struct {
+	name   string
+	output string
+	err    error
+}
+
+func (e *commandError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("%s: %v\n%s", e.name, e.err, e.output))
+}
+
+func (e *commandError) Unwrap() error { return e.err }
+
+// failedWith reports whether err is the failure of a command whose output matches a regular expression.
+func failedWith(err error, pattern string) bool {
+	failed, ok := errors.AsType[*commandError](err)
+	return ok && regexp.MustCompile(pattern).MatchString(failed.output)
+}
+
+func (c command) failure(err error, output string) error {
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	if c.name == "" {
+		c.name = strings.Join(c.args[:2], " ")
+	}
+	return &commandError{name: c.name, output: output, err: err}
+}
+
+// plainOutput returns the variables that give every package manager its usual log level, and no colors. tesd could not
+// recognize their messages otherwise. For example, Yarn colors them on GitHub, and "npm run --silent" passes its silence on.
+func plainOutput() []string {
+	return []string{
+		"NO_COLOR=1", "FORCE_COLOR=0", "npm_config_color=false", "YARN_ENABLE_COLORS=0", "CARGO_TERM_COLOR=never",
+		"npm_config_loglevel=notice", "NPM_CONFIG_LOGLEVEL=", "npm_config_reporter=", "pnpm_config_loglevel=info", "pnpm_config_reporter=default",
+	}
+}
+
+// query runs a command that changes nothing, and returns its standard output.
+func (c *Checkout) query(ctx context.Context, q command) (string, error) {
+	if c.runsNoQueries {
+		return "", nil
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, queryTimeout, fmt.Errorf("no answer within %v", queryTimeout))
+	defer cancel()
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, q.args[0], q.args[1:]...)
+	cmd.Dir, cmd.Env = c.path(q.dir), slices.Concat(c.environ, plainOutput(), q.env)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &stdout, &stderr, outputDelay
+	if q.withStderr {
+		cmd.Stderr = &stdout
+	}
+	shell.AdaptBatchFile(cmd)
+	err := cmd.Run()
+	if err != nil && ctx.Err() != nil {
+		return "", q.failure(context.Cause(ctx), "")
+	}
+	return strings.TrimSpace(stdout.String()), q.failure(err, stdout.String()+stderr.String())
+}
+
+// sharedQuery is like query, but runs the command only once for all packages.
+func (c *Checkout) sharedQuery(ctx context.Context, q command) (string, error) {
+	key := fmt.Sprintf("%#v", q)
+	c.mu.Lock()
+	if c.answers[key] == nil {
+		c.answers[key] = sync.OnceValues(func() (string, error) { return c.query(ctx, q) })
+	}
+	answer := c.answers[key]
+	c.mu.Unlock()
+	return answer()
+}
+
+// run runs a command that builds or uploads. Its output is shown only if it fails, because uploads run in parallel.
+func (c *Checkout) run(ctx context.Context, run runFunc, q command) error {
+	var output bytes.Buffer
+	cmd := c.prepare(q)
+	cmd.Stdin = strings.NewReader("")
+	cmd.Stdout = &output
+	cmd.Stderr = &output
+	err := run(ctx, cmd)
+	return q.failure(err, output.String())
+}
+
+// runUpload is like run, for a command whose failure tesd must understand.
+func (c *Checkout) runUpload(ctx context.Context, o Options, q command) error {
+	q.env = append(plainOutput(), q.env...)
+	return c.run(ctx, o.Run, q)
+}
+
+// prepare returns the process for a [runFunc].
+func (c *Checkout) prepare(q command) *exec.Cmd {
+	var cmd *exec.Cmd
+	if q.script != "" {
+		cmd = shell.Command(q.script, "-e")
+	} else {
+		cmd = exec.Command(q.args[0], q.args[1:]...)
+	}
+	cmd.Dir = c.path(q.dir)
+	cmd.Env = q.env
+	cmd.WaitDelay = outputDelay
+	return cmd
+}
+
+// asDuplicate marks the failure of an upload as [ErrExists] if its output matches a regular expression.
+func asDuplicate(err error, pattern string) error {
+	if failedWith(err, pattern) {
+		return fmt.Errorf("%w: %w", ErrExists, err)
+	}
+	return err
+}
+
+func (c *Checkout) path(name string) string { return filepath.Join(c.root, name) }
+
+func (c *Checkout) has(dir, base string) bool {
+	_, err := os.Stat(c.path(path.Join(dir, base)))
+	return err == nil
+}
+
+// settings returns the content of a file. It returns nil for a missing or broken one, which the package manager reports.
+func (c *Checkout) settings(dir, base string) *manifest.Value {
+	return readSettings(c.path(path.Join(dir, base)), base)
+}
+
+// PackageJSON returns the manifest of npm in a folder, or nil if it is missing or invalid.
+func (c *Checkout) PackageJSON(dir string) *manifest.Value { return c.settings(dir, "package.json") }
+
+// readSettings parses a file in the format that the name like implies.
+func readSettings(name, like string) *manifest.Value {
+	raw, err := os.ReadFile(name)
+	if err != nil {
+		return nil
+	}
+	f, err := manifest.Decode(like, raw)
+	if err != nil || f.Parse() != nil {
+		return nil
+	}
+	return f.Root
+}
+
+func (c *Checkout) getenv(name string) string {
+	for _, pair := range slices.Backward(c.environ) {
+		if value, ok := strings.CutPrefix(pair, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+func (c *Checkout) home() string { return cmp.Or(c.getenv("HOME"), c.getenv("USERPROFILE")) }
+
+// inVariable spells the name of an index as Cargo and Poetry do in the names of their variables.
+func inVariable(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "-", "_")) }

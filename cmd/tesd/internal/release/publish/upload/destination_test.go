@@ -1,0 +1,205 @@
+package upload_test
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+type files = map[string]string
+
+func TestDescribeIndex(t *testing.T) {
+	const (
+		node   = `{"name": "@co/a", "version": "1.0.0"}`
+		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry = python + "[tool.poetry]\n"
+		source = poetry + "[[tool.poetry.source]]\nname = 'wheels'\nurl = 'https://wheels.example/'\n"
+		trial  = "[repositories.testing]\nurl = 'https://trial.example/'\n"
+		script = "npm_lifecycle_event=release"
+
+		auth         = "home/.config/pypoetry/auth.toml"
+		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
+		job          = "CI=true" // which has no keyring
+		skipped      = "PyPI (sources without a token for uploads: wheels)"
+		mayBePrivate = "refused: set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, give it the upload command"
+	)
+	uvIndex := func(name, host string) files {
+		return files{"pyproject.toml": fmt.Sprintf("%s[[tool.uv.index]]\nname = '%s'\npublish-url = 'https://%s/'\n", python, name, host)}
+	}
+	withUserAddress := uvIndex("corp", "own.example")
+	withUserAddress["home/.config/uv/uv.toml"] = "publish-url = 'other'"
+	withUserUV := files{"pyproject.toml": python, "home/.config/uv/uv.toml": "publish-url = 'own'"}
+	withSource := files{"pyproject.toml": source}
+	twoRepositories := files{"pyproject.toml": poetry, "poetry.toml": trial + "[repositories.own]\nurl = 'up'\n"}
+	own := files{"package.json": node, ".npmrc": "registry = 'https://own.example/' # ours\n"}
+	for name, c := range map[string]struct {
+		files   files // the home folder is "home"
+		environ []string
+		want    string // the index, or a part of the error after "refused: "
+	}{
+		"npm's default":       {files{"package.json": node}, nil, "the default registry"},
+		"a password":          {files{"package.json": node, ".npmrc": "registry=https://ada:${PW}@own.example/"}, []string{"PW=secret"}, "https://own.example/"},
+		"the user's scope":    {files{"package.json": node, ".npmrc": "registry=general", "home/.npmrc": "@co:registry=scoped"}, nil, "scoped"},
+		"a variable":          {own, []string{"npm_config_registry=chosen"}, "chosen"},
+		"a script's variable": {own, []string{script, "npm_config_registry=exported"}, "refused: .npmrc names the registry https://own.example/"},
+		"a script that agrees": {
+			own, []string{script, "npm_config_registry=https://own.example"}, "https://own.example",
+		},
+		"Yarn's file": {files{"package.json": node, ".yarnrc.yml": "npmRegistryServer: down\nnpmPublishRegistry: up"}, nil, "up"},
+		"pnpm's file": {files{"package.json": node, ".npmrc": "registry=other", "pnpm-workspace.yaml": "registry: own"}, nil, "own"},
+		"Bun's file":  {files{"package.json": node, "bun.lockb": "", "bunfig.toml": "install.registry.url = 'own'"}, nil, "own"},
+		"a crate":     {files{"Cargo.toml": "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['testing']\n"}, nil, "testing"},
+
+		"uv's default":                {files{"pyproject.toml": python}, nil, "PyPI"},
+		"the user's uv":               {withUserUV, nil, "own"},
+		"uv with another file":        {withUserUV, []string{"UV_CONFIG_FILE=" + os.DevNull}, "PyPI"},
+		"uv without files":            {withUserUV, []string{"UV_NO_CONFIG=1"}, "PyPI"},
+		"uv with files":               {withUserUV, []string{"UV_NO_CONFIG=0"}, "own"},
+		"uv's file further up":        {files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, nil, "own"},
+		"uv's nearer table":           {files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"}, nil, "PyPI"},
+		"uv's only index":             {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
+		"a test name":                 {uvIndex("TestPyPI", "own.example"), nil, "refused: UV_PUBLISH_INDEX"},
+		"a test host":                 {uvIndex("trial", "ada:secret@test.example"), nil, "refused: trial (https://test.example/)"},
+		"a chosen test index":         {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_INDEX=testing"}, "testing (https://own.example/)"},
+		"an address beside it":        {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_URL=chosen"}, "chosen"},
+		"the project before the user": {withUserAddress, nil, "corp (https://own.example/)"},
+
+		"a source with a token":   {withSource, []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, "wheels (https://wheels.example/)"},
+		"a source with a login":   {files{"pyproject.toml": source, auth: "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)"},
+		"a source for look-ups":   {files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, nil, "wheels (up)"},
+		"a test repository":       {files{"pyproject.toml": poetry, "poetry.toml": trial}, nil, "refused: POETRY_REPOSITORIES_NAME_URL"},
+		"a repository beside it":  {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
+		"a chosen one for trials": {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_TESTING_URL=up"}, "testing (up)"},
+		"two repositories":        {twoRepositories, nil, "refused: set POETRY_REPOSITORIES_NAME_URL for only one of them"},
+		"the chosen one of two":   {twoRepositories, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
+		"a token among the settings": {
+			files{"pyproject.toml": source, "home/.config/pypoetry/config.toml": "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)",
+		},
+
+		"a source for downloads":        {withSource, []string{job, "POETRY_PYPI_TOKEN_WHEELS="}, skipped},
+		"a source and a stored token":   {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{"POETRY_KEYRING_ENABLED=false"}, skipped},
+		"a source and a keyring":        {withSource, nil, mayBePrivate},
+		"a source with a password":      {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{job, password}, mayBePrivate},
+		"a stored password":             {files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"}, []string{job}, mayBePrivate},
+		"a password in the address":     {files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)}, []string{job}, mayBePrivate},
+		"the public index by name":      {files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"}, []string{job, password}, mayBePrivate},
+		"a source that is chosen":       {withSource, []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, "wheels (up)"},
+		"a password and a public token": {withSource, []string{job, password, "POETRY_PYPI_TOKEN_PYPI=t"}, mayBePrivate},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			environ := append(c.environ, "HOME="+filepath.Join(root, "home"))
+			got, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0])
+			if refusal, isRefused := strings.CutPrefix(c.want, "refused: "); isRefused {
+				wantError(t, err, refusal)
+			} else if got != c.want || err != nil {
+				t.Errorf("got %q, %v; want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+// TestPoetryTokenOfAnotherPackage has a job with a token for the public index, and a password for a source of the package b.
+func TestPoetryTokenOfAnotherPackage(t *testing.T) {
+	usePackingTool(t)
+	const (
+		project = "[project]\nname = '%s'\nversion = '1.0.0'\n[tool.poetry]\n"
+		source  = "[[tool.poetry.source]]\nname = 'corp'\nurl = 'http://127.0.0.1:1/'\n"
+		public  = "with poetry to PyPI"
+	)
+	for name, c := range map[string]struct {
+		settingsOfB, scriptOfB string
+		want                   []string // the routes of a and b; nil for a refusal
+	}{
+		"no setting":          {},
+		"the advised setting": {settingsOfB: "repositories.corp.url = 'up'", want: []string{public, "with poetry to corp (up)"}},
+		"the advised command": {scriptOfB: "poetry publish --build", want: []string{public, "with its command"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			writeFile(t, root, "a/pyproject.toml", fmt.Sprintf(project, "a"))
+			writeFile(t, root, "b/pyproject.toml", fmt.Sprintf(project, "b")+source)
+			writeFile(t, root, "b/poetry.toml", c.settingsOfB)
+			packages := packagesOf(artifactsOf(t, root))
+			packages[1].Script = c.scriptOfB
+			environ := []string{"HOME=" + root, "CI=true", "POETRY_PYPI_TOKEN_PYPI=t", "POETRY_HTTP_BASIC_CORP_PASSWORD=p"}
+			err := newBatch(t, root, environ, packages).Check(t.Context())
+			if c.want == nil {
+				wantError(t, err, "set repositories.corp.url in its poetry.toml")
+				wantError(t, err, `public on PyPI, give it the upload command "poetry publish --build"`)
+			} else if got := []string{packages[0].Route(), packages[1].Route()}; err != nil || !slices.Equal(got, c.want) {
+				t.Errorf("got %q, %v; want %q", got, err, c.want)
+			}
+		})
+	}
+}
+
+// TestNamedRegistryGetsTheUpload lets the real tools choose between registries, which are folders of one server. The
+// environment asks for colors and for silence, which must not hide the answers of the registry.
+func TestNamedRegistryGetsTheUpload(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	const (
+		plain       = `{"name": "@co/a", "version": "1.0.0"}`
+		withOwn     = `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "URL/own/"}}`
+		scopedNPMRC = "@co:registry=URL/scope/\n"
+	)
+	noise := []string{"GITHUB_ACTIONS=true", "FORCE_COLOR=1", "npm_config_loglevel=silent", "npm_config_reporter=silent", "pnpm_config_reporter=silent"}
+	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
+		for name, c := range map[string]files{
+			"general":            {"a/package.json": plain, "a/.npmrc": "registry=URL/member/\n"},
+			"scope":              {"a/package.json": plain, ".npmrc": scopedNPMRC},
+			"scope and manifest": {"a/package.json": withOwn, ".npmrc": scopedNPMRC},
+		} {
+			t.Run(tool+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				testenv.Need(t, tool)
+				f := &fixture{T: t, dir: t.TempDir(), index: indextest.EmptyNPM(t)}
+				all := files{"package.json": `{"private": true, "workspaces": ["a"]}`}
+				maps.Copy(all, c)
+				for _, folder := range []string{"member", "scope", "own"} {
+					all[".npmrc"] += strings.TrimPrefix(f.index.URL, "http:") + "/" + folder + "/:_authToken=t\n"
+				}
+				for name, text := range all {
+					writeFile(t, f.dir+"/repo", name, strings.ReplaceAll(text, "URL", f.index.URL))
+				}
+				f.sh("repo", map[string]string{"pnpm": "echo 'packages: [a]' > pnpm-workspace.yaml", "yarn": "yarn install", "bun": "bun install"}[tool])
+				var received atomic.Value
+				f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+					if r.Method != http.MethodPut {
+						return false
+					}
+					folder, _, _ := strings.Cut(r.URL.Path, "/@co")
+					if received.Swap(f.index.URL+folder) == nil {
+						return false
+					}
+					http.Error(w, `{"error": "cannot publish over the previously published versions"}`, http.StatusForbidden)
+					return true
+				})
+				b := f.batch(slices.Concat(f.index.Environ, noise), artifactsOf(t, f.dir+"/repo")...)
+				if err := cmp.Or(b.Check(t.Context()), b.pack(), b.upload(upload.Options{})); err != nil {
+					t.Fatal(err)
+				}
+				if want := fmt.Sprintf("uploaded @co/a@1.0.0 with %s to %s", tool, received.Load()); strings.TrimRight(b.log, "/\n") != want {
+					t.Errorf("got %q, want %q", b.log, want)
+				}
+				b.wantMissing(true)
+				wantError(t, b.upload(upload.Options{}), upload.ErrExists.Error())
+			})
+		}
+	}
+}

@@ -1,0 +1,310 @@
+package upload_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// fakeTool logs its arguments. As "config --list" it prints $SETTINGS, and as "build" or "package" it makes an archive.
+// As "owner" it needs Cargo's token for the registry "own".
+const fakeTool = `#!/bin/sh
+echo "$*" >> "$CALLS"
+case $1 in
+  owner) [ -n "$CARGO_REGISTRIES_OWN_TOKEN" ] || { echo "no token found"; exit 101; } ;;
+  config) printf '%s\n' "$SETTINGS" ;;
+  build) mkdir a; printf 'Name: a\nVersion: 1.0.0\n' > a/PKG-INFO; tar -czf "$3/a-1.0.0.tar.gz" a ;;
+  package) mkdir "${4#*=}/package"; tar -czf "${4#*=}/package/a-1.0.0.crate" -C .. "${PWD##*/}/Cargo.toml" ;;
+esac
+`
+
+// TestUploadsGoToTheConfiguredIndex uses fake package managers, because a real one without settings would call a public index.
+func TestUploadsGoToTheConfiguredIndex(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the fake package managers are shell scripts")
+	}
+	const (
+		python = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry = python + "[tool.poetry]\n"
+		crate  = "[package]\nname = 'a'\nversion = '1.0.0'\n"
+		listed = `SETTINGS=repositories.listed.url = "http://127.0.0.1:1/"`
+		set    = "POETRY_REPOSITORIES_IN_HOUSE_URL=http://127.0.0.1:1/"
+		index  = "[[tool.uv.index]]\nurl = 'http://127.0.0.1:1/'\npublish-url = 'http://127.0.0.1:1/'\n"
+	)
+	bin := t.TempDir()
+	for _, tool := range []string{"poetry", "uv", "cargo"} {
+		writeFile(t, bin, tool, fakeTool)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	for name, c := range map[string]struct {
+		file, text string
+		environ    []string
+		want       string // matches the end of the last call, or of the error
+	}{
+		"Poetry's default":   {"pyproject.toml", poetry, nil, `/upload-\d+`},
+		"Poetry's settings":  {"pyproject.toml", poetry, []string{listed}, "--repository=listed"},
+		"Poetry's variables": {"pyproject.toml", poetry, []string{set}, "--repository=in-house"},
+		"two repositories":   {"pyproject.toml", poetry, []string{set, "POETRY_REPOSITORIES_OTHER_URL=u"}, "an upload command in tesd.yaml"},
+		"a variable first":   {"pyproject.toml", poetry, []string{listed, set}, "--repository=in-house"},
+		"uv's default":       {"pyproject.toml", python, nil, ".tar.gz"},
+		"uv's only index":    {"pyproject.toml", python + index + "name = 'one'\n", nil, "--index=one"},
+		"two indexes":        {"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", nil, "to the one for a"},
+		"the chosen one of two": {
+			"pyproject.toml", python + index + "name = 'one'\n" + index + "name = 'two'\n", []string{"UV_PUBLISH_INDEX=two"}, "--index=two",
+		},
+		"Cargo's default":           {"Cargo.toml", crate, nil, "--registry=crates-io --no-verify --allow-dirty"},
+		"Cargo's variable":          {"Cargo.toml", crate, []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=set .*"},
+		"the crate's only registry": {"Cargo.toml", crate + "publish = ['own']\n", []string{"CARGO_REGISTRY_DEFAULT=set"}, "--registry=own .*"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
+			writeFile(t, root, c.file, c.text)
+			environ := append(c.environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
+			b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+			if err := b.pack(); err != nil {
+				t.Fatal(err)
+			}
+			err := b.upload(upload.Options{})
+			log, _ := os.ReadFile(calls)
+			got := strings.TrimSpace(string(log))
+			if err != nil {
+				got = err.Error()
+			}
+			if !regexp.MustCompile(c.want+"$").MatchString(got) || err != nil && strings.Contains(string(log), "publish") {
+				t.Errorf("got %v after the calls\n%swant %q", err, log, c.want)
+			}
+		})
+	}
+}
+
+// TestCallsOfNPM checks where npm uploads an archive, and with which access and dist-tag. npm 10 ignores an archive in
+// the folder of a member.
+func TestCallsOfNPM(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	const tool = `#!/bin/sh
+case $1 in
+  pack) tar -czf "${2#*=}/a.tgz" -C .. "${PWD##*/}" ;;
+  publish) shift 2; echo "${PWD##*/} $*" > "$CALLS" ;;
+esac
+`
+	writeFile(t, bin, "npm", tool)
+	writeFile(t, bin, "pnpm", tool)
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	const members, lerna = `{"private": true, "workspaces": ["a"]}`, `{"packages": ["a"]}`
+	for _, c := range []struct{ file, text, variable, want string }{
+		{"package.json", members, "npm_config_access=", "repo --tag=latest --access=public"},
+		{"package.json", members, "npm_config_access=restricted", "repo --tag=latest --access=restricted"},
+		{"lerna.json", lerna, "npm_config_tag=edge", "a --tag=edge --access=public"}, // npm reads the .npmrc of this folder
+		{
+			"package.json", `{"private": true, "workspaces": ["a"], "packageManager": "pnpm@10.0.0"}`, "NPM_CONFIG_TAG=edge",
+			"a --no-git-checks --prefix=. --tag=edge --access=public",
+		},
+	} {
+		root, calls := filepath.Join(t.TempDir(), "repo"), filepath.Join(t.TempDir(), "calls")
+		writeFile(t, root, "package.json", `{"private": true}`)
+		writeFile(t, root, c.file, c.text)
+		writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+		writeFile(t, root, "a/.npmrc", "")
+		writeFile(t, root, ".changeset/config.json", `{"access": "public"}`)
+		environ := []string{"CALLS=" + calls, c.variable, "PATH=" + os.Getenv("PATH")}
+		b := newBatch(t, root, environ, packagesOf(artifactsOf(t, root)))
+		if err := b.pack(); err != nil {
+			t.Fatal(err)
+		}
+		err := b.upload(upload.Options{BelowWithdrawn: true})
+		if got, _ := os.ReadFile(calls); err != nil || string(got) != c.want+"\n" {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}
+
+// TestLookUpsAskTheIndexOfTheUpload guards reruns, which cannot finish if another index is asked, and private names.
+func TestLookUpsAskTheIndexOfTheUpload(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	for _, name := range []string{"npm", "pnpm", "bun", "yarn", "poetry"} {
+		writeFile(t, bin, name, `#!/bin/sh
+case $* in
+  "config get npmScopes --json") echo "$SCOPES" ;;
+  "config get npmPublishRegistry --json") echo null ;;
+  "config get npmRegistryServer --json") echo '"general"' ;;
+  "config get @co:registry") echo "$SCOPES" ;;
+  config* | --version) ;;
+  *) echo "${PWD##*/}: $* $YARN_NPM_REGISTRY_SERVER" >> "$CALLS" ;;
+esac
+`)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	const (
+		members = `{"private": true, "workspaces": ["a"]}`
+		lerna   = `{"packages": ["a"]}`
+		scoped  = `{"name": "@co/a", "version": "1.0.0"}`
+	)
+	type files = map[string]string
+	yarn := files{"package.json": members, ".yarnrc.yml": "", "a/package.json": scoped}
+	for name, c := range map[string]struct {
+		files  files
+		scopes string
+		want   string // matches the calls, each with its folder, and then the error
+	}{
+		"a member of npm": {files{"package.json": members}, "", `^repo: whoami.*\nrepo: view`},
+		"npm with Lerna":  {files{"lerna.json": lerna}, "", `^a: whoami.*\na: view`},
+		"Bun with Lerna":  {files{"lerna.json": lerna, "bun.lockb": ""}, "", `^a: pm whoami.*\na: info`},
+		"pnpm with a member's settings": {
+			files{"package.json": members, "pnpm-lock.yaml": "", "a/.npmrc": ""}, "", `^a: whoami --prefix=\. \na: view .* --prefix=\.`,
+		},
+		"pnpm with two registries": {
+			files{"package.json": `{"name": "@co/a", "version": "1.0.0", "publishConfig": {"registry": "own"}}`, "pnpm-lock.yaml": ""}, "scope's", `view .* --registry=own`,
+		},
+		"Yarn with a member's settings": {
+			files{"package.json": members, ".yarnrc.yml": "", "a/.yarnrc.yml": ""}, "", `^a: npm whoami.*\na: npm info .* general`,
+		},
+		"Yarn with one registry for a scope":   {yarn, `{"co": {"npmRegistryServer": "up/", "npmPublishRegistry": "up"}}`, `npm info .* up\n<nil>`},
+		"Yarn with two registries for a scope": {yarn, `{"co": {"npmRegistryServer": "down", "npmPublishRegistry": "up"}}`, `whoami.*\nthe settings allow no look-up`},
+		"Yarn with a scope for downloads":      {yarn, `{"co": {"npmRegistryServer": "down"}}`, `whoami.*\nthe settings allow no look-up`},
+		"Poetry with a pre-release":            {files{"pyproject.toml": "[tool.poetry]\nname = 'a'\nversion = '1.0.0rc0'\n"}, "", ` a a==1.0.0rc0 `},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := filepath.Join(t.TempDir(), "repo")
+			calls := filepath.Join(t.TempDir(), "calls")
+			if c.files["package.json"] == members || c.files["lerna.json"] != "" {
+				writeFile(t, root, "package.json", `{"private": true}`)
+				writeFile(t, root, "a/package.json", `{"name": "a", "version": "1.0.0"}`)
+			}
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			b := newBatch(t, root, []string{"CALLS=" + calls, "SCOPES=" + c.scopes}, packagesOf(artifactsOf(t, root)))
+			err := errors.Join(b.Check(t.Context()), b.LookUp(t.Context())[0].Err)
+			log, _ := os.ReadFile(calls)
+			if got := fmt.Sprint(string(log), err); !regexp.MustCompile(c.want).MatchString(got) {
+				t.Errorf("got\n%s\nwant %q", got, c.want)
+			}
+		})
+	}
+}
+
+// TestFollowingAdviceOnLookUps names an index for look-ups as each error says. That index must then be asked.
+func TestFollowingAdviceOnLookUps(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin := t.TempDir()
+	writeFile(t, bin, "uv", "#!/bin/sh\n{ echo \"$*\"; env; } >> \"$CALLS\"\n")
+	writeFile(t, bin, "poetry", "#!/bin/sh\n[ $1 != search ] || cat \"$3/pyproject.toml\" >> \"$CALLS\"\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	const python, address = "[project]\nname = 'a'\nversion = '1.0.0'\n", "http://127.0.0.1:1/simple"
+	lookUp := func(manifest string, environ ...string) (asked string, err error) {
+		root, calls := t.TempDir(), filepath.Join(t.TempDir(), "calls")
+		writeFile(t, root, "pyproject.toml", manifest)
+		environ = append(environ, "CALLS="+calls, "HOME="+t.TempDir(), "PATH="+os.Getenv("PATH"))
+		err = newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).LookUp(t.Context())[0].Err
+		log, _ := os.ReadFile(calls) // missing if no index was asked
+		return strings.ReplaceAll(string(log), "UV_PUBLISH_CHECK_URL="+address, ""), err
+	}
+
+	const uvUploads = "UV_PUBLISH_URL=http://127.0.0.1:1/upload"
+	_, err := lookUp(python, uvUploads)
+	wantError(t, err, "set UV_PUBLISH_CHECK_URL")
+	if asked, err := lookUp(python, uvUploads, "UV_PUBLISH_CHECK_URL="+address); err != nil || !strings.Contains(asked, address) {
+		t.Errorf("uv: got %v after\n%s", err, asked)
+	}
+
+	const poetryUploads = "POETRY_REPOSITORIES_OWN_URL=http://127.0.0.1:1/upload"
+	_, err = lookUp(python+"[tool.poetry]\n", poetryUploads)
+	wantError(t, err, `add a source named "own" to pyproject.toml`)
+	withSource := python + "[[tool.poetry.source]]\nname = 'own'\nurl = '" + address + "'\n"
+	if asked, err := lookUp(withSource, poetryUploads); err != nil || !strings.Contains(asked, address) {
+		t.Errorf("Poetry: got %v after\n%s", err, asked)
+	}
+}
+
+func TestEveryMemberIsPackedDespiteFailures(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin, root := t.TempDir(), t.TempDir()
+	writeFile(t, bin, "npm", "#!/bin/sh\ntest -e packs && tar -czf \"${2#*=}/a.tgz\" -C .. \"${PWD##*/}\"\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	writeFile(t, root, "package.json", `{"private": true, "workspaces": ["a", "b", "c"]}`)
+	for _, name := range []string{"a", "b", "c"} {
+		writeFile(t, root, name+"/package.json", `{"name": "`+name+`", "version": "1.0.0", "main": "missing.js"}`)
+	}
+	writeFile(t, root, "c/packs", "")
+	err := newBatch(t, root, []string{"PATH=" + os.Getenv("PATH")}, packagesOf(artifactsOf(t, root))).pack()
+	for _, want := range []string{"packing a@1.0.0", "packing b@1.0.0", "cannot upload c@1.0.0"} {
+		wantError(t, err, want)
+	}
+}
+
+// TestRefusals covers the mistakes that a package manager would report too late, or not at all.
+func TestRefusals(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the fake package managers are shell scripts")
+	}
+	const (
+		python    = "[project]\nname = 'a'\nversion = '1.0.0'\n"
+		poetry    = python + "[tool.poetry]\n"
+		crate     = "[package]\nname = 'a'\nversion = '1.0.0'\npublish = ['own']\n"
+		noKeyring = "SETTINGS=keyring.enabled = false"
+		fromDist  = `{"name": "a", "version": "1.0.0", "publishConfig": {"directory": "dist"}}`
+	)
+	type files = map[string]string // the home folder is "home"
+	bin := t.TempDir()
+	for _, tool := range []string{"poetry", "uv", "npm", "pnpm", "cargo"} {
+		writeFile(t, bin, tool, fakeTool)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	for name, c := range map[string]struct {
+		files   files
+		environ []string
+		want    string // in the error; empty for success
+	}{
+		"uv without a token":     {files{"pyproject.toml": python}, nil, "set UV_PUBLISH_TOKEN"},
+		"uv with an empty token": {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN="}, "set UV_PUBLISH_TOKEN"},
+		"uv with a token":        {files{"pyproject.toml": python}, []string{"UV_PUBLISH_TOKEN=t"}, ""},
+		"uv with an identity":    {files{"pyproject.toml": python}, []string{"ACTIONS_ID_TOKEN_REQUEST_URL=u"}, ""},
+		"uv with a user in URL":  {files{"pyproject.toml": python}, []string{"UV_PUBLISH_URL=http://a:b@127.0.0.1:1/"}, ""},
+		"uv with netrc":          {files{"pyproject.toml": python, "home/.netrc": "default login a password b"}, nil, ""},
+		"uv with a keyring":      {files{"pyproject.toml": python, "home/.config/uv/uv.toml": "keyring-provider = 'subprocess'"}, nil, ""},
+
+		"Poetry with a keyring":     {files{"pyproject.toml": poetry}, nil, ""},
+		"Poetry without a keyring":  {files{"pyproject.toml": poetry}, []string{noKeyring}, "set POETRY_PYPI_TOKEN_PYPI"},
+		"Poetry in a job":           {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_PYPI_TOKEN_PYPI="}, "set POETRY_PYPI_TOKEN_PYPI"},
+		"Poetry with a job keyring": {files{"pyproject.toml": poetry}, []string{"CI=true", "POETRY_KEYRING_ENABLED=true"}, ""},
+		"Poetry with a login":       {files{"pyproject.toml": poetry, "home/.config/pypoetry/auth.toml": "[pypi-token]"}, []string{noKeyring}, ""},
+		"Poetry with another token": {
+			files{"pyproject.toml": poetry}, []string{noKeyring, "POETRY_REPOSITORIES_IN_HOUSE_URL=u", "POETRY_PYPI_TOKEN_PYPI=t"}, "set POETRY_PYPI_TOKEN_IN_HOUSE",
+		},
+
+		"Cargo without a token": {files{"Cargo.toml": crate}, nil, "set CARGO_REGISTRIES_OWN_TOKEN"},
+		"Cargo with a token":    {files{"Cargo.toml": crate}, []string{"CARGO_REGISTRIES_OWN_TOKEN=t"}, ""},
+
+		"npm with a directory":  {files{"package.json": fromDist}, nil, "only pnpm"},
+		"pnpm with a directory": {files{"package.json": fromDist, "pnpm-lock.yaml": ""}, nil, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			root := t.TempDir()
+			for name, text := range c.files {
+				writeFile(t, root, name, text)
+			}
+			environ := append(c.environ, "CALLS="+os.DevNull, "HOME="+filepath.Join(root, "home"))
+			err := newBatch(t, root, environ, packagesOf(artifactsOf(t, root))).Check(t.Context())
+			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
+func writeFile(t *testing.T, dir, name, text string) {
+	name = filepath.Join(dir, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o777), os.WriteFile(name, []byte(text), 0o777)); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,51 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/redact"
+)
+
+// An index is the place to which a package manager uploads an artifact.
+type index struct {
+	name        string // in the settings; it can be empty
+	address     string // for uploads; it can be empty, or contain credentials
+	description string // replaces the name and the address in messages
+
+	public         bool // it is the public index of its ecosystem
+	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
+}
+
+// String describes the index for people, without credentials.
+func (x index) String() string {
+	address := redact.URLs(x.address)
+	if x.name != "" && address != "" {
+		address = " (" + address + ")"
+	}
+	return cmp.Or(x.description, x.name+address)
+}
+
+// DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because
+// a package manager may download itself when it starts. The error says why a release would be refused.
+func DescribeIndex(ctx context.Context, root string, environ []string, a workspace.Artifact) (string, error) {
+	c := Open(root, environ)
+	c.runsNoQueries = true
+	x, err := c.manager(a).index(ctx)
+	return x.String(), err
+}
+
+// Route says with what and to where a package is uploaded, as in "with cargo to in-house". [Batch.Check] finds the indexes.
+func (p *Package) Route() string {
+	if p.Script != "" {
+		return "with its command"
+	}
+	var routes []string
+	for _, a := range p.artifacts {
+		routes = append(routes, fmt.Sprintf("with %s to %s", a.tool(), a.destination))
+	}
+	return strings.Join(routes, " and ")
+}

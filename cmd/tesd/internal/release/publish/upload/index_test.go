@@ -1,0 +1,197 @@
+package upload_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want %q", err, text)
+	}
+}
+
+// TestCargoRegistryRefuses has the answers of Cargo's public registry to too many uploads, and to a yanked version.
+func TestCargoRegistryRefuses(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	f := newFixture(t, "cargo", indextest.Cargo(t))
+	refuseOnce := func(method string, status int, detail string) {
+		var refused atomic.Bool
+		f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method != method || refused.Swap(true) {
+				return false
+			}
+			http.Error(w, fmt.Sprintf(`{"errors": [{"detail": %q}]}`, detail), status)
+			return true
+		})
+	}
+	limitUntil := func(method string, next time.Time) {
+		refuseOnce(method, http.StatusTooManyRequests, "Please try again after "+next.UTC().Format(http.TimeFormat)+" and see the manual.")
+	}
+	b := f.batch(f.index.Environ, f.artifacts[0])
+	b.Wait = 30 * time.Minute
+	limitUntil(http.MethodGet, time.Now())
+	if existing, err := b.Existing(t.Context()); err != nil || len(existing) > 0 || !strings.Contains(b.log, "limits the rate") {
+		t.Fatalf("Existing() = %v, %v after\n%s", existing, err, b.log)
+	}
+	if _, err := os.Stat(f.dir + "/repo/Cargo.lock"); err == nil {
+		t.Error("the look-up has written a lock file")
+	}
+	b.log = ""
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	refuseOnce(http.MethodPut, http.StatusBadRequest, "crate version `1.0.0` is already uploaded")
+	wantError(t, b.upload(upload.Options{Rerun: true}), "does not list it")
+
+	limitUntil(http.MethodPut, time.Now().Add(time.Hour))
+	wantError(t, b.upload(upload.Options{}), "would exceed --wait 30m")
+	limitUntil(http.MethodPut, time.Now())
+	if err := b.upload(upload.Options{}); err != nil || !strings.Contains(b.log, "limits the rate") {
+		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+
+	// A rerun packs the crate that the index has together with the one that it lacks.
+	b = f.batch(f.index.Environ, f.artifacts...)
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "kelp@1.0.0 is already in the index") {
+		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+}
+
+// TestCrateAwaitsScript has a dependency that Cargo can find only after its script has uploaded it. The crates
+// that do not need it are still inspected.
+func TestCrateAwaitsScript(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	f := newFixture(t, "cargo", indextest.Cargo(t))
+	for name, dependency := range map[string]string{"shoal": `reef = {path = "../reef", version = "1.0.0", registry = "local"}`, "tide": ""} {
+		writeFile(t, f.dir, "repo/p/"+name+"/Cargo.toml", "[package]\nname = '"+name+"'\nversion = '1.0.0'\nedition = '2021'\n[dependencies]\n"+dependency)
+		writeFile(t, f.dir, "repo/p/"+name+"/src/lib.rs", "")
+	}
+	packages := packagesOf(artifactsOf(t, f.dir+"/repo"))
+	packages[0].Script = "cargo publish --allow-dirty --no-verify"
+	packages[3].Needs = nil
+	b := newBatch(t, f.dir+"/repo", f.index.Environ, packages)
+	if err := b.pack(); err != nil || !strings.HasSuffix(b.log, "without an inspection: reef@1.0.0, shoal@1.0.0\n") {
+		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+	if len(b.archives) != 1 || b.archives[0].Name != "tide-1.0.0.crate" {
+		t.Errorf("the inspected archives are %v", b.archives)
+	}
+	if err := b.upload(upload.Options{}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOldCargoUploadsWithoutInspection(t *testing.T) {
+	testenv.Need(t, "sh")
+	bin, root := t.TempDir(), t.TempDir()
+	writeFile(t, bin, "cargo", "#!/bin/sh\necho \"$*\" >> ../calls; echo \"$SAYS\"\n")
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	writeFile(t, root, "repo/Cargo.toml", "[workspace]\nmembers = ['a', 'b']\n")
+	for _, name := range []string{"a", "b"} {
+		writeFile(t, root, "repo/"+name+"/Cargo.toml", "[package]\nname = '"+name+"'\nversion = '1.0.0'\npublish = ['own']\n")
+	}
+	root += "/repo"
+	withCargo := func(says string) *batch {
+		return newBatch(t, root, []string{"SAYS=" + says}, packagesOf(artifactsOf(t, root)))
+	}
+	wantError(t, withCargo("hello").pack(), `cargo --version has printed "hello"`)
+	wantError(t, withCargo("cargo 1.100.0").pack(), "b@1.0.0: cargo has reported success, but has written no archive")
+
+	b := withCargo("cargo 1.89.0 (c24e10642 2025-06-23)")
+	if err := errors.Join(b.pack(), b.upload(upload.Options{})); err != nil || !strings.Contains(b.log, "Cargo 1.89 cannot pack") {
+		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+	if calls, _ := os.ReadFile(root + "/calls"); !strings.HasSuffix(string(calls), "publish --package=b --registry=own --allow-dirty\n") {
+		t.Errorf("the calls are\n%s", calls)
+	}
+
+	// Submodules need no archive. Here, the one that is not checked out is inside another one.
+	f := &fixture{T: t, dir: root, index: &indextest.Index{Environ: testenv.Confine(t, t.TempDir())}}
+	f.sh(".", `submodule() { mkdir $1; touch .gitmodules; git update-index --add --cacheinfo 160000,$(printf %040d 1),$1; }
+		submodule b/vendor; cd b/vendor; git init -q; submodule inner`)
+	wantError(t, withCargo("cargo 1.89.0").pack(), "would include the submodule b/vendor/inner,")
+}
+
+// TestLoginOfNPM has the registries whose answer to "npm whoami" does not say whether an upload will succeed.
+func TestLoginOfNPM(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	f := newFixture(t, "npm", indextest.EmptyNPM(t))
+	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		isExchange := strings.Contains(r.URL.Path, "/oidc/token/exchange/")
+		switch {
+		case r.URL.Path == "/-/whoami":
+			io.WriteString(w, "{}")
+		case isExchange && r.Header.Get("Authorization") == "Bearer trusted":
+			io.WriteString(w, `{"token": "short-lived"}`)
+		case isExchange:
+			http.Error(w, `{"message": "no such publisher"}`, http.StatusNotFound)
+		default:
+			return false
+		}
+		return true
+	})
+	checkJob := func(idToken string) error {
+		environ := slices.Concat(f.index.LoggedOut, []string{"GITLAB_CI=true", "NPM_ID_TOKEN=" + idToken})
+		return f.batch(environ, f.artifacts[0]).Check(t.Context())
+	}
+	if err := f.batch(f.index.Environ, f.artifacts[0]).Check(t.Context()); err != nil {
+		t.Errorf("a registry that names no user: %v", err)
+	}
+	if err := checkJob("trusted"); err != nil {
+		t.Errorf("a trusted job: %v", err)
+	}
+	if err := checkJob("other"); !errors.Is(err, upload.ErrCredentials) || !strings.Contains(err.Error(), "no such publisher") {
+		t.Errorf("another job: %v", err)
+	}
+
+	testenv.Need(t, "pnpm")
+	writeFile(t, f.dir, "repo/pnpm-lock.yaml", "")
+	if err := checkJob("trusted"); err != nil {
+		t.Errorf("a trusted job with pnpm: %v", err)
+	}
+	wantError(t, checkJob("other"), "pnpm has no valid token")
+}
+
+func TestWithoutEmptySecrets(t *testing.T) {
+	kept := []string{"NPM_TOKEN=", "UV_PUBLISH_PASSWORD=p", "UV_INDEX="}
+	empty := []string{"UV_PUBLISH_TOKEN=", "CARGO_REGISTRY_TOKEN=", "CARGO_REGISTRIES_OWN_TOKEN=", "POETRY_PYPI_TOKEN_PYPI="}
+	if got := upload.WithoutEmptySecrets(slices.Concat(empty, kept)); !slices.Equal(got, kept) {
+		t.Errorf("got %q, want %q", got, kept)
+	}
+}
+
+// TestPythonIndexThatCannotBeAsked completes a version of which the index has one file, without knowing which.
+func TestPythonIndexThatCannotBeAsked(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	f := newFixture(t, "uv", indextest.Python(t))
+	f.sh("repo", "uv build --package kelp --wheel --out-dir ../built; uv publish ../built/*.whl")
+	b := f.batch(append(slices.Clone(f.index.Environ), "UV_DEFAULT_INDEX=http://127.0.0.1:1/"), f.artifacts[0])
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.upload(upload.Options{Rerun: true}); err != nil || !strings.Contains(b.log, "cannot confirm") {
+		t.Fatalf("got %v after\n%s", err, b.log)
+	}
+	f.sh("user", "echo kelp | uv pip compile --no-deps --no-binary kelp -")
+}

@@ -1,0 +1,181 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
+	"github.com/tesd/tesd/internal/text/phrase"
+	"golang.org/x/sync/errgroup"
+)
+
+// A workTree is what git says about the checkout once everything is packed.
+type workTree struct {
+	*Checkout
+	emptySubmodules []string
+	ignored         map[string]bool // files and folders; nil if they deserve no warning
+	started         time.Time
+}
+
+// An inspection is the result for one artifact.
+type inspection struct {
+	archive.Findings
+	archives []Archive
+}
+
+// inspect inspects the artifacts, logs the warnings, and returns the refusals. Without an archive, it checks only the submodules.
+func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
+	artifacts := b.artifacts()
+	if len(artifacts) == 0 {
+		return nil, nil
+	}
+	tree, err := b.readWorkTree(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	results := make([]inspection, len(artifacts))
+	var g errgroup.Group
+	g.SetLimit(b.jobs)
+	for i, a := range artifacts {
+		g.Go(func() error {
+			results[i] = tree.inspect(ctx, a)
+			b.applyPublicRules(ctx, a, &results[i].Findings, o.DryRun)
+			return nil
+		})
+	}
+	g.Wait()
+
+	var archives []Archive
+	var errs []error
+	for i, a := range artifacts {
+		archives = append(archives, results[i].archives...)
+		subject := fmt.Sprintf("%s (%s)", a.pkg, a.Manifest.File.Path)
+		for _, warning := range distinct(results[i].Warnings) {
+			b.logf("%s: %s", subject, warning)
+		}
+		for _, refusal := range distinct(results[i].Refusals) {
+			errs = append(errs, &PackError{a.pkg, fmt.Errorf("cannot upload %s: %s", subject, refusal)})
+		}
+	}
+	return archives, errors.Join(errs...)
+}
+
+// distinct removes repeated findings. A wheel and its source archive often have the same mistake.
+func distinct(findings []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(findings)))
+}
+
+func (b *Batch) readWorkTree(ctx context.Context, o PackOptions) (*workTree, error) {
+	c := b.checkout
+	repo, err := git.Open(ctx, c.root, c.environ)
+	if err != nil {
+		return nil, err
+	}
+	tree := &workTree{Checkout: c, started: o.Started}
+	if !o.HasBuild {
+		if tree.ignored, err = repo.Ignored(ctx); err != nil {
+			return nil, err
+		}
+	}
+	tree.emptySubmodules, err = c.emptySubmodulesIn(ctx, ".", b.logf)
+	return tree, err
+}
+
+// emptySubmodulesIn returns the submodules that are not checked out, at any depth below the repository in dir.
+func (c *Checkout) emptySubmodulesIn(ctx context.Context, dir string, logf func(format string, args ...any)) (empty []string, err error) {
+	if !c.has(dir, ".gitmodules") {
+		return nil, nil
+	}
+	repo, err := git.Open(ctx, c.path(dir), c.environ)
+	if err != nil {
+		return nil, err
+	}
+	names, err := repo.Submodules(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		submodule := path.Join(dir, name)
+		if entries, _ := os.ReadDir(c.path(submodule)); len(entries) == 0 {
+			empty = append(empty, submodule)
+		} else if c.has(submodule, ".git") {
+			nested, err := c.emptySubmodulesIn(ctx, submodule, logf)
+			if err != nil { // git may refuse a submodule that belongs to another user
+				logf("cannot check the submodules within %s: %v", submodule, err)
+			}
+			empty = append(empty, nested...)
+		}
+	}
+	return empty, nil
+}
+
+func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection) {
+	var packed []string
+	for _, file := range a.files {
+		contents, err := archive.Read(ctx, file)
+		if err != nil {
+			result.Refusals = append(result.Refusals, err.Error())
+			continue
+		}
+		findings := contents.Inspect(a.Name, a.Version)
+		result.Refusals = append(result.Refusals, findings.Refusals...)
+		result.Warnings = append(result.Warnings, findings.Warnings...)
+		result.URLRequirements = append(result.URLRequirements, findings.URLRequirements...)
+		result.LacksRepository = findings.LacksRepository
+		result.archives = append(result.archives, Archive{a.pkg, filepath.Base(file), contents.Size, len(contents.Files)})
+		packed = append(packed, contents.Files...)
+	}
+	selection := a.selection(packed)
+	for _, dir := range t.emptySubmodules {
+		if selection.reaches(dir) {
+			result.Refusals = append(result.Refusals,
+				fmt.Sprintf(`the archive would include the submodule %s, which is not checked out. Run "git submodule update --init --recursive"`, dir))
+		}
+	}
+	if old := t.oldIgnoredFiles(selection.dir, distinct(packed)); old != nil {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("the archive has files that git ignores and that this run has not built, so they may be outdated: %s. "+
+			"Set publish.build in tesd.yaml to the script that builds them, or to false if an earlier step does", phrase.List(old)))
+	}
+	return result
+}
+
+// oldIgnoredFiles returns the packed files that git ignores, unless this run has written one of them.
+func (t *workTree) oldIgnoredFiles(dir string, packed []string) (old []string) {
+	for _, name := range packed {
+		file := path.Join(dir, name)
+		if !t.isIgnored(file) || isFromPackageManager(name) {
+			continue
+		}
+		info, err := os.Stat(t.path(file))
+		if err != nil { // the package manager has generated it, or a hook has removed it
+			continue
+		}
+		if !info.ModTime().Before(t.started) {
+			return nil
+		}
+		old = append(old, name)
+	}
+	return old
+}
+
+func (t *workTree) isIgnored(file string) bool {
+	for ; file != "."; file = path.Dir(file) {
+		if t.ignored[file] {
+			return true
+		}
+	}
+	return false
+}
+
+// isFromPackageManager reports whether the package manager writes a file, so that its age says nothing about the build.
+func isFromPackageManager(name string) bool {
+	return name == "Cargo.lock" || strings.HasPrefix(name, "node_modules/") || strings.Contains(name, ".egg-info/")
+}

@@ -1,0 +1,140 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+type npm struct{ nodePackage }
+
+func (npm) tool() string { return "npm" }
+
+func (n npm) index(ctx context.Context) (index, error) {
+	return n.askIndex(ctx, "npm", n.settingsDir())
+}
+
+func (n npm) check(ctx context.Context, to *index) error {
+	if err := n.refuseOwnDirectory(); err != nil {
+		return err
+	}
+	return n.checkLoginOrTrust(ctx, command{dir: n.settingsDir(), args: []string{"npm", "whoami"}}, n.settingsDir(), to)
+}
+
+func (n npm) asksForProvenance(ctx context.Context) bool {
+	return n.askSetting(ctx, "npm", n.settingsDir(), "provenance") == "true"
+}
+
+func (n npm) exists(ctx context.Context) (bool, error) {
+	args := slices.Concat([]string{"npm", "view", "--json"}, flag("registry", n.ownRegistry()), flag(n.scope()+":registry", n.ownScopeRegistry()))
+	return n.lookUp(ctx, command{dir: n.settingsDir(), args: append(args, "--", n.spec(), "version")})
+}
+
+func (n npm) hooks() hookRunner {
+	return hookRunner{
+		nodePackage: n.nodePackage,
+		runScript:   []string{"npm", "run", "--if-present"},
+		runOnly:     func(name string) []string { return []string{"npm", "run", "--if-present", "--ignore-scripts", name} },
+		disabled:    n.ignoresScripts("npm", n.settingsDir()),
+	}
+}
+
+func (n npm) pack(ctx context.Context, dir string, o packing) error {
+	if err := n.hooks().beforePacking(ctx, o, "prepublishOnly"); err != nil {
+		return err
+	}
+	return n.run(ctx, o.run, command{dir: n.Dir, args: []string{"npm", "pack", "--pack-destination=" + dir}})
+}
+
+// isMember reports whether npm sees the package as a member of a workspace. It knows nothing of Lerna's packages.
+func (p nodePackage) isMember() bool {
+	return p.Dir != p.Root && p.settings(p.Root, "package.json").Get("workspaces") != nil
+}
+
+// group joins the members of a workspace that have no hooks, because starting npm takes longer than packing. A hook needs
+// the variables of its own package, and its dependencies packed.
+func (n npm) group() string {
+	if !n.isMember() || slices.ContainsFunc([]string{"prepublishOnly", "prepack", "prepare", "postpack"}, n.hasScript) {
+		return ""
+	}
+	return "npm " + n.Root
+}
+
+// packGroup packs each member alone if the common call fails, so that an error names its package.
+func (n npm) packGroup(ctx context.Context, members []*artifact, dir string, o packing) error {
+	if len(members) > 1 && n.packWorkspaces(ctx, members, dir, o) == nil {
+		return nil
+	}
+	var errs []error
+	for _, a := range members {
+		errs = append(errs, a.packAlone(ctx, o))
+	}
+	return errors.Join(errs...)
+}
+
+func (n npm) packWorkspaces(ctx context.Context, members []*artifact, dir string, o packing) error {
+	args := []string{"npm", "pack", "--pack-destination=" + dir}
+	for _, a := range members {
+		args = append(args, "--workspace="+a.Name)
+	}
+	if err := n.run(ctx, o.run, command{dir: n.Root, args: args}); err != nil {
+		return err
+	}
+	// The archives of @a/b and a-b can have the same name. The second one is then missing.
+	for _, a := range members {
+		if err := a.take(filepath.Join(dir, archiveName(a.Artifact))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// selection adds the ignore files above a member. npm applies their patterns as if they were in the member's folder.
+func (n npm) selection(packed []string) selection {
+	s := n.nodePackage.selection(packed)
+	if s.include != nil || !n.isMember() {
+		return s
+	}
+	for dir := n.Dir; dir != n.Root && dir != "."; {
+		dir = path.Dir(dir)
+		s.exclude = append(n.ignoreFile(dir), s.exclude...)
+	}
+	return s
+}
+
+// upload must not run in the folder of a member, where npm 10 would ignore the archive and publish that folder.
+func (n npm) upload(ctx context.Context, files []string, o Options) error {
+	return n.publishOrAsk(ctx, o, command{dir: n.settingsDir(), args: []string{"npm", "publish", files[0]}})
+}
+
+func (n npm) finish(ctx context.Context, o Options) error {
+	return n.hooks().afterUpload(ctx, o)
+}
+
+// archiveName returns the name that npm gives the archive of an artifact.
+func archiveName(a workspace.Artifact) string {
+	return strings.NewReplacer("@", "", "/", "-").Replace(a.Name) + "-" + a.Version + ".tgz"
+}
+
+// ownScopeRegistry returns the registry that the manifest names for its scope, or "".
+func (p nodePackage) ownScopeRegistry() string {
+	return p.Manifest.Str("publishConfig", p.scope()+":registry")
+}
+
+// CheckForNPM returns an error if "npm publish" would upload a package that nobody can install. Unlike pnpm, Yarn and
+// Bun, npm does not replace the ranges that only have a meaning inside a workspace.
+func CheckForNPM(a workspace.Artifact) error {
+	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
+		for _, v := range a.Manifest.All(field) {
+			if strings.HasPrefix(v.Text, "workspace:") || strings.HasPrefix(v.Text, "catalog:") {
+				return v.Errorf("npm would upload %s with the range %q, which nobody can install; only pnpm, Yarn and Bun replace it", a.Name, v.Text)
+			}
+		}
+	}
+	return nil
+}

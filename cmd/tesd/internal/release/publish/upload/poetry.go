@@ -1,0 +1,143 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+)
+
+type poetry struct{ pythonPackage }
+
+func (poetry) tool() string { return "poetry" }
+
+// poetryDefaultRepository is Poetry's name for the repository that it uses without any setting.
+const poetryDefaultRepository = "pypi"
+
+// poetryUnanswered is what Poetry logs about an index that it cannot search, before it reports success without a result.
+const poetryUnanswered = `Authorization error accessing|Unable to retrieve package listing`
+
+func poetryTokenVariable(repository string) string {
+	return "POETRY_PYPI_TOKEN_" + inVariable(cmp.Or(repository, poetryDefaultRepository))
+}
+
+// tokenVariable knows only the repositories of the checkout, as a new job would.
+func (p poetry) tokenVariable() string {
+	if repositories := p.settings(p.Dir, "poetry.toml").All("repositories"); len(repositories) == 1 {
+		return poetryTokenVariable(repositories[0].Key.Text)
+	}
+	return poetryTokenVariable("")
+}
+
+func (p poetry) check(ctx context.Context, to *index) error {
+	name := regexp.QuoteMeta(inVariable(cmp.Or(to.name, poetryDefaultRepository)))
+	if p.mayUseKeyring(ctx) || p.mayHaveCredentials(credentialSources{
+		variables: `^POETRY_(CONFIG_DIR|(PYPI_TOKEN|HTTP_BASIC|CERTIFICATES)_` + name + `\w*)=.|^POETRY_.*` + urlWithUser,
+		settings:  `pypi-token|http-basic|client-cert|` + urlWithUser,
+		files:     p.settingsFiles(),
+	}) {
+		return nil
+	}
+	return noCredentials("poetry has no credentials to upload %s to %s; set %s, to any text if that index needs none, "+
+		"or POETRY_KEYRING_ENABLED=true if a keyring has them", p.Name, to, poetryTokenVariable(to.name))
+}
+
+// settingsFiles returns the files in which Poetry may keep credentials.
+func (p poetry) settingsFiles() []string {
+	files := p.userFiles("pypoetry/auth.toml", "pypoetry/config.toml")
+	if dir := p.getenv("POETRY_CONFIG_DIR"); dir != "" {
+		files = []string{filepath.Join(dir, "auth.toml"), filepath.Join(dir, "config.toml")}
+	}
+	return append(files, p.path(path.Join(p.Dir, "poetry.toml")))
+}
+
+// mayUseKeyring reports whether the credentials may be in a keyring, into which tesd cannot look. Poetry enables the keyring
+// by default, but a CI job rarely has one.
+func (p poetry) mayUseKeyring(ctx context.Context) bool {
+	if enabled := p.getenv("POETRY_KEYRING_ENABLED"); enabled == "false" || enabled == "" && p.getenv("CI") != "" {
+		return false
+	}
+	settings, _ := p.sharedQuery(ctx, command{dir: p.Dir, args: []string{"poetry", "config", "--list", "--no-ansi"}}) // packing reports an error
+	return !strings.Contains(settings, "keyring.enabled = false")
+}
+
+// exists searches the source that has the name of the repository. Poetry keeps the two addresses apart.
+//
+// Poetry would search all sources of the project and its default index, which must not learn the name of a private package.
+// So the search runs in an empty project with only that source.
+func (p poetry) exists(ctx context.Context) (bool, error) {
+	x, err := p.index(ctx)
+	if err != nil {
+		return false, err
+	}
+	project := "[tool.poetry]\npackage-mode = false\n"
+	if x.name != "" {
+		sources := p.Manifest.All("tool", "poetry", "source")
+		i := slices.IndexFunc(sources, func(v *manifest.Value) bool { return v.Str("name") == x.name })
+		if i < 0 {
+			return false, fmt.Errorf("%w; add a source named %q to pyproject.toml", ErrNoIndex, x.name)
+		}
+		project += fmt.Sprintf("source = [{name = %q, url = %q, priority = 'primary'}]\n", x.name, sources[i].Str("url"))
+	}
+	localSettings, _ := os.ReadFile(p.path(path.Join(p.Dir, "poetry.toml"))) // most projects have none
+	dir, err := temporaryFolder(map[string]string{"pyproject.toml": project, "poetry.toml": string(localSettings)})
+	if err != nil {
+		return false, err
+	}
+	defer os.RemoveAll(dir)
+	// A source of the project is searched by name. The default index shows a pre-release only for an exact requirement.
+	args := []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name, p.Name + "==" + p.Version}
+	table, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
+	for line := range strings.Lines(table) {
+		row := strings.Fields(line) // name, version, source and description
+		if len(row) >= 2 && pypi.CanonPackageName(row[0]) == pypi.CanonPackageName(p.Name) && p.isVersion(row[1]) {
+			return true, nil
+		}
+	}
+	if err == nil && regexp.MustCompile(poetryUnanswered).MatchString(table) {
+		return false, fmt.Errorf("%w; the source %q wants other credentials for reading, or has no list of its projects", ErrNoIndex, x.name)
+	}
+	return false, err
+}
+
+// listedFiles can only say that the index has no files, because Poetry lists versions.
+func (p poetry) listedFiles(ctx context.Context) ([]string, error) {
+	exists, err := p.exists(ctx)
+	if exists {
+		return nil, errors.ErrUnsupported
+	}
+	return nil, err
+}
+
+func (p poetry) pack(ctx context.Context, dir string, o packing) error {
+	return p.build(ctx, o, "poetry", "build", "--output", dir)
+}
+
+// upload links the files into a folder of their own, because Poetry uploads a whole folder.
+func (p poetry) upload(ctx context.Context, files []string, o Options) error {
+	x, err := p.index(ctx)
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(filepath.Dir(files[0]), "upload-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	for _, file := range files {
+		if err := os.Link(file, filepath.Join(dir, filepath.Base(file))); err != nil {
+			return err
+		}
+	}
+	args := append([]string{"poetry", "publish", "--no-interaction", "--dist-dir", dir}, flag("repository", x.name)...)
+	return asDuplicate(p.runUpload(ctx, o, command{dir: p.Dir, args: args}), pythonDuplicate)
+}

@@ -1,0 +1,94 @@
+// Package upload publishes packages with the package manager of their workspace.
+//
+// An upload cannot be undone, so a [Batch] takes its steps for all packages before it takes the next one: it checks the
+// credentials, looks the versions up, packs and inspects the archives, and only then uploads.
+//
+// The package managers find the credentials, say whether the index has a version, pack and upload. This package knows their
+// command lines and a few of their messages, and no address of any index. It works out each index from the settings, in order
+// to name it. The result must be the index that the package manager uses, so uv and Poetry are told which one it is.
+package upload
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"sync"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+var (
+	// ErrExists means that an upload failed because the index has, or once had, the version.
+	ErrExists = errors.New("the index already has this version")
+
+	// ErrNoIndex means that the settings say where to upload a package, but do not let its package manager look it up there.
+	ErrNoIndex = errors.New("the settings allow no look-up")
+
+	// ErrCredentials matches the errors of [Batch.Check] that are about missing or invalid credentials.
+	ErrCredentials = errors.New("the credentials are missing or invalid")
+)
+
+// A manager is the package manager of one artifact. It is also a [packer], a [groupPacker], or both.
+type manager interface {
+	// tool returns the name of its program.
+	tool() string
+
+	// index returns the index to which it uploads. The error says why tesd cannot be sure that the user means that index.
+	index(ctx context.Context) (index, error)
+
+	// check returns an error if the upload is certain to fail, as without credentials. It adds to the index what it learns.
+	check(ctx context.Context, to *index) error
+
+	// exists reports whether the index lists the version. The error can be [ErrNoIndex].
+	exists(ctx context.Context) (bool, error)
+
+	// selection returns the rules by which the package manager chooses files. Its argument lists the files that were chosen.
+	selection(packed []string) selection
+
+	// upload uploads archives that were packed, in one call. The error can be [ErrExists].
+	upload(ctx context.Context, files []string, o Options) error
+}
+
+// A runFunc runs a command that builds or uploads. It adds the environment of the release to the variables in cmd.Env.
+type runFunc = func(ctx context.Context, cmd *exec.Cmd) error
+
+// A Checkout finds the package managers of a work tree. It is safe for concurrent use.
+type Checkout struct {
+	root    string
+	environ []string
+
+	runsNoQueries bool // every query has an empty answer
+
+	mu      sync.Mutex
+	answers map[string]func() (string, error) // of the commands that many packages share
+
+	terminal sync.Mutex // held by the command that has the terminal
+}
+
+// Open returns the checkout at root. Package managers run with the environment environ.
+func Open(root string, environ []string) *Checkout {
+	return &Checkout{root: root, environ: WithoutEmptySecrets(environ), answers: make(map[string]func() (string, error))}
+}
+
+// Tool returns the name of the program that uploads an artifact, whether or not it is installed.
+func (c *Checkout) Tool(a workspace.Artifact) string { return c.manager(a).tool() }
+
+// TokenVariable returns the environment variable from which Cargo, uv or Poetry reads the token for an artifact. It runs
+// no program. The result is "" for the other package managers.
+func (c *Checkout) TokenVariable(a workspace.Artifact) string {
+	if m, ok := c.manager(a).(interface{ tokenVariable() string }); ok {
+		return m.tokenVariable()
+	}
+	return ""
+}
+
+func (c *Checkout) manager(a workspace.Artifact) manager {
+	t := target{c, a}
+	switch a.Ecosystem {
+	case workspace.Cargo:
+		return cargo{t}
+	case workspace.Python:
+		return t.pythonManager()
+	}
+	return t.nodeManager()
+}

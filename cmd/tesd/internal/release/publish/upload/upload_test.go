@@ -1,0 +1,292 @@
+package upload_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/txtar"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/test/indextest"
+	"github.com/tesd/tesd/internal/test/testenv"
+)
+
+// A fixture is an archive in testdata. Its comment is a script that prepares the workspace in repo. The script
+// user/judge.sh installs the uploaded packages into an empty project and uses them.
+type fixture struct {
+	*testing.T
+	dir       string
+	index     *indextest.Index
+	artifacts []workspace.Artifact // dependencies first
+}
+
+func newFixture(t *testing.T, tool string, index *indextest.Index) *fixture {
+	testenv.Need(t, tool)
+	archive, err := txtar.ParseFile("testdata/" + tool + ".txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fixture{T: t, dir: t.TempDir(), index: index}
+	if err := txtar.Write(archive, f.dir); err != nil {
+		t.Fatal(err)
+	}
+	f.sh("repo", string(archive.Comment))
+	f.artifacts = artifactsOf(t, filepath.Join(f.dir, "repo"))
+	return f
+}
+
+func artifactsOf(t *testing.T, root string) (artifacts []workspace.Artifact) {
+	w, err := workspace.Load(root, workspace.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range w.Packages {
+		artifacts = append(artifacts, p.Artifacts(p.Version)...)
+	}
+	slices.SortFunc(artifacts, func(a, b workspace.Artifact) int { return strings.Compare(a.Dir, b.Dir) })
+	return artifacts
+}
+
+func (f *fixture) sh(dir, script string) string {
+	f.Helper()
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir, cmd.Env = filepath.Join(f.dir, dir), f.index.Environ
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		f.Fatalf("%s: %v\n%s", script, err, output)
+	}
+	return string(output)
+}
+
+func (f *fixture) batch(environ []string, artifacts ...workspace.Artifact) *batch {
+	return newBatch(f.T, filepath.Join(f.dir, "repo"), environ, packagesOf(artifacts))
+}
+
+// packagesOf returns packages each of which depends on the previous one.
+func packagesOf(artifacts []workspace.Artifact) (packages []*upload.Package) {
+	var needs []string
+	for _, a := range artifacts {
+		packages = append(packages, &upload.Package{ID: a.Name, Version: a.Version, Dir: a.Dir, Artifacts: []workspace.Artifact{a}, Needs: needs})
+		needs = []string{a.Name}
+	}
+	return packages
+}
+
+// A batch is an [upload.Batch] whose commands get no other environment than environ.
+type batch struct {
+	*upload.Batch
+	t        *testing.T
+	checkout *upload.Checkout
+	environ  []string
+
+	archives []upload.Archive // set by pack
+
+	mu  sync.Mutex
+	log string
+}
+
+func newBatch(t *testing.T, root string, environ []string, packages []*upload.Package) *batch {
+	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
+		t.Fatalf("git init: %v\n%s", err, output)
+	}
+	b := &batch{t: t, checkout: upload.Open(root, environ), environ: environ}
+	b.open(packages)
+	return b
+}
+
+// open replaces the packages. The checkout still knows the settings, for which it has had to start the package manager.
+func (b *batch) open(packages []*upload.Package) {
+	var err error
+	b.Batch, err = b.checkout.NewBatch(packages, 0, func(format string, args ...any) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.log += fmt.Sprintf(format+"\n", args...)
+	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *batch) run(_ context.Context, cmd *exec.Cmd) error {
+	cmd.Env = slices.Concat(b.environ, cmd.Env)
+	return cmd.Run()
+}
+
+func (b *batch) pack() (err error) {
+	run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
+	b.archives, err = b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, Started: time.Now(), Run: run})
+	return err
+}
+
+func (b *batch) upload(o upload.Options) error {
+	o.Run = b.run
+	o.Uncommitted = true
+	return b.Each(b.t.Context(), func(p *upload.Package) error {
+		return errors.Join(b.Upload(b.t.Context(), p, o), b.Finish(b.t.Context(), p))
+	})
+}
+
+func (b *batch) wantMissing(want bool) {
+	b.t.Helper()
+	for _, l := range b.LookUp(b.t.Context()) {
+		if l.Missing != want || l.Err != nil {
+			b.t.Fatalf("LookUp() = %+v; want Missing to be %v", l, want)
+		}
+	}
+}
+
+// TestRealPackageManagers checks that tesd understands the answers of each package manager that an ordinary release does not
+// get. TestUploadWithRealTools in cmd/tesd has those that it gets: a valid login, and a package that is new to the index.
+func TestRealPackageManagers(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	npm := indextest.SharedNPM(t)
+	for tool, start := range map[string]func(testing.TB) *indextest.Index{
+		"npm": npm, "pnpm": npm, "yarn": npm, "bun": npm,
+		"cargo": indextest.Cargo, "uv": indextest.Python, "poetry": indextest.Python,
+	} {
+		t.Run(tool, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, tool, start(t))
+			if err := f.batch(f.index.LoggedOut, f.artifacts[0]).Check(t.Context()); !errors.Is(err, upload.ErrCredentials) {
+				t.Errorf("without a token, Check gives %v", err)
+			}
+			artifact := f.artifacts[len(f.artifacts)-1] // its name has a scope, or needs to be normalized
+			if tool == "cargo" {
+				artifact = f.artifacts[0] // the other crate needs this one in the index
+			}
+			b := f.batch(f.index.Environ, artifact)
+			if err := b.pack(); err != nil {
+				t.Fatal(err)
+			}
+			if err := b.upload(upload.Options{}); err != nil {
+				t.Fatal(err)
+			}
+			b.wantMissing(false)
+			if err := b.upload(upload.Options{}); !errors.Is(err, upload.ErrExists) {
+				t.Errorf("the second upload gives %v", err)
+			}
+
+			artifact.Version = "1.0.1"
+			b.open(packagesOf([]workspace.Artifact{artifact}))
+			b.wantMissing(true)
+			f.index.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+				http.Error(w, "{}", http.StatusUnauthorized)
+				return true
+			})
+			if l := b.LookUp(t.Context())[0]; l.Err == nil {
+				t.Errorf("after status 401, LookUp() = %+v", l)
+			}
+		})
+	}
+}
+
+// TestCargoIndexThatIsDown guards reruns, which skip the upload of a version that exists.
+func TestCargoIndexThatIsDown(t *testing.T) {
+	f := newFixture(t, "cargo", indextest.Cargo(t))
+	f.index.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
+	if l := f.batch(f.index.Environ, f.artifacts[0]).LookUp(t.Context())[0]; l.Err == nil || l.Missing {
+		t.Errorf("LookUp() = %+v", l)
+	}
+}
+
+func TestHalfUploadedPythonVersionIsCompleted(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	f := newFixture(t, "uv", indextest.Python(t))
+	b := f.batch(f.index.Environ, f.artifacts[0])
+	var uploads atomic.Int32
+	f.index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPost && uploads.Add(1) == 2 {
+			http.Error(w, "over quota", http.StatusForbidden)
+			return true
+		}
+		return false
+	})
+	if err := b.pack(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.upload(upload.Options{}); err == nil || errors.Is(err, upload.ErrExists) || !strings.Contains(err.Error(), "over quota") {
+		t.Fatalf("the first upload gives %v", err)
+	}
+	// The ID token of a job is good for one call, so the rerun must not spend it on the file that the index has.
+	if err := b.upload(upload.Options{Rerun: true}); err != nil || uploads.Load() != 3 {
+		t.Fatalf("the rerun gives %v, after %d requests in all", err, uploads.Load())
+	}
+	f.sh("user", "uv pip install --target wheel --only-binary kelp kelp; uv pip compile --no-deps --no-binary kelp - <<EOF\nkelp\nEOF")
+}
+
+func TestWorkspaceChoosesItsPackageManager(t *testing.T) {
+	const node, python = `{"name": "a", "version": "1.0.0"}`, "[project]\nname = 'a'\nversion = '1.0.0'\n"
+	for _, c := range []struct {
+		want  string
+		files map[string]string
+	}{
+		{"npm", map[string]string{"package.json": node}},
+		{"npm", map[string]string{"package.json": node, "yarn.lock": "# yarn lockfile v1\n"}},
+		{"yarn", map[string]string{"package.json": node, "yarn.lock": "\n__metadata:\n  version: 8\n"}},
+		{"pnpm", map[string]string{"package.json": node, "pnpm-lock.yaml": ""}},
+		{"bun", map[string]string{"package.json": node, "bun.lockb": ""}},
+		{"pnpm", map[string]string{"package.json": `{"name": "a", "version": "1.0.0", "packageManager": "pnpm@10.0.0"}`, ".yarnrc.yml": ""}},
+		{"npm", map[string]string{"package.json": `{"name": "a", "version": "1.0.0", "packageManager": "yarn@1.22.0"}`}},
+		{"uv", map[string]string{"pyproject.toml": python}},
+		{"poetry", map[string]string{"pyproject.toml": python, "poetry.lock": ""}},
+	} {
+		root := t.TempDir()
+		for name, text := range c.files {
+			writeFile(t, root, name, text)
+		}
+		if got := upload.Open(root, nil).Tool(artifactsOf(t, root)[0]); got != c.want {
+			t.Errorf("%v: got %s, want %s", c.files, got, c.want)
+		}
+	}
+}
+
+func TestTokenVariable(t *testing.T) {
+	const crate, poetry = "[package]\nname = 'a'\nversion = '1.0.0'\n", "[tool.poetry]\nname = 'a'\nversion = '1.0.0'\n"
+	for want, files := range map[string]map[string]string{
+		"CARGO_REGISTRY_TOKEN":            {"Cargo.toml": crate + "publish = ['crates-io']\n"},
+		"CARGO_REGISTRIES_IN_HOUSE_TOKEN": {"Cargo.toml": crate, ".cargo/config.toml": "registry.default = 'in-house'\n"},
+		"POETRY_PYPI_TOKEN_PYPI":          {"pyproject.toml": poetry},
+		"POETRY_PYPI_TOKEN_IN_HOUSE":      {"pyproject.toml": poetry, "poetry.toml": "[repositories.in-house]\nurl = 'u'\n"},
+	} {
+		root := t.TempDir()
+		for name, text := range files {
+			writeFile(t, root, name, text)
+		}
+		if got := upload.Open(root, nil).TokenVariable(artifactsOf(t, root)[0]); got != want {
+			t.Errorf("%v: got %s, want %s", files, got, want)
+		}
+	}
+}
+
+func TestDistTag(t *testing.T) {
+	for _, c := range []struct {
+		version  string
+		backport bool
+		want     string
+	}{
+		{"1.0.0", false, ""},
+		{"1.0.0+build-1", false, ""},
+		{"1.0.1", true, "backport"},
+		{"1.0.0-rc.0", false, "rc"},
+		{"1.0.1-beta.2", true, "beta"},
+		{"1.0.0-0", false, "next"},
+		{"1.0.0-v2.0", false, "next"},
+		{"1.0.0-latest.0", false, "next"},
+	} {
+		if got := upload.DistTag(c.version, c.backport); got != c.want {
+			t.Errorf("DistTag(%q, %v) = %q, want %q", c.version, c.backport, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package upload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+)
+
+// What uv says when it cannot resolve a version. It breaks its lines anywhere.
+const (
+	uvRefused    = `could\s+not\s+be\s+queried|401\s+Unauthorized|403\s+Forbidden`
+	uvAbsent     = `not\s+found\s+in\s+the\s+package\s+registry|is\s+no\s+version\s+of|are\s+no\s+versions\s+of`
+	uvUnsuitable = `No\s+solution\s+found` // for any other reason, such as a yanked version
+)
+
+type uv struct{ pythonPackage }
+
+func (uv) tool() string { return "uv" }
+
+func (uv) tokenVariable() string { return "UV_PUBLISH_TOKEN" }
+
+func (u uv) index(context.Context) (index, error) {
+	entry, err := u.namedIndex()
+	if err != nil {
+		return index{}, err
+	}
+	chosen := u.getenv("UV_PUBLISH_INDEX")
+	if entry == nil {
+		return pythonIndex(chosen, u.setting("UV_PUBLISH_URL", "publish-url")), nil
+	}
+	x := pythonIndex(entry.Str("name"), entry.Str("publish-url"))
+	if chosen != "" {
+		return x, nil
+	}
+	return x, u.checkInferred(x, "UV_PUBLISH_INDEX or UV_PUBLISH_URL")
+}
+
+// check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.
+func (u uv) check(_ context.Context, to *index) error {
+	mayBeTrusted := slices.ContainsFunc(u.environ, regexp.MustCompile(`^(\w+_ID_TOKEN\w*|BUILDKITE|CIRCLECI)=.`).MatchString)
+	if mayBeTrusted || u.mayHaveStoredCredentials() {
+		return nil
+	}
+	return noCredentials("uv has no credentials to upload %s to %s; set %s", u.Name, to, u.tokenVariable())
+}
+
+// mayHaveStoredCredentials reports whether uv may be able to upload without trusted publishing.
+func (u uv) mayHaveStoredCredentials() bool {
+	userFiles := u.userFiles("uv/uv.toml", "uv/credentials/credentials.toml", "uv/data/credentials/credentials.toml")
+	return u.mayHaveCredentials(credentialSources{
+		variables: `^UV_\w*(TOKEN|USERNAME|PASSWORD|KEYRING|CREDENTIALS|CONFIG_FILE|PREVIEW)\w*=.|^UV_.*` + urlWithUser,
+		settings:  `keyring-provider|\[\[credential\]\]|publish-url.*` + urlWithUser,
+		files:     append(userFiles, u.path(path.Join(u.Root, "uv.toml")), u.path(path.Join(u.Root, "pyproject.toml"))),
+	})
+}
+
+func (u uv) exists(ctx context.Context) (bool, error) {
+	_, err := u.resolve(ctx)
+	switch {
+	case isAbsentForUV(err):
+		return false, nil
+	case err == nil, failedWith(err, uvUnsuitable) && !failedWith(err, uvRefused):
+		return true, nil
+	}
+	return false, err
+}
+
+// listedFiles reads the names from a lock file, which has the address of each file of the version.
+func (u uv) listedFiles(ctx context.Context) (names []string, err error) {
+	lock, err := u.resolve(ctx, "--format=pylock.toml")
+	if isAbsentForUV(err) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	for _, name := range regexp.MustCompile(`[^/"]+\.(whl|tar\.gz)\b`).FindAllString(lock, -1) {
+		if unescaped, err := url.PathUnescape(name); err == nil {
+			names = append(names, unescaped)
+		}
+	}
+	if names == nil {
+		return nil, errors.ErrUnsupported
+	}
+	return names, nil
+}
+
+func isAbsentForUV(err error) bool { return failedWith(err, uvAbsent) && !failedWith(err, uvRefused) }
+
+// resolve lets uv resolve the version, outside the workspace so that it finds no local source.
+func (u uv) resolve(ctx context.Context, flags ...string) (string, error) {
+	address, err := u.lookUpIndex()
+	if err != nil {
+		return "", err
+	}
+	dir, err := temporaryFolder(map[string]string{"wanted.in": u.Name + "==" + u.Version + "\n"})
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	c := command{dir: u.Dir, args: []string{"uv", "pip", "compile", "wanted.in", "--directory", dir, "--no-deps", "--no-cache", "--universal"}}
+	if address != "" { // in a variable, because the address can contain a password
+		c.args = append(c.args, "--no-config")
+		c.env = []string{"UV_DEFAULT_INDEX=" + address, "UV_INDEX=", "UV_INDEX_URL=", "UV_EXTRA_INDEX_URL="}
+	}
+	c.args = append(c.args, flags...)
+	return u.query(ctx, c)
+}
+
+func (u uv) pack(ctx context.Context, dir string, o packing) error {
+	return u.build(ctx, o, "uv", "build", "--out-dir", dir)
+}
+
+// upload makes one call for all files, because the index exchanges the ID token of a job only once.
+func (u uv) upload(ctx context.Context, files []string, o Options) error {
+	x, err := u.index(ctx)
+	if err != nil {
+		return err
+	}
+	c := command{dir: u.Dir, args: slices.Concat([]string{"uv", "publish"}, files, flag("index", x.name))}
+	return asDuplicate(u.runUpload(ctx, o, c), pythonDuplicate)
+}
+
+// setting returns the value of a variable, or else of a setting of the project or the user. As in uv, UV_CONFIG_FILE
+// replaces the files of both, and UV_NO_CONFIG turns them off.
+func (u uv) setting(variable, key string) string {
+	value := u.getenv(variable)
+	if file := u.getenv("UV_CONFIG_FILE"); file != "" {
+		return cmp.Or(value, readSettings(file, "uv.toml").Str(key))
+	}
+	if slices.Contains([]string{"1", "true", "t", "yes", "y", "on"}, strings.ToLower(u.getenv("UV_NO_CONFIG"))) {
+		return value
+	}
+	value = cmp.Or(value, nearestUVSettings(u.path(u.Root)).Str(key))
+	for _, file := range u.userFiles("uv/uv.toml") {
+		value = cmp.Or(value, readSettings(file, "uv.toml").Str(key))
+	}
+	return value
+}
+
+// nearestUVSettings returns the settings in a folder, or else those of the nearest folder above it that has some, as uv does.
+func nearestUVSettings(dir string) *manifest.Value {
+	if settings := uvSettingsIn(dir); settings != nil || dir == filepath.Dir(dir) {
+		return settings
+	}
+	return nearestUVSettings(filepath.Dir(dir))
+}
+
+func uvSettingsIn(dir string) *manifest.Value {
+	read := func(base string) *manifest.Value { return readSettings(filepath.Join(dir, base), base) }
+	return cmp.Or(read("uv.toml"), read("pyproject.toml").Get("tool", "uv"))
+}
+
+// namedIndex returns the entry of [[tool.uv.index]] that receives uploads: the one in UV_PUBLISH_INDEX, or else the only
+// one with a publish-url. It returns nil if there is none, or if a variable or the workspace sets the address for uploads.
+// An address in the user's files is only a default for all projects, so it does not compete with an entry.
+func (u uv) namedIndex() (*manifest.Value, error) {
+	wanted, settings := u.getenv("UV_PUBLISH_INDEX"), uvSettingsIn(u.path(u.Root))
+	if wanted == "" && cmp.Or(u.getenv("UV_PUBLISH_URL"), settings.Str("publish-url")) != "" {
+		return nil, nil
+	}
+	var indexes []*manifest.Value
+	for _, entry := range settings.All("index") {
+		if isWanted := wanted == "" || entry.Str("name") == wanted; isWanted && entry.Str("publish-url") != "" {
+			indexes = append(indexes, entry)
+		}
+	}
+	switch len(indexes) {
+	case 0:
+		return nil, nil
+	case 1:
+		return indexes[0], nil
+	}
+	return nil, fmt.Errorf("several indexes of uv have a publish-url; set UV_PUBLISH_INDEX to the one for %s", u.Name)
+}
+
+// lookUpIndex returns the index that lists the uploads, as URL or NAME=URL. It returns "" for uv's default.
+func (u uv) lookUpIndex() (string, error) {
+	if entry, err := u.namedIndex(); err != nil {
+		return "", err
+	} else if entry != nil {
+		return entry.Str("name") + "=" + entry.Str("url"), nil
+	}
+	if address := u.setting("UV_PUBLISH_CHECK_URL", "check-url"); address != "" {
+		return address, nil
+	}
+	destination := u.setting("UV_PUBLISH_URL", "publish-url")
+	if destination == "" && u.getenv("UV_PUBLISH_INDEX") == "" {
+		return "", nil
+	}
+	// Any other server would learn the name of a private package, and could have an unrelated one of that name.
+	if address := cmp.Or(u.getenv("UV_DEFAULT_INDEX"), u.setting("UV_INDEX_URL", "index-url")); sameServer(address, destination) {
+		return address, nil
+	}
+	return "", fmt.Errorf("%w; set UV_PUBLISH_CHECK_URL", ErrNoIndex)
+}
+
+func sameServer(a, b string) bool {
+	first, err1 := url.Parse(a)
+	second, err2 := url.Parse(b)
+	if err1 != nil || err2 != nil {
+		return false
+	}
+	return first.Host != "" && strings.EqualFold(first.Host, second.Host)
+}

@@ -1,0 +1,77 @@
+package publish
+
+import (
+	"context"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// An uploader sends the packages to their indexes. It is a [userCommand] or the [packageManagers].
+type uploader interface {
+	// command returns a text that identifies what uploads a version, or "" if nothing does. The cluster gets only a salted
+	// digest of it.
+	command(p *plan.Package, v version.Version) string
+
+	// check returns an error if the releases cannot be uploaded in this way.
+	check(releases []*plan.Release) error
+
+	// checkIndexes returns an error if an upload is certain to fail. It also returns the planned versions that somebody
+	// else has uploaded, even together with an [upload.ErrCredentials].
+	checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error)
+
+	// pack creates and inspects the archives that upload sends. It follows checkIndexes.
+	pack(ctx context.Context, c commands, uncommitted bool) ([]upload.Archive, error)
+
+	// takesTurns reports whether two runs of one release must not upload at the same time.
+	takesTurns() bool
+
+	// upload uploads what is in the work tree. It passes each upload through the tracker.
+	upload(ctx context.Context, u uploads) error
+
+	// close removes the archives.
+	close()
+}
+
+func newUploader(c *checkout.Checkout, o Options, runner Runner) uploader {
+	if o.Upload {
+		return newPackageManagers(c, o, runner)
+	}
+	return userCommand{runner: runner, checkout: c, args: o.Command, each: o.Each, workDir: o.Dir}
+}
+
+// hasUploads reports whether any release of a plan has a command.
+func hasUploads(u uploader, p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Releases, func(r *plan.Release) bool { return commandOf(u, r) != "" })
+}
+
+// commandOf returns the text that identifies what uploads a planned release, or "" if nothing does.
+func commandOf(u uploader, r *plan.Release) string { return u.command(r.Base.Package, r.New) }
+
+// historyUploader adapts an uploader to package history, which only asks whether a version would be uploaded.
+func historyUploader(u uploader) history.Uploader {
+	return func(p *plan.Package, v version.Version) bool { return u.command(p, v) != "" }
+}
+
+// uploads is what an [uploader] has to upload.
+type uploads struct {
+	releases    []*plan.Release
+	tracker     tracker
+	uncommitted bool   // the manifests have versions that the commit lacks
+	distTag     string // for all npm packages; empty to let each version choose its own
+}
+
+// A tracker decides which uploads are still needed, and keeps a record of those that succeed. It is a
+// [reservationTracker], a [lateTracker] or a [snapshotTracker].
+type tracker interface {
+	// track calls send to upload some releases together, unless they need no upload. It is safe for concurrent use with
+	// different releases.
+	track(ctx context.Context, releases []*plan.Release, send sendFunc) error
+}
+
+// A sendFunc makes one upload. If isRerun is set, another run may have uploaded the same versions, or some of their files.
+type sendFunc func(j Job, isRerun bool) error

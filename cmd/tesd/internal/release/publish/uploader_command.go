@@ -1,0 +1,164 @@
+package publish
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/shell"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A userCommand is the [uploader] for [Options.Command]. tesd does not know its index, and cannot inspect what it uploads.
+type userCommand struct {
+	runner   Runner
+	checkout *checkout.Checkout
+	args     []string // empty if the run uploads nothing
+	each     bool
+	workDir  string
+}
+
+func (userCommand) checkIndexes(context.Context, *decision) ([]*upload.Package, error) {
+	return nil, nil
+}
+
+func (userCommand) pack(context.Context, commands, bool) ([]upload.Archive, error) { return nil, nil }
+
+func (userCommand) close() {}
+
+// command identifies the command, or returns "" if it skips the package. The text must never change, because a rerun
+// compares its digest with those that older builds of tesd have stored in the cluster.
+func (c userCommand) command(p *plan.Package, _ version.Version) string {
+	if len(c.args) == 0 || c.each && p.Private {
+		return ""
+	}
+	return fmt.Sprintf("%t %q", c.each, c.args)
+}
+
+// A call is one run of the command.
+type call struct {
+	cmd      *exec.Cmd
+	releases []*plan.Release
+}
+
+// calls returns one call in the root for all releases, or with --each one in the folder of each public package.
+func (c userCommand) calls(releases []*plan.Release) (calls []call) {
+	if !c.each && len(c.args) > 0 {
+		return []call{{c.in("."), releases}}
+	}
+	for i, r := range releases {
+		if c.each && !r.Private {
+			calls = append(calls, call{c.in(r.Dir), releases[i : i+1]})
+		}
+	}
+	return calls
+}
+
+// in returns the command for a folder of the checkout. With --each, a relative program such as ./upload.sh can be meant
+// from that folder, from the working directory, or from the root, so it is looked up in this order.
+func (c userCommand) in(dir string) *exec.Cmd {
+	name, root := c.args[0], c.checkout.Root
+	cmd := exec.Command(name, c.args[1:]...)
+	cmd.Dir = filepath.Join(root, dir)
+	candidates := []string{name}
+	if filepath.Base(name) != name && !filepath.IsAbs(name) {
+		here, _ := filepath.Abs(filepath.Join(c.workDir, name)) // the checkout was found from it
+		candidates = []string{filepath.Join(cmd.Dir, name), here, filepath.Join(root, name)}
+	}
+	for _, candidate := range candidates {
+		if cmd.Path, cmd.Err = exec.LookPath(candidate); cmd.Err == nil {
+			break
+		}
+	}
+	shell.AdaptBatchFile(cmd) // this can set cmd.Err, which check reports before anything is reserved
+	return cmd
+}
+
+// check returns an error if the program does not exist, which would otherwise cost the versions.
+func (c userCommand) check(releases []*plan.Release) error {
+	calls := c.calls(releases)
+	for _, call := range calls {
+		if call.cmd.Err != nil {
+			return plan.Usagef("%v; nothing was reserved", call.cmd.Err)
+		}
+	}
+	if c.each && len(calls) == 0 {
+		c.checkout.Logf("COMMAND will not run, because --each leaves out private packages, such as %s", releases[0].EntityID)
+	}
+	return c.checkNPM(releases)
+}
+
+// checkNPM returns an error if the command is "npm publish" and would upload a package that nobody can install. If it is a
+// script that mentions "npm publish", it may correct the manifest first, so it only gets a warning.
+func (c userCommand) checkNPM(releases []*plan.Release) error {
+	if !regexp.MustCompile(`\bnpm publish\b`).MatchString(strings.Join(c.args, " ")) {
+		return nil
+	}
+	for _, r := range releases {
+		for _, a := range r.Base.Artifacts(r.NewVersion) {
+			if !isNPM(a) {
+				continue
+			}
+			if err := upload.CheckForNPM(a); err != nil && c.args[0] == "npm" {
+				return err
+			} else if err != nil {
+				c.checkout.Logf("%v", err)
+			}
+		}
+	}
+	return nil
+}
+
+// takesTurns is false, because a command must cope with "already published" anyway.
+func (userCommand) takesTurns() bool { return false }
+
+func (c userCommand) upload(ctx context.Context, u uploads) error {
+	for _, call := range c.calls(u.releases) {
+		err := u.tracker.track(ctx, call.releases, func(j Job, _ bool) error {
+			j.Env = c.distTagEnv(j.Releases)
+			return c.run(ctx, call.cmd, j)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c userCommand) run(ctx context.Context, cmd *exec.Cmd, j Job) error {
+	name := c.args[0]
+	if len(j.Releases) == 1 {
+		name += " for " + j.Releases[0].String()
+		c.checkout.Logf("publishing %s", j.Releases[0])
+	}
+	if err := c.runner.Run(ctx, cmd, j); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
+// distTagEnv returns the variable that keeps "npm publish" in a command from moving "latest" to a pre-release or a backport.
+// It returns none if the npm packages need different dist-tags, or if the user has chosen one.
+func (c userCommand) distTagEnv(releases []*plan.Release) []string {
+	belowWithdrawn := slices.ContainsFunc(releases, (*plan.Release).IsBelowWithdrawn)
+	var tags []string
+	for _, r := range releases {
+		if r.Base.Ecosystem == workspace.NPM && !r.Private {
+			o := upload.Options{Backport: r.Backport, BelowWithdrawn: belowWithdrawn}
+			tags = append(tags, o.DistTagOf(r.NewVersion, ""))
+		}
+	}
+	tags = slices.Compact(tags)
+	if len(tags) != 1 || upload.ChosenDistTag(c.checkout.Repo.Getenv) != "" {
+		return nil
+	}
+	return upload.DistTagEnv(tags[0])
+}

@@ -1,0 +1,156 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// WithoutForgeToken returns the environment for prepare and the uploads. They run the scripts of dependencies, which must
+// not be able to write to the repository. Empty secrets are removed too.
+func WithoutForgeToken(environ []string) []string {
+	return slices.DeleteFunc(upload.WithoutEmptySecrets(environ), func(pair string) bool { return strings.HasPrefix(pair, forge.TokenVariable+"=") })
+}
+
+// packageManagers is the [uploader] for [Options.Upload].
+type packageManagers struct {
+	runner   Runner
+	checkout *checkout.Checkout
+	environ  []string
+	jobs     int
+	wait     time.Duration // for an index that limits the rate
+	terminal *upload.Terminal
+	hasBuild bool
+	started  time.Time // of the run
+
+	batch    *upload.Batch // set by openBatch
+	archives string        // a temporary folder; set by pack
+}
+
+func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *packageManagers {
+	return &packageManagers{
+		runner: runner, checkout: c, environ: WithoutForgeToken(o.Environ),
+		jobs: o.Jobs, wait: o.Wait, terminal: o.Terminal, hasBuild: o.HasBuild, started: o.Now,
+	}
+}
+
+func (m *packageManagers) uploadOf(r *plan.Release) *upload.Package {
+	return m.uploadOfVersion(r.Base.Package, r.NewVersion)
+}
+
+// uploadOfVersion describes the upload of a version. The setting "upload" can replace the package managers with a script,
+// or turn the upload off.
+func (m *packageManagers) uploadOfVersion(p *plan.Package, version string) *upload.Package {
+	u := &upload.Package{ID: p.ID, Version: version, Dir: p.Dir}
+	if script := m.checkout.Config.Packages[p.ID].Upload; script == "" {
+		u.Artifacts = p.Artifacts(version)
+	} else if script != config.Off {
+		u.Script = script
+	}
+	for _, d := range p.Dependencies {
+		u.Needs = append(u.Needs, d.On.ID)
+	}
+	return u
+}
+
+// openBatch finds the package managers of some packages.
+func (m *packageManagers) openBatch(packages []*upload.Package) (err error) {
+	m.batch, err = upload.Open(m.checkout.Root, m.environ).NewBatch(packages, m.jobs, m.checkout.Logf)
+	if err != nil {
+		return err
+	}
+	m.batch.Wait = m.wait
+	return nil
+}
+
+// checkIndexes checks the credentials, and asks the indexes for the planned versions. A rerun does not ask, because its
+// earlier runs may have uploaded them.
+func (m *packageManagers) checkIndexes(ctx context.Context, d *decision) ([]*upload.Package, error) {
+	if err := m.openBatch(mapSlice(d.Releases, m.uploadOf)); err != nil {
+		return nil, err
+	}
+	m.batch.IsSpent = d.mayHaveUploaded()
+	err := m.batch.Check(ctx)
+	canAsk := err == nil || errors.Is(err, upload.ErrCredentials) // a dry run goes on without credentials
+	if !canAsk || d.mayHaveUploaded() {
+		return nil, err
+	}
+	existing, askErr := m.batch.Existing(ctx)
+	return existing, cmp.Or(err, askErr)
+}
+
+// pack replaces the archives of an earlier attempt. Its error names the package that has failed, for the record of the release.
+func (m *packageManagers) pack(ctx context.Context, c commands, uncommitted bool) (_ []upload.Archive, err error) {
+	m.close()
+	if m.archives, err = os.MkdirTemp("", "tesd-archives-"); err != nil {
+		return nil, err
+	}
+	archives, err := m.batch.Pack(ctx, upload.PackOptions{
+		Dir: m.archives, Uncommitted: uncommitted, Started: m.started, HasBuild: m.hasBuild, DryRun: c.isDryRun, Run: c.runManager,
+	})
+	id := ""
+	if failed, ok := errors.AsType[*upload.PackError](err); ok && failed.Package != nil {
+		id = failed.Package.ID
+	}
+	return archives, inStep("pack", id, err)
+}
+
+func (m *packageManagers) close() {
+	os.RemoveAll(m.archives) // the system cleans up what remains
+	m.archives = ""
+}
+
+// check has nothing to refuse before checkIndexes has found the package managers.
+func (*packageManagers) check([]*plan.Release) error { return nil }
+
+// command identifies the package managers or the script that upload a version, or returns "" if nothing uploads it.
+func (m *packageManagers) command(p *plan.Package, v version.Version) string {
+	u := m.uploadOfVersion(p, v.String())
+	if u.Script == "" && u.Artifacts == nil {
+		return ""
+	}
+	return "--upload " + u.Script
+}
+
+// takesTurns is true, because two runs could otherwise both find that the index lacks a version, and one of them would fail.
+func (*packageManagers) takesTurns() bool { return true }
+
+// upload uploads the packages of the batch in parallel, each after its dependencies.
+func (m *packageManagers) upload(ctx context.Context, u uploads) error {
+	releases := make(map[string]*plan.Release)
+	for _, r := range u.releases {
+		releases[r.EntityID] = r
+	}
+	// If the tracker fails, as when the cluster is unavailable, nothing more is started, but the running uploads go on.
+	starting, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	return m.batch.Each(starting, func(p *upload.Package) error {
+		var sendErr error
+		err := u.tracker.track(ctx, []*plan.Release{releases[p.ID]}, func(j Job, isRerun bool) error {
+			r := j.Releases[0]
+			j.Parallel = true
+			sendErr = m.batch.Upload(ctx, p, upload.Options{
+				Rerun: isRerun, Uncommitted: u.uncommitted, DistTag: u.distTag,
+				Backport: r.Backport, BelowWithdrawn: r.IsBelowWithdrawn(), Terminal: m.terminal,
+				Run: func(ctx context.Context, cmd *exec.Cmd) error { return m.runner.Run(ctx, cmd, j) },
+			})
+			return sendErr
+		})
+		if err != nil && sendErr == nil {
+			stop(err)
+		}
+		return errors.Join(err, inStep("postpublish", p.ID, m.batch.Finish(ctx, p)))
+	})
+}

@@ -1,0 +1,103 @@
+package workspace_test
+
+import (
+	"maps"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// releaseAll gives every package the version 2.0.0, and returns the description of [testCase.run].
+func releaseAll(t *testing.T, files map[string]string, o workspace.Options) string {
+	dir := checkout(t, files)
+	w, err := workspace.Load(dir, o)
+	must(t, err)
+	c := testCase{Options: o, Versions: make(map[string]string)}
+	for _, p := range w.Packages {
+		c.Versions[p.ID] = "2.0.0"
+	}
+	description, _ := c.run(dir)
+	return description
+}
+
+// TestFollowingAdvice takes the settings out of each message, or rewrites the files as the message says. The message must
+// then be gone, and the packages must be the intended ones.
+func TestFollowingAdvice(t *testing.T) {
+	type files = map[string]string
+	const (
+		members = `{"private": true, "workspaces": ["*"]}`
+		a       = `{"name": "a", "version": "1.0.0"}`
+		crates  = "[workspace]\nmembers = ['*']\n"
+		crateA  = "package = {name = 'a', version = '1.0.0'}\n"
+		crateB  = "package = {name = 'b', version = '1.0.0'}\n"
+		pythonB = "[project]\nname = 'b'\nversion = '1.0.0'\n"
+	)
+	broken := files{"Cargo.toml": crates, "a/Cargo.toml": crateA, "b/Cargo.toml": crateB + "[dependencies]\na = {path = '../a', version = '1']"}
+	json5 := files{"pnpm-workspace.yaml": "packages: ['*']", "a/package.json": a, "b/package.json5": `{name: "b", version: "1.0.0"}`}
+	for name, c := range map[string]struct {
+		files   files
+		advice  string
+		rewrite files // nil for the settings in the message; an empty text removes a file
+		want    string
+	}{
+		"no version": {
+			files{"package.json": members, "a/package.json": a, "b/package.json": `{"name": "b"}`},
+			"to release it by tags", nil, "a 1.0.0\nb 0.0.0, tags",
+		},
+		"duplicated name": {
+			files{"package.json": members, "a/package.json": `{"name": "a", "version": "0.1.0"}`, "b/package.json": a},
+			"to leave this one out", nil, "a 1.0.0",
+		},
+		"unread manifest": {
+			files{"package.json": a, "java/pom.xml": "<project><artifactId>lib</artifactId><version>1.2.0</version></project>"},
+			"to release this version", nil, "a 1.0.0\nlib 1.2.0",
+		},
+		"broken manifest, excluded": {broken, "fix it, or add", nil, "a 1.0.0"},
+		"broken manifest, fixed": {
+			broken, "fix it, or add", files{"b/Cargo.toml": crateB + "[dependencies]\na = {path = '../a', version = '1'}"}, "a 1.0.0\nb 1.0.0, follows a",
+		},
+		"JSON5, excluded": {json5, "convert it to package.json, or add", nil, "a 1.0.0"},
+		"JSON5, converted": {
+			json5, "convert it to package.json", files{"b/package.json5": "", "b/package.json": `{"name": "b", "version": "1.0.0"}`}, "a 1.0.0\nb 1.0.0",
+		},
+		"development dependency in a cycle": {
+			files{
+				"Cargo.toml":   crates,
+				"a/Cargo.toml": crateA + "dependencies.b = {path = '../b', version = '1.0.0'}",
+				"b/Cargo.toml": crateB + "dev-dependencies.a = {path = '../a', version = '=1.0.0'}",
+			},
+			"give the dependency only a path", files{"b/Cargo.toml": crateB + "dev-dependencies.a = {path = '../a'}"}, "a 1.0.0, follows b\nb 1.0.0",
+		},
+		"range that excludes the version": {
+			files{
+				"pyproject.toml":   "[tool.uv]\nworkspace.members = ['a', 'b']\n",
+				"a/pyproject.toml": "[project]\nname = 'a'\nversion = '1.0.0'\n",
+				"b/pyproject.toml": pythonB + "dependencies = ['a>=1.0.0,!=2.*']",
+			},
+			"edit it by hand", files{"b/pyproject.toml": pythonB + "dependencies = ['a>=2.0.0']"}, "a 1.0.0, pep440\nb 1.0.0, pep440",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var options workspace.Options
+			said := releaseAll(t, c.files, options)
+			if !strings.Contains(said, c.advice) {
+				t.Fatalf("got\n%swant the advice %q", said, c.advice)
+			}
+			if c.rewrite == nil {
+				advised := regexp.MustCompile(`add to tesd.yaml: (.*)`).FindStringSubmatch(said)[1]
+				settings, err := config.Parse(config.FileName, []byte(advised))
+				must(t, err)
+				options = settings.Workspace()
+			}
+			followed := maps.Clone(c.files)
+			maps.Copy(followed, c.rewrite)
+			maps.DeleteFunc(followed, func(_, text string) bool { return text == "" })
+			if got := releaseAll(t, followed, options); got != c.want+"\n" {
+				t.Errorf("got\n%swant\n%s", got, c.want)
+			}
+		})
+	}
+}

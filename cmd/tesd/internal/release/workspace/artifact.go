@@ -1,0 +1,132 @@
+package workspace
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+)
+
+// An Artifact is what one package manager uploads for one version of a package.
+type Artifact struct {
+	Ecosystem string
+	Name      string
+	Version   string // as the ecosystem spells it
+	Dir       string
+	Root      string // the directory of its workspace
+	Manifest  *manifest.Value
+}
+
+// Artifacts returns the public artifacts of a version, one for each ecosystem of the package. A Go module has none,
+// because its tag publishes it.
+func (p *Package) Artifacts(version string) (artifacts []Artifact) {
+	if p.Private {
+		return nil
+	}
+	for _, m := range p.members {
+		if !m.hasPackageManager() || m.private {
+			continue
+		}
+		spelled, err := m.spell(version)
+		if err != nil {
+			continue // [Workspace.Edit] refuses the version
+		}
+		artifacts = append(artifacts, m.artifact(spelled))
+	}
+	return artifacts
+}
+
+// Manifests is like [Package.Artifacts], but includes what is private, and leaves the versions empty. It tells which package
+// managers build the package.
+func (p *Package) Manifests() (artifacts []Artifact) {
+	for _, m := range p.members {
+		if m.hasPackageManager() {
+			artifacts = append(artifacts, m.artifact(""))
+		}
+	}
+	return artifacts
+}
+
+func (m *member) hasPackageManager() bool { return m.ecosystem != nil && m.ecosystem != (golang{}) }
+
+func (m *member) artifact(version string) Artifact {
+	return Artifact{m.ecosystem.String(), m.name, version, m.dir, m.root, m.at.File.Root}
+}
+
+// KeepsPlaceholder reports whether a manifest of the package has a version that tesd never changes.
+func (p *Package) KeepsPlaceholder() bool {
+	return slices.ContainsFunc(p.members, func(m *member) bool { return m.placeholder })
+}
+
+// FillPlaceholders computes the files in which the packages that keep a placeholder have the given versions, by ID. They
+// are meant for an upload, and not for a commit.
+func (w *Workspace) FillPlaceholders(versions map[string]string) ([]FileEdit, error) {
+	options := w.options
+	options.VersionFrom, options.Packages = "", maps.Clone(options.Packages)
+	for id, o := range options.Packages {
+		o.VersionFrom = ""
+		options.Packages[id] = o
+	}
+	now, err := Load(w.Root(), options)
+	if err != nil {
+		return nil, err
+	}
+	edits, err := now.Edit(versions, EditOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return edits.Files, nil
+}
+
+// Pin computes the npm manifests in which the packages have the given versions, by ID, and every member that uses one
+// of them requires exactly that version. Unlike [Workspace.Edit], it is meant for files that are not committed.
+func (w *Workspace) Pin(versions map[string]string) ([]FileEdit, error) {
+	replacements := make(map[*manifest.File][]manifest.Replacement)
+	replace := func(at manifest.Span, text string) {
+		replacements[at.File] = append(replacements[at.File], manifest.Replacement{Span: at, New: text})
+	}
+	for _, m := range w.members {
+		if m.ecosystem != (npm{}) || m.outside {
+			continue
+		}
+		if m.pkg != nil && versions[m.pkg.ID] != "" {
+			at := m.at.File.Root.Get("version")
+			if at == nil {
+				return nil, m.at.Errorf("%s has no version to replace", m.name)
+			}
+			replace(at.Span, versions[m.pkg.ID])
+		}
+		for _, d := range m.requires {
+			at := m.at.File.Root.Get(d.field, d.key)
+			if at == nil || d.field == overridesField {
+				continue
+			}
+			if text := d.pinned(versions); text != "" {
+				replace(at.Span, text)
+			}
+		}
+	}
+	var edits []FileEdit
+	for _, f := range sortedFiles(replacements) {
+		edited, err := f.Apply(replacements[f])
+		if err != nil {
+			return nil, err
+		}
+		edits = append(edits, FileEdit{Path: f.Path, Old: f.Raw, New: edited.Raw})
+	}
+	return edits, nil
+}
+
+// pinned returns the npm requirement for exactly the given version of the dependency's package. It returns "" if the
+// package has no such version, or if the dependent does not follow the package.
+func (d *Dependency) pinned(versions map[string]string) string {
+	v := versions[d.On.ID]
+	if v == "" || !cmp.Or(d.catalog, d).Tied() {
+		return ""
+	}
+	if d.key != d.to.name {
+		return "npm:" + d.to.name + "@" + v
+	}
+	return v
+}

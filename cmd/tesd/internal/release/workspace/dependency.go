@@ -1,0 +1,158 @@
+package workspace
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/internal/version/ranges"
+	"golang.org/x/mod/module"
+)
+
+// Kind says when a dependency is needed.
+type Kind int
+
+// The kinds of dependencies. Build dependencies are Runtime; indirect ones, constraints and overrides are Dev.
+const (
+	Runtime Kind = iota
+	Dev
+	Peer
+	Optional
+)
+
+// A Dependency is one mention of a package in the manifest of another.
+type Dependency struct {
+	On    *Package
+	Kind  Kind
+	Range string // without a protocol such as "workspace:"
+
+	syntax   ranges.Syntax
+	at       manifest.Span   // ends with Range
+	copies   []manifest.Span // other places that must have the same text
+	field    string          // npm: the object that has it
+	key      string          // npm: its name there, which can be an alias
+	name     string          // of the target
+	dir      string          // of the target, if the manifest gives a path
+	linked   bool            // resolves to the member whatever its version, so the range must accept that
+	remote   bool            // does not resolve to the member, or not by a range
+	implicit bool            // Range is only an operator; publishing appends the current version
+	build    bool            // only building the package needs it
+	last     *Dependency     // npm: the last mention of the same package, which decides whether the two are tied
+	to       *member
+
+	override   *override   // npm: set if it is an override
+	catalog    *Dependency // npm: the entry of a catalog that has its range
+	downloaded bool        // pnpm: it is remote only because the lock file says so
+}
+
+// A Standing is the [Package.Version] and the [Package.Released] of the package that a dependency refers to.
+type Standing struct{ Version, Released string }
+
+func (p *Package) standing() Standing { return Standing{p.Version, p.Released} }
+
+// current returns the higher of the two versions in s.
+func (p *Package) current(s Standing) string {
+	if s.Released != "" && p.Parse(s.Released).Compare(p.Parse(s.Version)) > 0 {
+		return s.Released
+	}
+	return s.Version
+}
+
+// Tied reports whether the dependent follows the package. A pin of an older version does not, nor does a dependency
+// that comes from a package registry or has no range.
+func (d *Dependency) Tied() bool { return d.TiedAt(d.On.standing()) }
+
+// TiedAt is like [Dependency.Tied], for a package with the given standing.
+func (d *Dependency) TiedAt(s Standing) bool { return !d.remote && cmp.Or(d.last, d).acceptsCurrent(s) }
+
+// Accepts reports whether the range accepts a version. If the manifests lag behind [Package.Released], it judges the
+// range as that release left it.
+func (d *Dependency) Accepts(v string) bool { return d.AcceptsAt(d.On.standing(), v) }
+
+// AcceptsAt is like [Dependency.Accepts], for a package with the given standing.
+func (d *Dependency) AcceptsAt(s Standing, v string) bool {
+	text := d.Range
+	if d.implicit {
+		text += cmp.Or(s.Released, s.Version)
+	} else if current := d.On.current(s); current != s.Version && !d.includes(text, current) {
+		text, _ = d.syntax.Move(text, d.to.spellIfValid(s.Version), d.to.spellIfValid(current))
+	}
+	return d.includes(text, v)
+}
+
+// Position returns where the range is, as "file:line".
+func (d *Dependency) Position() string { return d.at.Position() }
+
+// StaysBehind reports whether a range is for the current version of its package and does not accept v, but stays because
+// pnpm takes the package from the registry.
+func (d *Dependency) StaysBehind(v string) bool {
+	return d.downloaded && d.includes(d.Range, d.On.current(d.On.standing())) && !d.includes(d.Range, v)
+}
+
+// IsStuckAt reports whether a dependency is a Go requirement that no release moves, if its module has the given standing.
+// Usually go.sum has the checksum of the required version, and cannot have that of a version which is not pushed yet.
+func (d *Dependency) IsStuckAt(s Standing) bool {
+	return d.syntax == ranges.Go && !d.TiedAt(s) && !d.isGoPlaceholder()
+}
+
+// NeedsUnreleased reports whether users could not install the dependent, if it were published as it is and the package had
+// only the given versions.
+func (d *Dependency) NeedsUnreleased(released []string) bool {
+	if d.Kind == Dev {
+		return false
+	}
+	d = cmp.Or(d.catalog, d)
+	text := d.Range
+	switch {
+	case d.remote:
+		return false
+	case d.isGoPlaceholder(), d.implicit && d.On.TagsOnly:
+		text = ""
+	case d.implicit:
+		text += d.On.current(d.On.standing())
+	case d.syntax == ranges.Go:
+		if module.IsPseudoVersion(text) { // a commit needs no release
+			return false
+		}
+	case !d.linked && !d.acceptsCurrent(d.On.standing()): // a pin of a version that the checkout knows nothing about
+		return false
+	case d.to.placeholder: // the upload moves the range along with the placeholder
+		text = ""
+	}
+	return !slices.ContainsFunc(released, func(v string) bool { return d.includes(text, v) })
+}
+
+func (d *Dependency) acceptsCurrent(s Standing) bool {
+	switch {
+	case d.remote:
+		return false
+	case d.implicit, d.linked && d.syntax == ranges.Go:
+		return true
+	case s.Released != "" && d.includes(d.Range, s.Released):
+		return true
+	case d.On.TagsOnly:
+		return d.includes(d.Range, d.On.current(s))
+	}
+	return d.includes(d.Range, s.Version)
+}
+
+func (d *Dependency) hasPath() bool { return d.dir != "" }
+
+// movable reports whether the range is one that follows the versions of its package.
+func (d *Dependency) movable() bool {
+	if d.remote || d.implicit || d.Range == "" || d.to.placeholder {
+		return false
+	}
+	return d.linked || d.acceptsCurrent(d.On.standing())
+}
+
+// raisable reports whether the lower bound of the range may be raised although the range accepts a new version.
+func (d *Dependency) raisable() bool {
+	pythonDev := d.Kind == Dev && d.syntax == ranges.Python
+	return d.Kind != Peer && !pythonDev && !strings.Contains(d.Range, "|")
+}
+
+func (d *Dependency) includes(text, v string) bool {
+	return d.syntax.Accepts(text, d.to.spellIfValid(v))
+}
