@@ -14,11 +14,12 @@ import (
 // stateMachine implements [raft.FSM]. It applies the log and publishes a view after each batch. Only
 // ApplyBatch, Snapshot and Restore touch the machine, and raft calls them from one goroutine.
 type stateMachine struct {
-	machine   *fsm.Machine
-	published atomic.Pointer[published]
-	feed      *feed.Feed
-	marks     marks // recent state hashes, for divergence checks
-	metrics   *metrics
+	machine     *fsm.Machine
+	published   atomic.Pointer[published] // never nil; its index never decreases
+	feed        *feed.Feed
+	checkpoints checkpoints // recent state hashes, for divergence checks
+	snapshots   *snapshots
+	metrics     *metrics
 
 	configured atomic.Uint64 // index of the last configuration in the log; 0 if only a snapshot has it
 
@@ -26,8 +27,6 @@ type stateMachine struct {
 	fail   func(error)                                   // tells the node to stop
 	broken error                                         // sticky decoding error; owned by raft's goroutine
 	alter  func(index uint64, entry fsm.Entry) fsm.Entry // see Config.altered
-
-	snapshots snapshotState
 }
 
 // published is a state visible to readers. Each one is at least as new as the one before.
@@ -36,9 +35,8 @@ type published struct {
 	newer chan struct{} // closed when the next state is published
 }
 
-func newStateMachine(life context.Context, fail func(error), m *metrics) *stateMachine {
-	s := &stateMachine{machine: fsm.New(), metrics: m, life: life, fail: fail}
-	s.snapshots.hurry, s.snapshots.stopPauses = context.WithCancel(life)
+func newStateMachine(life context.Context, fail func(error), m *metrics, snapshots *snapshots) *stateMachine {
+	s := &stateMachine{machine: fsm.New(), metrics: m, snapshots: snapshots, life: life, fail: fail}
 	s.feed = feed.New(s.machine.View())
 	s.published.Store(&published{s.machine.View(), make(chan struct{})})
 	return s
@@ -87,7 +85,7 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 		if l.Type == raft.LogCommand {
 			responses[i] = s.apply(l)
 			results, _ := responses[i].([]fsm.Result)
-			s.snapshots.logged.Add(weigh(l, results))
+			s.snapshots.noteApplied(l, results)
 			if results != nil {
 				applied = append(applied, results)
 			}
@@ -117,7 +115,7 @@ func (s *stateMachine) apply(l *raft.Log) any {
 		entry = s.alter(l.Index, entry)
 	}
 	results := s.machine.Apply(l.Index, entry)
-	s.marks.add(mark{l.Index, s.machine.StateHash()})
+	s.checkpoints.add(checkpoint{l.Index, s.machine.StateHash()})
 	return results
 }
 

@@ -55,7 +55,7 @@ type bootstrapper struct {
 	listenFor time.Duration // how long it takes an existing cluster to dial this node
 
 	mu              sync.Mutex
-	identity        identity
+	identity        identity  // equals the stored one: only adopt changes it
 	lastCoordinator instance  // the last coordinator that found this node uninitialised
 	waiting         string    // why the node is not a member yet
 	obstacle        string    // why an invited node has not joined the restored cluster
@@ -95,35 +95,46 @@ func (b *bootstrapper) reply(call probeCall) probeReply {
 	}
 }
 
-// probe asks a node, possibly this one, for its identity and membership.
-func (n *Node) probe(ctx context.Context, to peer.Node, call probeCall) (probeReply, error) {
-	if to.Address == n.cfg.RaftAddress {
-		return n.probed(call), nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	return peer.Call[probeReply](ctx, n.port, to, methodProbe, call)
-}
-
 // probed responds to the probe of another node.
 func (n *Node) probed(call probeCall) probeReply {
 	reply := n.bootstrap.reply(call)
 	if c := n.started(); c != nil {
-		reply.Members, reply.KnowsLeader = c.servers(), c.leader.Load().id != ""
+		reply.Members, reply.KnowsLeader = c.servers(), c.knowsLeader()
 	}
 	return reply
 }
 
-// state returns the identity and, while the node waits to become a member, why.
-func (b *bootstrapper) state() (identity, string) {
+// currentIdentity returns the identity that was stored last.
+func (b *bootstrapper) currentIdentity() identity {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.identity, b.waiting
+	return b.identity
+}
+
+// standing is what the bootstrapper knows about the node's [condition]. Each string describes a problem, or is empty.
+type standing struct {
+	joining      string // why the node is not a member yet
+	incomplete   string // which peers a restored cluster is waiting for
+	splitBrain   string // another cluster claims this node
+	knowsCluster bool   // the data directory has the id of its cluster
+	restored     bool   // the data directory was created from a backup
+}
+
+func (b *bootstrapper) standing() standing {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return standing{
+		joining:      b.waiting,
+		incomplete:   b.awaited(),
+		splitBrain:   b.splitBrain(),
+		knowsCluster: b.identity.ClusterID != "",
+		restored:     b.identity.Restored,
+	}
 }
 
 // join blocks until this node is a member. It returns the initial voters if this node is one of them.
 func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
-	if id, _ := b.state(); !id.initialised() && len(b.peers) == 1 && b.peers[0].ID == id.NodeID {
+	if id := b.currentIdentity(); !id.initialised() && len(b.peers) == 1 && b.peers[0].ID == id.NodeID {
 		pause(ctx, b.listenFor+probeEvery) // there is no peer to ask whether a cluster exists
 	}
 	for ; ctx.Err() == nil; pause(ctx, probeEvery) {
@@ -140,7 +151,7 @@ func (b *bootstrapper) join(ctx context.Context) ([]instance, error) {
 
 // round probes every peer once. It returns this node's identity as a member, or why it has to wait.
 func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) {
-	id, _ = b.state()
+	id = b.currentIdentity()
 	if id.initialised() {
 		return id, ""
 	}
@@ -160,7 +171,8 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch joining := slices.IndexFunc(replies, func(r probeReply) bool { return r.Joining != "" }); {
+	joining := slices.IndexFunc(replies, func(r probeReply) bool { return r.Joining != "" })
+	switch {
 	case b.mustJoin() && b.added:
 		id.Joined = true
 		return id, ""
@@ -169,7 +181,8 @@ func (b *bootstrapper) round(ctx context.Context) (id identity, waiting string) 
 	case b.mustJoin():
 		return id, "this node is waiting to join an existing cluster; " + addCommand(self.ID, self.Address, !b.claimed.IsZero())
 	case joining >= 0:
-		return id, fmt.Sprintf("%s expects an existing cluster; to bootstrap a new one, stop the old one and restart %[1]s without --join", replies[joining].Joining)
+		return id, fmt.Sprintf("%s expects an existing cluster; to bootstrap a new one, stop the old one and restart %[1]s without --join",
+			replies[joining].Joining)
 	case len(silent) > 0:
 		return id, fmt.Sprintf("waiting for %s to answer; all peers must be running to bootstrap the cluster", strings.Join(silent, ", "))
 	case self.ID != b.peers[0].ID:
@@ -265,7 +278,7 @@ func (b *bootstrapper) adopt(next identity) error {
 
 // checkCluster binds the data directory to a cluster, and fails if it belongs to a different one.
 func (b *bootstrapper) checkCluster(clusterID string) error {
-	next, _ := b.state()
+	next := b.currentIdentity()
 	if next.ClusterID == clusterID {
 		return nil
 	} else if next.ClusterID != "" {

@@ -72,10 +72,8 @@ func Restore(storage *Storage, nodeID string, peers []Peer, backup io.Reader) (f
 
 func newClusterID() string { return fmt.Sprintf("%x", randomBytes(16)) }
 
-// awaited describes the nodes that a restored cluster is still waiting for, or returns "".
+// awaited describes the nodes that a restored cluster is still waiting for, or returns "". b.mu must be held.
 func (b *bootstrapper) awaited() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	if len(b.identity.Invited) == 0 {
 		return ""
 	}
@@ -92,7 +90,7 @@ func (b *bootstrapper) awaited() string {
 
 // invite adds the peers of a restored cluster until all of them are voters.
 func (n *Node) invite(ctx context.Context, c *consensus) error {
-	id, _ := n.bootstrap.state()
+	id := n.bootstrap.currentIdentity()
 	if len(id.Invited) == 0 {
 		return nil
 	}
@@ -107,7 +105,7 @@ func (n *Node) invite(ctx context.Context, c *consensus) error {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
-		err := n.tryChange(ctx, changeCall{Kind: addNode, NodeID: p.ID, Address: p.Address})
+		err := n.membership.request(ctx, c, changeCall{Kind: addNode, NodeID: p.ID, Address: p.Address})
 		cancel()
 		if err != nil && obstacle == "" {
 			obstacle = err.Error()

@@ -26,14 +26,12 @@ func (b *bootstrapper) dialed(expected raft.ServerID) {
 	}
 }
 
-// splitBrain explains why this node must not serve the cluster that it bootstrapped, or returns "".
+// splitBrain explains why this node must not serve the cluster that it bootstrapped, or returns "". b.mu must be held.
 //
 // Nodes that were added are exempt, because a member with a stale configuration may dial the server
 // that they replaced. A restore supersedes the old cluster on purpose, so a restored node serves
 // again once the old nodes are silent.
 func (b *bootstrapper) splitBrain() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	switch {
 	case b.claimed.IsZero() || len(b.identity.Founders) == 0:
 	case !b.identity.Restored:

@@ -144,11 +144,6 @@ func (c *Config) setDefaults() {
 	}
 }
 
-// signingKeys returns the configured keys.
-func (c *Config) signingKeys() [][]byte {
-	return slices.DeleteFunc([][]byte{c.SigningKey, c.NextSigningKey}, func(key []byte) bool { return len(key) == 0 })
-}
-
 // Validate returns all errors in the configuration.
 func (c *Config) Validate() error {
 	var errs []error

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/cluster/internal/peer"
@@ -36,73 +36,97 @@ const (
 	tieChecks      = 6           // 12 s: raft reaches a voter that returns within 10 s, and that voter can decide
 )
 
-// compareStates runs divergence checks until ctx is done, and stops this node if it has diverged.
-func (n *Node) compareStates(ctx context.Context, c *consensus) {
+// divergence compares the state of this node with that of the voters, and responds to their comparisons.
+type divergence struct {
+	log    hclog.Logger
+	port   *peer.Port
+	state  *stateMachine
+	store  raft.StableStore
+	health *health
+	fail   func(error) // tells the node to stop
+
+	mu       sync.Mutex
+	compared Comparison             // written by run
+	differed map[raft.ServerID]bool // whether each peer differed when it last asked; written by serve
+}
+
+// summary returns the results of the checks so far.
+func (d *divergence) summary() Comparison {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.compared
+}
+
+// hasDiffered reports whether a peer had another state than this node when it last asked.
+func (d *divergence) hasDiffered(id raft.ServerID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.differed[id]
+}
+
+// run checks the state until ctx is done, and stops this node if it has diverged.
+func (d *divergence) run(ctx context.Context, c *consensus) {
 	ties := 0
 	for pause(ctx, compareEvery); ctx.Err() == nil; pause(ctx, compareEvery) {
-		check, ok := n.check(ctx, c)
+		poll, ok := d.poll(ctx, c)
 		if !ok {
 			continue
 		}
-		n.report(check)
-		switch check.verdict() {
-		case outvoted:
-			n.diverge(check)
-			return
-		case unlikeLeader:
-			if ties++; ties == tieChecks {
-				n.diverge(check)
-				return
-			}
-		default:
+		d.record(poll)
+		verdict := poll.verdict()
+		if verdict == unlikeLeader {
+			ties++
+		} else {
 			ties = 0
+		}
+		if verdict == outvoted || ties == tieChecks {
+			d.stop(poll)
+			return
 		}
 	}
 }
 
-// check asks the other voters for their states. It returns false if there is nothing to compare.
-func (n *Node) check(ctx context.Context, c *consensus) (check, bool) {
-	own, ok := n.state.marks.newest()
-	k := check{own: own}
-	var asked []raft.Server
-	member := false
-	for _, s := range c.servers() {
-		member = member || s.ID == c.self
+// poll asks the other voters for their states. It returns false if there is nothing to compare.
+func (d *divergence) poll(ctx context.Context, c *consensus) (statePoll, bool) {
+	own, ok := d.state.checkpoints.newest()
+	servers := c.servers()
+	if !ok || !isMember(servers, c.self) || !d.state.view().Founded() {
+		return statePoll{}, false
+	}
+	p := statePoll{own: own}
+	replies := make([]*stateReply, len(servers))
+	var group sync.WaitGroup
+	for i, s := range servers {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
-		if k.voters++; s.ID == c.self {
-			k.votes = true
-		} else {
-			asked = append(asked, s)
+		p.voters++
+		if s.ID == c.self {
+			p.votes = true
+			continue
 		}
-	}
-	if !ok || !member || !n.state.view().Founded() {
-		return check{}, false
-	}
-	replies := make([]*stateReply, len(asked))
-	var group sync.WaitGroup
-	for i, s := range asked {
-		group.Go(func() { replies[i] = n.stateOf(ctx, s, own) })
+		group.Go(func() { replies[i] = d.ask(ctx, s, own) })
 	}
 	group.Wait()
 	for _, r := range replies {
 		if r != nil {
-			k.replies = append(k.replies, *r)
+			p.replies = append(p.replies, *r)
 		}
 	}
-	k.leads, k.term = c.raft.State() == raft.Leader, c.raft.CurrentTerm()
-	hash, ok := n.state.marks.at(own.index)
+	p.leads = c.raft.State() == raft.Leader
+	p.term = c.raft.CurrentTerm()
+	hash, ok := d.state.checkpoints.at(own.index)
 	replaced := !ok || hash != own.hash // by a snapshot
-	return k, !replaced && len(k.replies) > 0
+	return p, !replaced && len(p.replies) > 0
 }
 
-// stateOf asks a voter for its state at an index. It returns nil if there is no reply that counts.
-func (n *Node) stateOf(ctx context.Context, s raft.Server, own mark) *stateReply {
+// ask asks a voter for its state at an index. It returns nil if there is no reply that counts.
+func (d *divergence) ask(ctx context.Context, s raft.Server, own checkpoint) *stateReply {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	r, err := peer.Call[stateReply](ctx, n.port, nodeAt(s.ID, s.Address), methodState, stateCall{own.index, n.port.ID(), own.hash})
-	if err != nil || !counts(r, s.ID, own.index, n.state.view().Cluster().ClusterID) {
+	call := stateCall{Index: own.index, From: d.port.ID(), Hash: own.hash}
+	r, err := peer.Call[stateReply](ctx, d.port, nodeAt(s.ID, s.Address), methodState, call)
+	if err != nil || !counts(r, s.ID, own.index, d.state.view().Cluster().ClusterID) {
 		return nil
 	}
 	return &r
@@ -113,19 +137,21 @@ func counts(r stateReply, voter raft.ServerID, index uint64, clusterID string) b
 	return r.Known && r.ID == voter && r.Index == index && r.ClusterID == clusterID && r.Format == fsm.StateHashFormat
 }
 
-// stateAt returns this node's state hash at the requested index, waiting briefly to reach it. It records
+// serve returns this node's state hash at the requested index, waiting briefly to reach it. It records
 // whether the caller differs, because a diverged node exits and cannot report that itself.
-func (n *Node) stateAt(c *consensus, call stateCall) stateReply {
+func (d *divergence) serve(ctx context.Context, c *consensus, call stateCall) stateReply {
 	index := call.Index
-	ctx, cancel := context.WithTimeout(n.life, compareTimeout)
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	view, err := n.state.wait(ctx, func(v fsm.View) bool { return v.Index() >= index })
+	view, err := d.state.wait(ctx, func(v fsm.View) bool { return v.Index() >= index })
 	if err != nil {
-		view = n.state.view()
+		view = d.state.view()
 	}
-	hash, known := n.state.marks.at(index)
+	hash, known := d.state.checkpoints.at(index)
 	if known && call.From != "" {
-		n.differed.Store(call.From, hash != call.Hash)
+		d.mu.Lock()
+		d.differed[call.From] = hash != call.Hash
+		d.mu.Unlock()
 	}
 	term := c.raft.CurrentTerm()
 	return stateReply{
@@ -134,9 +160,9 @@ func (n *Node) stateAt(c *consensus, call stateCall) stateReply {
 	}
 }
 
-// check holds the states of the voters at one index.
-type check struct {
-	own    mark
+// statePoll holds the states of the voters at one index.
+type statePoll struct {
+	own    checkpoint
 	voters int    // in the configuration
 	votes  bool   // this node is a voter
 	leads  bool   // this node leads
@@ -155,24 +181,25 @@ const (
 	unlikeLeader         // rule 3
 )
 
-func (k *check) verdict() verdict {
+// verdict applies the three rules at the top of this file.
+func (p *statePoll) verdict() verdict {
 	count := make(map[fsm.Hash]int)
-	if k.votes {
-		count[k.own.hash]++
+	if p.votes {
+		count[p.own.hash]++
 	}
-	for _, r := range k.replies {
+	for _, r := range p.replies {
 		count[r.Hash]++
 	}
 	for hash, n := range count { // any order: at most one has more than half
-		if n > k.voters/2 {
-			if hash == k.own.hash {
+		if n > p.voters/2 {
+			if hash == p.own.hash {
 				return confirmed
 			}
 			return outvoted
 		}
 	}
-	for _, r := range k.differing() {
-		if r.Leads && r.Term >= k.term && !k.leads {
+	for _, r := range p.differing() {
+		if r.Leads && r.Term >= p.term && !p.leads {
 			return unlikeLeader
 		}
 	}
@@ -180,40 +207,41 @@ func (k *check) verdict() verdict {
 }
 
 // differing returns the replies with a different state.
-func (k *check) differing() []stateReply {
-	return slices.DeleteFunc(slices.Clone(k.replies), func(r stateReply) bool { return r.Hash == k.own.hash })
+func (p *statePoll) differing() []stateReply {
+	return slices.DeleteFunc(slices.Clone(p.replies), func(r stateReply) bool { return r.Hash == p.own.hash })
 }
 
-// report counts a check, and logs which nodes differ.
-func (n *Node) report(k check) {
-	sum := *n.compared.Load()
-	sum.Checks++
-	if k.verdict() == confirmed {
-		sum.Index = k.own.index
+// record counts a check, and logs which nodes differ.
+func (d *divergence) record(p statePoll) {
+	differing := p.differing()
+	for _, r := range differing {
+		d.log.Error("state_differs", "node", nodeIDOf(r.ID), "index", p.own.index,
+			"stateHash", hex.EncodeToString(p.own.hash[:]), "nodeStateHash", hex.EncodeToString(r.Hash[:]))
 	}
-	for _, r := range k.differing() {
-		sum.Mismatches++
-		n.log.Error("state_differs", "node", nodeIDOf(r.ID), "index", k.own.index,
-			"stateHash", hex.EncodeToString(k.own.hash[:]), "nodeStateHash", hex.EncodeToString(r.Hash[:]))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.compared.Checks++
+	d.compared.Mismatches += uint64(len(differing))
+	if p.verdict() == confirmed {
+		d.compared.Index = p.own.index
 	}
-	n.compared.Store(&sum)
 }
 
-// diverge stops this node and marks its data directory as unusable.
-func (n *Node) diverge(k check) {
-	n.diverged.Store(true)
-	reason := k.reason(n.compared.Load().Index)
+// stop stops this node and marks its data directory as unusable.
+func (d *divergence) stop(p statePoll) {
+	d.health.noteDiverged()
+	reason := p.reason(d.summary().Index)
 	err := fmt.Errorf("%w: %s", ErrDiverged, reason)
-	if noted := n.disk.Set([]byte(disk.DivergedKey), []byte(reason)); noted != nil {
+	if noted := d.store.Set([]byte(disk.DivergedKey), []byte(reason)); noted != nil {
 		err = errors.Join(fmt.Errorf("marking the data directory as diverged: %w", noted), err)
 	}
-	n.fail(err)
+	d.fail(err)
 }
 
 // reason says in one line which node had which state, and what to do.
-func (k *check) reason(confirmed uint64) string {
+func (p *statePoll) reason(confirmed uint64) string {
 	var others []string
-	for _, r := range k.replies {
+	for _, r := range p.replies {
 		role := ""
 		if r.Leads {
 			role = ", the leader,"
@@ -225,7 +253,8 @@ func (k *check) reason(confirmed uint64) string {
 		was = fmt.Sprintf("it last matched at index %d", confirmed)
 	}
 	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory to examine it, "+
-		"give it an empty one, and add it again with tesd node add --replace", k.own.index, k.own.hash, strings.Join(others, ", "), was)
+		"give it an empty one, and add it again with tesd node add --replace",
+		p.own.index, p.own.hash, strings.Join(others, ", "), was)
 }
 
 // checkDiverged rejects a data directory that is marked as diverged, since the cause may persist.
@@ -238,57 +267,4 @@ func checkDiverged(store raft.StableStore) error {
 		return fmt.Errorf("%w, as detected before it stopped: %s", ErrDiverged, reason)
 	}
 	return nil
-}
-
-// mark is the hash of the state after an entry of the log.
-type mark struct {
-	index uint64
-	hash  fsm.Hash
-}
-
-// keptMarks is the minimum number of retained marks: several seconds at any rate, in up to 320 KiB.
-const keptMarks = 4096
-
-// marks holds the state hashes of recent consecutive entries, in order. It is safe for concurrent use.
-type marks struct {
-	mu  sync.Mutex
-	all []mark
-}
-
-func (m *marks) add(k mark) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(m.all) == 2*keptMarks {
-		m.all = append(m.all[:0], m.all[keptMarks:]...)
-	}
-	m.all = append(m.all, k)
-}
-
-// restart forgets all marks but one, because a snapshot has replaced the state.
-func (m *marks) restart(k mark) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.all = append(m.all[:0], k)
-}
-
-// newest returns the last mark; ok is false if there is none.
-func (m *marks) newest() (k mark, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(m.all) == 0 {
-		return mark{}, false
-	}
-	return m.all[len(m.all)-1], true
-}
-
-// at returns the state hash after the last command at or below index, if it is applied and retained.
-func (m *marks) at(index uint64) (hash fsm.Hash, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	above := sort.Search(len(m.all), func(i int) bool { return m.all[i].index > index })
-	if above == 0 {
-		return fsm.Hash{}, false
-	}
-	k := m.all[above-1]
-	return k.hash, above < len(m.all) || k.index == index
 }

@@ -6,11 +6,11 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-func TestMarks(t *testing.T) {
+func TestCheckpoints(t *testing.T) {
 	hash := func(n int) fsm.Hash { return fsm.Hash{byte(n), byte(n >> 8)} }
-	var m marks
+	var m checkpoints
 	if _, ok := m.newest(); ok {
-		t.Error("there is a newest mark before the first")
+		t.Error("there is a newest checkpoint before the first")
 	}
 	wantAt := func(index uint64, want int, known bool) {
 		t.Helper()
@@ -19,9 +19,9 @@ func TestMarks(t *testing.T) {
 		}
 	}
 	wantAt(0, 0, false)
-	const entries = 2*keptMarks + 7
+	const entries = 2*keptCheckpoints + 7
 	for i := 1; i <= entries; i++ {
-		m.add(mark{uint64(2 * i), hash(i)}) // what is not a command lies between
+		m.add(checkpoint{uint64(2 * i), hash(i)}) // what is not a command lies between
 		if i == 3 {
 			wantAt(1, 0, false)
 			wantAt(2, 1, true)
@@ -33,15 +33,15 @@ func TestMarks(t *testing.T) {
 	if k, ok := m.newest(); !ok || k.index != 2*entries || k.hash != hash(entries) {
 		t.Errorf("the newest is %v, %v", k, ok)
 	}
-	const oldest = keptMarks + 1 // older ones were forgotten when the list was full
+	const oldest = keptCheckpoints + 1 // older ones were forgotten when the list was full
 	wantAt(2*oldest-1, 0, false)
 	wantAt(2*oldest, oldest, true)
 	wantAt(2*oldest+1, oldest, true)
 	wantAt(2*entries, entries, true)
-	m.restart(mark{40, hash(7)})
+	m.restart(checkpoint{40, hash(7)})
 	wantAt(2*entries, 0, false)
 	wantAt(40, 7, true)
-	m.add(mark{43, hash(8)})
+	m.add(checkpoint{43, hash(8)})
 	wantAt(42, 7, true)
 	wantAt(43, 8, true)
 }
@@ -69,7 +69,7 @@ func TestVerdict(t *testing.T) {
 		{'.', "Aa", 3, a}, {'.', "A", 3, undecided}, // without a vote, and the state that a stands for
 	} {
 		state := func(letter byte) fsm.Hash { return fsm.Hash{letter | 0x20} }
-		k := check{own: mark{7, state(c.own)}, voters: c.voters, term: 5, votes: true, leads: c.own < 'a'}
+		k := statePoll{own: checkpoint{7, state(c.own)}, voters: c.voters, term: 5, votes: true, leads: c.own < 'a'}
 		if c.own < 'A' {
 			k.votes, k.leads = false, false
 			if c.own == '.' {

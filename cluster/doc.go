@@ -6,6 +6,7 @@
 //	read.go                      linearizable and stale reads
 //	snapshots.go                 taking, sending and restoring snapshots
 //	apply.go                     applying committed entries and publishing views
+//	health.go                    what a node knows about itself; health_readiness.go has the reasons for not serving
 //	signing.go                   receipt signatures
 //	leases.go                    ending the leases of releases that nobody renews
 //	config.go, node.go, raft.go  starting and stopping a node
@@ -15,7 +16,7 @@
 //	level.go                     raising the feature level
 //	divergence.go                comparing state hashes
 //	storage.go                   the data directory and its free space, on top of internal/disk
-//	status.go, readiness.go      health; metrics.go has the metrics
+//	status.go, metrics.go        what a node reports about itself and its peers
 //	rpc.go, errors.go            messages between nodes, which internal/peer carries, and their errors
 //
 // # Guarantees

@@ -64,6 +64,7 @@ func errUnreadyLeader() error {
 
 func unknown(err error) error { return fmt.Errorf("%w: %w", ErrUnknownOutcome, err) }
 
+// endOf says why a context has ended.
 func endOf(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return errors.New("the deadline passed")
@@ -125,7 +126,8 @@ func (c errorCode) err(text string) error {
 			break
 		}
 	}
-	if text = strings.TrimPrefix(text, sentinel.Error()); text == "" {
+	text = strings.TrimPrefix(text, sentinel.Error())
+	if text == "" {
 		return sentinel
 	}
 	return fmt.Errorf("%w: %s", sentinel, strings.TrimPrefix(text, ": "))

@@ -64,7 +64,7 @@ func (n *Node) HasUpgradeInLog() bool {
 func (n *Node) LastSnapshot() string { return n.started().raft.Stats()["last_snapshot_index"] }
 
 // SnapshotsInstalled returns how often a snapshot has replaced the state since the node started.
-func (n *Node) SnapshotsInstalled() int64 { return n.state.snapshots.replaced.Load() }
+func (n *Node) SnapshotsInstalled() int64 { return n.snapshots.replaced.Load() }
 
 // Campaign makes the node a candidate at once, like a transfer of leadership to it.
 func (n *Node) Campaign() error {
@@ -110,17 +110,17 @@ func (n *Node) Snapshot() error {
 }
 
 // SnapshotSize is how large the node takes its last snapshot to be.
-func (n *Node) SnapshotSize() int64 { return n.state.snapshots.size.Load() }
+func (n *Node) SnapshotSize() int64 { return n.snapshots.size.Load() }
 
 // StateHashAt returns the state hash after an entry, if the node still knows it.
-func (n *Node) StateHashAt(index uint64) (fsm.Hash, bool) { return n.state.marks.at(index) }
+func (n *Node) StateHashAt(index uint64) (fsm.Hash, bool) { return n.state.checkpoints.at(index) }
 
 // SalvageFrom is [Salvage] for storage that is open.
 func SalvageFrom(s *Storage) (fsm.View, error) { return disk.SalvageFrom((*disk.Storage)(s)) }
 
 // RemoveLater removes a node with the configuration that this leader had before meanwhile ran.
 func (n *Node) RemoveLater(ctx context.Context, id string, meanwhile func()) error {
-	m := n.membership(n.started())
+	change := n.membership.begin(n.started())
 	meanwhile()
-	return m.removeServer(ctx, m.find(id))
+	return change.removeServer(ctx, change.find(id))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
@@ -36,7 +37,7 @@ func newLeadership(address raft.ServerAddress, id raft.ServerID) *leadership {
 
 // watchLeader tracks the leader until ctx is done and, on the leader, logs lost and regained contact.
 // Raft drops observations only when the channel is full, so a pending one always triggers a refresh.
-func (n *Node) watchLeader(ctx context.Context, c *consensus) {
+func (c *consensus) watchLeader(ctx context.Context, log hclog.Logger) {
 	events := make(chan raft.Observation, 16)
 	observer := raft.NewObserver(events, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
@@ -54,7 +55,7 @@ func (n *Node) watchLeader(ctx context.Context, c *consensus) {
 			c.leader.Store(newLeadership(address, id))
 			known.end()
 			clear(silent)
-			n.log.Info("leader_changed", "leader", nodeIDOf(id), "term", c.raft.CurrentTerm())
+			log.Info("leader_changed", "leader", nodeIDOf(id), "term", c.raft.CurrentTerm())
 		}
 		select {
 		case event := <-events:
@@ -62,12 +63,12 @@ func (n *Node) watchLeader(ctx context.Context, c *consensus) {
 			case raft.FailedHeartbeatObservation:
 				if !silent[o.PeerID] && time.Since(o.LastContact) > silentAfter && c.raft.State() == raft.Leader {
 					silent[o.PeerID] = true
-					n.log.Warn("node_silent", "node", nodeIDOf(o.PeerID), "lastContact", o.LastContact)
+					log.Warn("node_silent", "node", nodeIDOf(o.PeerID), "lastContact", o.LastContact)
 				}
 			case raft.ResumedHeartbeatObservation:
 				if silent[o.PeerID] {
 					delete(silent, o.PeerID)
-					n.log.Info("node_answers", "node", nodeIDOf(o.PeerID))
+					log.Info("node_answers", "node", nodeIDOf(o.PeerID))
 				}
 			}
 		case <-ctx.Done():
@@ -103,34 +104,36 @@ func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 // new cluster, it also commits the genesis and imports the initial registry.
 func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	term := c.raft.CurrentTerm()
-	if _, err := n.applyOwn(ctx, c, fsm.Lead{Node: n.cfg.NodeID, Term: term}); err != nil {
+	if err := c.commitLead(ctx, term); err != nil {
 		return err
 	}
-	if reason := n.bootstrap.awaited(); reason != "" {
+	if reason := n.bootstrap.standing().incomplete; reason != "" {
 		return notReady("%s", reason)
 	}
 	if !n.state.view().Founded() {
-		if result, err := n.applyOwn(ctx, c, n.genesis()); err != nil {
+		result, err := n.applyOwn(ctx, c, n.genesis())
+		if err != nil {
 			return err
-		} else if result.Refusal != nil {
+		}
+		if result.Refusal != nil {
 			return fmt.Errorf("bootstrapping the cluster: %w", result.Refusal)
 		}
 	}
 	if !n.state.view().Begun() {
-		n.raiseLevel(ctx, c) // a new or restored cluster starts with all features
+		n.membership.raiseLevel(ctx, c) // a new or restored cluster starts with all features
 	}
 	if err := n.createAdmin(ctx, c); err != nil {
 		return err
 	}
-	if n.servingProblem() == "" {
+	if n.condition().servingProblem() == "" {
 		if err := n.seed(ctx, c); err != nil {
 			if !isTurnedAway(err) && !errors.Is(err, ErrUnknownOutcome) {
-				n.seedError.Store(&err)
+				n.health.noteSeedError(err)
 			}
 			return err
 		}
 	}
-	n.seedError.Store(nil)
+	n.health.noteSeedError(nil)
 	// If the term is unchanged, everything above was committed in it.
 	if c.raft.CurrentTerm() != term {
 		return errors.New("the term has changed")
@@ -139,7 +142,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 	return nil
 }
 
-// applyOwn commits a command on the leader's own behalf.
+// applyOwn commits a command on the leader's own behalf. It first raises the feature level if the command needs that.
 func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Result, error) {
 	command := fsm.Command{Actor: "system", Op: op}
 	if _, ok := op.(fsm.Migrate); ok {
@@ -149,12 +152,12 @@ func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Resul
 		}
 	}
 	if level := command.Level(); level > n.state.view().Level() {
-		n.raiseLevel(ctx, c) // housekeeping does it only when the leader is ready
+		n.membership.raiseLevel(ctx, c) // housekeeping does it only when the leader is ready
 		if err := n.awaitLevel(ctx, level); err != nil {
 			return fsm.Result{}, err
 		}
 	}
-	results, err := n.commitEntry(ctx, c.raft, [][]byte{fsm.EncodeCommand(nil, command)})
+	results, err := c.commitOwn(ctx, command)
 	if err != nil {
 		return fsm.Result{}, err
 	}
@@ -164,8 +167,8 @@ func (n *Node) applyOwn(ctx context.Context, c *consensus, op fsm.Op) (fsm.Resul
 // genesis returns the first command of a cluster. It generates a signing key if none is configured.
 func (n *Node) genesis() fsm.Genesis {
 	g := fsm.Genesis{ClusterID: newClusterID(), RegistryID: n.cfg.RegistryID, HistoryKeep: n.cfg.HistoryKeep}
-	if len(n.ownKeys) > 0 {
-		g.KeyID = n.ownKeys[0].ID
+	if len(n.keys.own) > 0 {
+		g.KeyID = n.keys.own[0].ID
 		return g
 	}
 	g.Key = randomBytes(32)
@@ -189,17 +192,15 @@ func (n *Node) createAdmin(ctx context.Context, c *consensus) error {
 	if err != nil {
 		return fmt.Errorf("generating the admin token: %w", err)
 	}
-	var commands [][]byte
+	var commands []fsm.Command
 	for _, op := range []fsm.Op{fsm.AllowAccess{Grant: admin}, fsm.RevokeAccess{Name: fsm.Anonymous}} {
 		command := fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: op}
-		if level := command.Level(); level > n.state.view().Level() {
-			if err := n.awaitLevel(ctx, level); err != nil {
-				return err
-			}
+		if err := n.awaitLevel(ctx, command.Level()); err != nil {
+			return err
 		}
-		commands = append(commands, fsm.EncodeCommand(nil, command))
+		commands = append(commands, command)
 	}
-	results, err := n.commitEntry(ctx, c.raft, commands)
+	results, err := c.commitOwn(ctx, commands...)
 	if err != nil {
 		return err
 	}

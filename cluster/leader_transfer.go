@@ -24,64 +24,72 @@ type failedTransfer struct {
 	server raft.ServerID
 }
 
-func (c *consensus) transferFailed(term uint64, server raft.ServerID) bool {
-	_, failed := c.failedTransfers.Load(failedTransfer{term, server})
+func (m *membership) transferFailed(term uint64, server raft.ServerID) bool {
+	_, failed := m.failedTransfers.Load(failedTransfer{term, server})
 	return failed
 }
 
-// transferBeforeStop stops reads and transfers leadership at shutdown, to avoid an election timeout.
-func (n *Node) transferBeforeStop(c *consensus) {
-	n.draining.Store(true)
+// transferBeforeStop transfers leadership at shutdown, to avoid an election timeout.
+func (m *membership) transferBeforeStop(c *consensus) {
 	if c.raft.State() != raft.Leader || len(c.servers()) == 1 {
 		return
 	}
-	if c.transferFailed(c.raft.CurrentTerm(), "") { // raft chooses the next leader, and may choose the same one
-		n.log.Warn("skipping the leadership transfer: one already failed in this term")
+	if m.transferFailed(c.raft.CurrentTerm(), "") { // raft chooses the next leader, and may choose the same one
+		m.log.Warn("skipping the leadership transfer: one already failed in this term")
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), min(n.cfg.Timing.Stop, 2*n.cfg.Timing.Heartbeat)) // raft gives up by then
+	timeout := min(m.cfg.Timing.Stop, 2*m.cfg.Timing.Heartbeat) // raft gives up by then
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	if err := n.await(ctx, c.raft.LeadershipTransfer); err != nil {
-		n.log.Warn("the leadership transfer timed out", "error", err)
+	if err := c.futures.await(ctx, c.raft.LeadershipTransfer); err != nil {
+		m.log.Warn("the leadership transfer timed out", "error", err)
 		return
 	}
-	n.log.Info("leadership handed over")
+	m.log.Info("leadership handed over")
 }
 
 // transferIfUnfit transfers leadership if this leader cannot serve but another voter can. A restored node
 // that is waiting for its peers stays the leader.
-func (n *Node) transferIfUnfit(ctx context.Context, c *consensus) {
-	if c.raft.State() != raft.Leader || n.leadingProblem() == "" || n.bootstrap.awaited() != "" || !n.changing.TryLock() {
+func (m *membership) transferIfUnfit(ctx context.Context, c *consensus, own condition) {
+	problem := own.leadingProblem()
+	if c.raft.State() != raft.Leader || problem == "" || own.incomplete != "" {
 		return
 	}
-	defer n.changing.Unlock()
-	m := n.membership(c)
-	for _, member := range n.Members(ctx) {
-		st := member.Status
-		if !member.Voter || st == nil || st.Fault != "" || st.NodeID == n.cfg.NodeID || st.AppliedIndex+maxLag < c.raft.CommitIndex() {
+	if !m.changing.TryLock() {
+		return
+	}
+	defer m.changing.Unlock()
+	change := m.begin(c)
+	for _, member := range m.roster.members(ctx, c) {
+		if !m.couldTakeOver(member) || member.Status.AppliedIndex+maxLag < c.raft.CommitIndex() {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-		err := m.transfer(ctx, member.ID)
+		err := change.transfer(ctx, member.ID)
 		cancel()
-		n.log.Warn("transferring leadership", "reason", n.leadingProblem(), "to", member.ID, "error", err)
+		m.log.Warn("transferring leadership", "reason", problem, "to", member.ID, "error", err)
 		return
 	}
 }
 
+// couldTakeOver reports whether a member is another voter that responds, and that would stay the leader.
+func (m *membership) couldTakeOver(member Member) bool {
+	return member.Voter && member.ID != m.cfg.NodeID && member.Status != nil && member.Status.Fault == ""
+}
+
 // transfer transfers leadership to id, or to the best successor, and waits for the new leader.
-func (m *membership) transfer(ctx context.Context, id string) error {
-	if id == m.n.cfg.NodeID {
+func (ch *change) transfer(ctx context.Context, id string) error {
+	if id == ch.cfg.NodeID {
 		return nil // it leads
 	}
-	if !slices.ContainsFunc(m.servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != m.c.self }) {
+	if !slices.ContainsFunc(ch.servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter && s.ID != ch.c.self }) {
 		return membershipError("there is no other voter that could lead")
 	}
 	anyone := id == ""
 	if anyone {
-		id = m.successor(ctx)
+		id = ch.successor(ctx)
 	}
-	to := m.find(id)
+	to := ch.find(id)
 	switch {
 	case id == "":
 		return notReady("leadership transfer failed: no node is eligible")
@@ -89,48 +97,48 @@ func (m *membership) transfer(ctx context.Context, id string) error {
 		return fmt.Errorf("%w: %q", ErrNoNode, id)
 	case to.Suffrage != raft.Voter:
 		return membershipError("node %s is not a voter yet", id)
-	case m.c.transferFailed(m.term, to.ID):
+	case ch.transferFailed(ch.term, to.ID):
 		return notReady("leadership transfer failed: node %s did not take it in this term", id)
 	}
-	if err := m.checkCanLead(ctx, to); err != nil {
+	if err := ch.checkCanLead(ctx, to); err != nil {
 		return err
 	}
-	if err := m.checkTerm(); err != nil {
+	if err := ch.checkTerm(); err != nil {
 		return err
 	}
-	request := func() raft.Future { return m.c.raft.LeadershipTransferToServer(to.ID, to.Address) }
-	switch err := m.n.await(ctx, request); {
+	request := func() raft.Future { return ch.c.raft.LeadershipTransferToServer(to.ID, to.Address) }
+	switch err := ch.c.futures.await(ctx, request); {
 	case err == nil:
-		return m.awaitLeader(ctx, to.ID, anyone)
+		return ch.awaitLeader(ctx, to.ID, anyone)
 	case isTurnedAway(err):
 		return err
 	case errors.Is(err, ErrShuttingDown), errors.Is(err, raft.ErrRaftShutdown):
 		return ErrShuttingDown
 	default: // a transfer changes no state, so its outcome is not unknown
-		m.c.failedTransfers.Store(failedTransfer{m.term, to.ID}, true)
-		m.c.failedTransfers.Store(failedTransfer{m.term, ""}, true)
+		ch.failedTransfers.Store(failedTransfer{ch.term, to.ID}, true)
+		ch.failedTransfers.Store(failedTransfer{ch.term, ""}, true)
 		return notReady("leadership transfer failed: %s", strings.TrimPrefix(err.Error(), ErrUnknownOutcome.Error()+": "))
 	}
 }
 
 // successor returns the most advanced voter that could lead; "" if there is none.
-func (m *membership) successor(ctx context.Context) string {
+func (ch *change) successor(ctx context.Context) string {
 	best, applied := "", uint64(0)
-	for _, member := range m.n.Members(ctx) {
-		s, st := m.find(member.ID), member.Status
-		if s == nil || !member.Voter || s.ID == m.c.self || st == nil || st.Fault != "" || m.c.transferFailed(m.term, s.ID) {
+	for _, member := range ch.roster.members(ctx, ch.c) {
+		s := ch.find(member.ID)
+		if s == nil || !ch.couldTakeOver(member) || ch.transferFailed(ch.term, s.ID) {
 			continue
 		}
-		if best == "" || st.AppliedIndex > applied {
-			best, applied = member.ID, st.AppliedIndex
+		if best == "" || member.Status.AppliedIndex > applied {
+			best, applied = member.ID, member.Status.AppliedIndex
 		}
 	}
 	return best
 }
 
 // checkCanLead refuses a server that could not serve: it would transfer leadership again.
-func (m *membership) checkCanLead(ctx context.Context, s *raft.Server) error {
-	status := m.n.statusOf(ctx, *s)
+func (ch *change) checkCanLead(ctx context.Context, s *raft.Server) error {
+	status := ch.roster.statusOf(ctx, *s)
 	if status == nil {
 		return notReady("node %s does not answer", nodeIDOf(s.ID))
 	} else if status.Fault != "" {
@@ -141,12 +149,12 @@ func (m *membership) checkCanLead(ctx context.Context, s *raft.Server) error {
 
 // awaitLeader waits until an acceptable server is the leader. Raft also reports success if this node was
 // merely deposed, so it is an error if a different server wins or none does in time.
-func (m *membership) awaitLeader(ctx context.Context, chosen raft.ServerID, anyone bool) error {
-	limit := time.After(m.n.cfg.Timing.LeaderWait)
+func (ch *change) awaitLeader(ctx context.Context, chosen raft.ServerID, anyone bool) error {
+	limit := time.After(ch.cfg.Timing.LeaderWait)
 	for {
-		l := m.c.leader.Load()
-		switch self := l.id == m.c.self; {
-		case l.id == "", self && m.c.raft.State() != raft.Leader: // not known yet
+		l := ch.c.leader.Load()
+		switch self := l.id == ch.c.self; {
+		case l.id == "", self && ch.c.raft.State() != raft.Leader: // not known yet
 		case self:
 			return notReady("leadership transfer failed: this node was elected again")
 		case anyone, l.id == chosen:
@@ -159,7 +167,7 @@ func (m *membership) awaitLeader(ctx context.Context, chosen raft.ServerID, anyo
 			continue
 		case <-limit:
 		case <-ctx.Done():
-		case <-m.n.life.Done():
+		case <-ch.stopped:
 		}
 		return unknown(errors.New("this node stepped down, but the new leader is not known yet"))
 	}

@@ -32,10 +32,11 @@ func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 	)
 	for ; ctx.Err() == nil; pause(ctx, leaseTick) {
 		view, available := n.leasesToTime(ctx, c)
-		now, current := time.Now(), c.raft.CurrentTerm()
+		now := time.Now()
+		currentTerm := c.raft.CurrentTerm()
 		elapsed := now.Sub(previous)
-		interrupted := current != term || elapsed > maxLeaseTick
-		term, previous = current, now
+		interrupted := currentTerm != term || elapsed > maxLeaseTick
+		term, previous = currentTerm, now
 		if interrupted || !available {
 			timers, resumed = lease.Timers{}, now
 		}
@@ -52,7 +53,7 @@ func (n *Node) expireLeases(ctx context.Context, c *consensus) {
 // majority must confirm that.
 func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, available bool) {
 	view := n.state.view()
-	if _, err := c.reads.leading(); err != nil || n.full.Load() {
+	if _, err := c.reads.leading(); err != nil || n.health.isDiskFull() {
 		return view, false
 	}
 	if !lease.Any(view) {
@@ -66,11 +67,7 @@ func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, avai
 
 // proposeExpiries commits the commands itself. Forwarding them could expire a lease that a new leader has started anew.
 func (n *Node) proposeExpiries(ctx context.Context, c *consensus, due []fsm.Command) {
-	var commands [][]byte
-	for _, command := range due {
-		commands = append(commands, fsm.EncodeCommand(nil, command))
-	}
-	results, err := n.commitEntry(ctx, c.raft, commands)
+	results, err := c.commitOwn(ctx, due...)
 	if err != nil {
 		n.log.Warn("cannot expire leases", "error", err)
 	}

@@ -29,35 +29,38 @@ const upgradeSlice = time.Second
 // raiseLevel raises the feature level if all members support a higher one. Only the leader calls it.
 // One [fsm.Upgrade] converts a bounded part of the state, so a large state takes many commands, and
 // possibly several calls.
-func (n *Node) raiseLevel(ctx context.Context, c *consensus) {
-	current := n.state.view().Level()
-	if current >= n.cfg.MaxLevel || !n.changing.TryLock() {
+func (m *membership) raiseLevel(ctx context.Context, c *consensus) {
+	current := m.state.view().Level()
+	if current >= m.cfg.MaxLevel || !m.changing.TryLock() {
 		return
 	}
-	defer n.changing.Unlock()
-	m := n.membership(c)
-	level := n.cfg.MaxLevel
-	for _, member := range n.Members(ctx) {
+	defer m.changing.Unlock()
+	change := m.begin(c)
+	level := m.cfg.MaxLevel
+	for _, member := range m.roster.members(ctx, c) {
 		level = min(level, supportedLevel(member))
 	}
 	if level <= current {
 		return
 	}
-	command := fsm.EncodeCommand(nil, fsm.Command{Actor: "system", Op: fsm.Upgrade{Level: level}})
-	for start := time.Now(); time.Since(start) < upgradeSlice && m.checkTerm() == nil; {
-		if _, err := n.commitEntry(ctx, c.raft, [][]byte{command}); err != nil {
-			n.log.Warn("cannot raise the feature level", "level", level, "error", err)
+	command := fsm.Command{Actor: "system", Op: fsm.Upgrade{Level: level}}
+	for start := time.Now(); time.Since(start) < upgradeSlice && change.checkTerm() == nil; {
+		if _, err := c.commitOwn(ctx, command); err != nil {
+			m.log.Warn("cannot raise the feature level", "level", level, "error", err)
 			return
 		}
-		if n.state.view().Level() >= level {
-			n.log.Info("level_raised", "level", level)
+		if m.state.view().Level() >= level {
+			m.log.Info("level_raised", "level", level)
 			return
 		}
 	}
 }
 
-// awaitLevel waits for a feature level. It returns [ErrNotReady], naming any members that block it.
+// awaitLevel waits until the cluster has a feature level. It returns [ErrNotReady], naming any members that block it.
 func (n *Node) awaitLevel(ctx context.Context, level uint64) error {
+	if n.state.view().Level() >= level {
+		return nil
+	}
 	var missing []string
 	for _, m := range n.Members(ctx) {
 		if supportedLevel(m) < level {
@@ -80,24 +83,23 @@ func (n *Node) awaitLevel(ctx context.Context, level uint64) error {
 }
 
 // checkLevel rejects a node that is too old for the cluster's feature level.
-func (m *membership) checkLevel(ctx context.Context, s raft.Server) error {
-	n := m.n
-	if s.ID == m.c.self {
+func (ch *change) checkLevel(ctx context.Context, s raft.Server) error {
+	if s.ID == ch.c.self {
 		return nil
 	}
-	status := n.statusOf(ctx, s)
+	status := ch.roster.statusOf(ctx, s)
 	if status == nil {
 		return notReady("node %s does not answer at %s", nodeIDOf(s.ID), s.Address)
 	}
 	supported := supportedLevel(Member{Status: status})
-	if supported >= n.cfg.MaxLevel {
+	if supported >= ch.cfg.MaxLevel {
 		return nil
 	}
 	// A new leader may not have applied an upgrade from an earlier term yet.
-	if err := n.await(ctx, func() raft.Future { return m.c.raft.Barrier(changeTimeout) }); err != nil {
+	if err := ch.c.futures.await(ctx, func() raft.Future { return ch.c.raft.Barrier(changeTimeout) }); err != nil {
 		return errUnreadyLeader()
 	}
-	if supported < n.state.view().Level() {
+	if supported < ch.state.view().Level() {
 		return membershipError("node %s runs a release that cannot read the state of this cluster; upgrade it first", nodeIDOf(s.ID))
 	}
 	return nil

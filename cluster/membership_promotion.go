@@ -11,69 +11,65 @@ import (
 // immediately falls behind would weaken the quorum.
 const promotionTicks = 3
 
-// promotion promotes non-voters.
-type promotion struct {
-	ticks  map[raft.ServerID]int // how many times in a row each non-voter had caught up
-	logged string                // the last reason why a node was not promoted
-}
-
-// tick, on the leader, promotes a non-voter that has been caught up for long enough.
-func (p *promotion) tick(ctx context.Context, n *Node, c *consensus) {
-	if c.raft.State() != raft.Leader || !n.changing.TryLock() {
-		p.ticks = nil
+// promoteCaughtUp, on the leader, promotes a non-voter that it has found caught up in promotionTicks calls in a row.
+func (m *membership) promoteCaughtUp(ctx context.Context, c *consensus) {
+	before := m.caughtUpFor
+	m.caughtUpFor = nil
+	if c.raft.State() != raft.Leader || !m.changing.TryLock() {
 		return
 	}
-	defer n.changing.Unlock()
-	m := n.membership(c)
-	ticks := make(map[raft.ServerID]int)
-	var members []Member
-	for _, s := range m.servers {
+	defer m.changing.Unlock()
+	m.caughtUpFor = make(map[raft.ServerID]int)
+	change := m.begin(c)
+	var members []Member // polled only if there is a non-voter
+	for _, s := range change.servers {
 		if s.Suffrage == raft.Voter {
 			continue
 		}
 		if members == nil {
-			members = n.Members(ctx)
+			members = m.roster.members(ctx, c)
 		}
-		if reason := n.notPromotable(members, nodeIDOf(s.ID), c.raft.CommitIndex()); reason != "" {
-			if p.logged != reason {
-				p.logged = reason
-				n.log.Info("a new node is not promoted yet", "node", nodeIDOf(s.ID), "reason", reason)
+		if obstacle := m.notPromotable(members, nodeIDOf(s.ID), c.raft.CommitIndex()); obstacle != "" {
+			if obstacle != m.lastObstacle {
+				m.lastObstacle = obstacle
+				m.log.Info("a new node is not promoted yet", "node", nodeIDOf(s.ID), "reason", obstacle)
 			}
 			continue
 		}
-		if ticks[s.ID] = p.ticks[s.ID] + 1; ticks[s.ID] >= promotionTicks {
-			m.promote(ctx, s)
-			break // the configuration has changed
+		m.caughtUpFor[s.ID] = before[s.ID] + 1
+		if m.caughtUpFor[s.ID] >= promotionTicks {
+			change.promote(ctx, s)
+			return // the configuration has changed
 		}
 	}
-	p.ticks = ticks
 }
 
 // notPromotable returns why a non-voter cannot be promoted yet, or "". All voters must be caught up too:
 // one that misses the promotion would not vote for the new voter.
-func (n *Node) notPromotable(members []Member, id string, commit uint64) string {
-	clusterID := n.state.view().Cluster().ClusterID
-	for _, m := range members {
+func (m *membership) notPromotable(members []Member, id string, commit uint64) string {
+	clusterID := m.state.view().Cluster().ClusterID
+	for _, member := range members {
 		switch {
-		case !m.Voter && m.ID != id:
-		case m.Status == nil:
-			return fmt.Sprintf("node %s does not answer", m.ID)
-		case m.Status.ClusterID != clusterID: // it has not applied the first entry yet
-			return fmt.Sprintf("node %s has not joined yet", m.ID)
-		case m.Status.AppliedIndex+maxLag < commit:
-			return fmt.Sprintf("node %s is behind", m.ID)
+		case !member.Voter && member.ID != id: // other non-voters do not matter
+		case member.Status == nil:
+			return fmt.Sprintf("node %s does not answer", member.ID)
+		case member.Status.ClusterID != clusterID: // it has not applied the first entry yet
+			return fmt.Sprintf("node %s has not joined yet", member.ID)
+		case member.Status.AppliedIndex+maxLag < commit:
+			return fmt.Sprintf("node %s is behind", member.ID)
 		}
 	}
 	return ""
 }
 
-func (m *membership) promote(ctx context.Context, s raft.Server) {
+// promote gives a server its vote. A failure is only logged, because the next call of promoteCaughtUp tries again.
+func (ch *change) promote(ctx context.Context, s raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	err := m.commit(ctx, func(base uint64) raft.IndexFuture { return m.c.raft.AddVoter(s.ID, s.Address, base, changeTimeout) })
+	err := ch.commit(ctx, func(base uint64) raft.IndexFuture { return ch.c.raft.AddVoter(s.ID, s.Address, base, changeTimeout) })
 	if err != nil {
-		m.n.log.Warn("a new node could not be promoted", "node", nodeIDOf(s.ID), "error", err)
+		ch.log.Warn("a new node could not be promoted", "node", nodeIDOf(s.ID), "error", err)
 		return
 	}
-	m.n.log.Info("node_promoted", "node", nodeIDOf(s.ID))
+	ch.log.Info("node_promoted", "node", nodeIDOf(s.ID))
 }

@@ -13,64 +13,36 @@ import (
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/cluster/internal/peer"
 	"github.com/tesd/tesd/fsm"
-	"github.com/tesd/tesd/internal/auth/signing"
 )
 
 // Node is a member of a cluster. Its methods are safe for concurrent use. While it is not running, they
 // return [ErrNotReady] or [ErrShuttingDown].
 type Node struct {
-	cfg         Config
-	log         hclog.Logger
-	ownKeys     []*signing.Key          // those of cfg
-	lastKeyring atomic.Pointer[keyring] // see Node.keyring
+	cfg Config
+	log hclog.Logger
 
-	disk      *disk.Disk
-	port      *peer.Port
-	bootstrap *bootstrapper
-	state     *stateMachine
-	proposer  *proposer
-	futures   *futures
-	metrics   *metrics
+	// Open creates these parts. Each one owns its state, and none of them holds the node.
+	metrics    *metrics
+	health     *health
+	keys       *keys
+	disk       *disk.Disk
+	port       *peer.Port
+	bootstrap  *bootstrapper
+	snapshots  *snapshots
+	state      *stateMachine
+	proposer   *proposer
+	divergence *divergence
+	roster     *roster
+	membership *membership
 
-	consensus atomic.Pointer[consensus] // nil until this node is a member
+	consensus  atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
+	lastBackup atomic.Int64              // see BackupSent
 
 	life   context.Context // ends when the node stops
 	end    context.CancelFunc
 	failed context.Context // ends when the node must stop; its cause is the reason
 	fail   context.CancelCauseFunc
-
-	// Health, as reported by Ready and Status.
-	draining        atomic.Bool                // it rejects new reads
-	caughtUp        atomic.Bool                // it has completed a read index round since its start
-	removed         atomic.Bool                // it was removed from the cluster
-	full            atomic.Bool                // its disk is nearly full
-	diskFree        atomic.Uint64              // bytes, at the last check
-	lastBackup      atomic.Int64               // see BackupSent
-	compared        atomic.Pointer[Comparison] // never nil
-	diverged        atomic.Bool                // its state differs from its peers'
-	lastCopy        atomic.Bool                // it is the only member, and has lost its data directory
-	snapshotsFailed atomic.Uint64              // since its start
-	unwritten       atomic.Pointer[unwritten]  // the last snapshot that it received; nil if it was written
-	seedError       atomic.Pointer[error]      // why importing the initial registry failed; see seedProblem
-
-	behind   atomic.Pointer[string] // why it cannot keep up with the leader, or ""; see watchLag; never nil
-	silent   sync.Map               // when other nodes did not respond, by raft.ServerID; see askStatus
-	differed sync.Map               // whether each peer differed in its last check, by raft.ServerID
-	changing sync.Mutex             // held by the leader while it changes the membership
 }
-
-// consensus holds raft and the components that share its lifetime.
-type consensus struct {
-	raft            *raft.Raft
-	self            raft.ServerID // this node
-	transport       *peer.Transport
-	reads           *indexFinder
-	leader          atomic.Pointer[leadership] // never nil
-	failedTransfers sync.Map                   // see failedTransfer
-}
-
-// servers returns the members in the latest configuration.
-func (c *consensus) servers() []raft.Server { return c.raft.GetConfiguration().Configuration().Servers }
 
 // started returns the consensus, or nil until this node is a member.
 func (n *Node) started() *consensus { return n.consensus.Load() }
@@ -95,21 +67,11 @@ func Open(cfg Config) (*Node, error) {
 	if err := checkDiverged(d); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: cfg.Logger, disk: d, metrics: newMetrics()}
-	n.compared.Store(&Comparison{})
-	n.behind.Store(new(string))
+	n := &Node{cfg: cfg, log: cfg.Logger, disk: d, metrics: newMetrics(), health: &health{log: cfg.Logger}, keys: newKeys(&cfg)}
 	d.Incarnation = id.Incarnation
-	d.OnWrite = (&slowWrites{node: n}).note
-	for _, key := range cfg.signingKeys() {
-		n.ownKeys = append(n.ownKeys, signing.New(key))
-	}
-	n.life, n.end = context.WithCancel(context.Background())
-	n.failed, n.fail = context.WithCancelCause(context.Background())
-	n.state = newStateMachine(n.life, n.fail, n.metrics)
-	n.state.alter = cfg.altered
-	n.proposer, n.futures = newProposer(n), &futures{abandoned: make(chan struct{})}
+	d.OnWrite = (&slowWrites{log: n.log, metrics: n.metrics, lease: cfg.Timing.LeaderLease}).note
 	n.bootstrap = newBootstrapper(cfg.Peers, cfg.RaftAddress, d, id)
-	n.bootstrap.probe, n.bootstrap.joinOnly = n.probe, cfg.Join
+	n.bootstrap.joinOnly = cfg.Join
 	n.bootstrap.listenFor = dialedWithinTimeouts * cfg.Timing.Heartbeat
 	n.port, err = peer.Listen(peer.Config{
 		ID: serverID(id.NodeID, id.Incarnation), Listen: cfg.RaftListen, Address: cfg.RaftAddress, Network: cfg.Network,
@@ -118,7 +80,27 @@ func Open(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listening on the raft port: %w", err)
 	}
+	n.assemble()
 	return n, nil
+}
+
+// assemble creates the parts that need the disk or the port. The port calls none of them before [Node.Run] serves it.
+func (n *Node) assemble() {
+	n.life, n.end = context.WithCancel(context.Background())
+	n.failed, n.fail = context.WithCancelCause(context.Background())
+	n.snapshots = &snapshots{log: n.log, disk: n.disk, minWeight: n.cfg.SnapshotBytes, trailingLogs: n.cfg.TrailingLogs}
+	n.snapshots.hurry, n.snapshots.stopPauses = context.WithCancel(n.life)
+	n.state = newStateMachine(n.life, n.fail, n.metrics, n.snapshots)
+	n.state.alter = n.cfg.altered
+	n.snapshots.view = n.state.view
+	n.proposer = newProposer(n.port, n.health, n.metrics)
+	n.divergence = &divergence{
+		log: n.log, port: n.port, state: n.state, store: n.disk, health: n.health, fail: n.fail,
+		differed: make(map[raft.ServerID]bool),
+	}
+	n.roster = &roster{cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence, ownStatus: n.Status, ownProbe: n.probed}
+	n.membership = &membership{cfg: &n.cfg, log: n.log, port: n.port, state: n.state, roster: n.roster, stopped: n.life.Done()}
+	n.bootstrap.probe = n.roster.probe
 }
 
 // Run bootstraps or joins the cluster and serves until ctx is done. It then transfers leadership, closes
@@ -142,14 +124,17 @@ func (n *Node) Run(ctx context.Context) error {
 	group.Go(func() { n.watchDataDir(n.life) })
 	group.Go(func() { n.logReadiness(n.life) })
 	err := n.serve(ctx, &group)
-	n.draining.Store(true)
+	n.health.noteDraining()
 	n.end()
 	n.port.Close()
-	ended := n.waitForDisk(func() error { group.Wait(); return nil })
+	ended := n.waitForDisk(func() error {
+		group.Wait()
+		return nil
+	})
 	if close := n.cfg.Storage.Close; close != nil && ended == nil && !n.disk.Busy() {
 		err = errors.Join(err, n.waitForDisk(close))
 	}
-	if n.lastCopy.Load() {
+	if n.health.condition().lastCopy {
 		n.log.Error("data_lost", "reason", lastCopyProblem)
 		<-ctx.Done()
 	}
@@ -183,39 +168,44 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	defer stop()
 	defer context.AfterFunc(n.failed, stop)()
 	voters, err := n.bootstrap.join(joining)
-	if n.failed.Err() != nil {
+	switch {
+	case n.failed.Err() != nil:
 		return context.Cause(n.failed)
-	} else if ctx.Err() != nil {
+	case ctx.Err() != nil:
 		return nil
-	} else if err != nil {
+	case err != nil:
 		return fmt.Errorf("bootstrapping the cluster: %w", err)
 	}
 
 	leads := make(chan bool, 16) // raft blocks when it is full
 	var c *consensus
-	if err := n.waitForDisk(func() (err error) { c, err = n.startRaft(voters, leads); return err }); err != nil {
+	err = n.waitForDisk(func() (err error) {
+		c, err = n.startRaft(voters, leads)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	n.consensus.Store(c)
-	snapshots := &snapshotTaker{node: n, consensus: c, group: group}
 	group.Go(func() { n.state.feed.Run(n.life) })
-	group.Go(func() { n.proposer.run(n.life) })
+	group.Go(func() { n.proposer.run(n.life, c) })
 	group.Go(func() { c.reads.rounds.run(n.life) })
-	group.Go(func() { n.watchLeader(n.life, c) })
+	group.Go(func() { c.watchLeader(n.life, n.log) })
 	group.Go(func() { n.lead(n.life, c, leads) })
 	group.Go(func() {
-		if err := n.housekeeping(n.life, c, snapshots); err != nil {
+		if err := n.housekeeping(n.life, c, group); err != nil {
 			n.fail(err)
 		}
 	})
 	group.Go(func() { n.expireLeases(n.life, c) })
-	group.Go(func() { n.compareStates(n.life, c) })
+	group.Go(func() { n.divergence.run(n.life, c) })
 	group.Go(func() { n.watchLag(n.life, c) })
 
 	select {
 	case <-ctx.Done():
-		n.transferBeforeStop(c)
-		err = snapshots.beforeStop()
+		n.health.noteDraining()
+		n.membership.transferBeforeStop(c)
+		err = n.snapshots.beforeStop(n.failed, c.raft)
 	case <-n.failed.Done():
 		err = context.Cause(n.failed)
 	}
@@ -223,16 +213,15 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 }
 
 // housekeeping runs periodic tasks until ctx is done. An error stops the node.
-func (n *Node) housekeeping(ctx context.Context, c *consensus, snapshots *snapshotTaker) error {
-	var promotion promotion
+func (n *Node) housekeeping(ctx context.Context, c *consensus, group *sync.WaitGroup) error {
 	checkedSettings := false
 	for ; ctx.Err() == nil; pause(ctx, 500*time.Millisecond) {
 		if err := n.checkMembership(ctx, c); err != nil {
 			return err
 		}
-		promotion.tick(ctx, n, c)
+		n.membership.promoteCaughtUp(ctx, c)
 		if _, err := c.reads.leading(); err == nil {
-			n.raiseLevel(ctx, c)
+			n.membership.raiseLevel(ctx, c)
 		}
 		if view := n.state.view(); view.Founded() {
 			if err := n.bootstrap.checkCluster(view.Cluster().ClusterID); err != nil {
@@ -247,8 +236,8 @@ func (n *Node) housekeeping(ctx context.Context, c *consensus, snapshots *snapsh
 			return err
 		}
 		n.checkSpace()
-		n.transferIfUnfit(ctx, c)
-		snapshots.startIfDue(ctx)
+		n.membership.transferIfUnfit(ctx, c, n.condition())
+		n.snapshots.startIfDue(ctx, c.raft, group)
 	}
 	return nil
 }
@@ -261,6 +250,7 @@ func (n *Node) checkSettings(genesis fsm.Genesis) {
 	}
 }
 
+// pause waits for d, or until ctx is done.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):

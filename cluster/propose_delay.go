@@ -43,13 +43,15 @@ const (
 // meanwhile is how many commands arrived while it was written.
 func (d *batchDelay) entryApplied(commands, meanwhile int, took time.Duration) {
 	if d.waited {
-		if 4*meanwhile > commands {
+		if 4*meanwhile > commands { // more than a quarter as many did not wait for a result
 			d.fail()
-		} else if d.skipped /= 2; commands >= largeEntry {
-			d.credit = min(d.credit+2, maxCredit)
+		} else {
+			d.succeed(commands)
 		}
 	}
-	d.waited, d.want, d.took = false, 0, took
+	d.waited = false
+	d.want = 0
+	d.took = took
 	if d.skip > 0 {
 		d.skip--
 		return
@@ -64,7 +66,7 @@ func (d *batchDelay) idleLimit(queued int) time.Duration {
 	return d.took * time.Duration(d.want-queued) / time.Duration(2*queued)
 }
 
-// end notes how many commands were queued when the wait ended.
+// end notes how many commands were queued when the wait ended. With fewer than three quarters of the wanted ones, it failed.
 func (d *batchDelay) end(queued int) {
 	d.waited = true
 	if 4*queued < 3*d.want {
@@ -73,8 +75,18 @@ func (d *batchDelay) end(queued int) {
 	d.want = 0
 }
 
+// succeed notes that the delay has filled an entry with a number of commands.
+func (d *batchDelay) succeed(commands int) {
+	d.skipped /= 2
+	if commands >= largeEntry {
+		d.credit = min(d.credit+2, maxCredit)
+	}
+}
+
+// fail notes that the delay did not pay off. Unless there is credit, it starts a backoff of twice the last length.
 func (d *batchDelay) fail() {
-	if d.waited = false; d.credit > 0 {
+	d.waited = false
+	if d.credit > 0 {
 		d.credit--
 		return
 	}
@@ -90,7 +102,8 @@ func (q *proposer) waitForCommands(ctx context.Context) {
 	if queued == 0 {
 		return
 	}
-	if d.waited = false; queued >= d.want || !time.Now().Before(d.deadline) {
+	d.waited = false
+	if queued >= d.want || !time.Now().Before(d.deadline) {
 		d.want = 0
 		return
 	}

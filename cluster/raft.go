@@ -2,16 +2,16 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math"
-	"reflect"
-	"sync"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/peer"
+	"github.com/tesd/tesd/fsm"
 )
 
 const (
@@ -20,6 +20,30 @@ const (
 
 	cachedEntries = 128 // of the log, in memory; they hold many commands
 )
+
+// consensus holds raft and the components that share its lifetime.
+type consensus struct {
+	raft      *raft.Raft
+	self      raft.ServerID // this node
+	transport *peer.Transport
+	futures   *futures
+	reads     *indexFinder
+	view      func() fsm.View  // the published state
+	clock     func() time.Time // see [Config.Clock]
+
+	leader atomic.Pointer[leadership] // never nil; written by watchLeader
+}
+
+// servers returns the members in the latest configuration.
+func (c *consensus) servers() []raft.Server { return c.raft.GetConfiguration().Configuration().Servers }
+
+func (c *consensus) knowsLeader() bool { return c.leader.Load().id != "" }
+
+// acceptsFrom reports whether to accept requests forwarded by a node; a removed node still has a valid
+// certificate. Without TLS, the caller is unknown.
+func (c *consensus) acceptsFrom(from string) bool {
+	return from == "" || slices.ContainsFunc(c.servers(), func(s raft.Server) bool { return nodeIDOf(s.ID) == from })
+}
 
 // raftConfig returns the settings of raft. Decision 0002 gives the reasons.
 func (n *Node) raftConfig(id raft.ServerID, leads chan<- bool) *raft.Config {
@@ -57,7 +81,8 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 		return nil, fmt.Errorf("caching the log: %w", err)
 	}
 	cfg := n.raftConfig(n.port.ID(), leads)
-	transport := peer.NewTransport(n.port, cmp.Or(n.cfg.followerRetry, followerRetry), max(n.cfg.rpcsInFlight, 1), newRaftLog(n.log.Named("raft.transport")))
+	transportLog := newRaftLog(n.log.Named("raft.transport"))
+	transport := peer.NewTransport(n.port, cmp.Or(n.cfg.followerRetry, followerRetry), max(n.cfg.rpcsInFlight, 1), transportLog)
 	var r *raft.Raft
 	err = errors.New("raft did not start")
 	done := make(chan struct{})
@@ -69,8 +94,9 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 				return
 			}
 		}
-		snapshots := n.disk.RaftSnapshots(n.state.snapshots.claimFile, n.snapshotReceived)
-		if r, err = raft.NewRaft(cfg, n.state, n.disk.RaftLog(cache), n.disk.RaftStable(), snapshots, transport); err != nil {
+		snapshots := n.disk.RaftSnapshots(n.snapshots.claimFile, n.snapshots.noteReceived)
+		r, err = raft.NewRaft(cfg, n.state, n.disk.RaftLog(cache), n.disk.RaftStable(), snapshots, transport)
+		if err != nil {
 			err = fmt.Errorf("starting raft: %w", err)
 		}
 	}()
@@ -79,14 +105,23 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 		return nil, errors.Join(cmp.Or(n.disk.Err(), err), transport.Close())
 	}
 	transport.SetRaft(r)
-	c := &consensus{raft: r, self: cfg.LocalID, transport: transport, reads: newIndexFinder(cfg.LocalID, r, cache, n.state.view, n.port)}
+	c := &consensus{
+		raft:      r,
+		self:      cfg.LocalID,
+		transport: transport,
+		futures:   &futures{abandoned: make(chan struct{})},
+		reads:     newIndexFinder(cfg.LocalID, r, cache, n.state.view, n.port),
+		view:      n.state.view,
+		clock:     n.cfg.Clock,
+	}
 	c.leader.Store(newLeadership("", ""))
 	return c, nil
 }
 
+// loadState loads the newest usable snapshot, and refuses a data directory that lacks what its identity promises.
 func (n *Node) loadState() error {
 	began := time.Now()
-	id, _ := n.bootstrap.state()
+	id := n.bootstrap.currentIdentity()
 	s, err := n.disk.Recover(id.wasMember())
 	if err != nil {
 		return err
@@ -100,95 +135,15 @@ func (n *Node) loadState() error {
 	if s.Snapshot > 0 {
 		n.state.become(s.Machine, s.Size)
 	}
-	n.log.Info("loaded the data directory", "snapshot", s.Snapshot, "snapshotBytes", s.Size, "lastEntry", s.Last, "duration", time.Since(began).Milliseconds())
+	n.log.Info("loaded the data directory", "snapshot", s.Snapshot, "snapshotBytes", s.Size,
+		"lastEntry", s.Last, "duration", time.Since(began).Milliseconds())
 	return nil
-}
-
-// futures tracks unresolved raft futures: entries, membership changes and leadership transfers.
-//
-// At shutdown, hashicorp/raft v1.7.3 never resolves futures that are queued for the state machine or the
-// main goroutine. So the node drains them first, and abandons any that remain after a timeout.
-type futures struct {
-	mu         sync.Mutex
-	closed     bool
-	unresolved sync.WaitGroup
-	abandoned  chan struct{} // closed to release all waiters
-}
-
-// add registers a future. It returns false after close.
-func (f *futures) add() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.closed {
-		f.unresolved.Add(1)
-	}
-	return !f.closed
-}
-
-// endWait makes a future return raft.ErrRaftShutdown once futures are abandoned. Raft's futures have a
-// channel for this, but their type is unexported and raft sets it only for some of them.
-func (f *futures) endWait(future raft.Future) {
-	v := reflect.ValueOf(future)
-	if v.Kind() != reflect.Pointer {
-		return // it is resolved
-	}
-	if end := v.Elem().FieldByName("ShutdownCh"); end.IsValid() && end.CanSet() && end.Type() == reflect.TypeFor[chan struct{}]() {
-		end.Set(reflect.ValueOf(f.abandoned))
-	}
-}
-
-// close rejects new futures and waits up to limit for the rest. It must be called only once.
-func (f *futures) close(limit time.Duration) {
-	f.mu.Lock()
-	f.closed = true
-	f.mu.Unlock()
-	resolved := make(chan struct{})
-	go func() {
-		f.unresolved.Wait()
-		close(resolved)
-	}()
-	select {
-	case <-resolved:
-	case <-time.After(limit):
-	}
-	close(f.abandoned)
-}
-
-// await submits a request to raft and waits for it. The error tells whether the outcome is known.
-func (n *Node) await(ctx context.Context, request func() raft.Future) error {
-	if !n.futures.add() {
-		return ErrShuttingDown
-	}
-	future := request()
-	n.futures.endWait(future)
-	done := make(chan error, 1)
-	go func() {
-		defer n.futures.unresolved.Done()
-		done <- future.Error()
-	}()
-	var err error
-	select {
-	case err = <-done:
-	case <-ctx.Done():
-		return unknown(ctx.Err())
-	}
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrAbortedByRestore):
-		return errNotLeader
-	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return errBacklog
-	case errors.Is(err, raft.ErrLeadershipLost):
-		return unknown(errors.New("leadership was lost before the entry was known to be committed"))
-	}
-	return unknown(err) // the disk failed or raft shut down: the entry may be on disks
 }
 
 // stopRaft drains pending requests, shuts raft down and closes its connections.
 func (n *Node) stopRaft(c *consensus) error {
-	n.state.snapshots.stopPauses()
-	n.futures.close(n.cfg.Timing.Stop)
+	n.snapshots.stopPauses()
+	c.futures.close(n.cfg.Timing.Stop)
 	stopped := make(chan error, 1)
 	future := c.raft.Shutdown()
 	n.port.CloseRaft()

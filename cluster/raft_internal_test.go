@@ -49,8 +49,8 @@ func TestRequestsThatRaftTurnsAway(t *testing.T) {
 		raft.ErrNotLeader:      ErrNoLeader,
 		raft.ErrEnqueueTimeout: ErrNotReady,
 	} {
-		n := &Node{futures: &futures{}}
-		local := n.await(t.Context(), func() raft.Future { return failedFuture{cause} })
+		n := &Node{health: &health{}}
+		local := new(futures).await(t.Context(), func() raft.Future { return failedFuture{cause} })
 		if !isTurnedAway(local) {
 			t.Errorf("%v: %v counts as a failure of the request", cause, local)
 		}

@@ -54,19 +54,18 @@ func (n *Node) Feed() *feed.Feed { return n.state.feed }
 // Read returns a view that is as fresh as requested. It works on any node. It returns [ErrNoLeader] if no
 // leader was found in time, and [ErrNotReady] for other failures, including ctx's deadline.
 func (n *Node) Read(ctx context.Context, o ReadOptions) (fsm.View, error) {
-	if n.lastCopy.Load() {
+	condition := n.condition()
+	if condition.lastCopy {
 		return n.readLastCopy(o)
 	}
-	if n.draining.Load() {
+	if condition.draining {
 		return fsm.View{}, ErrShuttingDown
 	}
-	if reason := n.servingProblem(); reason != "" {
-		return fsm.View{}, notReady("%s", reason)
+	if err := condition.checkServing(); err != nil {
+		return fsm.View{}, err
 	}
-	if o.Level > n.state.view().Level() {
-		if err := n.awaitLevel(ctx, o.Level); err != nil {
-			return fsm.View{}, err
-		}
+	if err := n.awaitLevel(ctx, o.Level); err != nil {
+		return fsm.View{}, err
 	}
 	retry := n.newRetry()
 	for {
@@ -103,7 +102,7 @@ func (n *Node) freshness(ctx context.Context, o ReadOptions) (enough func(fsm.Vi
 			err = notReady("this node cannot tell that its state is no older than %v: %v", o.MaxStale, err)
 		}
 	case o.MinRevision > 0: // a state with this revision is fresh enough
-	case !n.caughtUp.Load():
+	case !n.health.condition().caughtUp:
 		err = notReady("this node has not heard from a leader since it started")
 	}
 	if err != nil {
@@ -136,8 +135,8 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 		case errors.Is(err, errRemoved): // this node may notice it only after it has lost the leader
 			return 0, notReady("%s", removedProblem)
 		}
-		if reason := n.servingProblem(); reason != "" { // this may have changed since the read began
-			return 0, notReady("%s", reason)
+		if err := n.condition().checkServing(); err != nil { // this may have changed since the read began
+			return 0, err
 		}
 		if err := retry.wait(ctx, err); err != nil {
 			return 0, err
@@ -189,10 +188,10 @@ type indexFinder struct {
 	view func() fsm.View
 	port *peer.Port
 
-	readyTerm atomic.Uint64 // the last term in which this node led and applied a command of its own
+	readyTerm atomic.Uint64 // the last term in which this node led and applied a command of its own; written by Node.becomeReady
 	rounds    *sharedCalls  // for the reads at this node
 
-	latest atomic.Pointer[finishedRound] // the last round that succeeded
+	latest atomic.Pointer[finishedRound] // the last round that succeeded; written by findIndex
 
 	mu     sync.Mutex
 	cached struct{ commit, command uint64 } // the last result of lastCommand

@@ -109,6 +109,7 @@ type (
 	}
 )
 
+// open returns the result or the error that the leader had.
 func (o *forwardedOutcome) open() (fsm.Result, error) {
 	if err := o.Code.err(o.Detail); err != nil {
 		return fsm.Result{}, err
@@ -131,7 +132,7 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 	case methodProbe:
 		return peer.Handle(request, n.probed)
 	case methodChange:
-		return peer.Handle(request, func(call changeCall) changeReply { return n.changeForwarded(from, call) })
+		return peer.Handle(request, func(call changeCall) changeReply { return n.membership.serve(n.life, c, from, call) })
 	}
 	if c == nil {
 		return nil, errNotLeader
@@ -142,7 +143,7 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 	case methodTerm:
 		return peer.Handle(request, func(termCall) termReply { return termReply{c.self, c.raft.CurrentTerm()} })
 	case methodState:
-		return peer.Handle(request, func(call stateCall) stateReply { return n.stateAt(c, call) })
+		return peer.Handle(request, func(call stateCall) stateReply { return n.divergence.serve(n.life, c, call) })
 	}
 	return nil, errors.New("unknown RPC method")
 }
@@ -159,6 +160,9 @@ func (c *proposeCall) Size() (size int) {
 	return size
 }
 
+// Encode appends the call. Numbers are varints, and a string or a command follows its length:
+//
+//	To | From | count | count × (command | reach | request id)
 func (c *proposeCall) Encode(dst []byte) []byte {
 	dst = peer.AppendString(dst, c.To)
 	dst = peer.AppendString(dst, c.From)
@@ -172,14 +176,22 @@ func (c *proposeCall) Encode(dst []byte) []byte {
 }
 
 func (c *proposeCall) Decode(d *peer.Decoder) {
-	c.To, c.From = raft.ServerID(d.String()), d.String()
+	c.To = raft.ServerID(d.String())
+	c.From = d.String()
 	n := d.UintMax(fsm.MaxCommands)
-	c.Commands, c.Reach, c.Requests = make([][]byte, n), make([]int, n), make([]string, n)
+	c.Commands = make([][]byte, n)
+	c.Reach = make([]int, n)
+	c.Requests = make([]string, n)
 	for i := range n {
-		c.Commands[i], c.Reach[i], c.Requests[i] = d.Bytes(), int(d.UintMax(math.MaxInt32)), d.String()
+		c.Commands[i] = d.Bytes()
+		c.Reach[i] = int(d.UintMax(math.MaxInt32))
+		c.Requests[i] = d.String()
 	}
 }
 
+// Encode appends the reply:
+//
+//	count | count × (code, one byte | detail | result)
 func (r *proposeReply) Encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(r.Outcomes)))
 	for i := range r.Outcomes {
@@ -194,30 +206,44 @@ func (r *proposeReply) Encode(dst []byte) []byte {
 func (r *proposeReply) Decode(d *peer.Decoder) {
 	r.Outcomes = make([]forwardedOutcome, d.UintMax(fsm.MaxCommands))
 	for i := range r.Outcomes {
-		r.Outcomes[i] = forwardedOutcome{Code: errorCode(d.Byte()), Detail: d.String(), Result: d.Bytes()}
+		o := &r.Outcomes[i]
+		o.Code = errorCode(d.Byte())
+		o.Detail = d.String()
+		o.Result = d.Bytes()
 	}
 }
 
 func (c *readIndexCall) Encode(dst []byte) []byte {
-	return binary.AppendUvarint(peer.AppendString(dst, c.From), c.Term)
+	dst = peer.AppendString(dst, c.From)
+	return binary.AppendUvarint(dst, c.Term)
 }
 
-func (c *readIndexCall) Decode(d *peer.Decoder) { c.From, c.Term = raft.ServerID(d.String()), d.Uint() }
+func (c *readIndexCall) Decode(d *peer.Decoder) {
+	c.From = raft.ServerID(d.String())
+	c.Term = d.Uint()
+}
 
 func (r *readIndexReply) Encode(dst []byte) []byte {
-	dst = append(binary.AppendUvarint(dst, r.Index), byte(r.Code))
+	dst = binary.AppendUvarint(dst, r.Index)
+	dst = append(dst, byte(r.Code))
 	return peer.AppendString(dst, r.Detail)
 }
 
 func (r *readIndexReply) Decode(d *peer.Decoder) {
-	r.Index, r.Code, r.Detail = d.Uint(), errorCode(d.Byte()), d.String()
+	r.Index = d.Uint()
+	r.Code = errorCode(d.Byte())
+	r.Detail = d.String()
 }
 
 func (*termCall) Encode(dst []byte) []byte { return dst }
 func (*termCall) Decode(*peer.Decoder)     {}
 
 func (r *termReply) Encode(dst []byte) []byte {
-	return binary.AppendUvarint(peer.AppendString(dst, r.ID), r.Term)
+	dst = peer.AppendString(dst, r.ID)
+	return binary.AppendUvarint(dst, r.Term)
 }
 
-func (r *termReply) Decode(d *peer.Decoder) { r.ID, r.Term = raft.ServerID(d.String()), d.Uint() }
+func (r *termReply) Decode(d *peer.Decoder) {
+	r.ID = raft.ServerID(d.String())
+	r.Term = d.Uint()
+}

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/cluster/internal/disk"
 	"github.com/tesd/tesd/fsm"
@@ -17,7 +16,7 @@ import (
 
 // Snapshots bound startup time and allow log compaction. Each node takes its own, in these steps:
 //
-//	snapshotTaker.startIfDue  asks raft for a snapshot once the log has grown enough
+//	snapshots.startIfDue      asks raft for a snapshot once the log has grown enough
 //	stateMachine.Snapshot     takes an immutable view, so that writes go on
 //	snapshot.Persist          writes the view to a file (internal/disk); raft then drops old log entries
 //
@@ -56,160 +55,149 @@ func weigh(l *raft.Log, results []fsm.Result) int64 {
 	return int64(len(l.Data)) + entryWeight + changeWeight*int64(changes)
 }
 
-// snapshotState is what the state machine knows about snapshots.
-type snapshotState struct {
-	logged   atomic.Int64 // weight of the log that was applied since the last snapshot began
-	size     atomic.Int64 // bytes of the last snapshot, taken or received
-	replaced atomic.Int64 // how often a snapshot replaced the state
-	givenUp  atomic.Int64 // snapshots that were given up because another one replaced the state
-	lost     atomic.Bool  // the newest snapshot is no longer on the disk
-	awaited  atomic.Bool  // raft has the view for a local snapshot, and has not yet created its file
+// snapshots decides when a node takes a snapshot, takes one at a time, and keeps track of those that fail or get lost.
+// A hung snapshot is logged and blocks only later ones; the log then grows until the node rejects writes for lack of space.
+type snapshots struct {
+	log          hclog.Logger
+	disk         *disk.Disk
+	view         func() fsm.View // the published state
+	minWeight    int64           // see [Config.SnapshotBytes]
+	trailingLogs uint64
 
 	hurry      context.Context // canceled at shutdown to disable throttling
 	stopPauses func()
+
+	// Raft's goroutines write these fields.
+	logged    atomic.Int64              // weight of the applied log that no snapshot covers, written or under way
+	size      atomic.Int64              // bytes of the last snapshot, taken or received
+	replaced  atomic.Int64              // how often a snapshot has replaced the state
+	givenUp   atomic.Int64              // local snapshots that were given up because replaced had changed
+	awaited   atomic.Bool               // raft has the view for a local snapshot, and has not yet created its file
+	unwritten atomic.Pointer[unwritten] // the last snapshot that the leader sent; nil if it was written
+
+	lost     atomic.Bool   // the newest snapshot is no longer on the disk; written by checkNewest
+	failures atomic.Uint64 // of local and received snapshots, since the start
+
+	// Only startIfDue and its goroutine use these fields.
+	busy   atomic.Bool               // that goroutine is running
+	failed atomic.Pointer[time.Time] // when a local snapshot last failed; nil if none did
+	began  time.Time                 // when the running one began, or was last logged
+}
+
+// unwritten is a snapshot that this node received from the leader and could not write.
+type unwritten struct {
+	err  error
+	last uint64 // index of the log then
+}
+
+func (s *snapshots) lastSize() int64      { return s.size.Load() }
+func (s *snapshots) failureCount() uint64 { return s.failures.Load() }
+
+// noteApplied adds an applied entry to the weight of the log.
+func (s *snapshots) noteApplied(l *raft.Log, results []fsm.Result) { s.logged.Add(weigh(l, results)) }
+
+// noteInstalled records that a snapshot of size bytes has replaced the state.
+func (s *snapshots) noteInstalled(size int64) {
+	s.logged.Store(0)
+	s.size.Store(size)
+	s.replaced.Add(1)
+}
+
+// noteReceived records whether a snapshot from the leader was written.
+func (s *snapshots) noteReceived(err error) {
+	if err == nil {
+		s.unwritten.Store(nil)
+		return
+	}
+	last, _ := s.disk.LastIndex() // it fails only if the node is about to stop
+	s.unwritten.Store(&unwritten{err, last})
+	s.noteFailure(err)
+}
+
+func (s *snapshots) noteFailure(err error) {
+	s.failures.Add(1)
+	s.log.Error("snapshot_failed", "error", err)
+}
+
+// checkNewest reports whether the newest snapshot is in place. If it is not, a new one becomes due.
+func (s *snapshots) checkNewest() bool {
+	err := s.disk.LostSnapshot()
+	wasLost := s.lost.Swap(err != nil)
+	if err != nil && !wasLost {
+		s.log.Error("snapshot_lost", "error", err)
+	}
+	return err == nil
+}
+
+// problem returns why the node cannot catch up or restart, or "". A snapshot that could not be received stops mattering
+// once the log grows: a new leader may have had the entries that the old one had compacted.
+func (s *snapshots) problem() string {
+	if u := s.unwritten.Load(); u != nil {
+		if last, err := s.disk.LastIndex(); err == nil && last == u.last {
+			return fmt.Sprintf("a snapshot that the leader sent could not be written: %v", u.err)
+		}
+	}
+	if s.lost.Load() {
+		return "the newest snapshot was removed or damaged, and the node may be unable to start without it; " +
+			"do not stop the node before it has written a new one"
+	}
+	return ""
 }
 
 // claimFile reports whether a local snapshot waits for the file that raft creates. It returns true once for each snapshot.
-func (s *snapshotState) claimFile() bool { return s.awaited.Swap(false) }
+func (s *snapshots) claimFile() bool { return s.awaited.Swap(false) }
 
-// Snapshot returns the state as it is, in O(1). It is written while later entries are applied.
-func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
-	if s.broken != nil {
-		return nil, s.broken
-	}
-	state := &s.snapshots
-	state.awaited.Store(true)
-	return &snapshot{view: s.machine.View(), state: state, logged: state.logged.Swap(0), replaced: state.replaced.Load()}, nil
-}
-
-// snapshot is a view that is written to the disk.
-type snapshot struct {
-	view     fsm.View
-	state    *snapshotState
-	logged   int64 // weight of the log that it replaces
-	replaced int64 // as it was when the snapshot began
-	done     bool  // written or obsolete
-}
-
-// errReplaced means that the leader sent a snapshot while this node was writing its own.
-var errReplaced = errors.New("the node received a snapshot while taking one")
-
-// Persist writes the snapshot. It discards the file if a snapshot from the leader has replaced the state meanwhile, because:
-//
-//   - Raft would treat this one as the newest. As the leader, it would then resend the received one
-//     forever, because the log continues only from there.
-//   - It would displace another snapshot that is retained.
-//
-// If the other one arrives while the file is closed, the file stays until the next snapshot, and the error only keeps raft
-// from using it. That is harmless: a node starts from an older snapshot only if the log covers the gap to the newest.
-func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	var to io.Writer = sink
-	if !s.state.lost.Load() { // pauses leave the disk to the log, but a lost snapshot is urgent
-		to = disk.Paced(s.state.hurry, sink)
-	}
-	size, err := s.view.WriteSnapshot(to)
-	if err != nil {
-		return errors.Join(err, sink.Cancel())
-	}
-	if s.giveUpIfReplaced() {
-		return errors.Join(errReplaced, sink.Cancel())
-	}
-	if err := sink.Close(); err != nil {
-		return err
-	}
-	if s.giveUpIfReplaced() {
-		return errReplaced
-	}
-	s.done = true
-	s.state.size.Store(size)
-	return nil
-}
-
-// giveUpIfReplaced reports whether a snapshot from the leader has replaced the state. It then counts this one as given up.
-func (s *snapshot) giveUpIfReplaced() bool {
-	if s.state.replaced.Load() == s.replaced {
-		return false
-	}
-	s.done = true
-	s.state.givenUp.Add(1)
-	return true
-}
-
-// Release restores the log weight if the snapshot was not written, so that it is retried soon.
-func (s *snapshot) Release() {
-	s.state.awaited.Store(false) // raft may have given up before it created the file
-	if !s.done {
-		s.state.logged.Add(s.logged)
-	}
-}
-
-// snapshotTaker takes one snapshot at a time, and counts and retries failures. A hung snapshot is logged
-// and blocks only later ones; the log then grows until the node rejects writes for lack of space.
-type snapshotTaker struct {
-	node      *Node
-	consensus *consensus
-
-	group  *sync.WaitGroup           // of the node's goroutines
-	busy   atomic.Bool               // a snapshot is being taken
-	failed atomic.Pointer[time.Time] // when the last one failed; nil if it did not
-	began  time.Time                 // when it began, or was logged last; only startIfDue uses it
-}
-
-// startIfDue starts a snapshot in the background if one is due.
-func (t *snapshotTaker) startIfDue(ctx context.Context) {
-	n, now := t.node, time.Now()
-	if t.busy.Load() {
-		if now.Sub(t.began) >= snapshotLong {
-			n.log.Error("a snapshot is not done yet; it is large, or its disk hangs", "snapshotsFailed", n.snapshotsFailed.Load())
-			t.began = now
+// startIfDue starts a snapshot in a goroutine of group if one is due.
+func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.WaitGroup) {
+	now := time.Now()
+	if s.busy.Load() {
+		if now.Sub(s.began) >= snapshotLong {
+			s.log.Error("a snapshot is not done yet; it is large, or its disk hangs", "snapshotsFailed", s.failures.Load())
+			s.began = now
 		}
 		return
 	}
-	if !t.isDue() || t.failedRecently(now) {
+	if !s.isDue() || s.failedRecently(now) {
 		return
 	}
-	t.busy.Store(true)
-	t.began = now
-	t.group.Go(func() {
-		defer t.busy.Store(false)
-		if err := t.take(ctx); err != nil && ctx.Err() == nil {
-			n.snapshotsFailed.Add(1)
-			now := time.Now()
-			t.failed.Store(&now)
-			n.log.Error("snapshot_failed", "error", err)
+	s.busy.Store(true)
+	s.began = now
+	group.Go(func() {
+		defer s.busy.Store(false)
+		if err := s.take(ctx, r); err != nil && ctx.Err() == nil {
+			s.failed.Store(new(time.Now()))
+			s.noteFailure(err)
 		}
 	})
 }
 
 // isDue reports whether the node needs a new snapshot. The larger the state, the more log it takes to justify one.
-func (t *snapshotTaker) isDue() bool {
-	state := &t.node.state.snapshots
-	return state.lost.Load() || state.logged.Load() > max(t.node.cfg.SnapshotBytes, state.size.Load())
+func (s *snapshots) isDue() bool {
+	return s.lost.Load() || s.logged.Load() > max(s.minWeight, s.size.Load())
 }
 
 // beforeStop replaces a lost snapshot while the node still has the state in its memory.
-func (t *snapshotTaker) beforeStop() error {
-	if t.node.checkSnapshot() {
+func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
+	if s.checkNewest() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(t.node.failed, snapshotLong)
+	ctx, cancel := context.WithTimeout(ctx, snapshotLong)
 	defer cancel()
-	if err := t.take(ctx); err != nil {
+	if err := s.take(ctx, r); err != nil {
 		return fmt.Errorf("%w: replacing a lost snapshot: %w", ErrDiskFailed, err)
 	}
 	return nil
 }
 
 // failedRecently reports whether it is too early for a retry. It uses the monotonic clock, which cannot jump.
-func (t *snapshotTaker) failedRecently(now time.Time) bool {
-	failed := t.failed.Load()
+func (s *snapshots) failedRecently(now time.Time) bool {
+	failed := s.failed.Load()
 	return failed != nil && now.Sub(*failed) < snapshotRetry
 }
 
 // take takes a snapshot. It retains the log since the previous one, so that both stay usable.
-func (t *snapshotTaker) take(ctx context.Context) error {
-	r, state := t.consensus.raft, &t.node.state.snapshots
-	taken, err := t.node.disk.Snapshots()
+func (s *snapshots) take(ctx context.Context, r *raft.Raft) error {
+	taken, err := s.disk.Snapshots()
 	if err != nil {
 		return err
 	}
@@ -219,21 +207,21 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 		newEntries -= min(taken[0].Index, applied) // the newest snapshot comes first
 	}
 	settings := r.ReloadableConfig()
-	settings.TrailingLogs = trailing(newEntries, state.logged.Load(), t.node.cfg.TrailingLogs)
+	settings.TrailingLogs = trailing(newEntries, s.logged.Load(), s.trailingLogs)
 	if err := r.ReloadConfig(settings); err != nil {
 		return err
 	}
 	began := time.Now()
-	givenUpBefore := state.givenUp.Load()
+	givenUpBefore := s.givenUp.Load()
 	done := make(chan error, 1)
-	go func() { done <- t.write() }() // may hang with the disk
+	go func() { done <- s.write(r) }() // may hang with the disk
 	select {
 	case err = <-done:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	inPlace := t.node.checkSnapshot()
-	wasReplaced := state.givenUp.Load() != givenUpBefore // raft does not return errReplaced
+	inPlace := s.checkNewest()
+	wasReplaced := s.givenUp.Load() != givenUpBefore // raft does not return errReplaced
 	switch {
 	case errors.Is(err, raft.ErrNothingNewToSnapshot), wasReplaced:
 		return nil
@@ -242,17 +230,17 @@ func (t *snapshotTaker) take(ctx context.Context) error {
 	case !inPlace: // raft retains the snapshots of the highest terms, whoever has written them
 		return errors.New("the new snapshot was removed at once; move away the snapshots that this node has not written")
 	}
-	t.node.log.Info("snapshot taken", "index", applied, "bytes", state.size.Load(), "duration", time.Since(began).Milliseconds())
+	s.log.Info("snapshot taken", "index", applied, "bytes", s.size.Load(), "duration", time.Since(began).Milliseconds())
 	return nil
 }
 
 // write has raft write a snapshot. If raft has applied nothing yet, the state is still that of the snapshot from which the
 // node has started, so write can replace that one.
-func (t *snapshotTaker) write() error {
-	view := t.node.state.view() // before asking raft, which may apply an entry right after its answer
-	err := t.consensus.raft.Snapshot().Error()
-	if errors.Is(err, raft.ErrNothingNewToSnapshot) && t.node.state.snapshots.lost.Load() {
-		return t.node.disk.RewriteSnapshot(view)
+func (s *snapshots) write(r *raft.Raft) error {
+	view := s.view() // before asking raft, which may apply an entry right after its answer
+	err := r.Snapshot().Error()
+	if errors.Is(err, raft.ErrNothingNewToSnapshot) && s.lost.Load() {
+		return s.disk.RewriteSnapshot(view)
 	}
 	return err
 }
@@ -262,33 +250,4 @@ func (t *snapshotTaker) write() error {
 func trailing(entries uint64, weight int64, more uint64) uint64 {
 	average := max(uint64(weight)/max(entries, 1), 1)
 	return max(entries+min(more, trailingBytes/average), 1)
-}
-
-// Restore replaces the state with a snapshot that the leader has sent.
-func (s *stateMachine) Restore(r io.ReadCloser) error {
-	defer r.Close()
-	counter := &io.LimitedReader{R: r, N: math.MaxInt64} // N falls by the size of the snapshot
-	m, err := fsm.Restore(counter)
-	if err != nil {
-		err = fmt.Errorf("restoring a snapshot: %w", err)
-		if errors.Is(err, fsm.ErrNewerFormat) { // the leader would resend it forever
-			s.fail(err)
-		}
-		return err
-	}
-	s.become(m, math.MaxInt64-counter.N)
-	return nil
-}
-
-// become installs a machine that was loaded from a snapshot of size bytes.
-func (s *stateMachine) become(m *fsm.Machine, size int64) {
-	s.machine = m
-	s.configured.Store(0)
-	s.marks.restart(mark{m.View().Index(), m.StateHash()})
-	s.snapshots.logged.Store(0)
-	s.snapshots.size.Store(size)
-	s.snapshots.replaced.Add(1)
-	if s.publish() {
-		s.feed.Reset(s.view())
-	}
 }

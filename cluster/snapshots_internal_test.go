@@ -25,7 +25,7 @@ func TestSnapshotRetryByTheMonotonicClock(t *testing.T) {
 		if told := failed.Round(0).Sub(began.Round(0)); told != off || failed.Sub(began) != 0 {
 			t.Fatalf("a time that should be off by %v is by %v", off, told)
 		}
-		var taker snapshotTaker
+		var taker snapshots
 		if taker.failedRecently(began) {
 			t.Error("it waits, although nothing has failed")
 		}

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -71,31 +69,45 @@ type Member struct {
 func (n *Node) Status() Status {
 	view := n.state.view()
 	hash := view.StateHash()
+	condition := n.fullCondition()
 	s := Status{
-		NodeID: n.cfg.NodeID, HTTPAddress: n.cfg.HTTPAddress, ClusterID: n.clusterID(view), Role: Nonvoter,
-		AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]), StorageFull: n.full.Load(),
-		SnapshotsFailed: n.snapshotsFailed.Load(), Fault: n.leadingProblem(),
-		Diverged: n.diverged.Load(), Compared: *n.compared.Load(), KeyIDs: n.keyIDs(), MaxLevel: n.cfg.MaxLevel,
-		Version: n.cfg.Version, DiskFree: n.diskFree.Load(), LastBackup: n.lastBackup.Load(),
+		NodeID:          n.cfg.NodeID,
+		HTTPAddress:     n.cfg.HTTPAddress,
+		ClusterID:       n.clusterID(view),
+		Role:            Nonvoter,
+		AppliedIndex:    view.Index(),
+		StateHash:       hex.EncodeToString(hash[:]),
+		StorageFull:     condition.diskFull,
+		SnapshotsFailed: n.snapshots.failureCount(),
+		Fault:           condition.leadingProblem(),
+		Diverged:        condition.diverged,
+		Compared:        n.divergence.summary(),
+		KeyIDs:          n.keys.ids(),
+		MaxLevel:        n.cfg.MaxLevel,
+		Version:         n.cfg.Version,
+		DiskFree:        n.health.freeSpace(),
+		LastBackup:      n.lastBackup.Load(),
 	}
 	if n.cfg.Warning != nil {
 		s.Warning = n.cfg.Warning()
 	}
+	s.Problem = s.Fault
 	c := n.started()
 	if c == nil {
-		s.Problem = s.Fault
 		return s
 	}
-	s.Leader, s.Term, s.CommitIndex = n.Leader(), c.raft.CurrentTerm(), c.raft.CommitIndex()
-	if s.Problem = s.Fault; s.Problem == "" && s.Leader != "" { // without a leader, the others fail for this reason
-		s.Problem = n.firstProblem()
-	} else if s.Problem == "" {
-		s.Problem = n.addressProblem(c)
+	s.Role = c.role(condition.removed)
+	s.Leader = n.Leader()
+	s.Term = c.raft.CurrentTerm()
+	s.CommitIndex = c.raft.CommitIndex()
+	if s.Leader != "" {
+		s.Problem = cmp.Or(s.Fault, condition.firstProblem())
+	} else { // the checks fail for this reason, which the status shows already
+		s.Problem = cmp.Or(s.Fault, n.addressProblem(c))
 	}
 	if last, err := c.reads.lastCommand(s.CommitIndex); err == nil && view.Index() >= last {
 		s.AppliedIndex = max(s.AppliedIndex, s.CommitIndex) // entries after the last command change no state
 	}
-	s.Role = n.role(c)
 	return s
 }
 
@@ -128,23 +140,18 @@ func (n *Node) Leader() string {
 	return nodeIDOf(leader)
 }
 
-// TakesWrites reports whether the node has its data directory and disk space, and has not diverged. It is cheap.
-func (n *Node) TakesWrites() bool {
-	return !n.full.Load() && !n.diverged.Load() && !n.lastCopy.Load()
-}
-
 // clusterID returns the cluster id, which the identity may have before the log is applied.
 func (n *Node) clusterID(view fsm.View) string {
-	id, _ := n.bootstrap.state()
-	return cmp.Or(view.Cluster().ClusterID, id.ClusterID)
+	return cmp.Or(view.Cluster().ClusterID, n.bootstrap.currentIdentity().ClusterID)
 }
 
-func (n *Node) role(c *consensus) Role {
+// role returns the role of this node. A removed node may not have received the configuration that lacks it.
+func (c *consensus) role(removed bool) Role {
 	state := c.raft.State()
 	switch {
 	case state == raft.Leader: // until its own removal is committed
 		return Leader
-	case n.removed.Load():
+	case removed:
 		return Nonvoter
 	case state == raft.Candidate:
 		return Candidate
@@ -157,91 +164,13 @@ func (n *Node) role(c *consensus) Role {
 	return Nonvoter
 }
 
-// A node that timed out recently gets a shorter timeout, so that a hung node does not delay every
-// request. It may just be distant, so it periodically gets the full timeout again.
-const (
-	statusTimeout      = 400 * time.Millisecond
-	shortStatusTimeout = 50 * time.Millisecond
-	shortStatusPeriod  = 5 * time.Second
-)
-
 // Members returns the members and their statuses, which it polls concurrently for up to 400 ms.
 func (n *Node) Members(ctx context.Context) []Member {
 	c := n.started()
 	if c == nil {
 		return n.configuredMembers()
 	}
-	servers := c.servers()
-	members := make([]Member, len(servers))
-	var group sync.WaitGroup
-	for i, s := range servers {
-		members[i] = Member{ID: nodeIDOf(s.ID), RaftAddress: string(s.Address), Voter: s.Suffrage == raft.Voter}
-		if s.ID == c.self {
-			status := n.Status()
-			members[i].Status, members[i].Problem = &status, status.Problem
-			members[i].Voter = members[i].Voter && !n.removed.Load()
-			continue
-		}
-		group.Go(func() {
-			reply := n.askStatus(ctx, s)
-			if reply.ID == s.ID {
-				members[i].Status = &reply.Status
-			}
-			members[i].Problem = n.problemOf(s, reply)
-		})
-	}
-	group.Wait()
-	return members
-}
-
-// problemOf diagnoses a member from a reply, which may be empty or come from a different node.
-func (n *Node) problemOf(s raft.Server, reply statusReply) string {
-	id, status := nodeIDOf(s.ID), &reply.Status
-	switch {
-	case reply.ID == "":
-		if differed, _ := n.differed.Load(s.ID); differed == true {
-			return "it stopped because its state differed from that of the others; give it an empty data directory, start it, and " +
-				addCommand(id, string(s.Address), true)
-		}
-		return status.Problem
-	case nodeIDOf(reply.ID) != id:
-		return fmt.Sprintf("another node, %s, answers at its address %s", nodeIDOf(reply.ID), s.Address)
-	case reply.ID != s.ID:
-		return cmp.Or(status.Problem, status.Fault, "its data directory is not the one that the cluster knows")
-	case supportedLevel(Member{Status: status}) < n.cfg.MaxLevel:
-		return cmp.Or(status.Problem, status.Fault, "it runs an older release; upgrade it to enable new features")
-	}
-	return cmp.Or(status.Problem, status.Fault)
-}
-
-// statusOf asks another node for its status. It returns nil if the node does not respond.
-func (n *Node) statusOf(ctx context.Context, s raft.Server) *Status {
-	if reply := n.askStatus(ctx, s); reply.ID == s.ID {
-		return &reply.Status
-	}
-	return nil
-}
-
-// askStatus queries whichever node is at a member's address. On failure, the reply has no ID.
-func (n *Node) askStatus(ctx context.Context, s raft.Server) statusReply {
-	timeout := statusTimeout
-	if since, ok := n.silent.Load(s.ID); ok && time.Since(since.(time.Time)) < shortStatusPeriod {
-		timeout = shortStatusTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	reply, err := peer.Call[statusReply](ctx, n.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{})
-	if err != nil {
-		if timeout == statusTimeout && ctx.Err() != nil {
-			n.silent.Store(s.ID, time.Now())
-		}
-		if errors.Is(err, peer.ErrUntrusted) {
-			return statusReply{Status: Status{Problem: err.Error()}}
-		}
-		return statusReply{}
-	}
-	n.silent.Delete(s.ID)
-	return reply
+	return n.roster.members(ctx, c)
 }
 
 // configuredMembers returns the configured peers and this node, which has not joined them yet.

@@ -47,83 +47,36 @@ func (n *Node) checkSpace() {
 		n.log.Error("cannot determine the free disk space", "error", err)
 		return
 	}
-	required := minFree + 2*uint64(n.state.snapshots.size.Load())
-	n.diskFree.Store(free)
+	required := minFree + 2*uint64(n.snapshots.lastSize())
 	n.metrics.free.Set(float64(free))
 	n.metrics.required.Set(float64(required))
-	full := free < required
-	if n.full.Swap(full) == full {
-		return
-	}
-	if full {
-		n.log.Error("storage_full", "freeBytes", free)
-	} else {
-		n.log.Info("storage_free", "freeBytes", free)
-	}
+	n.health.noteFreeSpace(free, required)
 }
 
 // slowWrites measures disk writes, and logs those slow enough to endanger the leader's lease.
 type slowWrites struct {
-	node *Node
+	log     hclog.Logger
+	metrics *metrics
+	lease   time.Duration // see [Timing.LeaderLease]
 
 	mu     sync.Mutex
 	logged time.Time // the last time
 	count  int       // since then
 }
 
-// note is called after each write.
+// note is called after each write. It logs at most once a minute.
 func (s *slowWrites) note(operation fmt.Stringer, took time.Duration) {
-	s.node.metrics.written(took)
-	lease := s.node.cfg.Timing.LeaderLease
-	if took < lease/2 {
+	s.metrics.written(took)
+	if took < s.lease/2 {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.count++
 	if now := time.Now(); s.logged.IsZero() || now.Sub(s.logged) >= time.Minute {
-		s.node.log.Warn("slow_write", "operation", operation.String(), "duration", took.Milliseconds(), "lease", lease.Milliseconds(), "slowWrites", s.count,
+		s.log.Warn("slow_write", "operation", operation.String(), "duration", took.Milliseconds(),
+			"lease", s.lease.Milliseconds(), "slowWrites", s.count,
 			"advice", "a leader is deposed when writes take longer than its lease: give the node a faster disk, or all nodes a longer --election-timeout")
 		s.logged, s.count = now, 0
 	}
-}
-
-// unwritten is a snapshot that this node received from the leader and could not write.
-type unwritten struct {
-	err  error
-	last uint64 // index of the log then
-}
-
-// snapshotReceived notes whether a snapshot from the leader was written.
-func (n *Node) snapshotReceived(err error) {
-	if err == nil {
-		n.unwritten.Store(nil)
-		return
-	}
-	last, _ := n.disk.LastIndex() // it fails only if the node is about to stop
-	n.unwritten.Store(&unwritten{err, last})
-	n.snapshotsFailed.Add(1)
-	n.log.Error("snapshot_failed", "error", err)
-}
-
-// storageProblem returns why this node cannot write or restart, or "". A failed snapshot stops mattering once the
-// log grows: a new leader may have had the entries that the old one had compacted.
-func (n *Node) storageProblem() string {
-	if u := n.unwritten.Load(); u != nil {
-		if last, err := n.disk.LastIndex(); err == nil && last == u.last {
-			return fmt.Sprintf("a snapshot that the leader sent could not be written: %v", u.err)
-		}
-	}
-	if n.state.snapshots.lost.Load() {
-		return lostSnapshotProblem
-	}
-	return n.spaceProblem()
-}
-
-// spaceProblem returns a message if the disk is nearly full, or "".
-func (n *Node) spaceProblem() string {
-	if n.full.Load() {
-		return ErrStorageFull.Error() + ": free some space to resume writes"
-	}
-	return ""
 }

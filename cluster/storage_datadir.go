@@ -13,12 +13,6 @@ import (
 
 const dataDirCheckEvery = time.Second
 
-const lastCopyProblem = "the data directory was removed or replaced, and this node has the last copy of the data in its memory; " +
-	`do not stop it before you have run "tesd backup --stale FILE"`
-
-const lostSnapshotProblem = "the newest snapshot was removed or damaged, and the node may be unable to start without it; " +
-	"do not stop the node before it has written a new one"
-
 // watchDataDir fails the disk if the log is removed or replaced. It returns then, or when ctx is done. It also notices a
 // lost snapshot.
 func (n *Node) watchDataDir(ctx context.Context) {
@@ -26,7 +20,7 @@ func (n *Node) watchDataDir(ctx context.Context) {
 		if !n.checkDataDir() {
 			return
 		}
-		n.checkSnapshot()
+		n.snapshots.checkNewest()
 	}
 	if n.disk.Err() != nil && n.isOnlyMember() { // a write may have failed because the file was overwritten
 		n.checkDataDir()
@@ -36,21 +30,14 @@ func (n *Node) watchDataDir(ctx context.Context) {
 // checkDataDir reports whether the data directory is in place, and fails the disk if it is not.
 func (n *Node) checkDataDir() bool {
 	lost := n.disk.Lost()
-	if lost != nil {
-		n.lastCopy.Store(n.isOnlyMember() && n.state.view().Founded())
-		n.disk.Abandon(lost)
+	if lost == nil {
+		return true
 	}
-	return lost == nil
-}
-
-// checkSnapshot reports whether the newest snapshot is in place. If it is not, the snapshotTaker writes a new one.
-func (n *Node) checkSnapshot() bool {
-	err := n.disk.LostSnapshot()
-	wasLost := n.state.snapshots.lost.Swap(err != nil)
-	if err != nil && !wasLost {
-		n.log.Error("snapshot_lost", "error", err)
+	if n.isOnlyMember() && n.state.view().Founded() {
+		n.health.noteLastCopy()
 	}
-	return err == nil
+	n.disk.Abandon(lost)
+	return false
 }
 
 func (n *Node) isOnlyMember() bool {

@@ -1,0 +1,182 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/readiness"
+)
+
+// This file has every reason for which a node is not ready, serves no request, or should not lead. [Node.Propose] lists
+// the further reasons for which a single write can fail.
+
+// Check is the result of one readiness check.
+type Check struct {
+	Name   string
+	OK     bool
+	Detail string // why the check failed
+}
+
+// Ready runs the node's readiness checks.
+func (n *Node) Ready() []Check { return n.fullCondition().checks() }
+
+// TakesWrites reports whether the node has its data directory and disk space, and has not diverged. It is cheap.
+func (n *Node) TakesWrites() bool { return n.health.takesWrites() }
+
+// condition is what a node knows about itself at one moment. Each string describes a problem, and is empty if there is none.
+type condition struct {
+	// From health.
+	draining    bool
+	caughtUp    bool
+	diverged    bool
+	lastCopy    bool
+	removed     bool
+	diskFull    bool
+	lag         string
+	seedFailure string // cleared once the default registry has a transaction, whoever has written it
+
+	standing // from the bootstrapper
+
+	snapshotFault string // from snapshots
+
+	// From the replicated state.
+	founded      bool   // the state has the first command of the cluster
+	wrongSetting string // the default registry or the signing key is not the cluster's; empty unless founded
+
+	// From raft. If started is false, so are the others.
+	started         bool
+	knowsLeader     bool
+	inConfiguration bool // only Node.fullCondition sets it
+}
+
+// condition asks each part of the node for its findings. Every request calls it, so it neither blocks nor allocates while
+// the node is healthy.
+func (n *Node) condition() condition {
+	c := n.health.condition()
+	c.standing = n.bootstrap.standing()
+	c.snapshotFault = n.snapshots.problem()
+	if consensus := n.started(); consensus != nil {
+		c.started = true
+		c.knowsLeader = consensus.knowsLeader()
+	}
+	view := n.state.view()
+	c.founded = view.Founded()
+	if c.founded {
+		c.wrongSetting = cmp.Or(registryProblem(view, n.cfg.RegistryID), n.keys.problem(view, c.restored))
+	}
+	if c.seedFailure != "" && hasTransactions(view, n.cfg.RegistryID) {
+		c.seedFailure = ""
+	}
+	return c
+}
+
+// fullCondition adds what only the readiness checks need, and what would be too costly for every request.
+func (n *Node) fullCondition() condition {
+	c := n.condition()
+	if consensus := n.started(); consensus != nil {
+		c.inConfiguration = isMember(consensus.servers(), consensus.self)
+	}
+	return c
+}
+
+// registryProblem explains that the node's default registry is not the cluster's, or returns "".
+func registryProblem(view fsm.View, configured string) string {
+	founded := view.Cluster().RegistryID
+	if founded == configured {
+		return ""
+	}
+	return fmt.Sprintf("the cluster's default registry is %q, but this node was started with %q; correct --registry-id and restart it",
+		founded, configured)
+}
+
+func hasTransactions(view fsm.View, registry string) bool {
+	r, ok := view.Registry(registry)
+	return ok && r.Revision() > 0
+}
+
+const (
+	removedProblem = "this node was removed from the cluster; stop it, or add it again with an empty data directory"
+
+	lastCopyProblem = "the data directory was removed or replaced, and this node has the last copy of the data in its memory; " +
+		`do not stop it before you have run "tesd backup --stale FILE"`
+)
+
+// checks returns the readiness checks. The node is ready if all of them pass.
+func (c condition) checks() []Check {
+	fails := func(name, problem string) Check { return Check{Name: name, OK: problem == "", Detail: problem} }
+	requires := func(name string, ok bool, problem string) Check {
+		if ok {
+			problem = ""
+		}
+		return fails(name, problem)
+	}
+	if !c.started {
+		return []Check{fails(readiness.Member, c.servingProblem())}
+	}
+	if c.lastCopy { // stale reads work, so that a backup can be made
+		return []Check{{Name: readiness.Reads, OK: true}, fails("storage", lastCopyProblem)}
+	}
+	notFounded := "the cluster has not been bootstrapped yet"
+	if c.knowsCluster {
+		notFounded = "this node has not learned the commit index from a leader yet"
+	}
+	return []Check{
+		requires("running", !c.draining, "the node is shutting down"),
+		requires(readiness.Member, c.inConfiguration && !c.removed, "the node is not in the cluster's configuration"),
+		requires(readiness.Leader, c.knowsLeader, "no leader is known"),
+		requires("founded", c.founded, notFounded),
+		fails(readiness.Applied, c.lag),
+		requires(readiness.Reads, c.caughtUp, "this node has not caught up with the leader since it started"),
+		fails("storage", cmp.Or(c.snapshotFault, c.spaceProblem())),
+		fails("settings", c.servingProblem()),
+		fails("registry-file", c.seedFailure),
+	}
+}
+
+// firstProblem returns the detail of the first check that fails, or "".
+func (c condition) firstProblem() string {
+	for _, check := range c.checks() {
+		if !check.OK {
+			return check.Detail
+		}
+	}
+	return ""
+}
+
+// servingProblem returns why the node must serve neither reads nor writes, or "". A node with a wrong setting still
+// replicates and votes.
+func (c condition) servingProblem() string {
+	switch {
+	case !c.started:
+		return cmp.Or(c.joining, "the node is starting")
+	case c.lastCopy:
+		return lastCopyProblem
+	case c.removed:
+		return removedProblem
+	case c.diverged:
+		return ErrDiverged.Error() + "; it stops"
+	}
+	return cmp.Or(c.incomplete, c.splitBrain, c.wrongSetting)
+}
+
+// leadingProblem returns why the node should leave the leadership to another one, or "".
+func (c condition) leadingProblem() string {
+	return cmp.Or(c.spaceProblem(), c.servingProblem(), c.seedFailure)
+}
+
+// spaceProblem returns why the node refuses writes although it serves reads, or "".
+func (c condition) spaceProblem() string {
+	if c.diskFull {
+		return ErrStorageFull.Error() + ": free some space to resume writes"
+	}
+	return ""
+}
+
+// checkServing returns [ErrNotReady] if the node must serve no request.
+func (c condition) checkServing() error {
+	if problem := c.servingProblem(); problem != "" {
+		return notReady("%s", problem)
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/cluster/internal/peer"
+)
+
+// roster asks the nodes of a cluster about themselves. This node answers without the network.
+type roster struct {
+	cfg        *Config
+	port       *peer.Port
+	health     *health
+	divergence *divergence
+	ownStatus  func() Status
+	ownProbe   func(probeCall) probeReply
+
+	silent sync.Map // when each raft.ServerID last let the full statusTimeout pass; written by askStatus
+}
+
+// A node that timed out recently gets a shorter timeout, so that a hung node does not delay every
+// request. It may just be distant, so it periodically gets the full timeout again.
+const (
+	statusTimeout      = 400 * time.Millisecond
+	shortStatusTimeout = 50 * time.Millisecond
+	shortStatusPeriod  = 5 * time.Second
+)
+
+// members implements [Node.Members] for a node that is a member.
+func (r *roster) members(ctx context.Context, c *consensus) []Member {
+	servers := c.servers()
+	members := make([]Member, len(servers))
+	var group sync.WaitGroup
+	for i, s := range servers {
+		member := &members[i]
+		*member = Member{ID: nodeIDOf(s.ID), RaftAddress: string(s.Address), Voter: s.Suffrage == raft.Voter}
+		if s.ID == c.self {
+			member.Status = new(r.ownStatus())
+			member.Problem = member.Status.Problem
+			member.Voter = member.Voter && !r.health.condition().removed
+			continue
+		}
+		group.Go(func() {
+			reply := r.askStatus(ctx, s)
+			if reply.ID == s.ID {
+				member.Status = &reply.Status
+			}
+			member.Problem = r.problemOf(s, reply)
+		})
+	}
+	group.Wait()
+	return members
+}
+
+// problemOf diagnoses a member from a reply, which may be empty or come from a different node.
+func (r *roster) problemOf(s raft.Server, reply statusReply) string {
+	id, status := nodeIDOf(s.ID), &reply.Status
+	switch {
+	case reply.ID == "":
+		if r.divergence.hasDiffered(s.ID) {
+			return "it stopped because its state differed from that of the others; give it an empty data directory, start it, and " +
+				addCommand(id, string(s.Address), true)
+		}
+		return status.Problem
+	case nodeIDOf(reply.ID) != id:
+		return fmt.Sprintf("another node, %s, answers at its address %s", nodeIDOf(reply.ID), s.Address)
+	case reply.ID != s.ID:
+		return cmp.Or(status.Problem, status.Fault, "its data directory is not the one that the cluster knows")
+	case supportedLevel(Member{Status: status}) < r.cfg.MaxLevel:
+		return cmp.Or(status.Problem, status.Fault, "it runs an older release; upgrade it to enable new features")
+	}
+	return cmp.Or(status.Problem, status.Fault)
+}
+
+// statusOf asks another node for its status. It returns nil if the node does not respond.
+func (r *roster) statusOf(ctx context.Context, s raft.Server) *Status {
+	if reply := r.askStatus(ctx, s); reply.ID == s.ID {
+		return &reply.Status
+	}
+	return nil
+}
+
+// askStatus queries whichever node is at a member's address. On failure, the reply has no ID.
+func (r *roster) askStatus(ctx context.Context, s raft.Server) statusReply {
+	timeout := statusTimeout
+	if since, ok := r.silent.Load(s.ID); ok && time.Since(since.(time.Time)) < shortStatusPeriod {
+		timeout = shortStatusTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	reply, err := peer.Call[statusReply](ctx, r.port, nodeAt(s.ID, s.Address), methodStatus, statusCall{})
+	if err != nil {
+		if timeout == statusTimeout && ctx.Err() != nil {
+			r.silent.Store(s.ID, time.Now())
+		}
+		if errors.Is(err, peer.ErrUntrusted) {
+			return statusReply{Status: Status{Problem: err.Error()}}
+		}
+		return statusReply{}
+	}
+	r.silent.Delete(s.ID)
+	return reply
+}
+
+// probe asks a node for its identity and membership.
+func (r *roster) probe(ctx context.Context, to peer.Node, call probeCall) (probeReply, error) {
+	if to.Address == r.cfg.RaftAddress {
+		return r.ownProbe(call), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return peer.Call[probeReply](ctx, r.port, to, methodProbe, call)
+}
+
+// hasRemoved reports whether a member of the same cluster knows a leader, but does not know this node.
+func (r *roster) hasRemoved(ctx context.Context, c *consensus, clusterID string) bool {
+	for _, s := range c.servers() {
+		if s.ID == c.self {
+			continue
+		}
+		reply, err := r.probe(ctx, nodeAt(s.ID, s.Address), probeCall{})
+		if err != nil || reply.Self.serverID() != s.ID || reply.ClusterID != clusterID {
+			continue
+		}
+		if reply.KnowsLeader && len(reply.Members) > 0 && !isMember(reply.Members, c.self) {
+			return true
+		}
+	}
+	return false
+}
