@@ -1,4 +1,6 @@
-// Package textfile has what the readers of JSON and YAML share: positions in a text, and invisible characters.
+// Package textfile reads text files as editors and shells save them, and writes them back in the same format. Every reader
+// of a file that people may have saved starts with [Read] or [Decode]. For error messages, the package also finds positions
+// in a text, and invisible characters.
 package textfile
 
 import (

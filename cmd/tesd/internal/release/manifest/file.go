@@ -5,7 +5,6 @@
 package manifest
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,8 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // A File is a decoded text file.
@@ -24,29 +22,18 @@ type File struct {
 	Text string // in UTF-8, without a byte-order mark, with \n for \r\n
 	Root *Value // set by Parse
 
-	encoding encoding.Encoding
-	lines    []int // offset of each line in Text
-	crlf     []int // offset of each \n in Text that is stored as \r\n
+	format textfile.Format
+	lines  []int // offset of each line in Text
+	crlf   []int // offset of each \n in Text that is stored as \r\n, if the line endings are mixed
 }
 
 // Decode returns the file with the given content.
 func Decode(path string, raw []byte) (*File, error) {
-	f := &File{Path: path, Raw: raw, encoding: encoding.Nop}
-	switch {
-	case bytes.HasPrefix(raw, []byte("\xef\xbb\xbf")):
-		f.encoding = unicode.UTF8BOM
-	case bytes.HasPrefix(raw, []byte("\xff\xfe")):
-		f.encoding = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case bytes.HasPrefix(raw, []byte("\xfe\xff")):
-		f.encoding = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
+	decoded, format, err := textfile.Decode(raw)
+	if err != nil {
+		return nil, err
 	}
-	decoded := raw
-	if f.encoding != encoding.Nop {
-		decoded, _ = f.encoding.NewDecoder().Bytes(raw) // a failure shows in the round trip
-		if same, err := f.encoding.NewEncoder().Bytes(decoded); err != nil || !bytes.Equal(same, raw) {
-			return nil, errors.New("has a byte-order mark, but is not valid Unicode")
-		}
-	}
+	f := &File{Path: path, Raw: raw, format: format}
 	f.Text, f.lines = strings.ReplaceAll(string(decoded), "\r\n", "\n"), []int{0}
 	for i, c := range decoded {
 		if c != '\n' {
@@ -177,11 +164,7 @@ func (f *File) Apply(all []Replacement) (*File, error) {
 		text = append(f.appendStored(text, done, r.Start), r.New...)
 		done = r.End
 	}
-	raw, err := f.encoding.NewEncoder().Bytes(f.appendStored(text, done, len(f.Text)))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", f.Path, err)
-	}
-	edited, err := Decode(f.Path, raw)
+	edited, err := Decode(f.Path, f.format.Encode(f.appendStored(text, done, len(f.Text))))
 	if err == nil && f.Root != nil {
 		err = edited.Parse()
 	}

@@ -1,0 +1,67 @@
+package textfile_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tesd/tesd/internal/text/textfile"
+)
+
+var formats = []struct{ name, raw, text, edited string }{ // edited has the line "é" appended
+	{"empty", "", "", "é\n"},
+	{"UTF-8", "a\n", "a\n", "a\né\n"},
+	{"no final newline", "a", "a", "aé\n"},
+	{"mark", "\ufeffa\n", "a\n", "\ufeffa\né\n"},
+	{"CRLF", "a\r\nb\r\n", "a\nb\n", "a\r\nb\r\né\r\n"},
+	{"mixed line endings", "a\r\nb\n", "a\r\nb\n", "a\r\nb\né\n"},
+	{"Latin-1", "\xe9\n", "\xe9\n", "\xe9\né\n"},
+	{"UTF-16LE", "\xff\xfea\x00\r\x00\n\x00", "a\n", "\xff\xfea\x00\r\x00\n\x00\xe9\x00\r\x00\n\x00"},
+	{"UTF-16BE", "\xfe\xff\xd8\x3d\xde\x00", "😀", "\xfe\xff\xd8\x3d\xde\x00\x00\xe9\x00\n"},
+	{"UTF-16LE without a mark", "a\x00\n\x00", "a\n", "a\x00\n\x00\xe9\x00\n\x00"},
+	{"UTF-16BE without a mark", "\x00a", "a", "\x00a\x00\xe9\x00\n"},
+	{"binary data", "\x00\x01\x00\x00", "\x00\x01\x00\x00", "\x00\x01\x00\x00é\n"},
+}
+
+func TestAnEditKeepsTheFormat(t *testing.T) {
+	for _, c := range formats {
+		text, format, err := textfile.Decode([]byte(c.raw))
+		if err != nil || string(text) != c.text {
+			t.Errorf("%s: got %q, %v; want %q", c.name, text, err, c.text)
+		}
+		if edited := format.Encode(append(text, "é\n"...)); string(edited) != c.edited {
+			t.Errorf("%s: wrote %q, want %q", c.name, edited, c.edited)
+		}
+	}
+}
+
+func TestReadNamesADamagedFile(t *testing.T) {
+	for name, raw := range map[string]string{
+		"odd length":     "\xff\xfea\x00b",
+		"half of a pair": "\xff\xfe\x3d\xd8",
+		"UTF-32":         "\xff\xfe\x00\x00a\x00\x00\x00",
+	} {
+		path := filepath.Join(t.TempDir(), "notes.txt")
+		if err := os.WriteFile(path, []byte(raw), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := textfile.Read(path); err == nil || !strings.Contains(err.Error(), "notes.txt: has the byte order mark of UTF-16") {
+			t.Errorf("%s: got the error %v", name, err)
+		}
+	}
+}
+
+func FuzzEncodeRestoresTheFile(f *testing.F) {
+	for _, c := range formats {
+		f.Add([]byte(c.raw))
+	}
+	f.Add([]byte("\ufeff\ufeffa\r\r\n"))
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		text, format, err := textfile.Decode(raw)
+		if again := format.Encode(text); err == nil && !bytes.Equal(again, raw) {
+			t.Errorf("%q became %q", raw, again)
+		}
+	})
+}
