@@ -9,5 +9,5 @@ import (
 func TestMain(m *testing.M) {
 	testenv.OverlapWaits()
 	testenv.CollectLessGarbage()
-	m.Run()
+	testenv.Run(m)
 }

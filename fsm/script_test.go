@@ -17,7 +17,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the expected outputs in testd
 func TestMain(m *testing.M) {
 	flag.Set("rapid.seed", "1")
 	testenv.CollectLessGarbage()
-	m.Run()
+	testenv.Run(m)
 }
 
 // TestScripts runs the scripts in testdata. A script consists of blocks: directives, a line "----", and their

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestWatcherOfAnotherMake watches with the WebSocket client of Node.js, which shares no code with tesd.
@@ -96,9 +98,6 @@ func nodeWithWebSocket(t *testing.T) []string {
 			return command
 		}
 	}
-	if os.Getenv("CI") != "" {
-		t.Fatal("there is no Node with WebSockets: .ci/run should have installed one")
-	}
-	t.Skip("there is no Node with WebSockets; Debian has one in its packages nodejs and node-ws")
+	testenv.Missing(t, "Node with WebSockets, which Debian has in its packages nodejs and node-ws")
 	return nil
 }

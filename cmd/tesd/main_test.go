@@ -30,8 +30,14 @@ func TestMain(m *testing.M) {
 	testenv.OverlapWaits()
 	testenv.KeepFilesInMemory()
 	testenv.CollectLessGarbage()
-	testscript.Main(m, map[string]func(){commandName: main})
+	testscript.Main(suite{m}, map[string]func(){commandName: main})
 }
+
+// suite calls [testenv.Run] only if this process runs the tests. When it plays the command, it keeps the variables that a test
+// has given it.
+type suite struct{ m *testing.M }
+
+func (s suite) Run() int { return testenv.Run(s.m) }
 
 // run runs a command line and returns its exit code.
 func run(ctx context.Context, args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int {

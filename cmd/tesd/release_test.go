@@ -31,7 +31,7 @@ func newRunner(t *testing.T) *runner {
 	r := &runner{t: t, dir: t.TempDir()}
 	r.env = []string{
 		"TESD_ENDPOINTS=" + strings.Join(strings.Fields(dev.out.await(t, `three nodes is ready:\n(.*)\n`)[1]), ","),
-		"PATH=" + r.dir + ":" + os.Getenv("PATH"), "TMPDIR=" + r.dir, "GITHUB_RUN_ATTEMPT=", "GORACE=atexit_sleep_ms=0",
+		"PATH=" + r.dir + ":" + os.Getenv("PATH"), "TMPDIR=" + r.dir, "GORACE=atexit_sleep_ms=0",
 	}
 	r.program("tesd", "exec "+commandName+` "$@"`)
 	return r

@@ -14,7 +14,7 @@ func TestTutorial(t *testing.T) {
 	t.Parallel()
 	testenv.Need(t, "git")
 	r := newRunner(t)
-	r.env = append(r.env, "HOME="+r.dir, "XDG_CONFIG_HOME=", "CI=", "GITHUB_ACTIONS=", "GITLAB_CI=", "GITEA_ACTIONS=", "TESD_FORCE_TTY=100")
+	r.env = append(r.env, "HOME="+r.dir, "XDG_CONFIG_HOME=", "TESD_FORCE_TTY=100")
 	script := "git config --global user.name Ada; git config --global user.email ada@example.com\n"
 	script += "cluster=$TESD_ENDPOINTS; TESD_ENDPOINTS=http://127.0.0.1:1\n"
 	// Only the last section may use the cluster.

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testenv.CollectLessGarbage()
-	m.Run()
+	testenv.Run(m)
 }
 
 // What scripts/chaos sets, for a longer run.

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	var cleanup func()
 	binary, cleanup = testenv.Command()
 	defer cleanup()
-	m.Run()
+	testenv.Run(m)
 }
 
 // hot is the entity that the tests bump.

@@ -43,13 +43,13 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	testenv.KeepFilesInMemory()
 	if *binary != "" || !isWanted() {
-		m.Run()
+		testenv.Run(m)
 		return
 	}
 	var cleanup func()
 	*binary, cleanup = testenv.Command()
 	defer cleanup()
-	m.Run()
+	testenv.Run(m)
 }
 
 func TestHistories(t *testing.T) {

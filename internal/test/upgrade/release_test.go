@@ -24,6 +24,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"ee2aa0b3db1edf3ea8c5390b65d2779a244b6750", 8},
 		{"af54249827533e9c92f7a929924124289c9b3cf4", 8},
 		{"927ed27ad45a6b018243f48c62448041c3a00ff0", 7},
 		{"7c0d1d66ab1544280766d4dcae2cc13c6e765210", 6},
@@ -74,7 +75,7 @@ func forEachRelease(t *testing.T, test func(*testing.T, *builds)) {
 
 func TestMain(m *testing.M) {
 	if !testenv.Long() { // no test needs a build
-		m.Run()
+		testenv.Run(m)
 		return
 	}
 	testenv.KeepFilesInMemory()
@@ -98,7 +99,7 @@ func TestMain(m *testing.M) {
 			return b, build(source, b.old)
 		})
 	}
-	m.Run()
+	testenv.Run(m)
 }
 
 // unoptimized makes a release compile faster. It leaves the libraries alone, which the build cache already has.
