@@ -12,10 +12,25 @@ import (
 	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
-// A Map is a copy-on-write B-tree of immutable pages. Within a page, each key omits the prefix that it shares with the one
-// before it, as in an SSTable. Snapshots contain the pages, so where they are split is part of the format.
+// A Map is a copy-on-write B-tree of immutable pages. Snapshots contain the pages, so where they are split is part of the
+// format.
+//
+// A page is a sequence of records in the order of their keys. As in an SSTable, a record omits the prefix that its key
+// shares with the key before it. The three numbers of a record are varints:
+//
+//	+--------+-----------+------+------------+-------+
+//	| shared | len(rest) | rest | len(value) | value |
+//	+--------+-----------+------+------------+-------+
+//	|      0 |         4 | core |          1 | a     |  core → a
+//	|      3 |         2 | gi   |          1 | b     |  corgi → b
+//	|      1 |         2 | ut   |          0 |       |  cut → an empty value
+//	+--------+-----------+------+------------+-------+
 type Map struct {
-	pages tree.Map[string, []byte] // by a lower bound of their keys
+	// pages holds each page under a bound. The bound is at most the page's first key, and above all keys of the page
+	// before. No page is empty.
+	pages tree.Map[string, []byte]
+
+	size int // the sum of pageSize over pages; only setPage changes either
 }
 
 const (
@@ -24,7 +39,7 @@ const (
 )
 
 // New returns an empty map.
-func New() Map { return Map{tree.NewWithDegree[string, []byte](pageDegree)} }
+func New() Map { return Map{pages: tree.NewWithDegree[string, []byte](pageDegree)} }
 
 // FromKeys returns a map in which each key has an empty value. The keys must be sorted and distinct. It writes each page
 // once, which is much faster than calling [Map.Swap] for each key.
@@ -34,7 +49,7 @@ func FromKeys(keys []string) Map {
 	var page, previous []byte
 	for _, key := range keys {
 		if len(page) > 0 && len(page)+len(key) > maxPage {
-			m.pages.Set(bound, slices.Clone(page))
+			m.setPage(bound, slices.Clone(page))
 			bound = key
 			page = page[:0]
 			previous = previous[:0]
@@ -43,13 +58,36 @@ func FromKeys(keys []string) Map {
 		previous = append(previous[:0], key...)
 	}
 	if len(page) > 0 {
-		m.pages.Set(bound, slices.Clone(page))
+		m.setPage(bound, slices.Clone(page))
 	}
 	return m
 }
 
 // Clone returns a copy, in constant time.
-func (m Map) Clone() Map { return Map{m.pages.Copy()} }
+func (m Map) Clone() Map { return Map{m.pages.Copy(), m.size} }
+
+// Size estimates the bytes of memory that the map takes.
+func (m Map) Size() int { return m.size }
+
+// pageSize estimates the bytes of memory that a page takes. The allocator rounds its length up by about a sixteenth.
+func pageSize(bound string, page []byte) int {
+	const treeItem = 80
+	if len(page) == 0 {
+		return 0
+	}
+	return treeItem + len(bound) + len(page) + len(page)/16
+}
+
+// setPage adds or replaces a page, or removes it if it is empty.
+func (m *Map) setPage(bound string, page []byte) {
+	var old []byte
+	if len(page) == 0 {
+		old, _ = m.pages.Delete(bound)
+	} else {
+		old, _ = m.pages.Set(bound, page)
+	}
+	m.size += pageSize(bound, page) - pageSize(bound, old)
+}
 
 // page returns the page that key belongs in.
 func (m Map) page(key string) (bound string, page []byte) {
@@ -70,6 +108,7 @@ func readPage(page []byte) pageReader {
 	return pageReader{Decoder: codec.Decoder{Buf: page}, key: make([]byte, 0, 64)}
 }
 
+// next reads a record. It reports false at the end of the page, and for a malformed record.
 func (r *pageReader) next() bool {
 	if len(r.Buf) == 0 {
 		return false
@@ -91,11 +130,14 @@ func commonPrefix(a, b []byte) (n int) {
 	return n
 }
 
+// appendRecord appends a record to a page whose last key is previous.
 func appendRecord(page, previous, key, value []byte) []byte {
 	shared := commonPrefix(previous, key)
 	page = binary.AppendUvarint(page, uint64(shared))
-	page = append(binary.AppendUvarint(page, uint64(len(key)-shared)), key[shared:]...)
-	return append(binary.AppendUvarint(page, uint64(len(value))), value...)
+	page = binary.AppendUvarint(page, uint64(len(key)-shared))
+	page = append(page, key[shared:]...)
+	page = binary.AppendUvarint(page, uint64(len(value)))
+	return append(page, value...)
 }
 
 // Scan iterates in order over the records whose keys start with prefix and are at least prefix+start. It yields the
@@ -106,7 +148,11 @@ func (m Map) Scan(prefix, start string) iter.Seq2[string, []byte] {
 		bound, _ := m.page(first)
 		m.pages.Ascend(bound, func(_ string, page []byte) bool {
 			for r := readPage(page); r.next(); {
-				if string(r.key) >= first && !(bytes.HasPrefix(r.key, []byte(prefix)) && yield(string(r.key[len(prefix):]), r.value)) {
+				if string(r.key) < first {
+					continue
+				}
+				rest, hasPrefix := bytes.CutPrefix(r.key, []byte(prefix))
+				if !hasPrefix || !yield(string(rest), r.value) {
 					return false
 				}
 			}
@@ -127,54 +173,93 @@ func (m Map) Get(key string) []byte {
 }
 
 // Swap sets the value of key and returns the previous one. A nil value means that there is no record.
-func (m Map) Swap(key string, value []byte) (old []byte) {
+func (m *Map) Swap(key string, value []byte) (old []byte) {
 	bound, page := m.page(key)
-	// Find the first record that is not below key, without rebuilding keys: matched is what key shares with the record before.
-	d, matched, offset := codec.Decoder{Buf: page}, 0, 0
-	for ; len(d.Buf) > 0; offset = len(page) - len(d.Buf) {
-		shared, rest := int(d.Uint()), d.Bytes()
-		if shared < matched || shared == matched && string(rest) >= key[matched:] {
-			break
-		} else if d.Bytes(); shared == matched {
-			matched += commonPrefix(rest, []byte(key[matched:]))
-		}
+	at := seek(page, key)
+	page, old = splice(page, at, key, value)
+	if len(page) > maxPage {
+		page = m.split(page, at.offset == 0)
 	}
-	previous := []byte(key[:matched])
-	r := pageReader{Decoder: codec.Decoder{Buf: page[offset:]}, key: []byte(key)}
-	more := r.next()
-	if more && string(r.key) == key {
-		old = r.value
-		more = r.next()
-	}
-	middle := make([]byte, 0, 128)
-	if value != nil {
-		middle, previous = appendRecord(middle, previous, []byte(key), value), []byte(key)
-	}
-	if more { // the next record has a new predecessor
-		middle = appendRecord(middle, previous, r.key, r.value)
-	}
-	m.store(bound, slices.Concat(page[:offset], middle, r.Buf), offset == 0)
+	m.setPage(bound, page)
 	return old
 }
 
-// store replaces a page, splitting it if it is too large. New versions arrive at the front of their entity's records, so
-// a page that grew at its front keeps only its first record: that leaves a full page behind, and a short one to copy.
-func (m Map) store(bound string, page []byte, grewAtFront bool) {
-	if len(page) == 0 {
-		m.pages.Delete(bound)
-		return
-	}
-	if len(page) > maxPage {
-		r := readPage(page)
-		for end := splitPoint(page); r.next() && !grewAtFront && len(page)-len(r.Buf) < end; {
+// A place is where a key belongs in a page.
+type place struct {
+	offset int // of the first record whose key is not below the key, or the length of the page
+	shared int // bytes that the key shares with the key of the record before offset
+}
+
+// seek returns the place of a key. It rebuilds no keys, because the shared length of a record usually tells on which side
+// of the key the record is.
+func seek(page []byte, key string) (at place) {
+	for d := (codec.Decoder{Buf: page}); len(d.Buf) > 0; {
+		shared := int(d.Uint())
+		rest := d.Bytes()
+		d.Bytes() // the value
+		switch {
+		case shared < at.shared: // it exceeds its predecessor in a byte that the key shares, so it is above the key
+			return at
+		case shared > at.shared: // it has the byte that puts its predecessor below the key
+		case string(rest) >= key[shared:]:
+			return at
+		default:
+			at.shared += commonPrefix(rest, []byte(key[shared:]))
 		}
-		shared, _ := binary.Uvarint(r.Buf)
-		if end := len(page) - len(r.Buf); r.next() {
-			m.pages.Set(string(r.key[:shared+1]), slices.Concat(appendRecord(nil, nil, r.key, r.value), r.Buf))
-			page = bytes.Clone(page[:end])
-		}
+		at.offset = len(page) - len(d.Buf)
 	}
-	m.pages.Set(bound, page)
+	return at
+}
+
+// splice returns a copy of a page in which key has the given value, and the value that key had. It encodes the next record
+// again, because that record may have a new predecessor. The other records keep their bytes.
+//
+//	       at.offset
+//	           ↓
+//	| before … | old record, if any | next record | after … |
+//	| before … | new record, if any | next record | after … |
+//	           └───────────── middle ─────────────┘
+func splice(page []byte, at place, key string, value []byte) (spliced, old []byte) {
+	// The first at.shared bytes of key are all that matters of the key before the place.
+	previous := []byte(key[:at.shared])
+	r := pageReader{Decoder: codec.Decoder{Buf: page[at.offset:]}, key: []byte(key)}
+	hasNext := r.next()
+	if hasNext && string(r.key) == key {
+		old = r.value
+		hasNext = r.next()
+	}
+	middle := make([]byte, 0, 128)
+	if value != nil {
+		middle = appendRecord(middle, previous, []byte(key), value)
+		previous = []byte(key)
+	}
+	if hasNext {
+		middle = appendRecord(middle, previous, r.key, r.value)
+	}
+	return slices.Concat(page[:at.offset], middle, r.Buf), old
+}
+
+// split moves the end of a page that is too large to a new page, and returns the front. A single record is never split.
+//
+// New versions arrive at the front of their entity's records, so a page that grew at its front keeps only its first
+// record. That leaves a full page behind, and a short one to copy.
+func (m *Map) split(page []byte, grewAtFront bool) (front []byte) {
+	least := 1 // bytes of the front
+	if !grewAtFront {
+		least = splitPoint(page)
+	}
+	r, end := readPage(page), 0
+	for end < least && r.next() {
+		end = len(page) - len(r.Buf)
+	}
+	shared, _ := binary.Uvarint(r.Buf)
+	if !r.next() {
+		return page
+	}
+	bound := string(r.key[:shared+1]) // the shortest one above the keys of the front
+	first := appendRecord(nil, nil, r.key, r.value)
+	m.setPage(bound, slices.Concat(first, r.Buf))
+	return bytes.Clone(page[:end])
 }
 
 // splitPoint returns the offset of the record that shares the least with its predecessor, such as the first of an
@@ -183,7 +268,8 @@ func splitPoint(page []byte) int {
 	best, least := len(page)/4, uint64(math.MaxUint64)
 	for r := readPage(page); r.next() && len(r.Buf) > len(page)/4; {
 		shared, _ := binary.Uvarint(r.Buf)
-		if offset := len(page) - len(r.Buf); offset > len(page)/4 && shared <= least {
+		offset := len(page) - len(r.Buf)
+		if offset > len(page)/4 && shared <= least {
 			best, least = offset, shared
 		}
 	}
@@ -191,16 +277,13 @@ func splitPoint(page []byte) int {
 }
 
 // AppendPage adds a page from a snapshot and visits its records, which must sort after all others.
-func (m Map) AppendPage(bound string, page []byte, visit func(key string, value []byte)) error {
-	_, last, found := m.pages.Max()
-	r := readPage(last)
-	for r.next() {
-	}
-	if len(page) == 0 || found && bound <= string(r.key) {
+func (m *Map) AppendPage(bound string, page []byte, visit func(key string, value []byte)) error {
+	_, last, hasPages := m.pages.Max()
+	if len(page) == 0 || hasPages && bound <= lastKey(last) {
 		return codec.ErrMalformed
 	}
-	previous := ""
-	for r = readPage(page); r.next(); {
+	r, previous := readPage(page), ""
+	for r.next() {
 		key := string(r.key)
 		if key < bound || key <= previous {
 			return codec.ErrMalformed
@@ -208,6 +291,13 @@ func (m Map) AppendPage(bound string, page []byte, visit func(key string, value 
 		visit(key, r.value)
 		previous = key
 	}
-	m.pages.Set(bound, page)
+	m.setPage(bound, page)
 	return r.Err
+}
+
+func lastKey(page []byte) string {
+	r := readPage(page)
+	for r.next() {
+	}
+	return string(r.key)
 }

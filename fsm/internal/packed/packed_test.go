@@ -65,11 +65,14 @@ func TestAgainstMap(t *testing.T) {
 		if err := restored.AppendPage(bound, page, func(string, []byte) {}); err != nil {
 			t.Fatal(err)
 		}
-		if restored.Clone().AppendPage(bound, page, func(string, []byte) {}) == nil {
+		if new(restored.Clone()).AppendPage(bound, page, func(string, []byte) {}) == nil {
 			t.Fatalf("the page %q is accepted twice", bound)
 		}
 	}
 	compare(t, restored, want)
+	if restored.Size() != m.Size() {
+		t.Errorf("the same pages have the sizes %d and %d", m.Size(), restored.Size())
+	}
 }
 
 func compare(t *testing.T, m packed.Map, want map[string]string) {
