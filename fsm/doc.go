@@ -21,7 +21,7 @@
 //
 //	command   what all commands share: their table, checks and encoding, and the entries of the log
 //	op        the commands, each from its encoding to its execution; op_upgrade.go has the feature levels
-//	machine   applying an entry: rights, idempotency keys, and the draft of a transaction
+//	machine   applying an entry: rights, idempotency keys, the draft of a transaction, and the size of the state
 //	plan      choosing new versions, without changing anything
 //	result    transactions and refusals
 //	entity    entities and their validation

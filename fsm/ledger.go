@@ -64,6 +64,14 @@ func (l *ledger) clone() *ledger {
 	return &c
 }
 
+// size is the ledger's part of [View.Size]. The ledger may be nil.
+func (l *ledger) size() int {
+	if l == nil {
+		return 0
+	}
+	return l.records.Size()
+}
+
 // set writes a record, or deletes it if value is nil.
 func (l *ledger) set(key string, value []byte) {
 	if old := l.records.Swap(key, value); old != nil {

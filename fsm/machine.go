@@ -26,6 +26,7 @@ type state struct {
 	replaced   []ReplacedKey // oldest first
 	auditLog   []AuditEntry
 	sum        digest.Sum // of all registries, slots, idempotency keys, grants and replaced keys
+	size       int        // see [View.Size]
 }
 
 // Machine applies the log. Only one goroutine may use it. Others read the views that it returns.
@@ -241,12 +242,12 @@ func (d *draft) begin() {
 }
 
 // set replaces a slot of the registry.
-func (d *draft) set(id string, s *slot) {
+func (d *draft) set(s *slot) {
 	if kind := d.t.Kind; kind != KindBump && kind != KindBatch && kind != KindReserve {
 		s.top = "" // only posting.allocate maintains it
 	}
 	s.revs.Append(d.t.Revision, d.r.oldest)
-	old := d.r.set(id, s)
+	old := d.r.set(s)
 	d.m.sum.Sub(old)
 	d.m.sum.Add(s.sum)
 }
@@ -272,10 +273,10 @@ func (d *draft) commitPlan(plan *Plan) Result {
 	d.t.Changes, d.t.Items = plan.Changes, plan.Items
 	d.t.Allocated, d.t.AllocatedItems = plan.Allocated, plan.AllocatedItems
 	for _, c := range plan.Changes {
-		d.set(c.EntityID, d.r.slot(c.EntityID).withVersion(d.r.id, c.NewVersion))
+		d.set(d.r.slot(c.EntityID).withVersion(d.r.id, c.NewVersion))
 	}
 	for _, c := range d.t.notCurrent() { // the transaction is part of their history, too
-		d.set(c.EntityID, new(*d.r.slot(c.EntityID)))
+		d.set(new(*d.r.slot(c.EntityID)))
 	}
 	result := d.commit()
 	result.Entities = plan.Entities
@@ -300,7 +301,7 @@ func (m *Machine) trim(r *registry) {
 	}
 	if oldest > r.oldest {
 		r.oldest = oldest
-		r.history.Drop(oldest)
+		r.history.drop(oldest)
 		m.expireHolds(r)
 	}
 }
@@ -313,6 +314,7 @@ func (m *Machine) insert(r *registry) {
 	m.names = append(m.names, r.id)
 	m.registries.Set(r.id, r)
 	m.sum.Add(r.sum)
+	m.recount(r)
 }
 
 // isNew reports whether a registry has yet to be inserted.
@@ -330,9 +332,10 @@ func (m *Machine) writable(r *registry) *registry {
 	return r
 }
 
-// rehash updates the state hash after the registry's own fields or its ledger have changed.
+// rehash updates the state hash and the size after the registry's own fields or its ledger have changed.
 func (s *state) rehash(r *registry) {
 	s.sum.Sub(r.sum)
 	r.sum = r.hash()
 	s.sum.Add(r.sum)
+	s.recount(r)
 }

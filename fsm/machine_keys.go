@@ -233,6 +233,7 @@ func (m *Machine) addKey(k keyEntry) {
 	m.keysOf[k.Owner]++
 	m.keys.Append(k)
 	m.sum.Add(hashKey(&k))
+	m.size += keySize(&k)
 }
 
 // expireKey removes the oldest key if it is older than KeyTTL, and reports whether it did.
@@ -252,6 +253,7 @@ func (m *Machine) expireKey() bool {
 		m.rehash(r)
 	}
 	m.sum.Sub(hashKey(&k))
+	m.size -= keySize(&k)
 	delete(m.keyNumbers, k.Name)
 	m.keysOf[k.Owner]--
 	m.keys.Pop()

@@ -236,6 +236,7 @@ type access struct {
 	grants  []*Grant // by name
 	secrets map[Hash]*Grant
 	sum     Hash // what it adds to the state hash
+	size    int  // what it adds to the size of the state
 }
 
 func newAccess(changes uint64, grants []*Grant) *access {
@@ -244,11 +245,13 @@ func newAccess(changes uint64, grants []*Grant) *access {
 	e.Uint(changes)
 	for _, g := range grants {
 		g.encode(&e)
+		a.size += g.overhead()
 		if g.Secret != (Hash{}) {
 			a.secrets[g.Secret] = g
 		}
 	}
 	a.sum = digest.New("tesd access").Bytes(e.Buf).Hash()
+	a.size += len(e.Buf)
 	return a
 }
 
@@ -332,9 +335,11 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 func (m *Machine) setAccess(a *access) {
 	if m.access != nil {
 		m.sum.Sub(m.access.sum)
+		m.size -= m.access.size
 	}
 	m.access = a
 	m.sum.Add(a.sum)
+	m.size += a.size
 }
 
 // Identify returns the caller whose token has this SHA-256.

@@ -164,7 +164,7 @@ func (op Apply) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	d.t.Changes = plan.changes
 	for _, change := range plan.changes {
-		d.set(change.EntityID, plan.slots[change.EntityID])
+		d.set(plan.slots[change.EntityID])
 	}
 	return d.commit(), nil
 }

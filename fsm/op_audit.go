@@ -62,11 +62,16 @@ func (m *Machine) audit(c *Command, what Audit) {
 	m.appendAudit(entry)
 }
 
+// appendAudit adds an entry, and drops the oldest if the log is full.
 func (m *Machine) appendAudit(entry AuditEntry) {
+	m.auditLog = append(m.auditLog, entry)
 	m.sum.Add(entry.hash())
-	if m.auditLog = append(m.auditLog, entry); len(m.auditLog) > MaxAudit {
-		m.sum.Sub(m.auditLog[0].hash())
+	m.size += entry.size()
+	if len(m.auditLog) > MaxAudit {
+		oldest := m.auditLog[0]
 		m.auditLog = m.auditLog[1:]
+		m.sum.Sub(oldest.hash())
+		m.size -= oldest.size()
 	}
 }
 

@@ -34,7 +34,10 @@ func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 		}
 	}
 	tombstone := newRegistry(r.id, r.ordinal)
-	tombstone.deleted, tombstone.ledger, tombstone.keys, tombstone.sum = true, newLedger(), r.keys, r.sum
+	tombstone.deleted = true
+	tombstone.ledger = newLedger()
+	tombstone.keys = r.keys                       // they expire as usual
+	tombstone.sum, tombstone.size = r.sum, r.size // for rehash to subtract
 	m.rehash(tombstone)
 	m.registries.Set(r.id, tombstone)
 	m.audit(d.c, Audit{"registry.delete", r.id, ""})

@@ -101,7 +101,7 @@ func (op Migrate) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	for i := range op.Entities {
 		e := new(d.r.inherit(op.Entities[i]))
-		d.set(e.ID, newSlot(d.r.id, e, revisions.List{}))
+		d.set(newSlot(d.r.id, e, revisions.List{}))
 	}
 	d.t.Changes = make([]Change, 0, len(op.Entities))
 	for s := range d.r.descendants() {

@@ -67,7 +67,7 @@ func (op Put) execute(d *draft) (Result, *Refusal) {
 	}
 	d.begin()
 	d.t.Changes = []Change{change}
-	d.set(e.ID, newSlot(d.r.id, &e, revs))
+	d.set(newSlot(d.r.id, &e, revs))
 	result := d.commit()
 	result.Entities = []Entity{e}
 	return result, nil
@@ -172,6 +172,6 @@ func (op Delete) execute(d *draft) (Result, *Refusal) {
 	}
 	d.begin()
 	d.t.Changes = []Change{old.change("")}
-	d.set(op.EntityID, old.deleted(d.r.id))
+	d.set(old.deleted(d.r.id))
 	return d.commit(), nil
 }

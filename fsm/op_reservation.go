@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 
@@ -233,7 +234,7 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	result := d.commitPlan(&Plan{})
 	e := codec.Encoder{}
 	d.t.encode(&e)
-	d.setReservation(&reservation{number: d.t.Revision, state: Open, previous: d.t.PreviousHash, data: e.Buf, exclusive: d.m.level >= LedgerLevel})
+	d.setReservation(&reservation{number: d.t.Revision, state: Open, previous: d.t.PreviousHash, data: bytes.Clone(e.Buf), exclusive: d.m.level >= LedgerLevel})
 	return result, nil
 }
 

@@ -221,7 +221,7 @@ func (r *registry) planRevert(changes []Change) (back []Change, moved []Finding)
 			now = "its scheme has changed: " + err.Error()
 		}
 		if len(moved) < maxMoved {
-			moved = append(moved, Finding{FindingMoved, change.EntityID, now})
+			moved = append(moved, Finding{FindingMoved, s.def.ID, now})
 		}
 	}
 	return kept, moved

@@ -39,6 +39,9 @@ type registry struct {
 	eras    []era // oldest first; empty unless the cluster was made from a backup
 	keys    heldKeys
 	sum     Hash // what the fields above add to the state hash, without the slots
+
+	slotsSize int // the sum of slot.size over slots; only set changes it
+	size      int // what the registry adds to the size of the state; only state.recount changes it
 }
 
 // heldKeys says which transactions idempotency keys refer to. The history must keep them.
@@ -98,7 +101,7 @@ func (s *slot) change(next string) Change {
 
 func (s *slot) withVersion(registryID, version string) *slot {
 	next := *s
-	next.version = version
+	next.version = strings.Clone(version) // it may be part of a whole block of the history
 	next.sum = next.hash(registryID)
 	return &next
 }
@@ -173,16 +176,20 @@ func (r *registry) live(id string) *slot {
 	return nil
 }
 
-// set replaces a slot and updates the indexes of children. It returns the hash of the old slot, which
+// set adds or replaces the slot of an entity, and updates the indexes of children. It returns the hash of the old slot, which
 // is zero if there was none.
-func (r *registry) set(id string, s *slot) (oldSum Hash) {
+func (r *registry) set(s *slot) (oldSum Hash) {
+	id := s.def.ID
 	old, ok := r.slots.Set(id, s)
 	if ok {
 		oldSum = old.sum
 		if old.def == s.def && old.gone == s.gone { // only the version has changed
+			r.slotsSize += len(s.version) - len(old.version)
 			return oldSum
 		}
+		r.slotsSize -= old.size()
 	}
+	r.slotsSize += s.size()
 	if ok && old.def.Scheme != s.def.Scheme {
 		r.ledger.rekey(old, s)
 	}

@@ -13,18 +13,37 @@ import (
 
 // history holds the transactions of a registry, each as [Transaction.encode] writes it. The rest of a transaction follows
 // from its place: revisions count up, and hashes are computed again from the hash before the first one of its block.
-type history struct{ blocks.Log[notes] }
+//
+// The last transaction is always in the open block. The first block may begin below [registry.oldest], because only whole
+// blocks are dropped.
+type history struct {
+	blocks.Log[attributions]
+	sealedSize int // the sum of blockSize over the full blocks
+}
 
-type block = blocks.Block[notes]
+type block = blocks.Block[attributions]
 
 // append adds the next transaction.
 func (h *history) append(t *Transaction) {
-	h.Append(t.Revision, t.PreviousHash, func(dst []byte) []byte {
+	sealed := h.Append(t.Revision, t.PreviousHash, func(dst []byte) []byte {
 		e := codec.Encoder{Buf: dst}
 		t.encode(&e)
 		return e.Buf
 	})
+	if sealed != nil {
+		h.settle(sealed)
+	}
 	indexTransaction(&h.Open, t)
+}
+
+// settle takes note of a full block that has just been added, and whose index is complete.
+func (h *history) settle(b *block) { h.sealedSize += blockSize(b) }
+
+// drop removes the full blocks that have only revisions below oldest.
+func (h *history) drop(oldest uint64) {
+	for _, b := range h.Drop(oldest) {
+		h.sealedSize -= blockSize(&b)
+	}
 }
 
 // origin says what the transactions of a registry belong to.
@@ -154,14 +173,16 @@ func readBlock(b *block, o origin, hashed bool) iter.Seq2[Transaction, error] {
 	}
 }
 
-// notes index the actors and reasons of a history block. The versions of one entity are spread over many blocks, and
+// attributions index the actors and reasons of a history block. The versions of one entity are spread over many blocks, and
 // listing them must not decompress each one. Copies share their memory, which is only appended to.
-type notes struct {
-	distinct []note
-	index    []uint16 // into distinct, for each transaction
+type attributions struct {
+	distinct []attribution
+	index    []uint16 // into distinct, one for each transaction of the block
+	size     int      // see indexTransaction
 }
 
-type note struct {
+// An attribution says who made a transaction, and why.
+type attribution struct {
 	actor  string
 	reason string // as a JSON string, or severalReasons; empty for none
 }
@@ -169,23 +190,27 @@ type note struct {
 // severalReasons stands for the reasons of a batch, which only the transaction can match to its versions.
 const severalReasons = "*"
 
-// indexTransaction adds the next transaction of a block to its notes.
+// indexTransaction adds the next transaction of a block to its attributions. Their size also counts the transaction's
+// places in the revisions of its entities, because those expire with the block.
 func indexTransaction(b *block, t *Transaction) {
-	n := &b.Index
+	all := &b.Index
 	reason := t.rawString("reason")
 	if reason != nil && t.Kind == KindBatch {
 		reason = []byte(severalReasons)
 	}
-	i := slices.IndexFunc(n.distinct, func(o note) bool { return o.reason == string(reason) && o.actor == t.Actor })
+	i := slices.IndexFunc(all.distinct, func(a attribution) bool { return a.reason == string(reason) && a.actor == t.Actor })
 	if i < 0 {
-		i, n.distinct = len(n.distinct), append(n.distinct, note{strings.Clone(t.Actor), string(reason)})
+		i = len(all.distinct)
+		all.distinct = append(all.distinct, attribution{strings.Clone(t.Actor), string(reason)})
+		all.size += attributionOverhead + len(t.Actor) + len(reason)
 	}
-	n.index = append(n.index, uint16(i))
+	all.index = append(all.index, uint16(i))
+	all.size += indexItemSize * (1 + len(t.Versions()))
 	b.Prose = b.Prose || t.Kind == KindDescribe
 }
 
-// note returns the note of a transaction that the history keeps.
-func (h *history) note(revision uint64) note {
+// attribution returns the attribution of a transaction that the history keeps.
+func (h *history) attribution(revision uint64) attribution {
 	b := h.At(h.Find(revision))
 	return b.Index.distinct[b.Index.index[revision-b.First]]
 }

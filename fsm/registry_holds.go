@@ -17,13 +17,19 @@ type holds struct {
 	ended        tree.Map[uint64, uint64]   // numbers of the final ones, by the revision of their end
 	abandoned    tree.Map[uint64, uint64]   // likewise for the others
 	reverts      tree.Map[uint64, revertMark]
+
+	size int // of spans and reservations; see span.size and reservation.size
 }
 
 func (d *draft) needHolds() {
 	if d.r.holds == nil {
 		d.r.holds = &holds{
-			tree.New[string, uint64](), tree.New[uint64, *reservation](), tree.New[uint64, struct{}](),
-			tree.New[uint64, uint64](), tree.New[uint64, uint64](), tree.New[uint64, revertMark](),
+			spans:        tree.New[string, uint64](),
+			reservations: tree.New[uint64, *reservation](),
+			open:         tree.New[uint64, struct{}](),
+			ended:        tree.New[uint64, uint64](),
+			abandoned:    tree.New[uint64, uint64](),
+			reverts:      tree.New[uint64, revertMark](),
 		}
 	}
 }
@@ -33,7 +39,14 @@ func (h *holds) clone() *holds {
 	if h == nil {
 		return nil
 	}
-	return &holds{h.spans.Copy(), h.reservations.Copy(), h.open.Copy(), h.ended.Copy(), h.abandoned.Copy(), h.reverts.Copy()}
+	c := *h
+	c.spans = h.spans.Copy()
+	c.reservations = h.reservations.Copy()
+	c.open = h.open.Copy()
+	c.ended = h.ended.Copy()
+	c.abandoned = h.abandoned.Copy()
+	c.reverts = h.reverts.Copy()
+	return &c
 }
 
 // reservation is immutable. It is forgotten when it has ended and its end leaves the history.
@@ -135,10 +148,13 @@ func (d *draft) setReservation(v *reservation) {
 	h := d.r.holds
 	if old, ok := h.reservations.Set(v.number, v); ok {
 		d.m.sum.Sub(old.hash(d.r.id))
+		h.size -= old.size()
 		h.open.Delete(old.number)
 		h.abandoned.Delete(old.end)
 	}
 	d.m.sum.Add(v.hash(d.r.id))
+	h.size += v.size()
+	d.m.recount(d.r) // it may be set after the transaction was committed
 	switch v.state {
 	case Open:
 		h.open.Set(v.number, struct{}{})
@@ -185,6 +201,7 @@ func (m *Machine) expireReservations(r *registry, index tree.Map[uint64, uint64]
 		index.Delete(end)
 		r.ledger.forgetRelease(v)
 		r.holds.reservations.Delete(number)
+		r.holds.size -= v.size()
 		delete(m.reservationKeys, v.key)
 		m.sum.Sub(v.hash(r.id))
 	}

@@ -84,11 +84,13 @@ func (d *draft) free(c Change) {
 
 func (d *draft) addSpan(s span) {
 	d.r.holds.spans.Set(s.key(), s.last)
+	d.r.holds.size += s.size()
 	d.m.sum.Add(s.hash(d.r.id))
 }
 
 func (d *draft) dropSpan(s span) {
 	d.r.holds.spans.Delete(s.key())
+	d.r.holds.size -= s.size()
 	d.m.sum.Sub(s.hash(d.r.id))
 }
 

@@ -224,7 +224,7 @@ func (s *snapshotReader) slots(d *codec.Decoder) error {
 		if _, twice := r.slots.Get(e.ID); twice {
 			return fmt.Errorf("entity %s is duplicated", quoteShort(e.ID))
 		}
-		r.set(e.ID, sl)
+		r.set(sl)
 		s.m.sum.Add(sl.sum)
 	}
 	return d.Err
@@ -275,6 +275,9 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 		indexTransaction(stored, &t)
 		r.causes = r.causes || t.causes()
 		s.next, s.last = t.Revision+1, t.Hash
+	}
+	if b.Compressed {
+		h.settle(stored)
 	}
 	return nil
 }

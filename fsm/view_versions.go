@@ -97,12 +97,12 @@ func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {
 	if e.revision < a.r.oldest {
 		return nil
 	}
-	note := a.r.history.note(e.revision)
-	if note.reason == "" && e.reservation >= a.r.oldest {
-		note.reason = a.r.history.note(e.reservation).reason
+	made := a.r.history.attribution(e.revision)
+	if made.reason == "" && e.reservation >= a.r.oldest {
+		made.reason = a.r.history.attribution(e.reservation).reason
 	}
-	info.Actor, info.Cause = note.actor, a.cause(e)
-	switch note.reason {
+	info.Actor, info.Cause = made.actor, a.cause(e)
+	switch made.reason {
 	case "":
 		return nil
 	case severalReasons:
@@ -111,7 +111,7 @@ func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {
 		return err
 	}
 	var err error
-	info.Reason, err = strconv.Unquote(note.reason) // canonical JSON uses only escapes that Go has, too
+	info.Reason, err = strconv.Unquote(made.reason) // canonical JSON uses only escapes that Go has, too
 	return err
 }
 

@@ -45,12 +45,15 @@ type Block[I any] struct {
 
 // Append adds the record with the next number. previous is the hash of the record before it, and encode appends its bytes.
 // The record is then in the open block.
-func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte) []byte) {
+//
+// If the open block was full, Append first seals it, and returns it. No copy of the log has that block yet, so the caller
+// may still change it.
+func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte) []byte) (sealed *Block[I]) {
 	if l.Open.Count >= fullRecords || l.Open.Size >= fullBytes {
 		l.Open.compress()
 		l.Full = append(l.Full, l.Open)
-		likelySize := min(l.Open.Size+l.Open.Size/16, fullBytes)
-		l.Open = Block[I]{Data: make([]byte, 0, likelySize)}
+		sealed = &l.Full[len(l.Full)-1]
+		l.Open = Block[I]{Data: make([]byte, 0, l.likelySize())}
 	}
 	b := &l.Open
 	if b.Count == 0 {
@@ -60,13 +63,26 @@ func (l *Log[I]) Append(number uint64, previous [32]byte, encode func(dst []byte
 	b.Data = encode(b.Data)
 	b.Size = len(b.Data)
 	b.Count++
+	return sealed
 }
 
-// Drop frees the full blocks whose records all have numbers below oldest.
-func (l *Log[I]) Drop(oldest uint64) {
-	for len(l.Full) > 0 && l.Full[0].end() <= oldest {
-		l.Full = l.Full[1:]
+// likelySize returns how many bytes the open block is expected to need, judging by the block before it.
+func (l *Log[I]) likelySize() int {
+	if len(l.Full) == 0 {
+		return 0
 	}
+	size := l.Full[len(l.Full)-1].Size
+	return min(size+size/16, fullBytes)
+}
+
+// Spare estimates the bytes of memory that the open block holds for its future records.
+func (l *Log[I]) Spare() int { return max(l.likelySize()-l.Open.Size, 0) }
+
+// Drop removes the full blocks whose records all have numbers below oldest, and returns them.
+func (l *Log[I]) Drop(oldest uint64) (dropped []Block[I]) {
+	n := l.Find(oldest)
+	dropped, l.Full = l.Full[:n], l.Full[n:]
+	return dropped
 }
 
 // Find returns the position of the block that has a record, for [Log.At].

@@ -1,7 +1,10 @@
 // Package keylog stores idempotency keys in the order of their age, so that the oldest can expire in constant time.
 package keylog
 
-import "sort"
+import (
+	"slices"
+	"sort"
+)
 
 // A Record is the part of an entry that every key has. It has no pointers, so the garbage collector need not look at ten
 // million of them.
@@ -28,6 +31,7 @@ type Log[R any] struct {
 	full    [][]Record // of runLength records each, so that no growth copies them all
 	open    []Record
 	results []numbered[R] // in order
+	popped  int           // results that were removed since the slice was last copied
 	oldest  uint64        // number of the oldest entry
 	base    uint64        // number of the first record in full or open
 }
@@ -83,10 +87,14 @@ func (l *Log[R]) Append(e Entry[R]) {
 func (l *Log[R]) Pop() {
 	if l.At(l.oldest).hasResult {
 		l.results = l.results[1:]
+		l.popped++
+		if l.popped > len(l.results) { // the array keeps the removed results in memory
+			l.results, l.popped = slices.Clone(l.results), 0
+		}
 	}
 	l.oldest++
 	if l.oldest-l.base == runLength {
-		l.full = l.full[1:]
+		l.full = slices.Clone(l.full[1:]) // the old array would keep the run in memory
 		l.base += runLength
 	}
 }
