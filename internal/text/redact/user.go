@@ -24,7 +24,16 @@ func withoutUser(url string) string {
 		// harmless URLs look the same. They lose their beginning, which is better than a password in the history.
 		at = strings.IndexByte(url, '@')
 	}
-	if at < 0 || endsInParameter(url[:at]) || strings.HasPrefix(url[at:], "@sha256:") { // the last is the digest of an image
+	if at < 0 || isSecret(lastParameter(url[:at])) { // the whole value is removed later
+		return url
+	}
+	if end := endOfPassword(url, at); end > 0 {
+		return url[end:]
+	}
+	if strings.HasPrefix(url[at:], digestMarker) {
+		return withoutUser(url[:at]) + url[at:]
+	}
+	if isLogin(lastParameter(url[:at])) {
 		return url
 	}
 	start := 0 // of the host
@@ -42,6 +51,31 @@ func withoutUser(url string) string {
 	}
 	return url[start:]
 }
+
+// digestMarker separates an image from its digest.
+const digestMarker = "@sha256:"
+
+// endOfPassword returns where the host begins in a URL of the form "name:anything@dotted.host", or 0 for another URL.
+// An image with a digest counts as such a host. The index last is that of the last "@" to consider.
+//
+// A link with a port has the same form if an e-mail address follows without a space. It loses its beginning, because a
+// stored password is permanent.
+func endOfPassword(url string, last int) int {
+	colon := strings.IndexByte(url[:last], ':')
+	if colon < 0 || strings.ContainsFunc(url[:colon], endsLink) {
+		return 0
+	}
+	for at := last; at > colon; at = strings.LastIndexByte(url[:at], '@') {
+		host, rest := cutName(url[at+1:])
+		if strings.Contains(host, ".") || strings.Contains(rest, digestMarker) {
+			return at + 1
+		}
+	}
+	return 0
+}
+
+// endsLink reports whether a character belongs to the text around a link, and not to the name of a user.
+func endsLink(r rune) bool { return strings.ContainsRune("[]<"+closers, r) || isWidePunctuation(r) }
 
 // isProse reports whether an "@" between two texts belongs to prose after a link, and not to the link's credentials.
 //
@@ -66,7 +100,7 @@ func isProse(before, after string, mayHavePassword bool) bool {
 		return false
 	case !mayHavePassword: // as in "example.com,ada@example.com" and "wiki,@alice"
 		return isDomain(host) || isMention
-	case strings.ContainsFunc(separator, suggestsProse): // as in "example.com:8080>ada@example.com" and "wiki:8080，@alice"
+	case strings.ContainsFunc(separator, suggestsProse): // as in "example.com:8080>@alice" and "wiki:8080，@alice"
 		return isDomain(host) || isMention && leavesASCII
 	}
 	// "example.com:8080,@alice" is prose, but "ada.king:2024!Secret!@db" and "ada.king:2024!@db/shop" are not.
@@ -130,18 +164,21 @@ func suggestsProse(r rune) bool {
 	return r > unicode.MaxLatin1 && !unicode.Is(unicode.Sc, r) || strings.ContainsRune("\"<>[]`|", r)
 }
 
-// endsInParameter reports whether the start of an authority is like "db:1433;user=sa;password=abc". An "@" after it is
-// a part of the last value.
-func endsInParameter(start string) bool {
+// lastParameter returns the name of the last parameter if the start of an authority is like
+// "db:1433;user=sa;password=abc", or else "". An "@" after that start is a part of the parameter's value.
+func lastParameter(start string) string {
 	parts := strings.Split(start, ";")
 	host := parts[0]
 	isHost := !strings.Contains(host, "@") && !hasInvalidPort(host)
-	if len(parts) == 1 || !isHost {
-		return false
+	name, _, found := strings.Cut(parts[len(parts)-1], "=")
+	if len(parts) == 1 || !isHost || !found {
+		return ""
 	}
-	name, _, found := strings.Cut(strings.ToLower(parts[len(parts)-1]), "=")
-	isLogin := name == "user" || name == "username" || name == "uid"
-	return found && (isLogin || isSecret(name))
+	return strings.ToLower(name)
+}
+
+func isLogin(parameter string) bool {
+	return parameter == "user" || parameter == "username" || parameter == "uid"
 }
 
 // hasInvalidPort reports whether the authority of a URL has a colon that neither a number nor a variable follows.
