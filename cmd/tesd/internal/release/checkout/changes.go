@@ -38,11 +38,7 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 	}
 	changes.Replaced, changes.Published = make(map[*plan.Package][]changelog.Note), make(map[*plan.Package][]changelog.Note)
 	changes.News = make(map[*plan.Package]plan.News)
-	changes.Programs = make(map[*plan.Package]bool)
 	for _, b := range bases.List {
-		if _, ok := bases.HigherMajorTag(b); ok {
-			changes.Programs[b.Package] = c.isGoProgram(b.Dir)
-		}
 		if replaced := b.Replaced(); replaced != "" {
 			if changes.Replaced[b.Package], err = c.readNotes(b.Package, replaced); err != nil {
 				return changes, err

@@ -106,11 +106,15 @@ func Destinations(ctx context.Context, pr *plan.Project, environ []string) (line
 			continue
 		}
 		for _, a := range p.Artifacts(p.Version) {
-			if index, err := upload.DescribeIndex(ctx, pr.Workspace.Root(), environ, a); err != nil {
+			index, doubt, err := upload.DescribeIndex(ctx, pr.Workspace.Root(), environ, a)
+			if err != nil {
 				lines = append(lines, "refused: "+err.Error())
-			} else {
-				names[index] = append(names[index], a.Name)
+				continue
 			}
+			if doubt != "" {
+				lines = append(lines, "warning: "+doubt)
+			}
+			names[index] = append(names[index], a.Name)
 		}
 	}
 	for _, index := range slices.Sorted(maps.Keys(names)) {

@@ -44,9 +44,6 @@ type Changes struct {
 
 	// News has the fragments of each package whose changelog towncrier maintains.
 	News map[*Package]News
-
-	// Programs says of each Go module with a [Bases.HigherMajorTag] whether it is a program, and not a library.
-	Programs map[*Package]bool
 }
 
 // A Diff is the difference between two commits. From is empty if To has no parent.

@@ -28,7 +28,7 @@ func (b *Base) releasedVersions() (versions []string) {
 }
 
 // Refusals returns the reasons for which a new release must not start, or nil. A public release may need a version of a
-// member that is unpublished, or newly need a private member. A Go program may go back below a [Bases.HigherMajorTag].
+// member that is unpublished, or newly need a private member.
 func (p *Plan) Refusals() error { return errors.Join(p.refusals...) }
 
 // checkDependencies looks at the public dependencies of a public release that the plan does not release too. If users

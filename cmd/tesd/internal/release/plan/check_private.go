@@ -9,8 +9,9 @@ import (
 
 // checkPrivateDependencies reports the private members that a public release needs, because its users cannot download them.
 //
-// That is an error only if it is certain: the dependency is required and new, and the package has no upload command, which could
-// bundle the member. An older dependency has been released before, so the member may reach the users in a way that tesd does not know.
+// That is an error only if it is certain: tesd itself uploads the package, and the dependency is required and new. A release
+// that is only tagged needs no index, and a command may bundle the member. An older dependency has been released before, so
+// the member may reach the users in a way that tesd does not know.
 func (p *planner) checkPrivateDependencies(r *Release) {
 	ownUpload := p.Config.Packages[r.EntityID].Upload
 	if ownUpload == config.Off {
@@ -24,11 +25,14 @@ func (p *planner) checkPrivateDependencies(r *Release) {
 			"Make %[3]s public and release it first, or build its code into %s and make it a development dependency. "+
 			"If %[4]s goes to no package index, mark it as private too",
 			d.Position, r, d.Member, r.Base)
-		if ownUpload == "" && d.Required && p.isNewDependency(r.Base, d) {
-			p.refusals = append(p.refusals, problem)
-		} else {
-			p.Warnings.add("%v", problem)
+		if p.Uploads && ownUpload == "" && d.Required && p.isNewDependency(r.Base, d) {
+			if !d.HasHook {
+				p.refusals = append(p.refusals, problem)
+				continue
+			}
+			r.MustNotNeed = append(r.MustNotNeed, d.Key)
 		}
+		p.Warnings.add("%v", problem)
 	}
 }
 

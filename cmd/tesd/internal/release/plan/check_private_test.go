@@ -19,13 +19,13 @@ func TestPrivateDependencies(t *testing.T) {
 		now, before string // fields of the public package a
 		member      string // the manifest of b; the default is private
 		settings    string
+		noUploads   bool
 		want        string
 	}{
 		"new":                      {now: needs, want: refusal},
 		"formerly for development": {now: needs, before: `"devDependencies": {"b": "*"}`, want: refusal},
 		"member without a version": {now: needs, member: `{"name": "b", "private": true}`, want: refusal},
 		"peer":                     {now: `"peerDependencies": {"b": "workspace:^"}`, want: refusal},
-		"built by a hook":          {now: needs + `, "scripts": {"prepack": "tsc"}`, want: refusal},
 		"member without uploads":   {now: needs, settings: "packages: {b: {upload: false}}", want: refusal},
 
 		"released before":  {now: needs, before: needs, want: warning},
@@ -33,6 +33,8 @@ func TestPrivateDependencies(t *testing.T) {
 		"optional peer":    {now: `"peerDependencies": {"b": "*"}, "peerDependenciesMeta": {"b": {"optional": true}}`, want: warning},
 		"bundled":          {now: needs + `, "bundleDependencies": ["b"]`, want: warning},
 		"all bundled":      {now: needs + `, "bundledDependencies": true`, want: warning},
+		"with a hook":      {now: needs + `, "scripts": {"prepack": "tsc"}`, want: warning},
+		"only tagged":      {now: needs, noUploads: true, want: warning},
 		"from a folder":    {now: needs + `, "publishConfig": {"directory": "dist"}`, want: warning},
 		"with own command": {now: needs, settings: "packages: {a: {upload: make}}", want: warning},
 
@@ -47,7 +49,7 @@ func TestPrivateDependencies(t *testing.T) {
 				c.member = private
 			}
 			got := judgePrivate(t, scenario{
-				settings: "tag: '{name}@{version}'\n" + c.settings, history: since("a@1.0.0", "a/x|feat: x"),
+				settings: "tag: '{name}@{version}'\n" + c.settings, uploads: !c.noUploads, history: since("a@1.0.0", "a/x|feat: x"),
 				files:         map[string]string{"a/package.json": `{"name": "a", "version": "1.0.0", ` + c.now + "}", "b/package.json": c.member},
 				adjustChanges: oldFile(0, "a/package.json", "{"+c.before+"}"),
 			})
@@ -73,7 +75,7 @@ func TestWhetherPrivateDependencyIsNew(t *testing.T) {
 		{name: "first release", history: never, want: "refusal"},
 	} {
 		t.Run(s.name, func(t *testing.T) {
-			s.files = files
+			s.files, s.uploads = files, true
 			if got := judgePrivate(t, s); got != s.want {
 				t.Errorf("got %s, want %s", got, s.want)
 			}

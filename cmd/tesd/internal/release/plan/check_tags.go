@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -90,9 +89,9 @@ func (p *planner) warnOfJump(b *Base) {
 	p.Warnings.add("%s counts from the tag %s, although %s has another version there. %s", b, tag.Name, b.versionFile(), advice)
 }
 
-// HigherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
+// higherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
 // the module's path allows. An example is v2.4.0 for a path without /v2, as is common for programs.
-func (bs *Bases) HigherMajorTag(b *Base) (ReleaseTag, bool) {
+func (bs *Bases) higherMajorTag(b *Base) (ReleaseTag, bool) {
 	if b.Ecosystem != workspace.Go || b.Untagged {
 		return ReleaseTag{}, false
 	}
@@ -116,24 +115,17 @@ func (bs *Bases) HigherMajorTag(b *Base) (ReleaseTag, bool) {
 	return ReleaseTag{}, false
 }
 
-// checkHigherMajor reports a release that goes back below a [Bases.HigherMajorTag]. The users of a program would get the
-// code of version 2 as 1.6.1, so that is refused. A library only gets a warning, because its users go by the path.
-func (p *planner) checkHigherMajor(r *Release) {
+// warnOfHigherMajor reports a release that goes back below a [Bases.higherMajorTag]. That is right for those who import
+// or install the module, because they go by its path. But those who download a program get the code of version 2 as 1.6.1.
+func (p *planner) warnOfHigherMajor(r *Release) {
 	b := r.Base
-	tag, ok := p.HigherMajorTag(b)
-	if !ok {
-		return
+	if tag, ok := p.higherMajorTag(b); ok {
+		p.Warnings.add("%s is below the tag %s, whose major version the module path does not allow. "+
+			"Correct go.mod, or add the tag to ignore-tags in %s.\n"+
+			"To count from that tag, release a program as a plain package, with these entries under packages:\n"+
+			"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}",
+			r, tag.Name, config.FileName, b, path.Base(b.ID), b.Dir, b.TagPrefix+"{version}")
 	}
-	cause := fmt.Sprintf("%s is below the tag %s, whose major version the module path does not allow", r, tag.Name)
-	if !p.changes.Programs[b.Package] {
-		p.Warnings.add("%s. Correct go.mod, or add the tag to ignore-tags in %s", cause, config.FileName)
-		return
-	}
-	p.refusals = append(p.refusals, Conflictf("%s.\n"+
-		"To count from that tag, release the program as a plain package, with these entries under packages in %s:\n"+
-		"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}\n"+
-		"To go back instead, add the tag to ignore-tags.",
-		cause, config.FileName, b, path.Base(b.ID), b.Dir, b.TagPrefix+"{version}"))
 }
 
 // warnOfPresumedReleases reports the versions that count as published only because of an inferred baseline. If that

@@ -1,9 +1,8 @@
 package plan_test
 
 import (
+	"strings"
 	"testing"
-
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
 func TestWithdrawnLines(t *testing.T) {
@@ -88,23 +87,20 @@ func TestMaintenanceBranches(t *testing.T) {
 
 func TestHigherMajorTags(t *testing.T) {
 	module := map[string]string{"x/go.mod": "module example.com/m/x"}
-	program := func(bases *plan.Bases, changes *plan.Changes) {
-		changes.Programs = map[*plan.Package]bool{bases.Package("example.com/m/x"): true}
-	}
 	history := since("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y")
 	for _, c := range []struct {
 		scenario
-		isRefused bool
+		warns bool
 	}{
-		{scenario{name: "program", history: history, adjustChanges: program}, true},
-		{scenario{name: "first release", history: since("a@1.0.0 x/v2.4.0", "x/x|fix: y"), adjustChanges: program}, true},
-		{scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0"), adjustChanges: program}, true},
-		{scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history, adjustChanges: program}, false},
-		{scenario{name: "before the last release", history: since("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y"), adjustChanges: program}, false},
-		{scenario{name: "on another branch", history: since("a@1.0.0 x/v1.6.0", "x/x|fix: y"), elsewhere: []string{"x/v2.4.0"}, adjustChanges: program}, false},
+		{scenario{name: "after the last release", history: history}, true},
+		{scenario{name: "first release", history: since("a@1.0.0 x/v2.4.0", "x/x|fix: y")}, true},
+		{scenario{name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0")}, true},
+		{scenario{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history}, false},
+		{scenario{name: "before the last release", history: since("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y")}, false},
+		{scenario{name: "on another branch", history: since("a@1.0.0 x/v1.6.0", "x/x|fix: y"), elsewhere: []string{"x/v2.4.0"}}, false},
 		{
 			scenario{
-				name: "of another module", history: history, adjustChanges: program,
+				name: "of another module", history: history,
 				files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
 			},
 			false,
@@ -114,14 +110,13 @@ func TestHigherMajorTags(t *testing.T) {
 			c.files = module
 		}
 		p, err := c.plan(t)
-		if err != nil {
-			t.Fatalf("%s: %v", c.name, err)
+		if err != nil || p.Refusals() != nil || len(p.Releases) != 1 {
+			t.Fatalf("%s: got %v and the error %v", c.name, p, err)
 		}
-		if err := p.Refusals(); (err != nil) != c.isRefused || len(p.Releases) != 1 {
-			t.Errorf("%s: got %v and the error %v", c.name, p.Names(), err)
+		if strings.Contains(strings.Join(p.Warnings, "\n"), "is below the tag x/v2.4.0") != c.warns {
+			t.Errorf("%s: got the warnings %q", c.name, p.Warnings)
 		}
 	}
-	run(t, []scenario{{name: "library", files: module, history: history, want: "x/v1.6.1", warning: "is below the tag x/v2.4.0"}})
 }
 
 func TestWarningOfFinalVersion(t *testing.T) {

@@ -33,6 +33,7 @@ type scenario struct {
 	args     []string
 	preid    string
 	nextFree bool
+	uploads  bool
 
 	planned map[string]string // the version in the planned comment of a package's changelog
 	pinned  map[string]string // the version that an earlier run gave a package
@@ -145,7 +146,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 }
 
 func (s scenario) locate(pr *plan.Project, arguments plan.Arguments) (*plan.Bases, error) {
-	request := plan.Request{Arguments: arguments, NextFree: s.nextFree}
+	request := plan.Request{Arguments: arguments, NextFree: s.nextFree, Uploads: s.uploads}
 	if s.pinned != nil {
 		request.Pinned = make(map[*plan.Package]version.Version)
 	}

@@ -112,7 +112,7 @@ func Make(bases *Bases, changes Changes) (*Plan, error) {
 	p.warnOfPins()
 	for _, r := range p.Releases {
 		p.warnOfJump(r.Base)
-		p.checkHigherMajor(r)
+		p.warnOfHigherMajor(r)
 	}
 	p.warnOfUnknownUploads()
 	p.warnOfWithdrawals()

@@ -31,6 +31,9 @@ type Release struct {
 	Entry    []changelog.Note `json:"-"` // all notes for the changelog, including those about dependencies
 	Updated  []string         `json:"-"` // the dependencies that move with it
 
+	// MustNotNeed has the private members that a hook must remove from the manifest. Only the archive shows whether it does.
+	MustNotNeed []string `json:"-"`
+
 	inherited []changelog.Note // the notes in Entry that come from the section of a version that was never released
 	isLate    bool             // its merged release pull request lacks some of the notes
 }

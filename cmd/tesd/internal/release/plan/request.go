@@ -17,6 +17,7 @@ import (
 type Request struct {
 	Arguments
 	NextFree bool      // skips the versions of other commits instead of failing
+	Uploads  bool      // tesd itself uploads the release, so it knows what the users get
 	Now      time.Time // for calendar versions
 
 	// Taken has the versions that a merged release pull request has written, but another branch has released, by id.

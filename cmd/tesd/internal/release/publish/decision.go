@@ -125,7 +125,7 @@ func (p planner) decide(ctx context.Context, s *situation) (*decision, error) {
 		p.checkout.Logf("%s", canceled)
 		return s.releaseNothing(), nil
 	}
-	request := plan.Request{Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken, Now: p.now}
+	request := plan.Request{Arguments: s.arguments, NextFree: p.nextFree, Taken: p.taken, Uploads: p.uploads, Now: p.now}
 	if s.earlier != nil {
 		request.Pinned = s.earlier.Versions
 	}

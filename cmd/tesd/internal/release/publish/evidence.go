@@ -20,12 +20,13 @@ type planner struct {
 	args     []string
 	preid    string
 	nextFree bool
+	uploads  bool
 	now      time.Time
 	taken    map[string]version.Version // see [plan.Request.Taken]
 }
 
 func newPlanner(c *checkout.Checkout, o Options, r clusterReader) planner {
-	return planner{checkout: c, cluster: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, now: o.Now}
+	return planner{checkout: c, cluster: r, args: o.Args, preid: o.Preid, nextFree: o.NextFree, uploads: o.Upload, now: o.Now}
 }
 
 // findings are what a command has read about its checkout and its arguments. Nobody changes them.

@@ -47,7 +47,9 @@ func newPackageManagers(c *checkout.Checkout, o Options, runner Runner) *package
 }
 
 func (m *packageManagers) uploadOf(r *plan.Release) *upload.Package {
-	return m.uploadOfVersion(r.Base.Package, r.NewVersion)
+	u := m.uploadOfVersion(r.Base.Package, r.NewVersion)
+	u.MustNotNeed = r.MustNotNeed
+	return u
 }
 
 // uploadOfVersion describes the upload of a version. The setting "upload" can replace the package managers with a script,

@@ -9,9 +9,11 @@ import (
 // A PrivateDependency is a dependency of a public package on a member whose manifest says that it is private.
 type PrivateDependency struct {
 	Member   string // the ID of that member, or its name if it is no package
+	Key      string // its name in the manifest
 	File     string // the file that names the dependency
 	Position string // as "file:line"
 	Required bool   // every installation of the package must download the member
+	HasHook  bool   // a script of npm runs before the packing, and may remove the dependency
 
 	dependency *Dependency
 }
@@ -31,7 +33,10 @@ func (p *Package) PrivateDependencies() (found []PrivateDependency) {
 			if d.On != nil {
 				member = d.On.ID
 			}
-			found = append(found, PrivateDependency{Member: member, File: d.at.File.Path, Position: d.Position(), Required: m.mustDownload(d), dependency: d})
+			found = append(found, PrivateDependency{
+				Member: member, Key: d.key, File: d.at.File.Path, Position: d.Position(),
+				Required: m.mustDownload(d), HasHook: m.hasPackHook(), dependency: d,
+			})
 		}
 	}
 	return found
@@ -61,6 +66,11 @@ func (m *member) mustDownload(d *Dependency) bool {
 	}
 	isOptionalPeer := d.Kind == Peer && root.Str("peerDependenciesMeta", d.key, "optional") == "true"
 	return !isBundled && !isOptionalPeer
+}
+
+func (m *member) hasPackHook() bool {
+	scripts := m.at.File.Root.Get("scripts")
+	return cmp.Or(scripts.Get("prepublishOnly"), scripts.Get("prepublish"), scripts.Get("prepack"), scripts.Get("prepare")) != nil
 }
 
 // IsIn reports whether an earlier content of [PrivateDependency.File] has the dependency. For Cargo and Python, which have

@@ -25,6 +25,7 @@ type Package struct {
 	Artifacts        []workspace.Artifact // what its package managers upload
 	Script           string               // a shell command that replaces the package managers
 	Needs            []string             // the IDs of its dependencies
+	MustNotNeed      []string             // the names of private members, which users cannot download
 
 	artifacts []*artifact // nil if the package has a script
 	awaits    []*Package  // its dependencies that the batch uploads first
@@ -122,6 +123,9 @@ func (b *Batch) Check(ctx context.Context) error {
 	loggedOut := make([]error, len(b.Packages))
 	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) (err error) {
 		a.destination, err = a.index(ctx)
+		if a.destination.doubt != "" {
+			b.logf("%s", a.destination.doubt)
+		}
 		if err == nil {
 			err = a.check(ctx, &a.destination)
 		}

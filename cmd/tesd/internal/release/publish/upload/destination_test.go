@@ -26,12 +26,14 @@ func TestDescribeIndex(t *testing.T) {
 		poetry = python + "[tool.poetry]\n"
 		source = poetry + "[[tool.poetry.source]]\nname = 'wheels'\nurl = 'https://wheels.example/'\n"
 		trial  = "[repositories.testing]\nurl = 'https://trial.example/'\n"
+		inRoot = "npm_package_json=ROOT/package.json"
 		script = "npm_lifecycle_event=release"
 
 		auth         = "home/.config/pypoetry/auth.toml"
 		password     = "POETRY_HTTP_BASIC_WHEELS_PASSWORD=p"
 		job          = "CI=true" // which has no keyring
 		skipped      = "PyPI (sources without a token for uploads: wheels)"
+		onlyLogin    = "wheels (https://wheels.example/); doubt: set repositories.wheels.url"
 		mayBePrivate = "refused: set repositories.wheels.url in its poetry.toml to the address for uploads. To make it public on PyPI, give it the upload command"
 	)
 	uvIndex := func(name, host string) files {
@@ -46,13 +48,19 @@ func TestDescribeIndex(t *testing.T) {
 	for name, c := range map[string]struct {
 		files   files // the home folder is "home"
 		environ []string
-		want    string // the index, or a part of the error after "refused: "
+		want    string // the index, or a part of the error after "refused: ", or "INDEX; doubt: " and a part of the warning
 	}{
-		"npm's default":       {files{"package.json": node}, nil, "the default registry"},
-		"a password":          {files{"package.json": node, ".npmrc": "registry=https://ada:${PW}@own.example/"}, []string{"PW=secret"}, "https://own.example/"},
-		"the user's scope":    {files{"package.json": node, ".npmrc": "registry=general", "home/.npmrc": "@co:registry=scoped"}, nil, "scoped"},
-		"a variable":          {own, []string{"npm_config_registry=chosen"}, "chosen"},
-		"a script's variable": {own, []string{script, "npm_config_registry=exported"}, "refused: .npmrc names the registry https://own.example/"},
+		"npm's default":                   {files{"package.json": node}, nil, "the default registry"},
+		"a password":                      {files{"package.json": node, ".npmrc": "registry=https://ada:${PW}@own.example/"}, []string{"PW=secret"}, "https://own.example/"},
+		"the user's scope":                {files{"package.json": node, ".npmrc": "registry=general", "home/.npmrc": "@co:registry=scoped"}, nil, "scoped"},
+		"a variable":                      {own, []string{"npm_config_registry=chosen"}, "chosen"},
+		"a script's variable":             {own, []string{script, "npm_config_registry=exported"}, "refused: .npmrc names the registry https://own.example/"},
+		"the user's variable in a script": {own, []string{script, inRoot, "npm_config_registry=chosen"}, "chosen; doubt: .npmrc names the registry"},
+		"a script of Yarn":                {own, []string{script, inRoot, "npm_config_user_agent=yarn/1.22.22", "npm_config_registry=exported"}, "refused: .npmrc names"},
+		"a script of another folder": {
+			files{"lib/package.json": node, "lib/.npmrc": "registry=own", ".npmrc": "registry=exported"},
+			[]string{script, inRoot, "npm_config_registry=exported"}, "refused: lib/.npmrc names",
+		},
 		"a script that agrees": {
 			own, []string{script, "npm_config_registry=https://own.example"}, "https://own.example",
 		},
@@ -69,8 +77,8 @@ func TestDescribeIndex(t *testing.T) {
 		"uv's file further up":        {files{"lib/pyproject.toml": python, "uv.toml": "publish-url = 'own'"}, nil, "own"},
 		"uv's nearer table":           {files{"lib/pyproject.toml": python + "[tool.uv]\npackage = true", "uv.toml": "publish-url = 'own'"}, nil, "PyPI"},
 		"uv's only index":             {uvIndex("latest", "ada:secret@own.example"), nil, "latest (https://own.example/)"},
-		"a test name":                 {uvIndex("TestPyPI", "own.example"), nil, "refused: UV_PUBLISH_INDEX"},
-		"a test host":                 {uvIndex("trial", "ada:secret@test.example"), nil, "refused: trial (https://test.example/)"},
+		"a test name":                 {uvIndex("TestPyPI", "own.example"), nil, "TestPyPI (https://own.example/); doubt: UV_PUBLISH_INDEX"},
+		"a test host":                 {uvIndex("trial", "ada:secret@test.example"), nil, "trial (https://test.example/); doubt: trial (https://test.example/)"},
 		"a chosen test index":         {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_INDEX=testing"}, "testing (https://own.example/)"},
 		"an address beside it":        {uvIndex("testing", "own.example"), []string{"UV_PUBLISH_URL=chosen"}, "chosen"},
 		"the project before the user": {withUserAddress, nil, "corp (https://own.example/)"},
@@ -78,7 +86,7 @@ func TestDescribeIndex(t *testing.T) {
 		"a source with a token":   {withSource, []string{"POETRY_PYPI_TOKEN_WHEELS=t"}, "wheels (https://wheels.example/)"},
 		"a source with a login":   {files{"pyproject.toml": source, auth: "pypi-token.wheels = 't'"}, nil, "wheels (https://wheels.example/)"},
 		"a source for look-ups":   {files{"pyproject.toml": source, "poetry.toml": "repositories.wheels.url = 'up'"}, nil, "wheels (up)"},
-		"a test repository":       {files{"pyproject.toml": poetry, "poetry.toml": trial}, nil, "refused: POETRY_REPOSITORIES_NAME_URL"},
+		"a test repository":       {files{"pyproject.toml": poetry, "poetry.toml": trial}, nil, "testing (https://trial.example/); doubt: POETRY_REPOSITORIES_NAME_URL"},
 		"a repository beside it":  {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_OWN_URL=up"}, "own (up)"},
 		"a chosen one for trials": {files{"pyproject.toml": poetry, "poetry.toml": trial}, []string{"POETRY_REPOSITORIES_TESTING_URL=up"}, "testing (up)"},
 		"two repositories":        {twoRepositories, nil, "refused: set POETRY_REPOSITORIES_NAME_URL for only one of them"},
@@ -91,7 +99,10 @@ func TestDescribeIndex(t *testing.T) {
 		"a source and a stored token":   {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{"POETRY_KEYRING_ENABLED=false"}, skipped},
 		"a source and a keyring":        {withSource, nil, mayBePrivate},
 		"a source with a password":      {files{"pyproject.toml": source, auth: "pypi-token.pypi = 't'"}, []string{job, password}, mayBePrivate},
-		"a stored password":             {files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"}, []string{job}, mayBePrivate},
+		"a stored password":             {files{"pyproject.toml": source, auth: "[http-basic.wheels]\nusername = 'ada'"}, []string{job}, onlyLogin},
+		"the only login":                {withSource, []string{job, password}, onlyLogin},
+		"a login and a keyring":         {withSource, []string{password}, mayBePrivate},
+		"two logins":                    {withSource, []string{job, password, "POETRY_HTTP_BASIC_PYPI_PASSWORD=p"}, mayBePrivate},
 		"a password in the address":     {files{"pyproject.toml": strings.Replace(source, "//", "//ada:secret@", 1)}, []string{job}, mayBePrivate},
 		"the public index by name":      {files{"pyproject.toml": source, "poetry.toml": "repositories.pypi.url = 'up'"}, []string{job, password}, mayBePrivate},
 		"a source that is chosen":       {withSource, []string{password, "POETRY_REPOSITORIES_WHEELS_URL=up"}, "wheels (up)"},
@@ -102,12 +113,16 @@ func TestDescribeIndex(t *testing.T) {
 			for name, text := range c.files {
 				writeFile(t, root, name, text)
 			}
-			environ := append(c.environ, "HOME="+filepath.Join(root, "home"))
-			got, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0])
+			environ := []string{"HOME=" + filepath.Join(root, "home")}
+			for _, pair := range c.environ {
+				environ = append(environ, strings.Replace(pair, "=ROOT", "="+root, 1))
+			}
+			got, doubt, err := upload.DescribeIndex(t.Context(), root, environ, artifactsOf(t, root)[0])
+			want, wantDoubt, hasDoubt := strings.Cut(c.want, "; doubt: ")
 			if refusal, isRefused := strings.CutPrefix(c.want, "refused: "); isRefused {
 				wantError(t, err, refusal)
-			} else if got != c.want || err != nil {
-				t.Errorf("got %q, %v; want %q", got, err, c.want)
+			} else if got != want || err != nil || hasDoubt != (doubt != "") || !strings.Contains(doubt, wantDoubt) {
+				t.Errorf("got %q, %q, %v; want %q", got, doubt, err, c.want)
 			}
 		})
 	}

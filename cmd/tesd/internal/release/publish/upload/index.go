@@ -15,6 +15,7 @@ type index struct {
 	name        string // in the settings; it can be empty
 	address     string // for uploads; it can be empty, or contain credentials
 	description string // replaces the name and the address in messages
+	doubt       string // a warning, if the user may have meant another index
 
 	public         bool // it is the public index of its ecosystem
 	addsProvenance bool // the trial of trusted publishing has shown that npm adds provenance by itself
@@ -30,12 +31,13 @@ func (x index) String() string {
 }
 
 // DescribeIndex names the index of an artifact, as far as the files and the variables show it. It runs no program, because
-// a package manager may download itself when it starts. The error says why a release would be refused.
-func DescribeIndex(ctx context.Context, root string, environ []string, a workspace.Artifact) (string, error) {
+// a package manager may download itself when it starts. doubt is the warning that a release would print, and the
+// error says why it would be refused.
+func DescribeIndex(ctx context.Context, root string, environ []string, a workspace.Artifact) (name, doubt string, err error) {
 	c := Open(root, environ)
 	c.runsNoQueries = true
 	x, err := c.manager(a).index(ctx)
-	return x.String(), err
+	return x.String(), x.doubt, err
 }
 
 // Route says with what and to where a package is uploaded, as in "with cargo to in-house". [Batch.Check] finds the indexes.

@@ -48,6 +48,7 @@ func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
 		g.Go(func() error {
 			results[i] = tree.inspect(ctx, a)
 			b.applyPublicRules(ctx, a, &results[i].Findings, o.DryRun)
+			b.refusePrivateMembers(a, &results[i].Findings)
 			return nil
 		})
 	}
@@ -66,6 +67,15 @@ func (b *Batch) inspect(ctx context.Context, o PackOptions) ([]Archive, error) {
 		}
 	}
 	return archives, errors.Join(errs...)
+}
+
+// refusePrivateMembers refuses an archive that still needs a member of [Package.MustNotNeed], unless the versions are spent.
+func (b *Batch) refusePrivateMembers(a *artifact, f *archive.Findings) {
+	for _, name := range a.pkg.MustNotNeed {
+		if slices.Contains(f.Needs, name) && !b.IsSpent {
+			f.Refusals = append(f.Refusals, "the archive needs "+name+", which is private. Release it first, or make it a development dependency")
+		}
+	}
 }
 
 // distinct removes repeated findings. A wheel and its source archive often have the same mistake.
@@ -130,6 +140,7 @@ func (t *workTree) inspect(ctx context.Context, a *artifact) (result inspection)
 		result.Warnings = append(result.Warnings, findings.Warnings...)
 		result.URLRequirements = append(result.URLRequirements, findings.URLRequirements...)
 		result.LacksRepository = findings.LacksRepository
+		result.Needs = findings.Needs
 		result.archives = append(result.archives, Archive{a.pkg, filepath.Base(file), contents.Size, len(contents.Files)})
 		packed = append(packed, contents.Files...)
 	}

@@ -30,6 +30,7 @@ func sameRegistry(a, b string) bool { return strings.TrimRight(a, "/") == string
 //
 // A script of "npm run" gets the general registry of its own folder as a variable, which beats every .npmrc. If the package
 // has another one in its .npmrc, the upload would go to the wrong registry, so indexFrom returns an error.
+// It only warns if the variable comes from the user.
 func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (index, error) {
 	if specific := cmp.Or(p.ownScopeRegistry(), scoped, p.ownRegistry()); specific != "" {
 		return p.indexAt(ctx, specific), nil
@@ -41,11 +42,34 @@ func (p nodePackage) indexFrom(ctx context.Context, scoped, general string) (ind
 	}
 	own := p.npmrcValue(p.path(file), "registry")
 	isInScript := p.getenv("npm_lifecycle_event") != ""
-	if isInScript && own != "" && !sameRegistry(own, general) {
-		return x, fmt.Errorf("%s names the registry %s, but under this script of package.json, %s would go to %s. "+
-			"Set publishConfig.registry in %s to the registry that you mean", file, index{address: own}, p.Name, x, p.Manifest.File.Path)
+	if !isInScript || own == "" || sameRegistry(own, general) {
+		return x, nil
 	}
+	problem := fmt.Errorf("%s names the registry %s, but under this script of package.json, %s would go to %s. "+
+		"Set publishConfig.registry in %s to the registry that you mean", file, index{address: own}, p.Name, x, p.Manifest.File.Path)
+	if p.mayComeFromScript(x) {
+		return x, problem
+	}
+	x.doubt = problem.Error()
 	return x, nil
+}
+
+// mayComeFromScript reports whether the tool that runs the script may have exported a registry by itself. npm and pnpm
+// export what the files say for the folder of the script, whereas Yarn exports a default of its own.
+func (p nodePackage) mayComeFromScript(x index) bool {
+	script := p.getenv("npm_package_json")
+	if script == "" || strings.HasPrefix(p.getenv("npm_config_user_agent"), "yarn/") {
+		return true
+	}
+	inFiles := cmp.Or(
+		p.npmrcValue(filepath.Join(filepath.Dir(script), ".npmrc"), "registry"),
+		p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), "registry"),
+		p.npmrcValue(p.userNPMRC(), "registry"),
+	)
+	if inFiles == "" {
+		return x.public
+	}
+	return sameRegistry(inFiles, x.address)
 }
 
 // askIndex returns the registry to which npm or pnpm uploads from a folder.
@@ -73,11 +97,15 @@ func (p nodePackage) askSetting(ctx context.Context, tool, dir, key string, flag
 
 // readSetting returns a setting of npm from the variables, the .npmrc of a folder, or that of the user.
 func (c *Checkout) readSetting(dir, key string) string {
-	variable := func(key string) string {
-		return cmp.Or(c.getenv("npm_config_"+key), c.getenv("NPM_CONFIG_"+strings.ToUpper(key)))
-	}
-	userFile := cmp.Or(variable("userconfig"), filepath.Join(c.home(), ".npmrc"))
-	return cmp.Or(variable(key), c.npmrcValue(c.path(path.Join(dir, ".npmrc")), key), c.npmrcValue(userFile, key))
+	return cmp.Or(c.npmVariable(key), c.npmrcValue(c.path(path.Join(dir, ".npmrc")), key), c.npmrcValue(c.userNPMRC(), key))
+}
+
+func (c *Checkout) npmVariable(key string) string {
+	return cmp.Or(c.getenv("npm_config_"+key), c.getenv("NPM_CONFIG_"+strings.ToUpper(key)))
+}
+
+func (c *Checkout) userNPMRC() string {
+	return cmp.Or(c.npmVariable("userconfig"), filepath.Join(c.home(), ".npmrc"))
 }
 
 // npmrcValue returns the last value of a key in a file such as .npmrc, with its variables replaced. It returns "" if there is none.

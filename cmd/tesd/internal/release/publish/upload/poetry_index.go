@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -28,8 +29,11 @@ func (p poetry) index(ctx context.Context) (index, error) {
 	inferred, settingsErr := p.inferredRepositories(ctx)
 	x, err := p.onlyRepository(inferred)
 	mayBePublic := x.public || strings.EqualFold(x.name, pythonPublicIndex) // tesd knows no address of the public index
-	if err = cmp.Or(settingsErr, err, p.checkInferred(x, "POETRY_REPOSITORIES_NAME_URL")); err != nil || !mayBePublic {
-		return x, err
+	if err = cmp.Or(settingsErr, err); err != nil || !mayBePublic {
+		return p.doubtInferred(x, "POETRY_REPOSITORIES_NAME_URL"), err
+	}
+	if source, ok := p.onlyUsableSource(ctx); ok && x.public {
+		return source, nil
 	}
 	return p.skipSources(ctx, x)
 }
@@ -70,6 +74,29 @@ func (p poetry) inferredRepositories(ctx context.Context) (map[string]string, er
 func (p poetry) hasToken(name string) bool {
 	isInFile := func(file string) bool { return readSettings(file, "auth.toml").Str("pypi-token", name) != "" }
 	return p.getenv(poetryTokenVariable(name)) != "" || slices.ContainsFunc(p.settingsFiles(), isInFile)
+}
+
+// hasLogin reports whether a variable or a file has a user name or a password under the name of a repository.
+func (p poetry) hasLogin(name string) bool {
+	variable := "POETRY_HTTP_BASIC_" + inVariable(name)
+	isInFile := func(file string) bool { return readSettings(file, "auth.toml").Get("http-basic", name) != nil }
+	return p.getenv(variable+"_USERNAME")+p.getenv(variable+"_PASSWORD") != "" || slices.ContainsFunc(p.settingsFiles(), isInFile)
+}
+
+// onlyUsableSource returns the only source of a project if Poetry has a login for it, and no credentials for the public index.
+// An upload can then succeed nowhere else.
+func (p poetry) onlyUsableSource(ctx context.Context) (index, bool) {
+	sources := slices.DeleteFunc(slices.Clone(p.Manifest.All("tool", "poetry", "source")), func(v *manifest.Value) bool { return v.Str("url") == "" })
+	if len(sources) != 1 || !p.hasLogin(sources[0].Str("name")) {
+		return index{}, false
+	}
+	if p.hasToken(poetryDefaultRepository) || p.hasLogin(poetryDefaultRepository) || p.mayUseKeyring(ctx) {
+		return index{}, false
+	}
+	x := pythonIndex(sources[0].Str("name"), sources[0].Str("url"))
+	x.doubt = fmt.Sprintf("%s goes to its source %s, because Poetry has credentials for no other index. "+
+		"If that is right, set repositories.%s.url in its poetry.toml", p.Name, x, x.name)
+	return x, true
 }
 
 // skipSources returns the public index, with a description that names the sources which tesd has passed over.

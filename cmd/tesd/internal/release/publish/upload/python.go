@@ -42,15 +42,15 @@ func (t target) pythonManager() manager {
 	return uv{p}
 }
 
-// checkInferred refuses an index that tesd has inferred, if it seems to be for trials. Many projects list only such an index,
-// because the public one needs no setting. The public index cannot replace it, because the package may be private.
-func (p pythonPackage) checkInferred(x index, variables string) error {
+// doubtInferred adds a warning to an index that tesd has inferred, if it seems to be for trials. Many projects list only such
+// an index, because the public one needs no setting. The public index cannot replace it, because the package may be private.
+func (p pythonPackage) doubtInferred(x index, variables string) index {
 	isTest := func(name string) bool { return strings.HasPrefix(strings.ToLower(name), "test") }
 	if address, err := url.Parse(x.address); isTest(x.name) || err == nil && isTest(address.Host) {
-		return fmt.Errorf("the only index for uploads in the settings of %s is %s, which looks like a test index. "+
+		x.doubt = fmt.Sprintf("%s goes to %s, the only index for uploads in its settings, although that looks like a test index. "+
 			"Choose an index with %s, or remove that one from the settings to upload to %s", p.Name, x, variables, pythonPublicIndex)
 	}
-	return nil
+	return x
 }
 
 // build runs a command that writes the wheel and the source archive.

@@ -42,7 +42,7 @@ func (u uv) index(context.Context) (index, error) {
 	if chosen != "" {
 		return x, nil
 	}
-	return x, u.checkInferred(x, "UV_PUBLISH_INDEX or UV_PUBLISH_URL")
+	return u.doubtInferred(x, "UV_PUBLISH_INDEX or UV_PUBLISH_URL"), nil
 }
 
 // check relies on the fact that uv uploads nothing without credentials, even to an index that needs none.

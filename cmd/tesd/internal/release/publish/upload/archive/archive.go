@@ -190,6 +190,8 @@ type Findings struct {
 	// Only the public indexes refuse these, so the caller decides, which knows the index.
 	URLRequirements []string // the names of the Python requirements that are URLs
 	LacksRepository bool     // an npm package has no field "repository"
+
+	Needs []string // the dependencies and peers of an npm package
 }
 
 func (f *Findings) refuse(format string, args ...any) {

@@ -153,7 +153,7 @@ func TestPythonPackages(t *testing.T) {
 }
 
 func TestWheelsWithoutCode(t *testing.T) {
-	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "refusal: the wheel has no code"
+	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "warning: the wheel has no code"
 	for _, c := range []struct{ entryPoints, requirement, file, want string }{
 		{program, "", "kelp/py.typed", noCode},
 		{"[gui_scripts]\r\nkelp=kelp:main", "", "kelp/py.typed", noCode},

@@ -36,6 +36,7 @@ func inspectNode(a *Archive, name, version string) (f Findings) {
 	}
 	a.inspectEntryPoints(m, &f)
 	a.inspectRanges(m, &f)
+	f.Needs = slices.AppendSeq(slices.Collect(maps.Keys(m.object("dependencies"))), maps.Keys(m.object("peerDependencies")))
 	f.LacksRepository = textsIn(m["repository"]) == nil
 	return f
 }
