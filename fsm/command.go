@@ -61,10 +61,11 @@ func (c *Command) EntityID() string {
 
 // Check returns the validation errors that do not depend on the state. The machine refuses
 // such a command with INVALID_REQUEST.
-func (c *Command) Check() []Problem { return c.checkAt(MaxLevel) }
+func (c *Command) Check() []Problem { return c.checkFor(true) }
 
-func (c *Command) checkAt(level uint64) []Problem {
-	ch := checker{semverOnly: level < LedgerLevel}
+// checkFor is Check for a state that has all schemes of versions, or only SemVer.
+func (c *Command) checkFor(allSchemes bool) []Problem {
+	ch := checker{semverOnly: !allSchemes}
 	if c.Kind().spec().target != onCluster {
 		ch.err("", CheckRegistryID(c.Registry))
 	}
@@ -88,7 +89,7 @@ const (
 )
 
 func (c *Command) encode(dst []byte) codec.Encoder {
-	e := codec.Encoder{Buf: dst, Level: c.Kind().spec().level}
+	e := codec.Encoder{Buf: dst, Level: uint64(c.Kind().spec().needs)}
 	if dst == nil {
 		e.Buf = make([]byte, 0, 64+len(c.Registry)+len(c.Actor)+len(c.Key)) // enough for most bumps
 	}
@@ -96,11 +97,12 @@ func (c *Command) encode(dst []byte) codec.Encoder {
 	e.String(c.Registry)
 	e.String(c.Actor)
 	e.String(c.Key)
-	e.Flags(commandHasIfMatch.If(c.IfMatch != nil), commandHasGrant.If(e.Since(5, c.Grant != 0)))
+	hasGrant := e.Since(callersHaveGrants, c.Grant != 0)
+	e.Flags(commandHasIfMatch.If(c.IfMatch != nil), commandHasGrant.If(hasGrant))
 	if c.IfMatch != nil {
 		e.Uint(*c.IfMatch)
 	}
-	if c.Grant != 0 {
+	if hasGrant {
 		e.Uint(c.Grant)
 	}
 	c.Op.encode(&e)
@@ -129,8 +131,8 @@ func DecodeCommand(b []byte) (Command, error) {
 	} else if len(b) > 0 {
 		return Command{}, fmt.Errorf("unknown command type %d: %w", kind, ErrNewerFormat)
 	}
-	if op, ok := c.Op.(Upgrade); ok && op.Level > MaxLevel {
-		return Command{}, fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", op.Level, MaxLevel, ErrNewerFormat)
+	if op, ok := c.Op.(Upgrade); ok && op.checkSupported() != nil {
+		return Command{}, op.checkSupported()
 	}
 	if err := d.Finish(); err != nil {
 		return Command{}, fmt.Errorf("decoding a %v command: %w", kind, err)

@@ -42,8 +42,8 @@ const (
 // A spec describes a kind of command.
 type spec struct {
 	name   string // as in receipts
-	level  uint64 // the feature level that introduced it
-	verb   Verb   // the right that it requires
+	needs  feature
+	verb   Verb // the right that it requires
 	target subject
 	decode func(*codec.Decoder) Op
 }
@@ -60,53 +60,53 @@ const (
 func (k Kind) spec() spec {
 	switch k {
 	case KindBump:
-		return spec{"bump", 1, VerbBump, onRegistry, decodeBump}
+		return spec{"bump", firstCommands, VerbBump, onRegistry, decodeBump}
 	case KindBatch:
-		return spec{"batch", 1, VerbBump, onRegistry, decodeBatch}
+		return spec{"batch", firstCommands, VerbBump, onRegistry, decodeBatch}
 	case KindMigrate:
-		return spec{"migrate", 1, VerbWrite, onAnyRegistry, decodeMigrate}
+		return spec{"migrate", firstCommands, VerbWrite, onAnyRegistry, decodeMigrate}
 	case KindPut:
-		return spec{"put", 1, VerbWrite, onAnyRegistry, decodePut}
+		return spec{"put", firstCommands, VerbWrite, onAnyRegistry, decodePut}
 	case KindDelete:
-		return spec{"delete", 1, VerbWrite, onRegistry, decodeDelete}
+		return spec{"delete", firstCommands, VerbWrite, onRegistry, decodeDelete}
 	case KindReserve:
-		return spec{"reserve", 4, VerbBump, onRegistry, decodeReserve}
+		return spec{"reserve", registriesHaveHolds, VerbBump, onRegistry, decodeReserve}
 	case KindCommit:
-		return spec{"commit", 4, VerbBump, onRegistry, decodeCommit}
+		return spec{"commit", registriesHaveHolds, VerbBump, onRegistry, decodeCommit}
 	case KindAbandon:
-		return spec{"abandon", 4, VerbBump, onRegistry, decodeAbandon}
+		return spec{"abandon", registriesHaveHolds, VerbBump, onRegistry, decodeAbandon}
 	case KindRevert:
-		return spec{"revert", 4, VerbBump, onRegistry, decodeRevert}
+		return spec{"revert", registriesHaveHolds, VerbBump, onRegistry, decodeRevert}
 	case KindApply:
-		return spec{"apply", 5, VerbWrite, onAnyRegistry, decodeApply}
+		return spec{"apply", registriesCanBeApplied, VerbWrite, onAnyRegistry, decodeApply}
 	case KindRecord:
-		return spec{"record", 6, VerbBump, onRegistry, decodeRecord}
+		return spec{"record", ledgerIsComplete, VerbBump, onRegistry, decodeRecord}
 	case KindJoin:
-		return spec{"join", 7, VerbBump, onRegistry, decodeJoin}
+		return spec{"join", releasesHaveState, VerbBump, onRegistry, decodeJoin}
 	case kindRenew:
-		return spec{"renew", 7, VerbBump, onRegistry, decodeRenew}
+		return spec{"renew", releasesHaveState, VerbBump, onRegistry, decodeRenew}
 	case KindProgress:
-		return spec{"progress", 7, VerbBump, onRegistry, decodeProgress}
+		return spec{"progress", releasesHaveState, VerbBump, onRegistry, decodeProgress}
 	case KindDescribe:
-		return spec{"describe", 7, VerbBump, onRegistry, decodeDescribe}
+		return spec{"describe", versionsHaveDetails, VerbBump, onRegistry, decodeDescribe}
 	case kindFreeze:
-		return spec{"freeze", 6, VerbAdmin, onRegistry, decodeFreeze}
+		return spec{"freeze", registriesCanBeFrozen, VerbAdmin, onRegistry, decodeFreeze}
 	case kindDeleteRegistry:
-		return spec{"deleteRegistry", 6, VerbAdmin, onRegistry, decodeDeleteRegistry}
+		return spec{"deleteRegistry", registriesCanBeDeleted, VerbAdmin, onRegistry, decodeDeleteRegistry}
 	case kindAudit:
-		return spec{"audit", 6, VerbAdmin, onCluster, decodeAudit}
+		return spec{"audit", changesAreAudited, VerbAdmin, onCluster, decodeAudit}
 	case kindGenesis:
-		return spec{"genesis", 1, VerbAdmin, onCluster, decodeGenesis}
+		return spec{"genesis", firstCommands, VerbAdmin, onCluster, decodeGenesis}
 	case kindLead:
-		return spec{"lead", 1, VerbAdmin, onCluster, decodeLead}
+		return spec{"lead", firstCommands, VerbAdmin, onCluster, decodeLead}
 	case kindUpgrade:
-		return spec{"upgrade", 1, VerbAdmin, onCluster, decodeUpgrade}
+		return spec{"upgrade", firstCommands, VerbAdmin, onCluster, decodeUpgrade}
 	case kindAllowAccess:
-		return spec{"allow", 5, VerbAdmin, onCluster, decodeAllowAccess}
+		return spec{"allow", callersHaveGrants, VerbAdmin, onCluster, decodeAllowAccess}
 	case kindRevokeAccess:
-		return spec{"revoke", 5, VerbAdmin, onCluster, decodeRevokeAccess}
+		return spec{"revoke", callersHaveGrants, VerbAdmin, onCluster, decodeRevokeAccess}
 	case kindRotateKey:
-		return spec{"rotate", 5, VerbAdmin, onCluster, decodeRotateKey}
+		return spec{"rotate", signingKeyRotates, VerbAdmin, onCluster, decodeRotateKey}
 	}
 	return spec{}
 }

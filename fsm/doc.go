@@ -20,7 +20,8 @@
 // The name of a file starts with its layer. A bump passes from machine.go through op_bump.go to plan.go, and back.
 //
 //	command   what all commands share: their table, checks and encoding, and the entries of the log
-//	op        the commands, each from its encoding to its execution; op_upgrade.go has the feature levels
+//	op        the commands, each from its encoding to its execution; op_upgrade.go has the table of features,
+//	          and op_legacy.go the algorithms that only old log entries need
 //	machine   applying an entry: rights, idempotency keys, the draft of a transaction, and the size of the state
 //	plan      choosing new versions, without changing anything
 //	result    transactions and refusals

@@ -208,13 +208,13 @@ func (x *Entity) encode(e *codec.Encoder) {
 	e.String(x.ParentVersionID)
 	// Files above the limit of the first release follow in a list of their own. So a log in which it refused a longer list
 	// keeps its meaning.
-	more := e.Since(5, len(x.Files) > MaxFiles)
+	more := e.Since(entitiesHaveManyFiles, len(x.Files) > MaxFiles)
 	e.Flags(
 		entityDisplayInUI.If(x.DisplayInUI),
-		entityHasDependencies.If(e.Since(5, len(x.DependsOn) > 0)),
+		entityHasDependencies.If(e.Since(entitiesHaveDependencies, len(x.DependsOn) > 0)),
 		entityHasMoreFiles.If(more),
-		entityHasScheme.If(e.Since(6, x.Scheme != "")),
-		entityHasGroup.If(e.Since(6, x.Group != nil)),
+		entityHasScheme.If(e.Since(entitiesHaveSchemes, x.Scheme != "")),
+		entityHasGroup.If(e.Since(entitiesHaveGroups, x.Group != nil)),
 	)
 	e.String(x.DisplayName)
 	e.String(x.Description)
@@ -249,7 +249,7 @@ func encodeFiles(e *codec.Encoder, files []File) {
 		e.String(f.Replacement)
 		e.String(f.Description)
 		e.String(f.DefaultVersion)
-		hasFrom := e.Since(5, f.From != "")
+		hasFrom := e.Since(filesHaveSteps, f.From != "")
 		e.Flags(fileRequired.If(f.Required), fileHasFrom.If(hasFrom))
 		if hasFrom {
 			e.String(f.From)

@@ -34,18 +34,19 @@ const (
 	tableFreed    = "f" // entity, bump signature, ref → revision of a bump that was reverted with Reuse
 	tableHorizons = "h" // entity → version below which the ledger may be incomplete
 
-	// From ReleaseLevel on:
+	// With releasesHaveState:
 	tableOwners   = "s" // entity → Owner
 	tableChanged  = "c" // entity → revision at which a version of a release was last reserved, uploaded or released
 	tableBranches = "b" // entity, branch → reservation of the unfinished release
 	tableReleases = "p" // reservation → release
 	tableLeases   = "l" // reservation, run → duration, and latest and first serial number
 
+	// With versionsHaveDetails:
 	tableDescribed  = "D" // nothing → revision of the last describe
 	tableDependents = "d" // package name, entity that has required it, ecosystem → ordinal of the package
 	tableProviders  = "u" // package → entity
 
-	// From OutcomeLevel on:
+	// With releasesHaveOutcomes:
 	tableOutcomes = "x" // reservation → Outcome
 )
 
@@ -98,16 +99,18 @@ func (l *ledger) uses(table string) bool {
 	return false
 }
 
-// level returns the lowest feature level that has the tables in use. Every release and every record with a source
-// leaves an owner behind.
-func (l *ledger) level() uint64 {
-	if l.uses(tableOutcomes) {
-		return OutcomeLevel
+// newestFeature returns the latest feature whose tables are in use, which a backup must therefore have. Every release and
+// every record with a source leaves an owner behind.
+func (l *ledger) newestFeature() feature {
+	switch {
+	case l.uses(tableOutcomes):
+		return releasesHaveOutcomes
+	case l.uses(tableOwners):
+		return releasesHaveState
+	case l.uses(tableDescribed):
+		return versionsHaveDetails
 	}
-	if l.uses(tableOwners) || l.uses(tableDescribed) {
-		return ReleaseLevel
-	}
-	return LedgerLevel
+	return ledgerIsComplete
 }
 
 func (l *ledger) hash() Hash {

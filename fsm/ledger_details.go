@@ -96,7 +96,7 @@ func (l *ledger) describe(e ledgerEntry, details *Details, notes notesLocation) 
 	l.put(e)
 }
 
-// noteDescribe records that the ledger has details, so that its backups need ReleaseLevel.
+// noteDescribe records that the ledger has details, so that its backups need versionsHaveDetails.
 func (l *ledger) noteDescribe(revision uint64) { l.setNumber(tableDescribed, revision) }
 
 // addDetails completes the details of a version.
@@ -146,7 +146,7 @@ type Dependent struct {
 // the entity from. A version appears once for each such requirement.
 func (r Registry) Dependents(name, from string) iter.Seq[Dependent] {
 	return func(yield func(Dependent) bool) {
-		if r.s.level < ReleaseLevel {
+		if !r.s.has(versionsHaveDetails) {
 			return
 		}
 		// The index lists every entity that has ever required the package, so that a bump need not update it.
@@ -170,7 +170,7 @@ func (r Registry) Dependents(name, from string) iter.Seq[Dependent] {
 // Provider returns the entity that was last described as a package, and its current version. An entity whose current
 // version has no details counts as the package that has its id as the name.
 func (r Registry) Provider(p Package) (EntityVersion, bool) {
-	if r.s.level < ReleaseLevel {
+	if !r.s.has(versionsHaveDetails) {
 		return EntityVersion{}, false
 	}
 	if s := r.r.storedProvider(p); s != nil {
@@ -188,12 +188,12 @@ func (r *registry) storedProvider(p Package) *slot {
 	return r.live(string(r.ledger.records.Get(tableProviders + p.key())))
 }
 
-// provide makes an entity the provider of packages. From isolationLevel on, it replaces another provider only if the
+// provide makes an entity the provider of packages. With providersAreProtected, it replaces another provider only if the
 // caller may bump that one. Otherwise a token for one entity could decide what the version of any package is.
 func (d *draft) provide(id string, packages []Package) {
 	for _, p := range packages {
 		previous := cmp.Or(d.r.storedProvider(p), d.r.live(p.Name))
-		if d.m.level < isolationLevel || previous == nil || d.mayBump(previous.def.ID) {
+		if !d.m.has(providersAreProtected) || previous == nil || d.mayBump(previous.def.ID) {
 			d.r.ledger.set(tableProviders+p.key(), []byte(id))
 		}
 	}

@@ -45,7 +45,7 @@ func (v View) Leases() iter.Seq[HeldLease] {
 // HasLeases reports whether a run holds a lease on one of the registry's releases.
 func (r Registry) HasLeases() bool {
 	open, _ := r.OpenReservations()
-	return open > 0 && r.s.level >= ReleaseLevel && r.r.ledger.uses(tableLeases)
+	return open > 0 && r.s.has(releasesHaveState) && r.r.ledger.uses(tableLeases)
 }
 
 func leaseKey(number uint64, run string) string {

@@ -91,7 +91,7 @@ func (l *ledger) setOutcome(number uint64, o Outcome) {
 // outcomeAfter returns the outcome that a reservation has after an abandon.
 func (d *draft) outcomeAfter(op Abandon) Outcome {
 	l := d.r.ledger
-	if d.m.level < OutcomeLevel || l.release(op.Reservation) == nil {
+	if !d.m.has(releasesHaveOutcomes) || l.release(op.Reservation) == nil {
 		return Outcome{}
 	}
 	o := l.outcome(op.Reservation)
@@ -170,7 +170,7 @@ func (l *ledger) isOvertaken(entity *slot, reserved ledgerEntry) bool {
 
 // encodeURL writes the URL of a CI job as the last field of a command, if there is one.
 func encodeURL(e *codec.Encoder, url string) {
-	if e.Since(OutcomeLevel, url != "") {
+	if e.Since(releasesHaveOutcomes, url != "") {
 		e.String(url)
 	}
 }

@@ -37,7 +37,7 @@ const (
 )
 
 func (s *Source) encode(e *codec.Encoder) {
-	e.Since(ReleaseLevel, true)
+	e.Since(releasesHaveState, true)
 	e.String(s.Repository)
 	e.String(s.Branch)
 	e.String(s.Commit)
@@ -123,7 +123,7 @@ func (d *draft) own(id string, s *Source) {
 // Owners iterates over the entities that have an owner, ordered by id. Deleted entities keep theirs.
 func (r Registry) Owners() iter.Seq2[string, Owner] {
 	return func(yield func(string, Owner) bool) {
-		if r.s.level < ReleaseLevel {
+		if !r.s.has(releasesHaveState) {
 			return
 		}
 		for id, value := range r.r.ledger.records.Scan(tableOwners, "") {

@@ -58,7 +58,7 @@ func (p posting) create() {
 // allocate enters the new versions of a bump, a batch or a reservation.
 func (p posting) allocate() {
 	var all request
-	if p.t.has("ref") || len(p.t.Versions()) > 1 { // a plain bump is not worth parsing
+	if p.t.hasField("ref") || len(p.t.Versions()) > 1 { // a plain bump is not worth parsing
 		all = requestOf(p.t)
 	}
 	for request, changes := range all.split(p.t) {
@@ -98,7 +98,7 @@ func (p posting) endReservation() {
 	for _, c := range p.t.Reserved {
 		e := p.entry(c)
 		e.reservation = request.Reservation
-		recordReverted := e.recorded && e.state == VersionReverted && p.r.s.level >= ReleaseLevel
+		recordReverted := e.recorded && e.state == VersionReverted && p.r.s.has(recordsCanBeReverted)
 		switch {
 		case recordReverted && p.t.Kind == KindCommit:
 			p.enter(e, VersionReleased)
@@ -136,7 +136,7 @@ func (p posting) revert() {
 	for _, c := range p.revertedVersions(mark.original) {
 		switch e := p.entry(c); {
 		case e.revision != mark.original && e.revision != 0: // another transaction released it
-		case e.revision == 0 && e.recorded && p.r.s.level >= ReleaseLevel: // a record has only vouched for it
+		case e.revision == 0 && e.recorded && p.r.s.has(recordsCanBeReverted): // a record has only vouched for it
 		case mark.final && p.canFree(&e):
 			if p.remove(e); e.signature != "" {
 				p.set(freedKey(e.id, e.signature, e.ref), binary.AppendUvarint(nil, e.revision))

@@ -13,7 +13,7 @@ import (
 // state is all that is replicated.
 type state struct {
 	index      uint64 // of the last log entry applied; not part of the state hash
-	level      uint64 // see [MaxLevel]
+	level      featureLevel
 	cluster    Genesis
 	stamp      int64 // of the last entry; never goes back
 	age        int64 // the age clock, see the package comment
@@ -112,7 +112,7 @@ func (m *Machine) apply(c *Command) Result {
 	case Lead:
 		return Result{}
 	case Upgrade:
-		m.upgrade(op.Level)
+		m.upgrade(featureLevel(op.Level))
 		return Result{}
 	case Genesis:
 		if problems := c.Check(); problems != nil {
@@ -176,12 +176,10 @@ func (s *state) check(c *Command) *Refusal {
 	if s.cluster.ClusterID == "" {
 		return refuse(CodeNotReady, "", "", "")
 	}
-	if s.level < MaxLevel { // else every command is allowed
-		if level := c.Level(); level > s.level {
-			return refuse(CodeNotReady, "", strconv.FormatUint(level, 10), strconv.FormatUint(s.level, 10))
-		}
+	if refusal := s.checkLevel(c); refusal != nil {
+		return refusal
 	}
-	if problems := c.checkAt(s.level); problems != nil {
+	if problems := c.checkFor(s.has(entitiesHaveSchemes)); problems != nil {
 		return refuseShape(problems)
 	}
 	return nil
@@ -260,7 +258,7 @@ func (d *draft) commit() Result {
 	r.causes = r.causes || t.causes()
 	r.history.append(t)
 	if l := r.ledger; l != nil && (l.backfill == nil || l.backfill.next == t.Revision) {
-		l.essential = l.essential || m.levelOf(d.c) >= LedgerLevel
+		l.essential = l.essential || m.usesLedger(d.c)
 		posting{l, d.view(), t, d.mayFree}.post()
 	}
 	m.trim(r)
@@ -282,9 +280,6 @@ func (d *draft) commitPlan(plan *Plan) Result {
 	result.Entities = plan.Entities
 	return result
 }
-
-// levelOf is [Command.Level] without the garbage.
-func (m *Machine) levelOf(c *Command) uint64 { return c.encode(m.scratch[:0]).Level }
 
 // trim drops the history that the cluster need not keep, except for what idempotency keys or a backfill need.
 func (m *Machine) trim(r *registry) {
@@ -308,7 +303,7 @@ func (m *Machine) trim(r *registry) {
 
 // insert makes a registry part of the state.
 func (m *Machine) insert(r *registry) {
-	if m.level >= LedgerLevel {
+	if m.has(ledgerIsComplete) {
 		r.ledger = newLedger()
 	}
 	m.names = append(m.names, r.id)

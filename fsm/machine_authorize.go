@@ -44,7 +44,7 @@ func (g *Grant) require(verb Verb, ids []string) *Refusal {
 // mayFree reports whether Reuse frees a version of an entity. A caller cannot know that nothing was published for an
 // entity that it may not bump.
 func (d *draft) mayFree(id string) bool {
-	if d.m.level < LedgerLevel || d.c.Caller() == System {
+	if !d.m.has(reuseNeedsRight) || d.c.Caller() == System {
 		return true
 	}
 	if g, _ := d.m.grant(d.c.Caller(), d.m.stamp, VerbBump, d.r.id); g == nil || g.allows(VerbBump, id) {
@@ -141,7 +141,7 @@ func (r Registry) namedByTransaction(revision uint64) []string {
 	if t.Kind == KindCommit || t.Kind == KindAbandon {
 		return r.namedByReservation(requestOf(&t).Reservation)
 	}
-	if t.Kind == KindRecord && r.s.level >= ReleaseLevel {
+	if t.Kind == KindRecord && r.s.has(recordsCanBeReverted) {
 		return request{Targets: requestOf(&t).Versions}.named()
 	}
 	return requestOf(&t).named()

@@ -40,13 +40,13 @@ func scopedNameOfKey(c *Command) keyName {
 
 // keyNameFor returns the name under which the key of a command is stored, or will be, and whether that name is scoped.
 //
-// If the registries a and b both use the key "deploy-1", then a, which came first, gets the plain name. Below
-// isolationLevel, b gets that name too, and its command is refused. From that level on, b gets a scoped name.
+// If the registries a and b both use the key "deploy-1", then a, which came first, gets the plain name. Before
+// keysBelongToRegistries, b gets that name too, and its command is refused. With that feature, b gets a scoped name.
 // Plain names stay in use so that a request that is repeated across the upgrade finds its key. They also let older
 // releases read a backup.
 func (m *Machine) keyNameFor(c *Command, request [16]byte) (name keyName, isScoped bool) {
 	plain := nameOfKey(c.Key)
-	if m.level < isolationLevel || m.keyBelongsTo(plain, c.Registry, request) {
+	if !m.has(keysBelongToRegistries) || m.keyBelongsTo(plain, c.Registry, request) {
 		return plain, false
 	}
 	scoped := scopedNameOfKey(c)
@@ -87,14 +87,14 @@ func (m *Machine) keyBelongsTo(name keyName, registryID string, request [16]byte
 		return false
 	}
 	k := m.keys.At(n)
-	if k.Registry == noRegistry { // stored below isolationLevel, when its registry did not exist
+	if k.Registry == noRegistry { // stored before keysBelongToRegistries, when its registry did not exist
 		return k.Request == request // the hash of a request includes the id of its registry
 	}
 	return m.names[k.Registry] == registryID
 }
 
 // noteScopedKey records that a registry has a key that older releases would not find. Every later backup needs
-// isolationLevel, even after that key has expired.
+// keysBelongToRegistries, even after that key has expired.
 func (m *Machine) noteScopedKey() {
 	if !m.scopedKeys {
 		m.scopedKeys = true
@@ -115,7 +115,7 @@ type keyEntry = keylog.Entry[savedResult]
 type keyOwner = uint16
 
 func (m *Machine) ownerOf(c *Command) keyOwner {
-	if c.Grant == 0 || m.level < LedgerLevel {
+	if c.Grant == 0 || !m.has(tokensHaveKeyQuotas) {
 		return 0
 	}
 	return keyOwner(c.Grant%math.MaxUint16 + 1)
@@ -187,7 +187,7 @@ func (m *Machine) remember(name keyName, isScoped bool, request [16]byte, c *Com
 		m.keepReservationKey(name, request, c.Registry, result.Revision)
 	case succeeded && result.Replayed: // the reservation or the ledger remembers the result, as for a bump with Once
 	case !succeeded && !refusal.kept(): // the caller is to come back later with the same key
-	case !registryExists && m.level >= isolationLevel:
+	case !registryExists && m.has(keysBelongToRegistries):
 		// Only a scoped name can tie the key to a registry that does not exist. It does not raise the level of backups,
 		// or one misspelled registry would do so for good. An older release may then miss the key and execute a repeated
 		// request. That is safe, because the request has had no effect.
@@ -334,7 +334,7 @@ func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result,
 	if _, refusal := m.reservation(r, name.number); refusal != nil {
 		return Result{Replayed: true}, refusal
 	}
-	if m.level >= LedgerLevel && !v.final() {
+	if m.has(reservationsTrackSharing) && !v.final() {
 		shared := *v
 		shared.exclusive = false // a second run now has the versions, and may publish them
 		if v.state == Abandoned && m.cluster.HistoryKeep > 0 {

@@ -185,7 +185,7 @@ func (g *Grant) encode(e *codec.Encoder) {
 	e.String(g.Name)
 	e.Uint(uint64(len(g.Rules)))
 	for _, rule := range g.Rules {
-		e.Since(6, rule.Verb == VerbBackup)
+		e.Since(backupHasOwnRight, rule.Verb == VerbBackup)
 		e.String(string(rule.Verb))
 		e.String(rule.Entities)
 	}

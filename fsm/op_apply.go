@@ -75,7 +75,7 @@ type applied struct {
 }
 
 // planApply finds out what an [Apply] changes, and checks the registry as it would be afterwards.
-func (r *registry) planApply(level uint64, op *Apply) (*applied, *Refusal) {
+func (r *registry) planApply(level featureLevel, op *Apply) (*applied, *Refusal) {
 	if len(op.Entities) == 0 {
 		return nil, refuseContent("", []Finding{{FindingEmpty, "", "there are no entities to apply"}})
 	}

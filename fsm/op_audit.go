@@ -52,7 +52,7 @@ func (op Audit) administer(m *Machine, c *Command) *Refusal {
 }
 
 func (m *Machine) audit(c *Command, what Audit) {
-	if m.level < LedgerLevel {
+	if !m.has(changesAreAudited) {
 		return
 	}
 	entry := AuditEntry{1, m.stamp, c.Actor, what}

@@ -91,9 +91,9 @@ const (
 
 func (b Bump) encode(e *codec.Encoder) {
 	e.Byte(byte(b.Scope))
-	e.Since(4, b.Scope > Patch)
-	e.Since(6, b.Scope == Next || b.From != "" || b.Once || b.Targets != nil)
-	more := e.Since(4, b.Preid != "" || b.Version != "" || b.Ref != "")
+	e.Since(bumpsHaveAllScopes, b.Scope > Patch)
+	e.Since(bumpsUseLedger, b.Scope == Next || b.From != "" || b.Once || b.Targets != nil)
+	more := e.Since(bumpsHaveOptions, b.Preid != "" || b.Version != "" || b.Ref != "")
 	e.Flags(
 		bumpCascade.If(b.Cascade),
 		bumpHasMore.If(more),

@@ -51,8 +51,8 @@ func (r Registry) Frozen() (reason string, frozen bool) { return r.r.freeze.Reas
 // on a machine that [Restore] made, before it applies any log.
 func (m *Machine) FreezeAll(now int64, reason string) {
 	m.stamp = max(m.stamp, now)
-	for m.level < LedgerLevel {
-		m.upgrade(LedgerLevel)
+	for !m.has(registriesCanBeFrozen) {
+		m.upgrade(featureLevel(registriesCanBeFrozen))
 	}
 	for r := range m.View().Registries() {
 		Freeze{true, reason}.execute(&draft{m: m, r: r.r, c: &Command{Actor: System.Actor}})

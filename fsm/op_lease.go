@@ -73,7 +73,7 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	switch {
 	case refusal != nil:
 		return Result{}, refusal
-	case v.state != Open && d.r.freeze.Frozen && d.m.level >= OutcomeLevel:
+	case v.state != Open && d.r.freeze.Frozen && d.m.has(freezeBlocksReopening):
 		return Result{}, refuse(CodeRegistryFrozen, "", "", d.r.freeze.Reason)
 	case len(d.r.ledger.runs(v.number)) >= MaxRuns:
 		return Result{}, refuse(CodeTooMany, "", "", "").because("reservation %d already has %d runs", v.number, MaxRuns)
@@ -83,7 +83,7 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
 	d.r.ledger.grant(r, op.Lease)
-	if d.m.level >= OutcomeLevel {
+	if d.m.has(releasesHaveOutcomes) {
 		d.r.ledger.setOutcome(v.number, Outcome{Run: op.Lease.Run, URL: op.URL})
 	}
 	reopened := *v

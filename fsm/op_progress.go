@@ -98,7 +98,7 @@ func (op Progress) resolve(r *registry) (entries []ledgerEntry, _ *Refusal) {
 // release returns the release that takes the report. A paused run can finish an upload after its release was superseded
 // or committed, and the package is then in the index either way. Only a freed release has no versions left to mark.
 func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
-	if d.m.level >= OutcomeLevel && len(op.Uploads) > 0 {
+	if d.m.has(lateUploadsCount) && len(op.Uploads) > 0 {
 		v, refusal := d.m.reservation(d.r, op.Reservation)
 		r := d.r.ledger.release(op.Reservation)
 		if refusal == nil && r != nil && v.state != Released {

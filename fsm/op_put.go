@@ -75,7 +75,7 @@ func (op Put) execute(d *draft) (Result, *Refusal) {
 
 // checkPut compares the new entity with the one that it replaces, if there is one, and with the rest
 // of the registry.
-func (r *registry) checkPut(level uint64, e *Entity, old *slot, createOnly bool) *Refusal {
+func (r *registry) checkPut(level featureLevel, e *Entity, old *slot, createOnly bool) *Refusal {
 	gone, known := r.slots.Get(e.ID)
 	switch {
 	case old != nil && createOnly:
@@ -118,7 +118,7 @@ func (r *registry) checkPut(level uint64, e *Entity, old *slot, createOnly bool)
 
 // checkReturn checks the version at which a deleted entity is created again. It must be free and above the last one,
 // or, if resume is set, equal to it.
-func (r *registry) checkReturn(level uint64, e *Entity, gone *slot, resume bool) *Refusal {
+func (r *registry) checkReturn(level featureLevel, e *Entity, gone *slot, resume bool) *Refusal {
 	v, err := e.scheme().Parse(e.CurrentVersion)
 	if err != nil {
 		return nil // checkVersion reports it

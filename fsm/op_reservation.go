@@ -150,11 +150,11 @@ const (
 
 func (op Abandon) encode(e *codec.Encoder) {
 	e.Uint(op.Reservation)
-	hasRun := e.Since(ReleaseLevel, op.Run != "" || op.Serial != 0)
-	hasFailure := e.Since(OutcomeLevel, op.Failure != nil)
+	hasRun := e.Since(releasesHaveState, op.Run != "" || op.Serial != 0)
+	hasFailure := e.Since(releasesHaveOutcomes, op.Failure != nil)
 	e.Flags(
 		abandonReuse.If(op.Reuse),
-		abandonExclusive.If(e.Since(6, op.Exclusive)),
+		abandonExclusive.If(e.Since(reservationsTrackSharing, op.Exclusive)),
 		abandonHasRun.If(hasRun),
 		abandonHasFailure.If(hasFailure),
 	)
@@ -234,7 +234,13 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	result := d.commitPlan(&Plan{})
 	e := codec.Encoder{}
 	d.t.encode(&e)
-	d.setReservation(&reservation{number: d.t.Revision, state: Open, previous: d.t.PreviousHash, data: bytes.Clone(e.Buf), exclusive: d.m.level >= LedgerLevel})
+	d.setReservation(&reservation{
+		number:    d.t.Revision,
+		state:     Open,
+		previous:  d.t.PreviousHash,
+		data:      bytes.Clone(e.Buf),
+		exclusive: d.m.has(reservationsTrackSharing),
+	})
 	return result, nil
 }
 
@@ -256,7 +262,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	d.begin()
 	reserve, plan := intact(v.transaction()), &Plan{}
 	d.t.Reserved = reserve.Reserved
-	hotfix := reserve.has("from")
+	hotfix := reserve.hasField("from")
 	for _, change := range reserve.Reserved {
 		if s := d.r.slot(change.EntityID); release.source().promotes(s, change.NewVersion) {
 			change.OldVersion, change.DisplayName, change.Type = s.version, s.def.DisplayName, s.def.Type
@@ -328,15 +334,13 @@ func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
 // commitEnd completes the transaction of a commit or an abandon.
 //
 // A new transaction trims the history, which can expire an old abandoned reservation together with its release. So the
-// reservation gets its new end first. Below [OutcomeLevel] it gets it afterwards, and then returns without its release.
+// reservation gets its new end first.
 func (d *draft) commitEnd(v *reservation, state ReservationState, plan *Plan) Result {
-	if d.m.level >= OutcomeLevel {
-		d.end(v, state)
-		return d.commitPlan(plan)
+	if !d.m.has(endPrecedesTrimming) {
+		return d.commitBeforeEnd(v, state, plan)
 	}
-	result := d.commitPlan(plan)
 	d.end(v, state)
-	return result
+	return d.commitPlan(plan)
 }
 
 // end notes the last commit or abandon of a reservation.
@@ -346,9 +350,6 @@ func (d *draft) end(v *reservation, state ReservationState) {
 	ended.exclusive = ended.exclusive && !ended.final()
 	if ended.final() && d.m.cluster.HistoryKeep == 0 {
 		ended.data = nil // the history has it
-	}
-	if ended.key != (keyName{}) { // it may just have expired; see commitEnd
-		d.m.reservationKeys[ended.key] = reservationName{d.r.ordinal, v.number}
 	}
 	if state == Released {
 		delete(d.m.reservationKeys, ended.key)

@@ -116,15 +116,21 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 			plan.Allocated = append(plan.Allocated, c)
 		}
 	}
-	if rest := max(len(back), len(plan.Allocated)); len(moved) > 0 && (!op.Rest || rest == 0) {
-		refusal := refuse(CodeVersionConflict, moved[0].EntityID, "", strconv.Itoa(rest))
-		if rest > 0 && r.s.level >= ReleaseLevel { // earlier levels count versions
-			refusal.Actual = countOthers(&t, back)
-		}
-		refusal.Findings = moved
-		return nil, refusal
+	nothingLeft := len(plan.Changes) == 0 && len(plan.Allocated) == 0
+	if len(moved) == 0 || op.Rest && !nothingLeft {
+		return plan.finish(r.r), nil
 	}
-	return plan.finish(r.r), nil
+	refusal = refuse(CodeVersionConflict, moved[0].EntityID, "", "")
+	refusal.Findings = moved
+	switch {
+	case nothingLeft:
+		refusal.Actual = "0"
+	case r.s.has(revertCountsEntities):
+		refusal.Actual = countOthers(&t, back)
+	default:
+		refusal.Actual = countVersions(plan)
+	}
+	return nil, refusal
 }
 
 // countOthers returns how many entities of t have not moved since, or "" if all have. back undoes the changes of t.
@@ -176,7 +182,7 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	switch t = intact(r.Transaction(op.Revision)); {
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
-	case t.Kind == KindRecord && r.s.level < ReleaseLevel:
+	case t.Kind == KindRecord && !r.s.has(recordsCanBeReverted):
 		return t, refuseShape([]Problem{{"revision", "is a record, which can be reverted only once all nodes run a newer tesd"}})
 	case t.Kind != KindRevert && t.Kind != KindRecord:
 		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit, a record and a revert can be reverted"}})

@@ -1,6 +1,11 @@
 package fsm
 
-import "github.com/tesd/tesd/fsm/internal/codec"
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
 
 // MaxLevel is the highest feature level that this build supports.
 //
@@ -9,27 +14,14 @@ import "github.com/tesd/tesd/fsm/internal/codec"
 // raises the level. So all releases get the same results from the same log, and a cluster whose nodes run
 // different releases agrees.
 //
-//	   since    what is new
-//	1  2f76744  a release without a number
-//	2  0.1.0    snapshots contain the level
-//	3  0.1.0    a cascade does not finish pre-releases; ETags name the cluster
-//	4  0.1.0    all scopes of npm, exact versions, reservations, reverts
-//	5  0.1.0    tokens and trusts; the signing key can change; dependencies; apply; more than 64 files, and their steps
-//	6  0.2.0    the ledger; schemes, groups, from, targets, once and record; reuse respects rights; holds expire;
-//	            freezing and deleting registries; the audit log; the backup right; key quotas
-//	7  0.3.0    releases with sources, owners, leases and progress; a record can be reverted; details of versions;
-//	            a cascade skips a dependent that has no next version
-//	8  0.4.0    an idempotency key belongs to its registry; replacing the provider of a package needs the right to bump it;
-//	            the outcome of a release; late reports of uploads; a frozen registry reopens no release;
-//	            a release does not expire through its own commit or abandon
+// Level 1 is that of 2f76744, a release without a number. Level 2 put the level into snapshots, and from level 3 on, ETags
+// name the cluster. The table of features in op_upgrade.go lists everything else that a level has added.
 //
 // A released level never changes. To add a level, follow docs/decisions/0026-changing-the-state-machine.md.
 const MaxLevel = 8
 
-// The feature levels at which a rule changed. The earlier rules remain for old log entries and mixed clusters.
+// The feature levels that other packages need to know.
 const (
-	keepPrereleasesLevel = 3
-
 	// LedgerLevel is the feature level from which every registry has a complete ledger.
 	LedgerLevel = 6
 
@@ -38,10 +30,63 @@ const (
 
 	// OutcomeLevel is the feature level from which the cluster keeps how a release went; see [Outcome].
 	OutcomeLevel = 8
-
-	// isolationLevel is the feature level from which idempotency keys and providers are protected from other teams.
-	isolationLevel = 8
 )
+
+// A feature names a rule or a format, and has the value of the level that has added it. Rules ask [state.has] for a
+// feature, and encoders pass it to codec.Encoder.Since. The earlier rules remain for old log entries and mixed clusters.
+type feature = codec.Feature
+
+// The table of features.
+const (
+	firstCommands feature = 1
+
+	// Release 0.1.0 has added the levels 2 to 5.
+	cascadeKeepsPrereleases  feature = 3 // a cascade does not finish a pre-release
+	bumpsHaveAllScopes       feature = 4 // those of npm, beyond major, minor and patch
+	bumpsHaveOptions         feature = 4 // a preid, an exact version and a ref
+	registriesHaveHolds      feature = 4 // reservations and reverts
+	callersHaveGrants        feature = 5 // tokens and trusts
+	signingKeyRotates        feature = 5
+	registriesCanBeApplied   feature = 5
+	entitiesHaveDependencies feature = 5 // and changes have causes
+	entitiesHaveManyFiles    feature = 5 // more than MaxFiles
+	filesHaveSteps           feature = 5 // see File.From
+
+	// Release 0.2.0.
+	ledgerIsComplete         feature = LedgerLevel // in every registry; versions can be recorded
+	entitiesHaveSchemes      feature = LedgerLevel // other than SemVer
+	entitiesHaveGroups       feature = LedgerLevel
+	bumpsUseLedger           feature = LedgerLevel // next, from, once and targets
+	reuseNeedsRight          feature = LedgerLevel // to bump the entity whose version it frees
+	reservationsTrackSharing feature = LedgerLevel // see reservation.exclusive
+	allHoldsExpire           feature = LedgerLevel // also abandoned reservations and reverts
+	registriesCanBeFrozen    feature = LedgerLevel
+	registriesCanBeDeleted   feature = LedgerLevel
+	changesAreAudited        feature = LedgerLevel
+	backupHasOwnRight        feature = LedgerLevel
+	tokensHaveKeyQuotas      feature = LedgerLevel
+
+	// Release 0.3.0.
+	releasesHaveState      feature = ReleaseLevel // sources, owners, leases and progress
+	versionsHaveDetails    feature = ReleaseLevel
+	recordsCanBeReverted   feature = ReleaseLevel
+	revertCountsEntities   feature = ReleaseLevel // in its refusal, instead of versions
+	cascadeSkipsDependents feature = ReleaseLevel // that have no next version
+
+	// Release 0.4.0.
+	keysBelongToRegistries feature = OutcomeLevel // another registry can use the same idempotency key
+	providersAreProtected  feature = OutcomeLevel // replacing the provider of a package needs the right to bump it
+	releasesHaveOutcomes   feature = OutcomeLevel
+	lateUploadsCount       feature = OutcomeLevel // after their release was superseded or committed
+	freezeBlocksReopening  feature = OutcomeLevel // of an abandoned release
+	endPrecedesTrimming    feature = OutcomeLevel // a release does not expire through its own commit or abandon
+)
+
+// A featureLevel selects the features in effect. Only this file and those of snapshots may compare it with a number.
+type featureLevel uint64
+
+func (l featureLevel) has(f feature) bool { return uint64(l) >= uint64(f) }
+func (s *state) has(f feature) bool       { return s.level.has(f) }
 
 // Upgrade raises the feature level. It never lowers it. The leader proposes it when all members
 // support the new level. A build that does not support the level stops at this command.
@@ -59,15 +104,46 @@ func (Upgrade) check(*checker)                  {}
 func (Upgrade) appendRequest(dst []byte) []byte { return dst }
 
 func (u Upgrade) encode(e *codec.Encoder) {
-	e.Since(u.Level, true)
+	e.Since(feature(u.Level), true)
 	e.Uint(u.Level)
 }
 
 func decodeUpgrade(d *codec.Decoder) Op { return Upgrade{d.Uint()} }
 
-func (m *Machine) upgrade(level uint64) {
-	if m.level < LedgerLevel && level >= LedgerLevel && !m.backfill() {
-		level = LedgerLevel - 1
+// checkSupported returns [ErrNewerFormat] if this build does not know the level.
+func (u Upgrade) checkSupported() error {
+	if u.Level > MaxLevel {
+		return fmt.Errorf("an upgrade to level %d, and this build supports level %d: %w", u.Level, MaxLevel, ErrNewerFormat)
+	}
+	return nil
+}
+
+// upgrade raises the level. It stops just below the ledger until a step of the backfill has completed all ledgers.
+func (m *Machine) upgrade(level featureLevel) {
+	if level.has(ledgerIsComplete) && !m.has(ledgerIsComplete) {
+		if complete := m.backfill(); !complete {
+			level = backfillLevel
+		}
 	}
 	m.level = max(m.level, level)
+}
+
+// backfillLevel is the level of a state whose ledgers are being filled.
+const backfillLevel = LedgerLevel - 1
+
+// checkLevel refuses a command that needs a higher level than the state has, because other nodes may not know it.
+func (s *state) checkLevel(c *Command) *Refusal {
+	if s.level == MaxLevel { // every command is allowed, and asking for its level would encode it
+		return nil
+	}
+	if needed := c.Level(); needed > uint64(s.level) {
+		return refuse(CodeNotReady, "", strconv.FormatUint(needed, 10), strconv.FormatUint(uint64(s.level), 10))
+	}
+	return nil
+}
+
+// usesLedger reports whether a command has a part that came with the ledger or later. A backfill knows only the older
+// commands, so it could not rebuild what such a command enters.
+func (m *Machine) usesLedger(c *Command) bool {
+	return c.encode(m.scratch[:0]).Level >= LedgerLevel // Command.Level without the garbage
 }

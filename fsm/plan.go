@@ -46,7 +46,7 @@ func refusePlanSize() *Refusal {
 type planner struct {
 	Plan
 	r      *registry
-	level  uint64
+	level  featureLevel
 	now    int64
 	weight int
 	nodes  map[*slot]*node

@@ -55,7 +55,7 @@ func (p *planner) allocate(u *unit, step version.Step, withParent bool) (version
 		base, old = u.from, u.from.String()
 	}
 	// A cascade does not finish a pre-release: that is for its owners to decide.
-	if base.IsPrerelease() && !u.named && step.Scope != Release && p.level >= keepPrereleasesLevel {
+	if base.IsPrerelease() && !u.named && step.Scope != Release && p.level.has(cascadeKeepsPrereleases) {
 		step.Scope, step.Preid = Prerelease, ""
 	}
 	// A cascade can come from another scheme, so a step that this one lacks is replaced by the closest one. But a scheme
@@ -150,10 +150,10 @@ func (p *planner) highestRelease(u *unit, low, high string) (highest version.Ver
 	return highest
 }
 
-// allocated reports whether an entity has had a version. Below [LedgerLevel] the answer is reliable only above the
+// allocated reports whether an entity has had a version. Before ledgerIsComplete, the answer is reliable only above the
 // current version.
-func (r *registry) allocated(level uint64, s *slot, v version.Version) bool {
-	if _, held := r.spanOf(s.def.ID, v); held || level < LedgerLevel {
+func (r *registry) allocated(level featureLevel, s *slot, v version.Version) bool {
+	if _, held := r.spanOf(s.def.ID, v); held || !level.has(ledgerIsComplete) {
 		return held
 	}
 	if s.top == "" || v.Key() <= s.top {

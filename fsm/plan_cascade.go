@@ -177,7 +177,7 @@ func (c *cascade) visit(n *node, o offer) *Refusal {
 		c.passThrough(n, o)
 		return nil
 	}
-	if follower && c.level >= ReleaseLevel {
+	if follower && c.level.has(cascadeSkipsDependents) {
 		return nil // anybody may depend on an entity, so a dependent without a next version stays, and does not block the bump
 	}
 	if !c.isTree {

@@ -172,7 +172,7 @@ func (m *Machine) expireHolds(r *registry) {
 		return
 	}
 	m.expireReservations(r, h.ended, h.ended.Len())
-	if m.level < LedgerLevel {
+	if !m.has(allHoldsExpire) {
 		return
 	}
 	m.expireReservations(r, h.abandoned, expirePerEntry)

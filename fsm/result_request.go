@@ -47,7 +47,7 @@ func (t *Transaction) rawString(field string) []byte {
 	return nil
 }
 
-func (t *Transaction) has(field string) bool { return t.rawString(field) != nil }
+func (t *Transaction) hasField(field string) bool { return t.rawString(field) != nil }
 
 // named returns the entities that the request names, with "" for the whole registry.
 func (r request) named() (ids []string) {

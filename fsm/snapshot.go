@@ -49,34 +49,32 @@ const (
 func (v View) WriteTo(w io.Writer) (int64, error) {
 	s := *v.s
 	s.level = s.contentLevel()
-	if s.level < LedgerLevel {
+	if !s.has(ledgerIsComplete) {
 		s.dropLedgers()
 	}
 	return View{&s}.write(w, true)
 }
 
 // contentLevel returns the lowest level that can have the content of the state. Levels 2 and 3 added none.
-func (s *state) contentLevel() (level uint64) {
-	if s.scopedKeys {
-		return isolationLevel
-	}
-	if len(s.auditLog) > 0 { // which frozen and deleted registries imply
-		level = LedgerLevel
-	}
-	if s.access != nil || s.replaced != nil {
-		level = max(level, 5)
-	}
-	for _, r := range s.registries.Scan {
-		switch {
-		case s.level >= LedgerLevel && r.needsLedger():
-			level = max(level, r.ledger.level())
-		case r.dependents.Len() > 0 || r.causes:
-			level = max(level, 5)
-		case r.holds != nil:
-			level = max(level, 4)
+func (s *state) contentLevel() featureLevel {
+	newest := firstCommands
+	need := func(f feature, inUse bool) {
+		if inUse {
+			newest = max(newest, f)
 		}
 	}
-	return max(level, 1)
+	need(keysBelongToRegistries, s.scopedKeys)
+	need(changesAreAudited, len(s.auditLog) > 0) // which frozen and deleted registries imply
+	need(callersHaveGrants, s.access != nil)
+	need(signingKeyRotates, s.replaced != nil)
+	for _, r := range s.registries.Scan {
+		need(registriesHaveHolds, r.holds != nil)
+		need(entitiesHaveDependencies, r.dependents.Len() > 0 || r.causes)
+		if s.has(ledgerIsComplete) && r.needsLedger() {
+			newest = max(newest, r.ledger.newestFeature())
+		}
+	}
+	return featureLevel(newest)
 }
 
 // dropLedgers removes the ledgers from a copy of a view's state. The backfill rebuilds them after a restore.
@@ -127,7 +125,7 @@ func (v View) write(w io.Writer, backup bool) (int64, error) {
 type snapshotWriter struct {
 	codec.Encoder
 	w       *bufio.Writer
-	level   uint64 // of the state
+	level   featureLevel // of the state
 	backup  bool
 	written int64
 	err     error
@@ -158,7 +156,7 @@ func (s *snapshotWriter) endAbove(size int, kind byte) {
 
 func (s *snapshotWriter) head(st *state) {
 	if st.level > 1 {
-		s.Uint(st.level)
+		s.Uint(uint64(st.level))
 	}
 	s.Uint(st.index)
 	st.cluster.encode(&s.Encoder)
@@ -170,7 +168,7 @@ func (s *snapshotWriter) head(st *state) {
 	for _, name := range st.names {
 		s.String(name)
 	}
-	if st.level >= isolationLevel {
+	if st.has(keysBelongToRegistries) {
 		s.Bool(st.scopedKeys)
 	}
 	s.end(sectionHead)
@@ -190,7 +188,7 @@ func (s *snapshotWriter) registry(r *registry) {
 		s.String(era.clusterID)
 		s.Uint(era.last)
 	}
-	if s.level >= LedgerLevel {
+	if s.level.has(registriesCanBeFrozen) { // and deleted
 		s.Bool(r.deleted)
 		r.freeze.encode(&s.Encoder)
 	}
@@ -319,7 +317,7 @@ func (s *snapshotWriter) keys(l *keylog.Log[savedResult]) {
 		s.Uint(uint64(k.Registry))
 		s.Uint(k.Revision)
 		k.Saved.encode(&s.Encoder, true)
-		if s.level >= LedgerLevel {
+		if s.level.has(tokensHaveKeyQuotas) {
 			s.Uint(uint64(k.Owner))
 		}
 		s.endAbove(sectionTarget-1, sectionKeys)

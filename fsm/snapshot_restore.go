@@ -143,9 +143,11 @@ func (s *snapshotReader) take(kind byte, d *codec.Decoder) error {
 func (s *snapshotReader) head(d *codec.Decoder) error {
 	m := s.m
 	if s.format >= 4 {
-		if m.level = d.Uint(); m.level < 2 {
+		m.level = featureLevel(d.Uint())
+		if m.level < 2 { // level 1 is written in format 3
 			return codec.ErrMalformed
-		} else if m.level > MaxLevel {
+		}
+		if m.level > MaxLevel {
 			return fmt.Errorf("it has level %d, and this build supports levels up to %d: %w", m.level, MaxLevel, ErrNewerFormat)
 		}
 	}
@@ -154,7 +156,7 @@ func (s *snapshotReader) head(d *codec.Decoder) error {
 	m.stamp, m.age, m.malformed = int64(d.Uint()), int64(d.Uint()), d.Uint()
 	m.keys = keylog.StartAt[savedResult](d.Uint())
 	m.names = codec.List(d, d.String)
-	if m.level >= isolationLevel && d.Bool() {
+	if m.has(keysBelongToRegistries) && d.Bool() {
 		m.noteScopedKey()
 	}
 	return d.Err
@@ -163,7 +165,7 @@ func (s *snapshotReader) head(d *codec.Decoder) error {
 func (s *snapshotReader) access(d *codec.Decoder) error {
 	a := newAccess(d.Uint(), codec.List(d, func() *Grant { g := decodeGrant(d); return &g }))
 	byName := func(a, b *Grant) int { return strings.Compare(a.Name, b.Name) }
-	if s.m.level < 5 || s.m.access != nil || !slices.IsSortedFunc(a.grants, byName) || !a.hasAdmin() {
+	if !s.m.has(callersHaveGrants) || s.m.access != nil || !slices.IsSortedFunc(a.grants, byName) || !a.hasAdmin() {
 		return errors.New("tokens in the wrong place")
 	}
 	s.m.setAccess(a)
@@ -171,7 +173,7 @@ func (s *snapshotReader) access(d *codec.Decoder) error {
 }
 
 func (s *snapshotReader) replaced(d *codec.Decoder) error {
-	if s.m.level < 5 || s.m.replaced != nil {
+	if !s.m.has(signingKeyRotates) || s.m.replaced != nil {
 		return errors.New("signing keys in the wrong place")
 	}
 	for len(d.Buf) > 0 && d.Err == nil {
@@ -195,7 +197,7 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 	r.revision, r.lastHash, r.stamp, r.oldest = d.Uint(), d.Hash(), int64(d.Uint()), d.Uint()
 	r.keys.living, r.keys.floor = d.Uint(), d.Uint()
 	r.eras = codec.List(d, func() era { return era{d.String(), d.Uint()} })
-	if s.m.level >= LedgerLevel {
+	if s.m.has(registriesCanBeFrozen) { // and deleted
 		r.deleted, r.freeze = d.Bool(), decodeFreeze(d).(Freeze)
 	}
 	r.sum = r.hash()
@@ -285,7 +287,7 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 // holds adds records to the holds of the current registry, whose history is complete.
 func (s *snapshotReader) holds(d *codec.Decoder) error {
 	r := s.current
-	if r == nil || s.m.level < 4 {
+	if r == nil || !s.m.has(registriesHaveHolds) {
 		return errors.New("reservations in the wrong place")
 	}
 	draft := draft{m: s.m, r: r}
@@ -342,7 +344,7 @@ func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 
 func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	r := s.current
-	if r == nil || r.ledger != nil || s.m.level < LedgerLevel-1 {
+	if r == nil || r.ledger != nil || s.m.level < backfillLevel {
 		return errors.New("a ledger in the wrong place")
 	}
 	r.ledger, s.ledgerHash = newLedger(), d.Hash()
@@ -350,7 +352,7 @@ func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	hasBackfill := d.Bool()
 	if hasBackfill {
 		b := &backfill{d.Uint(), d.Uint(), d.String(), d.Uint()}
-		if s.m.level >= LedgerLevel || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
+		if s.m.has(ledgerIsComplete) || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
 			return errors.New("the backfill does not match the history")
 		}
 		r.ledger.backfill = b
@@ -377,7 +379,7 @@ func (s *snapshotReader) endRegistry() error {
 	if r == nil {
 		return nil
 	}
-	isMissing := r.ledger == nil && s.m.level >= LedgerLevel
+	isMissing := r.ledger == nil && s.m.has(ledgerIsComplete)
 	isDamaged := r.ledger != nil && r.ledger.hash() != s.ledgerHash
 	if isMissing || isDamaged {
 		return fmt.Errorf("the ledger of registry %s is missing or does not match its hash", quoteShort(r.id))
@@ -421,7 +423,7 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 		copy(k.Name[:], d.Fixed(uint64(len(k.Name))))
 		copy(k.Request[:], d.Fixed(uint64(len(k.Request))))
 		k.Born, k.Registry, k.Revision, k.Saved = int64(d.Uint()), uint32(d.Uint()), d.Uint(), decodeSavedResult(d)
-		if m.level >= LedgerLevel {
+		if m.has(tokensHaveKeyQuotas) {
 			k.Owner = keyOwner(d.Uint())
 		}
 		if _, twice := m.keyNumbers[k.Name]; twice {

@@ -24,7 +24,7 @@ type View struct{ s *state }
 func (v View) Index() uint64 { return v.s.index }
 
 // Level returns the feature level, see [MaxLevel].
-func (v View) Level() uint64 { return v.s.level }
+func (v View) Level() uint64 { return uint64(v.s.level) }
 
 // Founded reports whether the cluster has been bootstrapped.
 func (v View) Founded() bool { return v.s.cluster.ClusterID != "" }

@@ -124,7 +124,7 @@ func (f *NewestFilter) hasFewerRefs(registries []TimedRegistry, limit int) bool 
 	}
 	keys := 0
 	for _, t := range registries {
-		if t.Registry.s.level < LedgerLevel {
+		if !t.Registry.s.has(ledgerIsComplete) {
 			continue
 		}
 		for range t.Registry.r.ledger.refKeys(f.Ref) {
@@ -140,7 +140,7 @@ func (f *NewestFilter) hasFewerRefs(registries []TimedRegistry, limit int) bool 
 // sorted returns the matches after a position, as the indexes of the ledgers find them.
 func (f *NewestFilter) sorted(registries []TimedRegistry, after Position) (matches []*match) {
 	for _, t := range registries {
-		if t.Registry.s.level < LedgerLevel {
+		if !t.Registry.s.has(ledgerIsComplete) {
 			continue
 		}
 		r := t.Registry.r

@@ -116,7 +116,7 @@ func timePrefix(timestamp int64) string {
 // not overlap.
 func (t Timeline) Update(r Registry) (Timeline, error) {
 	switch {
-	case r.s.level < LedgerLevel || t.revision == r.r.revision:
+	case !r.s.has(ledgerIsComplete) || t.revision == r.r.revision:
 		return t, nil
 	case t.revision == 0 || t.revision > r.r.revision || t.revision+1 < r.r.oldest:
 		return r.timeline(), nil

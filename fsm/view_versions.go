@@ -52,7 +52,7 @@ func (r Registry) Knows(id string) bool { return r.r.slot(id) != nil }
 // Versions iterates over the ledger by entity id, highest version first. It is empty below [LedgerLevel].
 func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 	return func(yield func(VersionInfo, error) bool) {
-		if r.s.level < LedgerLevel {
+		if !r.s.has(ledgerIsComplete) {
 			return
 		}
 		a := annotator{Registry: r}

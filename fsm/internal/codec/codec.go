@@ -62,11 +62,13 @@ func (e *Encoder) Flags(flags ...Flags) {
 	e.Byte(byte(union))
 }
 
-// Since notes that a build must support this level to read the next part, if that part is present. It returns
-// present.
-func (e *Encoder) Since(level uint64, present bool) bool {
+// A Feature is a format or a rule that some release has added. Its value is the feature level from which it applies.
+type Feature uint64
+
+// Since notes that a build must have a feature to read the next part, if that part is present. It returns present.
+func (e *Encoder) Since(f Feature, present bool) bool {
 	if present {
-		e.Level = max(e.Level, level)
+		e.Level = max(e.Level, uint64(f))
 	}
 	return present
 }

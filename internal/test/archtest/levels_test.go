@@ -1,0 +1,101 @@
+package archtest
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestRulesNameTheirFeatures keeps raw feature levels out of the rules of the state machine. A level stands for many
+// unrelated changes, so only the name of a feature tells a reader which one a check is about.
+func TestRulesNameTheirFeatures(t *testing.T) {
+	fset, files := sources(t)
+	for _, file := range files["fsm"] {
+		for _, found := range rawLevels(fset, file) {
+			t.Error(found)
+		}
+	}
+}
+
+func TestRawLevelsAreFound(t *testing.T) {
+	for _, c := range []struct {
+		file, statement string
+		found           bool
+	}{
+		{"op_lease.go", "_ = frozen && d.m.level >= OutcomeLevel", true},
+		{"op_lease.go", "_ = 5 > uint64(level)", true},
+		{"view.go", "_ = v.Level() == 1", true},
+		{"plan.go", "switch p.level {}", true},
+		{"plan.go", "_ = p.has(ReleaseLevel)", true},
+		{"plan.go", "_ = p.has(feature(7))", true},
+		{"entity.go", "e.Since(5, more)", true},
+		{"op_legacy.go", "_ = m.level < 8", true},
+		{"op_lease.go", "_ = frozen && d.m.has(freezeBlocksReopening)", false},
+		{"entity.go", "e.Since(entitiesHaveManyFiles, len(files) > 64)", false},
+		{"op_put.go", "_ = r.checkPut(d.m.level) != nil", false},
+		{"op_upgrade.go", "_ = s.level == MaxLevel", false},
+		{"snapshot_restore.go", "_ = m.level < 2", false},
+	} {
+		fset := token.NewFileSet()
+		file, err := parser.ParseFile(fset, c.file, "package fsm\nfunc f() {"+c.statement+"}", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if found := rawLevels(fset, file); (found != nil) != c.found {
+			t.Errorf("%s in %s: %q", c.statement, c.file, found)
+		}
+	}
+}
+
+// rawLevels returns the places in a file of package fsm that compare a level, or use a level in place of a feature.
+func rawLevels(fset *token.FileSet, file *ast.File) (found []string) {
+	name := fset.Position(file.Pos()).Filename
+	if filepath.Base(name) == "op_upgrade.go" || layerOf(name) == "snapshot" {
+		return nil
+	}
+	comparisons := []token.Token{token.LSS, token.LEQ, token.GTR, token.GEQ, token.EQL, token.NEQ}
+	for node := range ast.Preorder(file) {
+		isRaw := false
+		switch node := node.(type) {
+		case *ast.BinaryExpr:
+			isRaw = slices.Contains(comparisons, node.Op) && (isLevel(node.X) || isLevel(node.Y))
+		case *ast.SwitchStmt:
+			isRaw = isLevel(node.Tag)
+		case *ast.CallExpr:
+			takesFeature := slices.Contains([]string{"has", "Since"}, nameOf(node.Fun)) && len(node.Args) > 0
+			isRaw = takesFeature && (nameOf(node.Args[0]) == "" || isLevel(node.Args[0]))
+		}
+		if isRaw {
+			found = append(found, fmt.Sprintf("%v: use a feature from the table in op_upgrade.go instead of a level", fset.Position(node.Pos())))
+		}
+	}
+	return found
+}
+
+// isLevel reports whether the name of an expression says that it is a level, as in m.level, c.Level() and uint64(MaxLevel).
+func isLevel(e ast.Expr) bool {
+	name := nameOf(e)
+	if call, ok := e.(*ast.CallExpr); ok {
+		if nameOf(call.Fun) == "uint64" {
+			return isLevel(call.Args[0])
+		}
+		name = nameOf(call.Fun)
+	}
+	return strings.HasSuffix(strings.ToLower(name), "level")
+}
+
+// nameOf returns the name of an identifier or a field, and "" for other expressions.
+func nameOf(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	}
+	return ""
+}
