@@ -8,7 +8,7 @@ permissions:
 
 jobs:
   full:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04 # before you change it, check that it has conda, Chromium and the Debian packages of .ci/setup
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -17,7 +17,7 @@ jobs:
         with: {go-version: 1.26.x, check-latest: true, cache: false}
       # The tests of disks, partitions and containers need root, and git refuses a checkout that belongs to another user.
       - run: sudo chown -R root .
-      - run: sudo env "PATH=$PATH:$CONDA/condabin" "RUSTUP_HOME=$HOME/.rustup" CI=true .ci/full
+      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" CI=true .ci/full
       - name: Print the inputs that the fuzzer has found
         if: failure()
         run: sudo git ls-files -z --others '*/testdata/fuzz/*' | xargs -0 -r sudo tail -v -n +1
