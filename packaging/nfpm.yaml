@@ -24,6 +24,8 @@ contents:
   - {src: completions/tesd.zsh, dst: /usr/share/zsh/vendor-completions/_tesd}
   - {src: completions/tesd.fish, dst: /usr/share/fish/vendor_completions.d/tesd.fish}
   - {src: copyright, dst: /usr/share/doc/tesd/copyright}
+  - {src: changelog.gz, dst: /usr/share/doc/tesd/changelog.gz}
+  - {src: packaging/lintian-overrides, dst: /usr/share/lintian/overrides/tesd}
   - {src: "*.md", dst: /usr/share/doc/tesd/}
   - {src: docs, dst: /usr/share/doc/tesd/docs, type: tree}
 scripts:
