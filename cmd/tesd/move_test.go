@@ -31,7 +31,7 @@ func TestMoveAndRelease(t *testing.T) {
 		git -C "$ROOT" ls-files '*.go' > ../files; sed -n 's|/[^/]*$||p' ../files | sort -u | xargs mkdir -p; xargs touch < ../files
 		{
 			git -C "$ROOT" ls-files ':!*.go' ':!*/testdata/*'
-			git -C "$ROOT" grep -lE 'releaseVersion =|@v" \+|spf13/cobra/doc' '*.go'
+			git -C "$ROOT" grep -lE 'releaseVersion =|@v" \+|--action .*@main|spf13/cobra/doc' '*.go'
 		} | (cd "$ROOT"; tar -cf - -T -) | tar -xf -
 		git add -A; git commit -qm start
 		grep -qF "baseline: {version: $VERSION}" tesd.yaml || git tag "v$VERSION"`)
@@ -54,8 +54,8 @@ func TestMoveAndRelease(t *testing.T) {
 	} {
 		p.sh(`cd copy; old=$(sed -n 's|^module github.com/||p' go.mod); old_image=$(sed -n 's/^  image: \(.*\):.*/\1/p' packaging/compose.yaml)
 			IMAGE=` + c.variable + ` scripts/move ` + c.home + `
-			if test "$old" != ` + c.home + ` && git grep -inE "github\.com/$old\b|$old@v" ':!scripts/move'; then exit 1; fi
-			if git grep -nE "(^|[^/])$old_image([^@]|$)|YOUR_ORG/tesd@[v]|TESD_DOWNLOADS:[?]|before the [m]ove:|<!-- [e]nd -->" \
+			if test "$old" != ` + c.home + ` && git grep -inE "github\.com/$old\b|$old@(v|main)" ':!scripts/move'; then exit 1; fi
+			if git grep -nE "(^|[^/])$old_image([^@]|$)|YOUR_ORG/[t]esd|TESD_DOWNLOADS:[?]|before the [m]ove:|<!-- [e]nd -->" \
 				':!scripts/move'; then exit 1; fi
 			test -z "$(find . -name '*.go' -size +0 -exec "$(go env GOROOT)/bin/gofmt" -l {} +)"
 			git commit -qam 'all: move'`)
