@@ -47,7 +47,7 @@ func TestLauncher(t *testing.T) {
 	r := newRunner(t)
 	r.installLauncher()
 	r.program("upload", `echo started; exec sleep 600`)
-	const launcher = "node_modules/tesd/tesd.js"
+	const launcher = "node_modules/@tesd/cli/tesd.js"
 	for _, tesd := range []string{"tesd", launcher} {
 		release := tesd + " release patch @harbor/ui --reuse -- "
 		r.checkSignals([]signalCase{
@@ -61,8 +61,38 @@ func TestLauncher(t *testing.T) {
 		})
 	}
 
-	r.want(r.shell("rm -r node_modules/@tesd; "+launcher+" version"), 1, "Install again without --omit=optional")
-	r.want(r.shell("sed -i s/linux-/other-/ node_modules/tesd/package.json; "+launcher+" version"), 1, "has no program for linux")
+	r.want(r.shell("rm -r node_modules/@tesd/linux-*; "+launcher+" version"), 1, "Install again without --omit=optional")
+	r.want(r.shell("sed -i s/linux-/other-/ node_modules/@tesd/cli/package.json; "+launcher+" version"), 1, "has no program for linux")
+}
+
+// TestLauncherWaitsForPlatforms uploads to an index that hides a package for a while, as the public one does during its scan.
+func TestLauncherWaitsForPlatforms(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	testenv.Need(t, "npm", "openssl", "zip")
+	scripts, err := filepath.Abs("../../scripts")
+	if err != nil {
+		t.Fatal(err)
+	}
+	index := indextest.NPM(t)
+	var isScanned atomic.Bool
+	index.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodGet || r.URL.Path != "/@tesd/linux-x64" || isScanned.Load() {
+			return false
+		}
+		http.NotFound(w, r)
+		return true
+	})
+	p := newProject(t, index)
+	p.env = append(p.env, "SCRIPTS="+scripts, "WAIT_SECONDS=0")
+	p.sh(`mkdir -p programs/linux_amd64; touch programs/linux_amd64/tesd programs/linux_amd64/LICENSES-OF-LIBRARIES
+		"$SCRIPTS/wrap" 1.0.0 programs dist`)
+
+	const stoppedUpload = `! "$SCRIPTS/upload" npm dist && ! npm view @tesd/cli`
+	p.sh(stoppedUpload, "+ @tesd/linux-x64@1.0.0", "the launcher is not uploaded")
+	p.sh(stoppedUpload, "already has @tesd/linux-x64@1.0.0", "the launcher is not uploaded")
+	isScanned.Store(true)
+	p.sh(`"$SCRIPTS/upload" npm dist; npm view @tesd/cli bin`, "tesd: 'tesd.js'")
 }
 
 // TestPackages uploads the packages as release.yml does, and installs them with each package manager.
@@ -75,8 +105,8 @@ func TestPackages(t *testing.T) {
 		start    func(testing.TB) *indextest.Index
 		commands []string
 	}{
-		{"npm", indextest.NPM, []string{"npx --yes", "pnpm dlx", "yarn dlx", "bun x"}},
-		{"pypi", indextest.Python, []string{"uvx"}},
+		{"npm", indextest.NPM, []string{"npx --yes @tesd/cli", "pnpm dlx @tesd/cli", "yarn dlx @tesd/cli", "bun x @tesd/cli"}},
+		{"pypi", indextest.Python, []string{"uvx tesd"}},
 	} {
 		t.Run(c.kind, func(t *testing.T) {
 			index := c.start(t)
@@ -100,7 +130,7 @@ func uploadPackages(t *testing.T, index *indextest.Index, kind string) {
 		if r.Method == http.MethodGet || uploads.Add(1) != int64(len(files)) {
 			return false
 		}
-		if kind == "npm" && r.URL.Path != "/tesd" {
+		if kind == "npm" && r.URL.Path != "/@tesd/cli" {
 			t.Errorf("the last upload is %s; want the launcher", r.URL.Path)
 		}
 		io.Copy(io.Discard, r.Body)
@@ -129,7 +159,7 @@ func uploadOlderRelease(t *testing.T, index *indextest.Index) {
 	p.env = append(p.env, "SCRIPTS="+scripts)
 	p.sh(`mkdir -p programs/linux_amd64; touch programs/linux_amd64/tesd programs/linux_amd64/LICENSES-OF-LIBRARIES
 		"$SCRIPTS/wrap" 0.0.1 programs dist; "$SCRIPTS/upload" npm dist
-		test "$(npm view tesd version)" != 0.0.1; npm dist-tag ls tesd`, "previous: 0.0.1")
+		test "$(npm view @tesd/cli version)" != 0.0.1; npm dist-tag ls @tesd/cli`, "previous: 0.0.1")
 }
 
 // startFromIndex installs tesd and starts three nodes with one command, on a PATH without Go. Then it bumps a version.
@@ -140,7 +170,7 @@ func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 		return err == nil
 	})
 	out := newTranscript()
-	cmd := exec.Command("sh", "-c", command+" tesd dev --port-base 0")
+	cmd := exec.Command("sh", "-c", command+" dev --port-base 0")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), out, out
 	cmd.Env = append(slices.Clone(index.LoggedOut), "PATH="+strings.Join(path, ":"), "TMPDIR="+t.TempDir())
 	cmd.Env = append(cmd.Env, "YARN_NPM_MINIMAL_AGE_GATE=0") // or Yarn refuses a version that is this new
@@ -156,7 +186,7 @@ func startFromIndex(t *testing.T, index *indextest.Index, command string) {
 	if len(nodes) != 3 || version != "5.0.3\n" {
 		t.Fatalf("the nodes %v have given the version %q", nodes, version)
 	}
-	t.Logf("%s tesd dev: first bump after %.1f s", command, time.Since(started).Seconds())
+	t.Logf("%s dev: first bump after %.1f s", command, time.Since(started).Seconds())
 }
 
 // releaseWithDevDependency runs the scripts of the manual's workflow for a team that has tesd in its lock file.
@@ -177,7 +207,7 @@ func releaseWithDevDependency(t *testing.T, index *indextest.Index) {
 	p.sh(`printf %s "$WORKFLOW" | actionlint -
 		git init -q --bare -b main origin; git init -qb main repo; cd repo; git remote add origin ../origin
 		echo node_modules > .gitignore; echo '{"name": "kelp", "version": "1.0.0"}' > package.json
-		npm install --save-dev tesd; git add -A; git commit -qm start; git tag v1.0.0
+		npm install --save-dev @tesd/cli; git add -A; git commit -qm start; git tag v1.0.0
 		npm exec --no -- tesd init --upload --push --offline; git add -A; git commit -qm 'chore: set up tesd'; git push -qu --tags origin main
 		echo 1 > index.js; git add -A; git commit -qm 'feat: add the code'`)
 	for _, job := range []string{"check", "release"} {

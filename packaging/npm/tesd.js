@@ -30,7 +30,7 @@ function findProgram() {
     return require.resolve(`${name}/${isWindows ? "tesd.exe" : "tesd"}`);
   } catch {
     fail(`the package ${name} is missing. Install again without --omit=optional.
-If the lock file lacks that package, remove tesd from the project and add it again.`);
+If the lock file lacks that package, remove @tesd/cli from the project and add it again.`);
   }
 }
 
