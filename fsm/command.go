@@ -117,11 +117,14 @@ func DecodeCommand(b []byte) (Command, error) {
 	if kind == KindBump { // the state keeps strings of other commands, which would keep the whole text
 		d.Text = string(b)
 	}
-	c := Command{Registry: d.String(), Actor: d.String(), Key: d.String()}
+	c := Command{
+		Registry: d.String(),
+		Actor:    d.String(),
+		Key:      d.String(),
+	}
 	flags := d.Flags(commandFlags)
 	if flags.Has(commandHasIfMatch) {
-		revision := d.Uint()
-		c.IfMatch = &revision
+		c.IfMatch = new(d.Uint())
 	}
 	if flags.Has(commandHasGrant) {
 		c.Grant = d.Uint()

@@ -20,9 +20,12 @@ type Entry struct {
 	Commands []Command
 }
 
-// An encoded entry has a format byte, a flags byte, the CRC-32C of all the rest, and the body. The body
-// has the stamp, the number of commands, and each command with its length in front. With flagDeflate the
-// length of the body comes first, and then the body compressed with DEFLATE.
+// An encoded entry has a header of six bytes, and a body. The checksum is the CRC-32C of all the other bytes. With
+// flagDeflate, the header is followed by the length of the body, and then by the body compressed with DEFLATE.
+//
+//	0        1       2          6
+//	| format | flags | checksum | stamp | number of commands | length | command | length | command | …
+//	└────────── header ─────────┴──────────────────────────── body ───────────────────────────────────
 const (
 	entryFormat = 1
 	flagDeflate = 1

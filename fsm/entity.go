@@ -259,12 +259,18 @@ func encodeFiles(e *codec.Encoder, files []File) {
 
 func decodeEntity(d *codec.Decoder) Entity {
 	x := Entity{
-		ID: d.String(), Type: EntityType(d.String()), CurrentVersion: d.String(), UpdateStrategy: Strategy(d.String()),
+		ID:              d.String(),
+		Type:            EntityType(d.String()),
+		CurrentVersion:  d.String(),
+		UpdateStrategy:  Strategy(d.String()),
 		ParentVersionID: d.String(),
 	}
 	flags := d.Flags(entityFlags)
 	x.DisplayInUI = flags.Has(entityDisplayInUI)
-	x.DisplayName, x.Description, x.APIEndpointPrefix, x.CLICommandName = d.String(), d.String(), d.String(), d.String()
+	x.DisplayName = d.String()
+	x.Description = d.String()
+	x.APIEndpointPrefix = d.String()
+	x.CLICommandName = d.String()
 	x.Files = decodeFiles(d, MaxFiles)
 	if flags.Has(entityHasMoreFiles) {
 		more := decodeFiles(d, MaxPlaces-MaxFiles)
@@ -276,7 +282,8 @@ func decodeEntity(d *codec.Decoder) Entity {
 	if flags.Has(entityHasDependencies) {
 		x.DependsOn = make([]Dependency, d.CountTo(MaxDependencies))
 		for i := range x.DependsOn {
-			x.DependsOn[i] = Dependency{ID: d.String(), From: d.String()}
+			x.DependsOn[i].ID = d.String()
+			x.DependsOn[i].From = d.String()
 		}
 		if len(x.DependsOn) == 0 {
 			d.Fail()
@@ -297,7 +304,11 @@ func decodeFiles(d *codec.Decoder, limit int) []File {
 	files := make([]File, n)
 	for i := range files {
 		f := &files[i]
-		*f = File{Path: d.String(), Pattern: d.String(), Replacement: d.String(), Description: d.String(), DefaultVersion: d.String()}
+		f.Path = d.String()
+		f.Pattern = d.String()
+		f.Replacement = d.String()
+		f.Description = d.String()
+		f.DefaultVersion = d.String()
 		flags := d.Flags(fileFlags)
 		f.Required = flags.Has(fileRequired)
 		f.From = d.Optional(flags.Has(fileHasFrom))

@@ -196,6 +196,9 @@ func (e *ledgerEntry) pending() bool { return e.state != VersionReleased && e.st
 // onlyInitial reports whether nothing is known of the version but that its entity was created with it.
 func (e *ledgerEntry) onlyInitial() bool { return e.initial && !e.recorded && e.details.commit == "" }
 
+// recordKey returns the key of the entry's record. The spelling keeps apart versions that the scheme regards as equal.
+//
+//	| tableVersions | entity id | separator | inverted version key | spelling |
 func (e *ledgerEntry) recordKey() string {
 	return tableVersions + e.id + separator + invert(e.key) + e.text
 }
@@ -220,6 +223,11 @@ const (
 	ledgerFlags codec.Flags = 1<<iota - 1 // all of them
 )
 
+// value returns the value of the entry's record. It starts with the length of the spelling, which tells where that begins
+// in the key. The flags say whether the parts in brackets are present.
+//
+//	| len(spelling) | state | flags | revision | timestamp | reservation | cause | signature |
+//	| [upload] | [details] | start of the ref | rest of the ref, as bytes instead of hex digits |
 func (e *ledgerEntry) value() []byte {
 	w := codec.Encoder{Buf: make([]byte, 0, 32+len(e.ref))}
 	w.Uint(uint64(len(e.text)))
@@ -250,23 +258,39 @@ func (e *ledgerEntry) value() []byte {
 	return value
 }
 
+// decodeLedgerEntry is the inverse of recordKey and value. The key is without its table.
+func decodeLedgerEntry(key string, value []byte) (e ledgerEntry) {
+	d := codec.Decoder{Buf: value}
+	id, rest, _ := strings.Cut(key, separator)
+	spelling := len(rest) - int(min(d.Uint(), uint64(len(rest))))
+	e.id = id
+	e.key = invert(rest[:spelling])
+	e.text = rest[spelling:]
+	e.state = VersionState(d.Byte())
+	flags := d.Flags(ledgerFlags)
+	e.recorded = flags.Has(ledgerRecorded)
+	e.initial = flags.Has(ledgerInitial)
+	e.implied = flags.Has(ledgerImplied)
+	e.revision = d.Uint()
+	e.timestamp = int64(d.Uint())
+	e.reservation = d.Uint()
+	e.cause = d.Uint()
+	e.signature = d.String()
+	e.upload = d.Optional(flags.Has(ledgerHasUpload))
+	if flags.Has(ledgerHasDetails) {
+		e.details = decodeStoredDetails(&d)
+	}
+	e.ref = d.String()
+	e.ref += hex.EncodeToString(d.Buf)
+	return e
+}
+
 // entries iterates over the versions whose record keys, without the table, start with prefix and are at least
 // prefix+start.
 func (l *ledger) entries(prefix, start string) iter.Seq[ledgerEntry] {
 	return func(yield func(ledgerEntry) bool) {
 		for key, value := range l.records.Scan(tableVersions+prefix, start) {
-			id, rest, _ := strings.Cut(prefix+key, separator)
-			d := codec.Decoder{Buf: value}
-			split := len(rest) - int(min(d.Uint(), uint64(len(rest))))
-			state := VersionState(d.Byte())
-			flags := d.Flags(ledgerFlags)
-			e := ledgerEntry{
-				id: id, key: invert(rest[:split]), text: rest[split:],
-				state: state, recorded: flags.Has(ledgerRecorded), initial: flags.Has(ledgerInitial), implied: flags.Has(ledgerImplied),
-				revision: d.Uint(), timestamp: int64(d.Uint()), reservation: d.Uint(), cause: d.Uint(), signature: d.String(),
-				upload: d.Optional(flags.Has(ledgerHasUpload)), details: decodeStoredDetails(&d, flags.Has(ledgerHasDetails)), ref: d.String(),
-			}
-			if e.ref += hex.EncodeToString(d.Buf); !yield(e) {
+			if !yield(decodeLedgerEntry(prefix+key, value)) {
 				return
 			}
 		}

@@ -24,11 +24,12 @@ func (s *storedDetails) encode(e *codec.Encoder) {
 	e.Bytes(s.rest)
 }
 
-func decodeStoredDetails(d *codec.Decoder, present bool) storedDetails {
-	if !present {
-		return storedDetails{}
+func decodeStoredDetails(d *codec.Decoder) storedDetails {
+	return storedDetails{
+		commit: d.String(),
+		tag:    d.String(),
+		rest:   d.Bytes(),
 	}
-	return storedDetails{d.String(), d.String(), d.Bytes()}
 }
 
 // A detailsBody holds the details that only some queries need. Packages are stored as ordinals, because all versions of
@@ -46,9 +47,16 @@ type notesLocation struct {
 	index    uint64 // among the notes in its request
 }
 
-func (s *storedDetails) body() detailsBody {
+// body decodes what [ledger.describe] has encoded.
+func (s *storedDetails) body() (b detailsBody) {
 	d := codec.Decoder{Buf: s.rest}
-	return detailsBody{d.Bytes(), codec.List(&d, d.Uint), notesLocation{d.Uint(), d.Uint()}, d.String(), d.String()}
+	b.requires = d.Bytes()
+	b.packages = codec.List(&d, d.Uint)
+	b.notes.revision = d.Uint()
+	b.notes.index = d.Uint()
+	b.repository = d.String()
+	b.url = d.String()
+	return b
 }
 
 // requirements iterates over the ordinals of the required packages, and their ranges.
@@ -57,7 +65,9 @@ func (s *storedDetails) requirements() iter.Seq2[uint64, []byte] {
 		body := codec.Decoder{Buf: s.rest}
 		pairs := codec.Decoder{Buf: body.Bytes()}
 		for len(pairs.Buf) > 0 {
-			if !yield(pairs.Uint(), pairs.Bytes()) {
+			ordinal := pairs.Uint()
+			versions := pairs.Bytes()
+			if !yield(ordinal, versions) {
 				return
 			}
 		}

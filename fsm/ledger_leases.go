@@ -54,9 +54,13 @@ func leaseKey(number uint64, run string) string {
 
 // decodeHeldLease reads a record whose key is without the table.
 func decodeHeldLease(key string, value []byte) (h HeldLease) {
-	k, v := codec.Decoder{Buf: []byte(key)}, codec.Decoder{Buf: value}
-	h.Reservation = k.Uint()
-	h.Run, h.Millis, h.Serial, h.first = string(k.Buf), v.Uint(), v.Uint(), v.Uint()
+	d := codec.Decoder{Buf: []byte(key)}
+	h.Reservation = d.Uint()
+	h.Run = string(d.Buf)
+	d = codec.Decoder{Buf: value}
+	h.Millis = d.Uint()
+	h.Serial = d.Uint()
+	h.first = d.Uint()
 	return h
 }
 

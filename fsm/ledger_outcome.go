@@ -39,7 +39,13 @@ func (f Failure) encode(e *codec.Encoder) {
 	e.Uint(f.ExitStatus)
 }
 
-func decodeFailure(d *codec.Decoder) Failure { return Failure{d.String(), d.String(), d.Uint()} }
+func decodeFailure(d *codec.Decoder) Failure {
+	return Failure{
+		Step:       d.String(),
+		EntityID:   d.String(),
+		ExitStatus: d.Uint(),
+	}
+}
 
 func (f Failure) appendJSON(dst []byte) []byte {
 	o := canonical.Open(dst)
@@ -72,7 +78,12 @@ func (l *ledger) outcome(number uint64) Outcome {
 		return Outcome{}
 	}
 	d := codec.Decoder{Buf: l.records.Get(outcomeKey(number))}
-	return Outcome{Run: d.String(), URL: d.String(), Failure: decodeFailure(&d), Dismissed: d.Bool()}
+	return Outcome{
+		Run:       d.String(),
+		URL:       d.String(),
+		Failure:   decodeFailure(&d),
+		Dismissed: d.Bool(),
+	}
 }
 
 func (l *ledger) setOutcome(number uint64, o Outcome) {

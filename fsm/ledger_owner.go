@@ -46,7 +46,11 @@ func (s *Source) encode(e *codec.Encoder) {
 }
 
 func decodeSource(d *codec.Decoder) Source {
-	s := Source{Repository: d.String(), Branch: d.String(), Commit: d.String()}
+	s := Source{
+		Repository: d.String(),
+		Branch:     d.String(),
+		Commit:     d.String(),
+	}
 	flags := d.Flags(sourceFlags)
 	s.Side = flags.Has(sourceSide)
 	s.TakeOver = flags.Has(sourceTakeOver)
@@ -90,7 +94,11 @@ func (s *Source) is(o Owner) bool {
 
 func decodeOwner(value []byte) Owner {
 	d := codec.Decoder{Buf: value}
-	return Owner{d.String(), d.String(), d.Uint()}
+	return Owner{
+		Repository: d.String(),
+		Commit:     d.String(),
+		Revision:   d.Uint(),
+	}
 }
 
 func (l *ledger) owner(id string) (Owner, bool) {

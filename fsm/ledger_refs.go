@@ -34,6 +34,9 @@ func abbreviate(ref string) string {
 	return ref
 }
 
+// refPrefix returns the start of a key of the index. The version key follows it.
+//
+//	| tableRefs | abbreviated ref | separator | ordinal of the entity | signature, with its length | version key |
 func refPrefix(ref string, ordinal uint64, signature string) string {
 	e := codec.Encoder{Buf: []byte(tableRefs + abbreviate(ref) + separator)}
 	e.Uint(ordinal)

@@ -35,7 +35,13 @@ func (c *ReleaseClaim) encode(e *codec.Encoder) {
 }
 
 func decodeClaim(d *codec.Decoder) *ReleaseClaim {
-	return &ReleaseClaim{decodeSource(d), d.String(), d.Uint(), decodeLease(d), decodeURL(d)}
+	return &ReleaseClaim{
+		Source:    decodeSource(d),
+		Arguments: d.String(),
+		Basis:     d.Uint(),
+		Lease:     decodeLease(d),
+		URL:       decodeURL(d),
+	}
 }
 
 func (c *ReleaseClaim) appendJSON(dst []byte) []byte {
@@ -78,7 +84,14 @@ func (l *ledger) release(number uint64) *release {
 	if d.Buf == nil {
 		return nil
 	}
-	return &release{ReleaseState{decodeSource(&d), d.String(), d.String(), d.String(), d.Uint()}, number, d.Uint()}
+	r := &release{number: number}
+	r.Source = decodeSource(&d)
+	r.Arguments = d.String()
+	r.Commit = d.String()
+	r.Tree = d.String()
+	r.SupersededBy = d.Uint()
+	r.serial = d.Uint()
+	return r
 }
 
 func (l *ledger) putRelease(r *release) {

@@ -147,10 +147,10 @@ func (r *savedResult) encode(e *codec.Encoder, words bool) {
 }
 
 func decodeSavedResult(d *codec.Decoder) *savedResult {
-	switch {
-	case !d.Bool():
+	if isSaved := d.Bool(); !isSaved {
 		return nil
-	case d.Bool():
+	}
+	if isRefused := d.Bool(); isRefused {
 		return &savedResult{refusal: decodeRefusal(d)}
 	}
 	return &savedResult{version: d.String()}

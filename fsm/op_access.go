@@ -176,7 +176,12 @@ func (o RevokeAccess) encode(e *codec.Encoder) {
 	e.Bool(o.Trust)
 }
 
-func decodeRevokeAccess(d *codec.Decoder) Op { return RevokeAccess{d.String(), d.Bool()} }
+func decodeRevokeAccess(d *codec.Decoder) Op {
+	return RevokeAccess{
+		Name:  d.String(),
+		Trust: d.Bool(),
+	}
+}
 
 func (AllowAccess) appendRequest(dst []byte) []byte  { return dst }
 func (RevokeAccess) appendRequest(dst []byte) []byte { return dst }
@@ -207,14 +212,30 @@ func (g *Grant) encode(e *codec.Encoder) {
 	}
 }
 
-func decodeGrant(d *codec.Decoder) Grant {
-	g := Grant{Name: d.String()}
-	g.Rules = codec.List(d, func() Rule { return Rule{Verb(d.String()), d.String()} })
-	g.Registries, g.Expires, g.Secret = d.String(), int64(d.Uint()), d.Hash()
-	g.Number, g.Created, g.CreatedBy = d.Uint(), int64(d.Uint()), d.String()
-	if d.Bool() {
-		g.Trust = &Trust{Issuer: d.String(), Audience: d.String()}
-		g.Trust.Claims = codec.List(d, func() Claim { return Claim{d.String(), d.String()} })
+func decodeGrant(d *codec.Decoder) (g Grant) {
+	g.Name = d.String()
+	g.Rules = codec.List(d, func() Rule {
+		return Rule{
+			Verb:     Verb(d.String()),
+			Entities: d.String(),
+		}
+	})
+	g.Registries = d.String()
+	g.Expires = int64(d.Uint())
+	g.Secret = d.Hash()
+	g.Number = d.Uint()
+	g.Created = int64(d.Uint())
+	g.CreatedBy = d.String()
+	if isTrust := d.Bool(); isTrust {
+		g.Trust = &Trust{}
+		g.Trust.Issuer = d.String()
+		g.Trust.Audience = d.String()
+		g.Trust.Claims = codec.List(d, func() Claim {
+			return Claim{
+				Name: d.String(),
+				Glob: d.String(),
+			}
+		})
 	}
 	return g
 }

@@ -25,7 +25,12 @@ func (op Apply) encode(e *codec.Encoder) {
 	encodeEntities(e, op.Entities)
 }
 
-func decodeApply(d *codec.Decoder) Op { return Apply{Prune: d.Bool(), Entities: decodeEntities(d)} }
+func decodeApply(d *codec.Decoder) Op {
+	return Apply{
+		Prune:    d.Bool(),
+		Entities: decodeEntities(d),
+	}
+}
 
 // appendRequest writes the hash of the entities' canonical JSON array in place of the entities.
 func (op Apply) appendRequest(dst []byte) []byte {

@@ -44,7 +44,13 @@ func (op Audit) encode(e *codec.Encoder) {
 	e.String(op.Detail)
 }
 
-func decodeAudit(d *codec.Decoder) Op { return Audit{d.String(), d.String(), d.String()} }
+func decodeAudit(d *codec.Decoder) Op {
+	return Audit{
+		Action:  d.String(),
+		Subject: d.String(),
+		Detail:  d.String(),
+	}
+}
 
 func (op Audit) administer(m *Machine, c *Command) *Refusal {
 	m.audit(c, op)

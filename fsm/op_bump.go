@@ -139,7 +139,15 @@ func decodeBump(d *codec.Decoder) Op {
 	}
 	b.From = d.Optional(flags.Has(bumpHasFrom))
 	if flags.Has(bumpHasTargets) {
-		b.Targets = new(codec.List(d, func() Target { return Target{d.String(), Scope(d.Byte()), d.String(), d.String(), d.String()} }))
+		b.Targets = new(codec.List(d, func() Target {
+			return Target{
+				EntityID: d.String(),
+				Scope:    Scope(d.Byte()),
+				Version:  d.String(),
+				Preid:    d.String(),
+				From:     d.String(),
+			}
+		}))
 	}
 	return b
 }

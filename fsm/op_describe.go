@@ -143,13 +143,27 @@ func (op Describe) encode(e *codec.Encoder) {
 }
 
 func decodeDescribe(d *codec.Decoder) Op {
-	decodePackage := func() Package { return Package{d.String(), d.String()} }
-	return Describe{codec.List(d, func() Described {
-		return Described{d.String(), d.String(), Details{
-			Commit: d.String(), Tag: d.String(), Repository: d.String(), URL: d.String(), Notes: d.String(),
-			Packages: codec.List(d, decodePackage),
-			Requires: codec.List(d, func() Requirement { return Requirement{decodePackage(), d.String()} }),
-		}}
+	return Describe{codec.List(d, func() (v Described) {
+		v.EntityID = d.String()
+		v.Version = d.String()
+		v.Commit = d.String()
+		v.Tag = d.String()
+		v.Repository = d.String()
+		v.URL = d.String()
+		v.Notes = d.String()
+		v.Packages = codec.List(d, func() Package {
+			return Package{
+				Ecosystem: d.String(),
+				Name:      d.String(),
+			}
+		})
+		v.Requires = codec.List(d, func() (r Requirement) {
+			r.Ecosystem = d.String()
+			r.Name = d.String()
+			r.Range = d.String()
+			return r
+		})
+		return v
 	})}
 }
 

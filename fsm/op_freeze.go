@@ -23,7 +23,12 @@ func (op Freeze) encode(e *codec.Encoder) {
 	e.String(op.Reason)
 }
 
-func decodeFreeze(d *codec.Decoder) Op { return Freeze{d.Bool(), d.String()} }
+func decodeFreeze(d *codec.Decoder) Op {
+	return Freeze{
+		Frozen: d.Bool(),
+		Reason: d.String(),
+	}
+}
 
 func (op Freeze) appendRequest(dst []byte) []byte {
 	o := canonical.Open(dst)

@@ -43,7 +43,11 @@ func (g Genesis) encode(e *codec.Encoder) {
 }
 
 func decodeGenesis(d *codec.Decoder) Op {
-	g := Genesis{ClusterID: d.String(), RegistryID: d.String(), KeyID: d.String()}
+	g := Genesis{
+		ClusterID:  d.String(),
+		RegistryID: d.String(),
+		KeyID:      d.String(),
+	}
 	if key := d.Bytes(); len(key) > 0 {
 		g.Key = slices.Clone(key)
 	}
@@ -56,7 +60,12 @@ func (l Lead) encode(e *codec.Encoder) {
 	e.Uint(l.Term)
 }
 
-func decodeLead(d *codec.Decoder) Op { return Lead{d.String(), d.Uint()} }
+func decodeLead(d *codec.Decoder) Op {
+	return Lead{
+		Node: d.String(),
+		Term: d.Uint(),
+	}
+}
 
 func (Genesis) appendRequest(dst []byte) []byte { return dst }
 func (Lead) appendRequest(dst []byte) []byte    { return dst }

@@ -33,7 +33,12 @@ func (l Lease) encode(e *codec.Encoder) {
 	e.Uint(l.Millis)
 }
 
-func decodeLease(d *codec.Decoder) Lease { return Lease{d.String(), d.Uint()} }
+func decodeLease(d *codec.Decoder) Lease {
+	return Lease{
+		Run:    d.String(),
+		Millis: d.Uint(),
+	}
+}
 
 // Join gives one more run a lease on a release. An abandoned release is open again, unless the registry is frozen.
 type Join struct {
@@ -57,7 +62,13 @@ func (op Join) encode(e *codec.Encoder) {
 	encodeURL(e, op.URL)
 }
 
-func decodeJoin(d *codec.Decoder) Op { return Join{d.Uint(), decodeLease(d), decodeURL(d)} }
+func decodeJoin(d *codec.Decoder) Op {
+	return Join{
+		Reservation: d.Uint(),
+		Lease:       decodeLease(d),
+		URL:         decodeURL(d),
+	}
+}
 
 func (op Join) appendRequest(dst []byte) []byte {
 	o := canonical.Open(dst)
@@ -109,7 +120,12 @@ func (op Renew) encode(e *codec.Encoder) {
 	e.String(op.Run)
 }
 
-func decodeRenew(d *codec.Decoder) Op { return Renew{d.Uint(), d.String()} }
+func decodeRenew(d *codec.Decoder) Op {
+	return Renew{
+		Reservation: d.Uint(),
+		Run:         d.String(),
+	}
+}
 
 func (op Renew) execute(d *draft) (Result, *Refusal) {
 	v, r, refusal := d.resumable(op.Reservation)

@@ -48,7 +48,10 @@ func encodeEntities(e *codec.Encoder, entities []Entity) {
 }
 
 func decodeMigrate(d *codec.Decoder) Op {
-	return Migrate{Source: d.String(), Entities: decodeEntities(d)}
+	return Migrate{
+		Source:   d.String(),
+		Entities: decodeEntities(d),
+	}
 }
 
 func decodeEntities(d *codec.Decoder) []Entity {

@@ -54,7 +54,18 @@ func (op Progress) encode(e *codec.Encoder) {
 }
 
 func decodeProgress(d *codec.Decoder) Op {
-	return Progress{d.Uint(), d.String(), d.String(), codec.List(d, func() Upload { return Upload{d.String(), d.String(), d.String()} })}
+	return Progress{
+		Reservation: d.Uint(),
+		Commit:      d.String(),
+		Tree:        d.String(),
+		Uploads: codec.List(d, func() Upload {
+			return Upload{
+				EntityID: d.String(),
+				Version:  d.String(),
+				Command:  d.String(),
+			}
+		}),
+	}
 }
 
 func (op Progress) appendRequest(dst []byte) []byte {

@@ -33,7 +33,12 @@ func (op Put) encode(e *codec.Encoder) {
 	op.Entity.encode(e)
 }
 
-func decodePut(d *codec.Decoder) Op { return Put{CreateOnly: d.Bool(), Entity: decodeEntity(d)} }
+func decodePut(d *codec.Decoder) Op {
+	return Put{
+		CreateOnly: d.Bool(),
+		Entity:     decodeEntity(d),
+	}
+}
 
 func (op Delete) encode(e *codec.Encoder) { e.String(op.EntityID) }
 

@@ -68,7 +68,14 @@ func (op Record) encode(e *codec.Encoder) {
 }
 
 func decodeRecord(d *codec.Decoder) Op {
-	op := Record{Versions: codec.List(d, func() Recorded { return Recorded{d.String(), d.String(), d.String(), int64(d.Uint())} })}
+	op := Record{Versions: codec.List(d, func() Recorded {
+		return Recorded{
+			EntityID:   d.String(),
+			Version:    d.String(),
+			Ref:        d.String(),
+			ReleasedAt: int64(d.Uint()),
+		}
+	})}
 	if len(d.Buf) > 0 {
 		op.Source = new(decodeSource(d))
 	}

@@ -136,7 +136,13 @@ func (op Commit) encode(e *codec.Encoder) {
 	e.String(op.Reason)
 }
 
-func decodeCommit(d *codec.Decoder) Op { return Commit{d.Uint(), d.String(), d.String()} }
+func decodeCommit(d *codec.Decoder) Op {
+	return Commit{
+		Reservation: d.Uint(),
+		Ref:         d.String(),
+		Reason:      d.String(),
+	}
+}
 
 // The flags of an encoded Abandon.
 const (

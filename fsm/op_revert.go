@@ -31,7 +31,14 @@ func (op Revert) encode(e *codec.Encoder) {
 	e.String(op.Reason)
 }
 
-func decodeRevert(d *codec.Decoder) Op { return Revert{d.Uint(), d.Bool(), d.Bool(), d.String()} }
+func decodeRevert(d *codec.Decoder) Op {
+	return Revert{
+		Revision: d.Uint(),
+		Rest:     d.Bool(),
+		Reuse:    d.Bool(),
+		Reason:   d.String(),
+	}
+}
 
 func (op Revert) appendRequest(dst []byte) []byte {
 	j := canonical.Open(dst)
@@ -70,8 +77,9 @@ func (k revertMark) encode(e *codec.Encoder) {
 	e.Flags(markFinal.If(k.final), markUndone.If(k.undone))
 }
 
-func decodeRevertMark(d *codec.Decoder) revertMark {
-	k := revertMark{original: d.Uint(), last: d.Uint()}
+func decodeRevertMark(d *codec.Decoder) (k revertMark) {
+	k.original = d.Uint()
+	k.last = d.Uint()
 	flags := d.Flags(markFlags)
 	k.final = flags.Has(markFinal)
 	k.undone = flags.Has(markUndone)

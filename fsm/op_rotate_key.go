@@ -32,7 +32,13 @@ func (o RotateKey) encode(e *codec.Encoder) {
 	e.Bytes(o.Old)
 }
 
-func decodeRotateKey(d *codec.Decoder) Op { return RotateKey{d.String(), d.String(), d.Bytes()} }
+func decodeRotateKey(d *codec.Decoder) Op {
+	return RotateKey{
+		OldID: d.String(),
+		NewID: d.String(),
+		Old:   d.Bytes(),
+	}
+}
 
 func (RotateKey) appendRequest(dst []byte) []byte { return dst }
 

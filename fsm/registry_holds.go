@@ -81,7 +81,12 @@ func (r *reservation) encode(e *codec.Encoder) {
 }
 
 func decodeReservation(d *codec.Decoder) *reservation {
-	r := &reservation{number: d.Uint(), state: ReservationState(d.Byte()), end: d.Uint(), born: int64(d.Uint())}
+	r := &reservation{
+		number: d.Uint(),
+		state:  ReservationState(d.Byte()),
+		end:    d.Uint(),
+		born:   int64(d.Uint()),
+	}
 	copy(r.key[:], d.Fixed(uint64(len(r.key))))
 	copy(r.request[:], d.Fixed(uint64(len(r.request))))
 	r.previous = d.Hash()

@@ -64,21 +64,37 @@ func DecodeResult(b []byte) (Result, error) {
 	if d.Byte() != resultFormat {
 		d.Fail()
 	}
-	r := Result{Registry: d.String(), Revision: d.Uint(), Replayed: d.Bool()}
-	if d.Bool() {
+	r := Result{
+		Registry: d.String(),
+		Revision: d.Uint(),
+		Replayed: d.Bool(),
+	}
+	if hasTransaction := d.Bool(); hasTransaction {
 		r.Transaction = &Transaction{
-			ClusterID: d.String(), RegistryID: d.String(), Revision: d.Uint(), ID: d.String(), PreviousHash: d.Hash(), Hash: d.Hash(),
+			ClusterID:    d.String(),
+			RegistryID:   d.String(),
+			Revision:     d.Uint(),
+			ID:           d.String(),
+			PreviousHash: d.Hash(),
+			Hash:         d.Hash(),
 		}
 		r.Transaction.decode(&d)
 	}
 	r.Entities = codec.List(&d, func() Entity { return decodeEntity(&d) })
-	if d.Bool() {
+	if isRefused := d.Bool(); isRefused {
 		r.Refusal = decodeRefusal(&d)
-		r.Refusal.Registry, r.Refusal.Expected = d.String(), d.String()
-		r.Refusal.Problems = codec.List(&d, func() Problem { return Problem{Path: d.String(), Message: d.String()} })
+		r.Refusal.Registry = d.String()
+		r.Refusal.Expected = d.String()
+		r.Refusal.Problems = codec.List(&d, func() Problem {
+			return Problem{
+				Path:    d.String(),
+				Message: d.String(),
+			}
+		})
 	}
 	if len(d.Buf) > 0 {
-		if r.Allocated = decodeChanges(&d, false); r.Allocated == nil {
+		r.Allocated = decodeChanges(&d, false)
+		if r.Allocated == nil {
 			d.Fail()
 		}
 	}

@@ -288,7 +288,18 @@ func (r *Refusal) encode(e *codec.Encoder, words bool) {
 }
 
 func decodeRefusal(d *codec.Decoder) *Refusal {
-	r := &Refusal{Code: Code(d.String()), EntityID: d.String(), Item: int(d.Uint()) - 1, Actual: d.String(), Deleted: d.Bool()}
-	r.Findings = codec.List(d, func() Finding { return Finding{Code: d.String(), EntityID: d.String(), Message: d.String()} })
-	return r
+	return &Refusal{
+		Code:     Code(d.String()),
+		EntityID: d.String(),
+		Item:     int(d.Uint()) - 1,
+		Actual:   d.String(),
+		Deleted:  d.Bool(),
+		Findings: codec.List(d, func() Finding {
+			return Finding{
+				Code:     d.String(),
+				EntityID: d.String(),
+				Message:  d.String(),
+			}
+		}),
+	}
 }

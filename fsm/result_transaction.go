@@ -158,7 +158,10 @@ func transactionID(clusterID, registryID string, revision uint64) string {
 }
 
 // encode writes what a history block keeps of the transaction: all that does not follow from its
-// place in the block.
+// place in the block. The kind and its flags say whether the parts in brackets are present.
+//
+//	| kind and flags | timestamp | actor | key id | request | changes | items |
+//	| [allocated changes | their items] | [reserved changes] |
 func (t *Transaction) encode(e *codec.Encoder) {
 	kind, causes := byte(t.Kind), t.causes()
 	if causes {
@@ -211,7 +214,11 @@ func encodeChanges(e *codec.Encoder, changes []Change, causes bool) {
 func (t *Transaction) decode(d *codec.Decoder) {
 	kind := d.Byte()
 	causes := kind&withCauses != 0
-	t.Kind, t.Timestamp, t.Actor, t.KeyID, t.Request = Kind(kind)&maxKind, int64(d.Uint()), d.String(), d.String(), d.Bytes()
+	t.Kind = Kind(kind) & maxKind
+	t.Timestamp = int64(d.Uint())
+	t.Actor = d.String()
+	t.KeyID = d.String()
+	t.Request = d.Bytes()
 	t.Changes = decodeChanges(d, causes)
 	t.Items = decodeItems(d, len(t.Changes))
 	if kind&withAllocated != 0 {
@@ -226,7 +233,11 @@ func (t *Transaction) decode(d *codec.Decoder) {
 func decodeChanges(d *codec.Decoder, causes bool) []Change {
 	return codec.List(d, func() Change {
 		c := Change{
-			EntityID: d.String(), OldVersion: d.String(), NewVersion: d.String(), DisplayName: d.String(), Type: EntityType(d.String()),
+			EntityID:    d.String(),
+			OldVersion:  d.String(),
+			NewVersion:  d.String(),
+			DisplayName: d.String(),
+			Type:        EntityType(d.String()),
 		}
 		if causes {
 			c.Cause = d.String()
@@ -242,6 +253,7 @@ func encodeItems(e *codec.Encoder, items []int) {
 	}
 }
 
+// decodeItems reads how many changes each request of a batch has made. Together they cannot exceed the changes.
 func decodeItems(d *codec.Decoder, changes int) []int {
 	return codec.List(d, func() int {
 		n := d.Uint()
@@ -262,19 +274,30 @@ func decodeTransaction(revision uint64, data []byte) (Transaction, error) {
 
 // skipTransaction consumes what [Transaction.decode] would, without allocating.
 func skipTransaction(d *codec.Decoder) {
-	kind, fields := d.Byte(), 5
+	kind := d.Byte()
+	d.Uint()         // the timestamp
+	d.SkipStrings(3) // the actor, the key id and the request
+	skipChanges(d, kind)
+	skipItems(d)
+	if kind&withAllocated != 0 {
+		skipChanges(d, kind)
+		skipItems(d)
+	}
+	if (Kind(kind) & maxKind).reserves() {
+		skipChanges(d, kind)
+	}
+}
+
+func skipChanges(d *codec.Decoder, kind byte) {
+	fields := 5 // of a change; see encodeChanges
 	if kind&withCauses != 0 {
 		fields++
 	}
-	d.Uint()
-	d.SkipStrings(3)
-	for lists := 1 + kind&withAllocated/withAllocated; lists > 0; lists-- {
-		d.SkipStrings(fields * d.Count())
-		for range d.Count() {
-			d.Uint()
-		}
-	}
-	if (Kind(kind) & maxKind).reserves() {
-		d.SkipStrings(fields * d.Count())
+	d.SkipStrings(fields * d.Count())
+}
+
+func skipItems(d *codec.Decoder) {
+	for range d.Count() {
+		d.Uint()
 	}
 }

@@ -11,9 +11,13 @@ import (
 	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
-// A snapshot begins with snapshotMagic, the digit of the format and a newline. Sections follow. Each has a
-// type byte, the length of its payload as a varint, the payload, and the CRC-32C of the payload. The
-// registries come one after the other, each with its slots and blocks. The last section has the state hash.
+// A snapshot begins with snapshotMagic, the digit of the format and a newline. Sections follow, each of this form:
+//
+//	| type byte | length of the payload, as a varint | payload | CRC-32C of the payload |
+//
+// They come in this order. A star marks those that can be repeated, and brackets those that can be absent.
+//
+//	head [access] [replaced] audit* (registry slots* block* holds* [ledger pages*])* keys* end
 //
 // A state of level 1 is written in format 3, which the first release can read. Later levels have format 4,
 // whose head begins with the level. They can add sections, and fields that are present from their level on.
@@ -21,12 +25,12 @@ const (
 	snapshotMagic  = "tesd snapshot "
 	snapshotFormat = 4
 
-	sectionHead     = 1 // cluster, clocks and the ids of the registries
-	sectionRegistry = 2 // the fields of one registry
-	sectionSlots    = 3 // many slots of this registry
-	sectionBlock    = 4 // a block of its history
-	sectionKeys     = 5 // many idempotency keys
-	sectionEnd      = 6
+	sectionHead     = 1  // cluster, clocks and the ids of the registries
+	sectionRegistry = 2  // the fields of one registry
+	sectionSlots    = 3  // many slots of this registry
+	sectionBlock    = 4  // a block of its history
+	sectionKeys     = 5  // many idempotency keys
+	sectionEnd      = 6  // the state hash
 	sectionAccess   = 8  // from level 5 on: tokens and trusts, after the head
 	sectionReplaced = 9  // from level 5 on: signing keys that were replaced, after those
 	sectionHolds    = 7  // from level 4 on: spans, reservations and reverts of a registry, after its blocks

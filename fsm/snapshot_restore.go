@@ -54,16 +54,28 @@ type snapshotReader struct {
 	ledgerHash Hash // that its ledger must have
 }
 
-// read checks the format, and adds one section after the other to the machine. The last one checks the state hash.
-func (s *snapshotReader) read() error {
-	magic := make([]byte, len(snapshotMagic)+2)
-	if _, err := io.ReadFull(s.r, magic); err != nil || !bytes.HasPrefix(magic, []byte(snapshotMagic)) || magic[len(magic)-1] != '\n' {
+// readFormat reads the first line, and refuses a format that this build does not know.
+func (s *snapshotReader) readFormat() error {
+	line := make([]byte, len(snapshotMagic)+2)
+	_, err := io.ReadFull(s.r, line)
+	rest, hasMagic := bytes.CutPrefix(line, []byte(snapshotMagic))
+	if err != nil || !hasMagic || rest[1] != '\n' {
 		return fmt.Errorf("it does not start with %q", snapshotMagic)
 	}
-	if s.format = int(magic[len(snapshotMagic)]) - '0'; s.format < 3 {
+	s.format = int(rest[0]) - '0'
+	switch {
+	case s.format < 3:
 		return fmt.Errorf("it has format %d, and this build reads formats 3 and %d", s.format, snapshotFormat)
-	} else if s.format > snapshotFormat {
+	case s.format > snapshotFormat:
 		return fmt.Errorf("it has format %d, and this build reads formats 3 and %d: %w", s.format, snapshotFormat, ErrNewerFormat)
+	}
+	return nil
+}
+
+// read adds one section after the other to the machine. The last one checks the state hash.
+func (s *snapshotReader) read() error {
+	if err := s.readFormat(); err != nil {
+		return err
 	}
 	for n := 0; ; n++ {
 		kind, payload, err := s.section()
@@ -72,7 +84,7 @@ func (s *snapshotReader) read() error {
 		}
 		if err == nil {
 			d := codec.Decoder{Buf: payload}
-			err = cmp.Or(s.take(kind, &d), d.Finish())
+			err = cmp.Or(s.addSection(kind, &d), d.Finish())
 		}
 		if err != nil {
 			return fmt.Errorf("section %d: %w", n, err)
@@ -89,7 +101,8 @@ func (s *snapshotReader) read() error {
 
 // section reads the next section. The payload is valid until the next call.
 func (s *snapshotReader) section() (kind byte, payload []byte, err error) {
-	if kind, err = s.r.ReadByte(); err != nil {
+	kind, err = s.r.ReadByte()
+	if err != nil {
 		return 0, nil, errors.New("it ends early")
 	}
 	size, err := binary.ReadUvarint(s.r)
@@ -107,7 +120,8 @@ func (s *snapshotReader) section() (kind byte, payload []byte, err error) {
 	return kind, payload, nil
 }
 
-func (s *snapshotReader) take(kind byte, d *codec.Decoder) error {
+// addSection adds the payload of a section to the machine. Each method mirrors the one of that name of [snapshotWriter].
+func (s *snapshotReader) addSection(kind byte, d *codec.Decoder) error {
 	switch kind {
 	case sectionHead:
 		return s.head(d)
@@ -124,10 +138,7 @@ func (s *snapshotReader) take(kind byte, d *codec.Decoder) error {
 	case sectionPages:
 		return s.pages(d)
 	case sectionAudit:
-		for len(d.Buf) > 0 {
-			s.m.appendAudit(AuditEntry{d.Uint(), int64(d.Uint()), d.String(), decodeAudit(d).(Audit)})
-		}
-		return d.Err
+		return s.audit(d)
 	case sectionKeys:
 		return s.keys(d)
 	case sectionAccess:
@@ -153,17 +164,23 @@ func (s *snapshotReader) head(d *codec.Decoder) error {
 	}
 	m.index = d.Uint()
 	m.cluster = decodeGenesis(d).(Genesis)
-	m.stamp, m.age, m.malformed = int64(d.Uint()), int64(d.Uint()), d.Uint()
+	m.stamp = int64(d.Uint())
+	m.age = int64(d.Uint())
+	m.malformed = d.Uint()
 	m.keys = keylog.StartAt[savedResult](d.Uint())
 	m.names = codec.List(d, d.String)
-	if m.has(keysBelongToRegistries) && d.Bool() {
-		m.noteScopedKey()
+	if m.has(keysBelongToRegistries) {
+		if hasScopedKeys := d.Bool(); hasScopedKeys {
+			m.noteScopedKey()
+		}
 	}
 	return d.Err
 }
 
 func (s *snapshotReader) access(d *codec.Decoder) error {
-	a := newAccess(d.Uint(), codec.List(d, func() *Grant { g := decodeGrant(d); return &g }))
+	changes := d.Uint()
+	grants := codec.List(d, func() *Grant { return new(decodeGrant(d)) })
+	a := newAccess(changes, grants)
 	byName := func(a, b *Grant) int { return strings.Compare(a.Name, b.Name) }
 	if !s.m.has(callersHaveGrants) || s.m.access != nil || !slices.IsSortedFunc(a.grants, byName) || !a.hasAdmin() {
 		return errors.New("tokens in the wrong place")
@@ -177,16 +194,33 @@ func (s *snapshotReader) replaced(d *codec.Decoder) error {
 		return errors.New("signing keys in the wrong place")
 	}
 	for len(d.Buf) > 0 && d.Err == nil {
-		s.m.keepReplaced(ReplacedKey{d.String(), bytes.Clone(d.Bytes())})
+		s.m.keepReplaced(ReplacedKey{
+			ID:  d.String(),
+			Key: bytes.Clone(d.Bytes()),
+		})
 	}
 	return d.Err
 }
 
+func (s *snapshotReader) audit(d *codec.Decoder) error {
+	for len(d.Buf) > 0 {
+		s.m.appendAudit(AuditEntry{
+			Number:    d.Uint(),
+			Timestamp: int64(d.Uint()),
+			Actor:     d.String(),
+			Audit:     decodeAudit(d).(Audit),
+		})
+	}
+	return d.Err
+}
+
+// registry completes the current registry, and begins the next one.
 func (s *snapshotReader) registry(d *codec.Decoder) error {
 	if err := s.endRegistry(); err != nil {
 		return err
 	}
-	id, ordinal := d.String(), d.Uint()
+	id := d.String()
+	ordinal := d.Uint()
 	if d.Err != nil || ordinal >= uint64(len(s.m.names)) || s.m.names[ordinal] != id {
 		return fmt.Errorf("registry %s is not in its place", quoteShort(id))
 	}
@@ -194,11 +228,21 @@ func (s *snapshotReader) registry(d *codec.Decoder) error {
 		return fmt.Errorf("registry %s is duplicated", quoteShort(id))
 	}
 	r := newRegistry(id, uint32(ordinal))
-	r.revision, r.lastHash, r.stamp, r.oldest = d.Uint(), d.Hash(), int64(d.Uint()), d.Uint()
-	r.keys.living, r.keys.floor = d.Uint(), d.Uint()
-	r.eras = codec.List(d, func() era { return era{d.String(), d.Uint()} })
+	r.revision = d.Uint()
+	r.lastHash = d.Hash()
+	r.stamp = int64(d.Uint())
+	r.oldest = d.Uint()
+	r.keys.living = d.Uint()
+	r.keys.floor = d.Uint()
+	r.eras = codec.List(d, func() era {
+		return era{
+			clusterID: d.String(),
+			last:      d.Uint(),
+		}
+	})
 	if s.m.has(registriesCanBeFrozen) { // and deleted
-		r.deleted, r.freeze = d.Bool(), decodeFreeze(d).(Freeze)
+		r.deleted = d.Bool()
+		r.freeze = decodeFreeze(d).(Freeze)
 	}
 	r.sum = r.hash()
 	s.m.sum.Add(r.sum)
@@ -216,7 +260,8 @@ func (s *snapshotReader) slots(d *codec.Decoder) error {
 		return errors.New("entities without a registry")
 	}
 	for len(d.Buf) > 0 && d.Err == nil {
-		gone, version := d.Bool(), d.String()
+		gone := d.Bool()
+		version := d.String()
 		e := decodeEntity(d)
 		e.CurrentVersion = version
 		sl := newSlot(r.id, &e, revisions.List{})
@@ -239,7 +284,14 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 	if r == nil {
 		return errors.New("history without a registry")
 	}
-	b := block{Compressed: d.Bool(), First: d.Uint(), Count: int(d.Uint()), Previous: d.Hash(), Size: int(d.Uint()), Data: bytes.Clone(d.Bytes())}
+	b := block{
+		Compressed: d.Bool(),
+		First:      d.Uint(),
+		Count:      int(d.Uint()),
+		Previous:   d.Hash(),
+		Size:       int(d.Uint()),
+		Data:       bytes.Clone(d.Bytes()),
+	}
 	b.Unproven = b.Compressed && s.own
 	if d.Err != nil {
 		return d.Err
@@ -295,7 +347,8 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 	for len(d.Buf) > 0 && d.Err == nil {
 		switch kind := d.Byte(); kind {
 		case recordSpan:
-			key, last := d.String(), d.Uint()
+			key := d.String()
+			last := d.Uint()
 			if len(key) < 8 {
 				return codec.ErrMalformed
 			}
@@ -307,7 +360,8 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 				return err
 			}
 		case recordRevert:
-			draft.mark(d.Uint(), decodeRevertMark(d))
+			revision := d.Uint()
+			draft.mark(revision, decodeRevertMark(d))
 		default:
 			return fmt.Errorf("unknown record %d: %w", kind, ErrNewerFormat)
 		}
@@ -315,6 +369,7 @@ func (s *snapshotReader) holds(d *codec.Decoder) error {
 	return d.Err
 }
 
+// reservation adds a reservation, after checking that commands can read its transaction and find its entities.
 func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	if len(v.data) == 0 {
 		v.data = nil
@@ -342,16 +397,23 @@ func (s *snapshotReader) reservation(d *draft, v *reservation) error {
 	return nil
 }
 
+// ledger begins the ledger of the current registry. endRegistry checks its hash, once the pages have followed.
 func (s *snapshotReader) ledger(d *codec.Decoder) error {
 	r := s.current
 	if r == nil || r.ledger != nil || s.m.level < backfillLevel {
 		return errors.New("a ledger in the wrong place")
 	}
-	r.ledger, s.ledgerHash = newLedger(), d.Hash()
-	r.ledger.ordinals, r.ledger.essential = d.Uint(), d.Bool()
-	hasBackfill := d.Bool()
-	if hasBackfill {
-		b := &backfill{d.Uint(), d.Uint(), d.String(), d.Uint()}
+	r.ledger = newLedger()
+	s.ledgerHash = d.Hash()
+	r.ledger.ordinals = d.Uint()
+	r.ledger.essential = d.Bool()
+	if hasBackfill := d.Bool(); hasBackfill {
+		b := &backfill{
+			start:       d.Uint(),
+			next:        d.Uint(),
+			entity:      d.String(),
+			reservation: d.Uint(),
+		}
 		if s.m.has(ledgerIsComplete) || b.start != r.oldest || b.next < b.start || b.next > r.revision+1 {
 			return errors.New("the backfill does not match the history")
 		}
@@ -366,7 +428,9 @@ func (s *snapshotReader) pages(d *codec.Decoder) (err error) {
 		return errors.New("pages without a ledger")
 	}
 	for len(d.Buf) > 0 && err == nil {
-		err = r.ledger.records.AppendPage(d.String(), bytes.Clone(d.Bytes()), func(key string, value []byte) {
+		bound := d.String()
+		page := bytes.Clone(d.Bytes())
+		err = r.ledger.records.AppendPage(bound, page, func(key string, value []byte) {
 			r.ledger.sum.Add(hashRecord(key, value))
 		})
 	}
@@ -416,13 +480,17 @@ func (r *registry) checkContent() error {
 	return nil
 }
 
+// keys adds idempotency keys. It refuses one whose result a replay could not build again.
 func (s *snapshotReader) keys(d *codec.Decoder) error {
 	m := s.m
 	for len(d.Buf) > 0 && d.Err == nil {
 		k := keyEntry{}
 		copy(k.Name[:], d.Fixed(uint64(len(k.Name))))
 		copy(k.Request[:], d.Fixed(uint64(len(k.Request))))
-		k.Born, k.Registry, k.Revision, k.Saved = int64(d.Uint()), uint32(d.Uint()), d.Uint(), decodeSavedResult(d)
+		k.Born = int64(d.Uint())
+		k.Registry = uint32(d.Uint())
+		k.Revision = d.Uint()
+		k.Saved = decodeSavedResult(d)
 		if m.has(tokensHaveKeyQuotas) {
 			k.Owner = keyOwner(d.Uint())
 		}
@@ -457,6 +525,7 @@ func (m *Machine) hasResult(k *keyEntry) bool {
 	return isInHistory && k.Revision > r.keys.floor
 }
 
+// end checks that nothing is missing, and that the state has the hash that its writer had.
 func (s *snapshotReader) end(d *codec.Decoder) error {
 	if err := s.endRegistry(); err != nil {
 		return err

@@ -162,22 +162,26 @@ func (d *Decoder) String() string {
 }
 
 // Optional reads a string if a flag says that it is present, in which case it must not be empty.
-func (d *Decoder) Optional(present bool) (s string) {
-	if present {
-		if s = d.String(); s == "" {
-			d.Fail()
-		}
+func (d *Decoder) Optional(present bool) string {
+	if !present {
+		return ""
+	}
+	s := d.String()
+	if s == "" {
+		d.Fail()
 	}
 	return s
 }
 
 // SkipStrings skips n strings.
 func (d *Decoder) SkipStrings(n int) {
+	// Most strings have a length of one byte. Skipping those in a local slice is much faster than calling Bytes.
 	buf := d.Buf
-	for ; n > 0 && len(buf) > 0 && buf[0] < 0x80 && int(buf[0]) < len(buf); n-- { // short strings
+	for ; n > 0 && len(buf) > 0 && buf[0] < 0x80 && int(buf[0]) < len(buf); n-- {
 		buf = buf[1+buf[0]:]
 	}
-	for d.Buf = buf; n > 0; n-- {
+	d.Buf = buf
+	for range n {
 		d.Bytes()
 	}
 }
@@ -210,7 +214,8 @@ func List[T any](d *Decoder, element func() T) []T {
 	}
 	list := make([]T, 0, min(n, 1024))
 	for range n {
-		if list = append(list, element()); d.Err != nil {
+		list = append(list, element())
+		if d.Err != nil {
 			break
 		}
 	}
