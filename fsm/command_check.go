@@ -177,7 +177,8 @@ func CheckKey(key string) error {
 }
 
 func isAlnum(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	isLetter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return isLetter || '0' <= c && c <= '9'
 }
 
 func quoteShort(s string) string { return version.Quote(s) }

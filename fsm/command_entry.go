@@ -120,6 +120,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return decodeBody(body)
 }
 
+// decodeBody replaces each command that it cannot read with a malformed one, and the whole entry if its framing is broken.
 func decodeBody(body []byte) (Entry, error) {
 	d := codec.Decoder{Buf: body}
 	entry := Entry{Stamp: int64(min(d.Uint(), maxStamp))}

@@ -41,7 +41,8 @@ func (b Bump) reach(r *registry) int {
 	add := func(id string) bool {
 		if s := r.live(id); s != nil && !seen[id] {
 			for _, member := range r.members(s) {
-				moved, seen[member.def.ID] = append(moved, member.def.ID), true
+				moved = append(moved, member.def.ID)
+				seen[member.def.ID] = true
 			}
 		}
 		return len(moved) <= maxReach

@@ -133,7 +133,8 @@ func rootsOf(entities []Entity, byID map[string]*Entity) map[string]*Entity {
 				root = at
 				break
 			}
-			if at = byID[at.ParentVersionID]; at != nil {
+			at = byID[at.ParentVersionID]
+			if at != nil {
 				root, known = roots[at.ID]
 			}
 		}

@@ -316,8 +316,9 @@ func (l *ledger) equal(id, key string) iter.Seq[ledgerEntry] {
 // find returns the entry for a version of an entity, which has no state if the version is not in the ledger.
 func (l *ledger) find(s *slot, text string) ledgerEntry {
 	found := s.ledgerEntry(text)
-	for e := range l.equal(found.id, found.key) {
-		if found = e; e.text == text {
+	for e := range l.equal(found.id, found.key) { // the same spelling wins among equal versions
+		found = e
+		if e.text == text {
 			break
 		}
 	}
@@ -326,16 +327,7 @@ func (l *ledger) find(s *slot, text string) ledgerEntry {
 
 // search applies the entity and the page of a filter, and narrows the rest down by the best index.
 func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
-	within, start := "", f.After
-	if f.EntityID != "" {
-		if within = f.EntityID + separator; f.Version != "" && r.slot(f.EntityID) != nil {
-			within += invert(r.slot(f.EntityID).parse(f.Version).Key())
-		}
-	}
-	if at := strings.LastIndexByte(f.After, '@'); at > 0 && r.slot(f.After[:at]) != nil {
-		last := r.slot(f.After[:at]).ledgerEntry(f.After[at+1:])
-		start = last.recordKey()[len(tableVersions):] + separator
-	}
+	within, start := r.keyPrefixOf(f), r.keyAfter(f.After)
 	prefixes := []string{within}
 	if f.Ref != "" {
 		prefixes = r.ledger.candidates(f.Ref)
@@ -343,9 +335,11 @@ func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
 	return func(yield func(ledgerEntry) bool) {
 		for _, prefix := range prefixes {
 			rest, resumes := strings.CutPrefix(start, prefix)
-			if !strings.HasPrefix(prefix, within) || !resumes && prefix < start {
+			isOnEarlierPage := !resumes && prefix < start
+			if isOnEarlierPage || !strings.HasPrefix(prefix, within) {
 				continue
-			} else if !resumes {
+			}
+			if !resumes {
 				rest = ""
 			}
 			for e := range r.ledger.entries(prefix, rest) {
@@ -357,6 +351,29 @@ func (r *registry) search(f VersionFilter) iter.Seq[ledgerEntry] {
 	}
 }
 
+// keyPrefixOf returns the prefix for [ledger.entries] that selects the entity and the version of a filter.
+func (r *registry) keyPrefixOf(f VersionFilter) string {
+	if f.EntityID == "" {
+		return ""
+	}
+	prefix := f.EntityID + separator
+	if s := r.slot(f.EntityID); s != nil && f.Version != "" {
+		prefix += invert(s.parse(f.Version).Key())
+	}
+	return prefix
+}
+
+// keyAfter returns the start for [ledger.entries] that follows ENTITY@VERSION. Any other text is its own start.
+func (r *registry) keyAfter(last string) string {
+	at := strings.LastIndexByte(last, '@')
+	if at <= 0 || r.slot(last[:at]) == nil {
+		return last
+	}
+	e := r.slot(last[:at]).ledgerEntry(last[at+1:])
+	return e.recordKey()[len(tableVersions):] + separator
+}
+
+// ledgerEntry returns an entry without a state for a version of the entity.
 func (s *slot) ledgerEntry(text string) ledgerEntry {
 	return ledgerEntry{id: s.def.ID, key: s.parse(text).Key(), text: text}
 }

@@ -28,13 +28,18 @@ func (m *Machine) backfill() bool {
 		if r.ledger != nil && r.ledger.backfill == nil {
 			continue
 		}
-		if r = m.writable(r); r.ledger == nil {
+		r = m.writable(r)
+		if r.ledger == nil {
 			r.ledger = newLedger()
 			r.ledger.backfill = &backfill{start: r.oldest, next: r.oldest}
 		}
 		f := filler{Registry{&m.state, r}, r.ledger.backfill, budget}
-		done := f.history() && (f.start == 1 || f.entities() && f.reservations())
-		if m.rehash(r); !done {
+		done := f.history()
+		if done && f.start > 1 { // some history was dropped
+			done = f.entities() && f.reservations()
+		}
+		m.rehash(r)
+		if !done {
 			return false
 		}
 		r.ledger.backfill, budget = nil, f.budget
@@ -49,6 +54,7 @@ type filler struct {
 	budget int
 }
 
+// history posts the kept transactions. Before the ledger, Reuse needed no right, so it applies to every entity.
 func (f *filler) history() bool {
 	for reader := f.reader(); f.next <= f.r.revision && f.budget > 0; {
 		t := intact(reader.transaction(f.next))
@@ -58,15 +64,19 @@ func (f *filler) history() bool {
 	return f.next > f.r.revision
 }
 
+// entities enters the current version of each entity, because the transaction that released it may have been dropped.
 func (f *filler) entities() (done bool) {
 	done = true
 	f.r.slots.Ascend(f.entity, func(id string, s *slot) bool {
-		if f.entity, done = id, f.budget > 0; done {
-			f.r.ledger.setHorizon(s, s.version)
-			f.r.ledger.assumeReleased(s, s.version)
-			f.budget--
+		f.entity = id
+		if f.budget <= 0 {
+			done = false
+			return false
 		}
-		return done
+		f.r.ledger.setHorizon(s, s.version)
+		f.r.ledger.assumeReleased(s, s.version)
+		f.budget--
+		return true
 	})
 	if done {
 		f.entity = "\xff" // above every id
@@ -74,43 +84,53 @@ func (f *filler) entities() (done bool) {
 	return done
 }
 
+// reservations enters the versions of the reservations that were made in the dropped history.
 func (f *filler) reservations() bool {
 	for v := range f.r.holds.after(f.reservation) {
 		if v.number >= f.start {
 			break
-		} else if f.budget <= 0 {
+		}
+		if f.budget <= 0 {
 			return false
 		}
 		f.reservation = v.number
 		f.budget--
-		state, ok := map[ReservationState]VersionState{
-			Open: VersionReserved, Abandoned: VersionAbandoned, Committed: VersionReleased,
-		}[f.r.holds.stateOf(v)]
-		if !ok {
-			continue
-		}
-		t := intact(v.transaction())
-		ref := requestOf(&t).Ref
-		for _, c := range t.Reserved {
-			e := f.r.ledger.find(f.r.slot(c.EntityID), c.NewVersion)
-			if e.revision == 0 {
-				if e.state, e.revision, e.reservation = state, v.number, v.number; state == VersionReleased {
-					e.revision = v.end
-				}
-			}
-			e.timestamp, e.ref = cmp.Or(e.timestamp, t.Timestamp), cmp.Or(e.ref, ref)
-			f.r.ledger.put(e)
-			f.budget--
+		switch f.r.holds.stateOf(v) { // the versions of a freed or reverted one are not entered
+		case Open:
+			f.enter(v, VersionReserved, v.number)
+		case Abandoned:
+			f.enter(v, VersionAbandoned, v.number)
+		case Committed:
+			f.enter(v, VersionReleased, v.end)
 		}
 	}
 	return true
+}
+
+// enter gives the versions of a reservation a state and a revision. What the history has told the ledger about them stays.
+func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
+	t := intact(v.transaction())
+	ref := requestOf(&t).Ref
+	for _, c := range t.Reserved {
+		e := f.r.ledger.find(f.r.slot(c.EntityID), c.NewVersion)
+		if e.revision == 0 {
+			e.state = state
+			e.revision = revision
+			e.reservation = v.number
+		}
+		e.timestamp = cmp.Or(e.timestamp, t.Timestamp)
+		e.ref = cmp.Or(e.ref, ref)
+		f.r.ledger.put(e)
+		f.budget--
+	}
 }
 
 // setHorizons notes the versions at which the entities of a transaction first appear in a truncated history.
 func (p posting) setHorizons() {
 	for _, c := range p.t.Changes {
 		s := p.r.r.slot(c.EntityID)
-		if p.setHorizon(s, cmp.Or(c.OldVersion, c.NewVersion)); c.OldVersion != "" {
+		p.setHorizon(s, cmp.Or(c.OldVersion, c.NewVersion))
+		if c.OldVersion != "" {
 			p.assumeReleased(s, c.OldVersion)
 		}
 	}

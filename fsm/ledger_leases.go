@@ -34,7 +34,8 @@ func (v View) Leases() iter.Seq[HeldLease] {
 			}
 			for key, value := range r.r.ledger.records.Scan(tableLeases, "") {
 				held := decodeHeldLease(key, value)
-				if held.Registry = r.ID(); !yield(held) {
+				held.Registry = r.ID()
+				if !yield(held) {
 					return
 				}
 			}
@@ -75,7 +76,8 @@ func (l *ledger) runs(number uint64) (runs []string) {
 	first := make(map[string]uint64)
 	for run := range l.records.Scan(leaseKey(number, ""), "") {
 		held, _ := l.lease(number, run)
-		runs, first[run] = append(runs, run), held.first
+		runs = append(runs, run)
+		first[run] = held.first
 	}
 	slices.SortFunc(runs, func(a, b string) int { return cmp.Compare(first[a], first[b]) })
 	return runs

@@ -71,7 +71,7 @@ func (s *Source) appendJSON(dst []byte) []byte {
 
 // promotes reports whether a version that is released from the source becomes current. The source may be nil.
 func (s *Source) promotes(entity *slot, version string) bool {
-	if side := s != nil && s.Side; side && entity.parse(version).IsPrerelease() {
+	if s != nil && s.Side && entity.parse(version).IsPrerelease() {
 		return false
 	}
 	return entity.advances(version)
@@ -83,7 +83,7 @@ type Owner struct {
 	Revision           uint64 // of the transaction that made it the owner
 }
 
-// is reports whether the source is the repository of an owner.
+// is reports whether the source is the repository of an owner: it has the same URL or commit, or its caller has checked that.
 func (s *Source) is(o Owner) bool {
 	sameURL := s.Repository != "" && s.Repository == o.Repository
 	if sameURL || s.Commit == o.Commit {
@@ -112,8 +112,9 @@ func (l *ledger) checkOwner(id string, s *Source) *Refusal {
 	if !owned || s.TakeOver || s.is(owner) {
 		return nil
 	}
-	return refuse(CodeOtherRepository, id, "", "").because("%q belongs to another repository (%s): use a registry of your own, or take the entity over",
-		id, cmp.Or(owner.Repository, "the one with commit "+owner.Commit))
+	return refuse(CodeOtherRepository, id, "", "").
+		because("%q belongs to another repository (%s): use a registry of your own, or take the entity over",
+			id, cmp.Or(owner.Repository, "the one with commit "+owner.Commit))
 }
 
 // own gives an entity to a source that has passed checkOwner.

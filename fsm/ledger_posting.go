@@ -15,9 +15,12 @@ type posting struct {
 	mayFree func(id string) bool // whether Reuse applies to an entity
 }
 
+// post enters the transaction by its kind. A record, a progress report and a describe write their own entries, because
+// no backfill meets them.
 func (p posting) post() {
 	if p.backfill != nil {
-		if p.backfill.next++; p.backfill.start > 1 {
+		p.backfill.next++
+		if p.backfill.start > 1 { // some history was dropped
 			p.setHorizons()
 		}
 	}
@@ -43,6 +46,7 @@ func (p posting) enter(e ledgerEntry, state VersionState) {
 	p.put(e)
 }
 
+// create enters the versions at which the transaction has created entities.
 func (p posting) create() {
 	for _, c := range p.t.Changes {
 		if c.OldVersion != "" {
@@ -69,7 +73,8 @@ func (p posting) allocate() {
 				e.cause, e.implied = p.intern(cause), c.Cause == ""
 			}
 			state := VersionReleased
-			if e.ref = request.Ref; p.t.Kind == KindReserve {
+			e.ref = request.Ref
+			if p.t.Kind == KindReserve {
 				state, e.reservation = VersionReserved, p.t.Revision
 			} else if e.ref != "" && e.id == request.EntityID {
 				scope, _ := ParseScope(request.Scope) // 0 for an exact version
@@ -83,6 +88,7 @@ func (p posting) allocate() {
 	}
 }
 
+// raiseTop keeps [slot.top] at the highest version after a version was entered. An empty top is first looked up.
 func (p posting) raiseTop(s *slot, key string) {
 	if s.top == "" {
 		for highest := range p.entries(s.def.ID+separator, "") {
@@ -93,6 +99,8 @@ func (p posting) raiseTop(s *slot, key string) {
 	s.top = max(s.top, key)
 }
 
+// endReservation releases the versions of a commit. For an abandon, it removes those that Reuse frees, and marks the others
+// as abandoned. A version that was recorded in the meantime keeps its state, unless that record was reverted.
 func (p posting) endReservation() {
 	request := requestOf(p.t)
 	for _, c := range p.t.Reserved {
@@ -121,6 +129,7 @@ func (p posting) canFree(e *ledgerEntry) bool {
 	return !published && p.mayFree(e.id)
 }
 
+// reopen makes the abandoned versions of a release reserved again, because a run has joined it.
 func (p posting) reopen() {
 	for _, c := range p.t.Reserved {
 		if e := p.entry(c); e.state == VersionAbandoned {
@@ -130,15 +139,17 @@ func (p posting) reopen() {
 	}
 }
 
-// revert switches the versions of the original transaction between released and reverted.
+// revert switches the versions of the original transaction between released and reverted, or removes those that Reuse frees.
 func (p posting) revert() {
 	mark := p.r.r.holds.mark(p.t.Revision)
 	for _, c := range p.revertedVersions(mark.original) {
-		switch e := p.entry(c); {
+		e := p.entry(c)
+		switch {
 		case e.revision != mark.original && e.revision != 0: // another transaction released it
 		case e.revision == 0 && e.recorded && p.r.s.has(recordsCanBeReverted): // a record has only vouched for it
 		case mark.final && p.canFree(&e):
-			if p.remove(e); e.signature != "" {
+			p.remove(e)
+			if e.signature != "" { // a bump with Once must still learn that it was reverted
 				p.set(freedKey(e.id, e.signature, e.ref), binary.AppendUvarint(nil, e.revision))
 			}
 		case e.state == VersionReleased:

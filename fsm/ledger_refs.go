@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"iter"
 	"slices"
 	"strconv"
@@ -28,7 +27,8 @@ func abbreviate(ref string) string {
 		case strings.IndexByte(hexDigits, ref[i]) < 0:
 			run, letter = 0, false
 		case run == 0 || ref[i] != ref[i-1]:
-			run, letter = run+1, letter || ref[i] > '9'
+			run++
+			letter = letter || ref[i] > '9'
 		}
 	}
 	return ref
@@ -85,23 +85,25 @@ func (b *Bump) signature() string {
 	return string(sum[:4])
 }
 
+// freedKey returns the key that remembers a bump whose entry was removed by a revert with Reuse.
 func freedKey(id, signature, ref string) string {
 	return tableFreed + id + separator + string(rune(len(signature))) + signature + ref
 }
 
-// repeat returns the plan of a bump with Once that was made before, or nil if it is new.
+// repeat returns the plan of a bump with Once that was made before, or nil if it is new. It refuses the bump if all earlier
+// ones were reverted, because a job that runs again must not publish a version that was taken back.
 func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
 	l, s := r.ledger, r.live(b.EntityID)
 	ordinal := l.ordinal(b.EntityID)
 	if s == nil || ordinal == 0 {
 		return nil, nil
 	}
-	reverted, _ := binary.Uvarint(l.records.Get(freedKey(b.EntityID, b.signature(), b.Ref)))
+	reverted := l.number(freedKey(b.EntityID, b.signature(), b.Ref))
 	var first ledgerEntry
 	for key := range l.records.Scan(refPrefix(b.Ref, ordinal, b.signature()), "") {
 		for e := range l.equal(b.EntityID, key) {
 			switch {
-			case e.ref != b.Ref:
+			case e.ref != b.Ref: // it only has the same abbreviation
 			case e.state != VersionReleased:
 				reverted = e.revision
 			case first.state == 0 || e.revision < first.revision:
@@ -116,7 +118,8 @@ func (r *registry) repeat(b *Bump) (*Plan, *Refusal) {
 	}
 	if reverted != 0 {
 		return nil, refuse(CodeReverted, b.EntityID, "", strconv.FormatUint(reverted, 10)).
-			because("the bump of %q for this ref was revision %d, which was reverted: bump without once to allocate a new version", b.EntityID, reverted)
+			because("the bump of %q for this ref was revision %d, which was reverted: bump without once to allocate a new version",
+				b.EntityID, reverted)
 	}
 	return nil, nil
 }

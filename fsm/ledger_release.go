@@ -129,7 +129,8 @@ func (r *registry) unfinished(id, branch string) *reservation {
 	return r.holds.reservation(r.ledger.number(branchKey(id, branch)))
 }
 
-// admit refuses a claim for the versions of a plan.
+// admit refuses a claim if one of its entities belongs to another repository, is being released on the same branch, or has
+// changed since the caller made its plan.
 func (c *ReleaseClaim) admit(r *registry, versions []Change) *Refusal {
 	for _, change := range versions {
 		id := change.EntityID
@@ -168,6 +169,7 @@ func (d *draft) claim(c *ReleaseClaim) {
 	l.setOutcome(r.number, Outcome{URL: c.URL})
 }
 
+// supersede notes that the current transaction has taken the place of an abandoned release, which can then not continue.
 func (d *draft) supersede(v *reservation) {
 	l := d.r.ledger
 	if r := l.release(v.number); r != nil {
@@ -244,7 +246,8 @@ func (d *draft) resumable(number uint64) (*reservation, *release, *Refusal) {
 }
 
 func refuseUnclaimed(number uint64) *Refusal {
-	return refuseShape([]Problem{{"", "reservation " + strconv.FormatUint(number, 10) + " was made without a claim, so it has no runs and no progress"}})
+	message := "reservation " + strconv.FormatUint(number, 10) + " was made without a claim, so it has no runs and no progress"
+	return refuseShape([]Problem{{"", message}})
 }
 
 // share notes that the run that made a reservation can no longer be sure that nothing was published.

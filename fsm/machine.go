@@ -104,6 +104,8 @@ func (m *Machine) advance(stamp int64) {
 	}
 }
 
+// apply executes one command. The commands that found and upgrade the cluster need no right. Only commands on a registry
+// use their idempotency key.
 func (m *Machine) apply(c *Command) Result {
 	switch op := c.Op.(type) {
 	case malformed:
@@ -185,6 +187,7 @@ func (s *state) check(c *Command) *Refusal {
 	return nil
 }
 
+// execute runs an admitted command on its registry. request is the result of Op.appendRequest.
 func (m *Machine) execute(c *Command, request []byte) (Result, *Refusal) {
 	r, refusal := m.lookup(c)
 	if refusal != nil {
@@ -204,6 +207,7 @@ func (s *state) lookup(c *Command) (*registry, *Refusal) {
 		if c.Kind().spec().target != onAnyRegistry {
 			return nil, refuse(CodeRegistryNotFound, "", "", "")
 		}
+		// Deleted registries do not count, but only a full list is worth searching for them.
 		if len(s.names) >= MaxRegistries && len(slices.Collect(View{s}.Registries())) >= MaxRegistries {
 			return nil, refuse(CodeTooLarge, "", fmt.Sprintf("%d registries", MaxRegistries), "")
 		}
@@ -239,7 +243,7 @@ func (d *draft) begin() {
 	}
 }
 
-// set replaces a slot of the registry.
+// set replaces a slot of the registry, and adds the transaction to the revisions of its entity.
 func (d *draft) set(s *slot) {
 	if kind := d.t.Kind; kind != KindBump && kind != KindBatch && kind != KindReserve {
 		s.top = "" // only posting.allocate maintains it
@@ -254,7 +258,9 @@ func (d *draft) set(s *slot) {
 func (d *draft) commit() Result {
 	m, r, t := d.m, d.r, d.t
 	t.seal()
-	r.revision, r.lastHash, r.stamp = t.Revision, t.Hash, t.Timestamp
+	r.revision = t.Revision
+	r.lastHash = t.Hash
+	r.stamp = t.Timestamp
 	r.causes = r.causes || t.causes()
 	r.history.append(t)
 	if l := r.ledger; l != nil && (l.backfill == nil || l.backfill.next == t.Revision) {

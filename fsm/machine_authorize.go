@@ -32,6 +32,7 @@ func (s *state) authorize(c *Command) *Refusal {
 	return nil
 }
 
+// require refuses the first entity for which the grant does not allow a verb.
 func (g *Grant) require(verb Verb, ids []string) *Refusal {
 	for _, id := range ids {
 		if !g.allows(verb, id) {
@@ -92,10 +93,14 @@ func (s *state) grant(who Caller, now int64, verb Verb, registry string) (*Grant
 // allows reports whether the grant has a rule for an entity; "" stands for all entities.
 func (g *Grant) allows(verb Verb, entity string) bool {
 	return slices.ContainsFunc(g.Rules, func(r Rule) bool {
-		return r.Verb == VerbAdmin || r.Verb == verb && (r.Entities == "" || entity != "" && glob.Match(r.Entities, entity))
+		if r.Verb != verb {
+			return r.Verb == VerbAdmin
+		}
+		return verb == VerbAdmin || r.Entities == "" || entity != "" && glob.Match(r.Entities, entity)
 	})
 }
 
+// refuse tells a caller without a token to send one, and any other caller what its grant lacks.
 func (g *Grant) refuse(verb Verb, entity string) *Refusal {
 	if g.Name == Anonymous {
 		return refuse(CodeUnauthenticated, entity, "", "the request needs a token")
@@ -120,8 +125,8 @@ func (r Registry) named(op Op) []string {
 	return ids
 }
 
-// namedByReservation returns nothing for an unknown reservation, since the command will be refused anyway. So does
-// namedByTransaction.
+// namedByReservation returns the entities that the request for a reservation has named. It returns nothing for an unknown
+// reservation, since the command will be refused anyway.
 func (r Registry) namedByReservation(number uint64) []string {
 	v := r.r.holds.reservation(number)
 	if v == nil {
@@ -130,11 +135,14 @@ func (r Registry) namedByReservation(number uint64) []string {
 	return requestOf(new(intact(v.read(r.reader())))).named()
 }
 
+// namedByTransaction is namedByReservation for a revert. It follows a revert back to its original, and a commit or an
+// abandon back to its reservation.
 func (r Registry) namedByTransaction(revision uint64) []string {
 	if revision < r.r.oldest || revision > r.r.revision {
 		return nil
 	}
-	if revision = cmp.Or(r.r.holds.mark(revision).original, revision); revision < r.r.oldest {
+	revision = cmp.Or(r.r.holds.mark(revision).original, revision)
+	if revision < r.r.oldest { // nobody knows what the original named, so it takes the right for all entities
 		return []string{""}
 	}
 	t := intact(r.reader().transaction(revision))

@@ -228,6 +228,7 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 	m.addKey(k)
 }
 
+// addKey appends an entry to the log of keys, and updates what is derived from that log.
 func (m *Machine) addKey(k keyEntry) {
 	m.keyNumbers[k.Name] = m.keys.End()
 	m.keysOf[k.Owner]++
@@ -324,7 +325,8 @@ func (m *Machine) keepReservationKey(name keyName, request [16]byte, registryID 
 	m.reservationKeys[name] = reservationName{r.ordinal, number}
 }
 
-// replayReserve returns the result of a [Reserve] again.
+// replayReserve returns the result of a [Reserve] again. Unlike other replays, it changes the state: an unfinished
+// reservation is now shared with another run.
 func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result, *Refusal) {
 	r, _ := m.registries.Get(m.names[name.registry])
 	v, _ := r.holds.reservations.Get(name.number)

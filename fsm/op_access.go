@@ -110,6 +110,7 @@ type RevokeAccess struct {
 func (AllowAccess) kind() Kind  { return kindAllowAccess }
 func (RevokeAccess) kind() Kind { return kindRevokeAccess }
 
+// check requires a secret for each token, and none for a trust or for [Anonymous].
 func (o AllowAccess) check(c *checker) {
 	g := &o.Grant
 	c.err("name", CheckRegistryID(g.Name)) // the same rules
@@ -296,7 +297,8 @@ func (a *access) hasAdmin() bool {
 func (AllowAccess) administer(m *Machine, c *Command) *Refusal  { return m.changeAccess(c) }
 func (RevokeAccess) administer(m *Machine, c *Command) *Refusal { return m.changeAccess(c) }
 
-// changeAccess executes an [AllowAccess] or a [RevokeAccess].
+// changeAccess executes an [AllowAccess] or a [RevokeAccess]. Repeating a grant changes nothing, and no change may leave
+// the cluster without an administrator.
 func (m *Machine) changeAccess(c *Command) *Refusal {
 	var changes uint64
 	var grants []*Grant
@@ -326,12 +328,13 @@ func (m *Machine) changeAccess(c *Command) *Refusal {
 			grants = slices.Insert(grants, i, &g)
 		}
 	case RevokeAccess:
-		if what = (Audit{"token.revoke", op.Name, ""}); op.Trust {
+		what = Audit{"token.revoke", op.Name, ""}
+		if op.Trust {
 			what.Action = "trust.remove"
 		}
 		i, exists := m.access.find(op.Name)
 		switch {
-		case op.Name == Anonymous && !op.Trust:
+		case op.Name == Anonymous && !op.Trust: // without any grant, such callers could do everything
 			revoked := &Grant{Name: Anonymous, Number: changes, Created: m.stamp, CreatedBy: c.Actor}
 			if exists {
 				grants[i] = revoked

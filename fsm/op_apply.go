@@ -110,7 +110,8 @@ func (r *registry) planApply(level featureLevel, op *Apply) (*applied, *Refusal)
 		if !exists || next.digest != old.digest {
 			plan.slots[e.ID] = next
 		}
-		after, listed[e.ID] = append(after, e), true
+		after = append(after, e)
+		listed[e.ID] = true
 	}
 	var deleted []Change
 	for id, s := range r.slots.Scan {
@@ -125,11 +126,13 @@ func (r *registry) planApply(level featureLevel, op *Apply) (*applied, *Refusal)
 	}
 	if len(after) > MaxEntities {
 		return nil, refuse(CodeTooLarge, "", "100000 entities", "")
-	} else if ids > MaxIDs {
+	}
+	if ids > MaxIDs {
 		return nil, refuse(CodeTooLarge, "", "1000000 ids, those of deleted entities among them,", "")
 	}
 	var report Report
-	if report.checkStructure(after); !report.Valid() {
+	report.checkStructure(after)
+	if !report.Valid() {
 		return nil, refuseContent("", report.Errors)
 	}
 	plan.addChanges(r, after)

@@ -57,6 +57,7 @@ func (op Audit) administer(m *Machine, c *Command) *Refusal {
 	return nil
 }
 
+// audit adds an entry with the next number to the audit log.
 func (m *Machine) audit(c *Command, what Audit) {
 	if !m.has(changesAreAudited) {
 		return
@@ -82,7 +83,8 @@ func (m *Machine) appendAudit(entry AuditEntry) {
 }
 
 func (a AuditEntry) hash() Hash {
-	return digest.New("tesd audit").Uint(a.Number).Uint(uint64(a.Timestamp)).String(a.Actor).String(a.Action).String(a.Subject).String(a.Detail).Hash()
+	return digest.New("tesd audit").Uint(a.Number).Uint(uint64(a.Timestamp)).
+		String(a.Actor).String(a.Action).String(a.Subject).String(a.Detail).Hash()
 }
 
 // audit describes the creation of a grant.

@@ -208,6 +208,7 @@ func (b Batch) appendRequest(dst []byte) []byte {
 func (b Bump) execute(d *draft) (Result, *Refusal)  { return d.bump(b.plan(d.view())) }
 func (b Batch) execute(d *draft) (Result, *Refusal) { return d.bump(b.plan(d.view())) }
 
+// bump commits the plan of a bump or a batch.
 func (d *draft) bump(plan *Plan, refusal *Refusal) (Result, *Refusal) {
 	switch {
 	case refusal != nil:

@@ -13,6 +13,7 @@ func (DeleteRegistry) reach(r *registry) int           { return r.slots.Len() }
 
 func decodeDeleteRegistry(*codec.Decoder) Op { return DeleteRegistry{} }
 
+// execute takes everything that the registry holds out of the state hash, and puts a tombstone in its place.
 func (DeleteRegistry) execute(d *draft) (Result, *Refusal) {
 	m, r := d.m, d.r
 	if r.id == m.cluster.RegistryID {

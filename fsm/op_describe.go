@@ -222,6 +222,8 @@ func (op Describe) resolve(r *registry) (anyNew bool, _ *Refusal) {
 	return anyNew, nil
 }
 
+// execute stores the details in the ledger, except for the notes. Those stay in the request of the transaction, and the
+// ledger keeps their position among the notes of that request.
 func (op Describe) execute(d *draft) (Result, *Refusal) {
 	anyNew, refusal := op.resolve(d.r)
 	if refusal != nil {

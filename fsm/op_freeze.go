@@ -38,15 +38,18 @@ func (op Freeze) appendRequest(dst []byte) []byte {
 }
 
 func (op Freeze) execute(d *draft) (Result, *Refusal) {
-	if d.r.freeze != op {
-		r, action := d.m.writable(d.r), "registry.unfreeze"
-		if r.freeze = op; op.Frozen {
-			action = "registry.freeze"
-		}
-		d.m.rehash(r)
-		d.m.audit(d.c, Audit{action, r.id, op.Reason})
+	if d.r.freeze == op {
+		return Result{Revision: d.r.revision}, nil
 	}
-	return Result{Revision: d.r.revision}, nil
+	r := d.m.writable(d.r)
+	r.freeze = op
+	d.m.rehash(r)
+	action := "registry.unfreeze"
+	if op.Frozen {
+		action = "registry.freeze"
+	}
+	d.m.audit(d.c, Audit{action, r.id, op.Reason})
+	return Result{Revision: r.revision}, nil
 }
 
 // Frozen reports whether the registry is frozen, and why.

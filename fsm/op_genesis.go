@@ -70,6 +70,7 @@ func decodeLead(d *codec.Decoder) Op {
 func (Genesis) appendRequest(dst []byte) []byte { return dst }
 func (Lead) appendRequest(dst []byte) []byte    { return dst }
 
+// bootstrap founds the cluster and its default registry, unless an earlier leader has done that.
 func (m *Machine) bootstrap(g Genesis) {
 	if m.cluster.ClusterID != "" {
 		return

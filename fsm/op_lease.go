@@ -134,7 +134,8 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 	}
 	held, ok := d.r.ledger.lease(v.number, op.Run)
 	if !ok {
-		return Result{}, refuse(CodeLeaseLost, "", "", "").because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
+		return Result{}, refuse(CodeLeaseLost, "", "", "").
+			because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
 	}
 	d.changeLedger(func(l *ledger) { l.grant(r, held.Lease) })
 	return Result{Revision: d.r.revision}, nil

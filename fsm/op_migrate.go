@@ -74,13 +74,14 @@ func (op Migrate) appendRequest(dst []byte) []byte {
 // hashEntities returns the hex SHA-256 of the canonical JSON array of entities.
 func hashEntities(entities []Entity) string {
 	h := sha256.New()
-	var buf []byte
+	h.Write([]byte{'['})
+	var buf []byte // for one entity at a time
 	for i := range entities {
-		buf = append(buf[:0], "[,"[min(i, 1)])
-		h.Write(entities[i].AppendJSON(buf))
-	}
-	if len(entities) == 0 {
-		h.Write([]byte{'['})
+		if i > 0 {
+			buf = append(buf[:0], ',')
+		}
+		buf = entities[i].AppendJSON(buf)
+		h.Write(buf)
 	}
 	h.Write([]byte{']'})
 	return hex.EncodeToString(h.Sum(nil))

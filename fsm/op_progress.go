@@ -119,6 +119,8 @@ func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
 	return d.resumable(op.Reservation)
 }
 
+// execute fixes the tree of a release at the first report, and refuses later reports about another tree. All packages of
+// a release must come from the same content.
 func (op Progress) execute(d *draft) (Result, *Refusal) {
 	v, r, refusal := op.release(d)
 	if refusal != nil {
@@ -140,7 +142,7 @@ func (op Progress) execute(d *draft) (Result, *Refusal) {
 	if !treeIsFixed {
 		r.Commit, r.Tree = op.Commit, op.Tree
 		d.r.ledger.putRelease(r)
-		d.share(v)
+		d.share(v) // an upload may follow at any moment
 	}
 	for _, e := range entries {
 		d.r.ledger.put(e)

@@ -52,6 +52,8 @@ func (op Delete) appendRequest(dst []byte) []byte {
 	return o.Close()
 }
 
+// execute creates or replaces the entity. It never changes the version of one that exists, and makes no transaction if
+// the definition stays the same.
 func (op Put) execute(d *draft) (Result, *Refusal) {
 	e := d.r.inherit(op.Entity)
 	old := d.r.live(e.ID)
@@ -128,12 +130,16 @@ func (r *registry) checkReturn(level featureLevel, e *Entity, gone *slot, resume
 	if err != nil {
 		return nil // checkVersion reports it
 	}
-	switch order := v.Compare(version.Adopt(e.scheme(), gone.version)); {
+	order := v.Compare(version.Adopt(e.scheme(), gone.version))
+	changesScheme := e.Scheme != gone.def.Scheme
+	switch {
 	case order < 0, order == 0 && !resume:
 		refusal := refuse(CodeVersionConflict, e.ID, e.CurrentVersion, gone.version)
 		refusal.Deleted = true
 		return refusal
-	case order > 0 && (r.allocated(level, gone, gone.parse(e.CurrentVersion)) || e.Scheme != gone.def.Scheme && r.ledger.wouldHave(e, v)):
+	case order == 0:
+		return nil
+	case r.allocated(level, gone, gone.parse(e.CurrentVersion)), changesScheme && r.ledger.wouldHave(e, v):
 		return refuse(CodeVersionTaken, e.ID, "", e.CurrentVersion)
 	}
 	return nil
@@ -164,6 +170,7 @@ func (r *registry) checkParent(report *Report, e *Entity, old *slot) {
 	}
 }
 
+// execute refuses to delete an entity that is the parent or a dependency of another one.
 func (op Delete) execute(d *draft) (Result, *Refusal) {
 	old := d.r.live(op.EntityID)
 	if old == nil {

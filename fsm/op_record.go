@@ -125,6 +125,7 @@ func (op Record) resolve(r *registry) (all []recording, _ *Refusal) {
 			return nil, refuseField(s, fmt.Sprintf("versions[%d].version", i), err)
 		}
 		e := r.ledger.find(s, parsed.String())
+		// A released version is entered again if it vouches for a line in dropped history, or dates an initial version.
 		vouches := e.state == VersionReleased && !e.recorded && parsed.Compare(r.ledger.horizon(s)) < 0
 		dates := e.initial && e.ref == "" && v.Ref != "" && v.ReleasedAt != 0
 		if e.pending() || vouches || dates {
@@ -139,6 +140,7 @@ func (op Record) resolve(r *registry) (all []recording, _ *Refusal) {
 	return slices.CompactFunc(all, func(a, b recording) bool { return compare(a, b) == 0 }), nil
 }
 
+// planOf lists every version as allocated, and makes the highest of each entity current if its source promotes it.
 func (op Record) planOf(r *registry, all []recording) *Plan {
 	plan := &Plan{}
 	for _, v := range all {
@@ -160,6 +162,8 @@ func (op Record) plan(r Registry) (*Plan, *Refusal) {
 	return op.planOf(r.r, all), refusal
 }
 
+// execute enters the versions as released. If a release has reserved one of them, plans that were made before
+// are outdated.
 func (op Record) execute(d *draft) (Result, *Refusal) {
 	all, refusal := op.resolve(d.r)
 	if refusal != nil {
@@ -173,7 +177,9 @@ func (op Record) execute(d *draft) (Result, *Refusal) {
 		if e.pending() {
 			e.revision, e.timestamp = d.t.Revision, d.t.Timestamp
 		}
-		e.state, e.recorded, e.timestamp = VersionReleased, true, cmp.Or(v.ReleasedAt, e.timestamp)
+		e.state = VersionReleased
+		e.recorded = true
+		e.timestamp = cmp.Or(v.ReleasedAt, e.timestamp)
 		d.r.ledger.setRef(&e, v.Ref)
 		d.r.ledger.put(e)
 		if e.reservation != 0 && d.r.ledger.release(e.reservation) != nil {

@@ -69,6 +69,7 @@ func (op Reserve) named(r Registry) []string { return op.Bump.named(r) }
 func (op Commit) named(r Registry) []string  { return r.namedByReservation(op.Reservation) }
 func (op Abandon) named(r Registry) []string { return r.namedByReservation(op.Reservation) }
 
+// plan is that of the bump, except that it lists hotfixes among the changes too, because no version becomes current yet.
 func (op Reserve) plan(r Registry) (*Plan, *Refusal) {
 	plan, refusal := op.Bump.plan(r)
 	if refusal != nil {
@@ -220,6 +221,7 @@ func (op Abandon) appendRequest(dst []byte) []byte {
 	return j.Close()
 }
 
+// execute takes the planned versions, and keeps a copy of the transaction, because a reservation can outlive the history.
 func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	if d.r.holds != nil && d.r.holds.open.Len() >= MaxOpen {
 		return Result{}, refuse(CodeTooMany, "", fmt.Sprintf("%d open reservations", MaxOpen), "")
@@ -250,6 +252,8 @@ func (op Reserve) execute(d *draft) (Result, *Refusal) {
 	return result, nil
 }
 
+// execute releases the reserved versions. Each becomes current only if it is still above the current one, because other
+// bumps may have overtaken it. Repeating a commit returns the first result.
 func (op Commit) execute(d *draft) (Result, *Refusal) {
 	v, refusal := d.m.reservation(d.r, op.Reservation)
 	if refusal != nil {
@@ -282,6 +286,8 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	return d.commitEnd(v, Committed, plan.finish(d.r)), nil
 }
 
+// execute abandons or frees a reservation, unless other runs still have a lease on it. A repeated abandon whose first
+// transaction has left the history makes a new one.
 func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	v, refusal := d.m.reservation(d.r, op.Reservation)
 	if refusal != nil {
@@ -317,15 +323,14 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 
 // reservation returns a reservation, unless its commit was reverted.
 func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusal) {
-	name := strconv.FormatUint(number, 10)
-	if r.holds != nil {
-		if v, ok := r.holds.reservations.Get(number); ok && r.holds.stateOf(v) == Reverted {
-			return nil, refuse(CodeReverted, "", "", strconv.FormatUint(v.end, 10))
-		} else if ok {
-			return v, nil
-		}
+	v := r.holds.reservation(number)
+	switch {
+	case v == nil:
+		return nil, refuse(CodeNoReservation, "", "", strconv.FormatUint(number, 10))
+	case r.holds.stateOf(v) == Reverted:
+		return nil, refuse(CodeReverted, "", "", strconv.FormatUint(v.end, 10))
 	}
-	return nil, refuse(CodeNoReservation, "", "", name)
+	return v, nil
 }
 
 // endOf returns the result of the commit or abandon of a reservation again.
@@ -352,12 +357,14 @@ func (d *draft) commitEnd(v *reservation, state ReservationState, plan *Plan) Re
 // end notes the last commit or abandon of a reservation.
 func (d *draft) end(v *reservation, state ReservationState) {
 	ended := *v
-	ended.state, ended.end, ended.born = state, d.t.Revision, d.m.age
+	ended.state = state
+	ended.end = d.t.Revision
+	ended.born = d.m.age
 	ended.exclusive = ended.exclusive && !ended.final()
 	if ended.final() && d.m.cluster.HistoryKeep == 0 {
 		ended.data = nil // the history has it
 	}
-	if state == Released {
+	if state == Released { // a rerun with the same key must get a new reservation
 		delete(d.m.reservationKeys, ended.key)
 		ended.key, ended.request = keyName{}, [16]byte{}
 	}

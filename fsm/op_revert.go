@@ -94,7 +94,7 @@ func (h *holds) mark(revision uint64) (mark revertMark) {
 	return mark
 }
 
-// reverted reports whether a transaction has been reverted.
+// reverted reports whether a transaction has been reverted. In a chain of reverts, each one but the last has been.
 func (h *holds) reverted(revision uint64) bool {
 	mark := h.mark(revision)
 	if mark.original != 0 {
@@ -103,6 +103,7 @@ func (h *holds) reverted(revision uint64) bool {
 	return mark.undone
 }
 
+// mark sets or replaces the mark of a transaction.
 func (d *draft) mark(revision uint64, mark revertMark) {
 	if old, ok := d.r.holds.reverts.Set(revision, mark); ok {
 		d.m.sum.Sub(old.hash(d.r.id, revision))
@@ -110,6 +111,8 @@ func (d *draft) mark(revision uint64, mark revertMark) {
 	d.m.sum.Add(mark.hash(d.r.id, revision))
 }
 
+// plan takes back the changes of the transaction, and its versions that did not become current. It refuses if an entity has
+// moved since, unless Rest is set and something else is left to revert.
 func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	t, refusal := op.target(r)
 	if refusal != nil {
@@ -156,6 +159,8 @@ func countOthers(t *Transaction, back []Change) string {
 	return ""
 }
 
+// execute keeps the reverted versions taken, or frees them with Reuse. It marks both the original transaction and itself;
+// see [revertMark].
 func (op Revert) execute(d *draft) (Result, *Refusal) {
 	plan, refusal := op.plan(d.view())
 	if refusal != nil {
@@ -179,7 +184,8 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 
 // target returns the transaction to revert.
 func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
-	switch revision := strconv.FormatUint(op.Revision, 10); {
+	revision := strconv.FormatUint(op.Revision, 10)
+	switch {
 	case op.Revision == 0 || op.Revision > r.r.revision:
 		return t, refuse(CodeNoRevision, "", "", revision)
 	case op.Revision < r.r.oldest:
@@ -187,13 +193,15 @@ func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	case r.r.holds.reverted(op.Revision):
 		return t, refuse(CodeReverted, "", "", revision)
 	}
-	switch t = intact(r.Transaction(op.Revision)); {
+	t = intact(r.Transaction(op.Revision))
+	switch {
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
 	case t.Kind == KindRecord && !r.s.has(recordsCanBeReverted):
 		return t, refuseShape([]Problem{{"revision", "is a record, which can be reverted only once all nodes run a newer tesd"}})
 	case t.Kind != KindRevert && t.Kind != KindRecord:
-		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; only a bump, a batch, a commit, a record and a revert can be reverted"}})
+		const revertible = "only a bump, a batch, a commit, a record and a revert can be reverted"
+		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; " + revertible}})
 	case r.r.holds.mark(op.Revision).final:
 		return t, refuseShape([]Problem{{"revision", "is a revert that freed its versions, which is final"}})
 	}

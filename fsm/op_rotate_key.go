@@ -42,6 +42,7 @@ func decodeRotateKey(d *codec.Decoder) Op {
 
 func (RotateKey) appendRequest(dst []byte) []byte { return dst }
 
+// administer switches to the new key, unless another rotation came first or the cluster has used that key before.
 func (o RotateKey) administer(m *Machine, c *Command) *Refusal {
 	switch {
 	case o.NewID == m.cluster.KeyID:

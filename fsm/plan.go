@@ -63,6 +63,7 @@ func (r Registry) planner(hotfixes bool) planner {
 	return planner{r: r.r, level: r.s.level, now: r.s.stamp, hotfixes: hotfixes}
 }
 
+// plan returns the earlier result of a bump with Once, or else the new versions.
 func (b Bump) plan(r Registry) (*Plan, *Refusal) {
 	if b.Once {
 		if plan, refusal := r.r.repeat(&b); plan != nil || refusal != nil {
@@ -76,6 +77,7 @@ func (b Bump) plan(r Registry) (*Plan, *Refusal) {
 	return p.finish(r.r), nil
 }
 
+// plan plans the requests in order with one planner, so that each counts from the versions of those before it.
 func (b Batch) plan(r Registry) (*Plan, *Refusal) {
 	p := r.planner(slices.ContainsFunc(b.Requests, Bump.hasFrom))
 	p.current, p.planned = make(map[string]string), make(map[string][]version.Version)

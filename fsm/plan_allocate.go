@@ -34,7 +34,8 @@ func (p *planner) highest(u *unit) (_ *slot, current version.Version) {
 		return u.top, u.top.parse(p.version(u.top))
 	}
 	for _, s := range u.members {
-		if v := s.parse(p.version(s)); u.top == nil || cmp.Or(v.Compare(current), strings.Compare(u.top.def.ID, s.def.ID)) > 0 {
+		v := s.parse(p.version(s))
+		if u.top == nil || cmp.Or(v.Compare(current), strings.Compare(u.top.def.ID, s.def.ID)) > 0 {
 			u.top, current = s, v
 		}
 	}
@@ -70,7 +71,8 @@ func (p *planner) allocate(u *unit, step version.Step, withParent bool) (version
 		return next, refuse(CodeNotPrerelease, id, "", old)
 	case errors.Is(err, version.ErrPeriodUsed):
 		return next, refuse(CodeVersionTaken, id, "", old).
-			because("%s already has a version for this period, and %v allows only one: wait for the next period, or use a format with MICRO", u, s.scheme)
+			because("%s already has a version for this period, and %v allows only one: wait for the next period, or use a format with MICRO",
+				u, s.scheme)
 	case err != nil:
 		return next, refuse(CodeVersionOverflow, id, "", old)
 	case step.Preid != "" && next.Compare(base) <= 0:
@@ -81,6 +83,8 @@ func (p *planner) allocate(u *unit, step version.Step, withParent bool) (version
 	return next, nil
 }
 
+// checkExact refuses an exact version that a member of the unit has had. The version must also be above the one that the
+// request counts from, which by default is the current one.
 func (p *planner) checkExact(u *unit) *Refusal {
 	s, current := p.highest(u)
 	taken := refuse(CodeVersionTaken, s.def.ID, "", u.exact.String())
@@ -97,14 +101,15 @@ func (p *planner) checkExact(u *unit) *Refusal {
 	case u.from.IsZero():
 		return nil
 	case u.exact.Compare(u.from) <= 0:
-		return taken.because("version %v of %s is not above %v, which it counts from: choose a higher version or a lower --from", u.exact, u, u.from)
+		return taken.because("version %v of %s is not above %v, which it counts from: choose a higher version or a lower --from",
+			u.exact, u, u.from)
 	}
 	return p.checkHorizon(u, u.exact)
 }
 
 // checkJump refuses a minor or major step that would enter or skip a line with a release.
 func (p *planner) checkJump(u *unit, step version.Step, next version.Version) *Refusal {
-	depth := slices.Index([]Scope{Major, Minor}, step.Scope.Part()) + 1
+	depth := slices.Index([]Scope{Major, Minor}, step.Scope.Part()) + 1 // numbers that name the line; 0 for a patch
 	first, err := u.from.Increment(step)
 	if err != nil || depth == 0 || !next.HasLines() {
 		return nil
@@ -113,7 +118,8 @@ func (p *planner) checkJump(u *unit, step version.Step, next version.Version) *R
 	_, high := next.Line(depth).Bounds()
 	if release := p.highestRelease(u, low, high); !release.IsZero() {
 		return refuse(CodeVersionTaken, u.members[0].def.ID, "", first.String()).
-			because("a %v bump of %s from %v would be %v, but %v is released: use patch, or count from the newer line", step.Scope, u, u.from, first, release)
+			because("a %v bump of %s from %v would be %v, but %v is released: use patch, or count from the newer line",
+				step.Scope, u, u.from, first, release)
 	}
 	return nil
 }
@@ -153,7 +159,8 @@ func (p *planner) highestRelease(u *unit, low, high string) (highest version.Ver
 // allocated reports whether an entity has had a version. Before ledgerIsComplete, the answer is reliable only above the
 // current version.
 func (r *registry) allocated(level featureLevel, s *slot, v version.Version) bool {
-	if _, held := r.spanOf(s.def.ID, v); held || !level.has(ledgerIsComplete) {
+	_, held := r.spanOf(s.def.ID, v)
+	if held || !level.has(ledgerIsComplete) {
 		return held
 	}
 	if s.top == "" || v.Key() <= s.top {
@@ -165,7 +172,7 @@ func (r *registry) allocated(level featureLevel, s *slot, v version.Version) boo
 		return false
 	}
 	// A version that was reverted before the ledger existed may be known only by its SemVer spelling.
-	_, held := r.spanOf(s.def.ID, version.Adopt(version.SemVer{}, v.String()))
+	_, held = r.spanOf(s.def.ID, version.Adopt(version.SemVer{}, v.String()))
 	return held
 }
 
@@ -202,7 +209,8 @@ func (a allocations) Skip(v version.Version) (_ version.Version, err error) {
 		if span, ok := a.r.spanOf(s.def.ID, v); ok {
 			n = span.last
 		}
-		if v, err = v.WithNumber(n + 1); err != nil {
+		v, err = v.WithNumber(n + 1)
+		if err != nil {
 			return v, err
 		}
 	}

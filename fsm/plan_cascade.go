@@ -207,19 +207,23 @@ func (n *node) follows(cause *node) bool {
 	return cause.follower || slices.ContainsFunc(n.slot.def.DependsOn, func(d Dependency) bool { return d.ID == cause.slot.def.ID })
 }
 
+// decide gives a version to an entity and to the other members of its group, which count as its effects.
 func (c *cascade) decide(n, cause *node, next version.Version) {
 	n.attach(cause)
 	for _, s := range n.unit.members {
 		member := c.nodes[s]
-		if member.next = next; member != n {
+		member.next = next
+		if member != n {
 			member.attach(n)
 		}
 	}
 }
 
+// attach lists the node below its cause in the output. A target stays at the top.
 func (n *node) attach(cause *node) {
 	if !n.named {
-		n.cause, cause.effects = cause, append(cause.effects, n)
+		n.cause = cause
+		cause.effects = append(cause.effects, n)
 	}
 }
 
@@ -249,7 +253,8 @@ func (c *cascade) spread(n *node, o offer) {
 func (c *cascade) output() *Refusal {
 	c.Changes = slices.Grow(c.Changes, c.size)
 	stack := c.roots
-	for slices.Reverse(stack); len(stack) > 0; {
+	slices.Reverse(stack)
+	for len(stack) > 0 {
 		n, cause := stack[len(stack)-1], ""
 		if !c.isTree && n.cause != nil {
 			cause = n.cause.slot.def.ID

@@ -22,7 +22,8 @@ func (b Batch) oversize(r *registry) *Refusal {
 		if _, known := weights[request.EntityID]; !known {
 			weights[request.EntityID] = r.leastWeight(request.EntityID)
 		}
-		if total += weights[request.EntityID]; total > maxPlan {
+		total += weights[request.EntityID]
+		if total > maxPlan {
 			refusal := refusePlanSize()
 			refusal.Item = i
 			return refusal

@@ -76,7 +76,8 @@ func (c *cascade) aim(b *Bump) *Refusal {
 		if b.Targets != nil {
 			path = fmt.Sprintf("targets[%d].", i)
 		}
-		if t.From = cmp.Or(t.From, b.From); t.Scope.IsPre() {
+		t.From = cmp.Or(t.From, b.From)
+		if t.Scope.IsPre() {
 			t.Preid = cmp.Or(t.Preid, b.Preid)
 		}
 		s := c.r.live(t.EntityID)
@@ -93,15 +94,20 @@ func (c *cascade) aim(b *Bump) *Refusal {
 	return nil
 }
 
+// addTarget marks an entity as named, and either starts a wave at it or notes its exact version. It refuses targets in one
+// group that contradict each other. path is the target's place in the request, for errors.
 func (c *cascade) addTarget(n *node, t Target, path string) *Refusal {
 	s, u := n.slot, n.unit
-	if n.named && n.from != t.From || u.named && u.from.IsZero() != (t.From == "") {
+	contradictsEntity := n.named && n.from != t.From
+	contradictsGroup := u.named && u.from.IsZero() != (t.From == "")
+	if contradictsEntity || contradictsGroup {
 		return refuseField(s, path+"from", fmt.Errorf("the targets for %s count from different versions: use one request for each line", u))
 	}
 	if !n.named {
 		c.roots = append(c.roots, n)
 	}
-	n.named, u.named, n.from = true, true, t.From
+	n.named, u.named = true, true
+	n.from = t.From
 	if t.From != "" {
 		if refusal := c.countFrom(u, t.From, path); refusal != nil {
 			return refusal
@@ -140,7 +146,8 @@ func (p *planner) countFrom(u *unit, from, path string) *Refusal {
 			return nil
 		}
 		low, high := line.Bounds()
-		if base = p.highestRelease(u, low, high); base.IsZero() {
+		base = p.highestRelease(u, low, high)
+		if base.IsZero() {
 			return refuse(CodeLineNotFound, s.def.ID, "", from).
 				because("%s has no release in line %s: count from an exact version, or enter earlier releases with \"tesd record\"", u, from)
 		}

@@ -34,6 +34,7 @@ func (r *registry) withGroups(ids []string) []string {
 	return r.appendMembers(ids, groups)
 }
 
+// appendMembers appends the members of each group to ids, once for each group.
 func (r *registry) appendMembers(ids, groups []string) []string {
 	slices.Sort(groups)
 	for _, group := range slices.Compact(groups) {
@@ -48,7 +49,8 @@ func (r Registry) namedByWrite(entities ...Entity) (ids []string) {
 	var groups []string
 	for _, e := range entities {
 		ids = append(ids, e.ID)
-		if e = r.Inherit(e); e.Group == nil {
+		e = r.Inherit(e)
+		if e.Group == nil {
 			continue
 		}
 		old, _ := r.Entity(e.ID)

@@ -62,6 +62,7 @@ type era struct {
 
 func (r *registry) origin(clusterID string) origin { return origin{r.id, clusterID, r.eras} }
 
+// cluster returns the id of the cluster that has made a revision.
 func (o origin) cluster(revision uint64) string {
 	for _, e := range o.eras {
 		if revision <= e.last {
@@ -153,7 +154,8 @@ func readBlock(b *block, o origin, hashed bool) iter.Seq2[Transaction, error] {
 		previous := Hash(b.Previous)
 		for i := range b.Count {
 			var t Transaction
-			if t.decode(&d); d.Err != nil {
+			t.decode(&d)
+			if d.Err != nil {
 				fail(d.Err)
 				return
 			}

@@ -31,13 +31,15 @@ func (h *historyReader) transaction(revision uint64) (Transaction, error) {
 		return Transaction{}, fmt.Errorf("history block of revision %d: %w", revision, err)
 	}
 	i := int(revision - b.block.First)
-	for d := (codec.Decoder{Buf: b.data[b.offsets[len(b.offsets)-1]:]}); len(b.offsets) <= i+1; {
+	d := codec.Decoder{Buf: b.data[b.offsets[len(b.offsets)-1]:]}
+	for len(b.offsets) <= i+1 { // until the end of the transaction is known
 		skipTransaction(&d)
 		b.offsets = append(b.offsets, len(b.data)-len(d.Buf))
 	}
 	return decodeTransaction(revision, bytes.Clone(b.data[b.offsets[i]:b.offsets[i+1]]))
 }
 
+// open returns the reader of a block. A new one replaces the least recently used, and takes over its buffer.
 func (h *historyReader) open(b *block) (*blockReader, error) {
 	i := slices.IndexFunc(h.recent[:], func(r blockReader) bool { return r.block == b })
 	if i < 0 {

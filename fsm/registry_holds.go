@@ -21,6 +21,7 @@ type holds struct {
 	size int // of spans and reservations; see span.size and reservation.size
 }
 
+// needHolds creates the holds of a writable registry if it has none yet.
 func (d *draft) needHolds() {
 	if d.r.holds == nil {
 		d.r.holds = &holds{
@@ -102,6 +103,8 @@ func (r *reservation) final() bool { return r.state == Committed || r.state == R
 
 func (r *reservation) name() string { return strconv.FormatUint(r.number, 10) }
 
+// stateOf returns the state that callers see. Reverted follows from the mark of the commit, so that reverting the revert
+// need not touch the reservation.
 func (h *holds) stateOf(v *reservation) ReservationState {
 	if v.state == Committed && h.reverted(v.end) {
 		return Reverted
@@ -195,7 +198,8 @@ func (m *Machine) expireHolds(r *registry) {
 	}
 }
 
-// expireReservations removes up to limit reservations of an index, with their idempotency keys.
+// expireReservations removes up to limit reservations of an index, with their idempotency keys. A reservation stays while
+// the history has its end, and for at least KeyTTL after that end.
 func (m *Machine) expireReservations(r *registry, index tree.Map[uint64, uint64], limit int) {
 	for range limit {
 		end, number, ok := index.Min()

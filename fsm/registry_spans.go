@@ -40,21 +40,23 @@ func (r *registry) spanOf(id string, v version.Version) (span, bool) {
 }
 
 // spanBefore returns the last span of a series that begins at or below a number.
-func (l *holds) spanBefore(series string, number uint64) (found span, ok bool) {
-	key, last, _ := l.spans.Floor(span{series: series, first: number}.key())
+func (h *holds) spanBefore(series string, number uint64) (found span, ok bool) {
+	key, last, _ := h.spans.Floor(span{series: series, first: number}.key())
 	if first, same := strings.CutPrefix(key, series); same {
 		return span{series, binary.BigEndian.Uint64([]byte(first)), last}, true
 	}
 	return span{}, false
 }
 
-// take adds the new version of a change to the spans.
+// take adds the new version of a change to the spans, and joins it with the spans that it touches.
 func (d *draft) take(c Change) {
 	series, number := seriesOf(c.EntityID, d.r.slot(c.EntityID).parse(c.NewVersion))
-	taken := span{series, number, number}
-	if before, ok := d.r.holds.spanBefore(series, number); ok && before.last >= number {
+	before, hasBefore := d.r.holds.spanBefore(series, number)
+	if hasBefore && before.last >= number {
 		return
-	} else if ok && before.last+1 == number {
+	}
+	taken := span{series, number, number}
+	if hasBefore && before.last+1 == number {
 		d.dropSpan(before)
 		taken.first = before.first
 	}

@@ -96,6 +96,7 @@ func (s *state) dropLedgers() {
 // WriteSnapshot writes the view with its level, for nodes of the same cluster.
 func (v View) WriteSnapshot(w io.Writer) (int64, error) { return v.write(w, false) }
 
+// write writes all sections. A backup differs from a snapshot only in that no reservation is exclusive.
 func (v View) write(w io.Writer, backup bool) (int64, error) {
 	s := snapshotWriter{w: bufio.NewWriterSize(w, 128<<10), level: v.s.level, backup: backup}
 	format := snapshotFormat

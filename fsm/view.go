@@ -81,6 +81,7 @@ func (v View) Plan(c Command) (Plan, *Refusal) {
 	return *plan, nil
 }
 
+// plan makes the checks of [Machine.Apply] that need neither the caller nor the idempotency key, and then plans the command.
 func (s *state) plan(c *Command) (*Plan, *Refusal) {
 	if refusal := s.check(c); refusal != nil {
 		return nil, refusal

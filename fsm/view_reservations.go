@@ -111,18 +111,21 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 			if err == nil && f.EntityID != "" && !slices.ContainsFunc(found.Made.Reserved, func(c Change) bool { return c.EntityID == f.EntityID }) {
 				continue
 			}
-			if r.identify(&found.Made); v.end >= r.r.oldest && err == nil {
+			r.identify(&found.Made)
+			if err == nil && v.end >= r.r.oldest {
 				found.End = new(Transaction)
 				*found.End, err = reader.transaction(v.end)
 				r.identify(found.End)
 			}
-			if r.addRelease(&found, v); !yield(found, err) {
+			r.addRelease(&found, v)
+			if !yield(found, err) {
 				return
 			}
 		}
 	}
 }
 
+// identify sets the ids of a transaction from a [historyReader].
 func (r Registry) identify(t *Transaction) {
 	t.ClusterID, t.RegistryID = r.origin().cluster(t.Revision), r.r.id
 	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
@@ -148,7 +151,7 @@ func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
 			return
 		}
 		for v := range h.after(f.After) {
-			if f.EntityID != "" && v.number >= r.r.oldest {
+			if f.EntityID != "" && v.number >= r.r.oldest { // from here on, the revisions of the entity have all its reservations
 				r.EntityRevisions(f.EntityID, f.After)(visit)
 				return
 			}

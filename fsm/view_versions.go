@@ -93,6 +93,8 @@ func (a *annotator) info(e ledgerEntry, allDetails bool) (VersionInfo, error) {
 	return info, err
 }
 
+// annotate adds the actor, the cause and the reason, if the history still has them. A commit without a reason has that of
+// its reservation.
 func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {
 	if e.revision < a.r.oldest {
 		return nil
@@ -115,6 +117,7 @@ func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {
 	return err
 }
 
+// readBatch finds the reason for each version of a batch, unless that batch was also the last one.
 func (a *annotator) readBatch(revision uint64) error {
 	if a.batch == revision {
 		return nil
