@@ -18,11 +18,13 @@ import (
 // entities. See docs/decisions/0027-the-ledger.md.
 type ledger struct {
 	records  packed.Map
-	sum      digest.Sum // of the records
-	ordinals uint64     // the last one assigned
+	sum      digest.Sum // of the records, so every write must go through set
+	ordinals uint64     // the last one assigned; tableOrdinals and tableEntities both have all from 1 to this one
 	backfill *backfill  // nil once the ledger is complete
 
-	essential bool // a transaction has used a feature of LedgerLevel; see registry.needsLedger
+	// essential is set for good once a transaction has entered something that a backfill could not rebuild; see
+	// registry.needsLedger.
+	essential bool
 }
 
 // The first byte of a record's key. Version keys are inverted, so that the highest version comes first.

@@ -9,7 +9,8 @@ import (
 // A backfill is the progress of filling a ledger from the state of an older feature level. It advances in bounded
 // steps, one per [Upgrade], so that no log entry stalls the cluster.
 type backfill struct {
-	start uint64 // oldest revision in the history when the backfill began
+	// start <= next <= registry.revision+1. The history is not trimmed during a backfill, so start stays its oldest revision.
+	start uint64
 	next  uint64 // revision to post next
 
 	// If history was dropped, entities and reservations supply what they still know. These are the next ones to visit.

@@ -16,7 +16,7 @@ type HeldLease struct {
 	Reservation uint64
 	Serial      uint64 // changes with each renewal
 
-	first uint64 // the serial number with which it began
+	first uint64 // the serial number with which it began; at most Serial
 }
 
 // Expiry returns the command that ends the lease, unless it has been renewed by then.

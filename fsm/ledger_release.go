@@ -68,7 +68,7 @@ type ReleaseState struct {
 type release struct {
 	ReleaseState
 	number uint64
-	serial uint64 // the last serial number that was given to a lease
+	serial uint64 // the last one given to a lease; it only grows, so a renewal always outdates an expiry
 }
 
 func releaseKey(number uint64) string {

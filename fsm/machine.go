@@ -10,34 +10,47 @@ import (
 	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
-// state is all that is replicated.
+// state is all that is replicated. A [View] is a copy of it, so a slice in it may be appended to, but never overwritten.
 type state struct {
-	index      uint64 // of the last log entry applied; not part of the state hash
-	level      featureLevel
-	cluster    Genesis
-	stamp      int64 // of the last entry; never goes back
-	age        int64 // the age clock, see the package comment
-	malformed  uint64
+	index     uint64       // of the last log entry applied; not part of the state hash
+	level     featureLevel // never decreases
+	cluster   Genesis      // zero until the bootstrap
+	malformed uint64       // commands that could not be read
+
+	// The two clocks never go back, and age never gains more than stamp; see the package comment.
+	stamp int64
+	age   int64
+
+	// names lists the ids of all registries, so that names[r.ordinal] == r.id. No registry ever leaves either of the two,
+	// because a deleted one stays as a tombstone.
 	registries tree.Map[string, *registry]
-	names      []string // ids of the registries, by ordinal
-	keys       keylog.Log[savedResult]
-	scopedKeys bool // a registry has stored a key under a scoped name; see [Machine.keyNameFor]
-	access     *access
-	replaced   []ReplacedKey // oldest first
-	auditLog   []AuditEntry
-	sum        digest.Sum // of all registries, slots, idempotency keys, grants and replaced keys
-	size       int        // see [View.Size]
+	names      []string
+
+	keys       keylog.Log[savedResult] // in the order of their birth, so that they expire in order
+	scopedKeys bool                    // a registry has stored a key under a scoped name; see [Machine.keyNameFor]
+	access     *access                 // nil until the first grant, while every caller may do everything
+	replaced   []ReplacedKey           // oldest first
+	auditLog   []AuditEntry            // the last MaxAudit entries, whose numbers have no gaps
+
+	// sum adds up the hashes of all registries, slots, holds, idempotency keys, grants, replaced keys and audit entries.
+	// Whoever changes one of those subtracts its old hash, and adds the new one. They keep size up to date likewise.
+	sum  digest.Sum
+	size int // see [View.Size]
 }
 
 // Machine applies the log. Only one goroutine may use it. Others read the views that it returns.
 type Machine struct {
 	state
-	keyNumbers map[keyName]uint64  // where the log of keys has each key
-	keysOf     map[keyOwner]uint64 // how many of them each token holds
 
-	reservationKeys map[keyName]reservationName // the keys that made reservations
+	// These indexes follow from the state, so views and snapshots omit them. An idempotency key that has made a
+	// reservation lives as long as that reservation, and is not in the log of keys. So no name is in both maps.
+	keyNumbers      map[keyName]uint64          // the number of each entry in the log of keys
+	reservationKeys map[keyName]reservationName // the reservation of each key that has one
+	keysOf          map[keyOwner]uint64         // how many entries of the log each token holds
 
-	epoch        uint64 // grows with each view: what is older is copied before it is changed
+	// epoch grows with each view. A view may share a registry from an earlier epoch, so writable copies it first.
+	epoch uint64
+
 	maxKeys      uint64 // MaxKeys, except in tests
 	backfillStep int    // likewise
 	scratch      [512]byte
@@ -224,8 +237,8 @@ type draft struct {
 	m       *Machine
 	r       *registry // read-only until begin
 	c       *Command
-	request []byte // see Op.appendRequest
-	t       *Transaction
+	request []byte       // see Op.appendRequest
+	t       *Transaction // nil until begin
 }
 
 func (d *draft) view() Registry { return Registry{&d.m.state, d.r} }

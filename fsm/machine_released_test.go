@@ -89,6 +89,9 @@ func TestReleasedLogs(t *testing.T) {
 				}
 				want = want[1:]
 			}
+			if err := fsm.CheckInvariants(m); err != nil {
+				t.Error(err)
+			}
 			if restore(t, read("snapshot")).StateHash() != m.StateHash() {
 				t.Error("the log and the snapshot have different states")
 			}

@@ -94,6 +94,9 @@ func compareWithModel(t rapid.TB, throws dice, commands int) {
 		checkRegistries(t, m, m.after)
 		if m.after.Index()%5 == 0 {
 			updateTimelines(t, timelines, m.after)
+			if err := fsm.CheckInvariants(machine); err != nil {
+				t.Fatal(err)
+			}
 		}
 		for r := range m.after.Registries() {
 			changed := r.Revision() > uint64(len(reads[r.ID()]))

@@ -254,11 +254,11 @@ func (g *Grant) sameAs(other *Grant) bool {
 
 // access holds the grants of the cluster. It is immutable, and nil until the first change.
 type access struct {
-	changes uint64   // how many there have been
-	grants  []*Grant // by name
-	secrets map[Hash]*Grant
-	sum     Hash // what it adds to the state hash
-	size    int  // what it adds to the size of the state
+	changes uint64          // how many there have been; each grant has the count at its creation as its Number
+	grants  []*Grant        // sorted by name, which is unique; hasAdmin always holds
+	secrets map[Hash]*Grant // the grants that have a secret
+	sum     Hash            // what it adds to the state hash
+	size    int             // what it adds to the size of the state
 }
 
 func newAccess(changes uint64, grants []*Grant) *access {

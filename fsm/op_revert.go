@@ -50,7 +50,11 @@ func (op Revert) appendRequest(dst []byte) []byte {
 }
 
 // revertMark says how a transaction takes part in reverts. A revert of a revert brings the original transaction back, so
-// there is one original for a whole chain of reverts.
+// there is one original for a whole chain of reverts. A mark has either the first two fields, or the last two.
+//
+//	revision 5  bump         last 9, not undone
+//	revision 7  reverts 5    original 5
+//	revision 9  reverts 7    original 5
 type revertMark struct {
 	original uint64 // of a revert: the transaction that it undoes or restores
 	final    bool   // of a revert: it cannot be reverted, because of Reuse

@@ -14,52 +14,63 @@ import (
 // registry is the state of one registry. The machine changes a copy, which shares most of its memory
 // with the original; see Machine.writable.
 type registry struct {
-	id       string
-	ordinal  uint32 // place in the order of creation; other records refer to the registry by it
-	epoch    uint64 // the machine may change the registry while its own epoch is the same
+	id      string
+	ordinal uint32 // place in the order of creation; other records refer to the registry by it
+	epoch   uint64 // the machine may change the registry only while its own epoch is the same
+	freeze  Freeze
+	deleted bool // only the tombstone is left, which has revision 0 and nothing but its keys
+
+	// These are of the last transaction, and zero before the first.
 	revision uint64
-	lastHash Hash   // of the last transaction
-	stamp    int64  // of the last transaction, Unix milliseconds
-	oldest   uint64 // oldest revision in the history
-	entities int
-	freeze   Freeze
-	deleted  bool // only the tombstone is left
+	lastHash Hash
+	stamp    int64 // Unix milliseconds
 
-	slots    tree.Map[string, *slot]    // by entity id
-	children tree.Map[string, struct{}] // all children, by childKey
-	linked   tree.Map[string, struct{}] // children that are linked to their parent, by childKey
-	groups   tree.Map[string, struct{}] // members, by childKey with the group as the parent
-
-	dependents tree.Map[string, dependent] // by childKey, with the dependency as the parent
-	causes     bool                        // the history has changes with a cause
-
-	holds   *holds
-	ledger  *ledger // nil until the upgrade to LedgerLevel begins
+	// oldest is the first readable revision, so the history has all of oldest to revision. It starts at 1, never decreases,
+	// and never passes the last transaction. While keys.living > 0, oldest <= keys.floor+1, because a replay reads its
+	// transaction.
+	oldest  uint64
 	history history
-	eras    []era // oldest first; empty unless the cluster was made from a backup
 	keys    heldKeys
-	sum     Hash // what the fields above add to the state hash, without the slots
+	eras    []era // by increasing revision; empty unless the cluster was made from a backup
 
-	slotsSize int // the sum of slot.size over slots; only set changes it
-	size      int // what the registry adds to the size of the state; only state.recount changes it
+	// causes is set if the history has a change with a cause, which a backup of a low level cannot hold. It may stay set
+	// after that change was dropped.
+	causes bool
+
+	// slots has every entity that has ever existed, by id. The other fields of this group follow from it, and only set
+	// changes them. The four indexes use childKey, and have only entities that exist.
+	slots      tree.Map[string, *slot]
+	children   tree.Map[string, struct{}]  // every entity, under its parent
+	linked     tree.Map[string, struct{}]  // those children that are linked to their parent
+	groups     tree.Map[string, struct{}]  // members, with the group as the parent
+	dependents tree.Map[string, dependent] // with the dependency as the parent
+	entities   int                         // slots that are not gone
+	slotsSize  int                         // the sum of slot.size
+
+	holds  *holds  // nil until the first reservation or revert
+	ledger *ledger // nil until the backfill reaches the registry, and never with ledgerIsComplete
+
+	// These are what the state has last counted for the registry. Call state.rehash after a change to bring them up to date.
+	sum  Hash // without the slots and the holds, which are hashed one by one
+	size int
 }
 
-// heldKeys says which transactions idempotency keys refer to. The history must keep them.
+// heldKeys says which transactions the log of idempotency keys refers to. The history must keep them.
 type heldKeys struct {
-	living uint64 // number of keys
+	living uint64 // entries of the registry that have no saved result
 	floor  uint64 // all of them refer to revisions above this one
 }
 
 // slot is what a registry knows about an entity id. It is immutable. The slot of a deleted entity
 // stays: for its last version, its history, and the results of idempotency keys.
 type slot struct {
-	def     *Entity // without CurrentVersion
-	gone    bool    // the entity was deleted
-	digest  Hash    // of def
-	scheme  version.Scheme
-	version string
-	revs    revisions.List
-	sum     Hash // what the slot adds to the state hash
+	def     *Entity        // without CurrentVersion; shared by slots that differ only in their version
+	gone    bool           // the entity was deleted
+	digest  Hash           // of def
+	scheme  version.Scheme // of def
+	version string         // the current one, or the last one if gone
+	revs    revisions.List // every kept transaction whose Versions name the entity, and perhaps dropped ones
+	sum     Hash           // what the slot adds to the state hash
 
 	// top caches the key of the entity's highest version in the ledger, or is empty. Most bumps land above it and so need
 	// no lookup. It may be set only by the transaction that made the slot.

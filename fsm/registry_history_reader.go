@@ -21,7 +21,7 @@ func (r Registry) reader() *historyReader { return &historyReader{history: &r.r.
 type blockReader struct {
 	block   *block
 	data    []byte
-	offsets []int
+	offsets []int // transaction i is data[offsets[i]:offsets[i+1]]; never empty once block is set
 }
 
 // transaction returns a transaction that the history keeps.

@@ -9,14 +9,19 @@ import (
 	"github.com/tesd/tesd/fsm/internal/tree"
 )
 
-// holds is the state of a registry's reservations and reverts. It is nil until the first of either.
+// holds is the state of a registry's reservations and reverts.
 type holds struct {
-	spans        tree.Map[string, uint64] // see span
-	reservations tree.Map[uint64, *reservation]
-	open         tree.Map[uint64, struct{}] // numbers of the open reservations
-	ended        tree.Map[uint64, uint64]   // numbers of the final ones, by the revision of their end
-	abandoned    tree.Map[uint64, uint64]   // likewise for the others
-	reverts      tree.Map[uint64, revertMark]
+	// spans has the last number of each span, by span.key. Spans of one series neither overlap nor touch.
+	spans tree.Map[string, uint64]
+
+	// Each reservation is in exactly one of open, abandoned and ended, by its state. The last two are ordered by the
+	// revision of the end, which is the order of expiry. Only setReservation and expireReservations change these four.
+	reservations tree.Map[uint64, *reservation] // by number
+	open         tree.Map[uint64, struct{}]     // by number
+	abandoned    tree.Map[uint64, uint64]       // end → number
+	ended        tree.Map[uint64, uint64]       // end → number, for the committed and the freed ones
+
+	reverts tree.Map[uint64, revertMark] // by the revision of a revert, or of the transaction that it has undone
 
 	size int // of spans and reservations; see span.size and reservation.size
 }
@@ -52,16 +57,24 @@ func (h *holds) clone() *holds {
 
 // reservation is immutable. It is forgotten when it has ended and its end leaves the history.
 type reservation struct {
-	number   uint64
-	state    ReservationState // never Reverted, see holds.stateOf
-	end      uint64           // revision of the last commit or abandon
-	born     int64            // of that end, on the age clock
-	key      keyName          // idempotency key of the reserve; zero for none
-	request  [16]byte         // see Command.requestHash
-	previous Hash             // of the transaction before the reserve
-	data     []byte           // the reserve, as Transaction.encode writes it; nil if the history has it permanently
+	number uint64           // the revision of the reserve
+	state  ReservationState // never Reverted, see holds.stateOf
 
-	// exclusive is set while the idempotency key has not been replayed. It is not hashed, because backups omit it.
+	// Both are 0 while the reservation is open. Otherwise end is above number.
+	end  uint64 // revision of the last commit or abandon
+	born int64  // when that was, or when a replay has last found it abandoned, on the age clock
+
+	// Both are zero if the reserve had no idempotency key, and once the reservation is freed.
+	key     keyName
+	request [16]byte // see Command.requestHash
+
+	// These rebuild the reserve after the history has dropped it. data is nil only if the reservation is final, and the
+	// cluster keeps all history.
+	previous Hash   // of the transaction before the reserve
+	data     []byte // the reserve, as Transaction.encode writes it
+
+	// exclusive is set while only the run that made the reservation can have its versions. A replay, a join, a report of
+	// progress and a final end clear it for good. It is not hashed, because backups omit it.
 	exclusive bool
 }
 

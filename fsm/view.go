@@ -97,7 +97,8 @@ func (s *state) plan(c *Command) (*Plan, *Refusal) {
 	}
 	plan := &Plan{}
 	if op, ok := c.Op.(planningOp); ok {
-		if plan, refusal = op.plan(Registry{s, r}); refusal != nil {
+		plan, refusal = op.plan(Registry{s, r})
+		if refusal != nil {
 			return nil, refusal
 		}
 	}

@@ -25,6 +25,8 @@ const MaxSize = 256 << 20
 //
 // Each block has an index of type I, in which the caller keeps what it needs without decompressing the block.
 type Log[I any] struct {
+	// Each block starts with the record after the last one of the block before. Full blocks are compressed, and never
+	// change once a copy has them. The open block is not compressed, and is empty only in an empty log.
 	Full []Block[I]
 	Open Block[I]
 }

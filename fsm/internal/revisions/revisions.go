@@ -10,19 +10,19 @@ import (
 // A List stores revisions as differences in varints. The zero value is empty. Copies share its memory, since revisions are
 // only appended.
 type List struct {
-	deltas []byte
-	marks  []mark // one for every revisionsPerMark revisions, to start reading at
-	count  int
-	last   uint64
+	deltas    []byte
+	waypoints []waypoint // one for every revisionsPerWaypoint revisions, to start reading at
+	count     int        // revisions that were ever appended, including forgotten ones
+	last      uint64     // the highest revision
 }
 
-// mark says that the difference at offset counts from revision.
-type mark struct {
+// A waypoint says that the difference at offset counts from revision.
+type waypoint struct {
 	revision uint64
 	offset   int
 }
 
-const revisionsPerMark = 128
+const revisionsPerWaypoint = 128
 
 // Append adds a revision if it is not the last one already. Those below oldest may be forgotten.
 func (l *List) Append(revision, oldest uint64) {
@@ -30,8 +30,8 @@ func (l *List) Append(revision, oldest uint64) {
 		return
 	}
 	l.forget(oldest)
-	if l.count%revisionsPerMark == 0 {
-		l.marks = append(l.marks, mark{l.last, len(l.deltas)})
+	if l.count%revisionsPerWaypoint == 0 {
+		l.waypoints = append(l.waypoints, waypoint{l.last, len(l.deltas)})
 	}
 	l.deltas = binary.AppendUvarint(l.deltas, revision-l.last)
 	l.last = revision
@@ -41,26 +41,26 @@ func (l *List) Append(revision, oldest uint64) {
 // forget drops revisions below oldest when they are half of the list. So the cost of copying the rest
 // is spread over many appends.
 func (l *List) forget(oldest uint64) {
-	half := len(l.marks) / 2
-	if half == 0 || l.marks[half].revision >= oldest {
+	half := len(l.waypoints) / 2
+	if half == 0 || l.waypoints[half].revision >= oldest {
 		return
 	}
-	start := l.marks[half].offset
+	start := l.waypoints[half].offset
 	l.deltas = append([]byte(nil), l.deltas[start:]...)
-	l.marks = append([]mark(nil), l.marks[half:]...)
-	for i := range l.marks {
-		l.marks[i].offset -= start
+	l.waypoints = append([]waypoint(nil), l.waypoints[half:]...)
+	for i := range l.waypoints {
+		l.waypoints[i].offset -= start
 	}
 }
 
 // After iterates over the revisions above the given one.
 func (l *List) After(revision uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
-		if len(l.marks) == 0 {
+		if len(l.waypoints) == 0 {
 			return
 		}
-		i := sort.Search(len(l.marks), func(i int) bool { return l.marks[i].revision > revision })
-		start := l.marks[max(i-1, 0)]
+		i := sort.Search(len(l.waypoints), func(i int) bool { return l.waypoints[i].revision > revision })
+		start := l.waypoints[max(i-1, 0)]
 		at, deltas := start.revision, l.deltas[start.offset:]
 		for len(deltas) > 0 {
 			delta, size := binary.Uvarint(deltas)
