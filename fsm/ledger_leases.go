@@ -83,8 +83,8 @@ func (l *ledger) runs(number uint64) (runs []string) {
 	return runs
 }
 
-// grant starts or renews a lease, and stores the release.
-func (l *ledger) grant(r *release, lease Lease) {
+// grantLease starts or renews a lease, and stores the release.
+func (l *ledger) grantLease(r *release, lease Lease) {
 	r.serial++
 	l.putRelease(r)
 	first := r.serial

@@ -146,7 +146,7 @@ func (r *registry) status(v *reservation, release *release) ReleaseStatus {
 		return StatusRunning
 	case v.state == Committed:
 		return StatusCommitted
-	case v.state == Released:
+	case v.state == Freed:
 		return StatusFreed
 	case release.SupersededBy != 0:
 		return StatusSuperseded

@@ -165,7 +165,7 @@ func (d *draft) claim(c *ReleaseClaim) {
 	d.outdatePlans()
 	r := &release{ReleaseState: ReleaseState{Source: c.Source, Arguments: c.Arguments}, number: d.t.Revision}
 	r.Source.Checked, r.Source.TakeOver = 0, false
-	l.grant(r, c.Lease)
+	l.grantLease(r, c.Lease)
 	l.setOutcome(r.number, Outcome{URL: c.URL})
 }
 

@@ -46,7 +46,7 @@ type Machine struct {
 	// reservation lives as long as that reservation, and is not in the log of keys. So no name is in both maps.
 	keyNumbers      map[keyName]uint64          // the number of each entry in the log of keys
 	reservationKeys map[keyName]reservationName // the reservation of each key that has one
-	keysOf          map[keyOwner]uint64         // how many entries of the log each token holds
+	keysOf          map[keyToken]uint64         // how many entries of the log each token holds
 
 	// epoch grows with each view. A view may share a registry from an earlier epoch, so writable copies it first.
 	epoch uint64
@@ -61,7 +61,7 @@ func New() *Machine {
 	return &Machine{
 		state:      state{level: 1, registries: tree.New[string, *registry]()},
 		keyNumbers: make(map[keyName]uint64),
-		keysOf:     make(map[keyOwner]uint64),
+		keysOf:     make(map[keyToken]uint64),
 
 		reservationKeys: make(map[keyName]reservationName),
 		maxKeys:         MaxKeys,
@@ -270,7 +270,7 @@ func (d *draft) set(s *slot) {
 // commit adds the transaction to the history and the ledger. A backfill that is still behind posts it later.
 func (d *draft) commit() Result {
 	m, r, t := d.m, d.r, d.t
-	t.seal()
+	t.setIDAndHash()
 	r.revision = t.Revision
 	r.lastHash = t.Hash
 	r.stamp = t.Timestamp

@@ -42,7 +42,7 @@ func CheckInvariants(m *Machine) error {
 
 // keys returns how many entries without a saved result each registry has.
 func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
-	living, ofToken := make(map[uint32]uint64), make(map[keyOwner]uint64)
+	living, ofToken := make(map[uint32]uint64), make(map[keyToken]uint64)
 	born := int64(0)
 	for n := m.keys.Oldest(); n < m.keys.End(); n++ {
 		k := m.keys.At(n)
@@ -50,7 +50,7 @@ func (v *violations) keys(m *Machine) (living map[uint32]uint64) {
 		v.check(m.keyNumbers[k.Name] == n && !hasReservation, "a key is in one index", n)
 		v.check(k.Born >= born, "keys are in the order of their birth", n)
 		born = k.Born
-		ofToken[k.Owner]++
+		ofToken[k.Token]++
 		if k.Saved == nil {
 			living[k.Registry]++
 			r, _ := m.registries.Get(m.names[k.Registry])
@@ -151,7 +151,7 @@ func (v *violations) holds(m *Machine, r *registry) (keys int) {
 		v.check(!res.exclusive || !res.final(), "a final reservation is not exclusive", number)
 		if res.key != (keyName{}) {
 			keys++
-			v.check(res.state != Released, "a freed reservation has no key", number)
+			v.check(res.state != Freed, "a freed reservation has no key", number)
 			v.check(m.reservationKeys[res.key] == reservationName{r.ordinal, number}, "reservationKeys has the key", number)
 		}
 	}

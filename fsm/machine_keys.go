@@ -110,15 +110,16 @@ func (m *Machine) noteScopedKey() {
 //   - Saved is nil if the command made a transaction, from which the result is built again.
 type keyEntry = keylog.Entry[savedResult]
 
-// A keyOwner identifies the token that a key counts against, or is 0. Owners are not hashed, because a backup of a
-// lower feature level omits them.
-type keyOwner = uint16
+// A keyToken identifies the token that a key counts against, or is 0. It is not hashed, because a backup of a
+// lower feature level omits it.
+type keyToken = uint16
 
-func (m *Machine) ownerOf(c *Command) keyOwner {
+// tokenOf folds the number of the caller's grant into 16 bits. Tokens whose numbers collide share their quota.
+func (m *Machine) tokenOf(c *Command) keyToken {
 	if c.Grant == 0 || !m.has(tokensHaveKeyQuotas) {
 		return 0
 	}
-	return keyOwner(c.Grant%math.MaxUint16 + 1)
+	return keyToken(c.Grant%math.MaxUint16 + 1)
 }
 
 const noRegistry = ^uint32(0)
@@ -171,7 +172,7 @@ func (m *Machine) makeRoomForKey(c *Command) *Refusal {
 		return refuse(CodeTooMany, "", "", "")
 	}
 	free := m.maxKeys - m.keys.Len()
-	if owner := m.ownerOf(c); owner != 0 && m.keysOf[owner] >= free {
+	if token := m.tokenOf(c); token != 0 && m.keysOf[token] >= free {
 		return refuse(CodeTooMany, "", "", "").
 			because("%q has used up its share of idempotency keys; each expires after 24 hours", c.Actor)
 	}
@@ -204,7 +205,7 @@ func (m *Machine) remember(name keyName, isScoped bool, request [16]byte, c *Com
 // keepKey adds a key to the log of keys.
 func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Result, refusal *Refusal) {
 	k := keyEntry{Record: keylog.Record{
-		Name: name, Request: request, Born: m.age, Registry: noRegistry, Revision: result.Revision, Owner: m.ownerOf(c),
+		Name: name, Request: request, Born: m.age, Registry: noRegistry, Revision: result.Revision, Token: m.tokenOf(c),
 	}}
 	switch {
 	case refusal != nil:
@@ -231,7 +232,7 @@ func (m *Machine) keepKey(name keyName, request [16]byte, c *Command, result *Re
 // addKey appends an entry to the log of keys, and updates what is derived from that log.
 func (m *Machine) addKey(k keyEntry) {
 	m.keyNumbers[k.Name] = m.keys.End()
-	m.keysOf[k.Owner]++
+	m.keysOf[k.Token]++
 	m.keys.Append(k)
 	m.sum.Add(hashKey(&k))
 	m.size += keySize(&k)
@@ -256,7 +257,7 @@ func (m *Machine) expireKey() bool {
 	m.sum.Sub(hashKey(&k))
 	m.size -= keySize(&k)
 	delete(m.keyNumbers, k.Name)
-	m.keysOf[k.Owner]--
+	m.keysOf[k.Token]--
 	m.keys.Pop()
 	return true
 }
@@ -344,6 +345,6 @@ func (m *Machine) replayReserve(name reservationName, request [16]byte) (Result,
 		}
 		(&draft{m: m, r: m.writable(r)}).setReservation(&shared)
 	}
-	t := intact(Registry{&m.state, r}.sealed(v))
+	t := intact(Registry{&m.state, r}.reserveOf(v))
 	return Result{Revision: name.number, Transaction: &t, Replayed: true}, nil
 }

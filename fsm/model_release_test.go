@@ -136,7 +136,7 @@ func (r *modelRegistry) resumable(number uint64) (modelReservation, outcome) {
 		return v, refused
 	case !v.claimed:
 		return v, outcome{Code: fsm.CodeInvalidRequest}
-	case v.state == fsm.Committed || v.state == fsm.Released || v.SupersededBy != 0:
+	case v.state == fsm.Committed || v.state == fsm.Freed || v.SupersededBy != 0:
 		return v, outcome{Code: fsm.CodeReservationEnded, Actual: decimal(number)}
 	}
 	return v, outcome{}
@@ -212,7 +212,7 @@ func (r *modelRegistry) leave(op fsm.Abandon, after fsm.Outcome) bool {
 
 func (m *model) progress(r *modelRegistry, op fsm.Progress) (o outcome) {
 	v, refused := r.resumable(op.Reservation)
-	late := refused.Code == fsm.CodeReservationEnded && v.state != fsm.Released && len(op.Uploads) > 0 && m.level >= fsm.OutcomeLevel
+	late := refused.Code == fsm.CodeReservationEnded && v.state != fsm.Freed && len(op.Uploads) > 0 && m.level >= fsm.OutcomeLevel
 	if refused.Code != "" && !late {
 		return refused
 	} else if v.Tree != "" && v.Tree != op.Tree {
@@ -314,7 +314,7 @@ func (r *modelRegistry) status(number uint64) fsm.ReleaseStatus {
 	}
 	switch {
 	case v.state != fsm.Abandoned:
-		return map[fsm.ReservationState]fsm.ReleaseStatus{fsm.Open: "running", fsm.Committed: "committed", fsm.Released: "freed"}[v.state]
+		return map[fsm.ReservationState]fsm.ReleaseStatus{fsm.Open: "running", fsm.Committed: "committed", fsm.Freed: "freed"}[v.state]
 	case v.SupersededBy != 0:
 		return "superseded"
 	case v.outcome.Dismissed:

@@ -91,7 +91,7 @@ func (m *model) commit(r *modelRegistry, id string, op fsm.Commit) outcome {
 		return refused
 	}
 	ended := outcome{Code: fsm.CodeReservationEnded, Actual: decimal(op.Reservation)}
-	if v.state == fsm.Released || v.SupersededBy != 0 {
+	if v.state == fsm.Freed || v.SupersededBy != 0 {
 		return ended
 	}
 	if v.state == fsm.Committed {
@@ -127,10 +127,10 @@ func (m *model) abandon(r *modelRegistry, id string, op fsm.Abandon) outcome {
 		return ended
 	}
 	after := m.outcomeAfter(v, op)
-	if v.state == fsm.Released || v.state == fsm.Abandoned && !op.Reuse && after == v.outcome {
+	if v.state == fsm.Freed || v.state == fsm.Abandoned && !op.Reuse && after == v.outcome {
 		if first, kept := m.past(r, id, v.end); kept {
 			return first
-		} else if v.state == fsm.Released {
+		} else if v.state == fsm.Freed {
 			return ended
 		}
 	}
@@ -233,7 +233,7 @@ func (m *model) noteNumbers(r *modelRegistry, op fsm.Op, o outcome, started mode
 	case fsm.Abandon:
 		state := fsm.Abandoned
 		if op.Reuse {
-			state = fsm.Released
+			state = fsm.Freed
 			give(o.Reserved, false)
 			m.dropKey(op.Reservation, r)
 		}

@@ -93,7 +93,7 @@ func (op Join) execute(d *draft) (Result, *Refusal) {
 	}
 	d.begin()
 	d.t.Reserved = intact(v.transaction()).Reserved
-	d.r.ledger.grant(r, op.Lease)
+	d.r.ledger.grantLease(r, op.Lease)
 	if d.m.has(releasesHaveOutcomes) {
 		d.r.ledger.setOutcome(v.number, Outcome{Run: op.Lease.Run, URL: op.URL})
 	}
@@ -137,6 +137,6 @@ func (op Renew) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refuse(CodeLeaseLost, "", "", "").
 			because("run %s has no lease on reservation %d: join it again", quoteShort(op.Run), v.number)
 	}
-	d.changeLedger(func(l *ledger) { l.grant(r, held.Lease) })
+	d.changeLedger(func(l *ledger) { l.grantLease(r, held.Lease) })
 	return Result{Revision: d.r.revision}, nil
 }

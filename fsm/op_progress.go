@@ -112,7 +112,7 @@ func (op Progress) release(d *draft) (*reservation, *release, *Refusal) {
 	if d.m.has(lateUploadsCount) && len(op.Uploads) > 0 {
 		v, refusal := d.m.reservation(d.r, op.Reservation)
 		r := d.r.ledger.release(op.Reservation)
-		if refusal == nil && r != nil && v.state != Released {
+		if refusal == nil && r != nil && v.state != Freed {
 			return v, r, nil
 		}
 	}

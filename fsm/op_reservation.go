@@ -262,7 +262,7 @@ func (op Commit) execute(d *draft) (Result, *Refusal) {
 	switch v.state {
 	case Committed:
 		return d.m.endOf(d.r, v)
-	case Released:
+	case Freed:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
 	}
 	release := d.r.ledger.release(v.number)
@@ -300,7 +300,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 		return Result{}, refuseUnclaimed(v.number)
 	case v.state == Committed:
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
-	case v.state == Released, repeated && v.end >= d.r.oldest:
+	case v.state == Freed, repeated && v.end >= d.r.oldest:
 		return d.m.endOf(d.r, v)
 	case op.Exclusive && !v.exclusive:
 		return Result{}, refuse(CodeReservationShared, "", "", v.name())
@@ -312,7 +312,7 @@ func (op Abandon) execute(d *draft) (Result, *Refusal) {
 	d.t.Reserved = intact(v.transaction()).Reserved
 	state := Abandoned
 	if op.Reuse {
-		state = Released
+		state = Freed
 		for _, change := range d.t.Reserved {
 			d.free(change)
 		}
@@ -364,7 +364,7 @@ func (d *draft) end(v *reservation, state ReservationState) {
 	if ended.final() && d.m.cluster.HistoryKeep == 0 {
 		ended.data = nil // the history has it
 	}
-	if state == Released { // a rerun with the same key must get a new reservation
+	if state == Freed { // a rerun with the same key must get a new reservation
 		delete(d.m.reservationKeys, ended.key)
 		ended.key, ended.request = keyName{}, [16]byte{}
 	}

@@ -46,8 +46,8 @@ func (h *history) drop(oldest uint64) {
 	}
 }
 
-// origin says what the transactions of a registry belong to.
-type origin struct {
+// A lineage says what the transactions of a registry belong to.
+type lineage struct {
 	registryID string
 	clusterID  string // of new transactions
 	eras       []era
@@ -60,23 +60,23 @@ type era struct {
 	last      uint64 // revision
 }
 
-func (r *registry) origin(clusterID string) origin { return origin{r.id, clusterID, r.eras} }
+func (r *registry) lineage(clusterID string) lineage { return lineage{r.id, clusterID, r.eras} }
 
 // cluster returns the id of the cluster that has made a revision.
-func (o origin) cluster(revision uint64) string {
-	for _, e := range o.eras {
+func (l lineage) cluster(revision uint64) string {
+	for _, e := range l.eras {
 		if revision <= e.last {
 			return e.clusterID
 		}
 	}
-	return o.clusterID
+	return l.clusterID
 }
 
 // from iterates over the transactions from a revision on.
-func (h *history) from(revision uint64, o origin) iter.Seq2[Transaction, error] {
+func (h *history) from(revision uint64, of lineage) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		for i := h.Find(revision); i <= len(h.Full); i++ {
-			for t, err := range h.read(i, o) {
+			for t, err := range h.read(i, of) {
 				if err != nil {
 					yield(t, err)
 					return
@@ -91,13 +91,13 @@ func (h *history) from(revision uint64, o origin) iter.Seq2[Transaction, error] 
 
 // pick iterates over the transactions of some revisions, which are kept and in order. It reads each
 // block once.
-func (h *history) pick(revisions iter.Seq[uint64], o origin) iter.Seq2[Transaction, error] {
+func (h *history) pick(revisions iter.Seq[uint64], of lineage) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		var block []Transaction
 		for revision := range revisions {
 			if len(block) == 0 || revision > block[len(block)-1].Revision {
 				block = block[:0]
-				for t, err := range h.read(h.Find(revision), o) {
+				for t, err := range h.read(h.Find(revision), of) {
 					if err != nil {
 						yield(t, err)
 						return
@@ -113,22 +113,22 @@ func (h *history) pick(revisions iter.Seq[uint64], o origin) iter.Seq2[Transacti
 }
 
 // read iterates over the transactions of a block, first verifying its hashes if necessary.
-func (h *history) read(i int, o origin) iter.Seq2[Transaction, error] {
+func (h *history) read(i int, of lineage) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		if h.At(i).Unproven {
-			if err := h.prove(i, o); err != nil {
+			if err := h.prove(i, of); err != nil {
 				yield(Transaction{}, err)
 				return
 			}
 		}
-		readBlock(h.At(i), o, true)(yield)
+		readBlock(h.At(i), of, true)(yield)
 	}
 }
 
 // prove checks that the hashes of a full block lead to the next block.
-func (h *history) prove(i int, o origin) error {
+func (h *history) prove(i int, of lineage) error {
 	var last Hash
-	for t, err := range readBlock(&h.Full[i], o, true) {
+	for t, err := range readBlock(&h.Full[i], of, true) {
 		if err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (h *history) prove(i int, o origin) error {
 
 // readBlock iterates over the transactions of a block. Without hashed, which is four times as fast,
 // they have no ids and hashes.
-func readBlock(b *block, o origin, hashed bool) iter.Seq2[Transaction, error] {
+func readBlock(b *block, of lineage, hashed bool) iter.Seq2[Transaction, error] {
 	return func(yield func(Transaction, error) bool) {
 		fail := func(err error) { yield(Transaction{}, fmt.Errorf("history block of revision %d: %w", b.First, err)) }
 		data, err := b.Decompress(nil)
@@ -160,9 +160,9 @@ func readBlock(b *block, o origin, hashed bool) iter.Seq2[Transaction, error] {
 				return
 			}
 			t.Revision, t.PreviousHash = b.First+uint64(i), previous
-			t.RegistryID, t.ClusterID = o.registryID, o.cluster(t.Revision)
+			t.RegistryID, t.ClusterID = of.registryID, of.cluster(t.Revision)
 			if hashed {
-				t.seal()
+				t.setIDAndHash()
 				previous = t.Hash
 			}
 			if !yield(t, nil) {

@@ -112,7 +112,7 @@ func decodeReservation(d *codec.Decoder) *reservation {
 }
 
 // final reports whether nobody can commit the reservation.
-func (r *reservation) final() bool { return r.state == Committed || r.state == Released }
+func (r *reservation) final() bool { return r.state == Committed || r.state == Freed }
 
 func (r *reservation) name() string { return strconv.FormatUint(r.number, 10) }
 
@@ -136,14 +136,14 @@ func (r *reservation) read(history *historyReader) (Transaction, error) {
 	return r.transaction()
 }
 
-// sealed returns the complete transaction that made a reservation.
-func (r Registry) sealed(v *reservation) (Transaction, error) {
+// reserveOf returns the transaction that made a reservation, with its id and its hash.
+func (r Registry) reserveOf(v *reservation) (Transaction, error) {
 	if v.data == nil {
 		return r.Transaction(v.number)
 	}
 	t, err := v.transaction()
-	t.ClusterID, t.RegistryID, t.PreviousHash = r.origin().cluster(v.number), r.r.id, v.previous
-	t.seal()
+	t.ClusterID, t.RegistryID, t.PreviousHash = r.lineage().cluster(v.number), r.r.id, v.previous
+	t.setIDAndHash()
 	return t, err
 }
 

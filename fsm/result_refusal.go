@@ -30,7 +30,7 @@ const (
 	CodeNotPrerelease     Code = "NOT_A_PRERELEASE"       // a release of a final version
 	CodeReverted          Code = "REVERTED"               // the transaction was reverted
 	CodeNoReservation     Code = "RESERVATION_NOT_FOUND"  // no reservation of that number
-	CodeReservationEnded  Code = "RESERVATION_ENDED"      // the reservation was committed or released
+	CodeReservationEnded  Code = "RESERVATION_ENDED"      // the reservation was committed or freed
 	CodeReservationShared Code = "RESERVATION_SHARED"     // another run may hold the reservation's versions
 	CodeOtherRepository   Code = "OTHER_REPOSITORY"       // the entity belongs to another repository
 	CodeBranchBusy        Code = "BRANCH_BUSY"            // an open release has the entity on the same branch

@@ -131,8 +131,8 @@ func appendVersion(dst []byte, version string) []byte {
 	return canonical.AppendString(dst, version)
 }
 
-// seal sets the id and the hash, which follow from the other fields.
-func (t *Transaction) seal() {
+// setIDAndHash sets the id and the hash, which follow from the other fields.
+func (t *Transaction) setIDAndHash() {
 	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
 	t.Hash = sha256.Sum256(t.appendPayload(make([]byte, 0, 1024)))
 }

@@ -323,7 +323,7 @@ func (s *snapshotWriter) keys(l *keylog.Log[savedResult]) {
 		s.Uint(k.Revision)
 		k.Saved.encode(&s.Encoder, true)
 		if s.level.has(tokensHaveKeyQuotas) {
-			s.Uint(uint64(k.Owner))
+			s.Uint(uint64(k.Token))
 		}
 		s.endAbove(sectionTarget-1, sectionKeys)
 	}

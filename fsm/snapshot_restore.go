@@ -315,7 +315,7 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 	default:
 		h.Open = b
 	}
-	for t, err := range readBlock(&b, r.origin(s.m.cluster.ClusterID), !b.Unproven) {
+	for t, err := range readBlock(&b, r.lineage(s.m.cluster.ClusterID), !b.Unproven) {
 		if err != nil {
 			return err
 		}
@@ -492,7 +492,7 @@ func (s *snapshotReader) keys(d *codec.Decoder) error {
 		k.Revision = d.Uint()
 		k.Saved = decodeSavedResult(d)
 		if m.has(tokensHaveKeyQuotas) {
-			k.Owner = keyOwner(d.Uint())
+			k.Token = keyToken(d.Uint())
 		}
 		if _, twice := m.keyNumbers[k.Name]; twice {
 			return errors.New("an idempotency key is duplicated")

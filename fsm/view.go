@@ -178,7 +178,7 @@ func (r Registry) Transaction(revision uint64) (Transaction, error) {
 	if revision < r.r.oldest {
 		return Transaction{}, ErrCompacted
 	}
-	for t, err := range r.r.history.from(revision, r.origin()) {
+	for t, err := range r.r.history.from(revision, r.lineage()) {
 		return t, err
 	}
 	return Transaction{}, ErrNoRevision
@@ -186,13 +186,13 @@ func (r Registry) Transaction(revision uint64) (Transaction, error) {
 
 // History iterates over the kept transactions above a revision, oldest first.
 func (r Registry) History(after uint64) iter.Seq2[Transaction, error] {
-	return r.r.history.from(max(min(after, r.r.revision)+1, r.r.oldest), r.origin())
+	return r.r.history.from(max(min(after, r.r.revision)+1, r.r.oldest), r.lineage())
 }
 
 // EntityHistory iterates over the kept transactions above a revision that changed an entity, oldest
 // first. The entity may have been deleted. It reads only the blocks of the history that it needs.
 func (r Registry) EntityHistory(id string, after uint64) iter.Seq2[Transaction, error] {
-	return r.r.history.pick(r.EntityRevisions(id, after), r.origin())
+	return r.r.history.pick(r.EntityRevisions(id, after), r.lineage())
 }
 
 // EntityRevisions iterates over the revisions of the transactions that [Registry.EntityHistory] returns.
@@ -204,4 +204,4 @@ func (r Registry) EntityRevisions(id string, after uint64) iter.Seq[uint64] {
 	return s.revs.After(max(after, r.r.oldest-1))
 }
 
-func (r Registry) origin() origin { return r.r.origin(r.s.cluster.ClusterID) }
+func (r Registry) lineage() lineage { return r.r.lineage(r.s.cluster.ClusterID) }

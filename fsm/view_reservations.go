@@ -13,17 +13,22 @@ type ReservationState uint8
 const (
 	Open      ReservationState = iota + 1
 	Abandoned                  // its versions stay allocated, and it can be committed
-	Released                   // abandoned, and its versions can be allocated again
+	Freed                      // abandoned, and its versions can be allocated again
 	Committed
 	Reverted // committed, and the commit was reverted
 )
+
+// Released is the former name of [Freed].
+//
+// Deprecated: Use [Freed]. Such a reservation has released nothing, unlike a version with [VersionReleased].
+const Released = Freed
 
 // String returns the name of the state in the API.
 func (s ReservationState) String() string {
 	switch s {
 	case Open:
 		return "open"
-	case Abandoned, Released:
+	case Abandoned, Freed:
 		return "abandoned"
 	case Committed:
 		return "committed"
@@ -127,7 +132,7 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 
 // identify sets the ids of a transaction from a [historyReader].
 func (r Registry) identify(t *Transaction) {
-	t.ClusterID, t.RegistryID = r.origin().cluster(t.Revision), r.r.id
+	t.ClusterID, t.RegistryID = r.lineage().cluster(t.Revision), r.r.id
 	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
 }
 
@@ -180,7 +185,7 @@ func (r Registry) ReservationID(number uint64) (string, bool) {
 	if r.r.holds.reservation(number) == nil {
 		return "", false
 	}
-	return transactionID(r.origin().cluster(number), r.r.id, number), true
+	return transactionID(r.lineage().cluster(number), r.r.id, number), true
 }
 
 // Reservation returns a reservation by its number, or [ErrNoReservation].
@@ -189,7 +194,7 @@ func (r Registry) Reservation(number uint64) (Reservation, error) {
 	if v == nil {
 		return Reservation{}, ErrNoReservation
 	}
-	made, err := r.sealed(v)
+	made, err := r.reserveOf(v)
 	found := Reservation{State: r.r.holds.stateOf(v), Made: made}
 	r.addRelease(&found, v)
 	if v.end >= r.r.oldest && err == nil {

@@ -14,7 +14,7 @@ type Record struct {
 	Born     int64
 	Revision uint64
 	Registry uint32
-	Owner    uint16
+	Token    uint16
 
 	hasResult bool
 }
