@@ -200,8 +200,8 @@ func routes() []route {
 			"Get this document. It is generated from the server's routes and types.", ""},
 		{"GET", "/{$}", "page", open, servePage("text/html", func(*input) {}),
 			"Get the web page. Requests whose Accept header lacks text/html get 404.", ""},
-		{"GET", "/web/{file}", "pageFile", open,
-			servePage("text/css text/html text/javascript", func(in *input) { in.path("file", "string", "The file name.") }),
+		{"GET", "/web/{file...}", "pageFile", open,
+			servePage("text/css text/html text/javascript", func(in *input) { in.path("file", "string", "The path of the file.") }),
 			"Get an asset of the web page. File names can change between releases.", "NOT_FOUND"},
 	}
 }

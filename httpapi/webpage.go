@@ -2,9 +2,11 @@ package httpapi
 
 import (
 	"bytes"
+	"compress/gzip"
 	"html"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
 
 	"github.com/tesd/tesd/client"
@@ -16,10 +18,16 @@ func wantsPage(r *http.Request) bool {
 	if r.URL.Path != "/" || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
 	}
-	for media := range strings.SplitSeq(strings.Join(r.Header["Accept"], ","), ",") {
-		media, _, _ = strings.Cut(media, ";")
-		if strings.EqualFold(strings.TrimSpace(media), "text/html") {
-			return true
+	return accepts(r.Header["Accept"], "text/html")
+}
+
+// accepts reports whether a header such as Accept names a value, and does not refuse it with the weight q=0.
+func accepts(header []string, value string) bool {
+	for item := range strings.SplitSeq(strings.Join(header, ","), ",") {
+		name, parameters, _ := strings.Cut(item, ";")
+		if strings.EqualFold(strings.TrimSpace(name), value) {
+			weight, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(parameters), "q="), 64)
+			return err != nil || weight > 0
 		}
 	}
 	return false
@@ -29,7 +37,7 @@ func wantsPage(r *http.Request) bool {
 // the page can fail over.
 func (s *Server) page(c *call) (*response, error) {
 	name := c.r.PathValue("file")
-	if name == "" {
+	if c.operation == "page" {
 		name = "index.html"
 	}
 	body, err := web.Files.ReadFile(name)
@@ -38,13 +46,27 @@ func (s *Server) page(c *call) (*response, error) {
 	}
 	policy := "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " +
 		"frame-ancestors 'none'; connect-src 'self'"
-	if name == "index.html" || name == "push-worker.js" { // a worker has a policy of its own
+	if name == "index.html" || name == "data/push-worker.js" { // a worker has a policy of its own
 		nodes := strings.Join(s.originsOfNodes(c.r.Context()), " ")
 		policy += " " + nodes
 		body = bytes.Replace(body, []byte("{nodes}"), []byte(html.EscapeString(nodes)), 1)
 	}
 	c.w.Header().Set("Content-Security-Policy", policy)
 	c.w.Header().Set("X-Content-Type-Options", "nosniff")
+	c.w.Header().Add("Vary", "Accept-Encoding")
+	if accepts(c.r.Header["Accept-Encoding"], "gzip") {
+		c.w.Header().Set("Content-Encoding", "gzip")
+		body = compress(body)
+	}
 	media := map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript"}[path.Ext(name)]
 	return &response{contentType: media + "; charset=utf-8", body: body}, nil
+}
+
+// compress returns data in the format of gzip.
+func compress(data []byte) []byte {
+	var buffer bytes.Buffer
+	w := gzip.NewWriter(&buffer)
+	w.Write(data) // writing to a buffer cannot fail
+	w.Close()
+	return buffer.Bytes()
 }

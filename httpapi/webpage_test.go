@@ -1,6 +1,10 @@
 package httpapi_test
 
 import (
+	"bytes"
+	"compress/gzip"
+	"io"
+	"io/fs"
 	"strings"
 	"testing"
 
@@ -22,19 +26,50 @@ func TestPage(t *testing.T) {
 		!strings.HasSuffix(policy, "connect-src 'self' https://n2.example") || strings.Contains(policy, "unsafe") {
 		t.Errorf("the page has the status %d and the headers %v", page.status, page.header)
 	}
-	files, err := web.Files.ReadDir(".")
+	err := fs.WalkDir(web.Files, ".", func(name string, file fs.DirEntry, err error) error {
+		if err != nil || file.IsDir() {
+			return err
+		}
+		if r := h.get("/web/" + name); r.status != 200 || r.header.Get("X-Content-Type-Options") != "nosniff" {
+			t.Errorf("%s: status %d, headers %v", name, r.status, r.header)
+		}
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range files {
-		if r := h.get("/web/" + file.Name()); r.status != 200 || r.header.Get("X-Content-Type-Options") != "nosniff" {
-			t.Errorf("%s: status %d, headers %v", file.Name(), r.status, r.header)
-		}
+	if policy := h.get("/web/data/push-worker.js").header.Get("Content-Security-Policy"); !strings.HasSuffix(policy, " https://n2.example") {
+		t.Errorf("the worker cannot fail over with the policy %q", policy)
 	}
-	h.get("/web/other.js").wantFailure(404, client.CodeNotFound)
-	for _, accept := range []string{"", "Accept: */*", "Accept: application/json", "Accept: text/plain, text/*"} {
+	for _, name := range []string{"other.js", "views", "web.go", ""} {
+		h.get("/web/"+name).wantFailure(404, client.CodeNotFound)
+	}
+	for _, accept := range []string{"", "Accept: */*", "Accept: text/html;q=0", "Accept: application/json", "Accept: text/plain, text/*"} {
 		h.get("/", accept).wantFailure(404, client.CodeNotFound)
 	}
 	h.post("/", "{}", browser).wantFailure(404, client.CodeNotFound)
 	h.get("/version/", browser).wantFailure(404, client.CodeNotFound)
+}
+
+func TestPageIsCompressedOnRequest(t *testing.T) {
+	h := start(t)
+	want, err := web.Files.ReadFile("app.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for accepted, encoding := range map[string]string{"br, GZIP": "gzip", "gzip;q=0.5": "gzip", "gzip; q=0, br": "", "identity": ""} {
+		r := h.get("/web/app.js", "Accept-Encoding: "+accepted)
+		if r.header.Get("Content-Encoding") != encoding || r.header.Get("Vary") != "Accept-Encoding" {
+			t.Fatalf("%s: headers %v", accepted, r.header)
+		}
+		var body io.Reader = strings.NewReader(r.body)
+		if encoding != "" {
+			if body, err = gzip.NewReader(body); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, err := io.ReadAll(body); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s: the body differs from the file; error: %v", accepted, err)
+		}
+	}
 }

@@ -1,26 +1,26 @@
 // The application shell: routing, the tabs, the registry menu and the token prompt.
 
-import { api, newKey } from './api.js'
-import { all, choice } from './choice.js'
-import { el, href, patch, updateTimes } from './dom.js'
-import { store } from './store.js'
-import { Bump } from './bump.js'
-import { EntityView } from './entity.js'
-import { GraphView } from './graph.js'
-import { History } from './history.js'
-import { Nodes } from './nodes.js'
-import { Overview } from './overview.js'
-import { Compare, Snapshot } from './points.js'
-import { Registries } from './registries.js'
-import { Registry } from './registry.js'
-import { ReleaseView } from './release.js'
-import { Reservations } from './reservations.js'
-import { TransactionView } from './transaction.js'
-import { VersionView } from './version.js'
-import './health.js'
-import './search.js'
+import { api, newKey } from './data/api.js'
+import { store } from './data/store.js'
+import { all, choice } from './parts/choice.js'
+import { el, href, patch, updateTimes } from './parts/dom.js'
+import { Bump } from './views/bump.js'
+import { EntityView } from './views/entity.js'
+import { GraphView } from './views/graph.js'
+import { History } from './views/history.js'
+import { Nodes } from './views/nodes.js'
+import { Overview } from './views/overview.js'
+import { Compare, Snapshot } from './views/points.js'
+import { Registries } from './views/registries.js'
+import { Registry } from './views/registry.js'
+import { ReleaseView } from './views/release.js'
+import { Reservations } from './views/reservations.js'
+import { TransactionView } from './views/transaction.js'
+import { VersionView } from './views/version.js'
+import './parts/health.js'
+import './parts/search.js'
 
-/** @typedef {import('./view.js').View<any>} View */
+/** @typedef {import('./parts/view.js').View<any>} View */
 
 /** The titles of the tabs, by the route that each opens. @type {Record<string, string>} */
 const tabs = { releases: 'Releases', registry: 'Entities', graph: 'Graph', history: 'History', nodes: 'Cluster' }

@@ -1,0 +1,81 @@
+// The versions of a transaction or a preview, arranged by cause.
+
+import { store } from '../data/store.js'
+import { el, entityLink } from './dom.js'
+import { List } from './list.js'
+
+/** @typedef {import('../data/store.js').Change} Change */
+/** @typedef {Change & {note?: string}} Row */
+/** @typedef {{entityId?: string, targets?: Request[], requests?: Request[]} & Record<string, any>} Request */
+
+/** Flattens a request into itself, the bumps of a batch, and all targets. @param {Request} request @returns {Request[]} */
+export const parts = (request) => [request, ...[...(request.requests ?? []), ...(request.targets ?? [])].flatMap(parts)]
+
+/** Returns the entities that a request names. @param {Request} request */
+export const named = (request) => parts(request).flatMap((part) => part.entityId ?? [])
+
+/**
+ * Returns every version that a write allocated or moved, with its cause.
+ * @param {{kind?: string, changes: Change[], allocated?: Change[], reserved?: Change[]}} result @param {Request} request
+ * @returns {Row[]}
+ */
+export function versionsOf({ kind = 'bump', changes, allocated, reserved }, request) {
+  const all = allocated ?? reserved ?? changes
+  const current = new Set(changes.map((c) => `${c.entityId} ${c.newVersion}`))
+  const moved = new Set(all.map((c) => c.entityId))
+  const roots = new Set(named(request))
+  const cascades = roots.size > 0 && ['bump', 'batch', 'reserve', 'commit', 'abandon'].includes(kind)
+  /** A registry without dependencies records no causes, because each is the entity's parent. @param {string} id */
+  const implied = (id) => {
+    if (!cascades || roots.has(id)) return undefined
+    const parent = store.entities.get(id)?.parentVersionId
+    if (parent && moved.has(parent)) return parent
+    return roots.size === 1 ? [...roots][0] : undefined
+  }
+  const pending = ['reserve', 'join', 'progress', 'abandon'].includes(kind)
+  return all.map((c) => {
+    const row = { ...c, cause: c.cause ?? implied(c.entityId) }
+    if (pending || current.has(`${c.entityId} ${c.newVersion}`)) return row
+    if (kind === 'record') return { ...row, note: 'recorded', oldVersion: null } // a record has no base version
+    return { ...row, note: 'not current' }
+  })
+}
+
+/** Says why an entity has moved. @param {string} name of the cause */
+export const becauseOf = (name) => el('small', {}, 'because of ', el('bdi', {}, name))
+
+/** Orders rows depth first, each below its cause. @param {Row[]} rows */
+export function byCause(rows) {
+  const nodes = rows.map((row, key) => ({ row, key, depth: -1, effects: /** @type {number[]} */ ([]) }))
+  // A batch can move an entity repeatedly. The cause is its latest move so far, or else its first.
+  const latest = new Map(nodes.toReversed().map((node) => [node.row.entityId, node]))
+  const roots = []
+  for (const node of nodes) {
+    const cause = latest.get(node.row.cause ?? '')
+    if (cause) cause.effects.push(node.key)
+    else roots.push(node)
+    latest.set(node.row.entityId, node)
+  }
+  const ordered = []
+  const stack = [...roots, ...nodes].reverse().map((node) => ({ node, depth: 0 })) // all nodes, so that a cycle hides none
+  for (let top; (top = stack.pop());) {
+    const { node, depth } = top
+    if (node.depth >= 0) continue
+    node.depth = depth
+    ordered.push(node)
+    for (const key of node.effects.toReversed()) stack.push({ node: nodes[key], depth: depth + 1 })
+  }
+  return ordered
+}
+
+/** Returns a table for the result of byCause. @param {string} label @returns {List<{row: Row, key: number, depth: number}>} */
+export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
+  ({ row, key, depth }) => [`${label} ${key}`, row, depth],
+  ([, { entityId, displayName, oldVersion, newVersion, cause, note }, depth]) => {
+    const [link, id] = entityLink(entityId, displayName)
+    return el('tr', {},
+      el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
+        el('div', {}, link, cause ? becauseOf(store.name(cause)) : id))),
+      el('td', { class: 'old', title: oldVersion ?? undefined }, oldVersion ?? '–'),
+      el('td', { class: 'new version', title: newVersion ?? undefined }, newVersion ?? '–', note && el('small', {}, note)))
+  })

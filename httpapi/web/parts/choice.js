@@ -1,0 +1,26 @@
+// The registry that the user has chosen in the menu. It decides what the tabs show. A link to an entity or a release of
+// another registry leaves the choice alone.
+
+import { store } from '../data/store.js'
+import { href } from './dom.js'
+
+/** The value of the parameter registry that means all of them. */
+export const all = '*'
+
+class Choice {
+  /** A registry id, all, or "" for the registry that a URL without one means. */
+  value = all
+
+  /** The registry id, or all. It is "" until the page knows its registries. */
+  get id() {
+    return this.value || store.homeId
+  }
+
+  /** Returns the URL of a view for the chosen registry. @param {string} view */
+  href(view) {
+    const onlyOne = store.registries.length === 1 && view !== 'releases' && view !== 'nodes'
+    return href(view, { registry: onlyOne ? store.registries[0].registryId : this.id })
+  }
+}
+
+export const choice = new Choice()

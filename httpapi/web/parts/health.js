@@ -1,0 +1,44 @@
+// The parts of every view that show the health of the cluster: a summary in the header, a banner and the footer.
+
+import { api } from '../data/api.js'
+import { diagnose, unhealthy } from '../data/diagnosis.js'
+import { store } from '../data/store.js'
+import { choice } from './choice.js'
+import { count, duration, el, patch } from './dom.js'
+
+/** Renders an element after every change. @param {string} selector @param {() => any} content */
+function keepCurrent(selector, content) {
+  const element = /** @type {HTMLElement} */ (document.querySelector(selector))
+  store.addEventListener('change', () => patch(element, content()))
+}
+
+/** Returns the health of the cluster in a few words, and their tone. */
+function summary() {
+  const { nodes, leaderless } = store
+  const sick = nodes.filter(unhealthy)
+  if (nodes.length === 0) return store.problem ? ['Cluster unknown', 'bad'] : []
+  if (leaderless) return ['No leader', 'bad']
+  if (sick.length > 0) return [`${nodes.length - sick.length} of ${count(nodes.length, 'node')}`, 'warn']
+  return ['Cluster healthy', 'good']
+}
+
+keepCurrent('#health', () => {
+  const [text, tone] = summary()
+  const token = sessionStorage.getItem('token')
+  const limited = store.access?.actor && !store.access.allow.includes('admin')
+  return [
+    text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: diagnose()[0] ?? 'All nodes are ready' }, text),
+    (token || api.declined || limited) && el('button', { type: 'button', onclick: () => store.signIn() }, token ? 'Change token' : 'Sign in'),
+  ]
+})
+
+keepCurrent('#trouble', () => (store.leaderless || store.problem) && el('p', {}, el('strong', {}, diagnose()[0]),
+  store.leaderless && ' Without a leader, nothing can be released, and this page shows what one node knew last.'))
+
+keepCurrent('footer', () => {
+  if (store.currentAt === 0) return 'All times are in UTC.'
+  const age = Date.now() - store.currentAt
+  const outdated = age > 15_000 // a check has failed
+  const time = new Date(store.currentAt).toISOString().slice(11, 19)
+  return el('span', { class: outdated && 'bad' }, `Current as of ${time} UTC`, outdated && `, ${duration(age)} ago`)
+})

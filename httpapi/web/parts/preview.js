@@ -1,0 +1,151 @@
+// A write in two steps: a dry run, and then exactly the request that it previewed.
+
+import { api, APIError, newKey } from '../data/api.js'
+import { store } from '../data/store.js'
+import { byCause, changeList, versionsOf } from './changes.js'
+import { copyButtons } from './command.js'
+import { el, entities, href, patch } from './dom.js'
+
+/** @typedef {import('../data/store.js').Change} Change */
+/** @typedef {{revision: number, changes: Change[], allocated?: Change[]}} Plan */
+/** @typedef {import('./command.js').Write & {entities: string[]}} Write with the entities for which it needs rights */
+
+/**
+ * An Attempt ties a plan to the request that produced it. Editing the form starts a new one.
+ * @typedef {object} Attempt
+ * @property {string} path
+ * @property {Write} write
+ * @property {Plan} [plan]
+ * @property {string} [key] the idempotency key, kept while the outcome is unknown
+ * @property {'previewing' | 'ready' | 'sending' | 'done'} state
+ * @property {string} [problem]
+ */
+
+/** The part of a request that determines its plan. @param {Write} [write] */
+const effect = (write) => JSON.stringify(write && { ...write.body, reason: undefined, ref: undefined })
+
+/** @param {Plan} plan */
+const outcome = (plan) => JSON.stringify([plan.changes, plan.allocated])
+
+/** @param {Plan} plan @param {Write} write */
+const rowsOf = (plan, write) => byCause(versionsOf(plan, write.body))
+
+export class Preview extends HTMLElement {
+  #verb
+  /** @type {Attempt | undefined} */
+  #attempt
+  /** @type {Plan | undefined} */
+  #shown
+  /** The result of the last write. It is reported even if the form was edited meanwhile. */
+  #result = el('p', { role: 'status' })
+  #message = el('p', { 'aria-live': 'polite' })
+  #actions = el('div', { class: 'actions' })
+  #tree = changeList('Preview')
+  #revision = 0
+
+  /** @param {'Bump' | 'Revert'} verb */
+  constructor(verb) {
+    super()
+    this.#verb = verb
+    this.tabIndex = -1
+    this.#tree.hidden = true
+    this.append(this.#result, this.#message, this.#actions, this.#tree)
+  }
+
+  /** Previews a write. The previous plan is withdrawn before this returns, unless it still applies. @param {Write} [write] */
+  show(write) {
+    if (effect(write) !== effect(this.#attempt?.write)) this.#preview(write)
+    else if (write && this.#attempt) this.#attempt.write = write
+    this.#render()
+  }
+
+  /** @param {Write} [write] */
+  async #preview(write) {
+    /** @type {Attempt | undefined} */
+    const attempt = write && { path: api.path(write.route), write, state: 'previewing' }
+    this.#attempt = attempt
+    patch(this.#result)
+    this.#render()
+    await new Promise((resolve) => setTimeout(resolve, 100)) // the user may still be typing
+    if (!attempt || attempt !== this.#attempt) return
+    try {
+      attempt.plan = await api.json(attempt.path, { ...attempt.write.body, dryRun: true })
+    } catch (error) {
+      attempt.problem = /** @type {Error} */ (error).message
+    }
+    attempt.state = 'ready'
+    this.#render()
+  }
+
+  #render() {
+    const attempt = this.#attempt
+    const plan = attempt?.plan
+    if (plan !== this.#shown) this.#tree.show(plan ? rowsOf(plan, attempt.write) : [])
+    this.#shown = plan
+    patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem))
+    patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))
+  }
+
+  /** @param {Attempt} attempt */
+  #buttons(attempt) {
+    const { plan, state, write } = attempt
+    const again = (/** @type {string} */ label) => el('button', { type: 'button', onclick: () => this.#preview(write) }, label)
+    if (state === 'done') {
+      const link = el('a', { class: 'button', href: href('transaction', { revision: this.#revision }) }, 'Show transaction')
+      return [this.#verb === 'Bump' && again('Bump again'), link]
+    }
+    if (!plan) return again('Retry')
+    const expected = !write.body.from && plan.changes.find((c) => c.entityId === write.body.entityId)?.oldVersion
+    return [
+      store.mayBump(write.entities)
+        ? el('button', { type: 'button', class: 'main', 'aria-disabled': String(state === 'sending'), onclick: () => this.#send(attempt) },
+          `${this.#verb} ${entities((plan.allocated ?? plan.changes).length)}`)
+        : store.access && el('p', { class: 'quiet' }, 'Preview only: you do not have the right to make this change.'),
+      copyButtons({ ...write, flags: { ...write.flags, 'expected-version': expected ?? undefined } }, { 'If-Match': `"${plan.revision}"` }),
+    ]
+  }
+
+  /** @param {Attempt} attempt */
+  async #send(attempt) {
+    if (attempt !== this.#attempt || attempt.state !== 'ready' || !attempt.plan) return
+    attempt.state = 'sending'
+    this.#render()
+    try {
+      const done = await this.#commit(attempt, attempt.plan)
+      const [first] = rowsOf(done, attempt.write).map((node) => node.row)
+      const hotfix = this.#verb === 'Bump' ? `${first?.newVersion} is released` : 'keeps its current version'
+      patch(this.#result, first && ['Done: ', el('bdi', {}, first.displayName), first.note ? ` ${hotfix}. ` : ` is at ${first.newVersion}. `],
+        `This is revision ${done.revision}.`)
+      this.#revision = done.revision
+      Object.assign(attempt, { state: 'done', plan: undefined })
+      this.dispatchEvent(new Event('done'))
+    } catch (error) {
+      const advice = attempt.key && ' The change may have been applied. Sending it again is safe.'
+      patch(this.#result, el('span', { class: 'bad' }, /** @type {Error} */ (error).message, advice))
+      attempt.state = 'ready'
+    }
+    this.#render()
+  }
+
+  /**
+   * Sends the write on condition that the registry is still at the plan's revision. Otherwise it plans again, and
+   * proceeds only if the outcome is the same.
+   * @param {Attempt} attempt @param {Plan} confirmed @returns {Promise<Plan>}
+   */
+  async #commit(attempt, confirmed) {
+    const { path, write: { body } } = attempt
+    for (let plan = confirmed, tries = 0; outcome(plan) === outcome(confirmed) && tries < 10; tries++) {
+      try {
+        attempt.key ??= newKey()
+        return await api.json(path, body, { 'Idempotency-Key': attempt.key, 'If-Match': `"${plan.revision}"` })
+      } catch (error) {
+        if (!(error instanceof APIError && error.rejected)) throw error
+        attempt.key = undefined
+        if (error.code !== 'REVISION_MISMATCH') throw error
+      }
+      plan = attempt.plan = await api.json(path, { ...body, dryRun: true })
+    }
+    throw new Error('Not applied: the registry changed after the preview. Review the new preview.')
+  }
+}
+customElements.define('tes-preview', Preview)

@@ -1,0 +1,56 @@
+// How far a release has got, and why it has stopped.
+
+import { el, tag } from './dom.js'
+
+/**
+ * @typedef {{step: string, entityId?: string, exitStatus?: number}} Failure
+ * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
+ *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
+ * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
+ *   reserved: import('../data/store.js').Change[], state: string, release?: ReleaseState}} Reservation
+ */
+
+/**
+ * Returns reserved, running, failed, superseded, overtaken, abandoned, freed, committed or reverted. An older node reports
+ * only the state, and a reservation that no job holds has only that.
+ * @param {Reservation} r
+ */
+export function statusOf({ state, release }) {
+  if (!release || state === 'reverted') return state === 'open' ? 'reserved' : state
+  if (release.status) return release.status
+  if (state === 'abandoned') return release.supersededBy ? 'superseded' : 'failed'
+  return state === 'open' ? 'running' : state
+}
+
+/** @type {Record<string, string>} */
+const tones = { failed: 'bad', running: 'busy', committed: 'good' }
+
+/** @param {string} [status] see statusOf */
+export const statusTone = (status = '') => tones[status]
+
+/** @param {Reservation} r */
+export const statusTag = (r) => tag(statusOf(r), statusTone(statusOf(r)))
+
+/**
+ * Returns the reserved versions, each with what became of it. The cluster knows only the uploads that a job has reported. A job
+ * that is killed, or a command that publishes several packages and fails halfway, can have uploaded more.
+ * @param {Reservation} r
+ */
+export function packagesOf(r) {
+  const uploaded = new Set(r.release?.uploads?.map((upload) => upload.entityId))
+  const stateOf = (/** @type {string} */ id) => {
+    if (r.state === 'committed') return 'released'
+    if (uploaded.has(id)) return 'uploaded'
+    if (id === r.release?.failure?.entityId) return 'failed'
+    return r.release ? 'upload not reported' : 'not released'
+  }
+  return r.reserved.map((change) => ({ ...change, state: stateOf(change.entityId) }))
+}
+
+/** Says why a release has failed. @param {Reservation} r */
+export function failureText({ release, reason }) {
+  if (!release?.failure) return reason ? ['The job stopped: ', el('bdi', {}, reason)] : 'The job stopped without recording a reason.'
+  const { step, entityId, exitStatus } = release.failure
+  return ['The step ', el('strong', {}, step), ' failed', entityId && [' for ', el('strong', {}, entityId)],
+    exitStatus ? ` with exit status ${exitStatus}.` : '.']
+}

@@ -1,0 +1,97 @@
+// Reads transactions from their signed receipts, so that what the page marks as verified is what was signed.
+
+import { api, APIError } from '../data/api.js'
+import { verify } from '../data/verify.js'
+import { parts } from './changes.js'
+import { el } from './dom.js'
+import { statusOf } from './progress.js'
+
+/** @typedef {import('../data/store.js').Change} Change */
+
+/**
+ * @typedef {object} Transaction
+ * @property {number} revision
+ * @property {string} kind
+ * @property {string} transactionId
+ * @property {number} timestamp
+ * @property {string} actor
+ * @property {import('./changes.js').Request} request for a commit or an abandon, merged over that of its reservation
+ * @property {Change[]} changes
+ * @property {Change[]} [allocated]
+ * @property {Change[]} [reserved]
+ * @property {string} problem why it is not verified, or ""
+ * @property {string} [state] of the reservation, if the transaction opened or abandoned one
+ * @property {string} [status] of the same; see statusOf
+ */
+
+/** @type {Record<string, string>} */
+const titles = {
+  bump: 'Bump', batch: 'Batch', revert: 'Revert', reserve: 'Reservation', commit: 'Release', abandon: 'Abandoned release',
+  record: 'Recorded', migrate: 'Import', apply: 'Apply', put: 'Edit', delete: 'Deletion',
+  join: 'Continued release', progress: 'Progress', describe: 'Details',
+}
+
+/** @param {Transaction} t */
+export function titleOf({ kind, request, changes, allocated, status = '' }) {
+  const failed = request.failure || ['failed', 'superseded', 'overtaken'].includes(status)
+  if (kind === 'abandon' && failed) return 'Failed release'
+  const hotfix = (kind === 'bump' || kind === 'commit') && allocated && changes.length === 0 && parts(request).some((part) => part.from)
+  return hotfix ? 'Hotfix' : titles[kind] ?? kind
+}
+
+/** Returns the distinct reasons or refs of a transaction. @param {Transaction} t @param {'reason' | 'ref'} name @returns {string[]} */
+export const valuesOf = (t, name) => [...new Set(parts(t.request).map((part) => part[name]).filter(Boolean))]
+
+/** Shows the result of verifying a transaction. @param {Transaction} t */
+export const proof = ({ problem }) => (problem
+  ? el('small', { class: !problem.startsWith('not verified') && 'bad' }, problem)
+  : el('small', { class: 'verified', title: 'This browser verified the signature of the receipt' }, 'verified'))
+
+/** Swallows the error for something that history-keep has dropped. @param {unknown} error */
+function expired(error) {
+  if (!(error instanceof APIError && ['REVISION_COMPACTED', 'RESERVATION_NOT_FOUND'].includes(error.code))) throw error
+}
+
+/** @param {import('../data/verify.js').Receipt[]} receipts @returns {Promise<Transaction[]>} */
+async function parse(receipts) {
+  const problems = receipts.length > 0 ? await verify(receipts) : []
+  return receipts.map(({ payload }, i) => ({ ...JSON.parse(payload), problem: problems[i] }))
+}
+
+/** Parses receipts and completes each with its reservation. @param {import('../data/verify.js').Receipt[]} receipts */
+export async function transactionsOf(receipts) {
+  const transactions = await parse(receipts)
+  const byRevision = new Map(transactions.map((t) => [t.revision, t]))
+  const committed = new Set(transactions.filter((t) => t.kind === 'commit').map((t) => t.request.reservation))
+  await Promise.all(transactions.map(async (t) => {
+    const number = reservationOf(t)
+    if (!number) return
+    if (t.kind !== 'commit') {
+      const reservation = committed.has(number) ? { state: 'committed' } : await api.get(`reservations/${number}`).catch(expired)
+      t.state = reservation?.state
+      t.status = reservation && statusOf(reservation)
+    }
+    const reserve = byRevision.get(number) ?? await api.get(`receipts/${number}`).then(async (r) => (await parse([r]))[0], expired)
+    if (!reserve) return
+    t.request = { ...reserve.request, ...t.request }
+    t.problem ||= reserve.problem
+  }))
+  return transactions
+}
+
+/** @param {Transaction} t @returns {number | undefined} */
+export const reservationOf = (t) => (t.kind === 'reserve' ? t.revision : t.request.reservation)
+
+export const pageSize = 100
+
+/** Returns the newest page of transactions that match a filter, newest first. @param {Record<string, any>} filter */
+export async function readHistory(filter) {
+  const receipts = []
+  let { after } = filter
+  do { // a response ends early if it gets too large
+    const { events, next } = await api.get('history', { ...filter, after, receipts: true, last: pageSize })
+    receipts.push(...events)
+    after = next
+  } while (after && receipts.length < pageSize)
+  return (await transactionsOf(receipts)).reverse()
+}

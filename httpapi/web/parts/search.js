@@ -1,0 +1,124 @@
+// The search box in the header. It finds entities in all registries that the token may read, with one request.
+
+import { api, APIError, queryString } from '../data/api.js'
+import { store } from '../data/store.js'
+import { el, href, patch } from './dom.js'
+
+/** @typedef {{registryId: string, id: string, displayName: string, currentVersion: string}} Match */
+/** @typedef {{matches: Match[], note: string}} Found */
+
+const maxMatches = 12
+const maxRegistries = 3
+const typingPause = 80 // milliseconds
+
+/** @param {string} text @returns {Promise<Found>} */
+async function search(text) {
+  try {
+    const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: maxMatches }))
+    const none = entities.length === 0 ? 'No entity matches in any registry that you may read.' : ''
+    return { matches: entities, note: next ? 'There are more. Type more of the name.' : none }
+  } catch (error) {
+    if (!(error instanceof APIError && error.code === 'NOT_FOUND')) throw error
+  }
+  const { registryId, entities } = await api.get('registry', { q: text, limit: maxMatches })
+  return {
+    matches: entities.map((/** @type {Match} */ entity) => ({ ...entity, registryId })),
+    note: `This node runs an older release of tesd, so only the registry ${registryId} was searched.`,
+  }
+}
+
+class Search extends HTMLElement {
+  #input = el('input', {
+    id: 'search', type: 'search', role: 'combobox', placeholder: 'Find a package', autocomplete: 'off', spellcheck: 'false',
+    'aria-label': 'Find a package in all registries', 'aria-keyshortcuts': '/ Control+K', 'aria-controls': 'matches', 'aria-expanded': 'false',
+  })
+  #options = el('div', { id: 'matches', role: 'listbox', 'aria-label': 'Matches' })
+  #note = el('p', { role: 'status' })
+  #popup = el('div', { class: 'popup', hidden: true }, this.#options, this.#note)
+  #active = 0
+  /** Resolves when the options belong to the text. */
+  #searched = Promise.resolve()
+
+  connectedCallback() {
+    this.append(this.#input, el('kbd', { 'aria-hidden': 'true' }, '/'), this.#popup)
+    this.#input.oninput = this.#input.onfocus = () => { this.#searched = this.#search() }
+    this.#input.onblur = () => this.#show(false)
+    this.#input.onkeydown = (event) => this.#key(event)
+    this.#popup.onmousedown = (event) => event.preventDefault() // which would close the popup before the click
+    this.#options.onclick = () => this.#leave()
+    addEventListener('keydown', (event) => {
+      const typing = /** @type {HTMLElement} */ (event.target).closest?.('input, select, dialog')
+      const modified = event.ctrlKey || event.metaKey
+      const shortcut = modified ? event.key === 'k' : event.key === '/' && !typing
+      if (!shortcut) return
+      event.preventDefault()
+      this.#input.focus()
+    })
+  }
+
+  get #text() {
+    return this.#input.value.trim()
+  }
+
+  async #search() {
+    const text = this.#text
+    this.#show(text !== '')
+    if (!text) return this.#render(text, { matches: [], note: '' })
+    if (this.#options.children.length === 0) patch(this.#note, 'Searching…')
+    await new Promise((resolve) => setTimeout(resolve, typingPause))
+    if (text !== this.#text) return
+    const found = await search(text).catch((error) => ({ matches: [], note: error.message }))
+    if (text === this.#text) this.#render(text, found)
+  }
+
+  /** @param {string} text @param {Found} found */
+  #render(text, { matches, note }) {
+    const registries = store.registries.filter((r) => text && r.registryId.toLowerCase().includes(text.toLowerCase())).slice(0, maxRegistries)
+    const options = [
+      ...matches.map(({ registryId, id, displayName, currentVersion }) => el('a', { href: href('entity', { registry: registryId, entity: id }) },
+        el('bdi', {}, displayName), el('span', { class: 'version' }, currentVersion), el('small', {}, id !== displayName && `${id} `, `in the registry ${registryId}`))),
+      ...registries.map(({ registryId }) => el('a', { href: href('registry', { registry: registryId }) },
+        el('bdi', {}, registryId), el('small', {}, 'Registry'))),
+    ]
+    options.forEach((option, i) => Object.assign(option, { id: `match-${i}`, role: 'option', tabIndex: -1 }))
+    patch(this.#options, options)
+    patch(this.#note, note)
+    this.#options.hidden = options.length === 0
+    this.#activate(0)
+  }
+
+  /** @param {number} index */
+  #activate(index) {
+    const options = Array.from(this.#options.children)
+    this.#active = (index + options.length) % options.length || 0
+    options.forEach((option, i) => option.setAttribute('aria-selected', String(i === this.#active)))
+    this.#input.setAttribute('aria-activedescendant', options[this.#active]?.id ?? '')
+    options[this.#active]?.scrollIntoView({ block: 'nearest' })
+  }
+
+  /** @param {boolean} open */
+  #show(open) {
+    this.#popup.hidden = !open
+    this.#input.setAttribute('aria-expanded', String(open))
+  }
+
+  #leave() {
+    this.#input.value = ''
+    this.#input.blur()
+    setTimeout(() => this.#text || this.#render('', { matches: [], note: '' })) // after the link has been followed
+  }
+
+  /** @param {KeyboardEvent} event */
+  async #key(event) {
+    if (event.key === 'Escape') this.#leave()
+    if (event.key === 'ArrowDown' || event.key === 'ArrowUp') {
+      event.preventDefault()
+      this.#activate(this.#active + (event.key === 'ArrowDown' ? 1 : -1))
+    }
+    if (event.key === 'Enter') {
+      await this.#searched
+      this.#options.querySelectorAll('a')[this.#active]?.click()
+    }
+  }
+}
+customElements.define('tes-search', Search)

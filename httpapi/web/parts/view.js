@@ -1,0 +1,131 @@
+// The base class of all views.
+
+import { api, APIError, backoff } from '../data/api.js'
+import { store } from '../data/store.js'
+import { el, href, patch } from './dom.js'
+import { loadParser } from './markdown.js'
+
+/**
+ * A View shows one route. Its state lives in the URL, so every view can be shared as a link. Subclasses implement
+ * render, and load if they need more than the store has.
+ * @template T the result of load
+ */
+export class View extends HTMLElement {
+  route = ''
+  /** The URL's parameters. @type {Record<string, string | undefined>} */
+  query = {}
+  /** What load returned for the current query. @type {T | undefined} */
+  data
+  /** Says that data is loading, or why loading failed. Subclasses place it. */
+  status = el('p', { class: 'empty', role: 'status' })
+  /** Whether render needs the parser of Markdown. */
+  showsNotes = false
+  /** The inputs of the last load whose result was final. */
+  #loaded = ''
+  /** @type {unknown[]} */
+  #rendered = []
+  #loading = false
+  #failures = 0
+  /** Cuts the wait between two loads short. @type {(value?: unknown) => void} */
+  #wake = () => {}
+
+  /** @returns {Promise<T | undefined>} */
+  async load() {
+    return undefined
+  }
+
+  render() {}
+
+  /** Whether a new transaction can change what load returns. */
+  get live() {
+    return true
+  }
+
+  /** Whether transactions of other registries can, too. */
+  get across() {
+    return false
+  }
+
+  connectedCallback() {
+    store.addEventListener('change', this.#update)
+    for (const input of this.querySelectorAll('input')) if (input.name) input.value = this.query[input.name] ?? ''
+    this.#update()
+  }
+
+  disconnectedCallback() {
+    store.removeEventListener('change', this.#update)
+  }
+
+  /**
+   * Returns an input that is bound to a URL parameter. Editing it returns to the first page.
+   * @param {string} name @param {Record<string, any>} attributes @param {'oninput' | 'onchange'} [event]
+   */
+  input(name, attributes, event = 'oninput') {
+    const input = el('input', { name, id: name, autocomplete: 'off', spellcheck: 'false', ...attributes })
+    input[event] = () => this.set({ [name]: input.value.trim(), page: '' })
+    return input
+  }
+
+  /** Returns this view's URL with some parameters changed. @param {Record<string, any>} parameters */
+  href(parameters) {
+    return href(this.route, { ...this.query, ...parameters })
+  }
+
+  /**
+   * Changes URL parameters without adding an entry to the browser's history.
+   * @param {Record<string, string>} parameters @param {{keepData?: boolean}} [options] keepData leaves the data on screen while more loads
+   */
+  set(parameters, { keepData = false } = {}) {
+    if (!this.isConnected) return // removing an edited input fires its change event
+    this.query = { ...this.query, ...parameters }
+    history.replaceState(history.state, '', this.href({}))
+    if (!keepData) this.data = undefined
+    this.#loaded = ''
+    this.#failures = 0
+    this.#wake()
+    this.#update()
+  }
+
+  /** Reports whether data or the entities' definitions changed since the last call, so that render can skip large lists. */
+  dirty() {
+    const [data, index] = this.#rendered
+    this.#rendered = [this.data, store.index]
+    return data !== this.data || index !== store.index
+  }
+
+  #update = () => {
+    this.render()
+    this.#refresh()
+  }
+
+  #inputs() {
+    const others = this.across && store.registries.map((r) => r.revision)
+    return JSON.stringify([this.query, api.registry, api.stale, sessionStorage.getItem('token'), this.live && store.revision, others])
+  }
+
+  /** Loads until the data is current: one request at a time, at most twice a second, and less often after failures. */
+  async #refresh() {
+    if (this.#loading) return
+    this.#loading = true
+    while (this.isConnected && this.#loaded !== this.#inputs()) {
+      const inputs = this.#inputs()
+      const { query } = this
+      if (!this.data && this.#failures === 0) patch(this.status, 'Loading…')
+      const [result] = await Promise.allSettled([this.load(), this.showsNotes && loadParser()])
+      if (query !== this.query || !this.isConnected) continue
+      if (result.status === 'fulfilled') {
+        this.data = result.value
+        this.#loaded = inputs
+        this.#failures = 0
+        patch(this.status)
+      } else {
+        if (result.reason instanceof APIError && result.reason.rejected) this.#loaded = inputs
+        this.#failures++
+        patch(this.status, el('span', { class: 'bad' }, result.reason.message))
+      }
+      this.render()
+      await Promise.race([backoff(this.#failures), new Promise((resolve) => { this.#wake = resolve })])
+    }
+    this.#loading = false
+  }
+}

@@ -1,0 +1,112 @@
+// The bump form.
+
+import { api } from '../data/api.js'
+import { hasLines, lineOf, scopesOf } from '../data/schemes.js'
+import { store } from '../data/store.js'
+import { el, field, patch } from '../parts/dom.js'
+import { Preview } from '../parts/preview.js'
+import { ownerOf, ownerText } from '../parts/source.js'
+import { View } from '../parts/view.js'
+
+/** @typedef {import('../data/store.js').Entity} Entity */
+
+/** @typedef {{id: string, lines: string[], owner?: import('../parts/source.js').Owner}} Data about the chosen entity */
+
+/** @extends {View<Data>} */
+export class Bump extends View {
+  #entities = el('datalist', { id: 'entities' })
+  #lines = el('datalist', { id: 'lines' })
+  #preids = el('datalist', { id: 'preids' })
+  #about = el('small')
+  #scopes = el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' })
+  #version = field('Version', this.input('version', {}))
+  #preid = field('Pre-release identifier', this.input('preid', { list: 'preids', placeholder: 'Such as rc' }), this.#preids)
+  #from = field('Hotfix from', this.input('from', { list: 'lines', placeholder: 'Optional: an older line, such as 1.4.x' }), this.#lines)
+  // These two are not in the URL, so that a link cannot put words into somebody's receipt.
+  #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
+  #ref = el('input', { id: 'ref', maxlength: 256, placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
+  #hint = el('p', { class: 'hint' })
+  #preview = new Preview('Bump')
+
+  constructor() {
+    super()
+    this.append(
+      el('h2', {}, 'Bump'),
+      el('div', { class: 'form' },
+        el('p', { class: 'quiet' }, 'This form previews the bump. Nothing changes until you confirm it.'),
+        field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
+        el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,
+        field('Reason', this.#reason), field('Ref', this.#ref)),
+      el('section', { 'aria-label': 'Preview' }, this.#hint, this.#preview))
+    this.#preview.addEventListener('done', () => {
+      this.#reason.value = this.#ref.value = ''
+      this.render()
+    })
+  }
+
+  async load() {
+    const [entity] = this.#matches()
+    if (!entity) return undefined
+    /** @type {[{releases: {version: string}[]}, Data['owner']]} */
+    const [{ releases }, owner] = await Promise.all([
+      hasLines(entity) ? api.get('releases', { entityId: entity.id, limit: 200 }) : { releases: [] }, ownerOf(entity.id)])
+    return { id: entity.id, lines: [...new Set(releases.map((r) => lineOf(r.version, entity)))].slice(1), owner }
+  }
+
+  /** Returns the entity with the typed id, or else those with that name. */
+  #matches() {
+    const text = this.query.entity ?? ''
+    const entity = store.entities.get(text)
+    if (entity) return [entity]
+    return store.complete && text ? store.index.list.filter((e) => e.displayName.toLowerCase() === text.toLowerCase()) : []
+  }
+
+  render() {
+    const matches = this.#matches()
+    const entity = matches.length === 1 ? matches[0] : undefined
+    const scopes = [...scopesOf(entity), 'exact']
+    const scope = scopes.find((name) => name === this.query.scope) ?? scopes[0]
+    const text = (this.query.entity ?? '').toLowerCase()
+    const { list, names } = store.index
+    const options = (/** @type {string[]} */ values) => values.map((value) => el('option', { value }))
+
+    patch(this.#entities, list.filter((e, i) => e.displayInUi && names[i].includes(text)).slice(0, 30)
+      .map((e) => el('option', { value: e.id }, e.displayName)))
+    patch(this.#about, entity && [`Now at ${entity.currentVersion} · ${entity.scheme ?? 'semver'}`,
+      entity.group && [' · group ', el('bdi', {}, entity.group)]])
+    patch(this.#scopes, scopes.map((name) =>
+      el('button', { type: 'button', value: name, 'aria-pressed': String(name === scope), onclick: () => this.set({ scope: name }) }, name)))
+    patch(this.#lines, options(this.data?.lines ?? []))
+    patch(this.#preids, options(entity?.scheme === 'pep440' ? ['a', 'b', 'rc', 'dev'] : ['alpha', 'beta', 'rc']))
+    this.#version.hidden = scope !== 'exact'
+    this.#preid.hidden = !scope.startsWith('pre')
+    this.#from.hidden = !hasLines(entity) && scope !== 'exact'
+
+    const owner = this.data?.id === entity?.id && this.data?.owner
+    const missing = owner ? ownerText(owner) : this.#missing(matches, scope)
+    patch(this.#hint, missing)
+    this.#preview.show(entity && !missing ? this.#write(entity, scope) : undefined)
+  }
+
+  /** Says what the form still needs, or returns "". @param {Entity[]} matches @param {string} scope */
+  #missing(matches, scope) {
+    if (!this.query.entity) return 'Choose an entity to preview its bump.'
+    if (matches.length === 0) return store.complete ? 'No entity has this name or id.' : 'Loading…'
+    if (matches.length > 1) return `Several entities have this name. Enter an id: ${matches.slice(0, 10).map((e) => e.id).join(', ')}`
+    return scope === 'exact' && !this.query.version ? 'Enter the version.' : ''
+  }
+
+  /** Builds the request from the visible fields. @param {Entity} entity @param {string} scope */
+  #write({ id }, scope) {
+    const version = scope === 'exact' && this.query.version
+    const flags = {
+      preid: (!this.#preid.hidden && this.query.preid) || undefined,
+      from: (!this.#from.hidden && this.query.from) || undefined,
+      reason: this.#reason.value || undefined,
+      ref: this.#ref.value.trim() || undefined,
+    }
+    const body = { entityId: id, ...(version ? { version } : { scope }), ...flags }
+    return { route: 'bump', body, args: ['bump', version || scope, id], flags, entities: [id] }
+  }
+}
+customElements.define('tes-bump', Bump)

@@ -1,0 +1,156 @@
+// One entity: its versions by release line, and its neighbors in the dependency graph.
+
+import { api, APIError } from '../data/api.js'
+import { hasLines, lineOf } from '../data/schemes.js'
+import { store } from '../data/store.js'
+import { dependentBox, dependentsOf, isBehind, requirementBox, requirementsOf } from '../parts/dependencies.js'
+import { columns, el, entityLink, href, patch, tag } from '../parts/dom.js'
+import { releaseCells, releaseColumns } from '../parts/releases.js'
+import { ownerOf, ownerText } from '../parts/source.js'
+import { View } from '../parts/view.js'
+
+/** @typedef {import('../data/store.js').Entity} Entity */
+/** @typedef {import('../parts/releases.js').Release} Release */
+
+const pageSize = 200
+const recentVersions = 20 // whose details name the packages to look up
+
+/**
+ * @typedef {{releases: Release[], next?: string, below: Release[]}} Versions below starts the next page
+ * @typedef {{requirements: import('../parts/dependencies.js').Dependent[], dependents: import('../parts/dependencies.js').Dependent[]}} Packages
+ * @typedef {Versions & Packages & {owner?: import('../parts/source.js').Owner}} Data
+ */
+
+/** @extends {View<Data>} */
+export class EntityView extends View {
+  showsNotes = true
+  #head = el('div', { class: 'head' })
+  #versions = el('div')
+  #graph = el('aside', { 'aria-label': 'Dependencies', tabindex: -1 })
+  #maxNeighbors = 6
+
+  constructor() {
+    super()
+    const search = this.input('version', { type: 'search', placeholder: 'Find a version', 'aria-label': 'Find a version' })
+    this.append(this.#head, el('section', { 'aria-label': 'Versions' }, search, this.status, this.#versions), this.#graph)
+  }
+
+  get across() {
+    return true // dependents can be in any registry
+  }
+
+  async load() {
+    const entityId = this.query.entity ?? ''
+    const [versions, packages, owner] = await Promise.all([this.#loadVersions(), this.#loadPackages(entityId), ownerOf(entityId)])
+    return { ...versions, ...packages, owner }
+  }
+
+  /** Loads the requirements and the dependents that the manifests declare. @param {string} entityId @returns {Promise<Packages>} */
+  async #loadPackages(entityId) {
+    /** @type {[{registryId: string}, {releases: Release[]}]} */
+    const [{ registryId }, { releases }] = await Promise.all([
+      api.get('registry', { limit: 1 }), api.get('releases', { entityId, limit: recentVersions, details: true })])
+    // The current version need not be the highest. The cluster returns only the requirements that it has.
+    const required = releases.flatMap((r) => r.requires ?? []).map((p) => p.name)
+    const provided = releases.flatMap((r) => r.packages ?? []).map((p) => p.name)
+    const [requirements, dependents] = await Promise.all([
+      requirementsOf(registryId, entityId, required), dependentsOf(registryId, entityId, provided)])
+    return { requirements, dependents }
+  }
+
+  /** @returns {Promise<Versions>} */
+  async #loadVersions() {
+    const { entity: entityId, page, version } = this.query
+    const { releases, next } = await api.get('releases', { entityId, state: 'all', details: true, limit: pageSize, after: page })
+    if (!next) return { releases, below: [] }
+    if (version && !releases.some((/** @type {Release} */ r) => r.version === version)) { // it may be on a later page
+      const exact = await api.get('releases', { entityId, version, state: 'all', details: true }).catch((error) => {
+        if (!(error instanceof APIError && error.rejected)) throw error // else the text is only the start of a version
+      })
+      if (exact?.releases.length > 0) return { releases: exact.releases, below: [] }
+    }
+    return { releases, next, below: (await api.get('releases', { entityId, limit: 1, after: next })).releases }
+  }
+
+  render() {
+    const id = this.query.entity ?? ''
+    const entity = store.entities.get(id)
+    const owner = this.data?.owner
+    patch(this.#head,
+      el('div', { class: 'title' }, el('h2', {}, store.name(id)), el('span', { class: 'current' }, entity?.currentVersion),
+        el('div', { class: 'actions' },
+          entity && this.#mayBump(entity) && el('a', { class: 'button main', href: href('bump', { entity: id }) }, 'Bump…'),
+          entity && el('a', { class: 'button', href: href('graph', { entity: id }) }, 'What moves with it'),
+          el('a', { class: 'button', href: href('history', { entity: id }) }, 'History'))),
+      el('p', { class: 'summary quiet' }, id !== store.name(id) && el('span', {}, id),
+        entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && 'not in the registry'),
+        entity?.description && el('bdi', {}, entity.description)),
+      owner && el('p', { class: 'owner' }, ownerText(owner)))
+    patch(this.#versions, this.#table(entity))
+    this.#graph.hidden = !entity
+    patch(this.#graph, entity && this.#neighbors(entity))
+  }
+
+  /** An entity that belongs to a repository gets its versions from there. @param {Entity} entity */
+  #mayBump(entity) {
+    return this.data !== undefined && !this.data.owner && store.mayBump([entity.id])
+  }
+
+  /** @param {Entity} [entity] */
+  #table(entity) {
+    const schemeKnown = entity || store.complete
+    if (!this.data || !schemeKnown) return undefined
+    const { releases, next, below } = this.data
+    const released = [...releases, ...below].filter((r) => r.state === 'released')
+    // The next lower version may be a hotfix that came later.
+    const previous = (/** @type {Release} */ r) => released.slice(released.indexOf(r) + 1).find((lower) => lower.revision < r.revision)
+    const lines = Map.groupBy(releases.filter((r) => r.version.startsWith(this.query.version ?? '')), (r) => lineOf(r.version, entity))
+    const hotfix = (/** @type {string} */ line, /** @type {Release[]} */ versions) =>
+      entity && hasLines(entity) && line !== lineOf(entity.currentVersion, entity) && this.#mayBump(entity) &&
+      versions.some((r) => r.state === 'released' && /^v?[\d.]+$/.test(r.version)) &&
+      el('a', { href: href('bump', { entity: entity.id, from: line }), 'aria-label': `Hotfix for ${line}` }, 'Hotfix')
+    return [
+      lines.size === 0 ? el('p', { class: 'empty' }, 'No versions match.')
+        : el('table', { class: 'releases' }, columns(...releaseColumns), Array.from(lines, ([line, versions]) => el('tbody', { id: `line-${line}` },
+          line && el('tr', { class: 'line' }, el('th', { scope: 'rowgroup', colspan: 4 }, line), el('td', { class: 'links' }, hotfix(line, versions))),
+          versions.map((r) => el('tr', { id: `version-${r.version}` }, releaseCells(r, previous(r))))))),
+      next && el('div', { class: 'actions pager' }, el('a', { class: 'button', href: this.href({ page: next }) }, 'Older')),
+    ]
+  }
+
+  /** Draws the entity between what it depends on and what depends on it. @param {Entity} entity */
+  #neighbors(entity) {
+    /** @param {Iterable<string | undefined>} ids */
+    const known = (ids) => [...new Set(ids)].flatMap((id) => store.entities.get(id ?? '') ?? [])
+    /** @param {Entity} dependent @param {Entity} on @param {string} kin */
+    const edge = (dependent, on, kin) =>
+      (dependent.parentVersionId !== on.id ? '' : dependent.updateStrategy === 'linked-to-parent' ? kin : `${kin}, not linked`)
+    const box = (/** @type {Entity} */ e, note = '') =>
+      [el('div', {}, entityLink(e.id, e.displayName)[0], note && el('small', {}, note)), el('span', {}, e.currentVersion)]
+    const expand = () => {
+      this.#maxNeighbors *= 20
+      this.render()
+    }
+    /** @param {string} kind @param {string} title @param {(() => unknown)[]} boxes */
+    const list = (kind, title, boxes) => boxes.length > 0 && el('div', { class: kind }, el('h3', {}, title), el('ul', {},
+      boxes.slice(0, this.#maxNeighbors).map((content) => el('li', { class: 'box' }, content())),
+      boxes.length > this.#maxNeighbors && el('li', { class: 'box' }, el('button', { onclick: expand }, `${boxes.length - this.#maxNeighbors} more`))))
+    const { requirements = [], dependents = [] } = this.data ?? {}
+    const upstream = [
+      ...known([entity.parentVersionId, ...(entity.dependsOn ?? []).map((d) => d.id)]).map((e) => () => box(e, edge(entity, e, 'parent'))),
+      ...requirements.map((r) => () => requirementBox(r))]
+    const downstream = [
+      ...dependents.map((d) => () => dependentBox(d)),
+      ...known(store.index.dependents.get(entity.id) ?? []).map((e) => () => box(e, edge(e, entity, 'child')))]
+    const behind = dependents.filter(isBehind).length
+    const group = store.index.groups.get(entity.group)?.filter((e) => e !== entity) ?? []
+    return [
+      list('upstream', 'Depends on', upstream),
+      upstream.length + downstream.length > 0 ? el('div', { class: 'box self' }, box(entity))
+        : el('p', { class: 'quiet' }, this.data && store.complete ? 'No dependencies or dependents.' : 'Loading…'),
+      list('downstream', behind > 0 ? `Dependents, ${behind} behind` : 'Dependents', downstream),
+      list('peers', 'Shares its version with', group.map((e) => () => box(e))),
+    ]
+  }
+}
+customElements.define('tes-entity', EntityView)

@@ -1,0 +1,209 @@
+// The history of the registry or of one entity, newest first, with a search by ref and date.
+
+import { api } from '../data/api.js'
+import { abridge, causesFirst, isBreaking } from '../data/causes.js'
+import { readByRef, readSteps } from '../data/feed.js'
+import { store } from '../data/store.js'
+import { becauseOf, versionsOf } from '../parts/changes.js'
+import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
+import { pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
+import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
+import { commitLink } from '../parts/source.js'
+import { View } from '../parts/view.js'
+
+/** @typedef {import('../parts/receipts.js').Transaction} Transaction */
+/** @typedef {import('../data/feed.js').Release} Release */
+
+const maxLines = 3 // versions in a row
+const stepKinds = ['join', 'progress', 'describe'] // kinds that belong to the row of their release
+
+const maxDescribed = 24 // releases, and entities, whose details are loaded, with one request each
+
+/**
+ * Returns the versions that a row lists, the causes first. The transaction of "tesd publish" names none, but its details do.
+ * @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string} [entity] the only one to list
+ */
+function listed(t, described, entity) {
+  const all = versionsOf(t, t.request)
+  if (entity) return all.filter((c) => c.entityId === entity).slice(0, maxLines)
+  if (described.length === all.length) {
+    return abridge(causesFirst(described), maxLines, maxLines)
+      .flatMap(({ release }) => all.find((c) => c.entityId === release.entityId && c.newVersion === release.version) ?? [])
+  }
+  return [...all.filter((c) => !c.cause), ...all.filter((c) => c.cause)].slice(0, maxLines)
+}
+
+/** Details are added to versions that were released from a commit. @param {Transaction} t */
+const mayHaveDetails = (t) => t.kind === 'commit' || t.kind === 'record' || (t.kind === 'bump' && Boolean(t.request.ref))
+
+/**
+ * @typedef {object} Details
+ * @property {Release[]} releases the versions with details that rows may list
+ * @property {number} revision of the newest transaction that was looked up
+ * @property {number} described store.described at that time
+ */
+
+/**
+ * Reads the details that rows may list. A release is read as a whole, by its ref, and other versions by their entity.
+ * @param {Transaction[]} transactions newest first @param {string} [entity] @param {Details} [earlier] the previous result
+ * @returns {Promise<Details>}
+ */
+export async function readDetails(transactions, entity, earlier) {
+  const { described } = store
+  const known = earlier?.releases ?? []
+  const knownAt = Map.groupBy(known, (r) => r.revision)
+  // Many versions never get details, so asking again is useful only after a describe.
+  const askedUpTo = earlier?.described === described ? earlier.revision : 0
+  const size = (/** @type {Transaction} */ t) => versionsOf(t, t.request).filter((c) => !entity || c.entityId === entity).length
+  const missing = transactions.filter((t) => t.revision > askedUpTo && mayHaveDetails(t) && knownAt.get(t.revision)?.length !== size(t))
+  const releasesOf = Object.groupBy(missing.filter((t) => t.kind === 'commit' && t.request.ref), (t) => (size(t) > 1 ? 'several' : 'one'))
+  const whole = [...releasesOf.several ?? [], ...releasesOf.one ?? []].slice(0, maxDescribed) // a single version can be read by its entity
+  const others = Map.groupBy(missing.filter((t) => !whole.includes(t)).flatMap((t) => listed(t, [], entity)), (c) => c.entityId)
+  const pages = await Promise.all([
+    ...whole.map((t) => readByRef(t.request.ref, entity)),
+    ...[...others.values()].slice(0, maxDescribed).map(readVersions),
+  ])
+  const revisions = new Set(transactions.map((t) => t.revision))
+  const found = [...pages.flat(), ...known].filter((r) => r.commit && revisions.has(r.revision))
+  const releases = Array.from(Map.groupBy(found, (r) => `${r.entityId} ${r.version}`).values(), ([first]) => first)
+  return { releases, revision: transactions[0]?.revision ?? 0, described }
+}
+
+/**
+ * Reads versions of one entity with one request, which can name a single version or else returns the highest ones.
+ * @param {import('../data/store.js').Change[]} changes @returns {Promise<Release[]>}
+ */
+async function readVersions(changes) {
+  const [{ entityId, newVersion }] = changes
+  const version = changes.length === 1 && newVersion
+  return (await api.get('releases', { entityId, version, state: 'all', details: true, limit: pageSize })).releases
+}
+
+/**
+ * Returns one row for each release: a reservation appears only in its latest state.
+ * @param {Transaction[]} transactions @param {Release[]} described @param {Release[]} steps see readSteps @param {string} [entity]
+ */
+export function historyRows(transactions, described, steps, entity) {
+  const stepsAt = Map.groupBy(steps, (r) => r.revision)
+  // A transaction has the state that its reservation had when the page read it, so the newest one knows best.
+  const states = new Map(transactions.toReversed().map((t) => [reservationOf(t), t.state]))
+  // A rerun opens a failed release again. If its reservation is on an older page, the oldest join on this one stands for it.
+  const openings = new Map(transactions.filter((t) => ['reserve', 'join'].includes(t.kind)).map((t) => [reservationOf(t), t]))
+  const seen = new Set()
+  return transactions.filter((t) => {
+    const state = t.state && states.get(reservationOf(t))
+    if (state === 'open') return t === openings.get(reservationOf(t))
+    if (stepKinds.includes(t.kind)) return false
+    const key = reservationOf(t) ?? t.revision
+    const superseded = seen.has(key) || state === 'committed' || t.kind === 'reserve'
+    seen.add(key)
+    return !superseded
+  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], entity))
+}
+
+/**
+ * @param {Transaction} t @param {Release[]} described those of its versions that have details
+ * @param {Release[]} steps those of its versions whose step is known @param {string} [entity] the only one to list
+ */
+function row(t, described, steps, entity) {
+  const link = href('transaction', { revision: t.revision })
+  const unfinished = t.state && href('release', { reservation: reservationOf(t) })
+  const all = versionsOf(t, t.request)
+  const shown = listed(t, described, entity).map((c) => {
+    const isSame = (/** @type {Release} */ r) => r.entityId === c.entityId && r.version === c.newVersion
+    const details = described.find(isSame)
+    const step = steps.find(isSame)
+    const breaking = [details, step].some((r) => r && isBreaking(r))
+    return { ...c, details, breaking, prerelease: step?.prerelease }
+  })
+  // The notes of each version and the tagged commit say more than the reason and the ref, which all versions share.
+  const oneCommit = shown.every((c) => c.details?.commit === shown[0].details?.commit) // a record can have many
+  const first = (t.kind !== 'record' || oneCommit) && shown[0]?.details
+  const reasons = shown.some((c) => c.details?.notes) ? [] : valuesOf(t, 'reason').slice(0, maxLines)
+  return el('li', { id: `revision-${t.revision}` },
+    el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
+    el('div', { class: 'what' },
+      el('p', { class: 'summary' }, el('a', { class: 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
+        reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
+      shown.map((c) => el('div', { class: 'change' },
+        el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
+        el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
+          c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion) : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
+        el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
+          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause))))),
+      all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
+    el('div', { class: 'proof' }, el('a', { href: link }, `revision ${t.revision}`), proof(t)))
+}
+
+/**
+ * Returns a test for whether a release came after a point. Times are compared directly, because a recorded version can
+ * be much older than its transaction.
+ * @param {string} point @returns {Promise<(r: Release) => boolean>}
+ */
+async function after(point) {
+  const time = /^\d{4}-\d\d-\d\d(T|$)/.test(point) && Date.parse(point)
+  if (time) return (r) => Date.parse(r.releaseTimestamp ?? '') >= time
+  const { events } = await api.get('history', { until: point, last: 1 })
+  return (r) => r.revision > (events[0]?.revision ?? 0)
+}
+
+/** @typedef {{transactions?: Transaction[], details?: Details, steps?: Release[], releases?: Release[], next?: string | number}} Data */
+
+/** @extends {View<Data>} */
+export class History extends View {
+  showsNotes = true
+  #title = el('div', { class: 'title' })
+  #results = el('div')
+
+  constructor() {
+    super()
+    this.append(this.#title,
+      el('div', { class: 'tools' },
+        field('Ref', this.input('ref', { type: 'search', placeholder: 'Start of a commit or digest' })),
+        field('Since', this.input('since', { placeholder: 'YYYY-MM-DD' }, 'onchange')),
+        field('Until', this.input('until', { placeholder: 'YYYY-MM-DD' }, 'onchange'))),
+      this.status, this.#results)
+  }
+
+  get live() {
+    return !this.query.page
+  }
+
+  async load() {
+    const { entity: entityId, ref, since, page } = this.query
+    const until = this.query.until?.replace(/^\d{4}-\d\d-\d\d$/, '$&T23:59:59.999Z') // include that day
+    if (ref) { // the ledger knows refs for longer than the history, and also those of recorded versions
+      const afterStart = since ? await after(since) : () => true
+      const afterEnd = until ? await after(until) : () => false
+      /** @type {{releases: Release[], next?: string}} */
+      const { releases, next } = await api.get('releases', { entityId, ref, state: 'all', details: true, limit: pageSize, after: page })
+      return { releases: releases.filter((r) => afterStart(r) && !afterEnd(r)), next }
+    }
+    // Fetch only what is new, unless a restore has set the registry back.
+    const known = (this.data?.transactions ?? []).filter((t) => t.revision <= store.revision)
+    const fresh = await readHistory({ entityId, until: page || until, ...(known.length > 0 ? { after: known[0].revision } : { since }) })
+    const transactions = [...fresh, ...known].slice(0, pageSize)
+    const next = transactions.length === pageSize ? transactions[pageSize - 1].revision - 1 : undefined
+    const [details, steps] = await Promise.all([readDetails(transactions, entityId, this.data?.details), readSteps(transactions, entityId)])
+    return { transactions, details, steps, next }
+  }
+
+  render() {
+    const { entity, ref, page } = this.query
+    patch(this.#title, el('h2', {}, 'History', entity && [' of ', el('a', { href: href('entity', { entity }) }, store.name(entity))]),
+      entity && el('a', { class: 'link', href: this.href({ entity: '', page: '' }) }, 'Show all entities'),
+      !entity && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare') }, 'Compare two points')))
+    if (!this.dirty()) return
+    if (!this.data) return patch(this.#results)
+    const { transactions = [], details, steps = [], releases = [], next } = this.data
+    const rows = historyRows(transactions, details?.releases ?? [], steps, entity)
+    const onlySteps = transactions.length > 0 && 'This page has only the steps of releases, such as uploads.'
+    patch(this.#results,
+      el('ol', { class: 'history' }, rows),
+      releases.length > 0 && releaseTable(releases),
+      rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || 'No changes in this period.'),
+      el('div', { class: 'actions pager' }, page && el('a', { class: 'button', href: this.href({ page: '' }) }, 'First page'),
+        Boolean(next) && el('a', { class: 'button', href: this.href({ page: next }) }, ref ? 'More' : 'Older')))
+  }
+}
+customElements.define('tes-history', History)

@@ -1,0 +1,109 @@
+// The entities by type, with a search.
+
+import { store, types } from '../data/store.js'
+import { el, entities, entityLink, href, patch, when } from '../parts/dom.js'
+import { List } from '../parts/list.js'
+import { View } from '../parts/view.js'
+import { pointHint } from './points.js'
+
+/** @typedef {import('../data/store.js').Entity} Entity */
+
+/** @extends {View<void>} */
+export class Registry extends View {
+  /**
+   * The cached search result and its inputs. hidden counts the matches that have displayInUi: false.
+   * @type {{index?: unknown, query?: unknown, hidden: number, groups: {type: string, title: string, entities: Entity[]}[]}}
+   */
+  #found = { hidden: 0, groups: [] }
+  #title = el('div', { class: 'title' })
+  #filters = el('div', { class: 'choice', role: 'group', 'aria-label': 'Filter' })
+  /** A string is a heading. @type {List<Entity | string>} */
+  #list = new List('Entities', ['Name', 'Version', 'Parent', 'Dependents', 'Changed'], (item) => this.#summary(item), (summary) => this.#row(summary))
+  #count = el('p', { role: 'status' })
+
+  constructor() {
+    super()
+    const search = this.input('q', { type: 'search', placeholder: 'Filter by name or id', 'aria-label': 'Filter by name or id' })
+    search.addEventListener('keydown', (event) => event.key === 'ArrowDown' && this.#list.enter())
+    const point = el('input', { id: 'point', placeholder: `As of ${pointHint}`, 'aria-label': 'As of' })
+    point.addEventListener('keydown', (event) => {
+      if (event.key !== 'Enter') return
+      location.hash = href('at', { point: point.value.trim() })
+      point.value = ''
+    })
+    this.append(this.#title, el('div', { class: 'tools' }, search, point, this.#filters), this.#count, this.#list)
+  }
+
+  /** Searches again if the query or the names have changed. */
+  #find() {
+    if (this.#found.index !== store.index || this.#found.query !== this.query) {
+      const words = (this.query.q ?? '').toLowerCase().split(/\s+/)
+      const { list, names } = store.index
+      const all = { type: '', title: 'All', entities: /** @type {Entity[]} */ ([]) }
+      const groups = new Map([['', all]])
+      for (const [type, title] of Object.entries(types)) groups.set(type, { type, title, entities: [] })
+      const used = new Set()
+      let hidden = 0
+      list.forEach((entity, i) => { // once for all types, because there can be 100,000
+        used.add(entity.type)
+        if (!words.every((word) => names[i].includes(word))) return
+        if (!entity.displayInUi) hidden++
+        if (entity.displayInUi || this.query.hidden) {
+          all.entities.push(entity)
+          groups.get(entity.type)?.entities.push(entity)
+        }
+      })
+      this.#found = { index: store.index, query: this.query, hidden, groups: [...groups.values()].filter(({ type }) => !type || used.has(type)) }
+    }
+    return this.#found
+  }
+
+  render() {
+    const { groups, hidden } = this.#find()
+    const type = this.query.type ?? ''
+    const shown = groups.slice(1).filter((group) => group.entities.length > 0 && (!type || group.type === type))
+    const toggle = () => this.set({ hidden: this.query.hidden ? '' : 'true' })
+    const mixed = groups.length > 2 || type !== '' // a single type needs neither filters nor a heading
+    const hiding = this.query.hidden ? 'Hide them' : 'Show them'
+    patch(this.#title, el('h2', {}, 'Entities'),
+      hidden > 0 && el('small', { id: 'hidden' }, `${hidden.toLocaleString('en')} ${hidden === 1 ? 'is' : 'are'} marked as hidden. `,
+        el('button', { class: 'more', onclick: toggle }, hiding)),
+      el('div', { class: 'actions' }, el('a', { class: 'button', href: href('bump') }, 'Bump')))
+    patch(this.#filters, mixed && groups.map((group) =>
+      el('button', { 'aria-pressed': String(group.type === type), onclick: () => this.set({ type: group.type }) },
+        group.title, el('span', {}, group.entities.length))))
+    this.#count.className = shown.length > 0 ? 'unseen' : 'empty'
+    patch(this.#count, shown.length > 0 ? entities(shown.reduce((sum, group) => sum + group.entities.length, 0))
+      : !store.complete ? store.problem || 'Loading…'
+        : store.entities.size > 0 ? ['Nothing ', hidden > 0 ? 'but hidden entities ' : '', 'matches in this registry. The search at the top covers all registries.']
+          : ['This registry is empty. To fill it from a checkout, run ', el('code', {}, 'tesd scan | tesd apply -')])
+    if (this.dirty()) {
+      this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
+      this.classList.toggle('no-cascades', store.index.dependents.size === 0)
+    }
+    this.#list.show(shown.flatMap((group) => (mixed ? [group.title, ...group.entities] : group.entities)))
+  }
+
+  /** What the row of an entity shows. @param {Entity | string} item */
+  #summary(item) {
+    if (typeof item === 'string') return [`type ${item}`, item]
+    const { id, displayName, currentVersion, parentVersionId, scheme, group } = item
+    const change = store.lastChange(id)
+    const versioning = [scheme?.split(':')[0], group && `group ${group}`].filter(Boolean).join(', ')
+    return [id, displayName, currentVersion, versioning, store.entities.get(parentVersionId ?? '')?.displayName,
+      store.index.dependents.get(id)?.length, change?.timestamp, change?.actor]
+  }
+
+  /** @param {any[]} summary */
+  #row([id, name, version, versioning, parent, dependents, time, actor]) {
+    if (!version) return el('tr', { class: 'group' }, el('th', { scope: 'rowgroup' }, name))
+    const moved = Date.now() - time < 3000 // starts an animation; the cell's id restarts it for each new version
+    return el('tr', {},
+      el('th', { scope: 'row' }, entityLink(id, name)),
+      el('td', { id: `${id} ${version}`, class: moved ? 'version moved' : 'version', title: version },
+        version, versioning && el('small', {}, versioning)),
+      el('td', { class: 'parent' }, parent), el('td', { class: 'dependents' }, dependents),
+      el('td', { class: 'changed' }, time && [when(time), el('small', {}, actor)]))
+  }
+}
+customElements.define('tes-registry', Registry)

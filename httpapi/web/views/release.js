@@ -1,0 +1,196 @@
+// One reservation: the state of each package, why it has failed, and what to do next.
+
+import { api, newKey } from '../data/api.js'
+import { store } from '../data/store.js'
+import { copyButtons } from '../parts/command.js'
+import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from '../parts/dom.js'
+import { failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
+import { commitLink, repositoryLink } from '../parts/source.js'
+import { View } from '../parts/view.js'
+
+/** @typedef {import('../parts/progress.js').Reservation} Reservation */
+
+const maxPackages = 500
+const findTheCause = 'The error message is only in the log of the job. Remove its cause, and run the job again.'
+
+/** @type {Record<string, string>} */
+const tones = { released: 'good', uploaded: 'good', failed: 'bad' }
+
+/** @extends {View<Reservation>} */
+export class ReleaseView extends View {
+  #content = el('div')
+  #dialog = el('dialog', { 'aria-labelledby': 'end-title' })
+
+  constructor() {
+    super()
+    this.append(this.#content, this.status, this.#dialog)
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback()
+    this.#dialog.close()
+  }
+
+  async load() {
+    const { reservation } = this.query
+    return reservation ? api.get(`reservations/${encodeURIComponent(reservation)}`) : undefined
+  }
+
+  render() {
+    if (!this.query.reservation) return patch(this.#content, el('p', { class: 'empty' }, 'This address names no release.'))
+    const r = this.data
+    const noun = !r || r.release ? 'Release' : 'Reservation'
+    patch(this.#content,
+      el('div', { class: 'title' }, el('h2', {}, `${noun} ${this.query.reservation}`), r && statusTag(r)),
+      r && el('div', { class: 'columns wide-first' },
+        el('div', {},
+          r.release && stages(r),
+          el('section', { class: `card verdict ${statusOf(r)}`, 'aria-label': 'State' }, verdict(r), el('div', { class: 'actions' }, this.#actions(r))),
+          packageTable(r)),
+        el('dl', {}, facts(r))))
+  }
+
+  /** Only "tesd publish" commits its releases, because it also uploads what is missing and creates the tags. @param {Reservation} r */
+  #actions(r) {
+    const url = r.release?.url
+    const allowed = store.mayBump([r.reserved[0].entityId])
+    const open = r.state === 'open'
+    const mayAbandon = allowed && (open || r.release?.status === 'failed')
+    return [
+      isWebAddress(url) && Object.assign(externalLink(url, 'Open the job'), { className: 'button main' }),
+      allowed && open && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'commit') }, 'Commit'),
+      mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'abandon') }, 'Abandon'),
+      mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, and undoes no upload.'),
+    ]
+  }
+
+  /** Asks for confirmation, and then ends a reservation. @param {Reservation} r @param {'commit' | 'abandon'} verb */
+  #confirm(r, verb) {
+    const commits = verb === 'commit'
+    const label = commits ? 'Commit' : 'Abandon'
+    const [first] = r.reserved
+    const uploaded = Boolean(r.release?.uploads?.length)
+    const route = `reservations/${r.reservation}/${verb}`
+    const reuse = el('input', { type: 'checkbox', id: 'reuse', onchange: () => show() })
+    const problem = el('p', { class: 'bad', role: 'status' })
+    const actions = el('div', { class: 'actions' })
+    const flags = () => (reuse.checked ? { reuse: true } : {})
+    /** A restored cluster can assign this number to another reservation. @type {Record<string, string>} */
+    const identity = r.transactionId ? { 'Tes-Reservation-Id': r.transactionId } : {}
+    const send = async () => {
+      try {
+        await api.json(api.path(route), flags(), { 'Idempotency-Key': newKey(), ...identity })
+        this.#dialog.close()
+        this.closest('main')?.focus() // the button that opened the dialog disappears
+      } catch (error) {
+        patch(problem, /** @type {Error} */ (error).message)
+      }
+    }
+    const effect = el('p', { 'aria-live': 'polite' })
+    const show = () => {
+      patch(effect, commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(reuse.checked),
+        r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`)
+      patch(actions,
+        el('button', { type: 'button', class: 'main', onclick: send }, label),
+        copyButtons({ route, body: flags(), args: [verb, String(r.reservation)], flags: flags() }, identity),
+        el('button', { type: 'button', onclick: () => this.#dialog.close() }, 'Cancel'))
+    }
+    show()
+    this.#dialog.replaceChildren(
+      el('h2', { id: 'end-title' }, `${label} `, el('bdi', {}, first.displayName), ` ${first.newVersion}?`),
+      effect,
+      commits || uploaded ? '' : el('label', { class: 'check' }, reuse, 'I have checked that nothing was published: allow the versions to be reused'),
+      problem, actions)
+    this.#dialog.showModal()
+  }
+}
+customElements.define('tes-release', ReleaseView)
+
+/** Says what abandoning does. @param {boolean} reuse */
+function abandonEffect(reuse) {
+  const versions = reuse
+    ? 'Another release can then get its versions. Check the package index first: a job can upload a package without reporting it.'
+    : 'Its versions stay allocated, and it can still be finished.'
+  return `This takes it off the list of running and failed releases. ${versions}`
+}
+
+/** Draws the way from the reservation to the finished release, and where this one stands. @param {Reservation} r */
+function stages(r) {
+  const uploads = r.release?.uploads?.length ?? 0
+  const finished = r.state === 'committed' || r.state === 'reverted'
+  const allUploaded = uploads === r.reserved.length
+  const upload = { title: 'Upload', note: `${uploads} of ${r.reserved.length} uploads reported`, done: finished || allUploaded }
+  const list = [{ title: 'Reserve', note: '', done: true }, upload, { title: 'Finish', note: '', done: finished }]
+  const step = r.release?.failure?.step
+  if (step && step !== 'upload') list.splice(allUploaded ? 2 : 1, 0, { title: step.charAt(0).toUpperCase() + step.slice(1), note: '', done: false })
+  const at = list.find((stage) => !stage.done)
+  const ended = step ? 'failed' : 'stopped' // a job that was killed may not have reached that stage
+  const halted = r.state === 'open' ? 'running' : ended
+  return el('ol', { class: 'stages', 'aria-label': 'Stages' }, list.map((stage) => {
+    const state = stage.done ? 'done' : stage === at ? halted : 'waiting'
+    return el('li', { class: state }, stage.title, el('span', { class: 'unseen' }, `, ${state}`), el('small', {}, stage.note))
+  }))
+}
+
+/** Says what has happened, and what to do next. @param {Reservation} r */
+function verdict(r) {
+  /** @param {any} happened @param {any} next */
+  const say = (happened, next) => [el('p', { class: 'happened' }, happened), el('h3', {}, 'What to do'), el('p', { class: 'next' }, next)]
+  const failure = r.release?.failure && [failureText(r), ' ']
+  const successor = r.release?.supersededBy
+  const freed = r.release?.uploads?.length
+    ? 'Its uploaded versions stay allocated. Any others can be allocated again.'
+    : 'No upload was reported, and its versions can be allocated again.'
+  switch (statusOf(r)) {
+    case 'failed':
+      return say(failureText(r), [`${findTheCause} `, el('code', {}, 'tesd publish'),
+        ' keeps these versions and uploads only what is missing. If the fix needs a commit, push it: its release takes the place of this one.'])
+    case 'running':
+      return say('A job is working on this release.', 'Nothing. If the job dies, the release fails when its lease expires.')
+    case 'reserved':
+      return say('These versions are reserved, so no other release can get them.', 'Commit the reservation once they are published, or abandon it.')
+    case 'superseded':
+      return say([failure, el('a', { class: 'link', href: href('release', { reservation: successor }) }, `Release ${successor}`), ' has taken its place.'],
+        'Nothing. That release includes what this one has not finished.')
+    case 'overtaken':
+      return say([failure, 'Each of its versions has been recorded since, or has been followed by a higher one.'],
+        'Nothing, unless this is a hotfix whose versions are still missing. A release of a higher line does not replace it, so run its job again.')
+    case 'freed':
+      return say([failure, freed], failure ? findTheCause : 'Nothing.')
+    case 'abandoned':
+      return say([failure, 'It was abandoned.'], 'Nothing.')
+    case 'reverted':
+      return say('It was released, and reverted later.', 'Nothing.')
+    default:
+      return say('All its versions are released.', 'Nothing.')
+  }
+}
+
+/** @param {Reservation} r */
+function packageTable(r) {
+  const packages = packagesOf(r).sort((a, b) => Number(b.state === 'failed') - Number(a.state === 'failed'))
+  return [
+    el('table', { class: 'packages' }, columns('Package', 'Version', 'State'), el('tbody', {}, packages.slice(0, maxPackages).map((p) => el('tr', {},
+      el('th', { scope: 'row' }, entityLink(p.entityId, p.displayName)),
+      el('td', {}, p.oldVersion && p.oldVersion !== p.newVersion && el('span', { class: 'old' }, `${p.oldVersion} → `), el('span', { class: 'version' }, p.newVersion)),
+      el('td', { class: 'state' }, tag(p.state, tones[p.state])))))),
+    packages.length > maxPackages && el('a', { class: 'link', href: href('transaction', { revision: r.reservation }) }, `Show all ${packages.length} versions`),
+  ]
+}
+
+/** @param {Reservation} r */
+function facts(r) {
+  const time = (/** @type {number | undefined} */ at) => at && [utc(at), ', ', when(at)]
+  const source = r.release?.source
+  return [
+    fact('Started', time(r.since)),
+    fact('Ended', r.state !== 'open' && time(r.endedAt)),
+    fact('Actor', r.actor),
+    fact('Repository', source?.repository && repositoryLink(source.repository)),
+    fact('Branch', source?.branch),
+    fact('Started from', source ? commitLink(source, 12) : refLink(r.ref)),
+    fact('Release commit', r.release?.commit !== source?.commit && commitLink({ ...source, commit: r.release?.commit }, 12)),
+    fact('Reason', !source && r.reason),
+    fact('Transaction', el('a', { class: 'link', href: href('transaction', { revision: r.reservation }) }, `revision ${r.reservation}`)),
+  ]
+}

@@ -1,0 +1,125 @@
+// One transaction: who made it and why, its tree of causes, and a form to revert it.
+
+import { api } from '../data/api.js'
+import { causesFirst, isBreaking } from '../data/causes.js'
+import { store } from '../data/store.js'
+import { byCause, changeList, named, parts, versionsOf } from '../parts/changes.js'
+import { el, field, href, patch, tag, utc, when } from '../parts/dom.js'
+import { Preview } from '../parts/preview.js'
+import { statusTone } from '../parts/progress.js'
+import { proof, reservationOf, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
+import { commitLink } from '../parts/source.js'
+import { View } from '../parts/view.js'
+import { readDetails } from './history.js'
+
+/** @typedef {import('../parts/receipts.js').Transaction} Transaction */
+
+const maxFacts = 10 // values under one heading
+
+/**
+ * Describes what a request asked for, one line for each target. Targets with exact versions, as those of "tesd publish",
+ * would only repeat the table.
+ * @param {Transaction} t
+ */
+const requested = (t) => parts(t.request).filter((part) => part.scope || (part.version && !t.request.targets)).map((part) => [
+  part.entityId ?? 'all entities', part.scope ?? part.version, part.preid && `(${part.preid})`, part.from && `from ${part.from}`,
+  part.once && 'once per ref', part.scope && part.cascade === false && 'without cascade',
+].filter(Boolean).join(' '))
+
+/** Links to the versions that a describe names. @param {Transaction} t */
+const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: string, version: string}} */ { entityId, version }) =>
+  el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
+
+/** @typedef {{t: Transaction, reverted: boolean, details?: import('./history.js').Details}} Data */
+
+/** Returns the versions of a transaction. If all have details, those tell which are causes and which are breaking. @param {Data} data */
+function rowsOf({ t, details }) {
+  const rows = versionsOf(t, t.request)
+  if (t.kind !== 'commit' || details?.releases.length !== rows.length) return byCause(rows)
+  const byId = new Map(rows.map((row) => [row.entityId, row]))
+  return byCause(causesFirst(details.releases).flatMap(({ release }) => {
+    const row = byId.get(release.entityId)
+    return row ? { ...row, note: row.note ?? (isBreaking(release) ? 'breaking' : undefined) } : []
+  }))
+}
+
+/** @extends {View<Data>} */
+export class TransactionView extends View {
+  #title = el('div', { class: 'title' })
+  #facts = el('dl')
+  #tree = changeList('Versions')
+  #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
+  #rest = el('input', { id: 'rest', type: 'checkbox', oninput: () => this.render() })
+  #reuse = el('input', { id: 'reuse', type: 'checkbox', oninput: () => this.render() })
+  #preview = new Preview('Revert')
+  #revert = el('section', { class: 'form', 'aria-label': 'Revert', hidden: true },
+    field('Reason for the revert', this.#reason),
+    el('label', { class: 'check' }, this.#rest, 'Skip entities that have changed since'),
+    el('label', { class: 'check' }, this.#reuse, 'Nothing was published: allow the versions to be reused'),
+    this.#preview)
+
+  constructor() {
+    super()
+    this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#revert, this.#tree)))
+  }
+
+  async load() {
+    const known = this.data?.t.state ? undefined : this.data?.t // only the state of a reservation can change
+    const t = known ?? (await transactionsOf([await api.get(`receipts/${encodeURIComponent(this.query.revision ?? 'last')}`)]))[0]
+    const [first] = t.allocated ?? t.changes
+    if (!first || !['bump', 'batch', 'commit', 'record'].includes(t.kind)) return { t, reverted: false }
+    const filter = { entityId: first.entityId, version: first.newVersion, state: 'reverted' }
+    const ledger = await api.get('releases', filter).catch(() => {}) // the receipt is worth showing without it
+    const details = await readDetails([t], undefined, this.data?.details).catch(() => undefined)
+    return { t, reverted: ledger?.releases.length > 0, details }
+  }
+
+  render() {
+    const reverting = !this.#revert.hidden
+    const t = this.data?.t
+    if (this.dirty()) this.#tree.show(this.data ? rowsOf(this.data) : [])
+    this.#tree.hidden = !t || reverting || t.kind === 'describe'
+    if (!t) return
+    const { revision, kind, request } = t
+    const entities = named(request)
+    const revertible = ['bump', 'batch', 'commit', 'record', 'revert'].includes(kind) && !request.reuse && !this.data?.reverted && store.mayBump(entities)
+    const toggle = () => {
+      this.#revert.hidden = reverting
+      this.render()
+      if (!reverting) this.#reason.focus()
+    }
+    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, this.data?.reverted ? tag('reverted') : tag(t.status, statusTone(t.status))),
+      el('div', { class: 'actions' },
+        t.status && el('a', { class: 'button', href: href('release', { reservation: reservationOf(t) }) }, 'Show the release'),
+        el('a', { class: 'button', href: href('at', { point: revision }) }, 'Snapshot'),
+        el('a', { class: 'button', href: href('compare', { from: revision }) }, 'Compare with now'),
+        (revertible || reverting) && el('button', { id: 'revert', 'aria-expanded': String(reverting), onclick: toggle }, reverting ? 'Close' : 'Revert…')))
+    patch(this.#facts, this.#describe(t))
+    const flags = { rest: this.#rest.checked, reuse: this.#reuse.checked, reason: this.#reason.value || undefined }
+    const write = { route: 'revert', body: { revision, ...flags }, args: ['revert', String(revision)], flags, entities }
+    this.#preview.show(reverting ? write : undefined)
+  }
+
+  /** @param {Transaction} t */
+  #describe(t) {
+    /** @param {string} name @param {any[]} values */
+    const fact = (name, values) => values.length > 0 && [el('dt', {}, name), values.slice(0, maxFacts).map((value) => el('dd', {}, value)),
+      values.length > maxFacts && el('dd', { class: 'quiet' }, `and ${values.length - maxFacts} more`)]
+    const link = (/** @type {number | undefined} */ revision) =>
+      (revision ? [el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`)] : [])
+    const tagged = t.kind !== 'record' && commitLink(this.data?.details?.releases[0] ?? {}, 12) // a record has versions of many commits
+    return [
+      fact('Reason', valuesOf(t, 'reason')),
+      fact('Request', requested(t)),
+      fact('Commit', tagged ? [tagged] : []),
+      fact('Ref', valuesOf(t, 'ref').map((ref) => el('a', { class: 'ref', href: href('history', { ref }) }, ref))),
+      fact('Details of', t.kind === 'describe' ? described(t) : []),
+      fact('Actor', [t.actor]),
+      fact('Time', [[utc(t.timestamp), ', ', when(t.timestamp)]]),
+      fact('Reserved in', link(t.request.reservation)),
+      fact('Reverts', link(t.request.revision)),
+      fact('Receipt', [el('small', {}, t.transactionId), proof(t)]),
+    ]
+  }
+}
+customElements.define('tes-transaction', TransactionView)

@@ -1,0 +1,62 @@
+// One version: its notes, what it requires, and where it comes from.
+
+import { api } from '../data/api.js'
+import { store } from '../data/store.js'
+import { columns, el, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
+import { markdown } from '../parts/markdown.js'
+import { commitLink, repositoryLink } from '../parts/source.js'
+import { View } from '../parts/view.js'
+
+/** @typedef {import('../parts/releases.js').Release} Release */
+
+/** @typedef {{releases: Release[]}} Data */
+
+/** @extends {View<Data>} */
+export class VersionView extends View {
+  showsNotes = true
+  #title = el('div', { class: 'title' })
+  #content = el('div', { class: 'columns' })
+
+  constructor() {
+    super()
+    this.append(this.#title, this.status, this.#content)
+  }
+
+  load() {
+    return api.get('releases', { entityId: this.query.entity, version: this.query.version, state: 'all', details: true, limit: 1 })
+  }
+
+  render() {
+    if (!this.dirty()) return
+    const r = this.data?.releases[0]
+    const entity = r?.entityId ?? this.query.entity ?? ''
+    const version = r?.version ?? this.query.version // the URL may have only its start
+    patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
+      r && tag(r.state !== 'released' && r.state),
+      el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
+    patch(this.#content, r ? [el('dl', {}, facts(r)), el('div', {}, notes(r), requirements(r))]
+      : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
+  }
+}
+customElements.define('tes-version', VersionView)
+
+/** @param {Release} r */
+function facts(r) {
+  return [
+    fact('Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
+    fact('Repository', r.repository && repositoryLink(r.repository)),
+    fact('Commit', commitLink(r, 12)),
+    fact('Tag', r.tag),
+    fact('CI run', r.url && externalLink(r.url, r.url.replace(/^https?:\/\//, ''))),
+    fact('Actor', r.actor),
+    fact('Transaction', r.actor && el('a', { class: 'link', href: href('transaction', { revision: r.revision }) }, `revision ${r.revision}`)),
+  ]
+}
+
+/** @param {Release} r */
+const notes = (r) => (r.notes ? markdown(r.notes) : el('p', { class: 'notes quiet' }, 'The cluster has no notes for this version.'))
+
+/** @param {Release} r */
+const requirements = ({ requires }) => requires && el('table', { class: 'requires' }, columns('Requires', 'Range', 'Ecosystem'),
+  el('tbody', {}, requires.map(({ name, range, ecosystem }) =>
+    el('tr', {}, el('th', { scope: 'row' }, name), el('td', {}, range || '*'), el('td', { class: 'quiet' }, ecosystem)))))
