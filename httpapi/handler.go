@@ -129,7 +129,7 @@ func watchRegistry(status int, parse func(*input) watch, serve func(*call, watch
 
 // servePage handles a file of the web page. It ignores the query, to which other sites may add parameters.
 func servePage(media string, parse func(*input)) handler {
-	o := openapi.Operation{Tag: "node", Media: media, Headers: "Content-Security-Policy X-Content-Type-Options"}
+	o := openapi.Operation{Tag: "node", Media: media, Headers: "Content-Encoding Content-Security-Policy Vary X-Content-Type-Options"}
 	return handler{o, parse, func(c *call) (*response, error) { return c.s.page(c) }}
 }
 

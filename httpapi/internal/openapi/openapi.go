@@ -223,6 +223,8 @@ func headers() object {
 		"Tes-Revision":            header(false, "The registry's revision. Absent from an event stream that only reports an error.", "^[0-9]+$"),
 		"X-Accel-Buffering":       header(false, "Disables response buffering in nginx.", "^no$"),
 		"Content-Security-Policy": header(true, "Restricts what the page may load and connect to.", "^default-src 'none'; "),
+		"Content-Encoding":        header(false, "Present if the request accepts gzip.", "^gzip$"),
+		"Vary":                    header(true, "The request headers that the response depends on.", "^(Origin|Accept-Encoding)"),
 		"X-Content-Type-Options":  header(true, "Disables content sniffing.", "^nosniff$"),
 		"Tes-Applied-Index":       header(true, "The index of the last applied log entry.", "^[0-9]+$"),
 		"Tes-State-Hash":          header(true, "The hash of the state.", "^[0-9a-f]{64}$"),
