@@ -2,9 +2,10 @@
 
 import { api, newKey } from './data/api.js'
 import { store } from './data/store.js'
-import { all, choice } from './parts/choice.js'
+import { all, choice, clusterTabs } from './parts/choice.js'
 import { el, href, patch, updateTimes } from './parts/dom.js'
 import { Bump } from './views/bump.js'
+import { Deferred } from './views/deferred.js'
 import { EntityView } from './views/entity.js'
 import { GraphView } from './views/graph.js'
 import { History } from './views/history.js'
@@ -15,6 +16,7 @@ import { Registries } from './views/registries.js'
 import { Registry } from './views/registry.js'
 import { ReleaseView } from './views/release.js'
 import { Reservations } from './views/reservations.js'
+import { Start } from './views/start.js'
 import { TransactionView } from './views/transaction.js'
 import { VersionView } from './views/version.js'
 import './parts/health.js'
@@ -23,14 +25,17 @@ import './parts/search.js'
 /** @typedef {import('./parts/view.js').View<any>} View */
 
 /** The titles of the tabs, by the route that each opens. @type {Record<string, string>} */
-const tabs = { releases: 'Releases', registry: 'Entities', graph: 'Graph', history: 'History', nodes: 'Cluster' }
+const tabs = { registry: 'Entities', releases: 'Releases', graph: 'Graph', history: 'History', nodes: 'Cluster', access: 'Access' }
 
 /**
  * The views by route, and the tab that each belongs to. unnamed is the registry of a URL that names none: the default one,
- * unless it says otherwise. A view that needs one registry shows a list of them instead of all.
- * @type {Record<string, {view: new () => View, tab: string, unnamed?: string, showsAll?: boolean}>}
+ * unless it says otherwise. A view that needs one registry shows a list of them instead of all. A route with importView
+ * fetches its view when it is opened. The other views come with the page, so that they outlive the node that has served it.
+ * @type {Record<string, {view?: new () => View, importView?: import('./views/deferred.js').Importer,
+ *   tab: string, unnamed?: string, showsAll?: boolean}>}
  */
 const routes = {
+  start: { view: Start, tab: '', unnamed: all, showsAll: true },
   releases: { view: Overview, tab: 'releases', unnamed: all, showsAll: true },
   reservations: { view: Reservations, tab: 'releases', unnamed: all, showsAll: true },
   release: { view: ReleaseView, tab: 'releases' },
@@ -39,15 +44,17 @@ const routes = {
   version: { view: VersionView, tab: 'registry' },
   at: { view: Snapshot, tab: 'registry' },
   bump: { view: Bump, tab: 'registry' },
+  edit: { importView: () => import('./views/edit.js'), tab: 'registry' },
   graph: { view: GraphView, tab: 'graph', showsAll: true },
   history: { view: History, tab: 'history' },
   transaction: { view: TransactionView, tab: 'history' },
   compare: { view: Compare, tab: 'history' },
   nodes: { view: Nodes, tab: 'nodes', unnamed: all, showsAll: true },
+  access: { importView: () => import('./views/access.js'), tab: 'access', unnamed: all, showsAll: true },
 }
 
 /** A URL with one of these parameters is about one thing in a registry, so following it chooses no registry. */
-const subjects = ['entity', 'reservation', 'revision', 'point', 'ref', 'from']
+const subjects = ['entity', 'reservation', 'revision', 'point', 'ref', 'from', 'parent']
 
 /**
  * The most recent entries of the browser's history. Each keeps its view, so that Back restores the content, the scroll
@@ -70,10 +77,10 @@ function navigate() {
 
   const [path, ...search] = location.hash.slice(2).split('?')
   const query = Object.fromEntries(new URLSearchParams(search.join('?')))
-  const home = query.registry || query.entity ? 'registry' : 'releases'
+  const home = query.registry || query.entity ? 'registry' : 'start'
   route = Object.hasOwn(routes, path) ? path : home
   if (route === 'registry' && query.entity) route = 'entity' // links shared by earlier releases
-  const { view, tab, unnamed = '', showsAll } = routes[route]
+  const { tab, unnamed = '' } = routes[route]
   query.registry ||= unnamed
   const wasOpen = showsOneRegistry ? api.registry : all
   showsOneRegistry = query.registry !== all
@@ -85,7 +92,7 @@ function navigate() {
   choice.value = history.state?.choice ?? (keepsChoice ? choice.value : query.registry)
   current = history.state?.key ?? newKey()
   history.replaceState({ key: current, choice: choice.value }, '')
-  const visit = visits.get(current) ?? { view: showsOneRegistry || showsAll ? new view() : new Registries(), scroll: 0 }
+  const visit = visits.get(current) ?? { view: newView(), scroll: 0 }
   visits.set(current, visit)
   if (visits.size > maxVisits) visits.delete([...visits.keys()][0])
 
@@ -99,20 +106,27 @@ function navigate() {
   if (previous && document.activeElement === document.body) find('main').focus({ preventScroll: true })
 }
 
+/** Creates the view of the current route. @returns {View} */
+function newView() {
+  const { view = Registries, importView, showsAll } = routes[route]
+  if (!showsOneRegistry && !showsAll) return new Registries()
+  return importView ? new Deferred(importView) : new view()
+}
+
 /** Shows what surrounds a view: the tabs, the menu, the registry that the view is about, and whether that is frozen. */
 function showShell() {
   const { tab } = routes[route]
-  patch(find('h1'), el('a', { href: choice.href('releases') }, 'tesd'))
-  patch(find('nav'), Object.entries(tabs).map(([name, title]) => el('a', { href: choice.href(name), 'aria-current': name === tab && 'page' }, title)))
+  const offeredTabs = Object.entries(tabs).filter(([name]) => name !== 'access' || store.administers)
+  patch(find('nav'), offeredTabs.map(([name, title]) => el('a', { href: choice.href(name), 'aria-current': name === tab && 'page' }, title)))
 
   const readable = store.registries.map((r) => r.registryId)
-  const offered = new Set([all, ...readable, choice.id || all])
+  const offered = new Set([all, ...readable.filter((id) => id === store.defaultId), ...readable, choice.id || all])
   const menu = /** @type {HTMLSelectElement} */ (find('#registries'))
   patch(menu, Array.from(offered, (id) => el('option', { value: id }, id === all ? 'All registries' : id)))
   menu.hidden = offered.size <= 2
   if (menu.value !== choice.id) menu.value = choice.id
 
-  const shown = showsOneRegistry && tab !== 'nodes' ? api.registry || store.homeId : ''
+  const shown = showsOneRegistry && !clusterTabs.includes(tab) ? api.registry || store.homeId : ''
   patch(find('#where'), shown && el('a', { href: href('registry', { registry: shown }) }, 'Registry ', el('strong', {}, shown)))
   const { frozen, frozenReason = '' } = store.registries.find((r) => r.registryId === shown) ?? {}
   find('#frozen').hidden = !frozen
@@ -121,7 +135,7 @@ function showShell() {
 
 find('#registries').addEventListener('change', (event) => {
   const registry = /** @type {HTMLSelectElement} */ (event.target).value
-  history.pushState({ choice: registry }, '', href(routes[route].tab, { registry })) // the URL may stay the same
+  history.pushState({ choice: registry }, '', href(routes[route].tab || 'registry', { registry })) // the URL may stay the same
   navigate()
 })
 

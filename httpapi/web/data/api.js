@@ -2,12 +2,17 @@
 
 /** An error response from the cluster. */
 export class APIError extends Error {
-  /** @param {{code: string, message: string, outcome: string, details?: {message: string}[]}} error */
+  /**
+   * @param {{code: string, message: string, outcome: string, details?: {message: string}[],
+   *   validation?: {errors: {message: string}[]}}} error
+   */
   constructor(error) {
     super(sentence(error.message.replace(/^\?\w+: /, ''))) // the names of query parameters mean nothing on the page
     this.code = error.code
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
+    /** What is wrong with an entity, without the words about the registry that the message starts with. */
+    this.findings = (error.validation?.errors ?? []).map(({ message }) => sentence(message))
     /** Whether the node runs an older release, which lacks a query parameter. */
     this.unknownParameter = (error.details ?? []).some(({ message }) => message.includes('is not a known parameter'))
   }
@@ -107,15 +112,24 @@ class API {
   }
 
   /**
-   * Returns the JSON of a response. Prompts for a token if one is required.
+   * Returns the JSON of a response to a GET or a POST.
    * @param {string} path @param {object} [body] makes it a POST @param {Record<string, string>} [headers]
    * @returns {Promise<any>}
    */
-  async json(path, body, headers = {}) {
-    const post = { method: 'POST', body: JSON.stringify(body), headers: { 'Content-Type': 'application/json', ...headers } }
+  json(path, body, headers) {
+    return this.request(body && 'POST', path, body, headers)
+  }
+
+  /**
+   * Returns the JSON of a response. Prompts for a token if one is required.
+   * @param {string | undefined} method none for a read @param {string} path @param {object} [body] @param {Record<string, string>} [headers]
+   * @returns {Promise<any>}
+   */
+  async request(method, path, body, headers = {}) {
+    const options = { method, body: JSON.stringify(body), headers: { ...(body && { 'Content-Type': 'application/json' }), ...headers } }
     const writes = 'Idempotency-Key' in headers
     if (writes) sessionStorage.setItem(unconfirmedWrite, 'true')
-    const { ok, content } = await this.#authorized(path, body ? post : {})
+    const { ok, content } = await this.#authorized(path, options)
     if (writes) sessionStorage.removeItem(unconfirmedWrite)
     if (!ok) throw new APIError(content.error)
     return content
@@ -138,7 +152,7 @@ class API {
       const response = await this.send(path, options)
       const result = { ok: response.ok, content: await response.json() }
       const wanted = response.status === 401 || (response.status === 403 && !token)
-      if (!wanted || (this.declined && !options.body)) return result
+      if (!wanted || (this.declined && !options.method)) return result
       const problem = token ? `${sentence(result.content.error.message)} A new token reloads the page.` : ''
       if (!(await this.newToken(token, problem))) return result
       if (token) { // the page holds what the rejected token could read
@@ -156,6 +170,12 @@ class API {
     this.declined = !token // then only writes and dry runs ask again
     if (token) sessionStorage.setItem('token', token)
     return token !== ''
+  }
+
+  /** Forgets the token and the drafts. The reload removes what the token has read, and takes the token from the shared worker. */
+  signOut() {
+    sessionStorage.clear()
+    location.reload()
   }
 
   /** @returns {Record<string, string>} */

@@ -48,6 +48,10 @@ class Store extends EventTarget {
   registries = []
   /** Who the caller is, and the caller's rights in this registry. @type {{actor: string, allow: string[]} | undefined} */
   access
+  /** Whether the caller is an administrator of the whole cluster, and not only of some registries. */
+  administers = false
+  /** The actor for whom administers was determined. @type {string | undefined} */
+  #probedActor
   /** The data includes every write acknowledged before this time. */
   currentAt = 0
   problem = ''
@@ -71,6 +75,8 @@ class Store extends EventTarget {
   #home = ''
   /** Its id, or "" until that is known. */
   homeId = ''
+  /** The id of the default registry, which the caller need not be able to read. */
+  defaultId = ''
   /** The token for which #home was picked. @type {string | null | undefined} */
   #homeToken
   /** The registry that the URL names, or "". */
@@ -94,16 +100,27 @@ class Store extends EventTarget {
   }
 
   /**
-   * Reports whether the caller may bump the given entities and their groups, or any entity if none is given. This only
+   * Reports whether the caller has a right for all the given entities, or for any entity if none is given. This only
    * decides which buttons to offer; the cluster enforces the rights.
-   * @param {string[]} ids
+   * @param {'bump' | 'write'} verb @param {string[]} ids
    */
-  mayBump(ids = []) {
-    const globs = (this.access?.allow ?? []).filter((right) => /^(admin$|bump)/.test(right)).map((right) => /:(.+)/.exec(right)?.[1] ?? '*')
+  #may(verb, ids) {
+    const rights = (this.access?.allow ?? []).filter((right) => right === 'admin' || right.startsWith(verb))
+    const globs = rights.map((right) => /:(.+)/.exec(right)?.[1] ?? '*')
     const patterns = globs.map((glob) => new RegExp(`^${glob.replace(/[^\w*?]/g, '\\$&').replaceAll('?', '.').replace(/\*+/g, '.*')}$`))
+    return patterns.length > 0 && ids.every((id) => patterns.some((pattern) => pattern.test(id)))
+  }
+
+  /** Reports whether the caller may bump the given entities and their groups, or any entity if none is given. @param {string[]} ids */
+  mayBump(ids = []) {
     const groups = new Set(ids.flatMap((id) => this.entities.get(id)?.group ?? []))
     const members = groups.size > 0 ? this.index.list.filter((e) => groups.has(e.group ?? '')).map((e) => e.id) : []
-    return patterns.length > 0 && [...ids, ...members].every((id) => patterns.some((pattern) => pattern.test(id)))
+    return this.#may('bump', [...ids, ...members])
+  }
+
+  /** Reports whether the caller may create, edit and delete an entity, or any entity if none is given. @param {string} [id] */
+  mayWrite(id) {
+    return this.#may('write', id ? [id] : [])
   }
 
   /** Whether nodes respond, but none of them leads. */
@@ -157,12 +174,13 @@ class Store extends EventTarget {
     this.registries = registries
     const readable = this.registries.map((r) => r.registryId)
     this.#home = readable.includes(health.registryId) ? '' : readable[0] ?? ''
+    this.defaultId = health.registryId
     this.homeId = this.#home || health.registryId
     this.open(this.#named)
     this.#announce()
   }
 
-  /** Prompts for another token, and starts over with it: the page may hold data that the new one may not read. */
+  /** Prompts for a token, and starts over with it: the page may hold data that the token may not read. */
   async signIn() {
     if (await api.newToken(sessionStorage.getItem('token'), '')) location.reload()
   }
@@ -365,7 +383,12 @@ class Store extends EventTarget {
       if (error.code !== 'NOT_FOUND') throw error
       return { actor: '', allow: ['bump'] } // an older node cannot tell
     })
-    if (registry === api.registry) this.access = access
+    if (registry !== api.registry) return
+    this.access = access
+    if (access.actor === this.#probedActor) return
+    // The rights do not tell whether they are limited to some registries, so ask for something that needs them all.
+    this.administers = access.allow.includes('admin') && (await api.send('/cluster/trusts')).ok
+    this.#probedActor = access.actor
   }
 
   /** Compares the page's revision with the cluster's, to learn whether the data is current. */
@@ -374,8 +397,9 @@ class Store extends EventTarget {
     const { registry } = api
     this.registries = (await api.json('/registries')).registries
     if (registry === api.registry && this.complete) {
-      const revision = this.registries.find((r) => r.registryId === this.registryId)?.revision ?? 0
-      if (registry && revision === 0) throw new Error(`The registry ${registry} does not exist, or this token may not read it.`)
+      const listed = this.registries.find((r) => r.registryId === this.registryId)
+      if (registry && !listed) throw new Error(`The registry ${registry} does not exist, or this token may not read it.`)
+      const revision = listed?.revision ?? 0
       if (!api.stale) this.#check = { revision, at }
       if (this.revision >= revision) this.currentAt = Math.max(this.currentAt, this.#check.at)
       this.problem = ''

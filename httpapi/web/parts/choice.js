@@ -7,6 +7,9 @@ import { href } from './dom.js'
 /** The value of the parameter registry that means all of them. */
 export const all = '*'
 
+/** The tabs that are about the whole cluster. */
+export const clusterTabs = ['nodes', 'access']
+
 class Choice {
   /** A registry id, all, or "" for the registry that a URL without one means. */
   value = all
@@ -18,7 +21,7 @@ class Choice {
 
   /** Returns the URL of a view for the chosen registry. @param {string} view */
   href(view) {
-    const onlyOne = store.registries.length === 1 && view !== 'releases' && view !== 'nodes'
+    const onlyOne = store.registries.length === 1 && view !== 'releases' && !clusterTabs.includes(view)
     return href(view, { registry: onlyOne ? store.registries[0].registryId : this.id })
   }
 }

@@ -26,19 +26,22 @@ keepCurrent('#health', () => {
   const [text, tone] = summary()
   const token = sessionStorage.getItem('token')
   const limited = store.access?.actor && !store.access.allow.includes('admin')
+  const signIn = (api.declined || limited) && el('button', { type: 'button', onclick: () => store.signIn() }, 'Sign in')
   return [
     text && el('a', { class: `dot ${tone}`, href: choice.href('nodes'), title: diagnose()[0] ?? 'All nodes are ready' }, text),
-    (token || api.declined || limited) && el('button', { type: 'button', onclick: () => store.signIn() }, token ? 'Change token' : 'Sign in'),
+    token ? el('button', { type: 'button', onclick: () => api.signOut() }, 'Sign out') : signIn,
   ]
 })
 
 keepCurrent('#trouble', () => (store.leaderless || store.problem) && el('p', {}, el('strong', {}, diagnose()[0]),
   store.leaderless && ' Without a leader, nothing can be released, and this page shows what one node knew last.'))
 
-keepCurrent('footer', () => {
+keepCurrent('footer', () => [sessionStorage.getItem('token') && store.access && ['Signed in as ', el('bdi', {}, store.access.actor), '. '], freshness()])
+
+function freshness() {
   if (store.currentAt === 0) return 'All times are in UTC.'
   const age = Date.now() - store.currentAt
   const outdated = age > 15_000 // a check has failed
   const time = new Date(store.currentAt).toISOString().slice(11, 19)
   return el('span', { class: outdated && 'bad' }, `Current as of ${time} UTC`, outdated && `, ${duration(age)} ago`)
-})
+}

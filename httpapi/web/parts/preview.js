@@ -4,7 +4,7 @@ import { api, APIError, newKey } from '../data/api.js'
 import { store } from '../data/store.js'
 import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
-import { el, entities, href, patch } from './dom.js'
+import { count, el, entities, href, patch } from './dom.js'
 
 /** @typedef {import('../data/store.js').Change} Change */
 /** @typedef {{revision: number, changes: Change[], allocated?: Change[]}} Plan */
@@ -30,6 +30,12 @@ const outcome = (plan) => JSON.stringify([plan.changes, plan.allocated])
 /** @param {Plan} plan @param {Write} write */
 const rowsOf = (plan, write) => byCause(versionsOf(plan, write.body))
 
+/** Sums a plan up, so that its result is read before the button, however long its table is. @param {Change[]} changes */
+function summaryOf([first, ...others]) {
+  return [el('bdi', {}, first.displayName), ' would get ', el('strong', {}, first.newVersion),
+    others.length > 0 && `, and ${count(others.length, 'other entity', 'other entities')} would move too`, '.']
+}
+
 export class Preview extends HTMLElement {
   #verb
   /** @type {Attempt | undefined} */
@@ -38,6 +44,7 @@ export class Preview extends HTMLElement {
   #shown
   /** The result of the last write. It is reported even if the form was edited meanwhile. */
   #result = el('p', { role: 'status' })
+  #summary = el('p', { 'aria-live': 'polite' })
   #message = el('p', { 'aria-live': 'polite' })
   #actions = el('div', { class: 'actions' })
   #tree = changeList('Preview')
@@ -49,7 +56,7 @@ export class Preview extends HTMLElement {
     this.#verb = verb
     this.tabIndex = -1
     this.#tree.hidden = true
-    this.append(this.#result, this.#message, this.#actions, this.#tree)
+    this.append(this.#result, this.#summary, this.#message, this.#actions, this.#tree)
   }
 
   /** Previews a write. The previous plan is withdrawn before this returns, unless it still applies. @param {Write} [write] */
@@ -80,7 +87,11 @@ export class Preview extends HTMLElement {
   #render() {
     const attempt = this.#attempt
     const plan = attempt?.plan
-    if (plan !== this.#shown) this.#tree.show(plan ? rowsOf(plan, attempt.write) : [])
+    if (plan !== this.#shown) {
+      const rows = plan ? rowsOf(plan, attempt.write) : []
+      this.#tree.show(rows)
+      patch(this.#summary, rows.length > 0 && summaryOf(rows.map((node) => node.row)))
+    }
     this.#shown = plan
     patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, attempt.problem))
     patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))

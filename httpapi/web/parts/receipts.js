@@ -35,6 +35,7 @@ const titles = {
 export function titleOf({ kind, request, changes, allocated, status = '' }) {
   const failed = request.failure || ['failed', 'superseded', 'overtaken'].includes(status)
   if (kind === 'abandon' && failed) return 'Failed release'
+  if (kind === 'put' && !changes[0]?.oldVersion) return 'Creation'
   const hotfix = (kind === 'bump' || kind === 'commit') && allocated && changes.length === 0 && parts(request).some((part) => part.from)
   return hotfix ? 'Hotfix' : titles[kind] ?? kind
 }

@@ -47,7 +47,7 @@ class Search extends HTMLElement {
     this.#popup.onmousedown = (event) => event.preventDefault() // which would close the popup before the click
     this.#options.onclick = () => this.#leave()
     addEventListener('keydown', (event) => {
-      const typing = /** @type {HTMLElement} */ (event.target).closest?.('input, select, dialog')
+      const typing = /** @type {HTMLElement} */ (event.target).closest?.('input, textarea, select, dialog')
       const modified = event.ctrlKey || event.metaKey
       const shortcut = modified ? event.key === 'k' : event.key === '/' && !typing
       if (!shortcut) return

@@ -78,9 +78,11 @@ export class EntityView extends View {
     const owner = this.data?.owner
     patch(this.#head,
       el('div', { class: 'title' }, el('h2', {}, store.name(id)), el('span', { class: 'current' }, entity?.currentVersion),
-        el('div', { class: 'actions' },
-          entity && this.#mayBump(entity) && el('a', { class: 'button main', href: href('bump', { entity: id }) }, 'Bump…'),
-          entity && el('a', { class: 'button', href: href('graph', { entity: id }) }, 'What moves with it'),
+        el('div', { class: 'actions' }, // the ids keep the focus on a link while others appear
+          entity && this.#mayBump(entity) && el('a', { id: 'bump', class: 'button main', href: href('bump', { entity: id }) }, 'Bump…'),
+          entity && store.mayWrite(id) && el('a', { id: 'edit', class: 'button', href: href('edit', { entity: id }) }, 'Edit'),
+          entity && store.mayWrite() && el('a', { id: 'add-child', class: 'button', href: href('edit', { parent: id }) }, 'Add a child'),
+          entity && el('a', { id: 'moves', class: 'button', href: href('graph', { entity: id }) }, 'What moves with it'),
           el('a', { class: 'button', href: href('history', { entity: id }) }, 'History'))),
       el('p', { class: 'summary quiet' }, id !== store.name(id) && el('span', {}, id),
         entity ? [tag(entity.scheme ?? 'semver'), tag(entity.group && `group ${entity.group}`)] : tag(store.complete && 'not in the registry'),

@@ -87,7 +87,7 @@ export class Overview extends View {
     if (next) return 'The newest releases are in other registries. There may be older ones in this one.'
     if (since || page) return 'No releases in this period.'
     if (kind === 'builds') return 'No build numbers. They are the versions of entities with the scheme counter.'
-    return [kind ? 'No versions have' : 'Nothing has', ' been released yet. In a checkout, run ', el('code', {}, 'tesd publish'), '.']
+    return [kind ? 'No versions have' : 'Nothing has', ' been released yet. Bump an entity, or in a checkout run ', el('code', {}, 'tesd publish'), '.']
   }
 
   /** @param {Entry} entry */

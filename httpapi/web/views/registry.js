@@ -17,9 +17,10 @@ export class Registry extends View {
   #found = { hidden: 0, groups: [] }
   #title = el('div', { class: 'title' })
   #filters = el('div', { class: 'choice', role: 'group', 'aria-label': 'Filter' })
+  #tools = el('div', { class: 'tools' })
   /** A string is a heading. @type {List<Entity | string>} */
   #list = new List('Entities', ['Name', 'Version', 'Parent', 'Dependents', 'Changed'], (item) => this.#summary(item), (summary) => this.#row(summary))
-  #count = el('p', { role: 'status' })
+  #count = el('div', { role: 'status' })
 
   constructor() {
     super()
@@ -31,7 +32,8 @@ export class Registry extends View {
       location.hash = href('at', { point: point.value.trim() })
       point.value = ''
     })
-    this.append(this.#title, el('div', { class: 'tools' }, search, point, this.#filters), this.#count, this.#list)
+    this.#tools.append(search, point, this.#filters)
+    this.append(this.#title, this.#tools, this.#count, this.#list)
   }
 
   /** Searches again if the query or the names have changed. */
@@ -64,19 +66,20 @@ export class Registry extends View {
     const shown = groups.slice(1).filter((group) => group.entities.length > 0 && (!type || group.type === type))
     const toggle = () => this.set({ hidden: this.query.hidden ? '' : 'true' })
     const mixed = groups.length > 2 || type !== '' // a single type needs neither filters nor a heading
+    const empty = store.complete && store.entities.size === 0
     const hiding = this.query.hidden ? 'Hide them' : 'Show them'
     patch(this.#title, el('h2', {}, 'Entities'),
       hidden > 0 && el('small', { id: 'hidden' }, `${hidden.toLocaleString('en')} ${hidden === 1 ? 'is' : 'are'} marked as hidden. `,
         el('button', { class: 'more', onclick: toggle }, hiding)),
-      el('div', { class: 'actions' }, el('a', { class: 'button', href: href('bump') }, 'Bump')))
+      !empty && el('div', { class: 'actions' },
+        store.mayWrite() && el('a', { class: 'button', href: href('edit') }, 'New entity'),
+        store.mayBump() && el('a', { class: 'button', href: href('bump') }, 'Bump')))
+    this.#tools.hidden = empty
     patch(this.#filters, mixed && groups.map((group) =>
       el('button', { 'aria-pressed': String(group.type === type), onclick: () => this.set({ type: group.type }) },
         group.title, el('span', {}, group.entities.length))))
     this.#count.className = shown.length > 0 ? 'unseen' : 'empty'
-    patch(this.#count, shown.length > 0 ? entities(shown.reduce((sum, group) => sum + group.entities.length, 0))
-      : !store.complete ? store.problem || 'Loading…'
-        : store.entities.size > 0 ? ['Nothing ', hidden > 0 ? 'but hidden entities ' : '', 'matches in this registry. The search at the top covers all registries.']
-          : ['This registry is empty. To fill it from a checkout, run ', el('code', {}, 'tesd scan | tesd apply -')])
+    patch(this.#count, shown.length > 0 ? entities(shown.reduce((sum, group) => sum + group.entities.length, 0)) : whyEmpty(hidden))
     if (this.dirty()) {
       this.classList.toggle('flat', !store.index.list.some((e) => e.parentVersionId))
       this.classList.toggle('no-cascades', store.index.dependents.size === 0)
@@ -107,3 +110,14 @@ export class Registry extends View {
   }
 }
 customElements.define('tes-registry', Registry)
+
+/** Says why the list has no rows. @param {number} hidden the number of hidden entities that match */
+function whyEmpty(hidden) {
+  if (!store.complete) return store.problem || 'Loading…'
+  if (store.entities.size > 0) return ['Nothing ', hidden > 0 && 'but hidden entities ', 'matches in this registry. The search at the top covers all registries.']
+  return el('div', { class: 'welcome' },
+    el('p', {}, el('strong', {}, 'This registry is empty.'), ' An entity is anything that has a version: a product, a service, a library.'),
+    store.mayWrite() && [
+      el('a', { class: 'button main', href: href('edit') }, 'Create the first entity'),
+      el('small', {}, 'To fill it from a checkout instead, run ', el('code', {}, 'tesd scan | tesd apply -'))])
+}

@@ -1,13 +1,14 @@
-// One version: its notes, what it requires, and where it comes from.
+// One version: its notes, what it contains and requires, and where it comes from.
 
 import { api } from '../data/api.js'
 import { store } from '../data/store.js'
-import { columns, el, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
+import { columns, el, entityLink, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
 import { markdown } from '../parts/markdown.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/releases.js').Release} Release */
+/** @typedef {import('../parts/dependencies.js').Requirement} Requirement */
 
 /** @typedef {{releases: Release[]}} Data */
 
@@ -34,7 +35,7 @@ export class VersionView extends View {
     patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
       r && tag(r.state !== 'released' && r.state),
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
-    patch(this.#content, r ? [el('dl', {}, facts(r)), el('div', {}, notes(r), requirements(r))]
+    patch(this.#content, r ? [el('dl', {}, facts(r)), el('div', {}, contents(r), notes(r), requirements(r))]
       : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
   }
 }
@@ -46,6 +47,7 @@ function facts(r) {
     fact('Released', r.releaseTimestamp && [utc(r.releaseTimestamp), ', ', when(Date.parse(r.releaseTimestamp))]),
     fact('Repository', r.repository && repositoryLink(r.repository)),
     fact('Commit', commitLink(r, 12)),
+    fact('Reason', r.reason && el('bdi', {}, r.reason)),
     fact('Tag', r.tag),
     fact('CI run', r.url && externalLink(r.url, r.url.replace(/^https?:\/\//, ''))),
     fact('Actor', r.actor),
@@ -56,7 +58,20 @@ function facts(r) {
 /** @param {Release} r */
 const notes = (r) => (r.notes ? markdown(r.notes) : el('p', { class: 'notes quiet' }, 'The cluster has no notes for this version.'))
 
+/** A product stores its contents as requirements: an entity of the same registry, and one exact version. @param {Requirement} requirement */
+const isComponent = ({ ecosystem }) => ecosystem === 'tesd'
+
 /** @param {Release} r */
-const requirements = ({ requires }) => requires && el('table', { class: 'requires' }, columns('Requires', 'Range', 'Ecosystem'),
-  el('tbody', {}, requires.map(({ name, range, ecosystem }) =>
-    el('tr', {}, el('th', { scope: 'row' }, name), el('td', {}, range || '*'), el('td', { class: 'quiet' }, ecosystem)))))
+function contents({ requires = [] }) {
+  const rows = requires.filter(isComponent).map(({ name, range }) => el('tr', {},
+    el('th', { scope: 'row' }, entityLink(name, store.name(name))),
+    el('td', {}, el('a', { class: 'link', href: href('version', { entity: name, version: range }), 'aria-label': `${name} ${range}` }, range))))
+  return rows.length > 0 && el('table', { class: 'requires contents' }, columns('Contains', 'Version'), el('tbody', {}, rows))
+}
+
+/** @param {Release} r */
+function requirements({ requires = [] }) {
+  const rows = requires.filter((requirement) => !isComponent(requirement)).map(({ name, range, ecosystem }) =>
+    el('tr', {}, el('th', { scope: 'row' }, name), el('td', {}, range || '*'), el('td', { class: 'quiet' }, ecosystem)))
+  return rows.length > 0 && el('table', { class: 'requires' }, columns('Requires', 'Range', 'Ecosystem'), el('tbody', {}, rows))
+}

@@ -150,18 +150,24 @@ func (p tab) clickVertex(name string) {
 	p.until(`$$(".vertex .name").some((e) => e.textContent === %q && e.dispatchEvent(new MouseEvent("click", {bubbles: true})))`, name)
 }
 
+// write replaces the text of an input.
+func (p tab) write(selector, text string) {
+	p.t.Helper()
+	p.until(`$$(%q).some((e) => (e.focus(), e.select(), true))`, selector)
+	p.press(kb.Backspace, text)
+}
+
 // fill replaces the text of an input and presses Enter.
 func (p tab) fill(selector, text string) {
 	p.t.Helper()
-	p.until(`$$(%q).some((e) => (e.focus(), e.select(), true))`, selector)
-	p.do(chromedp.KeyEvent("\b" + text + "\r"))
+	p.write(selector, text+kb.Enter)
 }
 
-// signIn enters another token, and waits until the page has reloaded itself.
-func (p tab) signIn(c *e2e.Cluster, button, token string) {
+// signIn enters a token, and waits until the page has reloaded itself.
+func (p tab) signIn(c *e2e.Cluster, token string) {
 	p.t.Helper()
 	p.reloadsAfter(c, func() {
-		p.click("header", button)
+		p.click("header", "Sign in")
 		p.fill("#token input", strings.TrimSpace(token))
 	})
 }
@@ -190,6 +196,16 @@ func (p tab) checkAccessibility() {
 	}
 	if found := p.eval(`axe.run().then((r) => r.violations.map((v) => v.help + ": " + v.nodes.map((n) => n.html)).join("\n"))`); found != "" {
 		p.t.Errorf("axe: %s", found)
+	}
+}
+
+// checkOnPhoneAndDesktop checks that the page is accessible at both widths, and needs no horizontal scrolling.
+func (p tab) checkOnPhoneAndDesktop() {
+	p.t.Helper()
+	for _, width := range []int64{375, 1280} {
+		p.do(chromedp.EmulateViewport(width, 800))
+		p.until(`innerWidth === %d && document.documentElement.scrollWidth <= innerWidth`, width)
+		p.checkAccessibility()
 	}
 }
 

@@ -69,12 +69,16 @@ func TestPageGraph(t *testing.T) {
 	c := newCluster(t)
 	c.Run("migrate", "../../../cmd/tesd/example-registry.json", "--registry", "shop")
 	p := newTab(t, browser, c.Nodes[0].URL)
-	p.until(`$("#registries").options.length === 3`)
+	p.want("#where, main h2", "Registry "+client.DefaultRegistry, "Entities")
+	p.want("#registries", "All registries "+client.DefaultRegistry+" shop")
+	p.choose("*")
 	for _, other := range c.Nodes[1:] {
 		p.until(`performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other.URL+"/livez")
 	}
 	c.Kill(c.Nodes[0])
 	c.Leader()
+	p.click("nav", "Access")
+	p.wantPart(".notice", "has not sent this view. Open the page at")
 	p.click("nav", "Graph")
 	p.want("#where", "Registry "+client.DefaultRegistry)
 	p.wantPart(".edges tbody", "Hot")
@@ -111,6 +115,10 @@ func TestPageViews(t *testing.T) {
 		{"older-node", site.admitsWhatAnOlderNodeCannotDo},
 		{"revert", site.reverts},
 		{"freeze", site.showsAFreeze},
+		{"conflict", site.keepsWhatWasTyped},
+		{"deletion", site.deletesOnlyWhatItShowed},
+		{"lost-creation", site.createsOnce},
+		{"contents", site.linksContents},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -526,7 +534,7 @@ func (s site) offersOnlyWhatTheTokenAllows() {
 	p.want(".title .actions", "Snapshot Compare with now")
 	s.visit(p, "release?reservation=4")
 	p.want(".verdict :is(h3, button)", "What to do")
-	p.signIn(s.cluster, "Sign in", token)
+	p.signIn(s.cluster, token)
 	p.want(".verdict button", "Commit", "Abandon")
 	s.visit(p, "release?reservation=3")
 	p.want(".packages tbody th, .verdict button", "Command Line cli")

@@ -1,0 +1,122 @@
+// For administrators: the tokens, the trusted issuers and the audit log.
+
+import { api } from '../data/api.js'
+import { store } from '../data/store.js'
+import { confirmRemoval } from '../parts/confirm.js'
+import { columns, el, patch, tag, utc } from '../parts/dom.js'
+import { View } from '../parts/view.js'
+
+/**
+ * @typedef {{name: string, allow?: string[], registry?: string, createdAt?: number, createdBy?: string}} Grant
+ * @typedef {Grant & {expiresAt?: number}} Token
+ * @typedef {Grant & {issuer: string, audience: string, claims?: string[]}} Trust
+ * @typedef {{number: number, timestamp: number, actor: string, action: string, subject: string, detail?: string}} Entry
+ * @typedef {{tokens: Token[], trusts: Trust[], entries: Entry[]}} Data
+ */
+
+const anonymous = 'anonymous' // the token of requests that have none
+const entriesPerStep = 50
+
+/** @extends {View<Data>} */
+export default class Access extends View {
+  #content = el('div')
+  #maxEntries = entriesPerStep
+
+  constructor() {
+    super()
+    const refresh = el('button', { type: 'button', onclick: () => this.#refresh() }, 'Refresh')
+    this.append(el('div', { class: 'title' }, el('h2', {}, 'Access'), el('div', { class: 'actions' }, refresh)), this.status, this.#content)
+  }
+
+  connectedCallback() {
+    this.#refresh() // after Back
+    super.connectedCallback()
+  }
+
+  get live() {
+    return false // changes of access are not transactions
+  }
+
+  #refresh() {
+    this.set({}, { keepData: true })
+  }
+
+  async load() {
+    /** @type {Data} */
+    const data = Object.assign({}, ...await Promise.all(['tokens', 'trusts', 'audit'].map((list) => api.json(`/cluster/${list}`))))
+    // Until somebody limits anonymous, it may do everything, but the cluster need not list it.
+    if (!data.tokens.some(({ name }) => name === anonymous)) data.tokens.unshift({ name: anonymous, allow: ['admin'] })
+    return data
+  }
+
+  render() {
+    if (!this.data) return patch(this.#content)
+    const { tokens, trusts, entries } = this.data
+    const showOlder = () => {
+      this.#maxEntries += entriesPerStep
+      this.render()
+    }
+    patch(this.#content,
+      section('Tokens', ['To create one, run ', el('code', {}, 'tesd token create'), '.'],
+        ['Name', 'Rights', 'Expires', 'Created', 'Revoke'], tokens.map((token) => this.#tokenRow(token))),
+      section('Trusts', ['A trust lets CI jobs in without a stored secret. To add one, run ', el('code', {}, 'tesd trust add'), '.'],
+        ['Name', 'Rights', 'Accepts', 'Created'], trusts.map(trustRow)),
+      section('Audit log', 'The changes to tokens, trusts, keys, members and registries, newest first.',
+        ['Time', 'Actor', 'Action', 'Subject'], entries.slice(-this.#maxEntries).reverse().map(entryRow)),
+      entries.length > this.#maxEntries && el('div', { class: 'actions pager' }, el('button', { type: 'button', onclick: showOlder }, 'Show older')))
+  }
+
+  /** @param {Token} token */
+  #tokenRow(token) {
+    const { name, expiresAt, allow = [] } = token
+    const revoke = el('button', { type: 'button', class: 'danger', 'aria-label': `Revoke ${name}`, onclick: () => this.#confirmRevocation(name) }, 'Revoke…')
+    return el('tr', { id: `token:${name}` },
+      el('th', { scope: 'row' }, name, ' ', tag(name === store.access?.actor && 'you', 'busy'), name === anonymous && el('small', {}, 'Requests without a token')),
+      el('td', { 'data-label': 'Rights:' }, rights(token)),
+      el('td', { 'data-label': 'Expires:' }, expiresAt ? [utc(expiresAt), ' ', tag(expiresAt <= Date.now() && 'expired', 'bad')] : 'never'),
+      created(token),
+      el('td', { class: 'revoke' }, allow.length > 0 && revoke))
+  }
+
+  /** @param {string} name */
+  #confirmRevocation(name) {
+    const own = name === store.access?.actor
+    const act = async () => {
+      await api.request('DELETE', `/cluster/tokens/${encodeURIComponent(name)}`).catch((error) => {
+        if (error.code !== 'NOT_FOUND') throw error // else somebody was faster, or the response to an earlier try was lost
+      })
+      if (own) api.signOut()
+      else this.#refresh()
+    }
+    const effect = [
+      name === anonymous ? 'Every request will need a token.' : 'Whoever uses this token loses access at once. A revoked token cannot be restored.',
+      own && ' That includes you: this page will sign out.']
+    confirmRemoval(this, { verb: 'Revoke', subject: name, effect, act })
+  }
+}
+customElements.define('tes-access', Access)
+
+/** @param {string} title @param {any} hint @param {string[]} titles of the columns @param {HTMLElement[]} rows */
+const section = (title, hint, titles, rows) => el('section', { 'aria-label': title }, el('h3', {}, title), el('p', { class: 'quiet' }, hint),
+  rows.length > 0 ? el('table', {}, columns(...titles), el('tbody', {}, rows)) : el('p', {}, 'There are none.'))
+
+/** @param {Grant} grant */
+const rights = ({ allow = [], registry }) => [allow.join(', ') || 'none', registry && el('small', {}, `in the registries ${registry}`)]
+
+/** @param {Grant} grant */
+const created = ({ createdAt, createdBy }) =>
+  el('td', { 'data-label': 'Created:' }, createdAt && [utc(createdAt), createdBy && el('small', {}, 'by ', el('bdi', {}, createdBy))])
+
+/** @param {Trust} trust */
+const trustRow = (trust) => el('tr', {},
+  el('th', { scope: 'row' }, trust.name),
+  el('td', { 'data-label': 'Rights:' }, rights(trust)),
+  el('td', { 'data-label': 'Accepts:' }, trust.issuer, [`audience ${trust.audience}`, ...trust.claims ?? []].map((claim) => el('small', {}, claim))),
+  created(trust))
+
+/** @param {Entry} entry */
+const entryRow = ({ timestamp, actor, action, subject, detail }) => el('tr', {},
+  el('td', { class: 'quiet' }, utc(timestamp)),
+  el('td', { 'data-label': 'Actor:' }, el('bdi', {}, actor)),
+  el('th', { scope: 'row' }, action),
+  el('td', {}, el('bdi', {}, subject), detail && el('small', {}, detail)))

@@ -1,0 +1,82 @@
+package e2e_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp/kb"
+	"github.com/tesd/tesd/internal/test/e2e"
+)
+
+// TestPageAccess protects an open cluster on the page, and then signs in with tokens that have fewer and fewer rights.
+func TestPageAccess(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	c.Run("migrate", "../../../cmd/tesd/example-registry.json")
+	create := func(args ...string) string {
+		token, _ := c.Run(append([]string{"token", "create"}, args...)...)
+		return strings.TrimSpace(token)
+	}
+	root := create("root", "--allow", "admin")
+	team := create("team", "--allow", "admin", "--registry", "tes-*")
+	writer := create("writer", "--allow", "read", "--allow", "write:@harbor/*")
+	reader := create("reader", "--allow", "read")
+	c.Run("trust", "add", "ci", "--issuer", "https://127.0.0.1:1", "--claim", "repository=<img src=x>", "--allow", "read")
+
+	p := newTab(t, browser, c.Nodes[0].URL)
+	revoke := func(p tab, name string) {
+		p.click("[id='token:"+name+"']", "Revoke…")
+		p.click("dialog[open]", "Revoke")
+	}
+	switchTo := func(token, view string) {
+		p.eval(`location.hash = %q`, view)
+		p.reloadsAfter(c, func() { p.click("header", "Sign out") })
+		p.until(`sessionStorage.length === 0 && !document.body.innerHTML.includes("Harbor")`)
+		p.fill("#token input", token)
+	}
+	p.click("nav", "Access")
+	p.want("[aria-label=Tokens] tbody th", "anonymous you Requests without a token", "reader", "root", "team", "writer")
+	p.wantPart("[aria-label=Trusts]", "repository=<img src=x>")
+	p.checkOnPhoneAndDesktop()
+	p.reloadsAfter(c, func() { revoke(p, "anonymous") })
+	p.fill("#token input", root)
+	p.wantPart("footer", "Signed in as root.")
+	p.wantPart("[aria-label='Audit log'] tbody tr:first-child", "anonymous token.revoke anonymous")
+	revoke(p, "root")
+	p.wantPart("dialog[open] .bad", "admin") // it is the last one
+	p.checkOnPhoneAndDesktop()
+	p.press(kb.Escape)
+
+	t.Log("an administrator of some registries has no tab for the whole cluster")
+	switchTo(team, "#/registry")
+	p.want(".title .actions", "New entity Bump")
+	p.until(`performance.getEntriesByType("resource").some((r) => r.name.endsWith("/cluster/trusts") && r.responseStatus === 403)`)
+	p.want("nav", "Entities Releases Graph History Cluster")
+
+	t.Log("a reader is offered no change")
+	switchTo(reader, "#/entity?entity=@harbor/ui")
+	p.wantPart("footer", "Signed in as reader.")
+	p.want(".title .actions", "What moves with it History")
+	p.click("nav", "Entities")
+	p.want("tes-registry .title :is(h2, a)", "Entities")
+	p.eval(`location.hash = "#/edit?entity=@harbor/ui"`)
+	p.wantPart("main", "You do not have the right to change this entity.")
+	p.want("main button")
+
+	t.Log("a pattern limits which entities can be edited")
+	switchTo(writer, "#/entity?entity=component:booking-service")
+	p.want(".title .actions", "Add a child What moves with it History")
+	p.eval(`location.hash = "#/entity?entity=@harbor/ui"`)
+	p.click("tes-entity", "Edit")
+	p.write("#field-displayName", "Kit")
+
+	t.Log("a draft outlasts the revocation of its token")
+	admin := newTab(t, browser, c.Nodes[0].URL+"/#/access")
+	admin.fill("#token input", root)
+	revoke(admin, "writer")
+	admin.want("[aria-label=Tokens] tbody th", "anonymous Requests without a token", "reader", "root you", "team")
+	p.reloadsAfter(c, func() { p.fill("#token input", team) })
+	p.click("main", "Save")
+	p.want("tes-entity h2", "Kit")
+}

@@ -1,0 +1,193 @@
+package e2e_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"strconv"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/test/e2e"
+)
+
+// TestPageOfAnEmptyNode follows a newcomer who uses only the page, while a second tab watches.
+func TestPageOfAnEmptyNode(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	watcher := newTab(t, browser, c.Nodes[0].URL)
+	p := newTab(t, browser, c.Nodes[0].URL)
+	p.wantPart("main", "Create the first entity")
+	p.wantPart("footer", "Current as of") // the page has compared its revision with the cluster's
+	p.want("#trouble p")
+
+	t.Log("the first view is small, and has none of the views that are loaded on demand")
+	const files = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/web/"))`
+	if size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.transferSize, 0)`)); err != nil || size == 0 || size > 140_000 {
+		t.Errorf("the first view takes %d bytes; error: %v", size, err)
+	}
+	p.until(`!` + files + `.some((r) => /edit|draft|access|libraries/.test(r.name))`)
+	p.checkOnPhoneAndDesktop()
+
+	t.Log("a product with two linked parts")
+	p.click("main", "Create the first entity")
+	p.write("#field-id", "shop")
+	p.press(kb.Tab, "one", kb.Tab, "Shop", kb.Enter)
+	p.wantPart(".problem", `Version "one"`)
+	p.until(`document.activeElement === $(".problem")`)
+	p.fill("#field-currentVersion", "1.0.0")
+	p.click("tes-entity", "Add a child")
+	p.write("#field-id", "shop/api")
+	p.press(kb.Tab, "0.3.0", kb.Enter)
+	p.click("aside", "Shop")
+	p.want("main h2", "Shop")
+	p.click("tes-entity", "Add a child")
+	p.write("#field-id", "shop/web")
+	p.press(kb.Tab, "2.0.0", kb.Tab, "Wbe", kb.Tab, "HTML/CSS") // the slash must not move to the search box
+	p.click("main", "Add a dependency")
+	p.press("shop/api")
+	p.checkOnPhoneAndDesktop()
+	p.click("main", "Create")
+	p.want(".head bdi, .upstream a", "HTML/CSS", "Shop", "shop/api")
+	watcher.want("td.version", "1.0.0", "0.3.0", "2.0.0")
+
+	t.Log("the result of a bump stands above its button")
+	p.click("aside", "Shop")
+	p.want("main h2", "Shop")
+	p.click("main", "Bump…")
+	p.click("main", "major")
+	p.wantPart("tes-preview", "Shop would get 2.0.0, and 2 other entities would move too. Bump 3 entities")
+	p.click("main", "Bump 3 entities")
+	watcher.want("td.version", "2.0.0", "1.0.0", "3.0.0")
+
+	t.Log("the bump and a name were mistakes")
+	p.click("main", "Show transaction")
+	p.click("main", "Revert…")
+	p.click("main", "Revert 3 entities")
+	p.want(".title .tag", "reverted")
+	p.click("nav", "Entities")
+	p.click("tes-registry", "Wbe")
+	p.click("tes-entity", "Edit")
+	p.fill("#field-displayName", "Web")
+	watcher.want("tbody a, td.version", "Shop", "1.0.0", "shop/api", "0.3.0", "Web", "2.0.0")
+	watcher.click("nav", "History")
+	watcher.want(".kind", "Edit", "Revert of revision 4", "Bump", "Creation", "Creation", "Creation")
+}
+
+func (s site) entity(id string) client.Entity {
+	s.t.Helper()
+	r, err := s.api.Entity(s.t.Context(), id)
+	s.must(r, err)
+	return r.Entity
+}
+
+func (s site) keepsWhatWasTyped() {
+	theirs := s.entity("cli")
+	theirs.Files = []client.File{{Path: "VERSION", Pattern: "(.+)"}}
+	theirs.DependsOn, theirs.Group = []client.Dependency{{ID: "charts", From: "minor"}}, new("tools")
+	s.must(s.api.Put(s.t.Context(), theirs))
+	p := s.open("edit?entity=cli", nil)
+	p.write("#field-displayName", "Mine")
+	p.write("#field-group", "")
+	p.click("main", "Remove")
+
+	theirs.DisplayName, theirs.Description = "<img src=x>\u202e", "two\r\nlines"
+	s.must(s.api.Put(s.t.Context(), theirs))
+	p.click("main", "Save")
+	p.want(".problem li", "Name is now <img src=x><U+202E>. Saving replaces that with yours.", "Description has changed. Saving keeps that change.")
+	p.checkOnPhoneAndDesktop()
+	if got := s.entity("cli"); !reflect.DeepEqual(got, theirs) {
+		s.t.Fatalf("despite the conflict, the entity is %+v", got)
+	}
+
+	// Neither a reload nor a bump is in the way, and what the user has not touched stays as it is.
+	p.do(chromedp.Reload())
+	p.wantPart(".notice", "unsaved changes")
+	s.tesd("bump", "patch", "cli")
+	p.click("main", "Save")
+	p.want("tes-entity h2", "Mine")
+	want := theirs
+	want.DisplayName, want.CurrentVersion, want.DependsOn, want.Group = "Mine", "1.0.1", nil, nil
+	if got := s.entity("cli"); !reflect.DeepEqual(got, want) {
+		s.t.Errorf("the entity is %+v, want %+v", got, want)
+	}
+
+	p.click("tes-entity", "Edit")
+	p.write("#field-displayName", "Discarded")
+	p.click("main", "Cancel")
+	p.click("tes-entity", "Edit")
+	p.until(`$$("#field-displayName")[0]?.value === "Mine"`)
+	p.write("#field-displayName", "Back again")
+	s.tesd("delete", "cli")
+	p.click("main", "Save")
+	p.wantPart(".problem", "Somebody has deleted this entity")
+	p.fill("#field-currentVersion", "1.1.0")
+	p.want("tes-entity :is(h2, .current)", "Back again", "1.1.0")
+}
+
+func (s site) deletesOnlyWhatItShowed() {
+	p := s.open("edit?entity=platform", nil)
+	p.click("main", "Delete…")
+	p.click("dialog[open]", "Delete")
+	p.wantPart("dialog[open] .bad", "@harbor/ui")
+	p.checkOnPhoneAndDesktop()
+	p.press(kb.Escape)
+	p.until(`document.activeElement.textContent === "Delete…"`)
+
+	s.visit(p, "edit?entity=charts")
+	p.click("main", "Delete…")
+	s.apply(client.Entity{ID: "charts", DisplayName: "Still needed", ParentVersionID: "@harbor/ui"})
+	p.click("dialog[open]", "Delete")
+	p.wantPart(".problem", "Name has changed.")
+	s.wantVersion("charts", "1.0.0")
+	p.click("main", "Delete…")
+	p.click("dialog[open]", "Delete")
+	p.want("tes-registry tbody a", "@harbor/ui", "Command Line", "Platform")
+}
+
+func (s site) createsOnce() {
+	var losing atomic.Bool
+	p := s.open("edit", func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if isPageWrite(r) && losing.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+			w = httptest.NewRecorder()
+		}
+		node.ServeHTTP(w, r)
+	})
+	p.write("#field-currentVersion", "41")
+	p.write("#field-scheme", "counter")
+	for id, problem := range map[string]string{"cli": "already exists", "../registry": "No part of an id", "a?b": "has a character outside"} {
+		p.fill("#field-id", id)
+		p.wantPart(".problem", problem)
+	}
+	losing.Store(true)
+	p.fill("#field-id", "build")
+	p.wantPart(".problem", "may have been applied")
+	losing.Store(false)
+	p.click("main", "Create")
+	p.want("tes-entity .head :is(h2, .current, .tag)", "build", "41", "counter")
+}
+
+func (s site) linksContents() {
+	s.tesd("bump", "minor", "@harbor/ui")
+	details := client.Details{Commit: "abc123", Requires: &[]client.Requirement{
+		{Package: client.Package{Ecosystem: "npm", Name: "icons"}, Range: "^1.0.0"},
+		{Package: client.Package{Ecosystem: "tesd", Name: "@harbor/ui"}, Range: "1.0.0"},
+		{Package: client.Package{Ecosystem: "tesd", Name: "cli"}, Range: "1.0.0"},
+	}}
+	s.must(s.api.Describe(s.t.Context(), client.DescribeRequest{Versions: []client.DescribedVersion{{EntityID: "platform", Version: "1.0.0", Details: details}}}))
+	s.tesd("delete", "cli")
+	p := s.open("version?entity=platform&version=1.0.0", nil)
+	p.want("main tr", "Contains Version", "@harbor/ui 1.0.0", "cli 1.0.0", "Requires Range Ecosystem", "icons ^1.0.0 npm")
+	p.checkOnPhoneAndDesktop()
+	for i, id := range []string{"@harbor/ui", "cli"} {
+		p.click(".contents tr:nth-child("+strconv.Itoa(i+1)+")", "1.0.0")
+		p.want("main :is(h2, .current)", id, "1.0.0")
+		p.wantPart("dl", "revision 1")
+		p.eval("history.back()")
+	}
+}
