@@ -49,6 +49,22 @@ func (f *VersionFilter) matches(r *registry, e *ledgerEntry) bool {
 // Knows reports whether an entity exists or has been deleted.
 func (r Registry) Knows(id string) bool { return r.r.slot(id) != nil }
 
+// LastState returns an entity as it is, or as it was when it was deleted. A deleted entity has no files, description,
+// dependencies or group.
+func (r Registry) LastState(id string) (Entity, bool) {
+	s := r.r.slot(id)
+	if s == nil {
+		return Entity{}, false
+	}
+	return s.entity(), true
+}
+
+// MayReturn reports whether an [Apply] may give e's version to the deleted entity with e's id. It is true if there is none.
+func (r Registry) MayReturn(e Entity) bool {
+	s := r.r.slot(e.ID)
+	return s == nil || !s.gone || r.r.checkReturn(r.s.level, new(r.r.inherit(e)), s, true) == nil
+}
+
 // Versions iterates over the ledger by entity id, highest version first. It is empty below [LedgerLevel].
 func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 	return func(yield func(VersionInfo, error) bool) {

@@ -26,7 +26,8 @@ func checkRange(text string) error {
 // releasesInRange returns a page of the versions of one entity that satisfy a constraint.
 func (c *call) releasesInRange(r fsm.Registry, p releaseFilter) (*response, error) {
 	defer c.s.readHistory()()
-	matches, err := constraint.Parse(p.within, rangeScheme(r, p.VersionFilter))
+	entity, _ := r.LastState(p.EntityID)
+	matches, err := constraint.Parse(p.within, entity.Scheme)
 	if err != nil {
 		message := fmt.Sprintf("%q is not a satisfiable version range for %q, such as >=1.4.0 or ^2", wire.Shorten(p.within), p.EntityID)
 		return nil, failureAt(client.CodeInvalidRequest, "?range", message)
@@ -53,16 +54,4 @@ func (c *call) releasesInRange(r fsm.Registry, p releaseFilter) (*response, erro
 		examined, last = examined+1, v.Version
 	}
 	return jsonResponse(page.ReleasesResponse)
-}
-
-// rangeScheme returns the scheme in which to parse a constraint for the versions that f selects. It is the same for all pages.
-func rangeScheme(r fsm.Registry, f fsm.VersionFilter) string {
-	if e, ok := r.Entity(f.EntityID); ok {
-		return e.Scheme
-	}
-	f.After = ""
-	for v := range r.Versions(f) { // an error still comes with the version
-		return constraint.SchemeFor(v.Version)
-	}
-	return constraint.SchemeFor("")
 }

@@ -79,12 +79,12 @@ func TestRange(t *testing.T) {
 	h.get("/version/releases?entityId=missing&range=1").wantFailure(404, client.CodeEntityNotFound)
 }
 
-// TestRangeOfDeletedEntity checks that later pages keep the scheme of the first, although they start at a version that is strict SemVer.
+// TestRangeOfDeletedEntity checks that an entity keeps its scheme, although its highest version is strict SemVer.
 func TestRangeOfDeletedEntity(t *testing.T) {
 	h, _ := startSchemes(t, 0)
-	h.recordVersions("py", "3.0", "2.0.0", "1.0.post1")
+	h.recordVersions("py", "3.0.0", "2.0", "1.0.post1")
 	decodeAs[client.EntityWriteResponse](h.do("DELETE", "/version/entities/py", ""))
-	if got, want := h.versionPages("entityId=py&limit=1&range=%3E%3D1.0.post1"), []string{"3.0", "2.0.0", "1.0.post1"}; !slices.Equal(got, want) {
+	if got, want := h.versionPages("entityId=py&limit=1&range=%3E%3D1.0.post1"), []string{"3.0.0", "2.0", "1.0.post1"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
