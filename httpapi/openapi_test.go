@@ -107,6 +107,31 @@ func collectRefs(v any, refs map[string]bool) {
 	}
 }
 
+// TestOpenAPIAllowsNewFields checks that a client which validates responses accepts the fields of later releases, and that
+// the types which only requests have still forbid unknown fields.
+func TestOpenAPIAllowsNewFields(t *testing.T) {
+	_, plain := described(t)
+	components := plain["components"].(map[string]any)
+	schemas := components["schemas"].(map[string]any)
+	inResponses := make(map[string]bool)
+	collectRefs(components["responses"], inResponses)
+	for found := 0; found < len(inResponses); {
+		found = len(inResponses)
+		for name, schema := range schemas {
+			if inResponses["#/components/schemas/"+name] {
+				collectRefs(schema, inResponses)
+			}
+		}
+	}
+	for name, schema := range schemas {
+		fields := schema.(map[string]any)
+		want := fields["type"] == "object" && !inResponses["#/components/schemas/"+name]
+		if got := fields["additionalProperties"] == false; got != want {
+			t.Errorf("%s forbids unknown fields: %v, want %v", name, got, want)
+		}
+	}
+}
+
 // TestOpenAPIHasEveryCode checks that some response has each code.
 func TestOpenAPIHasEveryCode(t *testing.T) {
 	document, _ := described(t)

@@ -58,6 +58,10 @@ func (d *document) format(name string) object {
 	return enum(strings.Split(name, "|")...)
 }
 
+// closed is the keyword that forbids unknown fields. Only types that no response has get it, because a release can add
+// fields to responses.
+const closed = "additionalProperties"
+
 // schema returns the schema of a type in a request or a response. Structs become components of the document.
 func (d *document) schema(t reflect.Type, request bool) object {
 	switch t {
@@ -101,6 +105,9 @@ func (d *document) schema(t reflect.Type, request bool) object {
 		}
 		if d.schemas[name] == nil {
 			d.schemas[name] = d.object(t, request)
+		} else if !request && d.schemas[name][closed] != nil { // a request has used the type first
+			delete(d.schemas[name], closed)
+			d.object(t, request) // opens the types of its fields
 		}
 		return ref("schemas", name)
 	}
@@ -137,5 +144,9 @@ func (d *document) object(t reflect.Type, request bool) object {
 		}
 		properties[name] = property
 	}
-	return object{"type": "object", "properties": properties, "required": required, "additionalProperties": false}
+	schema := object{"type": "object", "properties": properties, "required": required}
+	if request {
+		schema[closed] = false
+	}
+	return schema
 }

@@ -20,10 +20,16 @@ import (
 // Document is an OpenAPI document. It is safe for concurrent use.
 type Document struct{ *openapi3.T }
 
-// Parse reads a document.
+// Parse reads a document. It allows no unknown fields in responses either, because the server must describe all that it sends.
 func Parse(raw []byte) (*Document, error) {
 	t, err := openapi3.NewLoader().LoadFromData(raw)
-	return &Document{t}, err
+	if err != nil {
+		return nil, err
+	}
+	for _, schema := range t.Components.Schemas {
+		schema.Value.AdditionalProperties.Has = new(false)
+	}
+	return &Document{t}, nil
 }
 
 // Transport checks everything that passes through it. It is safe for concurrent use if Base and Report are.
