@@ -119,7 +119,7 @@ func (c *call) apply(cmd command) (*response, error) {
 		done, err = c.execute(cmd.Command, fsm.VerbWrite)
 	}
 	if err != nil {
-		return nil, err
+		return nil, c.explainReturns(op, err)
 	}
 	resp := client.ApplyResponse{
 		Success: true, DryRun: cmd.dryRun, RegistryID: c.registry, Revision: done.Revision, HSL: wire.SuccessColour,
@@ -138,6 +138,29 @@ func (c *call) apply(cmd command) (*response, error) {
 	resp.Unchanged = len(op.Entities) - len(resp.Created) - len(resp.Updated)
 	c.setRevision(resp.Revision)
 	return jsonResponse(resp)
+}
+
+// explainReturns adds to the refusal of an apply all deleted entities that it lists at an impossible version. The state
+// machine stops at the first, and logs fix its result.
+func (c *call) explainReturns(op fsm.Apply, err error) error {
+	refusal, _ := errors.AsType[*fsm.Refusal](err)
+	if refusal == nil || refusal.Code != fsm.CodeVersionConflict && refusal.Code != fsm.CodeVersionTaken {
+		return err
+	}
+	view, readErr := c.read(cluster.ReadOptions{Mode: cluster.Linearizable})
+	if readErr != nil {
+		return err
+	}
+	r, exists := view.Registry(c.registry)
+	f := refusalOf(refusal)
+	for i, e := range op.Entities {
+		if exists && !r.MayReturn(e) {
+			last, _ := r.LastState(e.ID)
+			message := fmt.Sprintf("%q was deleted at %s; use that version to bring it back", e.ID, last.CurrentVersion)
+			f.details = append(f.details, client.Detail{Path: fmt.Sprintf("entities[%d].currentVersion", i), Message: message})
+		}
+	}
+	return f
 }
 
 // validate checks each entity of a put or an apply on its own. The state machine checks their relations.
