@@ -24,7 +24,7 @@ type Details struct {
 
 // A Package is a name in an ecosystem.
 type Package struct {
-	Ecosystem string `json:"ecosystem" doc:"Ranges are understood for npm, cargo, python and go."`
+	Ecosystem string `json:"ecosystem" doc:"Ranges are understood for npm, cargo, python and go. With tesd, a requirement names one version of an entity in the same registry."`
 	Name      string `json:"name" doc:"For python, in normalized form."`
 }
 

@@ -138,7 +138,7 @@ func (j *judge) providersOf(own fsm.Registry, p fsm.Package) []client.Provider {
 		return []client.Provider{{RegistryID: own.ID(), EntityID: e.ID, Version: e.CurrentVersion}}
 	}
 	providers, known := j.providers[p]
-	if known {
+	if known || p.Ecosystem == wire.ContentsEcosystem { // a component is never in another registry
 		return providers
 	}
 	for _, r := range j.registries {
@@ -152,6 +152,9 @@ func (j *judge) providersOf(own fsm.Registry, p fsm.Package) []client.Provider {
 
 // accepts returns nil for a range that it does not understand.
 func (j *judge) accepts(q judgement) *bool {
+	if q.ecosystem == wire.ContentsEcosystem {
+		return new(q.rangeText == q.version)
+	}
 	verdict, known := j.verdicts[q]
 	if known {
 		return verdict

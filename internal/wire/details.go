@@ -5,6 +5,26 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
+// ContentsEcosystem marks a requirement as a part of a product's contents: one version of an entity in the same registry.
+const ContentsEcosystem = "tesd"
+
+// SplitDescribed divides versions into requests that the cluster accepts.
+func SplitDescribed(versions []client.DescribedVersion) (requests []client.DescribeRequest) {
+	start, total := 0, 0
+	for i, v := range versions {
+		size := new(Described(v)).Size()
+		if total+size > fsm.MaxDescribeSize || i-start == fsm.MaxDescribed {
+			requests = append(requests, client.DescribeRequest{Versions: versions[start:i]})
+			start, total = i, 0
+		}
+		total += size
+	}
+	if start < len(versions) {
+		requests = append(requests, client.DescribeRequest{Versions: versions[start:]})
+	}
+	return requests
+}
+
 // Described returns a version of a request as the state machine gets it, with sanitized details.
 func Described(v client.DescribedVersion) fsm.Described {
 	d := v.Sanitized()

@@ -59,8 +59,8 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 			full := client.DescribedVersion{EntityID: v.Package.ID, Version: v.Version, Details: details}
 			described = append(described, fitToLimits(c, full, requires))
 		}
-		for _, batch := range splitBySize(described) {
-			if _, err := api.Describe(ctx, client.DescribeRequest{Versions: batch}); err != nil {
+		for _, request := range wire.SplitDescribed(described) {
+			if _, err := api.Describe(ctx, request); err != nil {
 				return err
 			}
 		}
@@ -118,18 +118,4 @@ func fitsText(text string) bool {
 func sizeOf(v client.DescribedVersion) int {
 	described := wire.Described(v)
 	return described.Size()
-}
-
-// splitBySize divides versions into lists that each fit into one request.
-func splitBySize(versions []client.DescribedVersion) (batches [][]client.DescribedVersion) {
-	start, total := 0, 0
-	for i, v := range versions {
-		size := sizeOf(v)
-		if total+size > fsm.MaxDescribeSize {
-			batches = append(batches, versions[start:i])
-			start, total = i, 0
-		}
-		total += size
-	}
-	return append(batches, versions[start:])
 }
