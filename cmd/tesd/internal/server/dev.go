@@ -141,7 +141,6 @@ func (f devFlags) run(ctx context.Context, stdout io.Writer, nodes []options, lo
 	} else if err := f.checkPorts(); err != nil {
 		return err
 	}
-	fresh := !cluster.IsDataDir(filepath.Join(dir, nodes[0].cluster.NodeID))
 	example := func() (fsm.Migrate, error) { return cli.DecodeRegistry(f.example, "file:example-registry.json") }
 	group, ctx := errgroup.WithContext(ctx)
 	// Nodes that stop at the same time log errors about each other. Real errors are returned.
@@ -169,12 +168,10 @@ func (f devFlags) run(ctx context.Context, stdout io.Writer, nodes []options, lo
 		if len(members) < len(nodes) || !allReady(ctx, members) {
 			return nil // the nodes are stopping
 		}
-		if fresh {
-			if err := addExamples(ctx, members[0].node); ctx.Err() != nil {
-				return nil
-			} else if err != nil {
-				return fmt.Errorf("adding the example repositories: %w", err)
-			}
+		if err := addExamples(ctx, members[0].node); ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("adding the example repositories: %w", err)
 		}
 		if _, err := fmt.Fprint(stdout, devText(members, f.dataDir)); err != nil {
 			return fmt.Errorf("writing the output: %w", err)

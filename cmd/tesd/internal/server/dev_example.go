@@ -1,20 +1,21 @@
 package server
 
 import (
-	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // exampleRun holds the leases of the unfinished releases.
 const exampleRun = "example"
+
+// exampleProduct is the repository whose versions require their components, instead of packages of npm.
+const exampleProduct = "shop"
 
 // An exampleRelease is one run of "tesd publish" in an example repository.
 type exampleRelease struct {
@@ -28,7 +29,7 @@ type exampleVersion struct {
 	requires             string // pairs of a name and a range
 }
 
-// exampleReleases returns the finished releases of three repositories, oldest first. One dependent is a major version behind.
+// exampleReleases returns the finished releases of each repository, oldest first. One dependent is a major version behind.
 func exampleReleases() []exampleRelease {
 	const (
 		tokens, components = "@seaway/tokens", "@seaway/components"
@@ -57,6 +58,16 @@ func exampleReleases() []exampleRelease {
 		{"apps", 3, []exampleVersion{
 			{portal, "5.3.0", "### Features\n\n- Add a dark theme\n- Export bookings as CSV", components + " ^3.0.0 " + api + " ^3.1.1 react ^19.0.0"},
 		}},
+		{exampleProduct, 300, []exampleVersion{
+			{"auth", "1.7.2", "### Bug Fixes\n\n- Accept addresses with a plus sign", ""},
+			{"web", "3.0.0", "### Breaking Changes\n\n- Move the basket to `/cart`", ""},
+			{"mail", "0.4.0", "### Features\n\n- Send a receipt for each order", ""},
+			{"shop", "4.1.0", "### Features\n\n- Sell gift cards", "auth 1.7.2 web 3.0.0"},
+		}},
+		{exampleProduct, 250, []exampleVersion{
+			{"auth", "1.7.3", "### Bug Fixes\n\n- End all sessions when a password changes", ""},
+			{"shop", "4.2.0", "### Features\n\n- Confirm orders by mail", "auth 1.7.3 mail 0.4.0 web 3.0.0"},
+		}},
 	}
 }
 
@@ -65,73 +76,36 @@ func (r exampleRelease) source() fsm.Source {
 	return fsm.Source{Repository: "https://git.example/seaway/" + r.repository, Branch: "main", Commit: fmt.Sprintf("%x", commit[:20])}
 }
 
-// A proposer replicates commands, as a [cluster.Node] does.
-type proposer interface {
-	Propose(context.Context, fsm.Command) (fsm.Result, error)
+// An exampleScript has the commands that build each example registry, by the id of the registry after "example-". Each
+// command makes exactly one transaction, so the revision of a registry says how many of them it has had.
+type exampleScript map[string][]fsm.Op
+
+// add appends a command, and returns the revision of the registry after it.
+func (s exampleScript) add(repository string, op fsm.Op) uint64 {
+	s[repository] = append(s[repository], op)
+	return uint64(len(s[repository]))
 }
 
-// An exampleWriter proposes commands until one fails.
-type exampleWriter struct {
-	node  proposer
-	count int // how many commands it has proposed
-	err   error
-}
-
-// propose returns the revision of the registry after the command.
-func (w *exampleWriter) propose(ctx context.Context, repository string, op fsm.Op) uint64 {
-	if w.err != nil {
-		return 0
-	}
-	w.count++
-	command := fsm.Command{Registry: "example-" + repository, Actor: "example", Key: fmt.Sprint("example-", w.count), Op: op}
-	var result fsm.Result
-	result, w.err = proposePatiently(ctx, w.node, command)
-	if result.Refusal != nil {
-		w.err = result.Refusal
-	}
-	return result.Revision
-}
-
-// proposePatiently retries a command for up to a minute if the leader changes or is not ready, which can happen on a busy
-// machine. The command must have an idempotency key.
-func proposePatiently(ctx context.Context, node proposer, command fsm.Command) (fsm.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	for {
-		result, err := node.Propose(ctx, command)
-		isTemporary := errors.Is(err, cluster.ErrUnknownOutcome) || errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, cluster.ErrNotReady)
-		if !isTemporary {
-			return result, err
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return result, fmt.Errorf("gave up waiting for the cluster: %w", err)
-		}
-	}
-}
-
-// addExamples adds registries that show what "tesd publish" leaves behind, including a running and a failed release,
-// and one with a cascade and build numbers.
-func addExamples(ctx context.Context, node proposer) error {
-	w := &exampleWriter{node: node}
-	revisions := make(map[string]uint64)
+// newExampleScript returns registries that show what "tesd publish" leaves behind, including a running and a failed
+// release, one with a cascade and build numbers, and one with a product.
+func newExampleScript() exampleScript {
+	s := make(exampleScript)
 	for i, r := range exampleReleases() {
-		revisions[r.repository] = w.finished(ctx, r, fmt.Sprintf("https://ci.example/runs/%d", 4200+i))
+		s.finished(r, fmt.Sprintf("https://ci.example/runs/%d", 4200+i))
 	}
 	running := exampleRelease{repository: "design", versions: []exampleVersion{{name: "@seaway/tokens", version: "2.1.0"}, {name: "@seaway/components", version: "3.1.0"}}}
-	w.start(ctx, running, revisions["design"], 1)
+	s.start(running, 1)
 	failed := exampleRelease{repository: "sdk", versions: []exampleVersion{
 		{name: "@seaway/api-types", version: "1.3.0"}, {name: "@seaway/api-client", version: "3.2.0"}, {name: "@seaway/api-mocks", version: "0.4.3"},
 	}}
 	failure := &fsm.Failure{Step: "upload", EntityID: "@seaway/api-client", ExitStatus: 1}
-	w.propose(ctx, "sdk", fsm.Abandon{Reservation: w.start(ctx, failed, revisions["sdk"], 1), Run: exampleRun, Failure: failure})
-	w.addMobile(ctx)
-	return w.err
+	s.add("sdk", fsm.Abandon{Reservation: s.start(failed, 1), Run: exampleRun, Failure: failure})
+	s.addMobile()
+	return s
 }
 
-// finished records a release with its details, and returns the revision of its registry.
-func (w *exampleWriter) finished(ctx context.Context, r exampleRelease, url string) uint64 {
+// finished records a release with its details. The first release of a repository creates all its entities.
+func (s exampleScript) finished(r exampleRelease, url string) {
 	source := r.source()
 	releasedAt := time.Now().Add(-time.Duration(r.hoursAgo) * time.Hour).UnixMilli()
 	apply, record, describe := fsm.Apply{}, fsm.Record{Source: &source}, fsm.Describe{}
@@ -140,22 +114,26 @@ func (w *exampleWriter) finished(ctx context.Context, r exampleRelease, url stri
 			ID: v.name, DisplayName: v.name, CurrentVersion: v.version, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, DisplayInUI: true,
 		})
 		record.Versions = append(record.Versions, fsm.Recorded{EntityID: v.name, Version: v.version, Ref: source.Commit, ReleasedAt: releasedAt})
-		details := fsm.Details{
-			Commit: source.Commit, Tag: v.name + "@" + v.version, Repository: source.Repository, URL: url, Notes: v.notes,
-			Packages: []fsm.Package{{Ecosystem: "npm", Name: v.name}},
+		details := fsm.Details{Commit: source.Commit, Tag: v.name + "@" + v.version, Repository: source.Repository, URL: url, Notes: v.notes}
+		ecosystem := wire.ContentsEcosystem
+		if r.repository != exampleProduct {
+			ecosystem = "npm"
+			details.Packages = []fsm.Package{{Ecosystem: ecosystem, Name: v.name}}
 		}
 		for words := strings.Fields(v.requires); len(words) > 0; words = words[2:] {
-			details.Requires = append(details.Requires, fsm.Requirement{Package: fsm.Package{Ecosystem: "npm", Name: words[0]}, Range: words[1]})
+			details.Requires = append(details.Requires, fsm.Requirement{Package: fsm.Package{Ecosystem: ecosystem, Name: words[0]}, Range: words[1]})
 		}
 		describe.Versions = append(describe.Versions, fsm.Described{EntityID: v.name, Version: v.version, Details: details})
 	}
-	w.propose(ctx, r.repository, apply)
-	w.propose(ctx, r.repository, record)
-	return w.propose(ctx, r.repository, describe)
+	if s[r.repository] == nil {
+		s.add(r.repository, apply)
+	}
+	s.add(r.repository, record)
+	s.add(r.repository, describe)
 }
 
 // start reserves a release with the longest lease, reports that its first versions are uploaded, and returns its number.
-func (w *exampleWriter) start(ctx context.Context, r exampleRelease, basis uint64, uploaded int) uint64 {
+func (s exampleScript) start(r exampleRelease, uploaded int) uint64 {
 	var targets []fsm.Target
 	var uploads []fsm.Upload
 	for _, v := range r.versions {
@@ -164,11 +142,11 @@ func (w *exampleWriter) start(ctx context.Context, r exampleRelease, basis uint6
 	}
 	source := r.source()
 	claim := &fsm.ReleaseClaim{
-		Source: source, Basis: basis, URL: "https://ci.example/runs/" + r.repository + "-latest",
+		Source: source, Basis: uint64(len(s[r.repository])), URL: "https://ci.example/runs/" + r.repository + "-latest",
 		Lease: fsm.Lease{Run: exampleRun, Millis: uint64((24 * time.Hour).Milliseconds())},
 	}
-	number := w.propose(ctx, r.repository, fsm.Reserve{Bump: fsm.Bump{Targets: &targets, Ref: source.Commit}, Claim: claim})
-	w.propose(ctx, r.repository, fsm.Progress{Reservation: number, Commit: source.Commit, Tree: source.Commit, Uploads: uploads[:uploaded]})
+	number := s.add(r.repository, fsm.Reserve{Bump: fsm.Bump{Targets: &targets, Ref: source.Commit}, Claim: claim})
+	s.add(r.repository, fsm.Progress{Reservation: number, Commit: source.Commit, Tree: source.Commit, Uploads: uploads[:uploaded]})
 	return number
 }
 
@@ -208,15 +186,15 @@ func exampleMobile() []fsm.Entity {
 }
 
 // addMobile adds a registry that is versioned with bumps: a day of builds, a cascade and a pre-release.
-func (w *exampleWriter) addMobile(ctx context.Context) {
-	w.propose(ctx, "mobile", fsm.Apply{Entities: exampleMobile()})
+func (s exampleScript) addMobile() {
+	s.add("mobile", fsm.Apply{Entities: exampleMobile()})
 	var builds fsm.Record
 	start := time.Now().Add(-48 * time.Hour)
 	for i := 1; i <= 120; i++ {
 		releasedAt := start.Add(time.Duration(i) * 10 * time.Minute).UnixMilli()
 		builds.Versions = append(builds.Versions, fsm.Recorded{EntityID: "build", Version: strconv.Itoa(4000 + i), ReleasedAt: releasedAt})
 	}
-	w.propose(ctx, "mobile", builds)
-	w.propose(ctx, "mobile", fsm.Bump{EntityID: "sync-guide", Scope: fsm.Preminor, Preid: "beta", Reason: "Draft the chapter on conflicts"})
-	w.propose(ctx, "mobile", fsm.Bump{EntityID: "map-tiles", Scope: fsm.Minor, Cascade: true, Reason: "Add nautical charts"})
+	s.add("mobile", builds)
+	s.add("mobile", fsm.Bump{EntityID: "sync-guide", Scope: fsm.Preminor, Preid: "beta", Reason: "Draft the chapter on conflicts"})
+	s.add("mobile", fsm.Bump{EntityID: "map-tiles", Scope: fsm.Minor, Cascade: true, Reason: "Add nautical charts"})
 }

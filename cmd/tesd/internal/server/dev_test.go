@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"maps"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -54,38 +53,88 @@ func (n *unsteadyNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, 
 	return n.Node.Propose(ctx, c)
 }
 
-func TestExamplesSurviveChangesOfLeader(t *testing.T) {
-	revisions := func(view fsm.View) map[string]uint64 {
-		byRegistry := make(map[string]uint64)
-		for registry := range view.Registries() {
-			byRegistry[registry.ID()] = registry.Revision()
-		}
-		return byRegistry
+func newExampleNode() *solo.Node {
+	return solo.New(solo.Config{NodeID: "n1", Now: time.Now, ClusterID: "example", Registry: "default", Key: []byte("key")})
+}
+
+// finishExamples adds the examples, and checks that each registry has had all its commands. changed has the revisions of the
+// registries that a user has changed, and 0 for a deleted one.
+func finishExamples(t *testing.T, node exampleNode, changed map[string]uint64) {
+	t.Helper()
+	if err := addExamples(t.Context(), node); err != nil {
+		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		config := solo.Config{NodeID: "n1", Now: time.Now, ClusterID: "example", Registry: "default", Key: []byte("key")}
-		steady, unsteady := solo.New(config), &unsteadyNode{Node: solo.New(config)}
-		for _, node := range []proposer{steady, unsteady} {
-			if err := addExamples(t.Context(), node); err != nil {
-				t.Fatal(err)
+	for repository, commands := range newExampleScript() {
+		want, isChanged := changed[repository]
+		if !isChanged {
+			want = uint64(len(commands))
+		}
+		var got uint64
+		if r, exists := node.View().Registry("example-" + repository); exists {
+			got = r.Revision()
+		}
+		if got != want {
+			t.Errorf("example-%s is at revision %d, want %d", repository, got, want)
+		}
+	}
+}
+
+func TestExamplesSurviveChangesOfLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { finishExamples(t, &unsteadyNode{Node: newExampleNode()}, nil) })
+}
+
+// A stoppingNode is stopped after some commands.
+type stoppingNode struct {
+	*solo.Node
+	left int
+}
+
+func (n *stoppingNode) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+	if n.left == 0 {
+		return fsm.Result{}, cluster.ErrShuttingDown
+	}
+	n.left--
+	return n.Node.Propose(ctx, c)
+}
+
+func TestExamplesAreCompletedAfterEveryStep(t *testing.T) {
+	for steps, done := 0, false; !done; steps++ {
+		node := newExampleNode()
+		done = addExamples(t.Context(), &stoppingNode{node, steps}) == nil
+		finishExamples(t, node, nil)
+	}
+}
+
+func TestExamplesLeaveChangesOfUsers(t *testing.T) {
+	for name, test := range map[string]struct {
+		op   fsm.Op
+		want uint64
+	}{
+		"bumped":  {fsm.Bump{EntityID: "@seaway/kiosk", Scope: fsm.Patch}, 3},
+		"frozen":  {fsm.Freeze{Frozen: true}, 2},
+		"deleted": {fsm.DeleteRegistry{}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			node := newExampleNode()
+			addExamples(t.Context(), &stoppingNode{node, 2})
+			result, err := node.Propose(t.Context(), fsm.Command{Registry: "example-apps", Actor: "anonymous", Op: test.op})
+			if err != nil || result.Refusal != nil {
+				t.Fatal(err, result.Refusal)
 			}
-		}
-		got, want := revisions(unsteady.View()), revisions(steady.View())
-		if len(want) == 0 || !maps.Equal(got, want) {
-			t.Errorf("the registries have the revisions %v, want %v", got, want)
-		}
-	})
+			finishExamples(t, node, map[string]uint64{"apps": test.want})
+		})
+	}
 }
 
 // A leaderlessNode turns every command away.
-type leaderlessNode struct{}
+type leaderlessNode struct{ *solo.Node }
 
 func (leaderlessNode) Propose(context.Context, fsm.Command) (fsm.Result, error) {
 	return fsm.Result{}, cluster.ErrNoLeader
 }
 
 // A stalledNode never answers.
-type stalledNode struct{}
+type stalledNode struct{ *solo.Node }
 
 func (stalledNode) Propose(ctx context.Context, _ fsm.Command) (fsm.Result, error) {
 	<-ctx.Done()
@@ -95,14 +144,14 @@ func (stalledNode) Propose(ctx context.Context, _ fsm.Command) (fsm.Result, erro
 func TestExamplesDoNotWaitForever(t *testing.T) {
 	for _, test := range []struct {
 		name        string
-		node        proposer
+		node        exampleNode
 		interrupted time.Duration
 		wantWait    time.Duration
 		wantErr     error
 	}{
-		{"no leader", leaderlessNode{}, time.Hour, time.Minute, cluster.ErrNoLeader},
-		{"stalled", stalledNode{}, time.Hour, time.Minute, cluster.ErrUnknownOutcome},
-		{"interrupted", leaderlessNode{}, time.Second, time.Second, cluster.ErrNoLeader},
+		{"no leader", leaderlessNode{newExampleNode()}, time.Hour, time.Minute, cluster.ErrNoLeader},
+		{"stalled", stalledNode{newExampleNode()}, time.Hour, time.Minute, cluster.ErrUnknownOutcome},
+		{"interrupted", leaderlessNode{newExampleNode()}, time.Second, time.Second, cluster.ErrNoLeader},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
