@@ -84,6 +84,7 @@ func (s *stamper) applyPatterns(ctx context.Context, edits *workspace.Edits) ([]
 	if s.result.Places == 0 && len(s.result.Missing) > 0 {
 		errs = append(errs, fmt.Errorf("%s has none of the files; is it the root?", s.dir.Path))
 	}
+	s.noteStalePins(claims, shapes)
 	index := make(map[string]int)
 	for i, edit := range edits.Files {
 		index[edit.Path] = i
@@ -226,6 +227,9 @@ func (s *stamper) stampFile(ctx context.Context, edit *manifest.Edit, sites []*s
 			errs = append(errs, p.errorf("%v once version %s is there", err, p.want))
 		} else if found := groups[1].Text; found != p.want && !(p.repeat && found == "v"+p.want) {
 			errs = append(errs, p.errorf("would find %s there, and not the new version %s", version.Quote(groups[1].Text), p.want))
+		} else if found != p.found[1].Text && hasDigest(groups[1]) {
+			s.note("warning: %s: the digest decides which image runs, and it is not that of %s %s. Update the digest, or remove it.",
+				p.position(), p.entity.ID, p.want)
 		}
 	}
 	edit.New = f.Raw
@@ -250,6 +254,9 @@ func (s *stamper) set(ctx context.Context, f *manifest.File, p *site) (*manifest
 		return nil, p.errorf("matches something other than a version; to replace that, name the entity")
 	} else if p.Replacement == "" && strings.ContainsAny(old.Text, " \t\n\"';") && !isVersionOrPlaceholder(old) {
 		return nil, p.errorf("matches more than a version in its first group")
+	}
+	if err := s.checkRivals(ctx, p); err != nil {
+		return nil, err
 	}
 	placeholder := !strings.Contains(old.Text, ".") && strings.Contains(p.want, ".")
 	if !placeholder && !p.repeat {

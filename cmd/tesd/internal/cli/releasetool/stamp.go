@@ -23,8 +23,9 @@ func Stamp(a *cli.App) *cobra.Command {
 		Use:   "stamp [ENTITY...] [flags]",
 		Short: "Write versions into the files of a checkout",
 		Long: `Writes the current versions of all entities, or of each ENTITY, into a checkout. Inside "tesd
-release", it writes the reserved versions. It writes all files or none, keeps their encoding and line
-endings, and never lowers a version that the cluster does not know.
+release", it writes the reserved versions, and only names other versions that are out of date. It
+writes all files or none, keeps their encoding and line endings, and never lowers a version that the
+cluster does not know.
 
 For a package that "tesd scan" finds, it parses the manifests as they are now. It updates the version,
 the lock files, and each range that the version leaves. A pin of an older version stays.
