@@ -67,6 +67,9 @@ or ENTITY=SCOPE@FROM.`,
 		}
 		return WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
 			resp, err := c.Bump(ctx, req, key)
+			if err == nil && req.Once {
+				r.warnOfSecondNumbers(ctx, c, req, resp)
+			}
 			return resp, explainConflict(ctx, c, req, err)
 		}, (*Page).bump)
 	})

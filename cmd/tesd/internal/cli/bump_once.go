@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/version"
+)
+
+// warnOfSecondNumbers warns if a bump with --once gives its ref a second build number. The cluster recognizes only a repeat
+// of the same bump, and not a cascade or another scope with the same effect.
+func (r *Remote) warnOfSecondNumbers(ctx context.Context, c *client.Client, req client.BumpRequest, resp *client.BumpResponse) {
+	counts := map[string]bool{req.EntityID: req.Scope == client.Next || req.Scope == client.Patch}
+	for _, e := range resp.Bumped {
+		if scheme, err := version.ParseScheme(e.Scheme); err == nil && !version.Adopt(scheme, e.CurrentVersion).HasLines() {
+			counts[e.ID] = true // all scopes do the same
+		}
+	}
+	for _, change := range allVersions(resp.Allocated, resp.Changes) {
+		if !counts[change.EntityID] {
+			continue
+		}
+		if first := firstOfRef(ctx, c, change.EntityID, req.Ref); first != "" && first != optional(change.NewVersion) {
+			r.Tell("tesd: warning: %s already got %s for this ref, from a bump that --once regards as another one. "+
+				"To share one number, run the same bump in all jobs.\n", change.EntityID, first)
+		}
+	}
+}
+
+// firstOfRef returns the first final version of an entity that has exactly this ref. It returns "" if there is none, or if
+// the token may not read.
+func firstOfRef(ctx context.Context, c *client.Client, id, ref string) string {
+	var first client.ReleaseInfo
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, Ref: ref, Range: "*"}) {
+		if err == nil && v.Ref == ref && (first.Version == "" || v.Revision < first.Revision) {
+			first = v
+		}
+	}
+	return first.Version
+}
