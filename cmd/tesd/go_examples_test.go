@@ -23,7 +23,23 @@ func TestGuideToGoClient(t *testing.T) {
 	r.follow(page)
 }
 
-// checkGoExample runs the lines of Go in the README. A comment in them has the output.
+// TestGuideToProducts runs the commands of the guide, and in the long run also its lines of Go.
+func TestGuideToProducts(t *testing.T) {
+	t.Parallel()
+	testenv.Need(t, "curl", "jq")
+	r := newRunner(t)
+	r.env = append(r.env, "TESD_FORCE_TTY=100")
+	page := r.page("docs/registry/products.md")
+	r.write("shop.yaml", codeBlocks(page, "yaml")[0])
+	r.follow(page)
+	r.want(r.shell("tesd diff shop@4.1.0 shop@4.2.0 --registry example-shop"), 0, "3 entities differ in the recorded contents")
+	t.Run("Go", func(t *testing.T) {
+		testenv.SkipUnlessLong(t)
+		(&runner{t: t, dir: r.dir, env: r.env}).checkGoExample(page)
+	})
+}
+
+// checkGoExample runs the lines of Go in a page. A comment in them has the output.
 func (r *runner) checkGoExample(readme string) {
 	code := codeBlocks(readme, "go")[0]
 	r.createModule()

@@ -43,7 +43,7 @@ func Parse(text, schemeName string) (func(string) bool, error) {
 	}, nil
 }
 
-// SchemeFor returns the scheme in which to parse constraints for a deleted entity, given the highest version of a list.
+// SchemeFor guesses the scheme of a deleted entity from its highest version, for nodes that are too old to apply a constraint.
 // PEP 440 can read the versions of every scheme but semver.
 func SchemeFor(highest string) string {
 	if fsm.IsStrict(highest) {

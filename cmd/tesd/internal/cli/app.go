@@ -8,6 +8,7 @@
 //	cluster_*      status, node, key, cert, backup and restore
 //	entity_*       get, list, put and delete
 //	history*       history, versions, show, dependents, diff and watch
+//	product_*      the contents of a product, for release, record, versions and diff
 //	registry_*     apply, migrate, export, validate, registries and registry
 //	reservation_*  reserve, commit, abandon, reservations and release, and the environment of a release's command
 //	verify*        verify

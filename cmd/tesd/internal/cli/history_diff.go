@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/wire"
 )
@@ -24,7 +25,8 @@ func Diff(a *App) *cobra.Command {
 		Use:   "diff <FILE | POINT> [POINT] [flags]",
 		Short: "Compare two points in time, or a file with the registry",
 		Long: `With two points, lists the versions that differ and exits with 0. -o markdown
-adds the notes of each version in between, or else its reason.
+adds the notes of each version in between, or else its reason. For two versions
+of a product that both have contents, it compares those.
 
 With a registry FILE ("-" is standard input), lists the entities and fields that
 differ from the cluster. As with diff(1), the exit code is 1 for a difference
@@ -232,11 +234,13 @@ func fieldText(v any) string {
 	return fmt.Sprint(v)
 }
 
-// pointDiff lists the current versions that differ between two revisions, sorted by entity.
+// pointDiff lists the versions that differ between two points, sorted by entity.
 type pointDiff struct {
 	From    uint64        `json:"from"`
 	To      uint64        `json:"to"`
 	Changes []pointChange `json:"changes"`
+
+	Contents bool `json:"contents,omitzero"` // the versions are the contents of a product, and not the current ones
 }
 
 type pointChange struct {
@@ -247,49 +251,68 @@ type pointChange struct {
 }
 
 func (r *Remote) diffPoints(ctx context.Context, c *client.Client, points []string) (*pointDiff, error) {
+	if d, err := r.diffContents(ctx, c, points); d != nil || err != nil {
+		return d, err
+	}
 	var revisions [2]uint64
+	var notCurrent string // an entity whose named version was not the current one
 	versions := make(map[string][2]*string)
 	for side, point := range points {
-		at, err := r.at(ctx, c, point)
+		at, named, err := r.atRelease(ctx, c, point)
 		if err != nil {
 			return nil, err
 		}
 		revisions[side] = at.Revision
+		id, _, _ := splitRelease(point)
 		for _, v := range at.Versions {
+			// Release notes are about the named version, even if it was a hotfix or recorded later.
+			if r.Format == FormatMarkdown && named != "" && v.EntityID == id {
+				v.Version = named
+				notCurrent = id
+			}
 			pair := versions[v.EntityID]
 			pair[side] = &v.Version
 			versions[v.EntityID] = pair
 		}
 	}
-	d := &pointDiff{revisions[0], revisions[1], []pointChange{}}
+	d := &pointDiff{From: revisions[0], To: revisions[1], Changes: []pointChange{}}
 	firstEntity, _, _ := splitRelease(points[0])
 	for _, id := range slices.Sorted(maps.Keys(versions)) {
 		change := pointChange{id, versions[id][0], versions[id][1], []client.ReleaseInfo{}}
 		if optional(change.OldVersion) == optional(change.NewVersion) {
 			continue
 		}
-		if r.Format != FormatTable && change.NewVersion != nil {
-			if err := r.addReleases(ctx, c, d, &change, r.Format == FormatMarkdown && id == firstEntity); err != nil {
-				return nil, err
-			}
+		// A release must have been entered after the first point, unless that point names the old version: one
+		// transaction can record many versions, in any order.
+		namesOldVersion := r.Format == FormatMarkdown && id == firstEntity
+		inPeriod := func(v client.ReleaseInfo) bool {
+			return (namesOldVersion || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
+		}
+		if err := r.addReleases(ctx, c, &change, inPeriod); err != nil {
+			return nil, err
 		}
 		d.Changes = append(d.Changes, change)
+	}
+	if notCurrent != "" && slices.ContainsFunc(d.Changes, func(c pointChange) bool { return c.EntityID != notCurrent }) {
+		r.Tell("tesd: warning: the notes of the other entities may belong to another version of %s. "+
+			"For exact notes, store the contents of both versions with \"tesd record --contents\".\n", notCurrent)
 	}
 	return d, nil
 }
 
-// addReleases looks up the releases that led to a change. They must have been entered after the first point, unless that
-// point names the old version: one transaction can record many versions, in any order.
-func (r *Remote) addReleases(ctx context.Context, c *client.Client, d *pointDiff, change *pointChange, namesOldVersion bool) error {
+// addReleases adds those releases between the two versions of a change that count. A table does not need them.
+func (r *Remote) addReleases(ctx context.Context, c *client.Client, change *pointChange, counts func(client.ReleaseInfo) bool) error {
+	if r.Format == FormatTable || change.NewVersion == nil {
+		return nil
+	}
 	reached := false // whether the list has come down to the new version
 	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: change.EntityID, State: "all"}) {
 		if err != nil || v.Version == optional(change.OldVersion) {
 			return err
 		}
-		reached = reached || v.Version == *change.NewVersion
-		inPeriod := (namesOldVersion || v.Revision > d.From) && v.Revision <= max(d.From, d.To)
-		counts := v.State == "released" || v.Version == *change.NewVersion
-		if reached && inPeriod && counts {
+		isNew := v.Version == *change.NewVersion
+		reached = reached || isNew
+		if reached && (isNew || v.State == "released") && counts(v) {
 			change.Releases = append(change.Releases, v)
 		}
 	}
@@ -305,19 +328,31 @@ func (p *Page) pointDiff(d *pointDiff) {
 		p.Table([]string{"ENTITY", "OLD", "", "NEW"}, rows)
 	}
 	p.Gap()
-	p.Line("%s between revisions %d and %d", Count(len(rows), "entity differs", "entities differ"), d.From, d.To)
+	where := fmt.Sprintf("between revisions %d and %d", d.From, d.To)
+	if d.Contents {
+		where = "in the recorded contents"
+	}
+	p.Line("%s %s", Count(len(rows), "entity differs", "entities differ"), where)
 }
 
-// releaseNotes writes a difference as Markdown: the notes of each version, or else its reason. Reasons may use inline
-// Markdown, but no HTML. Both stay in their list item.
+// releaseNotes writes a difference as Markdown: the notes of each version, or else its reason. Reasons and refs are
+// plain text, like the titles of commits. Both stay in their list item.
 func (p *Page) releaseNotes(d *pointDiff, points []string) {
 	p.Line("## Changes from `%s` to `%s`", points[0], points[1])
 	p.Gap()
 	if len(d.Changes) == 0 {
 		p.Line("No versions changed.")
 	}
+	listed := make(map[string]bool)
 	for _, c := range d.Changes {
-		p.Line("- `%s` %s", c.EntityID, moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion}))
+		listed[c.EntityID] = true
+	}
+	for _, c := range d.Changes {
+		move := moveText(client.Change{OldVersion: c.OldVersion, NewVersion: c.NewVersion})
+		if d.Contents && c.OldVersion == nil {
+			move = "added at " + *c.NewVersion
+		}
+		p.Line("- %s", changelog.EscapeLine(Printable("`"+c.EntityID+"` "+move)))
 		for _, v := range c.Releases {
 			if v.Notes != "" {
 				p.Line("  - %s", v.Version)
@@ -326,14 +361,14 @@ func (p *Page) releaseNotes(d *pointDiff, points []string) {
 				p.Gap()
 				continue
 			}
-			text := why("", v.Reason)
-			if v.Cause != "" { // the reason is listed there
+			text := why(v.Cause, v.Reason)
+			if listed[v.Cause] { // the reason is listed there
 				text = "because of `" + v.Cause + "`"
 			} else if commit := cmp.Or(v.Commit, v.Ref); commit != "" {
 				text += " (" + commit + ")"
 			}
 			if text != "" {
-				p.Line("  - %s: %s", v.Version, strings.ReplaceAll(strings.TrimSpace(text), "<", "&lt;"))
+				p.Line("  - %s", changelog.EscapeLine(Printable(v.Version+": "+strings.TrimSpace(text))))
 			}
 		}
 	}

@@ -48,35 +48,38 @@ func splitRelease(point string) (id, version string, ok bool) {
 
 // at returns the versions that were current at a point.
 func (r *Remote) at(ctx context.Context, c *client.Client, point string) (*client.AtResponse, error) {
+	at, _, err := r.atRelease(ctx, c, point)
+	return at, err
+}
+
+// atRelease is like at. If the point names a version that was not current at its revision, as a hotfix is not, it also
+// returns that version.
+func (r *Remote) atRelease(ctx context.Context, c *client.Client, point string) (_ *client.AtResponse, notCurrent string, _ error) {
 	if err := checkPoints(point); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	at, err := c.At(ctx, point, r.Freshness()...)
 	id, version, isRelease := splitRelease(point)
 	if err != nil || !isRelease {
-		return at, err
+		return at, "", err
 	}
 	i := slices.IndexFunc(at.Versions, func(v client.EntityVersion) bool { return v.EntityID == id })
 	if i < 0 || at.Versions[i].Version == version {
-		return at, nil
+		return at, "", nil
 	}
 	named, err := r.findRelease(ctx, c, id, version) // the cluster may spell the version differently, as without a "v"
-	if err != nil {
-		return nil, err
+	if err != nil || named.Version == at.Versions[i].Version {
+		return at, "", err
 	}
-	if r.Format == FormatMarkdown { // release notes are about the named version, even if it was a hotfix or recorded later
-		at.Versions[i].Version = named.Version
-	} else if current := at.Versions[i].Version; current != named.Version {
-		r.Tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, current)
-	}
-	return at, nil
+	r.Tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, at.Versions[i].Version)
+	return at, named.Version, nil
 }
 
 // pointHelp explains points in the help of the commands that take one.
 const pointHelp = `A POINT is a revision (12), a time (2026-12-01, which means its start in UTC,
 or RFC 3339), or a release (@harbor/ui@5.1.0).`
 
-// findRelease returns one version with its details, in whatever state it is.
+// findRelease returns one version with its details, in whatever state it is. An empty version means the highest.
 func (r *Remote) findRelease(ctx context.Context, c *client.Client, id, version string) (client.ReleaseInfo, error) {
 	for v, err := range r.detailedReleases(ctx, c, client.ReleasesOptions{EntityID: id, Version: version, State: "all", Limit: 1}) {
 		return v, err

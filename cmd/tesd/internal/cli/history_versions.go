@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/version/constraint"
 	"github.com/tesd/tesd/internal/wire"
@@ -19,9 +20,10 @@ import (
 // Versions returns the command that lists the ledger.
 func Versions(a *App) *cobra.Command {
 	var (
-		q     versionQuery
-		since string
-		all   bool
+		q          versionQuery
+		since      string
+		all        bool
+		components []string
 	)
 	c := &cobra.Command{
 		Use:   "versions [ENTITY] [flags]",
@@ -30,11 +32,14 @@ func Versions(a *App) *cobra.Command {
 it covers all registries that the token may read, and lists the newest first. The
 versions that entities were merely created with then appear only with --all.
 
---range takes the constraints that "tesd get --help" describes.`,
+--range and --contains take the constraints that "tesd get --help" describes.
+--contains searches the contents that "tesd release --contents" has stored, and
+warns of the versions of a product that it cannot judge.`,
 		Example: `  tesd versions @harbor/ui
   tesd versions @harbor/ui --range 5.1.0          # which commit is 5.1.0?
   tesd versions --ref "$(git rev-parse HEAD)"     # what is this commit?
   tesd versions @harbor/ui --range 5.x --limit 1 -o version
+  tesd versions shop --contains 'auth@<1.7.4'     # which have the broken auth?
   tesd versions -A --since 2026-12-21             # what did anybody release this week?`,
 	}
 	r := a.Remote(c)
@@ -45,6 +50,7 @@ versions that entities were merely created with then appear only with --all.
 	c.Flags().StringVar(&q.within, "range", "", "only versions that satisfy this `constraint`, such as 1.4.x or '>=2'")
 	c.Flags().StringVar(&q.Ref, "ref", "", "only versions whose ref or tagged commit starts with this `prefix`, or that have this tag")
 	c.Flags().StringVar(&since, "since", "", "only versions from this `time` on: a date, which means its start in UTC, or RFC 3339")
+	c.Flags().StringArrayVar(&components, "contains", nil, "only versions that contain this `component`, as ENTITY@CONSTRAINT; repeat it for alternatives")
 	c.Flags().BoolVar(&all, "all", false, "include reserved, abandoned and reverted versions")
 	c.Flags().BoolVar(&q.Details, "details", false, "with -o json, include the notes and the requirements")
 	c.Flags().IntVar(&q.Limit, "limit", 0, "only the first `N`")
@@ -64,6 +70,14 @@ versions that entities were merely created with then appear only with --all.
 		if err := checkConstraint("--range", q.within); err != nil && q.within != "" {
 			return err
 		}
+		if components != nil && r.allRegistries {
+			return Usagef("--contains and --all-registries are mutually exclusive")
+		}
+		for _, component := range components {
+			if err := checkContains(component); err != nil {
+				return err
+			}
+		}
 		var isTime bool
 		if q.since, isTime = wire.ParseTime(since); r.Given("since") && !isTime {
 			return Usagef("--since %q is not a date (2026-12-01) or a time (2026-12-01T09:00:00Z)", since)
@@ -77,8 +91,13 @@ versions that entities were merely created with then appear only with --all.
 		if r.allRegistries && r.Format != formatVersion {
 			return r.streamReleases(ctx, q)
 		}
-		return CallAndPrint(r, func(c *client.Client) (*client.ReleasesResponse, error) {
-			list, err := r.releases(ctx, c, q)
+		return CallAndPrint(r, func(c *client.Client) (_ *client.ReleasesResponse, err error) {
+			var list []client.ReleaseInfo
+			if components != nil {
+				list, err = r.containing(ctx, c, q, components)
+			} else {
+				list, err = r.releases(ctx, c, q)
+			}
 			if err == nil && len(list) == 0 && r.Format == formatVersion { // a script would go on with an empty version
 				err = &codeError{ExitNotFound, noVersionMatches}
 			}
@@ -146,6 +165,7 @@ type versionQuery struct {
 	client.ReleasesOptions
 	within string // a constraint
 	since  time.Time
+	search *contents.Search // needs Details
 }
 
 // releases returns the versions that q selects.
@@ -164,6 +184,9 @@ func (r *Remote) eachRelease(ctx context.Context, c *client.Client, q versionQue
 	if filtersByTime := !q.since.IsZero() && !r.allRegistries; filtersByTime || q.within != "" {
 		o.Limit = 0 // older nodes cannot apply these filters, so this command does
 	}
+	if q.search != nil {
+		o.Limit = 0
+	}
 	versions := c.Releases(ctx, o, r.Freshness()...)
 	if r.allRegistries {
 		versions = c.AllReleases(ctx, client.AllReleasesOptions{ReleasesOptions: o, Since: q.since, SkipInitial: o.State == ""}, r.Freshness()...)
@@ -177,18 +200,21 @@ func (r *Remote) eachRelease(ctx context.Context, c *client.Client, q versionQue
 		if err != nil {
 			return err
 		}
+		selected := !releaseTime(v).Before(q.since)
 		if q.within != "" {
 			e := entity{v.RegistryID, v.EntityID}
 			if constraints[e] == nil {
-				if constraints[e], err = r.rangeFor(ctx, c, v, q.within); err != nil {
+				if constraints[e], err = r.rangeFor(ctx, c, v, "--range", q.within); err != nil {
 					return err
 				}
 			}
-			if !constraints[e](v.Version) {
-				continue
-			}
+			selected = selected && constraints[e](v.Version)
 		}
-		if releaseTime(v).Before(q.since) {
+		if q.search != nil {
+			q.search.Observe(v)
+			selected = selected && q.search.Selects(v)
+		}
+		if !selected {
 			continue
 		}
 		visited++
@@ -205,22 +231,29 @@ func releaseTime(v client.ReleaseInfo) time.Time {
 	return t
 }
 
-// rangeFor parses a constraint in the scheme of v's entity. That of a deleted entity is inferred from v.
-func (r *Remote) rangeFor(ctx context.Context, c *client.Client, v client.ReleaseInfo, within string) (_ func(string) bool, err error) {
+// rangeFor parses the constraint of a flag in the scheme of v's entity.
+func (r *Remote) rangeFor(ctx context.Context, c *client.Client, v client.ReleaseInfo, flag, within string) (_ func(string) bool, err error) {
 	if v.RegistryID != "" {
 		if c, err = r.clientOf(v.RegistryID); err != nil {
 			return nil, err
 		}
 	}
-	scheme := ""
 	if resp, err := c.Entity(ctx, v.EntityID, r.Freshness()...); err == nil {
-		scheme = resp.Entity.Scheme
+		return parseConstraint(flag, within, resp.Entity.Scheme)
 	} else if !HasCode(err, client.CodeEntityNotFound) {
 		return nil, err
-	} else {
-		scheme = constraint.SchemeFor(v.Version)
 	}
-	return parseConstraint("--range", within, scheme)
+	// Only the cluster knows the scheme of a deleted entity, so it selects the versions.
+	matches := make(map[string]bool)
+	for match, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: v.EntityID, State: "all", Range: within}, r.Freshness()...) {
+		if errors.Is(err, client.ErrInvalid) { // the constraint is wrong, or the node is too old for it
+			return parseConstraint(flag, within, constraint.SchemeFor(v.Version))
+		} else if err != nil {
+			return nil, err
+		}
+		matches[match.Version] = true
+	}
+	return func(version string) bool { return matches[version] }, nil
 }
 
 // releases writes the versions of one registry. People look for the tagged commit, so on a terminal it replaces the ref.

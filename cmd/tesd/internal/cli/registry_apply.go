@@ -53,6 +53,7 @@ a file twice changes nothing, so a pipeline can run this after every merge.
 			resp, err := c.Apply(ctx, req, key)
 			if err == nil {
 				r.warnOfRaisedVersions(ctx, c, req.Entities)
+				r.warnOfRenames(ctx, c, resp)
 			} else if errors.Is(err, client.ErrInvalid) {
 				err = cmp.Or(locateBadVersions(ctx, c, args[0], source), err)
 			}
@@ -84,6 +85,37 @@ func (r *Remote) warnOfRaisedVersions(ctx context.Context, c *client.Client, lis
 				e.ID, Printable(current.CurrentVersion), command)
 		}
 	}
+}
+
+// warnOfRenames warns of each deleted entity that a created one may replace, because that would repeat its versions.
+func (r *Remote) warnOfRenames(ctx context.Context, c *client.Client, resp *client.ApplyResponse) {
+	if len(resp.Created) == 0 {
+		return
+	}
+	successor := "NEW"
+	if len(resp.Created) == 1 {
+		successor = resp.Created[0]
+	}
+	for _, id := range resp.Deleted {
+		if hasOnlyInitialVersion(ctx, c, id) {
+			continue
+		}
+		command := phrase.ShellCommand("tesd", "record", successor, "--from-entity", id) + r.target()
+		r.Tell("tesd: warning: %s has handed out versions, which a new entity would hand out again. If %s replaces it, run %q after the apply.\n",
+			id, successor, command)
+	}
+}
+
+// hasOnlyInitialVersion reports whether an entity is known to have had no version besides the one that it was created with.
+func hasOnlyInitialVersion(ctx context.Context, c *client.Client, id string) bool {
+	count := 0
+	for _, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all", Limit: 2}) {
+		if err != nil {
+			return false
+		}
+		count++
+	}
+	return count < 2
 }
 
 // locateBadVersions returns an error with the lines of new entities that lack a valid version, or nil if it finds none.

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli/job"
+	"github.com/tesd/tesd/cmd/tesd/internal/contents"
 	"github.com/tesd/tesd/cmd/tesd/internal/shell"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
@@ -46,11 +47,16 @@ and abandons the reservation.
 
 A rerun with the same --idempotency-key gets the same version, and skips COMMAND
 if that version is already committed. Give each release its own key, such as the
-pipeline id plus ENTITY.`,
+pipeline id plus ENTITY.
+
+--contents says what the version of a product consists of, with one
+ENTITY@VERSION on each line of a file. tesd checks the file before it reserves,
+and stores the list for the first ENTITY after the commit.`,
 		Example: `  tesd release minor component:booking-service -- ./publish.sh
   tesd release patch @harbor/ui --idempotency-key "$GITHUB_RUN_ID-ui" -- npm run release
   tesd release preminor @harbor/ui --preid rc --reuse -- make image
   tesd release patch api --from 1.4.x -- ./publish.sh
+  tesd release minor shop --ref "$SHA" --contents pins -- ./publish.sh
   tesd release ui=minor core=patch --dry-run`,
 	}
 	r := &releaser{Remote: a.RemoteWrite(c)}
@@ -59,6 +65,7 @@ pipeline id plus ENTITY.`,
 	c.Flags().BoolVar(&r.options.Reuse, "reuse", false, "assert that COMMAND publishes nothing if it fails, so the next release can get the version")
 	c.Flags().BoolVar(&r.options.AlwaysRun, "always-run", false, "run COMMAND even if a run with the same key has committed the version, as in a build matrix")
 	c.Flags().DurationVar(&r.spec.Grace, "kill-after", job.DefaultGrace, "how long a canceled COMMAND has to exit before it is killed")
+	AddContentsFlag(c, &r.contentsFile)
 	r.addVersionFormat(c)
 	c.Flags().Lookup("output").Hidden = true
 	c.ValidArgsFunction = r.completeBump(nil)
@@ -85,6 +92,9 @@ pipeline id plus ENTITY.`,
 			if _, err := exec.LookPath(command[0]); err != nil || r.command.Err != nil {
 				return Usagef("%v; nothing was reserved", cmp.Or(err, r.command.Err))
 			}
+		}
+		if err := r.readContents(ctx); err != nil {
+			return err
 		}
 		if r.req.DryRun {
 			return r.reserve(ctx, r.req)
@@ -139,6 +149,43 @@ type releaser struct {
 	options client.ReleaseOptions
 	command *exec.Cmd
 	spec    JobSpec // spec.Reserved stays nil if the command is skipped
+
+	contentsFile string
+	contents     contents.List // of the first named entity; nil without contentsFile
+}
+
+func (r *releaser) readContents(ctx context.Context) error {
+	switch {
+	case r.contentsFile == "":
+		return nil
+	case r.req.Ref == "":
+		return Usagef("--contents needs --ref, such as the commit that is being released")
+	case r.contentsFile == "-":
+		return Usagef("--contents needs a file, because standard input belongs to the command")
+	}
+	c, err := r.Client()
+	if err != nil {
+		return err
+	}
+	r.contents, err = r.ReadContents(ctx, c, namedEntities(r.req)[0], r.contentsFile)
+	return err
+}
+
+// storeContents completes a committed release. Like the commit, it goes on after a signal.
+func (r *releaser) storeContents(ctx context.Context, c *client.Client, id, version string) error {
+	if r.contents == nil {
+		return nil
+	}
+	err := r.StoreContents(context.WithoutCancel(ctx), c, r.contents, id, version, r.req.Ref)
+	if err != nil && !errors.Is(err, client.ErrConflict) {
+		r.Tell("tesd: %s %s is released, but may lack its contents. To store them: %s\n", id, version, r.manualContents(id, version))
+	}
+	return err
+}
+
+// manualContents returns the command line that stores the contents afterwards.
+func (r *releaser) manualContents(id, version string) string {
+	return phrase.ShellCommand("tesd", "record", id, version, "--ref", r.req.Ref, "--contents", r.contentsFile) + r.target()
 }
 
 func (r *releaser) release(ctx context.Context) error {
@@ -190,7 +237,7 @@ func (r *releaser) release(ctx context.Context) error {
 	if r.spec.Reserved != nil {
 		r.reportSkipped(ctx, c, resp)
 	}
-	return nil
+	return r.storeContents(ctx, c, named[0], newVersion(resp.Reserved, named[0]))
 }
 
 // mayBeRerun reports whether the idempotency key may belong to a release of an entity that has since been deleted.
@@ -238,6 +285,9 @@ func (r *releaser) explainCommit(err error) error {
 		finish = r.manualRecord()
 	}
 	r.Tell("tesd: %s is published but not current. To finish the release: %s\n", r.version(), finish)
+	if r.contents != nil {
+		r.Tell("tesd: then store its contents: %s\n", r.manualContents(r.spec.Change.EntityID, r.version()))
+	}
 	return err
 }
 

@@ -2,12 +2,15 @@ package releasetool
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/cmd/tesd/internal/inherit"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // Record returns the command that adds versions that were released elsewhere to the ledger.
@@ -16,6 +19,8 @@ func Record(a *cli.App) *cobra.Command {
 		req  client.RecordRequest
 		ref  string
 		tags bool
+		file string // with the contents
+		old  string // the entity to take the versions from
 		o    publish.Options
 	)
 	c := &cobra.Command{
@@ -24,10 +29,19 @@ func Record(a *cli.App) *cobra.Command {
 		Long: `Marks versions as released, so that they are never allocated again. The highest becomes current
 if it is above the current one. Nothing cascades. Released and reverted versions are skipped.
 
+With --contents, it also stores what one version of a product consists of, even if that version
+is released already. The file has one ENTITY@VERSION on each line, and "-" is standard input.
+
+With --from-entity, it copies the versions of an entity that ENTITY replaces, with their refs, dates
+and details. Failed and reverted versions stay allocated, and do not become current. If the command
+is interrupted, run it again.
+
 With --tags, it records the release tags of all branches of this checkout, and creates missing
 entities. It also stores the commit, the notes and the requirements of each tagged version that
 has none. Use it when you start with tesd, and after a restore.`,
 		Example: `  tesd record api 1.4.2 1.4.3
+  tesd record shop 4.0.0 --ref "$SHA" --contents pins
+  tesd record identity --from-entity auth
   tesd record --tags --dry-run`,
 	}
 	r := a.RemoteWrite(c)
@@ -35,25 +49,37 @@ has none. Use it when you start with tesd, and after a restore.`,
 	c.Flags().BoolVar(&tags, "tags", false, "record the release tags of this checkout")
 	addTakeOverFlag(c, &o.TakeOver)
 	c.Flags().StringVar(&ref, "ref", "", "the git `commit` or digest of the versions")
+	cli.AddContentsFlag(c, &file)
+	c.Flags().StringVar(&old, "from-entity", "", "record all versions of this other `entity`, which may have been deleted")
 	c.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be recorded, and change nothing")
 	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {
+		case file != "" && (len(args) != 2 || ref == ""):
+			return cli.Usagef("--contents needs an entity, one version and --ref")
+		case old != "" && (len(args) != 1 || ref != ""):
+			return cli.Usagef("--from-entity needs the new entity, and takes neither versions nor --ref")
 		case tags && (len(args) > 0 || ref != ""):
 			return cli.Usagef("--tags takes neither arguments nor --ref")
 		case tags:
 			return recordTags(ctx, r, o, req.DryRun)
 		case o.TakeOver:
 			return cli.Usagef("--take-over needs --tags")
-		case len(args) < 2:
+		case len(args) < 2 && old == "":
 			return cli.Usagef("name an entity and its versions, or pass --tags")
 		}
 		if err := fsm.CheckEntityID(args[0]); err != nil {
 			return cli.Usagef("%v", err)
 		}
+		if old != "" {
+			return recordFrom(ctx, r, args[0], old, req.DryRun)
+		}
 		for _, v := range args[1:] {
 			req.Versions = append(req.Versions, client.RecordedVersion{EntityID: args[0], Version: v, Ref: ref})
 		}
 		return cli.WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (*client.BumpResponse, error) {
+			if file != "" {
+				return recordContents(ctx, r, c, req, key, file)
+			}
 			return c.Record(ctx, req, key)
 		}, func(p *cli.Page, resp *client.BumpResponse) {
 			recorded, done := resp.Allocated, client.RecordRequest{DryRun: req.DryRun}
@@ -65,9 +91,67 @@ has none. Use it when you start with tesd, and after a restore.`,
 					done.Versions = append(done.Versions, client.RecordedVersion{EntityID: change.EntityID, Version: *change.NewVersion, Ref: ref})
 				}
 			}
-			writeRecorded(p, done)
+			if file == "" || len(done.Versions) > 0 { // the contents may be new, although the version is not
+				writeRecorded(p, done)
+			}
 		})
 	})
+}
+
+// recordContents records the one version of a request, and stores its contents.
+func recordContents(ctx context.Context, r *cli.Remote, c *client.Client, req client.RecordRequest, key client.WriteOption, file string) (*client.BumpResponse, error) {
+	v := req.Versions[0]
+	list, err := r.ReadContents(ctx, c, v.EntityID, file)
+	if err != nil {
+		return nil, err
+	}
+	if err := list.Check(ctx, c, v.EntityID, v.Version); err != nil {
+		return nil, err
+	}
+	resp, err := c.Record(ctx, req, key)
+	if err != nil {
+		return nil, err
+	}
+	if req.DryRun {
+		r.Tell("tesd: %s %s would contain %s.\n", v.EntityID, v.Version, cli.Count(len(list), "component", "components"))
+		return resp, nil
+	}
+	if err := r.StoreContents(ctx, c, list, v.EntityID, v.Version, v.Ref); err != nil {
+		return nil, err
+	}
+	return resp, nil
+}
+
+// recordFrom gives an entity all versions of an old one.
+func recordFrom(ctx context.Context, r *cli.Remote, id, old string, dryRun bool) error {
+	if err := fsm.CheckEntityID(old); err != nil {
+		return cli.Usagef("--from-entity: %v", err)
+	}
+	if old == id {
+		return cli.Usagef("--from-entity needs another entity than %s", id)
+	}
+	return cli.CallAndPrint(r, func(c *client.Client) (client.RecordRequest, error) {
+		plan, err := inherit.NewPlan(ctx, c, id, old)
+		if err != nil {
+			return client.RecordRequest{}, err
+		}
+		if len(plan.Clashes) > 0 {
+			r.Tell("tesd: warning: %s and %s have both handed out %s. Check that one release has not replaced the other.\n",
+				id, old, strings.Join(plan.Clashes, ", "))
+		}
+		verb := "would skip"
+		if !dryRun {
+			verb = "will skip"
+			if err := plan.Run(ctx, c); err != nil {
+				r.Tell("tesd: %s may still hand out versions of %s. Run this command again before the next release.\n", id, old)
+				return client.RecordRequest{}, err
+			}
+		}
+		if len(plan.Unreleased) > 0 {
+			r.Tell("tesd: %s %s the failed, running and reverted versions of %s: %s.\n", id, verb, old, phrase.List(plan.Unreleased))
+		}
+		return client.RecordRequest{Versions: plan.Released, DryRun: dryRun}, nil
+	}, writeRecorded)
 }
 
 func recordTags(ctx context.Context, r *cli.Remote, o publish.Options, dryRun bool) error {

@@ -1,0 +1,184 @@
+// Package inherit gives an entity all versions of another one, for a rename or a split.
+//
+// No single transaction can do that. So a [Plan] has only the steps that the ledger of the new entity still lacks, and a new
+// plan completes an interrupted one.
+package inherit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/version"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// recordSize is how many versions one request records. With the longest ids and refs, they still fit into its body.
+const recordSize = 1000
+
+// holdReason starts the reason of each reservation of this package. The id of the old entity follows.
+const holdReason = "allocated for "
+
+// A Plan has the steps that are left. Its lists of versions are in ascending order.
+type Plan struct {
+	Released   []client.RecordedVersion // versions to record
+	Unreleased []string                 // versions to reserve and abandon, which takes them without making them current
+	Clashes    []string                 // versions that both entities have handed out, independently of each other
+
+	id      string
+	oldID   string
+	floor   string   // a version below the unreleased ones, so that those below the current version can be reserved
+	open    []uint64 // reservations that an interrupted run has not abandoned
+	details []client.DescribedVersion
+}
+
+// NewPlan compares the versions of an entity with those of an old one, which may have been deleted. It writes nothing, and
+// fails if the entity's scheme cannot read one of them.
+func NewPlan(ctx context.Context, c *client.Client, id, oldID string) (*Plan, error) {
+	resp, err := c.Entity(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	scheme, err := version.ParseScheme(resp.Entity.Scheme)
+	if err != nil {
+		return nil, err
+	}
+	_, err = c.Entity(ctx, oldID)
+	oldExists := err == nil
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return nil, err
+	}
+	old, err := readLedger(ctx, c, oldID)
+	if err != nil {
+		return nil, err
+	}
+	own, err := readLedger(ctx, c, id)
+	if err != nil {
+		return nil, err
+	}
+	if len(own) == 0 {
+		return nil, fmt.Errorf("the cluster knows no versions of %s", id)
+	}
+	created := slices.MinFunc(own, func(a, b client.ReleaseInfo) int { return cmp.Compare(a.Revision, b.Revision) })
+	byKey := make(map[string]client.ReleaseInfo, len(own))
+	for _, v := range own {
+		byKey[version.Adopt(scheme, v.Version).Key()] = v
+	}
+	p := &Plan{Released: []client.RecordedVersion{}, id: id, oldID: oldID, floor: version.Initial(scheme)}
+	for _, v := range slices.Backward(old) {
+		parsed, err := scheme.Parse(v.Version)
+		if err != nil {
+			return nil, fmt.Errorf("%s cannot have the versions of %s, because its scheme is %v: %w", id, oldID, scheme, err)
+		}
+		v.Version = parsed.String()
+		if parsed.Compare(version.Adopt(scheme, p.floor)) < 0 {
+			p.floor = v.Version
+		}
+		if oldExists { // the packages would make the new entity their provider
+			v.Packages = nil
+		}
+		existing := byKey[parsed.Key()]
+		p.add(v, existing, existing.Version == created.Version)
+	}
+	return p, nil
+}
+
+// readLedger returns all versions of an entity, highest first.
+func readLedger(ctx context.Context, c *client.Client, id string) (list []client.ReleaseInfo, _ error) {
+	for v, err := range c.Releases(ctx, client.ReleasesOptions{EntityID: id, State: "all", Details: true}) {
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	return list, nil
+}
+
+// add plans one version of the old entity. own is the same version of the new entity, or the zero value. isInitial says that
+// the new entity was created with it.
+func (p *Plan) add(old, own client.ReleaseInfo, isInitial bool) {
+	isMissing := own.State == "" || isHold(own)
+	if !isMissing && !isInitial && !isSameRelease(old, own) {
+		p.Clashes = append(p.Clashes, old.Version)
+		return
+	}
+	if isMissing && own.State == "reserved" {
+		p.open = append(p.open, own.Reservation)
+	}
+	if old.State != "released" {
+		if own.State == "" {
+			p.Unreleased = append(p.Unreleased, old.Version)
+		}
+		return
+	}
+	releasedAt, _ := time.Parse(time.RFC3339, old.ReleaseTimestamp) // zero if it is unknown
+	// The cluster lets an initial version take a ref and a date, but only both together.
+	gainsOrigin := isInitial && own.Ref == "" && old.Ref != "" && !releasedAt.IsZero()
+	if isMissing || gainsOrigin {
+		p.Released = append(p.Released, client.RecordedVersion{EntityID: p.id, Version: old.Version, Ref: old.Ref, ReleasedAt: releasedAt})
+	}
+	if old.Commit != "" && own.Commit == "" {
+		p.details = append(p.details, client.DescribedVersion{EntityID: p.id, Version: old.Version, Details: old.Details})
+	}
+}
+
+// isHold reports whether this package has reserved a version. The reason and the actor expire with the history.
+func isHold(v client.ReleaseInfo) bool {
+	if v.State == "abandoned" && v.Actor == "" {
+		return true
+	}
+	return strings.HasPrefix(v.Reason, holdReason) && (v.State == "reserved" || v.State == "abandoned")
+}
+
+// isSameRelease reports whether one of two versions may be a copy of the other. A copy keeps the ref and the date.
+func isSameRelease(old, own client.ReleaseInfo) bool {
+	switch {
+	case isHold(old): // the entity gets its former id back
+		return true
+	case old.Ref != "" || own.Ref != "":
+		return old.Ref == own.Ref
+	}
+	return old.ReleaseTimestamp == "" || old.ReleaseTimestamp == own.ReleaseTimestamp
+}
+
+// Run takes the steps. The highest released version comes after all others, so an entity that has reached it skips them all.
+func (p *Plan) Run(ctx context.Context, c *client.Client) error {
+	for _, reservation := range p.open {
+		if _, err := c.Abandon(ctx, reservation, client.AbandonRequest{}); err != nil {
+			return err
+		}
+	}
+	for _, v := range p.Unreleased {
+		if err := p.hold(ctx, c, v); err != nil {
+			return err
+		}
+	}
+	for versions := range slices.Chunk(p.Released, recordSize) {
+		if _, err := c.Record(ctx, client.RecordRequest{Versions: versions}); err != nil {
+			return err
+		}
+	}
+	for _, request := range wire.SplitDescribed(p.details) {
+		if _, err := c.Describe(ctx, request); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hold allocates a version without releasing it.
+func (p *Plan) hold(ctx context.Context, c *client.Client, v string) error {
+	reserved, err := c.Reserve(ctx, client.BumpRequest{EntityID: p.id, Version: v, From: p.floor, Reason: holdReason + p.oldID})
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeVersionTaken {
+		return nil // no bump can get it either, as when another member of the entity's group has it
+	} else if err != nil {
+		return err
+	}
+	_, err = c.Abandon(ctx, reserved.Reservation, client.AbandonRequest{}, client.ReservationID(reserved.TransactionID))
+	return err
+}

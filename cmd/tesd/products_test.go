@@ -1,0 +1,227 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/client/clienttest"
+	"github.com/tesd/tesd/cmd/tesd/internal/cli"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// A productSession runs commands in this process, against a node of its own.
+type productSession struct {
+	testing.TB
+	*clienttest.Server
+}
+
+// newProductSession creates entities, which are written in YAML's flow style.
+func newProductSession(tb testing.TB, entities string) productSession {
+	s := productSession{tb, clienttest.New(tb)}
+	if code, _, stderr := s.try(s.URL, "entities: "+entities, "apply -"); code != cli.ExitDone {
+		tb.Fatal(stderr)
+	}
+	return s
+}
+
+func (s productSession) try(endpoint, stdin, line string) (code int, stdout, stderr string) {
+	var out, log bytes.Buffer
+	a := &cli.App{Environ: []string{"TESD_ENDPOINTS=" + endpoint}, Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &log}
+	code = a.Run(s.Context(), commands(a), strings.Fields(line))
+	return code, out.String(), log.String()
+}
+
+// run runs commands that must succeed without a warning, and returns their output.
+func (s productSession) run(lines ...string) (output string) {
+	s.Helper()
+	for _, line := range lines {
+		code, stdout, stderr := s.try(s.URL, "", line)
+		if code != cli.ExitDone || strings.Contains(stderr, "warning") {
+			s.Fatalf("tesd %s exited with %d:\n%s", line, code, stderr)
+		}
+		output += stdout
+	}
+	return output
+}
+
+// proxy returns an endpoint that refuses the writes for which refuses returns true.
+func (s productSession) proxy(refuses func(*http.Request) bool) string {
+	target, err := url.Parse(s.URL)
+	if err != nil {
+		s.Fatal(err)
+	}
+	forward := httputil.NewSingleHostReverseProxy(target)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet || !refuses(r) {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Tes-Request-Id", "1")
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, `{"error": {"code": "FORBIDDEN", "message": "interrupted", "outcome": "rejected"}}`)
+	}))
+	s.Cleanup(proxy.Close)
+	return proxy.URL
+}
+
+// ledger returns the versions of an entity, with what a copy must keep of them.
+func (s productSession) ledger(id string) (lines []string) {
+	for v, err := range s.Client().Releases(s.Context(), client.ReleasesOptions{EntityID: id, State: "all", Details: true}) {
+		if err != nil {
+			s.Fatal(err)
+		}
+		line := v.Version + " taken"
+		if v.State == "released" {
+			line = fmt.Sprintln(v.Version, v.Ref, v.ReleaseTimestamp, v.Commit, v.Requirements())
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// TestFromEntityAfterEveryStep interrupts a rename before each of its writes, and runs it again.
+func TestFromEntityAfterEveryStep(t *testing.T) {
+	t.Parallel()
+	for steps := int64(0); ; steps++ {
+		s := newProductSession(t, `[{id: auth, currentVersion: "1.7.0"}, {id: identity, currentVersion: "1.7.0"}, {id: db, currentVersion: "1.0.0"}]`)
+		origin := client.RecordedVersion{EntityID: "auth", Version: "1.7.0", Ref: "c170", ReleasedAt: noon()}
+		if _, err := s.Client().Record(t.Context(), client.RecordRequest{Versions: []client.RecordedVersion{origin}}); err != nil {
+			t.Fatal(err)
+		}
+		s.run("bump minor auth --ref c180", "reserve patch auth --from 1.7.x", "reserve patch auth --from 1.6.0", "reserve minor auth", "abandon 6",
+			"bump major auth", "revert auth@2.0.0")
+		s.try(s.URL, "db@1.0.0", "record auth 1.8.0 --ref c180 --contents -")
+		s.run("delete auth")
+
+		var writes atomic.Int64
+		code, _, stderr := s.try(s.proxy(func(*http.Request) bool { return writes.Add(1) > steps }), "", "record identity --from-entity auth")
+		if code != cli.ExitDone && !strings.Contains(stderr, "Run this command again") {
+			t.Fatalf("after %d steps, the command gives no advice:\n%s", steps, stderr)
+		}
+		if s.Version("identity") == "1.8.0" && len(s.ledger("identity")) != len(s.ledger("auth")) {
+			t.Errorf("after %d steps, identity looks complete, but has only %q", steps, s.ledger("identity"))
+		}
+		s.run("record identity --from-entity auth")
+		if diff := cmp.Diff(s.ledger("auth"), s.ledger("identity")); diff != "" || s.Version("identity") != "1.8.0" {
+			t.Errorf("after %d steps and a rerun, identity is at %s (-auth +identity):\n%s", steps, s.Version("identity"), diff)
+		}
+		for r, err := range s.Client().Reservations(t.Context(), client.ReservationOptions{EntityID: "identity"}) {
+			t.Errorf("after %d steps and a rerun, reservation %d is open (%v)", steps, r.Reservation, err)
+		}
+		if code, _, stderr := s.try(s.proxy(func(*http.Request) bool { return true }), "", "record identity --from-entity auth"); code != cli.ExitDone {
+			t.Errorf("a third run writes:\n%s", stderr)
+		}
+		if code == cli.ExitDone {
+			return
+		}
+	}
+}
+
+// TestReleaseThatCannotStoreContents follows the advice of a release whose last step has failed.
+func TestReleaseThatCannotStoreContents(t *testing.T) {
+	t.Parallel()
+	s := newProductSession(t, `[{id: shop, currentVersion: "4.0.0"}, {id: auth, currentVersion: "1.7.2"}]`)
+	pins := filepath.Join(t.TempDir(), "pins")
+	if err := os.WriteFile(pins, []byte("auth@1.7.2"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	endpoint := s.proxy(func(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/describe") })
+	code, _, stderr := s.try(endpoint, "", "release minor shop --ref c410 --contents "+pins+" -- true")
+	advice := regexp.MustCompile(`To store them: tesd (.*)`).FindStringSubmatch(stderr)
+	if code != cli.ExitNotAllowed || advice == nil {
+		t.Fatalf("the release exited with %d:\n%s", code, stderr)
+	}
+	s.run(advice[1])
+	if got := s.run("versions shop --contains auth@1.7.2 --range 4.1 -o version"); got != "4.1.0\n" {
+		t.Errorf("auth is in %q, want 4.1.0", got)
+	}
+}
+
+// TestPatternsForPins stamps each row of the table in the guide to products.
+func TestPatternsForPins(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/registry/products.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := regexp.MustCompile("(?m)^\\| `(.+?)` \\| `(.+)` \\| `(.+)` \\|$").FindAllStringSubmatch(string(page), -1)
+	if len(rows) == 0 {
+		t.Fatal("the page has no patterns")
+	}
+	for _, row := range rows {
+		dir, name, text := t.TempDir(), row[1], strings.ReplaceAll(row[2], "`<br>`", "\n")+"\n"
+		files, err := json.Marshal([]map[string]string{{"path": name, "pattern": row[3]}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		newProductSession(t, fmt.Sprintf(`[{"id": "auth", "currentVersion": "1.7.3", "files": %s}]`, files)).run("stamp auth --root " + dir)
+		got, err := os.ReadFile(filepath.Join(dir, name))
+		if want := strings.Replace(text, "1.7.2", "1.7.3", 1); err != nil || string(got) != want {
+			t.Errorf("%s has %q (%v), want %q", name, got, err, want)
+		}
+	}
+}
+
+// BenchmarkContains searches 500 and 5,000 versions of a product with twelve components, and reports the ratio of the times.
+func BenchmarkContains(b *testing.B) {
+	sessions := []productSession{newLargeProduct(b, 500), newLargeProduct(b, 5000)}
+	var times [2][]time.Duration
+	for b.Loop() {
+		for i, s := range sessions {
+			began := time.Now()
+			if got := s.run("versions shop --contains service0@1.0.7 -o version"); got != "1.7.0\n" {
+				b.Fatalf("the search found %q", got)
+			}
+			times[i] = append(times[i], time.Since(began))
+		}
+	}
+	median := func(all []time.Duration) float64 { return slices.Sorted(slices.Values(all))[len(all)/2].Seconds() }
+	b.ReportMetric(median(times[0]), "s/500")
+	b.ReportMetric(median(times[1]), "s/5000")
+	b.ReportMetric(median(times[1])/median(times[0]), "ratio")
+}
+
+func newLargeProduct(b *testing.B, versions int) productSession {
+	s := newProductSession(b, `[{id: shop, currentVersion: "1.0.0"}, {id: service0, currentVersion: "1.0.0"}]`)
+	var record client.RecordRequest
+	var described []client.DescribedVersion
+	for n := range versions {
+		var requires []client.Requirement
+		for i := range 12 {
+			component := client.Package{Ecosystem: wire.ContentsEcosystem, Name: fmt.Sprint("service", i)}
+			requires = append(requires, client.Requirement{Package: component, Range: fmt.Sprint("1.0.", n)})
+		}
+		version := fmt.Sprintf("1.%d.0", n)
+		record.Versions = append(record.Versions, client.RecordedVersion{EntityID: "shop", Version: version})
+		described = append(described, client.DescribedVersion{EntityID: "shop", Version: version, Details: client.Details{Commit: "c", Requires: &requires}})
+	}
+	c := s.Client()
+	if _, err := c.Record(b.Context(), record); err != nil {
+		b.Fatal(err)
+	}
+	for _, request := range wire.SplitDescribed(described) {
+		if _, err := c.Describe(b.Context(), request); err != nil {
+			b.Fatal(err)
+		}
+	}
+	return s
+}
