@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // raftLog rate-limits raft's logger, which repeats itself several times a second while a node is down.
@@ -29,8 +31,19 @@ func (l *raftLog) Error(message string, details ...any) { l.limit(l.Logger.Error
 
 func (l *raftLog) limit(log func(string, ...any), message string, details []any) {
 	if l.isNew(fmt.Sprint(message, details[:min(len(details), 2)])) {
-		log(message, details...)
+		log(message, describeNodes(details)...)
 	}
+}
+
+// describeNodes replaces a *raft.Raft with its description. It has no exported fields, so a JSON log would show it as {}.
+func describeNodes(details []any) []any {
+	described := slices.Clone(details)
+	for i, value := range details {
+		if node, ok := value.(*raft.Raft); ok {
+			described[i] = node.String()
+		}
+	}
+	return described
 }
 
 func (l *raftLog) isNew(message string) bool {

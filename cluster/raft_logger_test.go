@@ -50,6 +50,24 @@ func TestDeadNodeInTheLog(t *testing.T) {
 	})
 }
 
+func TestJSONLogHasNoEmptyObjects(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log syncBuffer
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
+			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: &log, JSONFormat: true, Level: hclog.Trace})
+		})
+		c.Ready()
+		c.Crash(c.Leader())
+		c.Ready()
+		lines := log.take()
+		if !strings.Contains(lines, `"leader":"Node at `) || strings.Contains(lines, `":{}`) {
+			t.Errorf("the log must describe the leader, and have no empty object:\n%s", lines)
+		}
+	})
+}
+
 type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
