@@ -153,8 +153,12 @@ func sortLedgers(t rapid.TB, timed []fsm.TimedRegistry, f fsm.VersionFilter) (al
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b fsm.RegistryVersion) int {
-		return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.RegistryID, b.RegistryID), cmp.Compare(a.EntityID, b.EntityID), cmp.Compare(a.Version, b.Version))
+	// The ledger has the highest version of an entity first.
+	slices.SortStableFunc(all, func(a, b fsm.RegistryVersion) int {
+		return cmp.Or(
+			cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(a.RegistryID, b.RegistryID),
+			cmp.Compare(b.Revision, a.Revision), cmp.Compare(a.EntityID, b.EntityID),
+		)
 	})
 	return all
 }

@@ -35,7 +35,7 @@ type RegistryVersion struct {
 
 // Position returns the place of the version in the results of [Newest].
 func (v *RegistryVersion) Position() Position {
-	return Position{v.Timestamp, v.RegistryID, v.EntityID, v.Version}
+	return Position{Timestamp: v.Timestamp, RegistryID: v.RegistryID, Revision: v.Revision, EntityID: v.EntityID, Version: v.Version}
 }
 
 // Newest iterates over the versions of several registries, newest first. It omits those whose time is unknown.
@@ -69,9 +69,7 @@ type match struct {
 	entry    ledgerEntry
 }
 
-func (m *match) position() Position {
-	return Position{m.entry.timestamp, m.registry.r.id, m.entry.id, m.entry.text}
-}
+func (m *match) position() Position { return m.registry.r.positionOf(&m.entry) }
 
 // find iterates over the matches in order.
 //
@@ -193,7 +191,7 @@ func (f *NewestFilter) walk(registries []TimedRegistry, start Position) iter.Seq
 	}
 }
 
-// entry returns the version at the cursor, unless the ledger has removed it or given it another time or lane.
+// entry returns the version at the cursor, unless the ledger has removed it or given it another position or lane.
 func (c *timelineCursor) entry() (ledgerEntry, bool) {
 	r := c.Registry.r
 	s := r.slot(c.at.EntityID)
@@ -201,5 +199,5 @@ func (c *timelineCursor) entry() (ledgerEntry, bool) {
 		return ledgerEntry{}, false
 	}
 	e := r.ledger.find(s, c.at.Version)
-	return e, e.text == c.at.Version && e.timestamp == c.at.Timestamp && r.laneOf(&e) == c.lane.only("")
+	return e, r.positionOf(&e) == c.at && r.laneOf(&e) == c.lane.only("")
 }

@@ -1,10 +1,7 @@
 package fsm
 
 import (
-	"cmp"
-	"encoding/binary"
 	"iter"
-	"math"
 	"slices"
 	"strings"
 
@@ -15,7 +12,7 @@ import (
 // when it needs one, so that bumps need not maintain it. The zero value is an empty timeline.
 //
 // A timeline is complete only for the state that [Timeline.Update] was given. It can also have stale keys, of versions that
-// have since been removed or got another time or state, so a query checks each key against the ledger.
+// have since been removed or got another position or state, so a query checks each key against the ledger.
 type Timeline struct {
 	revision uint64     // for which it is complete
 	keys     packed.Map // lane, timeKey → nothing
@@ -81,34 +78,10 @@ func (t *Timeline) keysOf(r *registry, entries iter.Seq[ledgerEntry]) (keys []st
 		if !t.lanes.contains(l) {
 			t.lanes = &laneList{l, t.lanes}
 		}
-		key := timeKey(e.timestamp, e.id, e.text)
+		key := r.positionOf(&e).timeKey()
 		keys = append(keys, l.prefix()+key, l.only(e.id).prefix()+key)
 	}
 	return keys
-}
-
-// A Position is the place of a version among those of all registries: newest first, and then by the other fields.
-type Position struct {
-	Timestamp                     int64
-	RegistryID, EntityID, Version string
-}
-
-func (p Position) compare(q Position) int {
-	if p.Timestamp != q.Timestamp {
-		return cmp.Compare(q.Timestamp, p.Timestamp)
-	}
-	return cmp.Or(strings.Compare(p.RegistryID, q.RegistryID), strings.Compare(p.EntityID, q.EntityID), strings.Compare(p.Version, q.Version))
-}
-
-// timeKey sorts like the positions in one registry.
-func timeKey(timestamp int64, id, version string) string {
-	return timePrefix(timestamp) + id + separator + version
-}
-
-const timePrefixSize = 8
-
-func timePrefix(timestamp int64) string {
-	return string(binary.BigEndian.AppendUint64(nil, uint64(math.MaxInt64-timestamp)))
 }
 
 // Update returns a timeline that is complete for r. It usually reads only the transactions that t lacks. It reads the whole
@@ -206,14 +179,12 @@ func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 	start := timePrefix(p.Timestamp)
 	switch id := t.Registry.r.id; {
 	case id == p.RegistryID:
-		start = timeKey(p.Timestamp, p.EntityID, p.Version) + separator
+		start = p.timeKey() + separator
 	case id < p.RegistryID:
 		start = timePrefix(p.Timestamp - 1)
 	}
 	for key := range t.Timeline.keys.Scan(l.prefix(), start) {
-		id, version, _ := strings.Cut(key[timePrefixSize:], separator)
-		timestamp := math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:timePrefixSize])))
-		return Position{timestamp, t.Registry.r.id, id, version}, true
+		return decodeTimeKey(t.Registry.r.id, key), true
 	}
 	return Position{}, false
 }

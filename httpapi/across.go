@@ -17,7 +17,7 @@ import (
 )
 
 // readAcross handles a read of all registries. render gets only those that the caller may read, sorted by id, so nothing
-// of the others can reach a response. A cursor consists of fields of the last result, separated by commas.
+// of the others can reach a response. A cursor consists of fields of the results, separated by commas.
 func readAcross[Resp, P any](parse func(*input) P, render func(*call, []fsm.Registry, P) (*response, error)) handler {
 	type read struct {
 		options cluster.ReadOptions
@@ -109,6 +109,7 @@ func (t *timelines) update(currentView func() fsm.View, registries []fsm.Registr
 type newestFilter struct {
 	fsm.NewestFilter
 	registryID string // "" for all
+	cursor     releaseCursor
 	limit      int
 }
 
@@ -129,8 +130,8 @@ func parseAllReleases(in *input) (p newestFilter) {
 	if include, given := in.bool("initial", "Include the versions that entities were created with. Default: true."); given {
 		p.SkipInitial = !include
 	}
-	if after := in.cursor(4); after != nil {
-		p.After = &fsm.Position{Timestamp: in.cursorNumber(after[0]), RegistryID: after[1], EntityID: after[2], Version: after[3]}
+	if p.cursor = in.releaseCursor(); p.cursor != (releaseCursor{}) {
+		p.After = new(p.cursor.after)
 	}
 	p.limit = cmp.Or(in.pageSize("limit", "The page size. Default: 100. A page also ends when it exceeds 8 MiB."), newestPage)
 	return p
@@ -167,8 +168,11 @@ func (c *call) allReleases(registries []fsm.Registry, p newestFilter) (*response
 		if err = cmp.Or(err, c.r.Context().Err()); err != nil {
 			return nil, fmt.Errorf("reading the ledgers: %w", err)
 		}
+		if p.cursor.hasListed(v.Position()) {
+			continue
+		}
 		if page.full() {
-			page.Next = fmt.Sprintf("%d,%s,%s,%s", last.Timestamp, last.RegistryID, last.EntityID, last.Version)
+			page.Next = p.cursor.between(last, v.Position())
 			break
 		}
 		info := page.add(&v.VersionInfo)

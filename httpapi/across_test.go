@@ -147,7 +147,8 @@ func TestQueriesAcrossRegistries(t *testing.T) {
 	})
 
 	for _, path := range []string{
-		"/releases?since=yesterday", "/releases?after=x", "/releases?after=0,a,b,c", "/releases?version=1.0.0",
+		"/releases?since=yesterday", "/releases?after=x", "/releases?after=0,a,b,c", "/releases?after=1,a,,*x*b*c", "/releases?after=1,a,,*1",
+		"/releases?version=1.0.0",
 		"/releases?registry=", "/releases?scheme=", "/releases?scheme=semver,builds", "/entities?after=x", "/entities?limit=0",
 		"/reservations?after=apps", "/dependents", "/dependents?name=", "/dependents?name=a%20b", "/dependents?name=a" + strings.Repeat(",a", 100),
 	} {

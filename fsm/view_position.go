@@ -1,0 +1,64 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"github.com/tesd/tesd/internal/version"
+)
+
+// A Position is the place of a version among those of all registries, newest first.
+//
+// Versions of one millisecond are in the order of their registries' ids, because the revisions of two registries cannot be
+// compared. Within a registry, the highest revision is first. Within a revision, the entities are in the order of their ids, and
+// the highest version of each is first.
+type Position struct {
+	Timestamp                     int64
+	RegistryID, EntityID, Version string
+	Revision                      uint64
+}
+
+func (r *registry) positionOf(e *ledgerEntry) Position {
+	return Position{Timestamp: e.timestamp, RegistryID: r.id, Revision: e.revision, EntityID: e.id, Version: e.text}
+}
+
+func (p Position) compare(q Position) int {
+	order := cmp.Or(
+		cmp.Compare(q.Timestamp, p.Timestamp),
+		strings.Compare(p.RegistryID, q.RegistryID),
+		cmp.Compare(q.Revision, p.Revision),
+		strings.Compare(p.EntityID, q.EntityID),
+	)
+	if order != 0 {
+		return order
+	}
+	return strings.Compare(highestFirst(p.Version), highestFirst(q.Version))
+}
+
+// highestFirst returns a key that sorts higher versions first. It ignores the entity's scheme, which a position does not know.
+func highestFirst(text string) string {
+	return invert(version.Adopt(version.SemVer{}, text).Key()) + separator + text
+}
+
+// timeKey sorts like the positions in one registry. Both numbers are subtracted from their maximum.
+//
+//	| timestamp (8 bytes) | revision (8 bytes) | entity id | separator | inverted version key | separator | version |
+func (p Position) timeKey() string {
+	revision := binary.BigEndian.AppendUint64(nil, math.MaxUint64-p.Revision)
+	return timePrefix(p.Timestamp) + string(revision) + p.EntityID + separator + highestFirst(p.Version)
+}
+
+func timePrefix(timestamp int64) string {
+	return string(binary.BigEndian.AppendUint64(nil, uint64(math.MaxInt64-timestamp)))
+}
+
+func decodeTimeKey(registryID, key string) Position {
+	p := Position{RegistryID: registryID}
+	p.Timestamp = math.MaxInt64 - int64(binary.BigEndian.Uint64([]byte(key[:8])))
+	p.Revision = math.MaxUint64 - binary.BigEndian.Uint64([]byte(key[8:16]))
+	p.EntityID, _, _ = strings.Cut(key[16:], separator)
+	p.Version = key[strings.LastIndex(key, separator)+1:]
+	return p
+}

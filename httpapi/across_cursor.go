@@ -1,0 +1,65 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/tesd/tesd/fsm"
+)
+
+// A releaseCursor tells where a page of the newest versions starts. It points into a tie, which are the versions of one registry
+// and millisecond. Its text is TIME,REGISTRY,ENTITY,VERSION, optionally followed by *REVISION*ENTITY*VERSION.
+//
+// Nodes up to 0.5.0 order a tie by entity and version, as text, and write only the first part. A list can change between them
+// and newer nodes, so both must read the other's cursors. An older node takes the second part for the end of VERSION. It then
+// repeats some versions of the tie, but omits none.
+type releaseCursor struct {
+	// listed is the last version of the tie that an older node has listed. Its entity and version are empty if there is none.
+	listed fsm.Position
+	// after is the last version that a newer node has listed, or else the start of the tie.
+	after fsm.Position
+}
+
+// releaseCursor reads the parameter after. It returns the zero value for the first page.
+func (in *input) releaseCursor() (c releaseCursor) {
+	fields := in.cursor(4)
+	if fields == nil {
+		return c
+	}
+	c.after = fsm.Position{Timestamp: in.cursorNumber(fields[0]), RegistryID: fields[1], Revision: math.MaxUint64}
+	rest := strings.Split(fields[3], "*")
+	c.listed = c.after
+	c.listed.EntityID, c.listed.Version = fields[2], rest[0]
+	if len(rest) == 1 {
+		return c
+	}
+	revision, err := strconv.ParseUint(rest[1], 10, 64)
+	if err != nil || len(rest) != 4 {
+		in.check("?after", errNotCursor)
+		return c
+	}
+	c.after.Revision, c.after.EntityID, c.after.Version = revision, rest[2], rest[3]
+	return c
+}
+
+// hasListed reports whether an older node has listed a version on an earlier page.
+func (c releaseCursor) hasListed(p fsm.Position) bool {
+	return isTie(p, c.listed) && cmp.Or(strings.Compare(p.EntityID, c.listed.EntityID), strings.Compare(p.Version, c.listed.Version)) <= 0
+}
+
+// between returns the cursor for the page that follows the one of c, between two versions.
+func (c releaseCursor) between(last, next fsm.Position) string {
+	if !isTie(last, next) {
+		return fmt.Sprintf("%d,%s,,", next.Timestamp, next.RegistryID)
+	}
+	listed := ","
+	if isTie(last, c.listed) {
+		listed = c.listed.EntityID + "," + c.listed.Version
+	}
+	return fmt.Sprintf("%d,%s,%s*%d*%s*%s", last.Timestamp, last.RegistryID, listed, last.Revision, last.EntityID, last.Version)
+}
+
+func isTie(p, q fsm.Position) bool { return p.Timestamp == q.Timestamp && p.RegistryID == q.RegistryID }
