@@ -131,7 +131,7 @@ func routes() []route {
 			"Search the entities of all registries. Only those that the caller may read; best matches first, paginated.", ""},
 		{"GET", "/releases", "allReleases", fsm.VerbRead, readAcross[client.ReleasesResponse](parseAllReleases, (*call).allReleases),
 			"List the versions of all registries. Only those that the caller may read; newest first, paginated. " +
-				"Versions of one millisecond are in ascending order of registry, entity and version, all compared as text. " +
+				"Versions of one millisecond are ordered by registry, and within a registry by descending revision. " +
 				"Versions without a known time are omitted.", ""},
 		{"GET", "/reservations", "allReservations", fsm.VerbRead, readAcross[client.AllReservationsResponse](parseAllReservations, (*call).allReservations),
 			"List the reservations of all registries. Only those that the caller may read; by default, the running and failed ones.", ""},

@@ -27,23 +27,23 @@ const read = (parameters) => api.json('/releases' + queryString({ initial: 'fals
 /** Identifies the versions that were released together. One transaction can record those of many dates. @param {Release} r */
 const releaseKey = (r) => `${r.registryId}-${r.revision}-${r.releaseTimestamp}`
 
-/** Returns the value of after for the page that follows a version. @param {Release} r */
-const cursor = (r) => [Date.parse(r.releaseTimestamp), r.registryId, r.entityId, r.version].join(',')
+/** Returns the value of after that skips the rest of a version's millisecond and registry. No entity id sorts that high. @param {Release} r */
+const cursor = (r) => [Date.parse(r.releaseTimestamp), r.registryId, '\uffff', ''].join(',')
 
-/** Reports whether the cluster lists a version before one of another entity. @param {Release} a @param {Release} b */
-function precedes(a, b) {
-  const newerBy = Date.parse(a.releaseTimestamp) - Date.parse(b.releaseTimestamp)
-  if (newerBy !== 0) return newerBy > 0
-  return a.registryId === b.registryId ? a.entityId < b.entityId : a.registryId < b.registryId
+/** Orders versions by time and registry, as every node does. Older nodes break ties differently. @param {Release} a @param {Release} b */
+function compare(a, b) {
+  const olderBy = Date.parse(b.releaseTimestamp) - Date.parse(a.releaseTimestamp)
+  if (olderBy !== 0 || a.registryId === b.registryId) return olderBy
+  return a.registryId < b.registryId ? -1 : 1
 }
 
-/** Reads a page that does not end within a release, unless that release fills the largest page. @param {Record<string, any>} parameters */
+/** Reads a page that does not end within a tie, such as one release, unless that tie fills the largest page. @param {Record<string, any>} parameters */
 async function readWholeReleases(parameters) {
   for (const limit of [pageSize, maxPageSize]) {
     const page = await read({ ...parameters, details: true, limit })
     const last = page.releases.at(-1)
     if (!page.next || !last) return page
-    const releases = page.releases.slice(0, page.releases.findIndex((r) => releaseKey(r) === releaseKey(last)))
+    const releases = page.releases.slice(0, page.releases.findIndex((r) => compare(r, last) === 0))
     if (releases.length > 0) return { releases, next: cursor(releases[releases.length - 1]) }
     if (limit === maxPageSize) return page
   }
@@ -107,8 +107,8 @@ async function readFiltered({ registry, kind, since, page: after }) {
   if (kind === 'versions') return { entries: entriesOf(releases), next }
   const last = next ? releases.at(-1) : undefined
   const builds = await read({ registry, since: last?.releaseTimestamp ?? since, after, scheme: buildSchemes, limit: maxPageSize })
-  const onThisPage = builds.releases.filter((build) => !last || precedes(build, last))
-  const merged = [...releases, ...onThisPage].sort((a, b) => Date.parse(b.releaseTimestamp) - Date.parse(a.releaseTimestamp))
+  const onThisPage = builds.releases.filter((build) => !last || compare(build, last) <= 0)
+  const merged = [...releases, ...onThisPage].sort((a, b) => compare(a, b) || (b.revision ?? 0) - (a.revision ?? 0))
   return { entries: entriesOf(merged), next, moreBuilds: Boolean(builds.next) }
 }
 
