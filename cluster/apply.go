@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 // ApplyBatch, Snapshot and Restore touch the machine, and raft calls them from one goroutine.
 type stateMachine struct {
 	machine     *fsm.Machine
+	blocks      fsm.BlockStore            // of every machine that it has; may be nil
 	published   atomic.Pointer[published] // never nil; its index never decreases
 	feed        *feed.Feed
 	checkpoints checkpoints // recent state hashes, for divergence checks
@@ -25,7 +27,7 @@ type stateMachine struct {
 
 	life   context.Context                               // of the node
 	fail   func(error)                                   // tells the node to stop
-	broken error                                         // sticky decoding error; owned by raft's goroutine
+	broken error                                         // why an entry could not be applied; permanent, and owned by raft's goroutine
 	alter  func(index uint64, entry fsm.Entry) fsm.Entry // see Config.altered
 }
 
@@ -35,8 +37,8 @@ type published struct {
 	newer chan struct{} // closed when the next state is published
 }
 
-func newStateMachine(life context.Context, fail func(error), m *metrics, snapshots *snapshots) *stateMachine {
-	s := &stateMachine{machine: fsm.New(), metrics: m, snapshots: snapshots, life: life, fail: fail}
+func newStateMachine(life context.Context, fail func(error), m *metrics, snapshots *snapshots, blocks fsm.BlockStore) *stateMachine {
+	s := &stateMachine{machine: fsm.NewWith(blocks), blocks: blocks, metrics: m, snapshots: snapshots, life: life, fail: fail}
 	s.feed = feed.New(s.machine.View())
 	s.published.Store(&published{s.machine.View(), make(chan struct{})})
 	return s
@@ -76,7 +78,7 @@ func (s *stateMachine) wait(ctx context.Context, enough func(fsm.View) bool) (fs
 }
 
 // ApplyBatch applies committed entries. The response to an entry with commands is its []fsm.Result,
-// or an error if this node cannot read it.
+// or an error if this node cannot apply the batch.
 func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	began := time.Now()
 	responses := make([]any, len(logs))
@@ -93,6 +95,9 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 			s.configured.Store(l.Index)
 		}
 	}
+	if s.broken != nil { // the machine may hold half an entry, and what readers cannot see must not be acknowledged
+		return slices.Repeat([]any{s.broken}, len(logs))
+	}
 	if s.publish() {
 		s.feed.Publish(s.view(), applied...)
 	}
@@ -100,23 +105,32 @@ func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	return responses
 }
 
-// apply applies one entry. An undecodable entry stops the node, which would diverge by skipping it.
+// apply applies one entry. If it cannot decode the entry, or read the history that a command needs, it stops the node, which
+// would diverge by going on.
 func (s *stateMachine) apply(l *raft.Log) any {
 	if s.broken != nil {
 		return s.broken
 	}
 	entry, err := fsm.DecodeEntry(l.Data)
 	if err != nil {
-		s.broken = fmt.Errorf("log entry %d of term %d: %w", l.Index, l.Term, err)
-		s.fail(s.broken)
-		return s.broken
+		return s.breakAt(l, err)
 	}
 	if s.alter != nil {
 		entry = s.alter(l.Index, entry)
 	}
-	results := s.machine.Apply(l.Index, entry)
+	results, err := s.machine.TryApply(l.Index, entry)
+	if err != nil {
+		return s.breakAt(l, err)
+	}
 	s.checkpoints.add(checkpoint{l.Index, s.machine.StateHash()})
 	return results
+}
+
+// breakAt stops the node because an entry cannot be applied, and returns the reason.
+func (s *stateMachine) breakAt(l *raft.Log, err error) error {
+	s.broken = fmt.Errorf("log entry %d of term %d: %w", l.Index, l.Term, err)
+	s.fail(s.broken)
+	return s.broken
 }
 
 // Apply applies one entry. Raft prefers ApplyBatch.

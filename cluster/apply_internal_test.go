@@ -13,7 +13,7 @@ import (
 
 // TestReadersNeverGoBack installs a snapshot that is older than the state, and then applies the log again.
 func TestReadersNeverGoBack(t *testing.T) {
-	a := newStateMachine(t.Context(), func(err error) { t.Error(err) }, newMetrics(), &snapshots{})
+	a := newStateMachine(t.Context(), func(err error) { t.Error(err) }, newMetrics(), &snapshots{}, nil)
 	var old bytes.Buffer
 	if _, err := a.view().WriteTo(&old); err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestReadersNeverGoBack(t *testing.T) {
 // TestNewerSnapshotStopsTheNode: the leader would send it again and again.
 func TestNewerSnapshotStopsTheNode(t *testing.T) {
 	var reason error
-	a := newStateMachine(t.Context(), func(err error) { reason = err }, newMetrics(), &snapshots{})
+	a := newStateMachine(t.Context(), func(err error) { reason = err }, newMetrics(), &snapshots{}, nil)
 	if err := a.Restore(io.NopCloser(strings.NewReader("tesd snapshot 9\n"))); err == nil || !errors.Is(reason, fsm.ErrNewerFormat) {
 		t.Errorf("restoring returns %v, and the node stops with %v", err, reason)
 	}

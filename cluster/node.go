@@ -90,7 +90,7 @@ func (n *Node) assemble() {
 	n.failed, n.fail = context.WithCancelCause(context.Background())
 	n.snapshots = &snapshots{log: n.log, disk: n.disk, minWeight: n.cfg.SnapshotBytes, trailingLogs: n.cfg.TrailingLogs}
 	n.snapshots.hurry, n.snapshots.stopPauses = context.WithCancel(n.life)
-	n.state = newStateMachine(n.life, n.fail, n.metrics, n.snapshots)
+	n.state = newStateMachine(n.life, n.fail, n.metrics, n.snapshots, n.disk.BlockStore(n.log))
 	n.state.alter = n.cfg.altered
 	n.snapshots.view = n.state.view
 	n.proposer = newProposer(n.port, n.health, n.metrics)

@@ -122,7 +122,7 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 func (n *Node) loadState() error {
 	began := time.Now()
 	id := n.bootstrap.currentIdentity()
-	s, err := n.disk.Recover(id.wasMember())
+	s, err := n.disk.Recover(id.wasMember(), n.state.blocks)
 	if err != nil {
 		return err
 	}

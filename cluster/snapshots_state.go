@@ -92,7 +92,7 @@ func (s *snapshot) Release() {
 func (s *stateMachine) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	counter := &io.LimitedReader{R: r, N: math.MaxInt64} // N falls by the size of the snapshot
-	m, err := fsm.Restore(counter)
+	m, err := fsm.RestoreWith(counter, s.blocks)
 	if err != nil {
 		err = fmt.Errorf("restoring a snapshot: %w", err)
 		if errors.Is(err, fsm.ErrNewerFormat) { // the leader would resend it forever

@@ -33,10 +33,6 @@ func IsDataDir(dir string) bool { return disk.IsDataDir(dir) }
 // [ErrDiskFailed] for a directory that a node would refuse to start from.
 func Salvage(dir string, logger hclog.Logger) (fsm.View, error) { return disk.Salvage(dir, logger) }
 
-// minFree is the free space that writes require, on top of two snapshots. The log file grows in 16 MiB
-// steps, and a follower cannot reject what the leader sends.
-const minFree = 32 << 20
-
 // checkSpace disables writes while the disk is nearly full, so that it does not fill up mid-write.
 func (n *Node) checkSpace() {
 	if n.cfg.Storage.Free == nil {
@@ -47,7 +43,7 @@ func (n *Node) checkSpace() {
 		n.log.Error("cannot determine the free disk space", "error", err)
 		return
 	}
-	required := minFree + 2*uint64(n.snapshots.lastSize())
+	required := disk.RequiredSpace(n.snapshots.lastSize())
 	n.metrics.free.Set(float64(free))
 	n.metrics.required.Set(float64(required))
 	n.health.noteFreeSpace(free, required)

@@ -45,6 +45,11 @@
 // One goroutine applies entries to the [Machine]. Any number of goroutines read a [View], which is immutable. They
 // share memory: maps are copy-on-write B-trees, and histories are append-only.
 //
+// # History on disk
+//
+// A machine with a [BlockStore] gives it each block of the history that is full, and keeps only the block's index. A read
+// from the store can fail, and such a failure never becomes the result of a command; see [Machine.TryApply].
+//
 // # Clocks
 //
 // The stamp of an entry is the leader's time. The machine never lets it decrease, and uses it for timestamps and

@@ -51,14 +51,20 @@ type Machine struct {
 	// epoch grows with each view. A view may share a registry from an earlier epoch, so writable copies it first.
 	epoch uint64
 
+	store BlockStore // nil to keep all history in memory
+
 	maxKeys      uint64 // MaxKeys, except in tests
 	backfillStep int    // likewise
 	scratch      [512]byte
 }
 
 // New returns the machine of a cluster that has not been bootstrapped.
-func New() *Machine {
+func New() *Machine { return NewWith(nil) }
+
+// NewWith is [New] for a machine that keeps its sealed history in a store, unless that is nil.
+func NewWith(store BlockStore) *Machine {
 	return &Machine{
+		store:      store,
 		state:      state{level: 1, registries: tree.New[string, *registry]()},
 		keyNumbers: make(map[keyName]uint64),
 		keysOf:     make(map[keyToken]uint64),
@@ -275,7 +281,7 @@ func (d *draft) commit() Result {
 	r.lastHash = t.Hash
 	r.stamp = t.Timestamp
 	r.causes = r.causes || t.causes()
-	r.history.append(t)
+	r.history.append(t, m.store)
 	if l := r.ledger; l != nil && (l.backfill == nil || l.backfill.next == t.Revision) {
 		l.essential = l.essential || m.usesLedger(d.c)
 		posting{l, d.view(), t, d.mayFree}.post()

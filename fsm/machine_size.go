@@ -3,8 +3,8 @@ package fsm
 // Size returns the counted size of the state, which estimates its live heap in bytes. It takes constant time.
 //
 // The size follows from the content of the state, and not from the allocator. So it is the same on every node and after a
-// restart, and it falls as soon as something is deleted or expires. It is not part of the state hash, and no command
-// depends on it, so a release may count differently.
+// restart, and it falls as soon as something is deleted or expires. The exception is that it omits the blocks that a
+// [BlockStore] has taken. It is not part of the state hash, and no command depends on it, so a release may count differently.
 func (v View) Size() int64 { return int64(v.s.size) }
 
 // An overhead is the memory that something takes besides its text: its structs and its share of trees and maps, on a 64-bit
@@ -14,7 +14,7 @@ const (
 	slotOverhead        = 640
 	fileOverhead        = 128
 	dependencyOverhead  = 120
-	blockOverhead       = 200
+	blockOverhead       = 250
 	attributionOverhead = 48
 	indexItemSize       = 2 // of a transaction in the attributions, or in the revisions of an entity
 	reservationOverhead = 180

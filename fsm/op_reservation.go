@@ -333,12 +333,12 @@ func (m *Machine) reservation(r *registry, number uint64) (*reservation, *Refusa
 	return v, nil
 }
 
-// endOf returns the result of the commit or abandon of a reservation again.
+// endOf returns the result of the commit or abandon of a reservation again, if the history still has it.
 func (m *Machine) endOf(r *registry, v *reservation) (Result, *Refusal) {
-	t, err := Registry{&m.state, r}.Transaction(v.end)
-	if err != nil {
+	if v.end < r.oldest {
 		return Result{}, refuse(CodeReservationEnded, "", "", v.name())
 	}
+	t := intact(Registry{&m.state, r}.Transaction(v.end))
 	return Result{Revision: v.end, Transaction: &t, Entities: r.entitiesAfter(t.Changes), Replayed: true}, nil
 }
 

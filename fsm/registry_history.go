@@ -24,20 +24,28 @@ type history struct {
 type block = blocks.Block[attributions]
 
 // append adds the next transaction.
-func (h *history) append(t *Transaction) {
+func (h *history) append(t *Transaction, store BlockStore) {
 	sealed := h.Append(t.Revision, t.PreviousHash, func(dst []byte) []byte {
 		e := codec.Encoder{Buf: dst}
 		t.encode(&e)
 		return e.Buf
 	})
 	if sealed != nil {
-		h.settle(sealed)
+		h.settle(sealed, store)
 	}
 	indexTransaction(&h.Open, t)
 }
 
-// settle takes note of a full block that has just been added, and whose index is complete.
-func (h *history) settle(b *block) { h.sealedSize += blockSize(b) }
+// settle offers a full block to the store, which may be nil, and counts what stays in memory. The block has just been
+// added, and its index is complete.
+func (h *history) settle(b *block, store BlockStore) {
+	if store != nil {
+		if stored, ok := store.Put(b.Data); ok {
+			b.Data, b.Stored = nil, stored
+		}
+	}
+	h.sealedSize += blockSize(b)
+}
 
 // drop removes the full blocks that have only revisions below oldest.
 func (h *history) drop(oldest uint64) {

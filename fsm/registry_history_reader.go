@@ -59,11 +59,3 @@ func (h *historyReader) open(b *block) (*blockReader, error) {
 	h.recent[0] = found
 	return &h.recent[0], nil
 }
-
-// intact returns a transaction that the machine has read back from its own state. An error means corrupt memory.
-func intact(t Transaction, err error) Transaction {
-	if err != nil {
-		panic("fsm: reading a stored transaction: " + err.Error())
-	}
-	return t
-}

@@ -303,13 +303,22 @@ func (s *snapshotWriter) audit(log []AuditEntry) {
 	s.endAbove(0, sectionAudit)
 }
 
+// block writes a block of the history. One that cannot be read fails the whole snapshot.
 func (s *snapshotWriter) block(b *block) {
+	if s.err != nil {
+		return
+	}
+	data, err := b.Bytes()
+	if err != nil {
+		s.err = fmt.Errorf("history block of revision %d: %w", b.First, err)
+		return
+	}
 	s.Bool(b.Compressed)
 	s.Uint(b.First)
 	s.Uint(uint64(b.Count))
 	s.Fixed(b.Previous[:])
 	s.Uint(uint64(b.Size))
-	s.Bytes(b.Data)
+	s.Bytes(data)
 	s.end(sectionBlock)
 }
 

@@ -24,14 +24,20 @@ var ErrBadSnapshot = errors.New("snapshot is not usable")
 // hash chain of each history, and the state hash. The error is [ErrBadSnapshot]. A forged snapshot, however
 // small, can take as much memory as the largest block of a history, since only the content of a block shows
 // that it is forged.
-func Restore(r io.Reader) (*Machine, error) { return restore(r, false) }
+func Restore(r io.Reader) (*Machine, error) { return restore(r, nil, false) }
+
+// RestoreWith is [Restore] for a machine that keeps its sealed history in a store; see [NewWith].
+func RestoreWith(r io.Reader, store BlockStore) (*Machine, error) { return restore(r, store, false) }
 
 // Load is Restore for a snapshot that this node wrote. It takes a quarter of the time, because it does not
 // compute the hashes of the full blocks. They are checked before anybody reads a transaction of the block.
-func Load(r io.Reader) (*Machine, error) { return restore(r, true) }
+func Load(r io.Reader) (*Machine, error) { return restore(r, nil, true) }
 
-func restore(r io.Reader, own bool) (*Machine, error) {
-	s := snapshotReader{r: bufio.NewReaderSize(r, 128<<10), own: own, m: New(), held: make(map[uint32]uint64)}
+// LoadWith is [Load] for a machine that keeps its sealed history in a store; see [NewWith].
+func LoadWith(r io.Reader, store BlockStore) (*Machine, error) { return restore(r, store, true) }
+
+func restore(r io.Reader, store BlockStore, own bool) (*Machine, error) {
+	s := snapshotReader{r: bufio.NewReaderSize(r, 128<<10), own: own, m: NewWith(store), held: make(map[uint32]uint64)}
 	if err := s.read(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadSnapshot, err)
 	}
@@ -331,7 +337,7 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 		s.next, s.last = t.Revision+1, t.Hash
 	}
 	if b.Compressed {
-		h.settle(stored)
+		h.settle(stored, s.m.store)
 	}
 	return nil
 }

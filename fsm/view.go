@@ -73,8 +73,14 @@ type planningOp interface {
 
 // Plan returns what a command would do, or why it would be refused. It ignores the idempotency key. It refuses a batch
 // with far too many changes without planning it, so the machine may find another error in that batch first.
+//
+// If the plan needs history that cannot be read, the refusal has [CodeNotReady].
 func (v View) Plan(c Command) (Plan, *Refusal) {
-	plan, refusal := v.s.plan(&c)
+	var plan *Plan
+	var refusal *Refusal
+	if err := catchReadFailure(func() { plan, refusal = v.s.plan(&c) }); err != nil {
+		refusal = refuse(CodeNotReady, "", "", "").because("%v", err)
+	}
 	if refusal != nil {
 		return Plan{}, refusal.about(&c)
 	}

@@ -100,7 +100,7 @@ func BenchmarkStart(b *testing.B) {
 		b.Run(fmt.Sprintf("entries=%d/bytes=%d", c.entries, c.size), func(b *testing.B) {
 			for b.Loop() {
 				storage, d := mustOpen(b, dir)
-				if s, err := d.Recover(true); err != nil || s.Last != uint64(c.entries) {
+				if s, err := d.Recover(true, nil); err != nil || s.Last != uint64(c.entries) {
 					b.Fatal(err)
 				}
 				mustClose(b, storage)

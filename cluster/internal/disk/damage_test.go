@@ -156,7 +156,7 @@ func TestDamagedSnapshot(t *testing.T) {
 			}
 			storage, d := mustOpen(t, dir)
 			defer storage.Close()
-			s, err := d.Recover(true)
+			s, err := d.Recover(true, nil)
 			if err != nil || s.Snapshot != 20 || s.Last != 90 || s.Size < 100 || s.Damage == nil || !strings.Contains(s.Damage.Error(), newest) {
 				t.Fatalf("the node starts with %+v, %v", s, err)
 			}

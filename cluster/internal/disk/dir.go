@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"github.com/tesd/tesd/cluster/internal/blockfile"
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 )
@@ -55,10 +56,17 @@ func OpenDir(dir string, logger hclog.Logger) (*Storage, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%w: %w", ErrFailed, err), log.Close())
 	}
+	history := blockfile.New(filepath.Join(dir, historyFile)) // the lock on the log covers this file too
+	closeAll := func() error {
+		history.Remove()
+		return log.Close()
+	}
 	return &Storage{
-		Log: log, Stable: log, Snapshots: snapshots, Close: log.Close, Checked: true, Name: file, Retained: retainedSnapshots,
+		Log: log, Stable: log, Snapshots: snapshots, Close: closeAll, Checked: true, Name: file, Retained: retainedSnapshots,
 		Free: func() (uint64, error) { return freeSpace(dir) },
 		Lost: opened.lost,
+
+		history: history,
 	}, nil
 }
 

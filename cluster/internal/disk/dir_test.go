@@ -90,7 +90,7 @@ func start(dir string) (fsm.View, error) {
 		_, err = d.Get([]byte(disk.IdentityKey))
 	}
 	if err == nil {
-		_, err = d.Recover(true)
+		_, err = d.Recover(true, nil)
 	}
 	var state fsm.View
 	if err == nil {

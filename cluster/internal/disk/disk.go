@@ -14,6 +14,8 @@
 //   - A snapshot that was removed or replaced is written again. See [Disk.LostSnapshot].
 //   - When the disk is nearly full, package cluster rejects writes and transfers leadership.
 //   - If a local snapshot fails, the node keeps the log and retries.
+//   - A block of the history that cannot be written stays in memory. One that cannot be read stops the node.
+//     See [Disk.BlockStore].
 package disk
 
 import (
@@ -25,6 +27,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/cluster/internal/blockfile"
 )
 
 // ErrFailed is exported as cluster.ErrDiskFailed.
@@ -51,6 +54,8 @@ type Storage struct {
 
 	// Lost returns an error if the stores were removed or replaced since they were opened. It may be nil.
 	Lost func() error
+
+	history *blockfile.File // nil to keep all history in memory
 }
 
 // A call is hung after hungTicks watchdog ticks. Counting ticks rather than time keeps a paused process
@@ -91,6 +96,8 @@ type operation struct {
 	what     string
 	from, to uint64 // log entries; 0 for other calls
 	ticks    int    // of the watchdog, while the call was in flight; guarded by Disk.mu
+
+	ofHistory bool // it uses the history file, which closing the storage does not disturb
 }
 
 func (o operation) String() string {
@@ -135,11 +142,16 @@ func (d *Disk) fail(op operation, cause error) error {
 	return d.Err()
 }
 
-// Busy reports whether any store operation is in flight.
+// Busy reports whether an operation on one of raft's stores is in flight.
 func (d *Disk) Busy() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.calls) > 0
+	for op := range d.calls {
+		if !op.ofHistory {
+			return true
+		}
+	}
+	return false
 }
 
 // call runs a store operation under the watchdog. The caller decides whether an error is fatal.
@@ -147,6 +159,11 @@ func (d *Disk) call(op operation, do func() error) error {
 	if err := d.Err(); err != nil {
 		return err
 	}
+	return d.watched(op, do)
+}
+
+// watched is call without the check that the disk has not failed.
+func (d *Disk) watched(op operation, do func() error) error {
 	d.mu.Lock()
 	d.calls[&op] = struct{}{}
 	d.mu.Unlock()

@@ -285,7 +285,7 @@ func TestDamagedEntry(t *testing.T) {
 				storage.Log = log
 			}
 			d := mustNew(t, storage)
-			_, err := d.Recover(true)
+			_, err := d.Recover(true, nil)
 			wantFailed(t, err, "reading log entry 5", c.want)
 			wantFailed(t, d.StoreLogs(entries(10, 10, 1)), "reading log entry 5") // the first failure is final
 		})

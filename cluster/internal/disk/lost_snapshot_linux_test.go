@@ -11,7 +11,7 @@ func TestSnapshotIsNotLostWithoutDescriptors(t *testing.T) {
 	dir, _ := used(t)
 	storage, d := mustOpen(t, dir)
 	defer storage.Close()
-	if _, err := d.Recover(true); err != nil {
+	if _, err := d.Recover(true, nil); err != nil {
 		t.Fatal(err)
 	}
 	var limit syscall.Rlimit

@@ -25,9 +25,9 @@ type State struct {
 }
 
 // Recover loads the startup state and checks that nothing is missing. member reports whether the node has
-// ever been a member. Corrupt snapshots are moved aside.
-func (d *Disk) Recover(member bool) (*State, error) {
-	s, err := d.recover()
+// ever been a member. Corrupt snapshots are moved aside. The machine keeps its sealed history in blocks, unless that is nil.
+func (d *Disk) Recover(member bool, blocks fsm.BlockStore) (*State, error) {
+	s, err := d.recover(blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -59,13 +59,13 @@ func (d *Disk) Recover(member bool) (*State, error) {
 
 // recover loads the newest usable snapshot and checks that the log continues from it. It falls back to an
 // older snapshot only if the log covers the gap to the newest.
-func (d *Disk) recover() (*State, error) {
+func (d *Disk) recover(blocks fsm.BlockStore) (*State, error) {
 	last, err := d.checkLog()
 	if err != nil {
 		return nil, err
 	}
-	s := &State{Machine: fsm.New(), Last: last.Index, lastTerm: last.Term}
-	if err := s.load(d.storage.Snapshots); err != nil {
+	s := &State{Machine: fsm.NewWith(blocks), Last: last.Index, lastTerm: last.Term}
+	if err := s.load(d.storage.Snapshots, blocks); err != nil {
 		return nil, err
 	}
 	newest := s.Snapshot
@@ -87,7 +87,7 @@ func (d *Disk) recover() (*State, error) {
 }
 
 // load reads the newest snapshot that can be used.
-func (s *State) load(store raft.SnapshotStore) (err error) {
+func (s *State) load(store raft.SnapshotStore, blocks fsm.BlockStore) (err error) {
 	if files, ok := store.(*fileSnapshots); ok {
 		if s.damaged, err = files.damaged(); err != nil {
 			return fmt.Errorf("%w: checking the snapshots: %w", ErrFailed, err)
@@ -98,7 +98,7 @@ func (s *State) load(store raft.SnapshotStore) (err error) {
 		return fmt.Errorf("%w: listing the snapshots: %w", ErrFailed, err)
 	}
 	for _, meta := range all {
-		machine, size, err := readSnapshot(store, meta.ID)
+		machine, size, err := readSnapshot(store, meta.ID, blocks)
 		if err == nil {
 			s.Machine, s.Snapshot, s.Size = machine, meta.Index, size
 			s.meta = meta
@@ -114,12 +114,12 @@ func (s *State) load(store raft.SnapshotStore) (err error) {
 	return nil
 }
 
-func readSnapshot(store raft.SnapshotStore, id string) (*fsm.Machine, int64, error) {
+func readSnapshot(store raft.SnapshotStore, id string, blocks fsm.BlockStore) (*fsm.Machine, int64, error) {
 	meta, r, err := store.Open(id)
 	if err != nil {
 		return nil, 0, err
 	}
-	machine, err := fsm.Load(r)
+	machine, err := fsm.LoadWith(r, blocks)
 	return machine, meta.Size, errors.Join(err, r.Close())
 }
 
@@ -146,7 +146,7 @@ func SalvageFrom(storage *Storage) (fsm.View, error) {
 	if err != nil {
 		return fsm.View{}, err
 	}
-	s, err := d.recover()
+	s, err := d.recover(nil) // salvaging writes nothing to a disk that may be failing
 	if err != nil {
 		return fsm.View{}, err
 	}

@@ -4,6 +4,7 @@ package blocks
 
 import (
 	"bytes"
+	"slices"
 	"sort"
 
 	"github.com/klauspost/compress/s2"
@@ -29,6 +30,8 @@ type Log[I any] struct {
 	// change once a copy has them. The open block is not compressed, and is empty only in an empty log.
 	Full []Block[I]
 	Open Block[I]
+
+	dropped int // blocks that were removed since Full was last copied
 }
 
 // A Block holds consecutive records.
@@ -37,8 +40,11 @@ type Block[I any] struct {
 	Count      int
 	Previous   [32]byte // hash of the record before the first
 	Size       int      // bytes of the records before compression
-	Data       []byte   // compressed if the block is full
-	Compressed bool
+	Compressed bool     // set if the block is full
+
+	// Exactly one of these has the bytes, unless the block is empty. Only a full block can be stored outside memory.
+	Data   []byte
+	Stored interface{ Read() ([]byte, error) }
 
 	Prose    bool // the records have enough text to be worth a slower compression
 	Unproven bool // the block was read from a disk, and the caller has not checked its hashes
@@ -84,6 +90,10 @@ func (l *Log[I]) Spare() int { return max(l.likelySize()-l.Open.Size, 0) }
 func (l *Log[I]) Drop(oldest uint64) (dropped []Block[I]) {
 	n := l.Find(oldest)
 	dropped, l.Full = l.Full[:n], l.Full[n:]
+	l.dropped += n
+	if l.dropped > len(l.Full) { // the array keeps the removed blocks alive
+		l.Full, l.dropped = slices.Clone(l.Full), 0
+	}
 	return dropped
 }
 
@@ -113,13 +123,22 @@ func (b *Block[I]) compress() {
 	b.Compressed = true
 }
 
+// Bytes returns the bytes of the block, from wherever they are.
+func (b *Block[I]) Bytes() ([]byte, error) {
+	if b.Stored != nil {
+		return b.Stored.Read()
+	}
+	return b.Data, nil
+}
+
 // Decompress returns the records of the block, in spare if that is large enough.
 func (b *Block[I]) Decompress(spare []byte) ([]byte, error) {
-	if !b.Compressed {
-		return b.Data, nil
+	data, err := b.Bytes()
+	if err != nil || !b.Compressed {
+		return data, err
 	}
-	if size, err := s2.DecodedLen(b.Data); err != nil || size != b.Size || size > MaxSize {
+	if size, err := s2.DecodedLen(data); err != nil || size != b.Size || size > MaxSize {
 		return nil, codec.ErrMalformed
 	}
-	return s2.Decode(spare, b.Data)
+	return s2.Decode(spare, data)
 }
