@@ -37,13 +37,13 @@ func (r *Remote) StoreContents(ctx context.Context, c *client.Client, list conte
 	return nil
 }
 
-// checkContains rejects a malformed value of --contains, before the cluster is called.
+// checkContains rejects a malformed value of --contains. Only the scheme of the component can judge the constraint.
 func checkContains(text string) error {
 	id, within, _ := splitRelease(text)
 	if fsm.CheckEntityID(id) != nil || within == "" {
 		return Usagef("--contains %q is not ENTITY@CONSTRAINT, such as auth@1.7.3 or 'auth@<1.7.4'", text)
 	}
-	return checkConstraint("--contains", within)
+	return nil
 }
 
 // newSearch returns a search for the components that the values of --contains name.

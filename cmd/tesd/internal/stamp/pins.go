@@ -49,8 +49,10 @@ func (s *stamper) checkRivals(ctx context.Context, p *site) error {
 		if rival.selected || rival.version == e.version || !rival.finds(at) {
 			continue
 		}
-		isMentioned := strings.Contains(p.file.Text, rival.ID)
-		if !isMentioned && rival.CurrentVersion != at.Text {
+		// An equal version alone may be a placeholder, such as the one that a new chart has.
+		isMentioned := mentions(p.file, rival)
+		looksOwn := mentions(p.file, e) || at.Text == "0.0.0"
+		if !isMentioned && (looksOwn || rival.CurrentVersion != at.Text) {
 			continue
 		}
 		fitsRival, err := s.knows(ctx, rival, isFound)
@@ -72,6 +74,11 @@ func (s *stamper) checkRivals(ctx context.Context, p *site) error {
 		}
 	}
 	return nil
+}
+
+// mentions reports whether a file has the last part of an entity's id, such as shop for product:shop.
+func mentions(f *manifest.File, e *entity) bool {
+	return strings.Contains(f.Text, e.ID[strings.LastIndexAny(e.ID, ":/")+1:])
 }
 
 var (
