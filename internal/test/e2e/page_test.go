@@ -62,7 +62,7 @@ func TestPage(t *testing.T) {
 	second.want("#trouble", "The cluster is unreachable. Retrying.")
 }
 
-// TestPageGraph opens the graph in a cluster without packages, after the node that served the page has died.
+// TestPageGraph saves an entity and opens the graph in a cluster without packages, after the node that served the page has died.
 func TestPageGraph(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -72,11 +72,15 @@ func TestPageGraph(t *testing.T) {
 	p.want("#where, main h2", "Registry "+client.DefaultRegistry, "Entities")
 	p.want("#registries", "All registries "+client.DefaultRegistry+" shop")
 	p.choose("*")
+	p.eval(`location.hash = "#/edit?entity=%s"`, hot)
+	p.write("#field-description", "Saved at another node")
 	for _, other := range c.Nodes[1:] {
 		p.until(`performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other.URL+"/livez")
 	}
 	c.Kill(c.Nodes[0])
 	c.Leader()
+	p.click("main", "Save")
+	p.wantPart("tes-entity .head", "Saved at another node")
 	p.click("nav", "Access")
 	p.wantPart(".notice", "has not sent this view. Open the page at")
 	p.click("nav", "Graph")
