@@ -53,9 +53,9 @@ func (s site) foldsBuildNumbers() {
 	targets := []client.Target{{EntityID: "cli", Scope: client.Patch}, {EntityID: "zz-build", Scope: client.Next}}
 	s.must(s.api.Bump(s.t.Context(), client.BumpRequest{Targets: &targets}))
 	s.visit(p, "releases")
-	p.want(".feed .name", "cli")
+	p.want(".feed .name", "cli", "zz-build")
 	p.click("main", "Older")
-	p.want(".builds .name", "zz-build", "build")
+	p.want(".builds .name", "build")
 }
 
 // drawsALargeGraph previews a bump with the keyboard, and expands a graph that is too large to draw at once.
