@@ -15,7 +15,7 @@ func (v View) Reach(c Command) int {
 		return 0
 	}
 	if op, ok := c.Op.(reachingOp); ok {
-		return max(1, op.reach(v.s.registryOrEmpty(c.Registry).r))
+		return max(1, op.reach(v.s.registryOrEmpty(c.Registry).registry))
 	}
 	return 1
 }

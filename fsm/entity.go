@@ -121,7 +121,7 @@ func (e *Entity) scheme() version.Scheme {
 }
 
 // Inherit returns e as a put or an apply would store it: an omitted scheme or group is that of the existing entity.
-func (r Registry) Inherit(e Entity) Entity { return r.r.inherit(e) }
+func (r Registry) Inherit(e Entity) Entity { return r.registry.inherit(e) }
 
 // inherit also gives each value one spelling, so that equal entities have equal hashes: no group is nil, and SemVer is "".
 func (r *registry) inherit(e Entity) Entity {

@@ -57,25 +57,25 @@ type filler struct {
 
 // history posts the kept transactions. Before the ledger, Reuse needed no right, so it applies to every entity.
 func (f *filler) history() bool {
-	for reader := f.reader(); f.next <= f.r.revision && f.budget > 0; {
+	for reader := f.reader(); f.next <= f.registry.revision && f.budget > 0; {
 		t := intact(reader.transaction(f.next))
-		posting{f.r.ledger, f.Registry, &t, func(string) bool { return true }}.post()
+		posting{f.registry.ledger, f.Registry, &t, func(string) bool { return true }}.post()
 		f.budget -= 1 + len(t.Versions())
 	}
-	return f.next > f.r.revision
+	return f.next > f.registry.revision
 }
 
 // entities enters the current version of each entity, because the transaction that released it may have been dropped.
 func (f *filler) entities() (done bool) {
 	done = true
-	f.r.slots.Ascend(f.entity, func(id string, s *slot) bool {
+	f.registry.slots.Ascend(f.entity, func(id string, s *slot) bool {
 		f.entity = id
 		if f.budget <= 0 {
 			done = false
 			return false
 		}
-		f.r.ledger.setHorizon(s, s.version)
-		f.r.ledger.assumeReleased(s, s.version)
+		f.registry.ledger.setHorizon(s, s.version)
+		f.registry.ledger.assumeReleased(s, s.version)
 		f.budget--
 		return true
 	})
@@ -87,7 +87,7 @@ func (f *filler) entities() (done bool) {
 
 // reservations enters the versions of the reservations that were made in the dropped history.
 func (f *filler) reservations() bool {
-	for v := range f.r.holds.after(f.reservation) {
+	for v := range f.registry.holds.after(f.reservation) {
 		if v.number >= f.start {
 			break
 		}
@@ -96,7 +96,7 @@ func (f *filler) reservations() bool {
 		}
 		f.reservation = v.number
 		f.budget--
-		switch f.r.holds.stateOf(v) { // the versions of a freed or reverted one are not entered
+		switch f.registry.holds.stateOf(v) { // the versions of a freed or reverted one are not entered
 		case Open:
 			f.enter(v, VersionReserved, v.number)
 		case Abandoned:
@@ -113,7 +113,7 @@ func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
 	t := intact(v.transaction())
 	ref := requestOf(&t).Ref
 	for _, c := range t.Reserved {
-		e := f.r.ledger.find(f.r.slot(c.EntityID), c.NewVersion)
+		e := f.registry.ledger.find(f.registry.slot(c.EntityID), c.NewVersion)
 		if e.revision == 0 {
 			e.state = state
 			e.revision = revision
@@ -121,7 +121,7 @@ func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
 		}
 		e.timestamp = cmp.Or(e.timestamp, t.Timestamp)
 		e.ref = cmp.Or(e.ref, ref)
-		f.r.ledger.put(e)
+		f.registry.ledger.put(e)
 		f.budget--
 	}
 }
@@ -129,7 +129,7 @@ func (f *filler) enter(v *reservation, state VersionState, revision uint64) {
 // setHorizons notes the versions at which the entities of a transaction first appear in a truncated history.
 func (p posting) setHorizons() {
 	for _, c := range p.t.Changes {
-		s := p.r.r.slot(c.EntityID)
+		s := p.view.registry.slot(c.EntityID)
 		p.setHorizon(s, cmp.Or(c.OldVersion, c.NewVersion))
 		if c.OldVersion != "" {
 			p.assumeReleased(s, c.OldVersion)

@@ -111,7 +111,7 @@ func (l *ledger) noteDescribe(revision uint64) { l.setNumber(tableDescribed, rev
 
 // addDetails completes the details of a version.
 func (a *annotator) addDetails(details *Details, stored *storedDetails) (err error) {
-	l, body := a.r.ledger, stored.body()
+	l, body := a.registry.ledger, stored.body()
 	details.Repository, details.URL = body.repository, body.url
 	for _, ordinal := range body.packages {
 		details.Packages = append(details.Packages, l.packageOf(ordinal))
@@ -119,7 +119,7 @@ func (a *annotator) addDetails(details *Details, stored *storedDetails) (err err
 	for ordinal, text := range stored.requirements() {
 		details.Requires = append(details.Requires, Requirement{l.packageOf(ordinal), string(text)})
 	}
-	if body.notes.revision >= a.r.oldest {
+	if body.notes.revision >= a.registry.oldest {
 		details.Notes, err = a.readNotes(body.notes)
 	}
 	return err
@@ -156,18 +156,18 @@ type Dependent struct {
 // the entity from. A version appears once for each such requirement.
 func (r Registry) Dependents(name, from string) iter.Seq[Dependent] {
 	return func(yield func(Dependent) bool) {
-		if !r.s.has(versionsHaveDetails) {
+		if !r.state.has(versionsHaveDetails) {
 			return
 		}
 		// The index lists every entity that has ever required the package, so that a bump need not update it.
-		for key, value := range r.r.ledger.records.Scan(tableDependents+name+separator, from) {
+		for key, value := range r.registry.ledger.records.Scan(tableDependents+name+separator, from) {
 			id, ecosystem, _ := strings.Cut(key, separator)
-			s := r.r.live(id)
+			s := r.registry.live(id)
 			if s == nil {
 				continue
 			}
 			wanted, _ := binary.Uvarint(value)
-			current := r.r.ledger.find(s, s.version)
+			current := r.registry.ledger.find(s, s.version)
 			for ordinal, text := range current.details.requirements() {
 				if ordinal == wanted && !yield(Dependent{id, s.version, Requirement{Package{ecosystem, name}, string(text)}}) {
 					return
@@ -180,13 +180,13 @@ func (r Registry) Dependents(name, from string) iter.Seq[Dependent] {
 // Provider returns the entity that was last described as a package, and its current version. An entity whose current
 // version has no details counts as the package that has its id as the name.
 func (r Registry) Provider(p Package) (EntityVersion, bool) {
-	if !r.s.has(versionsHaveDetails) {
+	if !r.state.has(versionsHaveDetails) {
 		return EntityVersion{}, false
 	}
-	if s := r.r.storedProvider(p); s != nil {
+	if s := r.registry.storedProvider(p); s != nil {
 		return EntityVersion{s.def.ID, s.version}, true
 	}
-	if s := r.r.live(p.Name); s != nil && r.r.ledger.find(s, s.version).details.commit == "" {
+	if s := r.registry.live(p.Name); s != nil && r.registry.ledger.find(s, s.version).details.commit == "" {
 		return EntityVersion{s.def.ID, s.version}, true
 	}
 	return EntityVersion{}, false

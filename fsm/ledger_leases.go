@@ -32,7 +32,7 @@ func (v View) Leases() iter.Seq[HeldLease] {
 			if !r.HasLeases() {
 				continue
 			}
-			for key, value := range r.r.ledger.records.Scan(tableLeases, "") {
+			for key, value := range r.registry.ledger.records.Scan(tableLeases, "") {
 				held := decodeHeldLease(key, value)
 				held.Registry = r.ID()
 				if !yield(held) {
@@ -46,7 +46,7 @@ func (v View) Leases() iter.Seq[HeldLease] {
 // HasLeases reports whether a run holds a lease on one of the registry's releases.
 func (r Registry) HasLeases() bool {
 	open, _ := r.OpenReservations()
-	return open > 0 && r.s.has(releasesHaveState) && r.r.ledger.uses(tableLeases)
+	return open > 0 && r.state.has(releasesHaveState) && r.registry.ledger.uses(tableLeases)
 }
 
 func leaseKey(number uint64, run string) string {

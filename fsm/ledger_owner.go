@@ -132,10 +132,10 @@ func (d *draft) own(id string, s *Source) {
 // Owners iterates over the entities that have an owner, ordered by id. Deleted entities keep theirs.
 func (r Registry) Owners() iter.Seq2[string, Owner] {
 	return func(yield func(string, Owner) bool) {
-		if !r.s.has(releasesHaveState) {
+		if !r.state.has(releasesHaveState) {
 			return
 		}
-		for id, value := range r.r.ledger.records.Scan(tableOwners, "") {
+		for id, value := range r.registry.ledger.records.Scan(tableOwners, "") {
 			if !yield(id, decodeOwner(value)) {
 				return
 			}

@@ -10,7 +10,7 @@ import (
 // not depend on when its cluster was upgraded.
 type posting struct {
 	*ledger
-	r       Registry
+	view    Registry
 	t       *Transaction
 	mayFree func(id string) bool // whether Reuse applies to an entity
 }
@@ -38,7 +38,9 @@ func (p posting) post() {
 	}
 }
 
-func (p posting) entry(c Change) ledgerEntry { return p.find(p.r.r.slot(c.EntityID), c.NewVersion) }
+func (p posting) entry(c Change) ledgerEntry {
+	return p.find(p.view.registry.slot(c.EntityID), c.NewVersion)
+}
 
 // enter puts an entry that got its state from this transaction.
 func (p posting) enter(e ledgerEntry, state VersionState) {
@@ -67,7 +69,7 @@ func (p posting) allocate() {
 	}
 	for request, changes := range all.split(p.t) {
 		for _, c := range changes {
-			s := p.r.r.slot(c.EntityID)
+			s := p.view.registry.slot(c.EntityID)
 			e := s.ledgerEntry(c.NewVersion)
 			if cause := cmp.Or(c.Cause, request.EntityID); cause != "" && cause != e.id {
 				e.cause, e.implied = p.intern(cause), c.Cause == ""
@@ -106,7 +108,7 @@ func (p posting) endReservation() {
 	for _, c := range p.t.Reserved {
 		e := p.entry(c)
 		e.reservation = request.Reservation
-		recordReverted := e.recorded && e.state == VersionReverted && p.r.s.has(recordsCanBeReverted)
+		recordReverted := e.recorded && e.state == VersionReverted && p.view.state.has(recordsCanBeReverted)
 		switch {
 		case recordReverted && p.t.Kind == KindCommit:
 			p.enter(e, VersionReleased)
@@ -141,12 +143,12 @@ func (p posting) reopen() {
 
 // revert switches the versions of the original transaction between released and reverted, or removes those that Reuse frees.
 func (p posting) revert() {
-	mark := p.r.r.holds.mark(p.t.Revision)
+	mark := p.view.registry.holds.mark(p.t.Revision)
 	for _, c := range p.revertedVersions(mark.original) {
 		e := p.entry(c)
 		switch {
 		case e.revision != mark.original && e.revision != 0: // another transaction released it
-		case e.revision == 0 && e.recorded && p.r.s.has(recordsCanBeReverted): // a record has only vouched for it
+		case e.revision == 0 && e.recorded && p.view.state.has(recordsCanBeReverted): // a record has only vouched for it
 		case mark.final && p.canFree(&e):
 			p.remove(e)
 			if e.signature != "" { // a bump with Once must still learn that it was reverted
@@ -161,22 +163,22 @@ func (p posting) revert() {
 		}
 	}
 	for _, c := range p.t.Changes {
-		p.assumeReleased(p.r.r.slot(c.EntityID), c.NewVersion)
+		p.assumeReleased(p.view.registry.slot(c.EntityID), c.NewVersion)
 	}
 }
 
 // revertedVersions returns what the original transaction released, except for the entities that this revert leaves out.
 func (p posting) revertedVersions(original uint64) []Change {
-	if original < p.r.r.oldest { // only the revert itself is left
+	if original < p.view.registry.oldest { // only the revert itself is left
 		versions := slices.Clone(p.t.Versions())
 		for i, c := range versions {
-			if s := p.r.r.slot(c.EntityID); s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {
+			if s := p.view.registry.slot(c.EntityID); s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {
 				versions[i].NewVersion = c.OldVersion
 			}
 		}
 		return versions
 	}
-	t := intact(p.r.reader().transaction(original))
+	t := intact(p.view.reader().transaction(original))
 	back := make(map[string]bool, len(p.t.Changes))
 	for _, c := range p.t.Changes {
 		back[c.EntityID] = true

@@ -120,7 +120,7 @@ func (r Registry) named(op Op) []string {
 		ids = op.named(r)
 	}
 	if op.kind().spec().verb == VerbBump {
-		return r.r.withGroups(ids)
+		return r.registry.withGroups(ids)
 	}
 	return ids
 }
@@ -128,7 +128,7 @@ func (r Registry) named(op Op) []string {
 // namedByReservation returns the entities that the request for a reservation has named. It returns nothing for an unknown
 // reservation, since the command will be refused anyway.
 func (r Registry) namedByReservation(number uint64) []string {
-	v := r.r.holds.reservation(number)
+	v := r.registry.holds.reservation(number)
 	if v == nil {
 		return nil
 	}
@@ -138,18 +138,18 @@ func (r Registry) namedByReservation(number uint64) []string {
 // namedByTransaction is namedByReservation for a revert. It follows a revert back to its original, and a commit or an
 // abandon back to its reservation.
 func (r Registry) namedByTransaction(revision uint64) []string {
-	if revision < r.r.oldest || revision > r.r.revision {
+	if revision < r.registry.oldest || revision > r.registry.revision {
 		return nil
 	}
-	revision = cmp.Or(r.r.holds.mark(revision).original, revision)
-	if revision < r.r.oldest { // nobody knows what the original named, so it takes the right for all entities
+	revision = cmp.Or(r.registry.holds.mark(revision).original, revision)
+	if revision < r.registry.oldest { // nobody knows what the original named, so it takes the right for all entities
 		return []string{""}
 	}
 	t := intact(r.reader().transaction(revision))
 	if t.Kind == KindCommit || t.Kind == KindAbandon {
 		return r.namedByReservation(requestOf(&t).Reservation)
 	}
-	if t.Kind == KindRecord && r.s.has(recordsCanBeReverted) {
+	if t.Kind == KindRecord && r.state.has(recordsCanBeReverted) {
 		return request{Targets: requestOf(&t).Versions}.named()
 	}
 	return requestOf(&t).named()

@@ -49,7 +49,7 @@ func (op Apply) named(r Registry) (ids []string) {
 	}
 	ids = r.namedByWrite(op.Entities...)
 	if op.Prune {
-		for id, s := range r.r.slots.Scan {
+		for id, s := range r.registry.slots.Scan {
 			if !s.gone && !listed[id] {
 				ids = append(ids, id)
 			}
@@ -66,7 +66,7 @@ func (op Apply) reach(r *registry) int {
 }
 
 func (op Apply) plan(r Registry) (*Plan, *Refusal) {
-	plan, refusal := r.r.planApply(r.s.level, &op)
+	plan, refusal := r.registry.planApply(r.state.level, &op)
 	if refusal != nil {
 		return nil, refusal
 	}

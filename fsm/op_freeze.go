@@ -53,7 +53,9 @@ func (op Freeze) execute(d *draft) (Result, *Refusal) {
 }
 
 // Frozen reports whether the registry is frozen, and why.
-func (r Registry) Frozen() (reason string, frozen bool) { return r.r.freeze.Reason, r.r.freeze.Frozen }
+func (r Registry) Frozen() (reason string, frozen bool) {
+	return r.registry.freeze.Reason, r.registry.freeze.Frozen
+}
 
 // FreezeAll freezes every registry at a time in Unix milliseconds, first raising the feature level if necessary. Call it
 // on a machine that [Restore] made, before it applies any log.
@@ -63,6 +65,6 @@ func (m *Machine) FreezeAll(now int64, reason string) {
 		m.upgrade(featureLevel(registriesCanBeFrozen))
 	}
 	for r := range m.View().Registries() {
-		Freeze{true, reason}.execute(&draft{m: m, r: r.r, c: &Command{Actor: System.Actor}})
+		Freeze{true, reason}.execute(&draft{m: m, r: r.registry, c: &Command{Actor: System.Actor}})
 	}
 }

@@ -158,8 +158,8 @@ func (op Record) planOf(r *registry, all []recording) *Plan {
 }
 
 func (op Record) plan(r Registry) (*Plan, *Refusal) {
-	all, refusal := op.resolve(r.r)
-	return op.planOf(r.r, all), refusal
+	all, refusal := op.resolve(r.registry)
+	return op.planOf(r.registry, all), refusal
 }
 
 // execute enters the versions as released. If a release has reserved one of them, plans that were made before

@@ -77,10 +77,10 @@ func (op Reserve) plan(r Registry) (*Plan, *Refusal) {
 	}
 	if plan.Allocated != nil {
 		plan.Changes = plan.Allocated
-		plan.finish(r.r)
+		plan.finish(r.registry)
 	}
 	if op.Claim != nil {
-		return plan, op.Claim.admit(r.r, plan.Changes)
+		return plan, op.Claim.admit(r.registry, plan.Changes)
 	}
 	return plan, nil
 }

@@ -122,7 +122,7 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	back, moved := r.r.planRevert(t.Changes)
+	back, moved := r.registry.planRevert(t.Changes)
 	plan := &Plan{Changes: back}
 	if t.Allocated != nil {
 		plan.Allocated = slices.Clone(back)
@@ -133,14 +133,14 @@ func (op Revert) plan(r Registry) (*Plan, *Refusal) {
 	}
 	nothingLeft := len(plan.Changes) == 0 && len(plan.Allocated) == 0
 	if len(moved) == 0 || op.Rest && !nothingLeft {
-		return plan.finish(r.r), nil
+		return plan.finish(r.registry), nil
 	}
 	refusal = refuse(CodeVersionConflict, moved[0].EntityID, "", "")
 	refusal.Findings = moved
 	switch {
 	case nothingLeft:
 		refusal.Actual = "0"
-	case r.s.has(revertCountsEntities):
+	case r.state.has(revertCountsEntities):
 		refusal.Actual = countOthers(&t, back)
 	default:
 		refusal.Actual = countVersions(plan)
@@ -190,23 +190,23 @@ func (op Revert) execute(d *draft) (Result, *Refusal) {
 func (op Revert) target(r Registry) (t Transaction, _ *Refusal) {
 	revision := strconv.FormatUint(op.Revision, 10)
 	switch {
-	case op.Revision == 0 || op.Revision > r.r.revision:
+	case op.Revision == 0 || op.Revision > r.registry.revision:
 		return t, refuse(CodeNoRevision, "", "", revision)
-	case op.Revision < r.r.oldest:
+	case op.Revision < r.registry.oldest:
 		return t, refuse(CodeCompacted, "", "", revision)
-	case r.r.holds.reverted(op.Revision):
+	case r.registry.holds.reverted(op.Revision):
 		return t, refuse(CodeReverted, "", "", revision)
 	}
 	t = intact(r.Transaction(op.Revision))
 	switch {
 	case t.Kind == KindBump, t.Kind == KindBatch, t.Kind == KindCommit:
 		return t, nil
-	case t.Kind == KindRecord && !r.s.has(recordsCanBeReverted):
+	case t.Kind == KindRecord && !r.state.has(recordsCanBeReverted):
 		return t, refuseShape([]Problem{{"revision", "is a record, which can be reverted only once all nodes run a newer tesd"}})
 	case t.Kind != KindRevert && t.Kind != KindRecord:
 		const revertible = "only a bump, a batch, a commit, a record and a revert can be reverted"
 		return t, refuseShape([]Problem{{"revision", "is a " + t.Kind.String() + "; " + revertible}})
-	case r.r.holds.mark(op.Revision).final:
+	case r.registry.holds.mark(op.Revision).final:
 		return t, refuseShape([]Problem{{"revision", "is a revert that freed its versions, which is final"}})
 	}
 	if op.Reuse {

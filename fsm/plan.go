@@ -60,13 +60,13 @@ type planner struct {
 }
 
 func (r Registry) planner(hotfixes bool) planner {
-	return planner{r: r.r, level: r.s.level, now: r.s.stamp, hotfixes: hotfixes}
+	return planner{r: r.registry, level: r.state.level, now: r.state.stamp, hotfixes: hotfixes}
 }
 
 // plan returns the earlier result of a bump with Once, or else the new versions.
 func (b Bump) plan(r Registry) (*Plan, *Refusal) {
 	if b.Once {
-		if plan, refusal := r.r.repeat(&b); plan != nil || refusal != nil {
+		if plan, refusal := r.registry.repeat(&b); plan != nil || refusal != nil {
 			return plan, refusal
 		}
 	}
@@ -74,7 +74,7 @@ func (b Bump) plan(r Registry) (*Plan, *Refusal) {
 	if refusal := p.bump(&b); refusal != nil {
 		return nil, refusal
 	}
-	return p.finish(r.r), nil
+	return p.finish(r.registry), nil
 }
 
 // plan plans the requests in order with one planner, so that each counts from the versions of those before it.
@@ -97,7 +97,7 @@ func (b Batch) plan(r Registry) (*Plan, *Refusal) {
 		}
 	}
 	p.Changes, p.Allocated = slices.Concat(changes...), slices.Concat(allocated...)
-	return p.finish(r.r), nil
+	return p.finish(r.registry), nil
 }
 
 // bump adds the changes of one request to the plan. A plain bump skips the cascade, which would give the same result.

@@ -59,7 +59,7 @@ func (r Registry) namedByWrite(entities ...Entity) (ids []string) {
 			groups = append(groups, e.group())
 		}
 	}
-	return r.r.appendMembers(ids, groups)
+	return r.registry.appendMembers(ids, groups)
 }
 
 // checkSameScheme reports an entity whose scheme differs from that of another member of its group.

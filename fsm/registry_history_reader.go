@@ -15,7 +15,7 @@ type historyReader struct {
 	recent  [4]blockReader // most recently used first
 }
 
-func (r Registry) reader() *historyReader { return &historyReader{history: &r.r.history} }
+func (r Registry) reader() *historyReader { return &historyReader{history: &r.registry.history} }
 
 // A blockReader holds a decompressed block and the offsets of the transactions found so far.
 type blockReader struct {

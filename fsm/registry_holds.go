@@ -142,7 +142,7 @@ func (r Registry) reserveOf(v *reservation) (Transaction, error) {
 		return r.Transaction(v.number)
 	}
 	t, err := v.transaction()
-	t.ClusterID, t.RegistryID, t.PreviousHash = r.lineage().cluster(v.number), r.r.id, v.previous
+	t.ClusterID, t.RegistryID, t.PreviousHash = r.lineage().cluster(v.number), r.registry.id, v.previous
 	t.setIDAndHash()
 	return t, err
 }

@@ -136,31 +136,31 @@ func (v View) Registries() iter.Seq[Registry] {
 
 // Registry is one registry of a [View]. It is immutable and safe for concurrent use.
 type Registry struct {
-	s *state
-	r *registry
+	state    *state
+	registry *registry
 }
 
 // ID returns the id of the registry.
-func (r Registry) ID() string { return r.r.id }
+func (r Registry) ID() string { return r.registry.id }
 
 // Revision returns the number of the last transaction, 0 before the first.
-func (r Registry) Revision() uint64 { return r.r.revision }
+func (r Registry) Revision() uint64 { return r.registry.revision }
 
 // OldestRevision returns the oldest transaction that is kept, 1 before the first.
-func (r Registry) OldestRevision() uint64 { return r.r.oldest }
+func (r Registry) OldestRevision() uint64 { return r.registry.oldest }
 
 // LastTimestamp returns the time of the last transaction in Unix milliseconds, 0 before the first.
-func (r Registry) LastTimestamp() int64 { return r.r.stamp }
+func (r Registry) LastTimestamp() int64 { return r.registry.stamp }
 
 // LastHash returns the hash of the last transaction.
-func (r Registry) LastHash() Hash { return r.r.lastHash }
+func (r Registry) LastHash() Hash { return r.registry.lastHash }
 
 // Len returns the number of entities.
-func (r Registry) Len() int { return r.r.entities }
+func (r Registry) Len() int { return r.registry.entities }
 
 // Entity returns an entity by its id.
 func (r Registry) Entity(id string) (Entity, bool) {
-	if s := r.r.live(id); s != nil {
+	if s := r.registry.live(id); s != nil {
 		return s.entity(), true
 	}
 	return Entity{}, false
@@ -169,7 +169,7 @@ func (r Registry) Entity(id string) (Entity, bool) {
 // Entities iterates over the entities with ids above after, ordered by id.
 func (r Registry) Entities(after string) iter.Seq[Entity] {
 	return func(yield func(Entity) bool) {
-		r.r.slots.Ascend(after, func(id string, s *slot) bool {
+		r.registry.slots.Ascend(after, func(id string, s *slot) bool {
 			return s.gone || id == after || yield(s.entity())
 		})
 	}
@@ -178,13 +178,13 @@ func (r Registry) Entities(after string) iter.Seq[Entity] {
 // Transaction returns a transaction by its revision. The error is [ErrNoRevision] if it does not exist,
 // and [ErrCompacted] if it is no longer kept.
 func (r Registry) Transaction(revision uint64) (Transaction, error) {
-	if revision == 0 || revision > r.r.revision {
+	if revision == 0 || revision > r.registry.revision {
 		return Transaction{}, ErrNoRevision
 	}
-	if revision < r.r.oldest {
+	if revision < r.registry.oldest {
 		return Transaction{}, ErrCompacted
 	}
-	for t, err := range r.r.history.from(revision, r.lineage()) {
+	for t, err := range r.registry.history.from(revision, r.lineage()) {
 		return t, err
 	}
 	return Transaction{}, ErrNoRevision
@@ -192,22 +192,22 @@ func (r Registry) Transaction(revision uint64) (Transaction, error) {
 
 // History iterates over the kept transactions above a revision, oldest first.
 func (r Registry) History(after uint64) iter.Seq2[Transaction, error] {
-	return r.r.history.from(max(min(after, r.r.revision)+1, r.r.oldest), r.lineage())
+	return r.registry.history.from(max(min(after, r.registry.revision)+1, r.registry.oldest), r.lineage())
 }
 
 // EntityHistory iterates over the kept transactions above a revision that changed an entity, oldest
 // first. The entity may have been deleted. It reads only the blocks of the history that it needs.
 func (r Registry) EntityHistory(id string, after uint64) iter.Seq2[Transaction, error] {
-	return r.r.history.pick(r.EntityRevisions(id, after), r.lineage())
+	return r.registry.history.pick(r.EntityRevisions(id, after), r.lineage())
 }
 
 // EntityRevisions iterates over the revisions of the transactions that [Registry.EntityHistory] returns.
 func (r Registry) EntityRevisions(id string, after uint64) iter.Seq[uint64] {
-	s, ok := r.r.slots.Get(id)
+	s, ok := r.registry.slots.Get(id)
 	if !ok {
 		return func(func(uint64) bool) {}
 	}
-	return s.revs.After(max(after, r.r.oldest-1))
+	return s.revs.After(max(after, r.registry.oldest-1))
 }
 
-func (r Registry) lineage() lineage { return r.r.lineage(r.s.cluster.ClusterID) }
+func (r Registry) lineage() lineage { return r.registry.lineage(r.state.cluster.ClusterID) }

@@ -51,12 +51,12 @@ func newest(registries []TimedRegistry, f NewestFilter, fewRefs int) iter.Seq2[R
 	return func(yield func(RegistryVersion, error) bool) {
 		annotators := make(map[*registry]*annotator)
 		for m := range f.find(registries, fewRefs) {
-			r := m.registry
-			if annotators[r.r] == nil {
-				annotators[r.r] = &annotator{Registry: r}
+			r := m.view
+			if annotators[r.registry] == nil {
+				annotators[r.registry] = &annotator{Registry: r}
 			}
-			info, err := annotators[r.r].info(m.entry, f.Details)
-			if !yield(RegistryVersion{r.r.id, info}, err) || err != nil {
+			info, err := annotators[r.registry].info(m.entry, f.Details)
+			if !yield(RegistryVersion{r.registry.id, info}, err) || err != nil {
 				return
 			}
 		}
@@ -65,11 +65,11 @@ func newest(registries []TimedRegistry, f NewestFilter, fewRefs int) iter.Seq2[R
 
 // A match is a ledger entry that a filter selects.
 type match struct {
-	registry Registry
-	entry    ledgerEntry
+	view  Registry
+	entry ledgerEntry
 }
 
-func (m *match) position() Position { return m.registry.r.positionOf(&m.entry) }
+func (m *match) position() Position { return m.view.registry.positionOf(&m.entry) }
 
 // find iterates over the matches in order.
 //
@@ -95,7 +95,7 @@ func (f *NewestFilter) find(registries []TimedRegistry, fewRefs int) iter.Seq[*m
 		skipped := 0
 		skipBudget := fewRefs / 2
 		for c := range f.walk(registries, lastMatch) {
-			if e, found := c.entry(); found && f.selects(c.Registry.r, &e) {
+			if e, found := c.entry(); found && f.selects(c.Registry.registry, &e) {
 				if !yield(&match{c.Registry, e}) {
 					return
 				}
@@ -122,10 +122,10 @@ func (f *NewestFilter) hasFewerRefs(registries []TimedRegistry, limit int) bool 
 	}
 	keys := 0
 	for _, t := range registries {
-		if !t.Registry.s.has(ledgerIsComplete) {
+		if !t.Registry.state.has(ledgerIsComplete) {
 			continue
 		}
-		for range t.Registry.r.ledger.refKeys(f.Ref) {
+		for range t.Registry.registry.ledger.refKeys(f.Ref) {
 			keys++
 			if keys == limit {
 				return false
@@ -138,10 +138,10 @@ func (f *NewestFilter) hasFewerRefs(registries []TimedRegistry, limit int) bool 
 // sorted returns the matches after a position, as the indexes of the ledgers find them.
 func (f *NewestFilter) sorted(registries []TimedRegistry, after Position) (matches []*match) {
 	for _, t := range registries {
-		if !t.Registry.s.has(ledgerIsComplete) {
+		if !t.Registry.state.has(ledgerIsComplete) {
 			continue
 		}
-		r := t.Registry.r
+		r := t.Registry.registry
 		for e := range r.search(f.VersionFilter) {
 			m := &match{t.Registry, e}
 			inPeriod := e.timestamp != 0 && e.timestamp >= f.Since && m.position().compare(after) > 0
@@ -193,7 +193,7 @@ func (f *NewestFilter) walk(registries []TimedRegistry, start Position) iter.Seq
 
 // entry returns the version at the cursor, unless the ledger has removed it or given it another position or lane.
 func (c *timelineCursor) entry() (ledgerEntry, bool) {
-	r := c.Registry.r
+	r := c.Registry.registry
 	s := r.slot(c.at.EntityID)
 	if s == nil {
 		return ledgerEntry{}, false

@@ -53,15 +53,15 @@ type Reservation struct {
 
 // addRelease completes a reservation whose transaction has been read.
 func (r Registry) addRelease(found *Reservation, v *reservation) {
-	release := r.r.ledger.release(v.number)
+	release := r.registry.ledger.release(v.number)
 	if release == nil {
 		return
 	}
-	found.Release, found.Runs = &release.ReleaseState, r.r.ledger.runs(release.number)
-	found.Status = r.r.status(v, release)
-	found.Outcome = r.r.ledger.outcome(v.number)
+	found.Release, found.Runs = &release.ReleaseState, r.registry.ledger.runs(release.number)
+	found.Status = r.registry.status(v, release)
+	found.Outcome = r.registry.ledger.outcome(v.number)
 	for _, c := range found.Made.Reserved {
-		if e := r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
+		if e := r.registry.ledger.find(r.registry.slot(c.EntityID), c.NewVersion); e.upload != "" && e.reservation == release.number {
 			found.Uploads = append(found.Uploads, Upload{c.EntityID, c.NewVersion, e.upload})
 		}
 	}
@@ -69,7 +69,7 @@ func (r Registry) addRelease(found *Reservation, v *reservation) {
 
 // isUnfinished reports whether a reservation is open, or is a failed release.
 func (r Registry) isUnfinished(v *reservation) bool {
-	if release := r.r.ledger.release(v.number); release != nil && r.r.status(v, release) == StatusFailed {
+	if release := r.registry.ledger.release(v.number); release != nil && r.registry.status(v, release) == StatusFailed {
 		return true
 	}
 	return v.state == Open
@@ -77,11 +77,11 @@ func (r Registry) isUnfinished(v *reservation) bool {
 
 // OpenReservations returns how many reservations are open, and the number of the oldest.
 func (r Registry) OpenReservations() (count int, oldest uint64) {
-	if r.r.holds == nil {
+	if r.registry.holds == nil {
 		return 0, 0
 	}
-	oldest, _, _ = r.r.holds.open.Min()
-	return r.r.holds.open.Len(), oldest
+	oldest, _, _ = r.registry.holds.open.Min()
+	return r.registry.holds.open.Len(), oldest
 }
 
 // A ReservationFilter selects reservations. Zero fields match everything.
@@ -98,7 +98,7 @@ func (f ReservationFilter) selects(r Registry, v *reservation) bool {
 	if f.State == Unfinished {
 		return r.isUnfinished(v)
 	}
-	return f.State == "" || f.State == r.r.holds.stateOf(v).String()
+	return f.State == "" || f.State == r.registry.holds.stateOf(v).String()
 }
 
 // FindReservations iterates over reservations, oldest first. Their transactions have ids but no hashes, which makes it
@@ -110,14 +110,14 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 			if !f.selects(r, v) {
 				continue
 			}
-			found := Reservation{State: r.r.holds.stateOf(v)}
+			found := Reservation{State: r.registry.holds.stateOf(v)}
 			var err error
 			found.Made, err = v.read(reader)
 			if err == nil && f.EntityID != "" && !slices.ContainsFunc(found.Made.Reserved, func(c Change) bool { return c.EntityID == f.EntityID }) {
 				continue
 			}
 			r.identify(&found.Made)
-			if err == nil && v.end >= r.r.oldest {
+			if err == nil && v.end >= r.registry.oldest {
 				found.End = new(Transaction)
 				*found.End, err = reader.transaction(v.end)
 				r.identify(found.End)
@@ -132,13 +132,13 @@ func (r Registry) FindReservations(f ReservationFilter) iter.Seq2[Reservation, e
 
 // identify sets the ids of a transaction from a [historyReader].
 func (r Registry) identify(t *Transaction) {
-	t.ClusterID, t.RegistryID = r.lineage().cluster(t.Revision), r.r.id
+	t.ClusterID, t.RegistryID = r.lineage().cluster(t.Revision), r.registry.id
 	t.ID = transactionID(t.ClusterID, t.RegistryID, t.Revision)
 }
 
 // candidates narrows the reservations down by the best index for a filter.
 func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
-	h := r.r.holds
+	h := r.registry.holds
 	return func(yield func(*reservation) bool) {
 		visit := func(number uint64) bool {
 			v := h.reservation(number)
@@ -156,7 +156,7 @@ func (r Registry) candidates(f ReservationFilter) iter.Seq[*reservation] {
 			return
 		}
 		for v := range h.after(f.After) {
-			if f.EntityID != "" && v.number >= r.r.oldest { // from here on, the revisions of the entity have all its reservations
+			if f.EntityID != "" && v.number >= r.registry.oldest { // from here on, the revisions of the entity have all its reservations
 				r.EntityRevisions(f.EntityID, f.After)(visit)
 				return
 			}
@@ -182,22 +182,22 @@ func (r Registry) Reservations(after uint64, all bool) iter.Seq2[Reservation, er
 // ReservationID returns the id of the transaction that made a reservation, or false if the registry has no such
 // reservation. Unlike [Registry.Reservation], it does not read the versions.
 func (r Registry) ReservationID(number uint64) (string, bool) {
-	if r.r.holds.reservation(number) == nil {
+	if r.registry.holds.reservation(number) == nil {
 		return "", false
 	}
-	return transactionID(r.lineage().cluster(number), r.r.id, number), true
+	return transactionID(r.lineage().cluster(number), r.registry.id, number), true
 }
 
 // Reservation returns a reservation by its number, or [ErrNoReservation].
 func (r Registry) Reservation(number uint64) (Reservation, error) {
-	v := r.r.holds.reservation(number)
+	v := r.registry.holds.reservation(number)
 	if v == nil {
 		return Reservation{}, ErrNoReservation
 	}
 	made, err := r.reserveOf(v)
-	found := Reservation{State: r.r.holds.stateOf(v), Made: made}
+	found := Reservation{State: r.registry.holds.stateOf(v), Made: made}
 	r.addRelease(&found, v)
-	if v.end >= r.r.oldest && err == nil {
+	if v.end >= r.registry.oldest && err == nil {
 		found.End = new(Transaction)
 		*found.End, err = r.Transaction(v.end)
 	}

@@ -89,26 +89,26 @@ func (t *Timeline) keysOf(r *registry, entries iter.Seq[ledgerEntry]) (keys []st
 // not overlap.
 func (t Timeline) Update(r Registry) (Timeline, error) {
 	switch {
-	case !r.s.has(ledgerIsComplete) || t.revision == r.r.revision:
+	case !r.state.has(ledgerIsComplete) || t.revision == r.registry.revision:
 		return t, nil
-	case t.revision == 0 || t.revision > r.r.revision || t.revision+1 < r.r.oldest:
+	case t.revision == 0 || t.revision > r.registry.revision || t.revision+1 < r.registry.oldest:
 		return r.timeline(), nil
 	}
-	next := Timeline{r.r.revision, t.keys.Clone(), t.lanes}
+	next := Timeline{r.registry.revision, t.keys.Clone(), t.lanes}
 	reader := r.reader()
 	for revision := t.revision + 1; revision <= next.revision; revision++ {
 		tx, err := reader.transaction(revision)
 		if err != nil {
 			return t, err
 		}
-		if t.needsRebuild(r.r, &tx) {
+		if t.needsRebuild(r.registry, &tx) {
 			return r.timeline(), nil
 		}
 		touched, err := r.touchedBy(&tx)
 		if err != nil {
 			return t, err
 		}
-		for _, key := range next.keysOf(r.r, slices.Values(touched)) {
+		for _, key := range next.keysOf(r.registry, slices.Values(touched)) {
 			next.keys.Swap(key, []byte{})
 		}
 	}
@@ -145,7 +145,7 @@ func (t Timeline) hasOtherScheme(s *slot) bool {
 func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 	changes := tx.Versions()
 	if tx.Kind == KindRevert { // it changes the state of the versions that the original transaction has released
-		original, err := r.reader().transaction(r.r.holds.mark(tx.Revision).original)
+		original, err := r.reader().transaction(r.registry.holds.mark(tx.Revision).original)
 		if err != nil {
 			return nil, err
 		}
@@ -153,7 +153,7 @@ func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 	}
 	for _, c := range changes {
 		if c.NewVersion != "" {
-			entries = append(entries, r.r.ledger.find(r.r.slot(c.EntityID), c.NewVersion))
+			entries = append(entries, r.registry.ledger.find(r.registry.slot(c.EntityID), c.NewVersion))
 		}
 	}
 	return entries, nil
@@ -161,8 +161,8 @@ func (r Registry) touchedBy(tx *Transaction) (entries []ledgerEntry, _ error) {
 
 // timeline builds a timeline from the whole ledger.
 func (r Registry) timeline() Timeline {
-	t := Timeline{revision: r.r.revision}
-	keys := t.keysOf(r.r, r.r.search(VersionFilter{}))
+	t := Timeline{revision: r.registry.revision}
+	keys := t.keysOf(r.registry, r.registry.search(VersionFilter{}))
 	slices.Sort(keys)
 	t.keys = packed.FromKeys(keys)
 	return t
@@ -177,14 +177,14 @@ type TimedRegistry struct {
 // next returns the first position in a lane after p, if there is one.
 func (t *TimedRegistry) next(l lane, p Position) (Position, bool) {
 	start := timePrefix(p.Timestamp)
-	switch id := t.Registry.r.id; {
+	switch id := t.Registry.registry.id; {
 	case id == p.RegistryID:
 		start = p.timeKey() + separator
 	case id < p.RegistryID:
 		start = timePrefix(p.Timestamp - 1)
 	}
 	for key := range t.Timeline.keys.Scan(l.prefix(), start) {
-		return decodeTimeKey(t.Registry.r.id, key), true
+		return decodeTimeKey(t.Registry.registry.id, key), true
 	}
 	return Position{}, false
 }

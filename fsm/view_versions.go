@@ -47,12 +47,12 @@ func (f *VersionFilter) matches(r *registry, e *ledgerEntry) bool {
 }
 
 // Knows reports whether an entity exists or has been deleted.
-func (r Registry) Knows(id string) bool { return r.r.slot(id) != nil }
+func (r Registry) Knows(id string) bool { return r.registry.slot(id) != nil }
 
 // LastState returns an entity as it is, or as it was when it was deleted. A deleted entity has no files, description,
 // dependencies or group.
 func (r Registry) LastState(id string) (Entity, bool) {
-	s := r.r.slot(id)
+	s := r.registry.slot(id)
 	if s == nil {
 		return Entity{}, false
 	}
@@ -61,19 +61,19 @@ func (r Registry) LastState(id string) (Entity, bool) {
 
 // MayReturn reports whether an [Apply] may give e's version to the deleted entity with e's id. It is true if there is none.
 func (r Registry) MayReturn(e Entity) bool {
-	s := r.r.slot(e.ID)
-	return s == nil || !s.gone || r.r.checkReturn(r.s.level, new(r.r.inherit(e)), s, true) == nil
+	s := r.registry.slot(e.ID)
+	return s == nil || !s.gone || r.registry.checkReturn(r.state.level, new(r.registry.inherit(e)), s, true) == nil
 }
 
 // Versions iterates over the ledger by entity id, highest version first. It is empty below [LedgerLevel].
 func (r Registry) Versions(f VersionFilter) iter.Seq2[VersionInfo, error] {
 	return func(yield func(VersionInfo, error) bool) {
-		if !r.s.has(ledgerIsComplete) {
+		if !r.state.has(ledgerIsComplete) {
 			return
 		}
 		a := annotator{Registry: r}
-		for e := range r.r.search(f) {
-			if !f.matches(r.r, &e) {
+		for e := range r.registry.search(f) {
+			if !f.matches(r.registry, &e) {
 				continue
 			}
 			if info, err := a.info(e, f.Details); !yield(info, err) || err != nil {
@@ -112,12 +112,12 @@ func (a *annotator) info(e ledgerEntry, allDetails bool) (VersionInfo, error) {
 // annotate adds the actor, the cause and the reason, if the history still has them. A commit without a reason has that of
 // its reservation.
 func (a *annotator) annotate(info *VersionInfo, e ledgerEntry) error {
-	if e.revision < a.r.oldest {
+	if e.revision < a.registry.oldest {
 		return nil
 	}
-	made := a.r.history.attribution(e.revision)
-	if made.reason == "" && e.reservation >= a.r.oldest {
-		made.reason = a.r.history.attribution(e.reservation).reason
+	made := a.registry.history.attribution(e.revision)
+	if made.reason == "" && e.reservation >= a.registry.oldest {
+		made.reason = a.registry.history.attribution(e.reservation).reason
 	}
 	info.Actor, info.Cause = made.actor, a.cause(e)
 	switch made.reason {
@@ -153,7 +153,7 @@ func (r Registry) cause(e ledgerEntry) string {
 	if e.cause == 0 {
 		return ""
 	}
-	if parent := r.r.slot(e.id).def.ParentVersionID; e.implied {
+	if parent := r.registry.slot(e.id).def.ParentVersionID; e.implied {
 		for revision := range r.EntityRevisions(parent, e.revision-1) {
 			if revision == e.revision {
 				return parent
@@ -161,22 +161,22 @@ func (r Registry) cause(e ledgerEntry) string {
 			break
 		}
 	}
-	return r.r.ledger.entityID(e.cause)
+	return r.registry.ledger.entityID(e.cause)
 }
 
 // RevisionAt returns the last revision at or before a time in Unix milliseconds, or 0 if there was none yet. The error
 // is [ErrCompacted] if the history does not reach back that far.
 func (r Registry) RevisionAt(time int64) (revision uint64, err error) {
 	reader := r.reader()
-	n := sort.Search(int(r.r.revision+1-r.r.oldest), func(i int) bool {
-		t, failed := reader.transaction(r.r.oldest + uint64(i))
+	n := sort.Search(int(r.registry.revision+1-r.registry.oldest), func(i int) bool {
+		t, failed := reader.transaction(r.registry.oldest + uint64(i))
 		err = cmp.Or(err, failed)
 		return t.Timestamp > time
 	})
-	if n == 0 && r.r.oldest > 1 {
+	if n == 0 && r.registry.oldest > 1 {
 		return 0, cmp.Or(err, ErrCompacted)
 	}
-	return r.r.oldest + uint64(n) - 1, err
+	return r.registry.oldest + uint64(n) - 1, err
 }
 
 // EntityVersion is the version of an entity at some revision.
@@ -185,9 +185,9 @@ type EntityVersion struct{ EntityID, Version string }
 // VersionsAt returns the versions that were current at a revision, ordered by entity id. The error is [ErrNoRevision]
 // or [ErrCompacted] if the history does not have the revision.
 func (r Registry) VersionsAt(revision uint64) (versions []EntityVersion, _ error) {
-	if revision > r.r.revision {
+	if revision > r.registry.revision {
 		return nil, ErrNoRevision
-	} else if max(revision, 1) < r.r.oldest {
+	} else if max(revision, 1) < r.registry.oldest {
 		return nil, ErrCompacted
 	}
 	// The first later change of an entity has its old version. Wait for it along the entity's own revisions.
@@ -199,7 +199,7 @@ func (r Registry) VersionsAt(revision uint64) (versions []EntityVersion, _ error
 			return
 		}
 	}
-	slots := r.r.slots.Values()
+	slots := r.registry.slots.Values()
 	for _, s := range slots {
 		wait(s, revision)
 	}
@@ -243,10 +243,10 @@ type VersionStep struct {
 
 // StepTo returns the step that led to a version in the ledger.
 func (r Registry) StepTo(v *VersionInfo) VersionStep {
-	s := r.r.slot(v.EntityID)
+	s := r.registry.slot(v.EntityID)
 	parsed := s.parse(v.Version)
 	step := VersionStep{Scheme: s.schemeFamily(), Prerelease: parsed.IsPrerelease()}
-	for lower := range r.r.search(VersionFilter{EntityID: v.EntityID, After: v.EntityID + "@" + v.Version}) {
+	for lower := range r.registry.search(VersionFilter{EntityID: v.EntityID, After: v.EntityID + "@" + v.Version}) {
 		cameLater := lower.revision >= v.Revision && lower.timestamp > v.Timestamp // as a hotfix can
 		if lower.state == VersionReleased && !cameLater {
 			step.Previous = lower.text
