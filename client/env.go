@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/internal/auth/jobtoken"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/transport"
 )
 
@@ -64,7 +65,7 @@ func NewFromEnv(options ...Option) (*Client, error) {
 }
 
 func readAuthorities(file string) (*x509.CertPool, error) {
-	pem, err := os.ReadFile(file)
+	pem, err := textfile.ReadPEM(file)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // NewClientForCAFile returns a client that trusts roots, which the caller has read from a file. When that file changes, the
@@ -45,7 +47,7 @@ func (f *caFollower) current() *http.Transport {
 		return f.transport
 	}
 	roots := x509.NewCertPool()
-	if pem, err := os.ReadFile(f.path); err == nil && roots.AppendCertsFromPEM(pem) {
+	if pem, err := textfile.ReadPEM(f.path); err == nil && roots.AppendCertsFromPEM(pem) {
 		f.transport.CloseIdleConnections()
 		f.transport, f.loaded = newTransport(&tls.Config{RootCAs: roots}), info
 	}

@@ -15,6 +15,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // Files names the PEM files of a certificate.
@@ -66,7 +68,7 @@ func (k *Keeper) read() (*content, error) {
 		if name == "" {
 			continue
 		}
-		raw, err := os.ReadFile(name)
+		raw, err := textfile.ReadPEM(name)
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // A Format is the way in which a text is stored. The zero value stores a text as it is.
@@ -68,6 +69,33 @@ func (f Format) Encode(text []byte) []byte {
 		return text
 	}
 	return toUTF16(text, f.utf16)
+}
+
+// CheckEdit returns an error if an edit adds UTF-8 to a text in another encoding, such as Latin-1. No program could read
+// the mixture. The error reads as a predicate of the file.
+func CheckEdit(before, after []byte) error {
+	if utf8.Valid(before) {
+		return nil
+	}
+	invalid, wide := countNonASCII(before)
+	if _, wideAfter := countNonASCII(after); invalid > wide && wideAfter > wide { // UTF-8 may have a few stray bytes
+		return errors.New("is not in UTF-8, so it cannot take text other than ASCII; save it as UTF-8")
+	}
+	return nil
+}
+
+// countNonASCII counts the bytes that are not UTF-8, and the characters that take several bytes.
+func countNonASCII(text []byte) (invalid, wide int) {
+	for len(text) > 0 {
+		r, size := utf8.DecodeRune(text)
+		if size > 1 {
+			wide++
+		} else if r == utf8.RuneError {
+			invalid++
+		}
+		text = text[size:]
+	}
+	return invalid, wide
 }
 
 // guessUTF16 returns the byte order that the first two bytes suggest, or nil. Without a mark, UTF-16 shows in the zero

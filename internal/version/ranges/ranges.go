@@ -49,29 +49,6 @@ func (s Syntax) Accepts(text, v string) bool {
 	return c != nil && c.Match(v)
 }
 
-// StartsBelow reports whether a range has no lower bound, or one that is below v. For example, ^1.2 starts below 1.2.1.
-func (s Syntax) StartsBelow(text, v string) bool {
-	excludesOlder := func(c comparator) bool {
-		return !c.isUpperBound() && c.op != "!=" && s.lowest(c.version).Compare(s.Parse(v)) >= 0
-	}
-	for alternative := range strings.SplitSeq(text, "||") {
-		if all, _ := comparators(alternative); !slices.ContainsFunc(all, excludesOlder) {
-			return true
-		}
-	}
-	return false
-}
-
-// lowest returns the first version that a bound stands for, such as 1.2.0 for 1.2 or 1.2.x. That of * is the zero Version.
-func (s Syntax) lowest(bound string) version.Version {
-	n, wildcards := precision(bound)
-	bound = strings.TrimSuffix(bound, wildcards)
-	if suffix(bound) == "" {
-		bound += strings.Repeat(".0", max(0, 3-n))
-	}
-	return s.Parse(bound)
-}
-
 // constraint parses a range of npm or Cargo, and returns nil if it is invalid.
 func (s Syntax) constraint(text string) *semver.Constraint {
 	system := semver.Cargo

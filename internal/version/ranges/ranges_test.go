@@ -60,28 +60,6 @@ func TestMove(t *testing.T) {
 	}
 }
 
-func TestStartsBelow(t *testing.T) {
-	for _, c := range []struct {
-		syntax     Syntax
-		v          string
-		below, not []string
-	}{
-		{NPM, "1.2.0", []string{"", "*", "^1.1.9", "1.x", "<2", "1.0.0 - 2", "^1.2.0-rc.0", "^0.9 || ^1.2"}, []string{"^1.2.0", "1.2.x", "~1.2", ">=1.2.0 <2", "^1.2 || ^2"}},
-		{NPM, "1.2.0-rc.1", []string{"^1.2.0-rc.0"}, []string{"^1.2.0-rc.1"}},
-		{Cargo, "0.3.1", []string{"0.3", "0.3.*"}, []string{"0.3.1", "=0.3.1", ">=0.3.1, <0.5"}},
-		{Python, "1.2", []string{"", "<2", "!=1.2.1", ">=1,<2", "==1.*", ">=1.2rc1"}, []string{"~=1.2", "==1.2.*", "<2, >=1.2.0", "^1.2"}},
-		{Go, "1.2.0", []string{"v1.1.0", "v1.1.1-0.20260101000000-abcdefabcdef"}, []string{"v1.2.0", "v1.2.1-0.20260101000000-abcdefabcdef"}},
-	} {
-		for want, texts := range map[bool][]string{true: c.below, false: c.not} {
-			for _, text := range texts {
-				if got := c.syntax.StartsBelow(text, c.v); got != want {
-					t.Errorf("%q starts below %s: got %v", text, c.v, got)
-				}
-			}
-		}
-	}
-}
-
 func FuzzMove(f *testing.F) {
 	for _, c := range moves {
 		f.Add(uint(c.syntax), c.text, c.old, c.v)

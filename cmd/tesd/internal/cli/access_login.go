@@ -74,13 +74,16 @@ func (a *App) readToken(where string) (string, error) {
 		}
 	}
 	text, err := a.interruptible(read)
-	words := strings.Fields(strings.TrimPrefix(string(text), textfile.ByteOrderMark))
+	if err == nil {
+		text, _, err = textfile.Decode(text)
+	}
+	words := strings.Fields(string(text))
 	if err != nil {
 		return "", fmt.Errorf("reading the token: %w", err)
 	} else if len(words) != 1 {
 		return "", Usagef("expected one token on standard input; \"tesd token create\" creates one")
 	}
-	return words[0], nil
+	return words[0], checkTokenText(words[0], "standard input")
 }
 
 // checkToken returns an error unless the cluster knows the token, whatever its rights.

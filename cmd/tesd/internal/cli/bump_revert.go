@@ -48,7 +48,7 @@ nothing (exit code 4).`,
 				return Usagef("%v, nor a release such as core@2.0.0", err)
 			}
 		}
-		var remaining string
+		var skipped, remaining string
 		err = WriteAndPrint(r, func(c *client.Client, key client.WriteOption) (resp *client.BumpResponse, err error) {
 			if isRelease {
 				if req.Revision, err = r.revisionOfRelease(ctx, c, id, text); err != nil {
@@ -56,17 +56,48 @@ nothing (exit code 4).`,
 				}
 			}
 			published := r.publishedIn(ctx, c, req.Revision) // before --reuse removes them
-			if resp, err = c.Revert(ctx, req, key); err == nil && !req.DryRun {
+			if resp, err = c.Revert(ctx, req, key); err != nil {
+				return nil, err
+			}
+			if req.Rest {
+				skipped = r.describeSkipped(ctx, c, req.Revision, resp)
+			}
+			if !req.DryRun {
 				w := r.withdrawalOf(ctx, c, published, resp, req.Reuse)
 				remaining = w.remainingSteps(r.releaseRemote())
 			}
-			return resp, err
+			return resp, nil
 		}, (*Page).moved)
+		if skipped != "" {
+			r.Tell("%s\n", Printable(skipped))
+		}
 		if remaining != "" {
 			r.Tell("%s", Printable(remaining, '\n'))
 		}
 		return err
 	})
+}
+
+// describeSkipped names the versions of a transaction that its revert has left out, or returns "" if there are none.
+func (r *Remote) describeSkipped(ctx context.Context, c *client.Client, revision uint64, resp *client.BumpResponse) string {
+	e, err := r.eventAt(ctx, c, revision)
+	if err != nil { // a token may revert without the right to read
+		return "--rest leaves out the entities that have moved since, but they cannot be listed: " + err.Error()
+	}
+	isReverted := make(map[string]bool)
+	for _, change := range resp.Changes {
+		isReverted[change.EntityID] = true
+	}
+	var skipped []string
+	for _, change := range e.Changes {
+		if !isReverted[change.EntityID] {
+			skipped = append(skipped, change.EntityID+"@"+optional(change.NewVersion))
+		}
+	}
+	if skipped == nil {
+		return ""
+	}
+	return "Not reverted, because the entity has moved since: " + strings.Join(skipped, ", ")
 }
 
 // revisionOfRelease returns the transaction that has released a version. It refuses one that has only recorded the version

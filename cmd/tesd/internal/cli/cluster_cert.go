@@ -17,6 +17,7 @@ import (
 	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // certFlags are the flags of the commands that create certificates.
@@ -116,8 +117,8 @@ To renew it, rerun the command with --force and copy both files to the node, whi
 
 // readCA reads the files that certCA wrote.
 func readCA(dir string) (ca certs.PEM, err error) {
-	if ca.Cert, err = os.ReadFile(filepath.Join(dir, "ca.crt")); err == nil {
-		ca.Key, err = os.ReadFile(filepath.Join(dir, "ca.key"))
+	if ca.Cert, err = textfile.ReadPEM(filepath.Join(dir, "ca.crt")); err == nil {
+		ca.Key, err = textfile.ReadPEM(filepath.Join(dir, "ca.key"))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return ca, fmt.Errorf("there is no CA in %s; create one with: tesd cert ca --dir %[1]s", phrase.ShellQuote(dir))
@@ -128,7 +129,7 @@ func readCA(dir string) (ca certs.PEM, err error) {
 // copyCA makes sure that ca.crt in the directory contains the CA's certificate.
 func (f *certFlags) copyCA(cert []byte) error {
 	path := filepath.Join(f.dir, "ca.crt")
-	if old, err := os.ReadFile(path); bytes.Contains(old, cert) {
+	if old, err := textfile.ReadPEM(path); bytes.Contains(old, bytes.TrimSpace(cert)) {
 		return nil
 	} else if err == nil {
 		return fmt.Errorf("%s belongs to a different CA; remove it, or append the new CA's certificate", path)

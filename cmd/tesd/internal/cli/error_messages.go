@@ -33,7 +33,7 @@ func (a *App) exit(command *cobra.Command, err error) int {
 		err = Usagef("%s", strings.Join(strings.Fields(message), " "))
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok {
-		a.Tell("%s", refusalText(refused))
+		a.Tell("%s", refusalText(withFlagNames(refused, command.Flags())))
 		if a.mayWantOffline(command, refused) {
 			a.Tell("If this repository releases without a cluster, pass --offline.\n")
 		}

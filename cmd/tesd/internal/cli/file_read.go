@@ -12,13 +12,14 @@ import (
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cmd/tesd/internal/registryfile"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/wire"
 )
 
 const fileHelp = `FILE is JSON or YAML: a list of entities, or the output of "tesd export".
 "-" is standard input.`
 
-// ReadInput reads a file, or standard input for "-". kind describes the content in errors.
+// ReadInput reads the bytes of a file, or standard input for "-". kind describes the content in errors.
 func (a *App) ReadInput(path, kind string) (text []byte, err error) {
 	text, err = a.interruptible(func() ([]byte, error) {
 		if path == "-" {
@@ -35,7 +36,15 @@ func (a *App) ReadInput(path, kind string) (text []byte, err error) {
 	return nil, fmt.Errorf("reading the %s: %w", kind, err)
 }
 
-// readFile reads a file in the same way, and decodes it.
+// readText reads a text in the same way, however an editor has saved it.
+func (a *App) readText(path, kind string) ([]byte, error) {
+	return readFile(a, path, kind, func(raw []byte) ([]byte, error) {
+		text, _, err := textfile.Decode(raw)
+		return text, err
+	})
+}
+
+// readFile reads a file as [App.ReadInput] does, and decodes it.
 func readFile[T any](a *App, path, kind string, decode func(text []byte) (T, error)) (v T, err error) {
 	text, err := a.ReadInput(path, kind)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/tesd/tesd/internal/auth/certs"
 	"github.com/tesd/tesd/internal/auth/jobtoken"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/transport"
 )
 
@@ -74,11 +75,11 @@ func (r *Remote) settings() (c connection, err error) {
 		if err := CheckValue(c.caFile); err != nil {
 			return c, Usagef("--ca-file %q: %v", c.caFile, err)
 		}
-		pem, err := r.ReadInput(c.caFile, "CA certificate")
+		pem, err := r.readText(c.caFile, "CA certificate")
 		if err != nil {
 			return c, err
 		}
-		c.ca = string(pem)
+		c.ca = string(textfile.SeparatePEM(pem))
 	}
 	c.token, c.identity, err = r.credentials()
 	return c, err
@@ -86,19 +87,33 @@ func (r *Remote) settings() (c connection, err error) {
 
 // credentials returns the token or the CI identity that the flags or the environment supply.
 func (r *Remote) credentials() (token, identity string, err error) {
-	switch token = strings.TrimSpace(r.Getenv("TESD_TOKEN")); {
+	switch token = strings.TrimSpace(strings.TrimPrefix(r.Getenv("TESD_TOKEN"), textfile.ByteOrderMark)); {
 	case r.identity != "" && r.tokenFile != "":
 		return "", "", Usagef("--identity and --token-file are mutually exclusive")
 	case r.tokenFile != "":
-		text, err := r.ReadInput(r.tokenFile, "token")
-		if token = strings.TrimSpace(string(text)); err == nil && token == "" {
-			err = Usagef("the file %s has no token", r.tokenFile)
+		text, err := r.readText(r.tokenFile, "token")
+		if err != nil {
+			return "", "", err
 		}
-		return token, "", err
+		if token = strings.TrimSpace(string(text)); token == "" {
+			return "", "", Usagef("the file %s has no token", r.tokenFile)
+		}
+		return token, "", checkTokenText(token, "the file "+r.tokenFile)
 	case r.identity != "" || token == "":
 		return "", cmp.Or(r.identity, r.Getenv("TESD_IDENTITY")), nil
 	}
-	return token, "", nil
+	return token, "", checkTokenText(token, "TESD_TOKEN")
+}
+
+// checkTokenText returns an error if a text has a character that no token has. The client would refuse it too, but
+// could not say where the text came from.
+func checkTokenText(token, source string) error {
+	for _, r := range token {
+		if r <= ' ' || r > '~' {
+			return Usagef("%s must have only the token, but also has the character %U", source, r)
+		}
+	}
+	return nil
 }
 
 // resolve returns the connection of a command. Anyone can edit the tesd.yaml of a checkout, so credentials never go to an

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // Verify returns the command that checks receipts.
@@ -102,7 +102,7 @@ func readSeen(path string) (client.Verified, error) {
 	if err := CheckReplaceable(path); err != nil { // reading a pipe could block forever
 		return client.Verified{}, fmt.Errorf("the --seen file %w", err)
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return client.Verified{}, nil
 	}

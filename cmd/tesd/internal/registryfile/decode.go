@@ -24,14 +24,20 @@ func Decode(text []byte, read func(json []byte, f *wire.Faults)) Report {
 type file struct {
 	list    string // the path of a top-level array
 	partial bool   // entities may omit what the registry has already
+	text    []byte
+	format  textfile.Format
+	isYAML  bool
 	json    []byte
 	yaml    *yaml.Node // the document; nil for JSON
 	faults  wire.Faults
 	places  map[string]textfile.Place // the paths to locate
 }
 
-func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {
-	if f.parse(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark))) {
+func (f *file) decode(raw []byte, read func([]byte, *wire.Faults)) Report {
+	var err error
+	if f.text, f.format, err = textfile.Decode(raw); err != nil {
+		f.faults.Add("", "%v", err)
+	} else if f.parse(f.text) {
 		read(f.json, &f.faults)
 	}
 	r := Report{Warnings: []Finding{}, Info: []Finding{}}
@@ -44,23 +50,17 @@ func (f *file) decode(text []byte, read func([]byte, *wire.Faults)) Report {
 	}
 	f.locate(r.Errors)
 	for i, found := range r.Errors {
-		if !isJSON(text) {
-			r.Errors[i].Message = yamlfile.Explain(found.Message, text, found.Line)
+		if f.isYAML {
+			r.Errors[i].Message = yamlfile.Explain(found.Message, f.text, found.Line)
 		}
 	}
 	slices.SortStableFunc(r.Errors, func(a, b Finding) int { return cmp.Or(a.Line-b.Line, a.Column-b.Column) })
 	return r
 }
 
-// isJSON reports whether a text is empty, or starts with { or [.
-func isJSON(text []byte) bool {
-	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || textfile.Hidden(r) })
-	return len(start) == 0 || start[0] == '{' || start[0] == '['
-}
-
 // parse reports whether the file can be read. The reader checks the syntax of JSON.
 func (f *file) parse(text []byte) bool {
-	if isJSON(text) {
+	if f.isYAML = !isJSON(text); !f.isYAML {
 		f.json = text
 		return true
 	}

@@ -18,7 +18,7 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 	if err := report.Err(fsm.FindingEmpty, fsm.FindingMissingParent, fsm.FindingDependency); err != nil {
 		return nil, nil, err
 	}
-	documents, err := yamlfile.Parse(text) // JSON is YAML, too
+	documents, err := yamlfile.Parse(f.text) // JSON is YAML, too
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,10 +93,10 @@ func Merge(text []byte, found []fsm.Entity, isScanned func(id string, f fsm.File
 		return text, notes, nil
 	}
 	if f.yaml == nil {
-		return readable(f.appendJSON(nil, document.Content[0], nil)), notes, nil
+		return f.format.Encode(readable(f.appendJSON(nil, document.Content[0], nil))), notes, nil
 	}
 	updated, err = yaml.Dump(document, yaml.WithLineWidth(-1), yaml.WithCompactSeqIndent(!indented))
-	return updated, notes, err
+	return f.format.Encode(updated), notes, err
 }
 
 // updateList adds the new elements to a list of an entity, and removes those of ours that were not found again. It

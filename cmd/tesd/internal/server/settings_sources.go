@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -92,7 +93,7 @@ func resolve(a *cli.App, all settings, flags *pflag.FlagSet) error {
 	return err
 }
 
-// readConfigFile reads a JSON or YAML object of scalars. On error, it still returns the valid values, or
+// readConfigFile reads a JSON or YAML object of settings. On error, it still returns the valid values, or
 // nil if the file is unreadable.
 func readConfigFile(a *cli.App, path string, all settings) (values map[string]string, err error) {
 	if path == "" {
@@ -111,17 +112,13 @@ func readConfigFile(a *cli.App, path string, all settings) (values map[string]st
 		}
 		values = make(map[string]string)
 		for _, name := range slices.Sorted(maps.Keys(members)) {
-			value := members[name]
-			switch isSetting := func(s setting) bool { return s.name == name }; {
-			case !slices.ContainsFunc(all, isSetting):
+			i := slices.IndexFunc(all, func(s setting) bool { return s.name == name })
+			if i < 0 {
 				f.Add(name, "unknown setting%s", suggestion(name, all))
-			case value.Kind() == '"':
-				text, _ := jsontext.AppendUnquote(nil, value) // it is valid
-				values[name] = string(text)
-			case strings.ContainsRune("0tf", rune(value.Kind())): // a number, true or false
-				values[name] = string(value)
-			default:
-				f.Add(name, "must be a string, a number, true or false")
+			} else if text, err := all[i].textOf(members[name]); err != nil {
+				f.Add(name, "%v", err)
+			} else {
+				values[name] = text
 			}
 		}
 	})
@@ -129,6 +126,26 @@ func readConfigFile(a *cli.App, path string, all settings) (values map[string]st
 		err = errors.Join(err, fmt.Errorf("%s: %s", path, fault))
 	}
 	return values, err
+}
+
+// textOf returns a value of a configuration file as a flag would have it. An empty value of YAML is null, and gives "".
+func (s *setting) textOf(value jsontext.Value) (string, error) {
+	item, isList := strings.CutSuffix(s.kind, ",...")
+	var items []string
+	switch kind := value.Kind(); {
+	case kind == 'n':
+		return "", nil
+	case kind == '"':
+		text, err := jsontext.AppendUnquote(nil, value)
+		return string(text), err
+	case kind != '[' && kind != '{': // a number, true or false
+		return string(value), nil
+	case !isList:
+		return "", errors.New("must be a string, a number, true or false")
+	case json.Unmarshal(value, &items) != nil:
+		return "", fmt.Errorf("must be a list of strings, each of the form %s", item)
+	}
+	return strings.Join(slices.DeleteFunc(items, func(item string) bool { return item == "" }), ","), nil
 }
 
 // suggestion returns the setting that a wrong name probably means, such as registry-id for registryId.

@@ -35,8 +35,8 @@ func (e *Error) Error() string {
 // Position returns where a node starts.
 func Position(n *yaml.Node) textfile.Place { return textfile.Place{Line: n.Line, Column: n.Column} }
 
-// Parse returns the documents of a file, or an [*Error]. In the result, aliases are safe to follow, keys are scalars,
-// and merge keys refer to mappings.
+// Parse returns the documents of a text from [textfile.Decode], or an [*Error]. In the result, aliases are safe to follow,
+// keys are scalars, and merge keys refer to mappings.
 func Parse(text []byte) (documents []*yaml.Node, err error) {
 	for i, r := range string(text) {
 		if _, size := utf8.DecodeRune(text[i:]); r == utf8.RuneError && size == 1 {

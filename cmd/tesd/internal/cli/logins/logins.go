@@ -8,11 +8,12 @@ import (
 	"io/fs"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // A Login is a token and the only endpoints that it may be sent to.
@@ -56,7 +57,7 @@ func Load(getenv func(string) string) (*File, error) {
 		return &File{}, nil
 	}
 	f := &File{Path: filepath.Join(dirs[i], "tesd", "logins.json")}
-	text, err := os.ReadFile(f.Path)
+	text, err := textfile.Read(f.Path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return f, nil
 	} else if err == nil {

@@ -35,7 +35,7 @@ func Announcements(ctx context.Context, repo *git.Repo, p *plan.Plan) (map[*plan
 	}
 	files, err := repo.Blobs(ctx, slices.Collect(maps.Values(atLastRelease)))
 	for pkg, name := range atLastRelease {
-		if announcedLevel(p.Bases.Of(pkg), changelog.Parse(name, string(files[name]))) == levels[pkg] {
+		if announcedLevel(p.Bases.Of(pkg), changelog.ParseFile(name, files[name])) == levels[pkg] {
 			delete(levels, pkg)
 		}
 	}

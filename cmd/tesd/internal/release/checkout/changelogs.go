@@ -10,10 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -30,7 +32,7 @@ func (c *Checkout) ReadChangelog(p *plan.Package, version string) (changelog.Log
 	}
 	name := changelog.Page(p.Changelog.Path, version)
 	text, err := c.readFile(name)
-	return changelog.Parse(name, string(text)).For(p.Changelog.Label), err
+	return changelog.ParseFile(name, text).For(p.Changelog.Label), err
 }
 
 // readNotes returns the notes that the changelog of a package lists under some versions.
@@ -111,13 +113,38 @@ func (p editor) withChangelogs(ctx context.Context, files []workspace.FileEdit, 
 	return d.files[:len(files)+len(added)], d.err
 }
 
+// takesAnyEntry reports whether adding entries to the changelogs of a package cannot fail: each is a file in UTF-8, or
+// is missing from a folder that exists.
+func (c *Checkout) takesAnyEntry(p *plan.Package, entries []changelog.Entry) bool {
+	for _, e := range entries {
+		for _, pattern := range []string{p.Changelog.Path, p.Changelog.Summary} {
+			if pattern == "" {
+				continue
+			}
+			name := changelog.Page(pattern, e.Version)
+			text, err := c.readFile(name)
+			if err != nil || !utf8.Valid(text) || text == nil && c.checkFolderOf(name) != nil {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func (c *Checkout) checkFolderOf(changelog string) error {
+	if _, err := os.Stat(filepath.Join(c.Root, path.Dir(changelog))); err != nil {
+		return fmt.Errorf("cannot create the changelog %s: %w", changelog, err)
+	}
+	return nil
+}
+
 // drafts implements [changelog.Drafts] for the files of a checkout.
 type drafts struct {
 	checkout  *Checkout
 	workspace *workspace.Workspace
 	files     []workspace.FileEdit
 	index     map[string]int // by path
-	err       error          // the first error in reading a file
+	err       error          // the first error in reading or writing a file
 }
 
 func (d *drafts) open(name string) *workspace.FileEdit {
@@ -130,10 +157,28 @@ func (d *drafts) open(name string) *workspace.FileEdit {
 	return &d.files[d.index[name]]
 }
 
-func (d *drafts) Names() []string         { return d.workspace.Documents }
-func (d *drafts) Read(name string) string { return string(d.open(name).New) }
-func (d *drafts) Write(name, text string) { d.open(name).New = []byte(text) }
-func (d *drafts) Remove(name string)      { d.open(name).New = nil }
+func (d *drafts) Names() []string { return d.workspace.Documents }
+
+func (d *drafts) Read(name string) string {
+	text, _, _ := textfile.Decode(d.open(name).New) // open has checked it
+	return string(text)
+}
+
+// Write keeps the encoding and the line endings of the file.
+func (d *drafts) Write(name, text string) {
+	file := d.open(name)
+	before, format, _ := textfile.Decode(file.New)
+	if err := textfile.CheckEdit(before, []byte(text)); err != nil {
+		d.err = cmp.Or(d.err, fmt.Errorf("%s %w", name, err))
+	}
+	file.New = format.Encode([]byte(text))
+}
+
+func (d *drafts) Rename(from, to string) {
+	content := d.open(from).New
+	d.open(from).New = nil
+	d.open(to).New = content
+}
 
 // add adds an entry to a changelog, unless the path is empty. It creates a missing file, but no folder.
 func (d *drafts) add(pattern, label string, e changelog.Entry) {
@@ -141,9 +186,7 @@ func (d *drafts) add(pattern, label string, e changelog.Entry) {
 		return
 	}
 	if name := changelog.Page(pattern, e.Version); d.Read(name) == "" {
-		if _, err := os.Stat(filepath.Join(d.checkout.Root, path.Dir(name))); err != nil {
-			d.err = cmp.Or(d.err, fmt.Errorf("cannot create the changelog %s: %w", name, err))
-		}
+		d.err = cmp.Or(d.err, d.checkout.checkFolderOf(name))
 	}
 	changelog.Add(d, pattern, label, e)
 }

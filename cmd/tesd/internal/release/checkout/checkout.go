@@ -20,6 +20,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // Options say which checkout to open.
@@ -134,8 +135,8 @@ func (c *Checkout) RequireCleanExcept(ctx context.Context, accepts func(git.Chan
 	return accepted, nil
 }
 
-// readFile returns the content of a file, or nil if it does not exist. It follows no link out of the checkout, because
-// the content ends up in changelogs and pull requests.
+// readFile returns the stored bytes of a text file, or nil if it does not exist. It follows no link out of the checkout,
+// because the content ends up in changelogs and pull requests.
 func (c *Checkout) readFile(name string) ([]byte, error) {
 	root, err := os.OpenRoot(c.Root)
 	if err != nil {
@@ -148,8 +149,13 @@ func (c *Checkout) readFile(name string) ([]byte, error) {
 	text, err := root.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
+	} else if err != nil {
+		return nil, err
 	}
-	return text, err
+	if _, _, err := textfile.Decode(text); err != nil {
+		return nil, fmt.Errorf("%s %w", name, err)
+	}
+	return text, nil
 }
 
 // readDir returns the entries of a folder, or none if it does not exist.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/adopt"
@@ -31,6 +32,8 @@ type editor struct {
 	*plan.Plan
 	checkout *Checkout
 	project  *plan.Project
+
+	onlyCheck bool // see [workspace.EditOptions.OnlyCheck]
 }
 
 // Edits computes the files that a plan changes. date is that of the new entries in the changelogs.
@@ -60,6 +63,22 @@ func (c *Checkout) Edits(ctx context.Context, p *plan.Plan, target plan.Target, 
 	return edits, err
 }
 
+// CheckEdits returns the error that [Checkout.Edits] would return for a release commit. It prints nothing, and takes a
+// fraction of the time, because it computes only the edits that can fail.
+func (c *Checkout) CheckEdits(ctx context.Context, p *plan.Plan, date time.Time) error {
+	actions, err := p.Actions(plan.ForCommit, date)
+	if err != nil || len(actions.Versions) == 0 && len(actions.Entries) == 0 {
+		return err
+	}
+	e := editor{Plan: p, checkout: c, project: p.Bases.Project, onlyCheck: true}
+	if _, err := e.versionEdits(ctx, actions); err != nil {
+		return err
+	}
+	maps.DeleteFunc(actions.Entries, c.takesAnyEntry)
+	_, err = e.withChangelogs(ctx, nil, actions.Entries)
+	return err
+}
+
 // versionEdits returns the edits of versions, their copies, ranges and lock files.
 func (p editor) versionEdits(ctx context.Context, actions *plan.Actions) ([]workspace.FileEdit, error) {
 	c, settings := p.checkout, p.project.Config
@@ -68,8 +87,18 @@ func (p editor) versionEdits(ctx context.Context, actions *plan.Actions) ([]work
 	if err != nil {
 		return nil, err
 	}
-	edits, err := p.project.Workspace.Edit(actions.Versions, workspace.EditOptions{Raise: true, KeepBounds: settings.Ranges == config.Keep, Copies: copies})
-	if err != nil {
+	options := workspace.EditOptions{
+		Raise: true, KeepBounds: settings.Ranges == config.Keep, Copies: copies, OnlyCheck: p.onlyCheck,
+		Releases: make(map[string][]string), Predecessors: make(map[string]string),
+	}
+	for _, b := range p.Bases.List {
+		options.Releases[b.ID] = b.ReleasedVersions()
+		if !b.Predecessor.IsZero() {
+			options.Predecessors[b.ID] = b.Predecessor.String()
+		}
+	}
+	edits, err := p.project.Workspace.Edit(actions.Versions, options)
+	if err != nil || p.onlyCheck {
 		return nil, err
 	}
 	if c.Warn(edits.Warnings); !settings.Prepares() {

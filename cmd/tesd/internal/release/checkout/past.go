@@ -47,7 +47,7 @@ func (f pastFiles) version(p *plan.Package, commit string) version.Version {
 }
 
 func (f pastFiles) changelog(p *plan.Package, commit string) changelog.Log {
-	return changelog.Parse(p.Changelog.Path, string(f[commit+":"+p.Changelog.Path])).For(p.Changelog.Label)
+	return changelog.ParseFile(p.Changelog.Path, f[commit+":"+p.Changelog.Path]).For(p.Changelog.Label)
 }
 
 func (f pastFiles) hasChangelog(p *plan.Package, commit string) bool {

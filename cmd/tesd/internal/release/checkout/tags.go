@@ -40,7 +40,7 @@ func (t TaggedVersion) NotesIn(files map[string][]byte) []changelog.Note {
 	if settings.Path == "" {
 		return nil
 	}
-	return changelog.Parse(changelog.Page(settings.Path, t.Version), string(files[t.changelogName()])).For(settings.Label).Notes(t.Version)
+	return changelog.ParseFile(changelog.Page(settings.Path, t.Version), files[t.changelogName()]).For(settings.Label).Notes(t.Version)
 }
 
 // ReadTaggedChangelogs returns the files for [TaggedVersion.NotesIn].

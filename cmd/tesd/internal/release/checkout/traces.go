@@ -155,7 +155,7 @@ func (c *Checkout) firstTaggedWith(ctx context.Context, pr *plan.Project, p *pla
 		name := tagged[i].ID + ":" + page
 		files, readErr := c.Repo.Blobs(ctx, []string{name})
 		err = cmp.Or(err, readErr)
-		return !isPlannedIn(changelog.Parse(page, string(files[name])).For(p.Changelog.Label))
+		return !isPlannedIn(changelog.ParseFile(page, files[name]).For(p.Changelog.Label))
 	})
 	if count == 0 {
 		return nil, err

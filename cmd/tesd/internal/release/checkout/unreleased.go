@@ -58,7 +58,7 @@ func (c *Checkout) readStaleNotes(ctx context.Context, bases []*plan.Base) (map[
 	files, err := c.Repo.Blobs(ctx, slices.Collect(maps.Values(names)))
 	stale := make(map[*plan.Package][]string)
 	for pkg, name := range names {
-		stale[pkg] = changelog.Parse(name, string(files[name])).Unreleased()
+		stale[pkg] = changelog.ParseFile(name, files[name]).Unreleased()
 	}
 	return stale, err
 }

@@ -12,6 +12,8 @@
 //	empty  if a list must have items, what to write instead of an empty one
 package config
 
+import "github.com/tesd/tesd/internal/text/textfile"
+
 import (
 	"fmt"
 	"strings"
@@ -79,6 +81,7 @@ type Config struct {
 	Packages map[string]Package `key:"packages" names:"entity" doc:"Settings for single packages, by name. An entry adds to the package with that name, renames the one in dir, or describes one that tesd cannot find."`
 
 	text   []byte
+	format textfile.Format // in which the file stores text
 	habits []Habit
 	lines  map[string]int // of each key and list item, by its joined path
 	order  map[string]int // the number of each key in the order of the file, by its joined path

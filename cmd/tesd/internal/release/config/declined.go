@@ -57,7 +57,7 @@ func (n nesting) around(indent int) nesting {
 func mentionedLines(text string) map[string]bool {
 	mentioned := make(map[string]bool)
 	var active, all nesting // without and with the keys in comments
-	for line := range strings.Lines(strings.TrimPrefix(text, byteOrderMark)) {
+	for line := range strings.Lines(text) {
 		before, after, isComment := strings.Cut(line, "#")
 		if isComment = isComment && strings.TrimSpace(before) == ""; isComment {
 			line = before + strings.TrimPrefix(after, " ")

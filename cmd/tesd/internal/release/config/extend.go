@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	byteOrderMark = "\ufeff"
-	documentEnd   = "...\n"
-	indentStep    = 2
+	documentEnd = "...\n"
+	indentStep  = 2
 )
 
 // Extend returns the text of the file with more settings, each below a comment with its evidence. The settings must be
@@ -25,10 +24,10 @@ const (
 // a list, so that later patterns still win.
 func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if len(settings) == 0 {
-		return c.text, nil
+		return c.Text(), nil
 	}
-	text, hasMark := strings.CutPrefix(string(c.text), byteOrderMark)
-	crlf := strings.Contains(text, "\r\n")
+	text := string(c.text)
+	isMixed := strings.Contains(text, "\r\n")
 	if text = strings.ReplaceAll(text, "\r\n", "\n"); text != "" {
 		text = strings.TrimSuffix(text, "\n") + "\n"
 	}
@@ -43,13 +42,10 @@ func (c *Config) Extend(settings []Setting) ([]byte, error) {
 	if text, err = addTo(text, group(settings)); err != nil {
 		return nil, err
 	}
-	if crlf {
+	if isMixed {
 		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
-	if hasMark {
-		text = byteOrderMark + text
-	}
-	return []byte(text), before.verify([]byte(text), settings)
+	return c.format.Encode([]byte(text)), before.verify([]byte(text), settings)
 }
 
 // Without returns the settings of the file without the line of a key, which must be alone on that line. If a comment
@@ -58,7 +54,7 @@ func (c *Config) Without(key []string) (*Config, error) {
 	line := c.lines[joinKey(key)]
 	lines := slices.Collect(strings.Lines(string(c.text)))
 	if line > 0 && line <= len(lines) {
-		rest, err := Parse(c.Path, []byte(strings.Join(withoutLine(lines, line-1), "")))
+		rest, err := c.withLines(withoutLine(lines, line-1))
 		want := *c
 		want.valueOf(key).SetZero()
 		if err == nil && slices.Equal(flatten(reflect.ValueOf(*rest), ""), flatten(reflect.ValueOf(want), "")) {

@@ -9,9 +9,11 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -56,13 +58,17 @@ func Load(dir string) (*Config, error) {
 	return Parse(name, f.Raw)
 }
 
-// Parse decodes the text of a file. The error lists every problem with its line.
-func Parse(name string, text []byte) (*Config, error) {
+// Parse decodes the content of a file. The error lists every problem with its line.
+func Parse(name string, raw []byte) (*Config, error) {
+	text, format, err := textfile.Decode(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s:1: the file %w", name, err)
+	}
 	documents, err := yamlfile.Parse(text)
 	if e, ok := errors.AsType[*yamlfile.Error](err); ok {
 		return nil, fmt.Errorf("%s:%d: the file %s", name, e.Line, e.Message)
 	}
-	c := &Config{Path: name, text: text, lines: make(map[string]int), order: make(map[string]int)}
+	c := &Config{Path: name, text: text, format: format, lines: make(map[string]int), order: make(map[string]int)}
 	d := &decoder{file: name, text: text, lines: c.lines, order: c.order}
 	for i, document := range documents {
 		switch root := document.Content[0]; {
@@ -81,9 +87,10 @@ func Parse(name string, text []byte) (*Config, error) {
 	return c, nil
 }
 
-// RegistryIn returns the registry that the text of a file names, or "". The other settings need not be valid, because the
+// RegistryIn returns the registry that the content of a file names, or "". The other settings need not be valid, because the
 // file may come from another branch, and be written for a newer tesd.
-func RegistryIn(text []byte) string {
+func RegistryIn(raw []byte) string {
+	text, _, _ := textfile.Decode(raw)
 	_, value := member(rootOf(string(text)), "registry")
 	if value == nil || isNull(value) {
 		return ""
@@ -92,7 +99,12 @@ func RegistryIn(text []byte) string {
 }
 
 // Text returns the content of the file, or nil if there is none.
-func (c *Config) Text() []byte { return c.text }
+func (c *Config) Text() []byte { return c.format.Encode(c.text) }
+
+// withLines returns the settings of the file after an edit of its lines.
+func (c *Config) withLines(lines []string) (*Config, error) {
+	return Parse(c.Path, c.format.Encode([]byte(strings.Join(lines, ""))))
+}
 
 // configuresNode reports whether a file is the configuration of "tesd serve", which may have the same name. A file that
 // also has release settings is not, so that one wrong key cannot switch all of them off.

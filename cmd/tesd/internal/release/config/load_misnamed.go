@@ -41,7 +41,7 @@ func MisnamedIn(dir string) *Misnamed {
 		return nil
 	case err != nil: // it may have settings
 		return m
-	case !resemblesSettings(f.Raw):
+	case !resemblesSettings([]byte(f.Text)):
 		return nil
 	}
 	if settings, err := Parse(m.Path, f.Raw); err == nil {

@@ -10,7 +10,7 @@ import (
 
 // Mentions reports whether the file has a key at the top level, if only in a comment.
 func (c *Config) Mentions(key string) bool {
-	for line := range strings.Lines(strings.TrimPrefix(string(c.text), byteOrderMark)) {
+	for line := range strings.Lines(string(c.text)) {
 		if strings.HasPrefix(uncommented(line), key+":") && strings.HasPrefix(line, "#") {
 			return true
 		}
@@ -68,7 +68,7 @@ func (c *Config) withBlock(key string) *Config {
 // withLayout returns the file with other lines if these have the same values. Otherwise it returns c, because what looked
 // like a comment on its own was a part of another setting.
 func (c *Config) withLayout(lines []string) *Config {
-	edited, err := Parse(c.Path, []byte(strings.Join(lines, "")))
+	edited, err := c.withLines(lines)
 	if err != nil || !slices.Equal(flatten(reflect.ValueOf(*edited), ""), flatten(reflect.ValueOf(*c), "")) {
 		return c
 	}

@@ -143,14 +143,12 @@ type Replacement struct {
 	New string
 }
 
-// Apply returns a copy of the file with the replacements made, in the same encoding and with the same line endings.
-// Replacements may repeat but not conflict. If the file has been parsed, the copy must parse too.
-func (f *File) Apply(all []Replacement) (*File, error) {
+// Order sorts the replacements for a file, and removes those that repeat. It returns an error if one is impossible, or if
+// two conflict.
+func Order(all []Replacement) ([]Replacement, error) {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b Replacement) int { return cmp.Compare(a.Start, b.Start) })
 	all = slices.Compact(all)
-	text := make([]byte, 0, len(f.Raw))
-	done := 0
 	for i, r := range all {
 		if r.opaque {
 			return nil, r.Errorf("cannot edit %q: write it on one line and without escapes", r.Text)
@@ -158,6 +156,20 @@ func (f *File) Apply(all []Replacement) (*File, error) {
 		if i > 0 && r.Overlaps(all[i-1].Span) {
 			return nil, r.Errorf("conflicting edits: %q and %q", all[i-1].New, r.New)
 		}
+	}
+	return all, nil
+}
+
+// Apply returns a copy of the file with the replacements made, in the same encoding and with the same line endings.
+// Replacements may repeat but not conflict. If the file has been parsed, the copy must parse too.
+func (f *File) Apply(all []Replacement) (*File, error) {
+	all, err := Order(all)
+	if err != nil {
+		return nil, err
+	}
+	text := make([]byte, 0, len(f.Raw))
+	done := 0
+	for _, r := range all {
 		if len(f.crlf) > 0 {
 			r.New = strings.ReplaceAll(r.New, "\n", "\r\n")
 		}

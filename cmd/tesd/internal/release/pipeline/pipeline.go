@@ -20,6 +20,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/forge"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 //go:embed *.tmpl
@@ -133,8 +134,8 @@ func (p *Pipeline) Write(root string) (bool, error) {
 		return false, fmt.Errorf("%s is not a regular file", p.Path) // reading a pipe could block forever
 	}
 	if old, err := checkout.ReadFile(p.Path); !errors.Is(err, fs.ErrNotExist) {
-		// Git for Windows converts the line endings of a checkout.
-		return bytes.Equal(bytes.ReplaceAll(old, []byte("\r\n"), []byte("\n")), p.Text), err
+		text, _, _ := textfile.Decode(old) // Git for Windows converts the line endings of a checkout
+		return bytes.Equal(text, p.Text), err
 	}
 	if err := checkout.MkdirAll(path.Dir(p.Path), 0o777); err != nil {
 		return false, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // A setup is what a job needs before it can build and upload the packages of a checkout.
@@ -166,7 +166,7 @@ func inFolder(dir, command string) string {
 }
 
 func (s *setup) read(dir, base string) string {
-	text, _ := os.ReadFile(filepath.Join(s.root, dir, base))
+	text, _ := textfile.Read(filepath.Join(s.root, dir, base))
 	return string(text)
 }
 

@@ -27,9 +27,12 @@ type Base struct {
 	lastFinal       version.Version
 	lastIsCandidate bool // Last is a pre-release that tesd has made, or that a squash has brought in
 
-	// These come from the setting "baseline", and are nil without it.
+	// These come from the setting "baseline". Without it, baselineCommit is that of the Predecessor, or nil.
 	Baseline       *PastRelease // the release among Past that only the setting knows of
 	baselineCommit *Commit      // where commits start to count if no release has a known commit
+
+	// Predecessor is the last release of a Go module under the path of a lower major version, or zero.
+	Predecessor version.Version
 
 	Standing workspace.Standing // Declared and Last, in the form in which ranges are compared with them
 }

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -88,6 +89,7 @@ func (l *locator) locate() (err error) {
 	if err := l.addBaseline(); err != nil {
 		return err
 	}
+	l.addPredecessor()
 	slices.SortStableFunc(b.Past, func(x, y *PastRelease) int { return x.Version.Compare(y.Version) })
 
 	if b.knowsLastRelease() || b.Last.Compare(b.Declared) >= 0 {
@@ -296,6 +298,27 @@ func (l *locator) addBaseline() (err error) {
 		l.add(baseline)
 	}
 	return nil
+}
+
+// addPredecessor finds the release from which a Go module with a path such as /v2 continues. Its commits count from
+// there, unless it is a copy in the folder v2, which no release of version 1 has contained.
+func (l *locator) addPredecessor() {
+	b := l.base
+	if b.Ecosystem != workspace.Go || b.Declared.Part(0) < 2 {
+		return
+	}
+	for _, tag := range l.Tags.Series(b.TagPrefix) {
+		commit := l.Ancestry.Get(tag.Commit)
+		isLower := tag.Version.Part(0) < b.Declared.Part(0) && !tag.Version.IsPrerelease()
+		if !isLower || commit == nil || l.IgnoresTag(tag.Name) {
+			continue
+		}
+		b.Predecessor = tag.Version
+		if isCopy := path.Base(b.Dir) == fmt.Sprint("v", b.Declared.Part(0)); !isCopy {
+			b.baselineCommit = cmp.Or(b.baselineCommit, commit)
+		}
+		return
+	}
 }
 
 // isOursToRelease reports whether an argument such as ui=1.0.0 asks for a version, a pull request has planned it, or

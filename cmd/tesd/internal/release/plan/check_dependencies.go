@@ -11,8 +11,8 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// releasedVersions returns the versions of a package that any branch has released.
-func (b *Base) releasedVersions() (versions []string) {
+// ReleasedVersions returns the versions of a package that any branch has released.
+func (b *Base) ReleasedVersions() (versions []string) {
 	for _, r := range b.Past {
 		versions = append(versions, r.Version.String())
 	}
@@ -46,7 +46,7 @@ func (p *planner) checkDependencies(r *Release) {
 			continue
 		}
 		switch {
-		case d.NeedsUnreleased(on.releasedVersions()) && (slices.Contains(newMembers, on) || p.knowsAllReleases(on)):
+		case d.NeedsUnreleased(on.ReleasedVersions()) && (slices.Contains(newMembers, on) || p.knowsAllReleases(on)):
 			p.refusals = append(p.refusals, p.uninstallableError(r, d))
 		case r.Base.Tags == nil: // without tags, nothing shows what was released before tesd
 		case on.Excluded, p.held[on], !d.TiedAt(on.Standing): // no argument would help

@@ -147,7 +147,7 @@ func (r *PullRequest) raises(p *Package) bool {
 	}
 	planned := func(commit string) string {
 		name := p.Changelog.Path
-		return changelog.Parse(name, string(r.Old[commit+":"+name])).For(p.Changelog.Label).Planned()
+		return changelog.ParseFile(name, r.Old[commit+":"+name]).For(p.Changelog.Label).Planned()
 	}
 	now := planned(r.whole.To)
 	return now != "" && now != planned(r.whole.From)

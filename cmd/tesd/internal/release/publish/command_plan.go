@@ -66,9 +66,10 @@ func warnOfAllocator(ctx context.Context, c *checkout.Checkout, o Options, pr *p
 
 // warnOfEdits warns if "tesd publish" could not write the files of the plan, as when a copy of a version is gone.
 func warnOfEdits(ctx context.Context, c *checkout.Checkout, d *decision, date time.Time) {
-	quiet := *c
-	quiet.Logf = func(string, ...any) {} // the other messages of the edits are for the command that writes them
-	if _, err := (localDelivery{&quiet}).edits(ctx, d, date); err != nil {
+	if !d.needsReleaseCommit() {
+		return
+	}
+	if err := c.CheckEdits(ctx, d.Plan, date); err != nil {
 		c.Logf(`"tesd publish" would stop: %v`, err)
 	}
 }

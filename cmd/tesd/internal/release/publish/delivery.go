@@ -60,10 +60,15 @@ func (localDelivery) decide(ctx context.Context, p planner, s *situation) (*deci
 	return p.decide(ctx, s)
 }
 
-// edits returns the files of the release commit. There are none if an earlier run has made HEAD the commit to release.
-func (local localDelivery) edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error) {
+// needsReleaseCommit is false if there is nothing to release, or if an earlier run has made HEAD the commit to release.
+func (d *decision) needsReleaseCommit() bool {
 	headIsReleaseCommit := d.head() != d.source() || d.releasesSource()
-	if len(d.Releases) == 0 || headIsReleaseCommit {
+	return len(d.Releases) > 0 && !headIsReleaseCommit
+}
+
+// edits returns the files of the release commit.
+func (local localDelivery) edits(ctx context.Context, d *decision, date time.Time) (checkout.Edits, error) {
+	if !d.needsReleaseCommit() {
 		return checkout.Edits{}, nil
 	}
 	return local.checkout.Edits(ctx, d.Plan, plan.ForCommit, date)

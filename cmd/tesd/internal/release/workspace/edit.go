@@ -49,6 +49,16 @@ type EditOptions struct {
 
 	// Copies are more places that repeat a version. Raise also applies to a range that contains one.
 	Copies []Copy
+
+	// Releases has the versions that each package has released, by ID. With Raise, there is a warning about the ranges
+	// that accept an older one.
+	Releases map[string][]string
+
+	// Predecessors has the last release that a Go module had under the path of a lower major version, by ID.
+	Predecessors map[string]string
+
+	// OnlyCheck asks only for the error. The edit then leaves out the work that cannot fail, so its files are incomplete.
+	OnlyCheck bool
 }
 
 // Edits is the result of [Workspace.Edit].
@@ -74,12 +84,14 @@ type Change struct {
 func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, error) {
 	e := &editor{
 		Workspace:    w,
+		opts:         opts,
 		checked:      make(map[manifest.Span]bool),
 		versions:     versions,
 		moved:        make(map[*member]string),
 		follows:      make(map[*member]*Package),
 		texts:        make(map[manifest.Span]string),
 		replacements: make(map[*manifest.File][]manifest.Replacement),
+		hasCopies:    make(map[*manifest.File]bool),
 		before:       make(map[*manifest.File][]*manifest.File),
 	}
 	for _, id := range slices.Sorted(maps.Keys(versions)) {
@@ -98,6 +110,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	copied := make(SpanSet)
 	for _, c := range opts.Copies {
 		copied.Add(c.At)
+		e.hasCopies[c.At.File] = true
 	}
 	cyclic := e.cyclicDevRanges()
 	if opts.Raise {
@@ -114,19 +127,21 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 			}
 		}
 		switch {
-		case e.moved[m] == "":
 		case m.ecosystem == golang{}:
 			e.moveGoConstants(m)
+		case e.moved[m] == "":
 		case m.ecosystem == cargo{}:
 			e.moveDocURL(m)
 		}
 	}
 	e.warnOfCycles(cyclic)
-	if opts.Raise && !opts.KeepBounds {
+	if opts.Raise && !opts.KeepBounds && !opts.OnlyCheck {
 		e.warnOfLowBounds()
 	}
 	e.moveCopies(opts.Copies)
-	e.updateLocks()
+	if !opts.OnlyCheck { // a problem with a lock file is only a note
+		e.updateLocks()
+	}
 	e.result.Checked = len(e.checked)
 	for _, f := range sortedFiles(e.replacements) {
 		e.apply(f)
@@ -177,6 +192,7 @@ func withoutBuild(v string) string {
 // An editor collects the replacements of one [Workspace.Edit].
 type editor struct {
 	*Workspace
+	opts         EditOptions
 	result       Edits
 	errs         []error
 	checked      map[manifest.Span]bool
@@ -185,6 +201,7 @@ type editor struct {
 	follows      map[*member]*Package     // members that are not released, but have a copy of the version of a package
 	texts        map[manifest.Span]string // new text of each replaced span
 	replacements map[*manifest.File][]manifest.Replacement
+	hasCopies    map[*manifest.File]bool
 	before       map[*manifest.File][]*manifest.File // the files that have ranges for the versions in a file
 }
 
@@ -338,6 +355,12 @@ func (e *editor) apply(f *manifest.File) {
 	delete(e.replacements, f)
 	for _, first := range e.before[f] {
 		e.apply(first)
+	}
+	if e.opts.OnlyCheck && e.patterns[f] == nil && !e.hasCopies[f] { // only the match of a pattern can include syntax, and so break the file
+		if _, err := manifest.Order(replacements); err != nil {
+			e.errs = append(e.errs, err)
+		}
+		return
 	}
 	edited, err := f.Apply(replacements)
 	if err != nil {

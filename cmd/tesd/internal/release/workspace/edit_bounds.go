@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 	"github.com/tesd/tesd/internal/version/ranges"
 )
 
@@ -32,11 +34,12 @@ func (e *editor) warnOfLowBounds() {
 	}
 	if low != nil {
 		e.result.Warnings = append(e.result.Warnings, "this release accepts older siblings than it is built with: "+
-			strings.Join(slices.Compact(low), ", ")+". Raise a lower bound if the package relies on the newer version")
+			phrase.List(slices.Compact(low))+". Raise a lower bound if the package relies on the newer version")
 	}
 }
 
-// acceptsOlder reports whether a range, as the edit leaves it, starts below the version that its package is built with.
+// acceptsOlder reports whether a range, as the edit leaves it, accepts a release that may lack features of the version
+// that its package is built with. A release that only patches separate from that version lacks none.
 func (e *editor) acceptsOlder(d *Dependency, built string) bool {
 	switch {
 	case d.syntax == ranges.Go:
@@ -52,5 +55,24 @@ func (e *editor) acceptsOlder(d *Dependency, built string) bool {
 	}
 	prefix := strings.TrimSuffix(d.at.Text, d.Range)
 	text := strings.TrimPrefix(cmp.Or(e.texts[d.at], d.at.Text), prefix)
-	return d.syntax.StartsBelow(text, built)
+	if e.keepsBound(d, text, built) {
+		return false
+	}
+	current := d.On.Parse(built)
+	return slices.ContainsFunc(e.opts.Releases[d.On.ID], func(release string) bool {
+		older := d.On.Parse(release)
+		isPlaceholder := release == "0.0.0" // a cluster creates an entity with it
+		lacksFeatures := older.Compare(current) < 0 && older.Final().StepTo(current.Final()) != version.Patch
+		return lacksFeatures && !isPlaceholder && d.syntax.Accepts(text, d.to.spellIfValid(release))
+	})
+}
+
+// keepsBound reports whether a range has a bound that tesd has chosen not to raise, either in this release of both
+// packages, or in any. For example, Cargo's "1" keeps its precision. A range such as * has no bound.
+func (e *editor) keepsBound(d *Dependency, text, built string) bool {
+	if !strings.ContainsAny(text, "0123456789") {
+		return false
+	}
+	raised, _ := d.syntax.Move(text, built, built)
+	return e.releases(d.to) || raised == text
 }

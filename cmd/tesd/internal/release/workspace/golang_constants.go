@@ -1,6 +1,7 @@
 package workspace
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -17,25 +18,38 @@ import (
 
 // moveGoConstants updates declarations such as `const Version = "1.2.3"`. Both the name and the value must identify the
 // version of the module, because that of a protocol can happen to be the same.
+//
+// The first release under a path such as /v2 is no move, because that path already stands for 2.0.0. Its constant still
+// has the last release of the previous path.
 func (e *editor) moveGoConstants(m *member) {
-	if m.pkg.Released == "" {
+	if !e.releases(m) {
+		return
+	}
+	last := cmp.Or(m.pkg.Released, e.opts.Predecessors[m.pkg.ID])
+	if last == "" || m.pkg.Released != "" && e.moved[m] == "" {
 		return
 	}
 	for _, f := range e.goSources(m) {
 		for _, at := range goVersionLiterals(f) {
-			if at = trimV(at); m.isOwnGoVersion(at) {
-				e.replace(at, e.moved[m], m.pkg)
+			if at = trimV(at); m.isOwnGoVersion(at, last) || e.isLeftBehind(m, at) {
+				e.replace(at, m.spellIfValid(e.versions[m.pkg.ID]), m.pkg)
 			}
 		}
 	}
 }
 
+// isLeftBehind reports whether a constant has stayed at the last release of the previous path, although there have been
+// releases under the new one. A version such as 1.0.0 is too common to mean that.
+func (e *editor) isLeftBehind(m *member, at manifest.Span) bool {
+	return at.Text != "" && at.Text == e.opts.Predecessors[m.pkg.ID] && !strings.HasSuffix(at.Text, ".0.0")
+}
+
 // isOwnGoVersion reports whether the value of a constant is the version of the module m. In one of the [goVersionDirs],
 // the value can also be ahead of the last release, as 1.3.0-dev or 1.2.4 is of 1.2.3.
-func (m *member) isOwnGoVersion(at manifest.Span) bool {
+func (m *member) isOwnGoVersion(at manifest.Span, last string) bool {
 	p := m.pkg
-	v, released := p.Parse(at.Text), p.Parse(p.Released)
-	isLastRelease := strings.TrimSuffix(at.Text, "-dev") == p.Released
+	v, released := p.Parse(at.Text), p.Parse(last)
+	isLastRelease := strings.TrimSuffix(at.Text, "-dev") == last
 	isDeclared := at.Text == p.Version && at.Text != "0.0.0"
 	isSnapshot := strings.HasSuffix(at.Text, "-SNAPSHOT") && v.Part(0) > 0 && v.Part(0) == released.Part(0)
 	switch {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -24,8 +25,6 @@ var (
 	plannedParagraph = lazyregexp.New(`(?m)^(<!--|\.\.) ` + plannedComment + `( -->)?(\r?\n){1,2}`)
 )
 
-const byteOrderMark = "\ufeff"
-
 // A Log is the text of a changelog, as one package sees it.
 type Log struct {
 	text  string
@@ -38,6 +37,12 @@ type Log struct {
 
 // minPlainHeadings is how many lines must start with a version before they count as headings. One can be a coincidence.
 const minPlainHeadings = 2
+
+// ParseFile is like [Parse] for the stored bytes of a file. A file that is no valid text lists nothing.
+func ParseFile(name string, raw []byte) Log {
+	text, _, _ := textfile.Decode(raw)
+	return Parse(name, string(text))
+}
 
 // Parse detects the format of a changelog. Of the formats that the file name allows, it picks the first in which the
 // text lists versions.
@@ -111,7 +116,7 @@ type Title struct {
 // Titles yields the headings of the releases, from the top.
 func (l Log) Titles(yield func(Title) bool) {
 	for s := range l.sections {
-		if !yield(Title{s.version, labelName(s.label), titlePrefix.MatchString(s.heading.title)}) {
+		if !yield(Title{s.version, labelName(s.label), titlePrefix.MatchString(s.heading.words())}) {
 			return
 		}
 	}
@@ -123,7 +128,7 @@ var dottedNumber = lazyregexp.New(`\d\.\d|\d+, \d+, \d+`)
 // heading, it returns the whole text and false.
 func (l Log) Introduction() (text string, hasReleases bool) {
 	for h := range l.headings() {
-		if unreleasedTitle.MatchString(h.title) || dottedNumber.MatchString(h.title) {
+		if unreleasedTitle.MatchString(h.words()) || dottedNumber.MatchString(h.words()) {
 			return l.text[:h.start], true
 		}
 	}
@@ -191,7 +196,7 @@ func (l Log) unreleasedPart() (start, end int) {
 		if h.end > end {
 			break
 		}
-		if unreleasedTitle.MatchString(h.title) {
+		if unreleasedTitle.MatchString(h.words()) {
 			return h.end, end
 		}
 	}
@@ -219,9 +224,9 @@ func (l Log) UnreleasedHeadings() (breaking, features string) {
 	for _, h := range slices.Backward(inner) {
 		hasNotes := len(noteLines(l.text[h.end:end])) > 0
 		end = h.start
-		if hasNotes && breakingTitle.MatchString(h.title) {
+		if hasNotes && breakingTitle.MatchString(h.words()) {
 			breaking = h.title
-		} else if hasNotes && featureTitle.MatchString(h.title) {
+		} else if hasNotes && featureTitle.MatchString(h.words()) {
 			features = h.title
 		}
 	}
@@ -235,7 +240,7 @@ func (l Log) Announced(last version.Version) (versions []version.Version) {
 		v := version.ParseAny(strings.TrimSuffix(s.version, "-dev"))
 		if v.Compare(last) <= 0 {
 			break
-		} else if !titleDate.MatchString(s.heading.title) && len(noteItems(l.body(s))) > 0 {
+		} else if !titleDate.MatchString(s.heading.words()) && len(noteItems(l.body(s))) > 0 {
 			versions = append(versions, v)
 		}
 	}

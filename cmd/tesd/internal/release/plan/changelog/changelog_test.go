@@ -16,7 +16,6 @@ func TestChangelogKeepsWhatIsThere(t *testing.T) {
 		"Changesets":       "# @h/ui\n\n|## 1.0.0\n\n- Old\n",
 		"release-please":   "# Changelog\n\n|## [1.0.0](https://git.example/v1.1.0) (2026-01-01)\n",
 		"no title":         "|# [1.0.0](https://git.example)\n",
-		"byte-order mark":  "\ufeff|## 1.0.0\n",
 		"Keep a Changelog": "# Changelog\n\n## [Unreleased]\n\n### Added\n\n|## [1.0.0] - 2026-01-01\n",
 		"code":             "# Changelog\n\n```\n## 1.1.0\n```\n\n|## 1.0.0",
 		"another product":  "# Changelog\n\n|## 1.0.0\n\n## Rust 1.1.0\n",

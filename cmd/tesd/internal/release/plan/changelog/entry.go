@@ -21,7 +21,7 @@ var (
 
 // scaffolding matches what a changelog has even without notes. A heading of more than two words is a note by itself.
 var scaffolding = lazyregexp.New(`(?m)<!--(?s:.*?)-->|^\.\. .*` + // comments
-	`|^#+ [^\pL\n]*(\pL+[^\pL\n]*){0,2}$|^\w\S*( \S+)?\n[-=~^+*]{3,} *$|^\*\*\w+( \w+)?:?\*\*:?$` + // headings
+	`|^#+ [^\pL\n]*(\pL+[^\pL\n]*){0,2}$|^#+ <\w+>\w+( \w+)?</\w+>$|^\w\S*( \S+)?\n[-=~^+*]{3,} *$|^(\*\*|__)\w+( \w+)?:?(\*\*|__):?$` + // headings
 	`|^\[.+\]: +\S+( +["'(].*)? *$|^\[.+\]\(\S+/compare/\S+\)$|</?\w[^>]*>|^\(\S+\)=$`) // links and their targets
 
 // An Entry is what a release adds to a changelog.
@@ -64,7 +64,7 @@ func (l Log) place(e Entry) (s, example section) {
 		v := version.ParseAny(next.version)
 		due := collects && !v.IsZero() && v.Compare(version.ParseAny(e.Version)) <= 0
 		sincePrevious := !e.Previous.IsZero() && v.Compare(e.Previous) > 0
-		skipped := due && sincePrevious && !titleDate.MatchString(next.heading.title)
+		skipped := due && sincePrevious && !titleDate.MatchString(next.heading.words())
 		awaitsRelease := (l.isUnreleased(next) || skipped) && !e.wasReleased(next.version)
 		if next != s && !awaitsRelease {
 			example, end = next, next.heading.start
@@ -97,7 +97,7 @@ func (l Log) startOfCollected(e Entry, end int) int {
 		if h.end > end {
 			break
 		}
-		if unreleasedTitle.MatchString(h.title) && slices.ContainsFunc(noteLines(l.text[h.end:end]), e.isNew) {
+		if unreleasedTitle.MatchString(h.words()) && slices.ContainsFunc(noteLines(l.text[h.end:end]), e.isNew) {
 			return h.end
 		}
 	}
@@ -153,7 +153,7 @@ func (l Log) levelVaries(h heading) bool {
 
 // isAboutAnotherPackage reports whether the title of the example names something other than the package of an entry.
 func (l Log) isAboutAnotherPackage(example section, e Entry) bool {
-	if l.label != "" || example.label == "" || titlePrefix.MatchString(example.heading.title) {
+	if l.label != "" || example.label == "" || titlePrefix.MatchString(example.heading.words()) {
 		return false
 	}
 	if version.ParseAny(example.version).Compare(e.Previous) == 0 {
@@ -247,7 +247,7 @@ func (l Log) extendBody(e Entry, old string, level int, example string, undated 
 func (l Log) surroundings(e Entry, s, example section, newline string) (before, after string) {
 	before, after = l.text[:s.heading.start], l.text[s.end:]
 	if s.version == "" {
-		for strings.TrimPrefix(before, byteOrderMark) != "" && !strings.HasSuffix(before, "\n"+newline) {
+		for before != "" && !strings.HasSuffix(before, "\n"+newline) {
 			before += newline
 		}
 		before += l.targetLike(example, e.Version)

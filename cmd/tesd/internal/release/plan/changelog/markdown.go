@@ -18,6 +18,17 @@ type heading struct {
 	start, end int
 }
 
+// emphasis matches the marks around emphasized text. An underscore within a word, as in my_package, is none.
+var emphasis = lazyregexp.New(`\*+|\b_+|_+\b|(?i:</?(em|i|strong|b)>)`)
+
+// words returns the title without emphasis, which does not change what a heading means.
+func (h heading) words() string {
+	if !strings.ContainsAny(h.title, "*_<") {
+		return h.title
+	}
+	return emphasis.ReplaceAllString(h.title, "")
+}
+
 // frontMatter matches the YAML block that site generators read from the start of a page.
 var frontMatter = lazyregexp.New(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
 
@@ -25,11 +36,10 @@ var frontMatter = lazyregexp.New(`(?s)^---\r?\n[\w-]+:.*?\n---\r?\n`)
 func markdownHeadings(text string) iter.Seq[heading] {
 	return func(yield func(heading) bool) {
 		var (
-			offset    = len(text) - len(strings.TrimPrefix(text, byteOrderMark))
+			offset    = len(frontMatter.FindString(text))
 			closer    string  // ends the open code block or comment
 			paragraph heading // the previous line, if it can be underlined
 		)
-		offset += len(frontMatter.FindString(text[offset:]))
 		for line := range strings.Lines(text[offset:]) {
 			h, above := heading{start: offset, end: offset + len(line)}, paragraph
 			offset, line, paragraph = h.end, strings.TrimRight(line, " \t\r\n"), heading{}

@@ -48,7 +48,7 @@ type Drafts interface {
 	Names() []string         // of the documents before any edit
 	Read(name string) string // "" if the file does not exist
 	Write(name, text string)
-	Remove(name string)
+	Rename(from, to string)
 }
 
 // Add adds an entry to a changelog, and creates the file if necessary. label is the argument of [Log.For].
@@ -69,8 +69,7 @@ func Add(d Drafts, pattern, label string, e Entry) {
 func startPage(d Drafts, pattern string, e Entry) {
 	name := Page(pattern, e.Version)
 	if old := Page(pattern, e.Replaces); e.Replaces != "" && d.Read(old) != "" {
-		d.Write(name, d.Read(old))
-		d.Remove(old)
+		d.Rename(old, name)
 		editIndexes(d, old, strings.NewReplacer(e.Replaces, e.Version).Replace)
 		return
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // plainTitle matches a short line that starts a paragraph with a version or with "Unreleased".
-var plainTitle = lazyregexp.New(`(?i)(?:\A\x{FEFF}?(?:\r?\n)?|\n\r?\n)((?:\*\*)?(?:(?:\d{4}-\d\d-\d\d[ :-]+)?(?:version |release )?v?\d+\.\d|unreleased)[^\r\n]{0,50})(?:\r|(?m:$))`)
+var plainTitle = lazyregexp.New(`(?i)(?:\A(?:\r?\n)?|\n\r?\n)((?:\*\*|__)?(?:(?:\d{4}-\d\d-\d\d[ :-]+)?(?:version |release )?v?\d+\.\d|unreleased)[^\r\n]{0,50})(?:\r|(?m:$))`)
 
 // toPlainText removes the links and escapes from the notes of commits.
 func toPlainText(notes []Note) []Note {

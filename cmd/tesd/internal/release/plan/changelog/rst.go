@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	rstTitle   = lazyregexp.New(`(?m)^\x{FEFF}?((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
+	rstTitle   = lazyregexp.New(`(?m)^((?:([-=~^+*#"'.]{3,}) *\r?\n *)?(\S.*?) *\r?\n([-=~^+*#"'.]{3,}) *(?:\r?\n|\z))`)
 	inlineCode = lazyregexp.New("`+([^`\n]+)`+")
 )
 

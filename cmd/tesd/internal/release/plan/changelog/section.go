@@ -36,10 +36,10 @@ func (l Log) sections(yield func(section) bool) {
 	)
 	for h := range l.headings() {
 		label, version := l.splitTitle(h)
-		unreleased, outer := unreleasedTitle.MatchString(h.title), h.level <= min(level, 2)
+		unreleased, outer := unreleasedTitle.MatchString(h.words()), h.level <= min(level, 2)
 		// Some tools give patches a deeper heading, but a deeper "Python 3.14 support" is not a release.
 		namesRelease := version != "" && (label == "" || label == l.label || h.level <= level)
-		datesRelease := outer && datedTitle.MatchString(h.title)
+		datesRelease := outer && datedTitle.MatchString(h.words())
 		starts := !unreleased && (namesRelease || datesRelease)
 		if open != nil && (starts || outer) {
 			open.end = max(open.body, l.startOfTargets(h.start))
@@ -65,14 +65,14 @@ func (l Log) sections(yield func(section) bool) {
 
 // splitTitle returns the version in a heading and the text before it. Both are empty if the heading has no version.
 func (l Log) splitTitle(h heading) (label, version string) {
-	m := versionTitle.FindStringSubmatch(h.title)
+	m := versionTitle.FindStringSubmatch(h.words())
 	if m == nil {
 		return "", ""
 	}
 	label, version = m[1], m[2]
 	// A number without dots can be part of the title of the file, such as "base-64", or of a date.
-	ambiguous := !strings.Contains(version, ".") && (h.level == 1 || datedTitle.MatchString(h.title))
-	if ambiguous && label != l.label && !titlePrefix.MatchString(h.title) {
+	ambiguous := !strings.Contains(version, ".") && (h.level == 1 || datedTitle.MatchString(h.words()))
+	if ambiguous && label != l.label && !titlePrefix.MatchString(h.words()) {
 		return "", ""
 	}
 	if l.label != "" && labelName(label)+" " == l.label {
@@ -92,5 +92,5 @@ func labelName(label string) string { return strings.TrimRight(label, "`]* @-") 
 
 // isUnreleased reports whether the title or the first line of a section says that it is not released yet.
 func (l Log) isUnreleased(s section) bool {
-	return unreleasedDate.MatchString(s.heading.title) || unreleasedLine.MatchString(l.body(s))
+	return unreleasedDate.MatchString(s.heading.words()) || unreleasedLine.MatchString(l.body(s))
 }

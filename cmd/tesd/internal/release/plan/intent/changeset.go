@@ -112,11 +112,12 @@ func MayBeChangeset(base string) bool {
 func ParseChangeset(name string, content []byte) *Changeset {
 	stem := strings.TrimSuffix(path.Base(name), ".md")
 	capitals := stem == strings.ToUpper(stem) && stem != strings.ToLower(stem)
-	if capitals && !strings.Contains(string(content), "---") {
+	text := normalize(string(content))
+	if capitals && !strings.Contains(text, "---") {
 		return nil
 	}
 	s := &Changeset{Path: name, Content: content}
-	lines := strings.Split(normalize(string(content)), "\n")
+	lines := strings.Split(text, "\n")
 	if i := slices.IndexFunc(lines, func(line string) bool { return !utf8.ValidString(line) }); i >= 0 {
 		s.fail(i+1, "the file is not UTF-8")
 		return s
@@ -162,6 +163,6 @@ func (s *Changeset) readFrontMatter(text string, offset int) {
 }
 
 func (s *Changeset) fail(line int, format string, args ...any) {
-	message := yamlfile.Explain(fmt.Sprintf(format, args...), s.Content, line)
+	message := yamlfile.Explain(fmt.Sprintf(format, args...), []byte(normalize(string(s.Content))), line)
 	s.Errors = append(s.Errors, fmt.Errorf("%s:%d: %s", s.Path, line, message))
 }

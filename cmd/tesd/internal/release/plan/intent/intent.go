@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/internal/text/textfile"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -63,7 +64,10 @@ func ParseArgument(text string, scheme version.Scheme, hasPreid bool) (Intent, e
 	return Intent{Exact: v.String(), Named: true}, nil
 }
 
-// normalize removes the byte-order mark and the carriage returns that editors on Windows add.
+// normalize returns a text in UTF-8, and without the byte order mark and the carriage returns that editors on Windows add.
 func normalize(text string) string {
-	return strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
+	if decoded, _, err := textfile.Decode([]byte(text)); err == nil {
+		text = string(decoded)
+	}
+	return strings.ReplaceAll(text, "\r\n", "\n")
 }

@@ -3,10 +3,11 @@ package upload
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // urlWithUser matches an address that has credentials.
@@ -46,7 +47,7 @@ func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
 	files := append([]string{filepath.Join(c.home(), ".netrc"), filepath.Join(c.home(), "_netrc")}, s.files...)
 	mention := regexp.MustCompile(`\bpassword\b|` + s.settings)
 	return slices.ContainsFunc(files, func(name string) bool {
-		text, _ := os.ReadFile(name) // most are missing
+		text, _ := textfile.Read(name) // most are missing
 		return mention.Match(text)
 	})
 }

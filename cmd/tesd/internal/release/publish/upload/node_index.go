@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // indexAt returns the registry at an address, or the default one if the address is empty. Settings often spell the default
@@ -110,7 +112,7 @@ func (c *Checkout) userNPMRC() string {
 
 // npmrcValue returns the last value of a key in a file such as .npmrc, with its variables replaced. It returns "" if there is none.
 func (c *Checkout) npmrcValue(file, key string) (value string) {
-	text, _ := os.ReadFile(file) // it may be missing
+	text, _ := textfile.Read(file) // it may be missing
 	line := regexp.MustCompile(`(?m)^[ \t]*` + regexp.QuoteMeta(key) + `[ \t]*=[ \t]*["']?([^\s"';#]*)`)
 	for _, match := range line.FindAllStringSubmatch(string(text), -1) {
 		value = match[1]

@@ -1,12 +1,12 @@
 package upload
 
 import (
-	"os"
 	"path"
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
+	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // A selection has the patterns by which a package manager chooses the files of an archive. An archive cannot show that it
@@ -107,7 +107,7 @@ func patternsIn(array *manifest.Value) (patterns []string) {
 
 // lines returns the lines of a file that are neither empty nor comments. A missing file has none.
 func (c *Checkout) lines(dir, base string) (lines []string) {
-	text, _ := os.ReadFile(c.path(path.Join(dir, base)))
+	text, _ := textfile.Read(c.path(path.Join(dir, base)))
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "#") {
 			lines = append(lines, line)

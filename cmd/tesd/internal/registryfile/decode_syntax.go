@@ -1,0 +1,47 @@
+package registryfile
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/yamlfile"
+	"github.com/tesd/tesd/internal/text/textfile"
+	"go.yaml.in/yaml/v4"
+)
+
+var (
+	bareKey      = lazyregexp.New(`^[\w-]+$`)
+	bareFirstKey = lazyregexp.New(`^[\s\[]*\{\s*[\w-]+:\s`)
+)
+
+// isJSON reports whether a text is meant as JSON, even if it is empty or has a mistake.
+//
+// YAML in flow style starts with a bracket too. But YAML also accepts much broken JSON, and would give it another meaning,
+// such as the text "None" for None. So such a file counts as YAML only if it has a key or a comment in the style of YAML.
+func isJSON(text []byte) bool {
+	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || textfile.Hidden(r) })
+	switch {
+	case len(start) == 0:
+		return true
+	case start[0] != '{' && start[0] != '[', bareFirstKey.MatchString(string(start[:min(len(start), 1024)])):
+		return false
+	case jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)):
+		return true
+	}
+	documents, err := yamlfile.Parse(text)
+	return err != nil || !slices.ContainsFunc(documents, hasYAMLStyle)
+}
+
+// hasYAMLStyle reports whether a value has a comment, or a key without double quotes.
+func hasYAMLStyle(n *yaml.Node) bool {
+	for i, inner := range n.Content {
+		isKey := n.Kind == yaml.MappingNode && i%2 == 0
+		isBareKey := isKey && inner.Style&yaml.DoubleQuotedStyle == 0 && bareKey.MatchString(inner.Value)
+		if isBareKey || hasYAMLStyle(inner) {
+			return true
+		}
+	}
+	return n.HeadComment+n.LineComment+n.FootComment != ""
+}
