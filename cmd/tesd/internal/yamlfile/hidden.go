@@ -14,9 +14,10 @@ import (
 // Explain extends the message of an error in a line of a file, if an invisible character is the likely cause. YAML takes
 // a no-break space for text, so a file with one in place of a space is often valid, but has another meaning.
 func Explain(message string, text []byte, line int) string {
+	rest := bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark))
 	var content []byte
 	for range line {
-		content, text, _ = bytes.Cut(text, []byte("\n"))
+		content, rest, _ = bytes.Cut(rest, []byte("\n"))
 	}
 	column, r := misplaced(content)
 	if column == 0 || strings.Contains(message, describeHidden(r)) {
@@ -28,7 +29,7 @@ func Explain(message string, text []byte, line int) string {
 // blameHidden returns an error for the invisible character that has caused a syntax error, or nil if none has. The YAML
 // library reports such an error in a later line, or as an unexpected colon.
 func blameHidden(text []byte, syntax *yaml.LoadError) *Error {
-	lines := bytes.Split(text, []byte("\n"))
+	lines := bytes.Split(bytes.TrimPrefix(text, []byte(textfile.ByteOrderMark)), []byte("\n"))
 	for i, line := range lines {
 		column, r := misplaced(line)
 		if column == 0 || i >= syntax.Mark.Line {

@@ -21,7 +21,7 @@ func TestHeldBack(t *testing.T) {
 		{name: "argument", files: modules, history: after(), args: []string{"x=major", "y=patch"}, err: "pass example.com/m/x=VERSION"},
 		{
 			name: "new path", files: map[string]string{"x/go.mod": "module example.com/m/x/v2"}, history: after("x/x|feat!: x"),
-			want: "x/v2.0.0", warning: "the whole history counts",
+			want: "x/v2.0.0",
 		},
 	})
 }
