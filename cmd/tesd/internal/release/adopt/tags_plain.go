@@ -86,10 +86,12 @@ func (s *tagSearch) ownersOfPlainTags(ctx context.Context) (owners []*plan.Packa
 }
 
 // sharesOnlyTag reports whether a repository has had one release, of all its public packages together. matching has the
-// packages that had the version of its tag. Changesets have their own settings for groups.
+// packages that had the version of its tag. Changesets have their own settings for groups, and a shallow clone may hide
+// more tags.
 func (s *tagSearch) sharesOnlyTag(matching []*plan.Package) bool {
+	const minSharers = 3 // two packages can have the same version by chance
 	public := filter(s.Packages, func(p *plan.Package) bool { return !p.Private && !p.Excluded })
-	if len(s.plainTags) != 1 || len(public) < 2 || s.Changesets != nil {
+	if len(s.plainTags) != 1 || len(public) < minSharers || s.Changesets != nil || s.Ancestry.Shallow {
 		return false
 	}
 	return !slices.ContainsFunc(public, func(p *plan.Package) bool {
