@@ -1,0 +1,259 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/canonical"
+	"github.com/tesd/tesd/fsm/internal/revisions"
+)
+
+// A Recovery enters transactions that a backup lacks into its state. See docs/decisions/0034-the-journal.md.
+//
+// Each lost transaction becomes exactly one new one, and none becomes a reservation. So the number of a lost
+// reservation, which an old job may still hold, never names a reservation again.
+type Recovery struct {
+	Versions int // that the backup did not have
+
+	m        *Machine
+	entities map[string]map[string]*lostEntity // by registry and id
+}
+
+// A lostEntity says what has happened to an entity after the backup.
+type lostEntity struct {
+	definition *Entity // the last that was given, or nil; unless defined is set, the backup may have a newer one
+	defined    bool    // it was created or edited, and not deleted afterwards
+	created    bool
+}
+
+// Recover starts a recovery. Call it after [Machine.Refound], and before the machine applies any log.
+func (m *Machine) Recover() *Recovery {
+	for !m.has(recordsCanBeReverted) {
+		m.upgrade(featureLevel(recordsCanBeReverted))
+	}
+	return &Recovery{m: m, entities: make(map[string]map[string]*lostEntity)}
+}
+
+func (rec *Recovery) entity(registry, id string) *lostEntity {
+	if rec.entities[registry] == nil {
+		rec.entities[registry] = make(map[string]*lostEntity)
+	}
+	if rec.entities[registry][id] == nil {
+		rec.entities[registry][id] = new(lostEntity)
+	}
+	return rec.entities[registry][id]
+}
+
+// Define notes the complete definition of an entity. It takes effect in [Recovery.Finish], because it may refer to
+// entities that later transactions create.
+func (rec *Recovery) Define(registry string, e Entity) {
+	e.Scheme = cmp.Or(e.Scheme, "semver") // an empty scheme or group would keep the old one
+	e.Group = new(e.group())
+	e.CurrentVersion = ""
+	rec.entity(registry, e.ID).definition = &e
+}
+
+// DeleteRegistry deletes a registry, or keeps its id from being used if it does not exist.
+func (rec *Recovery) DeleteRegistry(id string) {
+	if r := rec.m.registryOrEmpty(id).registry; !r.deleted {
+		rec.m.writable(r)
+		rec.run(id, DeleteRegistry{})
+	}
+	delete(rec.entities, id)
+}
+
+func (rec *Recovery) run(registry string, op Op) Result {
+	return rec.m.apply(&Command{Registry: registry, Actor: System.Actor, Grant: System.Grant, Op: op})
+}
+
+// lostRequest holds the fields of [Transaction.Request] that a recovery needs.
+type lostRequest struct {
+	Ref                   string
+	Reservation, Revision uint64
+	Reuse                 bool
+	Versions, Requests    []Recorded // of a record and of a batch
+}
+
+// origins returns the new versions of changes, each with its ref and its time.
+func (r lostRequest) origins(changes []Change, timestamp int64) (versions []Recorded) {
+	named := make(map[EntityVersion]Recorded)
+	for _, v := range slices.Concat(r.Versions, r.Requests) {
+		named[EntityVersion{v.EntityID, v.Version}] = v
+	}
+	for _, c := range changes {
+		v := cmp.Or(named[EntityVersion{c.EntityID, c.NewVersion}], named[EntityVersion{c.EntityID, ""}])
+		versions = append(versions, Recorded{c.EntityID, c.NewVersion, cmp.Or(v.Ref, r.Ref), cmp.Or(v.ReleasedAt, timestamp)})
+	}
+	return versions
+}
+
+// Enter adds the next lost transaction of a registry. The ids of its registry and entities must be valid.
+func (rec *Recovery) Enter(t Transaction) {
+	before := rec.m.registryOrEmpty(t.RegistryID).registry
+	if before.deleted {
+		return
+	}
+	var request lostRequest
+	_ = json.Unmarshal(t.Request, &request) // the versions do not depend on it
+	reason := fmt.Sprintf("from the journal: %v by %s", t.Kind, t.Actor)
+	revision := before.revision
+	switch {
+	case t.Kind == KindCommit: // refused unless the backup has the reservation, and so is the abandon
+		rec.run(t.RegistryID, Commit{Reservation: request.Reservation, Ref: request.Ref, Reason: reason})
+	case t.Kind == KindAbandon:
+		rec.run(t.RegistryID, Abandon{Reservation: request.Reservation, Reuse: request.Reuse, Reason: reason})
+	case t.Kind == KindRevert && t.Revision == revision+1: // after a gap, the revisions no longer correspond
+		rec.run(t.RegistryID, Revert{Revision: request.Revision, Rest: true, Reason: reason})
+	}
+	r := rec.m.writable(rec.m.registryOrEmpty(t.RegistryID).registry)
+	r.ledger.essential = true // the history will not show all versions
+	if r.revision == revision {
+		rec.record(r, &t, request, reason)
+	}
+	for _, v := range request.origins(t.Reserved, t.Timestamp) {
+		rec.take(r, v, VersionAbandoned, 0)
+	}
+	rec.m.rehash(r)
+}
+
+// record commits a transaction that releases the same versions as t, and makes the same ones current. A [Record] could
+// not do that, because it makes the highest version current.
+func (rec *Recovery) record(r *registry, t *Transaction, request lostRequest, reason string) {
+	op, changes, released := Op(Record{}), t.Changes, t.Versions()
+	switch t.Kind {
+	case KindPut, KindApply, KindMigrate, KindDelete:
+		changes = rec.creations(r.id, t.Changes)
+		op, released = Apply{}, changes
+	case KindReserve, KindAbandon, KindJoin, KindProgress, KindDescribe:
+		changes, released = nil, nil
+	case KindRevert:
+		released = changes
+	}
+	versions := request.origins(released, t.Timestamp)
+	o := canonical.Open(nil)
+	o.String("reason", reason)
+	fields := Record{Versions: versions}.appendRequest(nil)[len("{"):]
+	d := &draft{m: rec.m, r: r, c: &Command{Actor: System.Actor, Op: op}, request: slices.Concat(o.Dst, []byte(","), fields)}
+	d.begin()
+	for _, c := range slices.Concat(t.Changes, t.Allocated, t.Reserved) {
+		if r.slot(c.EntityID) == nil { // the ledger needs a slot, and a deleted entity has one
+			d.set(newSlot(r.id, bareEntity(c.EntityID), revisions.List{}).deleted(r.id))
+		}
+	}
+	plan := &Plan{Allocated: released}
+	for _, c := range changes {
+		if s := r.live(c.EntityID); s != nil {
+			c.OldVersion = s.version
+		}
+		if rec.makeCurrent(d, c) {
+			c.Type = r.slot(c.EntityID).def.Type
+			plan.Changes = append(plan.Changes, c)
+		}
+	}
+	d.commitPlan(plan.finish(r))
+	for _, v := range versions {
+		rec.take(r, v, VersionReleased, r.revision)
+	}
+	for _, c := range changes {
+		if s := r.slot(c.EntityID); t.Kind == KindRevert && s.parse(c.OldVersion).Compare(s.parse(c.NewVersion)) > 0 {
+			rec.take(r, Recorded{EntityID: c.EntityID, Version: c.OldVersion}, VersionReverted, 0)
+		}
+	}
+}
+
+// creations notes which entities the changes create or delete, and returns those that create one.
+func (rec *Recovery) creations(registry string, changes []Change) (creations []Change) {
+	for _, c := range changes {
+		e := rec.entity(registry, c.EntityID)
+		e.defined = c.NewVersion != ""
+		if c.OldVersion == "" {
+			e.created = true
+			creations = append(creations, c)
+		}
+	}
+	return creations
+}
+
+// bareEntity returns a definition that is valid in any registry.
+func bareEntity(id string) *Entity {
+	return &Entity{ID: id, Type: TypeComponent, UpdateStrategy: Independent, DisplayName: id, CurrentVersion: "0.0.0"}
+}
+
+// makeCurrent gives an entity a version, together with a scheme that can read it. It reports whether there is such a
+// scheme. The scheme that the entity had at the time is unknown, but the ledger follows each change of scheme.
+func (rec *Recovery) makeCurrent(d *draft, c Change) bool {
+	s := d.r.slot(c.EntityID)
+	e := bareEntity(c.EntityID)
+	var schemes []string
+	if !s.gone {
+		if _, err := s.scheme.Parse(c.NewVersion); err == nil {
+			d.set(s.withVersion(d.r.id, c.NewVersion))
+			return true
+		}
+		*e = s.entity()
+		e.Group = nil // its members need the same scheme
+	}
+	if newest := rec.entity(d.r.id, c.EntityID).definition; newest != nil && newest.Scheme != "semver" {
+		schemes = append(schemes, newest.Scheme)
+	}
+	for _, e.Scheme = range append(schemes, "", "counter", "numeric", "pep440") {
+		if _, err := e.scheme().Parse(c.NewVersion); err == nil {
+			e.CurrentVersion = c.NewVersion
+			d.set(newSlot(d.r.id, e, s.revs))
+			return true
+		}
+	}
+	return false
+}
+
+// take enters a version into the ledger. An abandoned one keeps any state that it has.
+func (rec *Recovery) take(r *registry, v Recorded, state VersionState, revision uint64) {
+	s := r.slot(v.EntityID)
+	if s == nil {
+		return
+	}
+	e := r.ledger.find(s, v.Version)
+	if e.text != v.Version { // the two may differ in the entity's next scheme
+		e = s.ledgerEntry(v.Version)
+	}
+	if e.state == 0 {
+		rec.Versions++
+	}
+	if e.state == 0 || e.state != state && state != VersionAbandoned {
+		e.state, e.revision, e.timestamp = state, revision, cmp.Or(v.ReleasedAt, e.timestamp)
+	}
+	e.recorded = e.recorded || !e.initial // so that no reuse frees it
+	r.ledger.setRef(&e, v.Ref)
+	r.ledger.put(e)
+}
+
+// Finish gives the entities their definitions, and deletes those that have come and gone since the backup. It returns the
+// ids of the entities that have no definition that fits, by registry.
+func (rec *Recovery) Finish() (undefined map[string][]string) {
+	undefined = make(map[string][]string)
+	for _, registry := range slices.Sorted(maps.Keys(rec.entities)) {
+		var definitions []Entity
+		for _, id := range slices.Sorted(maps.Keys(rec.entities[registry])) {
+			switch e := rec.entities[registry][id]; {
+			case e.defined && e.definition != nil:
+				definitions = append(definitions, *e.definition)
+			case e.defined && e.created:
+				undefined[registry] = append(undefined[registry], id)
+			case e.created:
+				rec.run(registry, Delete{id})
+			}
+		}
+		if len(definitions) == 0 || rec.run(registry, Apply{Entities: definitions}).Refusal == nil {
+			continue
+		}
+		for _, e := range definitions {
+			if rec.run(registry, Put{Entity: e}).Refusal != nil {
+				undefined[registry] = append(undefined[registry], e.ID)
+			}
+		}
+	}
+	return undefined
+}

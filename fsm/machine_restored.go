@@ -1,0 +1,34 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/tesd/tesd/fsm/internal/codec"
+)
+
+// The methods in this file are for a machine that [Restore] has made, before it applies any log.
+
+// ResetClock sets the time of the state to now, in Unix milliseconds, even if that is earlier. Transactions keep their
+// signed timestamps.
+func (m *Machine) ResetClock(now int64) { m.stamp = now }
+
+// SetHistoryKeep changes how many transactions each registry keeps, and drops the older ones. 0 keeps all from now on.
+func (m *Machine) SetHistoryKeep(keep uint64) {
+	m.cluster.HistoryKeep = keep
+	for _, id := range m.names {
+		r := m.writable(m.registryOrEmpty(id).registry)
+		d := draft{m: m, r: r}
+		history := d.view().reader()
+		for _, v := range slices.Collect(r.holds.after(0)) {
+			if v.data == nil && keep > 0 { // a finished reservation has relied on the history
+				var e codec.Encoder
+				new(intact(v.read(history))).encode(&e)
+				whole := *v
+				whole.data = e.Buf
+				d.setReservation(&whole)
+			}
+		}
+		m.trim(r)
+		m.rehash(r)
+	}
+}

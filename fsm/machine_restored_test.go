@@ -1,0 +1,72 @@
+package fsm
+
+import (
+	"bytes"
+	"testing"
+)
+
+// copyOf writes the state of a machine, and restores it.
+func copyOf(t *testing.T, m *Machine) *Machine {
+	t.Helper()
+	var backup bytes.Buffer
+	if _, err := m.View().WriteTo(&backup); err != nil {
+		t.Fatal(err)
+	}
+	restored, err := Restore(&backup)
+	if err != nil || restored.StateHash() != m.StateHash() {
+		t.Fatalf("the copy has another state: %v", err)
+	}
+	return restored
+}
+
+// applyAt applies operations of the registry "main" at a time, and returns the result of the last one.
+func applyAt(t *testing.T, m *Machine, stamp int64, ops ...Op) (last Result) {
+	t.Helper()
+	for _, op := range ops {
+		c := Command{Op: op}
+		if op.kind().spec().target != onCluster {
+			c.Registry = "main"
+		}
+		if last = m.Apply(m.index+1, Entry{Stamp: stamp, Commands: []Command{c}})[0]; last.Refusal != nil {
+			t.Fatalf("%+v: %+v", op, last.Refusal)
+		}
+	}
+	return last
+}
+
+func TestSetHistoryKeep(t *testing.T) {
+	bump := Bump{EntityID: "app", Scope: Minor}
+	for _, c := range []struct{ before, keep uint64 }{{0, 1}, {1, 0}, {1, 5}} {
+		m, keep := New(), c.keep
+		applyAt(t, m, 1, Genesis{ClusterID: "c1", RegistryID: "main", HistoryKeep: c.before}, Upgrade{MaxLevel}, Put{Entity: *bareEntity("app")},
+			Reserve{Bump: bump}, Commit{Reservation: 2}, Reserve{Bump: bump}, Abandon{Reservation: 4, Reuse: true}, bump, bump)
+		m = copyOf(t, m)
+		m.SetHistoryKeep(keep)
+		m = copyOf(t, m)
+		r, _ := m.View().Registry("main")
+		if r.OldestRevision() != 7 || m.View().Cluster().HistoryKeep != keep {
+			t.Errorf("with %d, the history begins at %d", keep, r.OldestRevision())
+		}
+		for _, number := range []uint64{2, 4} {
+			if reserve, err := r.reserveOf(r.registry.holds.reservation(number)); err != nil || len(reserve.Reserved) != 1 {
+				t.Errorf("with %d, reservation %d has %+v and %v", keep, number, reserve, err)
+			}
+		}
+		applyAt(t, m, 2, bump)
+		copyOf(t, m)
+	}
+}
+
+func TestResetClock(t *testing.T) {
+	const in2026, in2036 = 1_780_000_000_000, 2_100_000_000_000
+	nightly := *bareEntity("nightly")
+	nightly.Scheme, nightly.CurrentVersion = "calver:YYYY.MICRO", "2020.0"
+	next := Bump{EntityID: "nightly", Scope: Next}
+	m := New()
+	applyAt(t, m, in2036, Genesis{ClusterID: "c1", RegistryID: "main"}, Upgrade{MaxLevel}, Put{Entity: nightly}, next)
+	m.ResetClock(in2026)
+	got := applyAt(t, copyOf(t, m), in2026+1, Revert{Revision: 2}, next).Transaction
+	if got.Timestamp != in2026+1 || got.Changes[0].NewVersion != "2026.0" {
+		t.Errorf("the next bump is %+v", got)
+	}
+}
