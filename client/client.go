@@ -32,6 +32,7 @@ const (
 type Client struct {
 	endpoints []string // base URLs without a trailing slash
 	registry  string
+	literal   bool // registry is an id even if it equals DefaultRegistry
 	timeout   time.Duration
 	http      *http.Client
 	token     func(context.Context) (string, error) // nil for none
@@ -119,6 +120,19 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 	return c, nil
 }
 
+// InRegistry returns a client for a registry that [Client.Registries] has listed. It shares the settings and the
+// connections of c, and starts with the endpoint that has last responded to c.
+func (c *Client) InRegistry(id string) *Client {
+	other := &Client{
+		endpoints: c.endpoints, registry: id, literal: true, timeout: c.timeout, http: c.http,
+		token: c.token, insecure: c.insecure, tls: c.tls, slowAfter: c.slowAfter, slow: c.slow,
+	}
+	other.good.Store(c.good.Load())
+	other.reached.Store(c.reached.Load())
+	other.clusterID.Store(c.clusterID.Load())
+	return other
+}
+
 // parseEndpoint returns the base URL of an endpoint, without a trailing slash.
 func parseEndpoint(endpoint string) (string, error) {
 	full := endpoint
@@ -163,7 +177,7 @@ func isPort(text string) bool {
 
 // path returns the path of a route in the client's registry.
 func (c *Client) path(route string) string {
-	if c.registry == "" || c.registry == DefaultRegistry {
+	if c.registry == "" || c.registry == DefaultRegistry && !c.literal {
 		return "/version" + route
 	}
 	return "/registries/" + c.registry + "/version" + route

@@ -344,11 +344,17 @@ type RegistrySummary struct {
 
 	Frozen       bool   `json:"frozen,omitzero" doc:"Whether new bumps and reservations are refused."`
 	FrozenReason string `json:"frozenReason,omitzero"`
+
+	LastHash string `json:"lastHash,omitzero" format:"sha256" doc:"The hash in the receipt of the last transaction. Absent at revision 0."`
 }
 
 // A RegistriesResponse lists the registries of a cluster, sorted by id.
 type RegistriesResponse struct {
 	Registries []RegistrySummary `json:"registries"`
+
+	// Deleted is nil if Registries may be incomplete. Nodes up to 0.5.0 send neither field.
+	Deleted   []string `json:"deleted,omitzero" doc:"The ids of the deleted registries. Present only if the caller may read every registry."`
+	ClusterID string   `json:"clusterId,omitzero" doc:"The cluster that has these registries."`
 }
 
 // A MigrateRequest asks for the one-time import of an existing registry.

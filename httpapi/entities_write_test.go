@@ -122,6 +122,9 @@ func TestPutMakesRegistry(t *testing.T) {
 		{RegistryID: "new", Revision: 1, Entities: 1, Lifecycle: "RUNNING"},
 		{RegistryID: defaultRegistry, Revision: 1, Entities: 4, Lifecycle: "RUNNING"},
 	}
+	for i := range want {
+		want[i].LastHash = decodeAs[client.Receipt](h.get("/registries/" + want[i].RegistryID + "/version/receipts/last")).Hash
+	}
 	if diff := cmp.Diff(want, decodeAs[client.RegistriesResponse](h.get("/registries?consistency=stale")).Registries); diff != "" {
 		t.Errorf("registries (-want +got):\n%s", diff)
 	}

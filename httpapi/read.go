@@ -58,12 +58,20 @@ func unknownEntity(id, registry string) error {
 
 // registries returns all registries of the cluster.
 func (c *call) registries(view fsm.View) (*response, error) {
-	resp := client.RegistriesResponse{Registries: []client.RegistrySummary{}}
-	for _, r := range c.readable(view) {
-		reason, frozen := r.Frozen()
-		resp.Registries = append(resp.Registries, client.RegistrySummary{
-			RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: c.s.lifecycle(r), Frozen: frozen, FrozenReason: reason,
-		})
+	resp := client.RegistriesResponse{Registries: []client.RegistrySummary{}, ClusterID: view.Cluster().ClusterID}
+	registries := slices.Collect(view.Registries())
+	if c.s.node.View().ReadsAll(c.caller, c.s.now().UnixMilli()) {
+		resp.Deleted = view.DeletedRegistries()
+	} else {
+		registries = c.readable(view)
+	}
+	for _, r := range registries {
+		summary := client.RegistrySummary{RegistryID: r.ID(), Revision: r.Revision(), Entities: r.Len(), Lifecycle: c.s.lifecycle(r)}
+		summary.FrozenReason, summary.Frozen = r.Frozen()
+		if hash := r.LastHash(); r.Revision() > 0 {
+			summary.LastHash = hex.EncodeToString(hash[:])
+		}
+		resp.Registries = append(resp.Registries, summary)
 	}
 	return jsonResponse(resp)
 }

@@ -126,7 +126,7 @@ func routes() []route {
 				"The id is the revision, and the data is the WebSocket message.", ""},
 
 		{"GET", "/registries", "registries", fsm.VerbRead, readCluster[client.RegistriesResponse]((*call).registries),
-			"List registries. Only those that the caller may read, sorted by id.", ""},
+			"List registries. Only those that the caller may read, sorted by id. A caller who may read all also gets the deleted ones.", ""},
 		{"GET", "/entities", "allEntities", fsm.VerbRead, readAcross[client.AllEntitiesResponse](parseEntitySearch, (*call).allEntities),
 			"Search the entities of all registries. Only those that the caller may read; best matches first, paginated.", ""},
 		{"GET", "/releases", "allReleases", fsm.VerbRead, readAcross[client.ReleasesResponse](parseAllReleases, (*call).allReleases),
