@@ -73,6 +73,7 @@ by default those of "tesd dev".`,
 		cli.Key(a),
 		cli.Cert(a),
 		cli.Backup(a),
+		graceful(cli.Journal(a)),
 		graceful(cli.Restore(a)),
 	)
 	group("Bump and read versions:",

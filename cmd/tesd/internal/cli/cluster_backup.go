@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/cmd/tesd/internal/journal"
 	"github.com/tesd/tesd/fsm"
 	"golang.org/x/sync/errgroup"
 )
@@ -162,6 +163,9 @@ type backupState struct {
 	DefaultRegistry string `json:"defaultRegistry"`
 	KeyID           string `json:"keyId"`
 	KeyIncluded     bool   `json:"keyIncluded"` // the cluster has generated the signing key
+	HistoryKeep     uint64 `json:"historyKeep"`
+
+	Journal *journal.Replayed `json:"journal,omitzero"` // only of a restore
 }
 
 type backupRegistry struct {
@@ -175,7 +179,7 @@ func newBackupState(view fsm.View) backupState {
 	s := backupState{
 		ClusterID: view.Cluster().ClusterID, AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]),
 		Registries: []backupRegistry{}, DefaultRegistry: view.Cluster().RegistryID,
-		KeyID: view.Cluster().KeyID, KeyIncluded: view.Cluster().Key != nil,
+		KeyID: view.Cluster().KeyID, KeyIncluded: view.Cluster().Key != nil, HistoryKeep: view.Cluster().HistoryKeep,
 	}
 	for r := range view.Registries() {
 		s.Registries = append(s.Registries, backupRegistry{r.ID(), r.Revision(), r.Len()})
@@ -198,8 +202,12 @@ func (p *Page) backup(s backupState) {
 	if s.DefaultRegistry != client.DefaultRegistry {
 		registry = s.DefaultRegistry + ", which restored nodes need as --registry-id"
 	}
+	keep := "0 (all transactions)"
+	if s.HistoryKeep > 0 {
+		keep = number(s.HistoryKeep)
+	}
 	p.facts("cluster", s.ClusterID, "applied index", number(s.AppliedIndex), "state hash", s.StateHash,
-		"signing key", key, "default registry", registry)
+		"signing key", key, "default registry", registry, "history-keep", keep)
 }
 
 // warnOfWrongKey warns if a restored node would not serve with the signing keys of this environment. It cannot be an

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/cluster"
@@ -34,7 +34,8 @@ func SaveSettings(dataDir string, values map[string]string) error {
 // Restore returns the command that makes a data directory from a backup.
 func Restore(a *App) *cobra.Command {
 	var format, nodeID, dataDir, peers string
-	var frozen bool
+	var historyKeep uint64
+	edits := &backupEdits{App: a}
 	c := &cobra.Command{
 		Use:   "restore FILE [flags]",
 		Short: "Start a new cluster from a backup",
@@ -43,14 +44,16 @@ old cluster first. Then start this node with "tesd serve", and the other --peers
 directories; they join automatically. The cluster serves once all have the data. Without
 --node-id and --peers, the result is a single-node cluster.
 
-Versions that were allocated after the backup can be allocated again. Before releases resume,
-run "tesd record --tags" in each checkout, or "tesd record ENTITY VERSION", to skip them,
-and move each counter ahead.
-With --frozen, a registry rejects bumps and reservations until "tesd registry unfreeze".
+Versions that were allocated after the backup can be allocated again. --journal prevents that up
+to the time that it prints. If the journal has gaps, the directory is usable, but the exit code
+is 3. Before releases resume, skip the remaining versions with "tesd record --tags" in each
+checkout, or with "tesd record ENTITY VERSION", and move each counter ahead.
+With --frozen, all registries, including new ones, reject bumps and reservations until
+"tesd registry unfreeze -A".
 
 Revisions, receipts and idempotency keys are preserved; only the cluster id changes. The new nodes
 need the signing key that was in use when the backup was taken. The output names that key.`,
-		Example: `  tesd restore tesd.backup --frozen --data-dir data
+		Example: `  tesd restore tesd.backup --journal tesd.journal --data-dir data
   tesd restore tesd.backup --frozen --node-id n1 --data-dir /var/lib/tesd \
     --peers n1=127.0.0.1:9001,n2=127.0.0.1:9002,n3=127.0.0.1:9003`,
 	}
@@ -58,11 +61,16 @@ need the signing key that was in use when the backup was taken. The output names
 	c.Flags().StringVar(&nodeID, "node-id", "", "`id` of the node to restore")
 	c.Flags().StringVar(&dataDir, "data-dir", "", "data `dir` of the node, which must be empty or missing")
 	c.Flags().StringVar(&peers, "peers", "", "all `nodes` of the new cluster and their raft addresses, as for \"tesd serve\"")
-	c.Flags().BoolVar(&frozen, "frozen", false, "freeze all registries, so that you can record lost versions first")
-	return a.Command(c, func(_ context.Context, args []string) error {
+	c.Flags().BoolVar(&edits.freeze, "frozen", false, "freeze all registries, so that you can record lost versions first")
+	c.Flags().StringVar(&edits.journal, "journal", "", "enter the later versions from this `file` of \"tesd journal\"; implies --frozen")
+	c.Flags().BoolVar(&edits.resetClock, "reset-clock", false, "set the cluster's time back to now, after a node's clock was ahead")
+	c.Flags().Uint64Var(&historyKeep, "history-keep", 0, "keep this `number` of transactions in each registry, 0 for all (default that of the backup)")
+	return a.Command(c, func(ctx context.Context, args []string) error {
 		switch {
 		case dataDir == "":
 			return Usagef("--data-dir is required")
+		case c.Flags().Changed("journal") && edits.journal == "":
+			return Usagef("--journal needs the name of a file")
 		case nodeID == "" && peers == "":
 			nodeID, peers = DefaultNodeID, DefaultNodeID+"="+DefaultRaftAddress
 		case nodeID == "" || peers == "":
@@ -75,13 +83,16 @@ need the signing key that was in use when the backup was taken. The output names
 		if err != nil {
 			return Usagef("--peers: %v", err)
 		}
-		view, err := readBackup(a, args[0], func(backup io.Reader) (_ fsm.View, err error) {
-			if frozen {
-				if backup, err = freezeBackup(backup); err != nil {
-					return fsm.View{}, err
-				}
+		edits.freeze = edits.freeze || edits.journal != ""
+		if c.Flags().Changed("history-keep") {
+			edits.historyKeep = &historyKeep
+		}
+		view, err := readBackup(a, args[0], func(backup io.Reader) (fsm.View, error) {
+			edited, err := edits.apply(backup)
+			if err = cmp.Or(err, ctx.Err()); err != nil {
+				return fsm.View{}, err
 			}
-			return cluster.RestoreDir(dataDir, nodeID, members, backup, nil)
+			return cluster.RestoreDir(dataDir, nodeID, members, edited, nil)
 		})
 		if err != nil {
 			return err
@@ -90,23 +101,24 @@ need the signing key that was in use when the backup was taken. The output names
 		if err := SaveSettings(dataDir, map[string]string{"node-id": nodeID, "raft": self.Address, "registry-id": view.Cluster().RegistryID}); err != nil {
 			return err
 		}
-		fmt.Fprintf(a.Stderr, "tesd: warning: versions allocated after the backup can be allocated again; before releases resume, skip them with %q or %q\n",
-			"tesd record --tags", "tesd record ENTITY VERSION")
+		edits.warn(view)
 		state := newBackupState(view)
-		state.DataDir = dataDir
+		state.DataDir, state.Journal = dataDir, edits.replayed
 		a.warnOfWrongKey(state)
-		return a.Print(format, state, func(p *Page) {
+		err = a.Print(format, state, func(p *Page) {
 			p.backup(state)
 			p.Gap()
-			if frozen {
-				p.Line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
-			}
+			edits.print(p)
 			if len(members) == 1 {
 				p.Line("Restored to %s. Now start node %s there: tesd serve --data-dir %s", dataDir, nodeID, phrase.ShellQuote(dataDir))
 				return
 			}
 			p.Line("Restored to %s. Now start node %s there, and the other peers with empty directories.", dataDir, nodeID)
 		})
+		if err == nil && edits.hasGaps() {
+			return NewError(ExitNotFound, "the directory is usable, but the journal has gaps; record their versions before you unfreeze")
+		}
+		return err
 	})
 }
 
@@ -119,18 +131,6 @@ func readBackup(a *App, path string, load func(io.Reader) (fsm.View, error)) (fs
 		}
 		return view, err
 	})
-}
-
-// freezeBackup returns a copy of a backup in which all registries are frozen.
-func freezeBackup(backup io.Reader) (io.Reader, error) {
-	m, err := fsm.Restore(backup)
-	if err != nil {
-		return nil, fmt.Errorf("reading the backup: %w", err)
-	}
-	m.FreezeAll(time.Now().UnixMilli(), "restored from a backup; later versions must be recorded first")
-	var frozen bytes.Buffer
-	_, err = m.View().WriteTo(&frozen)
-	return &frozen, err
 }
 
 // notBackup guesses why a backup is unreadable, or returns "".

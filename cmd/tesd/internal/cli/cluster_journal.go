@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/tesd/tesd/cmd/tesd/internal/journal"
+	"github.com/tesd/tesd/fsm"
+)
+
+// Journal returns the command that copies all transactions to a file.
+func Journal(a *App) *cobra.Command {
+	var once, check bool
+	var interval, maxAge time.Duration
+	var after string
+	c := &cobra.Command{
+		Use:   "journal FILE [flags]",
+		Short: "Keep a copy of all transactions, for a restore",
+		Long: `Appends the transactions of all registries to FILE until it is interrupted, so that
+"tesd restore --journal FILE" can skip the versions that a backup lacks. Run it outside the
+cluster, with a token that may read all registries. It outlasts outages, and resumes after a kill.
+
+The exit code is 3 if the cluster does not continue FILE, 4 if another process writes FILE, 5 if
+FILE could not catch up or is too old, 6 if the token is limited, and 8 if FILE is damaged.`,
+		Example: `  tesd journal tesd.journal
+  tesd journal next.journal --after tesd.backup
+  tesd journal tesd.journal --check --max-age 5m`,
+	}
+	r := a.remoteCluster(c)
+	c.Flags().DurationVar(&interval, "interval", time.Second, "time between two rounds")
+	c.Flags().BoolVar(&once, "once", false, "exit when FILE has every acknowledged transaction")
+	c.Flags().StringVar(&after, "after", "", "if FILE is new, leave out the transactions that this `backup` has")
+	c.Flags().BoolVar(&check, "check", false, "verify FILE instead of writing it; needs no cluster")
+	c.Flags().DurationVar(&maxAge, "max-age", 0, "with --check, fail if FILE is further behind than this")
+	return a.Command(c, func(ctx context.Context, args []string) error {
+		path := args[0]
+		switch {
+		case check && (once || r.Given("after") || r.Given("interval")):
+			return Usagef("--check only reads FILE, and cannot be combined with --once, --after or --interval")
+		case r.Given("max-age") && (!check || maxAge <= 0):
+			return Usagef("--max-age needs --check, and a duration above zero")
+		case interval <= 0:
+			return Usagef("--interval must be above zero")
+		case path == "-" || path == "":
+			return Usagef("FILE must be the name of a file")
+		case check:
+			return r.checkJournal(path, maxAge)
+		}
+		f, err := r.openJournal(path, after)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if !once {
+			return aboutJournal(path, f.Follow(ctx, interval, r.tellOutage))
+		}
+		if err := f.CatchUp(ctx); err != nil {
+			return aboutJournal(path, err)
+		}
+		return r.printJournal(f.Status())
+	})
+}
+
+// aboutJournal adds the name of the file to an error, which may be nil.
+func aboutJournal(path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("the journal %s: %w", path, err)
+}
+
+func (r *Remote) openJournal(path, after string) (*journal.Follower, error) {
+	c, err := r.Client()
+	if err != nil {
+		return nil, err
+	}
+	var backup *fsm.View
+	if r.Given("after") {
+		view, err := readBackup(r.App, after, checkBackup)
+		if err != nil {
+			return nil, err
+		}
+		backup = &view
+	}
+	f, err := journal.Open(path, c, backup)
+	return f, aboutJournal(path, err)
+}
+
+func (r *Remote) tellOutage(err error) {
+	if err == nil {
+		r.Tell("The journal has caught up.\n")
+		return
+	}
+	r.Tell("tesd: warning: the journal is falling behind, and keeps trying: %s\n", Printable(err.Error()))
+}
+
+func (r *Remote) checkJournal(path string, maxAge time.Duration) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	began := time.Now() // reading a large file takes a while
+	status, err := journal.Check(f)
+	if err != nil {
+		return aboutJournal(path, err)
+	}
+	if err := r.printJournal(status); err != nil || maxAge == 0 {
+		return err
+	}
+	switch {
+	case began.Sub(status.CompleteUntil) > maxAge:
+		return NewError(ExitUnavailable, fmt.Sprintf("the journal is more than %v behind; see whether \"tesd journal\" runs and reaches the cluster", maxAge))
+	case time.Until(status.CompleteUntil) > maxAge:
+		return NewError(ExitUnavailable, "that time is in the future; correct the clock of this machine or of the journal's")
+	}
+	return nil
+}
+
+func (r *Remote) printJournal(s journal.Status) error {
+	return r.Print(r.Format, s, func(p *Page) {
+		p.Line("The journal of cluster %s is complete until %s.", s.ClusterID, timeText(s.CompleteUntil.UnixMilli()))
+		if s.Trimmed > 0 {
+			p.Line("It lacks the oldest history of %s, so it needs a backup that was taken after it began.", Count(s.Trimmed, "registry", "registries"))
+		}
+	})
+}

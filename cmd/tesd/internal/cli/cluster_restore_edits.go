@@ -1,0 +1,108 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/cmd/tesd/internal/journal"
+	"github.com/tesd/tesd/fsm"
+)
+
+// backupEdits are the changes that a restore makes to the state of a backup.
+type backupEdits struct {
+	*App
+	freeze      bool
+	journal     string // its path, or empty
+	resetClock  bool
+	historyKeep *uint64 // nil to leave it as it is
+
+	// These are set by apply.
+	replayed *journal.Replayed // nil without a journal
+	stamp    int64             // of the backup, in Unix milliseconds
+}
+
+// apply returns a copy of a backup with the changes.
+func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
+	if !e.freeze && !e.resetClock && e.historyKeep == nil {
+		return backup, nil
+	}
+	m, err := fsm.Restore(backup)
+	if err != nil {
+		return nil, fmt.Errorf("reading the backup: %w", err)
+	}
+	now := time.Now().UnixMilli()
+	e.stamp = m.View().Stamp()
+	if e.resetClock {
+		m.ResetClock(now)
+	}
+	if e.freeze {
+		m.FreezeAll(now, cluster.RestoredReason)
+	}
+	if e.journal != "" {
+		if e.replayed, err = e.replay(m); err != nil {
+			return nil, aboutJournal(e.journal, err)
+		}
+		m.FreezeAll(now, cluster.RestoredReason) // also the registries that the journal has added
+	}
+	if e.historyKeep != nil {
+		m.SetHistoryKeep(*e.historyKeep)
+	}
+	var edited bytes.Buffer
+	_, err = m.View().WriteTo(&edited)
+	return &edited, err
+}
+
+func (e *backupEdits) replay(m *fsm.Machine) (*journal.Replayed, error) {
+	f, err := os.Open(e.journal)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return journal.Replay(m, f, []byte(e.Getenv(DefaultKeyEnv)), []byte(e.Getenv(DefaultKeyEnv+NextKeyEnv)))
+}
+
+func (e *backupEdits) hasGaps() bool { return e.replayed != nil && len(e.replayed.Gaps) > 0 }
+
+// warn says what the restored state may lack, and what stays wrong after a wrong clock.
+func (e *backupEdits) warn(restored fsm.View) {
+	after := "the backup"
+	if e.replayed != nil && !e.hasGaps() {
+		after = timeText(e.replayed.CompleteUntil.UnixMilli())
+	}
+	e.Tell("tesd: warning: versions allocated after %s can be allocated again; before releases resume, skip them with %q or %q\n",
+		after, "tesd record --tags", "tesd record ENTITY VERSION")
+	switch stamp := restored.Stamp(); {
+	case e.stamp > stamp:
+		e.Tell("tesd: warning: transactions keep their signed times of up to %s, so queries by date are unreliable. "+
+			"Calendar versions of the future stay current until you undo them with \"tesd revert\".\n", timeText(e.stamp))
+	case time.Until(time.UnixMilli(stamp)) > time.Hour:
+		e.Tell("tesd: warning: the backup has the time %s, which is in the future. "+
+			"If this machine's clock is right, restore it again with --reset-clock.\n", timeText(stamp))
+	}
+}
+
+func (e *backupEdits) print(p *Page) {
+	if r := e.replayed; r != nil {
+		added := "The journal has added " + Count(r.Versions, "version", "versions") + "."
+		switch until := timeText(r.CompleteUntil.UnixMilli()); {
+		case !e.hasGaps():
+			added += " It is complete until " + until + "."
+		case !r.CompleteUntil.IsZero():
+			added += " It has gaps, and its last checkpoint is of " + until + "."
+		}
+		p.Line("%s", added)
+		for _, gap := range r.Gaps {
+			p.Line("Gap: %s", gap)
+		}
+		if r.Unverified > 0 {
+			p.Line("The signatures of %s were not checked, because %s does not have their key.", Count(r.Unverified, "receipt", "receipts"), DefaultKeyEnv)
+		}
+	}
+	if e.freeze {
+		p.Line("All registries are frozen. After recording the lost versions, run: tesd registry unfreeze -A")
+	}
+}

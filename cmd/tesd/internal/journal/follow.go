@@ -1,0 +1,254 @@
+package journal
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
+)
+
+// idleCheckpoints is the time between two checkpoints while nothing happens in the cluster.
+const idleCheckpoints = 10 * time.Second
+
+// A Follower appends the transactions of a cluster to a journal.
+type Follower struct {
+	file   *file
+	header *line          // to write if the file is empty; without a cluster id unless the journal follows a backup
+	client *client.Client // of the registry that was read last, so that it knows a node that responds
+
+	checkpointed time.Time // when the round of the last checkpoint began, on the monotonic clock
+	unconfirmed  bool      // entries were written since then
+}
+
+// Open creates or continues a journal, which only one process may write. A new journal begins after the backup, or with
+// all history that the cluster has kept if the backup is nil.
+func Open(path string, c *client.Client, backup *fsm.View) (*Follower, error) {
+	file, err := openFile(path)
+	if err != nil {
+		return nil, err
+	}
+	header := &line{Journal: formatVersion}
+	if backup != nil {
+		header.ClusterID, header.After = backup.Cluster().ClusterID, headsOf(*backup)
+	}
+	return &Follower{file: file, header: header, client: c}, nil
+}
+
+// Close releases the file.
+func (f *Follower) Close() error { return f.file.disk.Close() }
+
+// Status returns how far the journal goes.
+func (f *Follower) Status() Status { return f.file.Status }
+
+// Follow keeps the journal up to date until ctx ends. It outlasts outages, and calls report when one begins and, with
+// nil, when it ends.
+func (f *Follower) Follow(ctx context.Context, interval time.Duration, report func(error)) error {
+	for failing := false; ; {
+		err := f.round(ctx, idleCheckpoints)
+		_, fromCall := errors.AsType[*client.Error](err)
+		isOutage := errors.Is(err, client.ErrUnavailable) || fromCall && !errors.Is(err, client.ErrNotAllowed)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && !isOutage:
+			return err
+		case failing != isOutage:
+			failing = isOutage
+			report(err)
+		}
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// CatchUp appends every transaction that was acknowledged before the call, and a checkpoint.
+func (f *Follower) CatchUp(ctx context.Context) error { return f.round(ctx, 0) }
+
+// round appends what is new. It writes a checkpoint unless the last one is younger than idle and nothing has happened.
+func (f *Follower) round(ctx context.Context, idle time.Duration) error {
+	began := time.Now() // the list is a linearizable read, so it has all that was acknowledged before
+	list, err := f.client.Registries(ctx)
+	if err != nil {
+		return err
+	}
+	if err := f.accept(ctx, list); err != nil {
+		return err
+	}
+	err = f.copyAll(ctx, list)
+	if hasCode(err, client.CodeRegistryNotFound) && list.Deleted != nil { // the next list names it as deleted
+		return f.round(ctx, idle)
+	}
+	if f.unconfirmed { // a checkpoint must not reach the disk before its entries
+		err = errors.Join(err, f.file.disk.Sync())
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(f.file.gaps) > 0:
+		return f.file.checkWhole()
+	case list.Deleted == nil:
+		return fail(client.ErrUnavailable, "a node of an older release cannot name the deleted registries, so the journal may be incomplete; upgrade all nodes")
+	case !f.unconfirmed && began.Sub(f.checkpointed) < idle:
+		return nil
+	}
+	checkpoint := &line{CompleteUntil: began.UTC().Truncate(time.Millisecond), ClusterID: f.file.ClusterID, Entries: f.file.entries}
+	if err := f.file.append(checkpoint); err != nil {
+		return err
+	}
+	f.checkpointed, f.unconfirmed = began, false
+	return f.file.disk.Sync()
+}
+
+// accept returns an error unless the list continues the journal. It writes the header of a new one.
+func (f *Follower) accept(ctx context.Context, list *client.RegistriesResponse) error {
+	if err := f.file.checkInPlace(); err != nil {
+		return err
+	}
+	clusterID := list.ClusterID
+	if clusterID != "" && list.Deleted == nil {
+		return fail(client.ErrNotAllowed, "the token may read only some registries; create one without --registry")
+	}
+	if clusterID == "" {
+		health, err := f.client.InRegistry("").Health(ctx)
+		if err != nil {
+			return err
+		}
+		clusterID = health.ClusterID
+	}
+	if f.file.lines == 0 {
+		if f.header.After != nil && f.header.ClusterID != clusterID {
+			return fail(client.ErrGap, "the backup is of cluster %s, not of %s; take a new one", f.header.ClusterID, clusterID)
+		}
+		f.header.ClusterID = clusterID
+		if err := f.file.append(f.header); err != nil {
+			return err
+		}
+	}
+	if f.file.ClusterID != clusterID {
+		return fail(client.ErrGap, "it is of cluster %s, not of %s; %s", f.file.ClusterID, clusterID, startAnew)
+	}
+	listed := make(map[string]uint64)
+	for _, r := range list.Registries {
+		listed[r.RegistryID] = r.Revision
+	}
+	for id, at := range f.file.heads {
+		mayBeDeleted := list.Deleted == nil && listed[id] == 0
+		if listed[id] < at.Revision && !mayBeDeleted && !slices.Contains(list.Deleted, id) {
+			return errDiscontinued(fmt.Sprintf("registry %s has lost revision %d", id, at.Revision))
+		}
+	}
+	return nil
+}
+
+// copyAll appends the deletions and the transactions that the list has and the journal lacks.
+func (f *Follower) copyAll(ctx context.Context, list *client.RegistriesResponse) error {
+	for _, id := range list.Deleted {
+		if f.file.deleted[id] {
+			continue
+		}
+		f.unconfirmed = true
+		if err := f.file.append(&line{RegistryID: id, Deleted: true}); err != nil {
+			return err
+		}
+	}
+	for _, r := range list.Registries {
+		if err := f.copyHistory(ctx, r); err != nil {
+			return err
+		}
+		if r.LastHash == "" {
+			continue
+		}
+		if err := f.file.reach(r.RegistryID, head{r.Revision, r.LastHash}); err != nil {
+			return errDiscontinued(err)
+		}
+	}
+	return nil
+}
+
+// copyHistory appends the transactions of a registry up to the listed one. Later ones wait for the next round, so that
+// a busy registry cannot delay the checkpoint.
+func (f *Follower) copyHistory(ctx context.Context, r client.RegistrySummary) error {
+	var definitions map[string]fsm.Entity // read when they are first needed
+	for last := f.file.heads[r.RegistryID].Revision; last < r.Revision; last = f.file.heads[r.RegistryID].Revision {
+		f.client = f.client.InRegistry(r.RegistryID)
+		options := client.HistoryOptions{After: last, Limit: int(min(r.Revision-last, wire.MaxPage)), Receipts: true}
+		page, err := f.client.History(ctx, options)
+		if hasCode(err, client.CodeRevisionCompacted) { // the rest is still worth having, and the file shows the gap
+			options.After = 0
+			page, err = f.client.History(ctx, options)
+		}
+		if err != nil {
+			return err
+		}
+		if len(page.Events) == 0 || page.Events[0].Revision <= last {
+			return fail(client.ErrUnavailable, "a node does not have the history of registry %s after revision %d", r.RegistryID, last)
+		}
+		var lines []*line
+		for _, e := range page.Events {
+			lines = append(lines, &line{Receipt: new(e.Receipt(r.RegistryID))})
+		}
+		defined := definedBy(page.Events)
+		if len(defined) > 0 && definitions == nil {
+			if definitions, err = f.readDefinitions(ctx); err != nil {
+				return err
+			}
+		}
+		first := &line{RegistryID: r.RegistryID}
+		for _, id := range defined {
+			if e, exists := definitions[id]; exists {
+				first.Entities = append(first.Entities, e)
+			}
+		}
+		if first.Entities != nil {
+			lines = slices.Insert(lines, 0, first)
+		}
+		f.unconfirmed = true
+		if err := f.file.append(lines...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// definedBy returns the ids of the entities that some events have created or edited.
+func definedBy(events []client.Event) (ids []string) {
+	for _, e := range events {
+		if e.Kind == "put" || e.Kind == "apply" || e.Kind == "migrate" {
+			for _, c := range e.Changes {
+				ids = append(ids, c.EntityID)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func (f *Follower) readDefinitions(ctx context.Context) (map[string]fsm.Entity, error) {
+	definitions := make(map[string]fsm.Entity)
+	for e, err := range f.client.Entities(ctx, client.RegistryOptions{}) {
+		if err != nil {
+			return nil, err
+		}
+		var definition fsm.Entity
+		text, _ := json.Marshal(e) // the two types have the same JSON
+		if err := json.Unmarshal(text, &definition); err != nil {
+			return nil, err
+		}
+		definitions[e.ID] = definition
+	}
+	return definitions, nil
+}
+
+func hasCode(err error, code client.Code) bool {
+	refused, ok := errors.AsType[*client.Error](err)
+	return ok && refused.Code == code
+}

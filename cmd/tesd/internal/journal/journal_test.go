@@ -1,0 +1,438 @@
+package journal_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cmd/tesd/internal/journal"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/node/solo"
+)
+
+const signingKey = "0123456789abcdef0123456789abcdef"
+
+// A site is a node and the path of its journal.
+type site struct {
+	tb     testing.TB
+	node   *solo.Node
+	routes transport
+	path   string
+}
+
+func newSite(tb testing.TB, clusterID string, historyKeep uint64) *site {
+	node := solo.New(solo.Config{
+		NodeID: "n1", Now: time.Now, ClusterID: clusterID, Registry: client.DefaultRegistry, HistoryKeep: historyKeep, Key: []byte(signingKey),
+	})
+	return &site{tb, node, serve(tb, node), filepath.Join(tb.TempDir(), "journal")}
+}
+
+// run applies commands without idempotency keys, which would keep the history from being trimmed.
+func (s *site) run(registry string, ops ...fsm.Op) {
+	s.tb.Helper()
+	for _, op := range ops {
+		c := fsm.Command{Registry: registry, Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: op}
+		if r := must(s.node.Propose(context.Background(), c)); r.Refusal != nil {
+			s.tb.Fatalf("%+v: %+v", op, r.Refusal)
+		}
+	}
+}
+
+func put(id, scheme, version string) fsm.Op {
+	return fsm.Put{Entity: fsm.Entity{ID: id, Type: fsm.TypeComponent, UpdateStrategy: fsm.Independent, Scheme: scheme, CurrentVersion: version}}
+}
+
+var (
+	app   = put("app", "", "1.0.0")
+	minor = fsm.Bump{EntityID: "app", Scope: fsm.Minor}
+)
+
+// once does what "tesd journal --once" does.
+func (s *site) once(after *fsm.View) error {
+	f, err := journal.Open(s.path, s.routes.client(), after)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return f.CatchUp(context.Background())
+}
+
+func (s *site) catchUp() []byte {
+	s.tb.Helper()
+	wantError(s.tb, s.once(nil), nil, "")
+	return s.lines()
+}
+
+func (s *site) lines() []byte  { return must(os.ReadFile(s.path)) }
+func (s *site) backup() []byte { return backupOf(s.node.View()) }
+
+func (s *site) write(text []byte) {
+	if err := os.WriteFile(s.path, text, 0o600); err != nil {
+		s.tb.Fatal(err)
+	}
+}
+
+func wantError(tb testing.TB, err, class error, text string) {
+	tb.Helper()
+	if !errors.Is(err, class) || err != nil && !strings.Contains(err.Error(), text) {
+		tb.Fatalf("got %v, want %v with %q", err, class, text)
+	}
+}
+
+// wantGaps restores a backup, and returns the state.
+func wantGaps(t *testing.T, backup, lines []byte, gaps ...string) fsm.View {
+	t.Helper()
+	view, replayed, err := restore(backup, lines, []byte(signingKey))
+	if err != nil || !slices.Equal(replayed.Gaps, gaps) {
+		t.Fatalf("got %+v and %v, want the gaps %q", replayed, err, gaps)
+	}
+	return view
+}
+
+// wantVersions compares the ledger of an entity, in which * marks the current version.
+func wantVersions(t *testing.T, view fsm.View, registry, entity, want string) {
+	t.Helper()
+	r, _ := view.Registry(registry)
+	e, _ := r.Entity(entity)
+	var got []string
+	for v := range r.Versions(fsm.VersionFilter{EntityID: entity}) {
+		got = append(got, fmt.Sprint(v.Version, " ", v.State))
+		if v.Version == e.CurrentVersion {
+			got[len(got)-1] += "*"
+		}
+	}
+	if strings.Join(got, ", ") != want {
+		t.Errorf("%s has %s, want %s", entity, strings.Join(got, ", "), want)
+	}
+}
+
+// story returns a backup, and a journal with the lines header, definitions, four receipts, a checkpoint, a deletion and
+// a checkpoint.
+func story(tb testing.TB) (s *site, backup []byte) {
+	s = newSite(tb, "c1", 0)
+	backup = s.backup()
+	s.run("shop", app, minor, fsm.Reserve{Bump: minor}, fsm.Revert{Revision: 2})
+	s.catchUp()
+	s.run("trial", app, minor, fsm.DeleteRegistry{})
+	s.catchUp()
+	return s, backup
+}
+
+func TestKillAtAnyByte(t *testing.T) {
+	s, backup := story(t)
+	whole := s.lines()
+	for size := range len(whole) {
+		if size > 100 && size%97 != 0 && !bytes.Contains(whole[size-1:size+1], []byte("\n")) {
+			continue // the middle of a line is like any other
+		}
+		s.write(whole[:size])
+		view := wantGaps(t, backup, s.catchUp())
+		wantVersions(t, view, "shop", "app", "1.2.0 abandoned, 1.1.0 reverted, 1.0.0 released*")
+		if deleted := view.DeletedRegistries(); !slices.Equal(deleted, []string{"trial"}) {
+			t.Fatalf("after %d bytes, the deleted registries are %q", size, deleted)
+		}
+	}
+}
+
+func TestOtherFilesAreNotWritten(t *testing.T) {
+	s, backup := story(t)
+	for _, text := range []string{"notes", "notes\n", "\n", `{"name":"app"}`, "{}\n", `{"journal":2,"clusterId":"c1"}` + "\n", string(backup)} {
+		s.write([]byte(text))
+		wantError(t, s.once(nil), client.ErrVerification, "not a journal")
+		_, _, err := restore(backup, []byte(text))
+		wantError(t, err, client.ErrVerification, "not a journal")
+		if string(s.lines()) != text {
+			t.Errorf("%q was changed", text)
+		}
+	}
+	_, _, err := restore(backup, nil)
+	wantError(t, err, client.ErrVerification, "empty")
+}
+
+func TestDamage(t *testing.T) {
+	s, backup := story(t)
+	whole := strings.SplitAfter(string(s.lines()), "\n")
+	for name, c := range map[string]struct {
+		line     int
+		old, new string // the whole line if old is empty
+		gaps     []string
+	}{
+		"a version":        {4, "1.1.0", "1.1.1", []string{"line 4 is damaged", "registry shop lacks the revisions 2 to 2"}},
+		"a registry":       {6, `"shop"`, `"ship"`, []string{"line 6 is damaged"}},
+		"zeros":            {8, "", "\x00\x00\n", []string{"line 8 is damaged"}},
+		"no last receipt":  {6, "", "", []string{"lines are missing before line 6"}},
+		"no deletion":      {8, "", "", []string{"lines are missing before line 8"}},
+		"a second cluster": {9, "c1", "c2", []string{"line 9 is damaged"}},
+		"no definitions": {2, "", "", []string{
+			"lines are missing before line 6", `registry shop has the versions of app, but needs "tesd apply" for their definitions`,
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lines := slices.Clone(whole)
+			if lines[c.line-1] = c.new; c.old != "" {
+				lines[c.line-1] = strings.Replace(whole[c.line-1], c.old, c.new, 1)
+			}
+			damaged := []byte(strings.Join(lines, ""))
+			wantGaps(t, backup, damaged, c.gaps...)
+			s.write(damaged)
+			wantError(t, s.once(nil), client.ErrVerification, c.gaps[0])
+			if !bytes.Equal(s.lines(), damaged) {
+				t.Error("the file was changed")
+			}
+		})
+	}
+	wantGaps(t, backup, []byte(strings.Join(whole[:6], "")), "the journal had not yet caught up with the cluster")
+}
+
+func TestOnlyValuesMatter(t *testing.T) {
+	s, backup := story(t)
+	var sorted []byte
+	for text := range bytes.Lines(s.lines()) {
+		var value any
+		wantError(t, json.Unmarshal(text, &value), nil, "")
+		sorted = append(append(sorted, must(json.Marshal(value))...), " \r\n"...)
+	}
+	wantGaps(t, backup, sorted)
+}
+
+func TestSignatures(t *testing.T) {
+	s, backup := story(t)
+	forged := bytes.Replace(s.lines(), []byte(`"signature":"`), []byte(`"signature":"0`), 1)
+	if _, replayed, _ := restore(backup, forged, []byte(signingKey)); replayed.Gaps[0] != "line 3 is damaged" || replayed.Unverified != 0 {
+		t.Errorf("with the key: %+v", replayed)
+	}
+	if _, replayed, _ := restore(backup, forged); len(replayed.Gaps) != 0 || replayed.Unverified != 4 {
+		t.Errorf("without the key: %+v", replayed)
+	}
+}
+
+func TestOtherHistories(t *testing.T) {
+	s, _ := story(t)
+	lines := s.lines()
+	for _, c := range []struct {
+		clusterID          string
+		bumps              int
+		following, restore string
+	}{
+		{"c2", 3, "it is of cluster c1, not of c2", "the backup is of cluster c2"},
+		{"c1", 2, "registry shop has lost revision 4", "differ at revision 3"},
+		{"c1", 3, "differ at revision 4", "differ at revision 4"},
+		{"c1", 4, "differ at revision 4", ""},
+	} {
+		other := newSite(t, c.clusterID, 0)
+		other.run("shop", app)
+		other.run("shop", slices.Repeat([]fsm.Op{minor}, c.bumps)...)
+		other.write(lines)
+		wantError(t, other.once(nil), client.ErrGap, c.following)
+		if !bytes.Equal(other.lines(), lines) {
+			t.Errorf("%+v: the file was changed", c)
+		}
+		if _, _, err := restore(other.backup(), lines); c.restore != "" {
+			wantError(t, err, client.ErrVerification, c.restore)
+		}
+	}
+}
+
+func TestTrimmedHistory(t *testing.T) {
+	for name, isKnown := range map[string]bool{"of a known registry": true, "of a new registry": false} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "c1", 2)
+			gap := "registry shop lacks the revisions 1 to 3"
+			backup := s.backup()
+			if !isKnown {
+				s.catchUp()
+			}
+			if s.run("shop", app); isKnown {
+				s.catchUp()
+				gap = "registry shop lacks the revisions 2 to 3"
+			}
+			s.run("shop", minor, minor, minor, minor)
+			for range 2 {
+				wantError(t, s.once(nil), client.ErrGap, gap)
+			}
+			_, err := journal.Check(bytes.NewReader(s.lines()))
+			wantError(t, err, client.ErrGap, gap)
+			if n := bytes.Count(s.lines(), []byte("completeUntil")); n != 1 {
+				t.Errorf("there are %d checkpoints", n)
+			}
+			view, replayed, _ := restore(backup, s.lines())
+			r, _ := view.Registry("shop")
+			if e, _ := r.Entity("app"); replayed.Gaps[0] != gap || e.CurrentVersion != "1.4.0" {
+				t.Errorf("the restore has %+v and %+v", e, replayed)
+			}
+		})
+	}
+}
+
+func TestNewJournalOfATrimmedHistory(t *testing.T) {
+	s := newSite(t, "c1", 2)
+	s.run("shop", app)
+	older := s.backup()
+	s.run("shop", minor, minor, minor, minor)
+	if status := must(journal.Check(bytes.NewReader(s.catchUp()))); status.Trimmed != 1 {
+		t.Errorf("the status is %+v", status)
+	}
+	wantGaps(t, older, s.lines(), "registry shop lacks the revisions 2 to 3")
+	wantGaps(t, s.backup(), s.lines())
+}
+
+func TestAfter(t *testing.T) {
+	s := newSite(t, "c1", 0)
+	s.run("shop", app)
+	older := s.backup()
+	s.run("shop", minor)
+	first, newer := s.catchUp(), s.node.View()
+	s.write(nil)
+	wantError(t, s.once(new(newSite(t, "c2", 0).node.View())), client.ErrGap, "the backup is of cluster c2")
+	wantError(t, s.once(&newer), nil, "")
+	wantGaps(t, older, s.lines(), "registry shop lacks the revisions 2 to 2")
+
+	s.run("shop", minor)
+	wantError(t, s.once(new(s.node.View())), nil, "") // the file keeps its start
+	if n := bytes.Count(s.lines(), []byte(`"receipt"`)); n != 1 {
+		t.Errorf("the file has %d receipts", n)
+	}
+	const all = "1.2.0 released*, 1.1.0 released, 1.0.0 released"
+	wantVersions(t, wantGaps(t, backupOf(newer), s.lines()), "shop", "app", all)
+	wantVersions(t, wantGaps(t, older, append(first, s.lines()...)), "shop", "app", all)
+}
+
+func TestListWithoutDeletedRegistries(t *testing.T) {
+	s := newSite(t, "c1", 0)
+	s.run("shop", app)
+	node := s.routes
+	s.routes = bug{list: func(l *client.RegistriesResponse) { l.Deleted = nil }}.inNode(node)
+	wantError(t, s.once(nil), client.ErrNotAllowed, "only some registries")
+	s.routes = bug{list: func(l *client.RegistriesResponse) { l.Deleted, l.ClusterID = nil, "" }}.inNode(node)
+	wantError(t, s.once(nil), client.ErrUnavailable, "older release")
+	if !bytes.Contains(s.lines(), []byte("receipt")) || bytes.Contains(s.lines(), []byte("completeUntil")) {
+		t.Errorf("want receipts without a checkpoint:\n%s", s.lines())
+	}
+}
+
+func TestOneWriter(t *testing.T) {
+	s := newSite(t, "c1", 0)
+	f := must(journal.Open(s.path, s.routes.client(), nil))
+	defer f.Close()
+	wantError(t, s.once(nil), client.ErrConflict, "another process")
+	wantError(t, os.Rename(s.path, s.path+".1"), nil, "")
+	if err := f.CatchUp(t.Context()); err == nil || !strings.Contains(err.Error(), "removed") {
+		t.Errorf("after a rename: %v", err)
+	}
+}
+
+func TestFollow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, "c1", 0)
+		s.run("shop", app)
+		s.catchUp()
+		requests, isDown := make(chan bool, 1000), make(chan bool, 1)
+		c := transport(func(r *http.Request) (*http.Response, error) {
+			if requests <- true; len(isDown) > 0 {
+				return nil, syscall.ECONNREFUSED
+			}
+			return s.routes(r)
+		}).client()
+		f := must(journal.Open(s.path, c, nil))
+		defer f.Close()
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error)
+		var reports []error
+		go func() { ended <- f.Follow(ctx, time.Second, func(err error) { reports = append(reports, err) }) }()
+
+		<-time.After(25500 * time.Millisecond)
+		if checkpoints := bytes.Count(s.lines(), []byte("completeUntil")); len(requests) != 26 || checkpoints != 1+3 {
+			t.Errorf("26 idle rounds have made %d requests and %d checkpoints", len(requests), checkpoints-1)
+		}
+		isDown <- true
+		s.run("shop", minor)
+		<-time.After(time.Minute)
+		<-isDown
+		<-time.After(5 * time.Second)
+		stop()
+		wantError(t, <-ended, nil, "")
+		if len(reports) != 2 || reports[0] == nil || reports[1] != nil || !bytes.Contains(s.lines(), []byte("1.1.0")) {
+			t.Errorf("after an outage, the reports are %v, and the file is\n%s", reports, s.lines())
+		}
+	})
+}
+
+func TestRestoredVersions(t *testing.T) {
+	side := &fsm.Source{Repository: "shop", Commit: "abcdef1", Side: true}
+	for name, c := range map[string]struct {
+		before, after []fsm.Op // the backup, and after the creation of app
+		want          string
+	}{
+		"a pre-release of a side branch": {
+			nil, []fsm.Op{fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "2.0.0-rc.1"}}, Source: side}},
+			"2.0.0-rc.1 released, 1.0.0 released*",
+		},
+		"a revert of what the backup has": {[]fsm.Op{minor}, []fsm.Op{fsm.Revert{Revision: 2, Reuse: true}}, "1.1.0 reverted, 1.0.0 released*"},
+		"a revert of a revert":            {nil, []fsm.Op{minor, fsm.Revert{Revision: 2}, fsm.Revert{Revision: 3}}, "1.1.0 released*, 1.0.0 released"},
+		"a commit of an open reservation": {[]fsm.Op{fsm.Reserve{Bump: minor}}, []fsm.Op{fsm.Commit{Reservation: 2}}, "1.1.0 released*, 1.0.0 released"},
+		"a freed reservation": {
+			[]fsm.Op{fsm.Reserve{Bump: minor}}, []fsm.Op{fsm.Abandon{Reservation: 2, Reuse: true}}, "1.1.0 abandoned, 1.0.0 released*",
+		},
+		"another scheme": {
+			nil, []fsm.Op{put("app", "pep440", ""), fsm.Bump{EntityID: "app", Version: "1.0.0.post1"}}, "1.0.0.post1 released*, 1.0.0 released",
+		},
+		"a return with another scheme": {
+			nil, []fsm.Op{fsm.Delete{EntityID: "app"}, put("app", "counter", "7"), fsm.Bump{EntityID: "app", Scope: fsm.Next}},
+			"8 released*, 7 released, 1.0.0 released",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "c1", 0)
+			s.run("shop", app)
+			s.run("shop", c.before...)
+			backup := s.backup()
+			s.run("shop", c.after...)
+			wantVersions(t, wantGaps(t, backup, s.catchUp()), "shop", "app", c.want)
+		})
+	}
+}
+
+func TestEntityThatCameAndWent(t *testing.T) {
+	s := newSite(t, "c1", 0)
+	backup := s.backup()
+	s.run("shop", put("day", "calver:YYYY-0M-0D", "2001-02-03"), fsm.Delete{EntityID: "day"}, app, minor, fsm.Delete{EntityID: "app"})
+	view := wantGaps(t, backup, s.catchUp())
+	wantVersions(t, view, "shop", "app", "1.1.0 released, 1.0.0 released")
+	wantVersions(t, view, "shop", "day", "2001-02-03 released")
+}
+
+// FuzzJournal checks that no file makes a restore panic or write a state that cannot be read. The hashes are repaired, so
+// that changes to a payload get past them.
+func FuzzJournal(f *testing.F) {
+	s, backup := story(f)
+	s.run("shop", fsm.Commit{Reservation: 3}, put("build", "counter", "7"), fsm.Delete{EntityID: "app"})
+	whole := s.catchUp()
+	f.Add(whole, "", "")
+	f.Add(whole, `"newVersion":"1.1.0"`, `"newVersion":null`)
+	f.Add(whole, `"oldVersion":null`, `"oldVersion":"x"`)
+	f.Add(whole, `"displayName":"","entityId":"app","newVersion":"1.0.0"`, `"entityId":"other"`)
+	f.Add([]byte(`{"journal":1,"clusterId":"c1","after":{"shop":{"revision":9}}}`+"\n"), "", "")
+	empty := must(fsm.Restore(bytes.NewReader(backup))).View()
+	f.Fuzz(func(t *testing.T, lines []byte, old, new string) {
+		if old != "" {
+			lines = bug{payload: strings.NewReplacer(old, new)}.inFile(whole, empty)
+		}
+		status, checkErr := journal.Check(bytes.NewReader(lines))
+		_, replayed, err := restore(backup, lines)
+		if err == nil && len(replayed.Gaps) == 0 && (checkErr != nil || !status.CompleteUntil.Equal(replayed.CompleteUntil)) {
+			t.Errorf("the restore finds %+v, but the check %+v and %v", replayed, status, checkErr)
+		}
+	})
+}

@@ -1,0 +1,127 @@
+package journal
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/auth/signing"
+)
+
+// Replayed is what a journal has added to a backup. If there are no gaps, the state has every version that was
+// acknowledged before CompleteUntil.
+type Replayed struct {
+	CompleteUntil time.Time `json:"completeUntil,omitzero"` // zero only with a gap
+	Versions      int       `json:"versions"`
+	Gaps          []string  `json:"gaps"`
+	Unverified    int       `json:"unverified,omitzero"` // receipts that were entered although their key is missing
+}
+
+// A replayer enters the lines of a journal into the state of a backup.
+type replayer struct {
+	*progress
+	recovery *fsm.Recovery
+	backupID string                  // of the backup's cluster
+	keys     map[string]*signing.Key // by id
+
+	related    bool // the journal has a transaction of the backup's cluster
+	unverified int
+}
+
+// Replay enters a journal into a machine that [fsm.Restore] has made, and gives it a new cluster id. It checks signatures
+// with the given keys and that of the backup. After an error, the machine must be discarded.
+func Replay(m *fsm.Machine, journal io.Reader, secrets ...[]byte) (*Replayed, error) {
+	backup := m.View()
+	r := &replayer{progress: newProgress(), backupID: backup.Cluster().ClusterID, keys: make(map[string]*signing.Key)}
+	r.ofBackup, r.heads = true, headsOf(backup)
+	for _, id := range backup.DeletedRegistries() {
+		r.deleted[id] = true
+	}
+	for _, secret := range append(secrets, backup.Cluster().Key) {
+		r.keys[signing.ID(secret)] = signing.New(secret)
+	}
+	// The old cluster has signed other transactions with the revisions that follow.
+	var id [16]byte
+	rand.Read(id[:])
+	if err := m.Refound(hex.EncodeToString(id[:])); err != nil {
+		return nil, err
+	}
+	r.recovery = m.Recover()
+	_, err := scan(journal, r.enter)
+	_, forked := errors.AsType[*forkError](err)
+	switch {
+	case err != nil && !forked:
+		return nil, err
+	case r.lines == 0:
+		return nil, fail(client.ErrVerification, "it is empty")
+	case r.ClusterID != r.backupID && !r.related:
+		return nil, fail(client.ErrVerification, "it is of cluster %s, but the backup is of cluster %s", r.ClusterID, r.backupID)
+	case forked:
+		return nil, fail(client.ErrVerification, "it does not continue the backup: %v", err)
+	}
+	return r.finish(), nil
+}
+
+func (r *replayer) enter(l *line) error {
+	switch {
+	case l == nil:
+	case l.Receipt != nil:
+		return r.enterReceipt(l)
+	case l.Deleted:
+		r.recovery.DeleteRegistry(l.RegistryID)
+	default:
+		for _, e := range l.Entities {
+			r.recovery.Define(l.RegistryID, e)
+		}
+	}
+	return r.add(l)
+}
+
+func (r *replayer) enterReceipt(l *line) error {
+	t, key := &l.payload, r.keys[l.Receipt.KeyID]
+	kinds := fsm.Kinds()
+	kind := slices.IndexFunc(kinds, func(k fsm.Kind) bool { return k.String() == t.Kind })
+	if kind < 0 || key != nil && key.Sign([]byte(l.Receipt.Payload)) != l.Receipt.Signature {
+		return r.add(nil)
+	}
+	r.related = r.related || t.ClusterID == r.backupID
+	isNew := t.Revision > r.heads[t.RegistryID].Revision
+	if err := r.add(l); err != nil || !isNew {
+		return err
+	}
+	if key == nil {
+		r.unverified++
+	}
+	r.recovery.Enter(fsm.Transaction{
+		RegistryID: t.RegistryID, Revision: t.Revision, Kind: kinds[kind], Timestamp: t.Timestamp, Actor: t.Actor,
+		Request: t.Request, Changes: t.Changes, Reserved: t.Reserved, Allocated: t.Allocated,
+	})
+	return nil
+}
+
+func (r *replayer) finish() *Replayed {
+	undefined := r.recovery.Finish()
+	gaps := []string{}
+	for _, g := range r.gaps {
+		gaps = append(gaps, g.text)
+	}
+	for _, id := range slices.Sorted(maps.Keys(undefined)) {
+		gaps = append(gaps, fmt.Sprintf("registry %s has the versions of %s, but needs \"tesd apply\" for their definitions",
+			id, strings.Join(undefined[id], ", ")))
+	}
+	if r.ClusterID != r.backupID {
+		gaps = append(gaps, "the journal began after an earlier restore, and lacks the unreleased versions that this restore had added")
+	}
+	if r.CompleteUntil.IsZero() {
+		gaps = append(gaps, "the journal had not yet caught up with the cluster")
+	}
+	return &Replayed{r.CompleteUntil, r.recovery.Versions, gaps, r.unverified}
+}
