@@ -124,3 +124,6 @@ func (n *Node) RemoveLater(ctx context.Context, id string, meanwhile func()) err
 	meanwhile()
 	return change.removeServer(ctx, change.find(id))
 }
+
+// ScrubSnapshot reads the newest snapshot, as the node does every hour.
+func (n *Node) ScrubSnapshot() { n.disk.ScrubSnapshot() }

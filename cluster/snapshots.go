@@ -35,6 +35,7 @@ const (
 
 	snapshotRetry = 10 * time.Second // after a snapshot that could not be written
 	snapshotLong  = time.Minute      // interval of warnings about a slow snapshot
+	snapshotScrub = time.Hour        // interval of reading the newest snapshot, to find damage
 
 	// Weights express replay time as bytes at 64 MiB/s. Reading an entry, which raft does three times,
 	// takes about 30 µs; applying a change takes about 8 µs.
@@ -75,7 +76,7 @@ type snapshots struct {
 	awaited   atomic.Bool               // raft has the view for a local snapshot, and has not yet created its file
 	unwritten atomic.Pointer[unwritten] // the last snapshot that the leader sent; nil if it was written
 
-	lost     atomic.Bool   // the newest snapshot is no longer on the disk; written by checkNewest
+	lost     atomic.Bool   // the newest snapshot is gone or damaged; written by checkNewest
 	failures atomic.Uint64 // of local and received snapshots, since the start
 
 	// Only startIfDue and its goroutine use these fields.
@@ -129,6 +130,13 @@ func (s *snapshots) checkNewest() bool {
 	return err == nil
 }
 
+// scrub regularly reads the newest snapshot until ctx is done. The next call of checkNewest reports any damage.
+func (s *snapshots) scrub(ctx context.Context) {
+	for pause(ctx, snapshotScrub); ctx.Err() == nil; pause(ctx, snapshotScrub) {
+		s.disk.ScrubSnapshot()
+	}
+}
+
 // problem returns why the node cannot catch up or restart, or "". A snapshot that could not be received stops mattering
 // once the log grows: a new leader may have had the entries that the old one had compacted.
 func (s *snapshots) problem() string {
@@ -176,8 +184,9 @@ func (s *snapshots) isDue() bool {
 	return s.lost.Load() || s.logged.Load() > max(s.minWeight, s.size.Load())
 }
 
-// beforeStop replaces a lost snapshot while the node still has the state in its memory.
+// beforeStop replaces a lost or damaged snapshot while the node still has the state in its memory.
 func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
+	s.disk.ScrubSnapshot()
 	if s.checkNewest() {
 		return nil
 	}

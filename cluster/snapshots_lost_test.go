@@ -144,3 +144,48 @@ func TestRestoredNodeNeedsItsSnapshot(t *testing.T) {
 		})
 	}
 }
+
+// TestDamagedSnapshotIsReplaced changes one bit of the only snapshot of a running node, which must be able to start again.
+func TestDamagedSnapshotIsReplaced(t *testing.T) {
+	for name, beforeStop := range map[string]func(t *testing.T, n *cluster.Node, replaced func() bool){
+		"before the node stops": func(*testing.T, *cluster.Node, func() bool) {},
+		"after a failed read": func(t *testing.T, n *cluster.Node, replaced func() bool) {
+			n.ScrubSnapshot()
+			waitFor(t, "the node writes no snapshot", replaced)
+			waitFor(t, "the node does not become ready again", func() bool { return ready(n) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := restoredDir(t)
+			files := func() []string {
+				names, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*[0-9]", "state.bin"))
+				return names
+			}
+			n, stop := startAlone(t, dir)
+			content, err := os.ReadFile(files()[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			content[len(content)/2] ^= 1
+			if err := os.WriteFile(files()[0], content, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := n.Propose(t.Context(), patch("api:a")); err != nil {
+				t.Fatal(err)
+			}
+			beforeStop(t, n, func() bool { return len(files()) == 2 })
+			if err := stop(); err != nil {
+				t.Errorf("stopping: %v", err)
+			}
+
+			n, stop = startAlone(t, dir)
+			if got := versionIn(t, n.View(), "api:a"); got != "1.0.2" {
+				t.Errorf("api:a is at %s, want 1.0.2", got)
+			}
+			if err := stop(); err != nil {
+				t.Errorf("stopping: %v", err)
+			}
+		})
+	}
+}

@@ -11,7 +11,7 @@
 //   - A checksum mismatch stops the node or prevents its start; it never discards data to recover.
 //     It falls back to an older snapshot only if the log covers the gap to the newest.
 //   - A log that was removed or replaced counts as a failure. See [Disk.Lost].
-//   - A snapshot that was removed or replaced is written again. See [Disk.LostSnapshot].
+//   - A snapshot that was removed, replaced or damaged is written again. See [Disk.LostSnapshot].
 //   - When the disk is nearly full, package cluster rejects writes and transfers leadership.
 //   - If a local snapshot fails, the node keeps the log and retries.
 //   - A block of the history that cannot be written stays in memory. One that cannot be read stops the node.

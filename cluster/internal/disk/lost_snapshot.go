@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 )
 
 // Raft reads a snapshot only at startup and for a follower that is far behind. So nothing else tells a running node that
-// its snapshot is gone, although the log may no longer have the entries before that snapshot.
+// its snapshot is gone or damaged, although the log may no longer have the entries before that snapshot.
 
 // expect notes that a snapshot is on the disk.
 func (s *fileSnapshots) expect(meta *raft.SnapshotMeta) {
@@ -24,24 +25,64 @@ func (s *fileSnapshots) expect(meta *raft.SnapshotMeta) {
 	}
 }
 
-// LostSnapshot returns an error if the newest snapshot was removed, cut or replaced. It does not read the whole state.
-func (d *Disk) LostSnapshot() error {
+// noteFault remembers that the newest snapshot could not be read. An older one may just have been removed by raft.
+func (s *fileSnapshots) noteFault(id string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest != nil && s.newest.ID == id && !lacksDescriptors(err) {
+		s.faults[id] = err
+	}
+}
+
+func (s *fileSnapshots) faultOf(id string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.faults[id]
+}
+
+// lacksDescriptors reports whether a file could not be opened for a reason that says nothing about the file.
+func lacksDescriptors(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
+
+// newestSnapshot returns the store and the id of the newest snapshot. It returns false if no snapshot is on a real disk.
+func (d *Disk) newestSnapshot() (_ *fileSnapshots, id string, ok bool) {
 	s, ok := d.storage.Snapshots.(*fileSnapshots)
+	if !ok {
+		return nil, "", false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.newest == nil {
+		return nil, "", false
+	}
+	return s, s.newest.ID, true
+}
+
+// LostSnapshot returns an error if the newest snapshot was removed, cut or replaced, or has failed a read. It does not read
+// the whole state.
+func (d *Disk) LostSnapshot() error {
+	s, id, ok := d.newestSnapshot()
 	if !ok {
 		return nil
 	}
-	s.mu.Lock()
-	newest := s.newest
-	s.mu.Unlock()
-	if newest == nil {
+	err := cmp.Or(s.checkFiles(id), s.faultOf(id))
+	if err == nil || lacksDescriptors(err) {
 		return nil
 	}
-	err := s.checkFiles(newest.ID)
-	lacksDescriptors := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) // which says nothing about the files
-	if err == nil || lacksDescriptors {
-		return nil
+	return fmt.Errorf("snapshot %s: %w", id, err)
+}
+
+// ScrubSnapshot reads all of the newest snapshot, as a start would. If that fails, [Disk.LostSnapshot] says so from now on.
+func (d *Disk) ScrubSnapshot() {
+	s, id, ok := d.newestSnapshot()
+	if !ok {
+		return
 	}
-	return fmt.Errorf("snapshot %s: %w", newest.ID, err)
+	dropCache(filepath.Join(s.dir, id, "state.bin"))
+	if _, r, err := s.Open(id); err == nil {
+		r.Close()
+	}
 }
 
 // checkFiles checks that both files of a snapshot are complete and belong to it.

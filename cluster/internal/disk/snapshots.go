@@ -39,6 +39,7 @@ type fileSnapshots struct {
 
 	mu     sync.Mutex
 	newest *raft.SnapshotMeta // of those that this process has loaded or written; nil for none
+	faults map[string]error   // by id: why a snapshot could not be read while it was the newest
 }
 
 // openSnapshots opens the snapshot store and removes partial snapshots. It syncs the directory, because
@@ -48,7 +49,7 @@ func openSnapshots(dir string, logger hclog.Logger) (*fileSnapshots, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &fileSnapshots{files: files, dir: filepath.Join(dir, snapshotDir)}
+	s := &fileSnapshots{files: files, dir: filepath.Join(dir, snapshotDir), faults: make(map[string]error)}
 	return s, errors.Join(s.removeUnfinished(""), syncDir(s.dir))
 }
 
@@ -118,7 +119,7 @@ func (f fileSink) Cancel() error {
 	return errors.Join(f.SnapshotSink.Cancel(), os.RemoveAll(f.dir))
 }
 
-// List returns the snapshots that have intact metadata and their full size, newest first.
+// List returns the snapshots that have intact metadata and their full size, and have not failed a read. The newest comes first.
 func (s *fileSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	all, err := s.files.List()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -126,13 +127,14 @@ func (s *fileSnapshots) List() ([]*raft.SnapshotMeta, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return s.checkMeta(m) != nil }), nil
+	return slices.DeleteFunc(all, func(m *raft.SnapshotMeta) bool { return s.faultOf(m.ID) != nil || s.checkMeta(m) != nil }), nil
 }
 
 // Open opens a snapshot after it has read and verified the whole file.
 func (s *fileSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, r, err := s.files.Open(id)
 	if err != nil {
+		s.noteFault(id, err)
 		return nil, nil, err
 	}
 	if err := readHead(meta, r); err != nil {
