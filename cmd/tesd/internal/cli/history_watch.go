@@ -42,18 +42,22 @@ waits for a running command; a second signal ends the wait.
 
 The exit code is 5 after --timeout, 8 if --verify fails, and 3 if the watch
 would have a gap: --since is compacted or in the future, or the cluster is
-replaced during the watch.`,
+replaced during the watch.
+
+A restored cluster has a new id, and counts revisions again from its backup. So
+save the id from "tesd status" beside a revision, and give it as --cluster.`,
 		Example: `  tesd watch
   tesd watch --since 0 -o json
   tesd watch --filter 'component:*' --exec 'jq -r .changes[].newVersion'
   tesd watch --since 41 --limit 1 --timeout 10m
-  tesd watch --since "$(cat seen)" --exec 'notify && echo $TESD_REVISION > seen'  # survives a restart`,
+  tesd watch --cluster "$(cat cluster)" --since "$(cat seen)" --exec 'notify && echo $TESD_REVISION > seen'`,
 	}
 	r := a.Remote(c)
 	timeout := c.Flags().Lookup("timeout")
 	timeout.Usage = "timeout for the whole watch (default none)"
 	timeout.DefValue = "0s" // which help does not show
 	c.Flags().Uint64Var(&o.Since, "since", 0, "start after this `revision`; 0 for the whole history (default now)")
+	c.Flags().StringVar(&o.ClusterID, "cluster", "", "exit with 3 unless the cluster has this `id`")
 	c.Flags().StringVar(&o.Entity, "filter", "", "only transactions that involve an entity matching this `glob` (* and ?)")
 	addType(c, &o.Type, "only transactions that involve an entity")
 	kinds := []string{"bump", "batch", "commit", "record", "revert", "reserve", "join", "progress", "abandon", "describe", "put", "delete", "apply", "migrate"}
@@ -73,6 +77,8 @@ replaced during the watch.`,
 		switch {
 		case r.Given("kind") && len(o.kinds) == 0:
 			return Usagef("--kind is empty")
+		case r.Given("cluster") && o.ClusterID == "":
+			return Usagef("--cluster is empty")
 		case r.Given("limit") && o.limit < 1:
 			return Usagef("--limit must be positive, not %d", o.limit)
 		case !o.verify && (r.keyFile != "" || len(r.publicKeys) > 0 || r.Given("signing-key-env")):
