@@ -465,6 +465,8 @@ type ClusterStatus struct {
 	Node        string       `json:"node,omitzero" doc:"The id of the responding node."`
 	Level       uint64       `json:"level,omitzero" doc:"The feature level, which rises once all nodes run a newer release."`
 	Connections []Connection `json:"connections,omitzero" doc:"The watchers of the responding node."`
+	HistoryKeep uint64       `json:"historyKeep,omitzero" doc:"The cluster's setting history-keep. Absent if it keeps all transactions."`
+	Warnings    []string     `json:"warnings,omitzero" doc:"Dangers to the cluster as a whole. Each node has its own warning, too."`
 }
 
 // A Connection is a WebSocket or an event stream.
@@ -495,6 +497,7 @@ type NodeStatus struct {
 	MaxLevel     uint64  `json:"maxLevel,omitzero" doc:"The highest feature level that the node's release supports."`
 	DiskFree     uint64  `json:"diskFree,omitzero" doc:"Free bytes for the data directory. Absent for older nodes."`
 	LastBackup   int64   `json:"lastBackup,omitzero" doc:"When the node last sent a complete backup, as Unix time in milliseconds. Absent if it has sent none since it started, and for older nodes."`
+	ClockAhead   int64   `json:"clockAhead,omitzero" doc:"By how many milliseconds the node's clock is ahead of all other voters. Negative if it is behind all of them."`
 }
 
 // A TokenRequest creates a token. The cluster knows only the hash of its secret.

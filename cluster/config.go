@@ -84,6 +84,7 @@ type Config struct {
 
 	// Clock supplies the timestamps of log entries; nil means time.Now. It may jump: timestamps never
 	// decrease, one entry ages idempotency keys by at most ten minutes, and timeouts do not use it.
+	// A leader whose clock is more than a minute ahead of all other voters uses their time instead.
 	Clock func() time.Time
 
 	// A snapshot is taken when the log since the last one outweighs both SnapshotBytes and that snapshot.

@@ -103,6 +103,7 @@ func (n *Node) lead(ctx context.Context, c *consensus, leads <-chan bool) {
 // becomeReady commits a command in the leader's term, so that reads can rely on the commit index. In a
 // new cluster, it also commits the genesis and imports the initial registry.
 func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
+	n.survey.beforeLeading(ctx, c)
 	term := c.raft.CurrentTerm()
 	if err := c.commitLead(ctx, term); err != nil {
 		return err

@@ -62,6 +62,19 @@ func (m *membership) notPromotable(members []Member, id string, commit uint64) s
 	return ""
 }
 
+// explainMissingVotes adds a warning to the status of each member that waits for its vote.
+func (m *membership) explainMissingVotes(members []Member, commit uint64) {
+	for _, member := range members {
+		if member.Voter || member.Status == nil || member.Problem != "" {
+			continue
+		}
+		if obstacle := m.notPromotable(members, member.ID, commit); obstacle != "" {
+			warning := "it has no vote yet, because " + obstacle + "; if that lasts, repair or remove that node"
+			member.Status.Warning = joinLines(member.Status.Warning, warning)
+		}
+	}
+}
+
 // promote gives a server its vote. A failure is only logged, because the next call of promoteCaughtUp tries again.
 func (ch *change) promote(ctx context.Context, s raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)

@@ -34,6 +34,8 @@ type Node struct {
 	divergence *divergence
 	roster     *roster
 	membership *membership
+	clock      *clockGuard
+	survey     *survey
 
 	consensus  atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
 	lastBackup atomic.Int64              // see BackupSent
@@ -100,6 +102,8 @@ func (n *Node) assemble() {
 	}
 	n.roster = &roster{cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence, ownStatus: n.Status, ownProbe: n.probed}
 	n.membership = &membership{cfg: &n.cfg, log: n.log, port: n.port, state: n.state, roster: n.roster, stopped: n.life.Done()}
+	n.clock = &clockGuard{own: n.cfg.Clock}
+	n.survey = &survey{port: n.port, timeout: n.cfg.Timing.Heartbeat, clock: n.clock}
 	n.bootstrap.probe = n.roster.probe
 }
 
@@ -200,6 +204,8 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	group.Go(func() { n.expireLeases(n.life, c) })
 	group.Go(func() { n.divergence.run(n.life, c) })
 	group.Go(func() { n.watchLag(n.life, c) })
+	group.Go(func() { n.survey.run(n.life, c) })
+	group.Go(func() { n.snapshots.scrub(n.life) })
 
 	select {
 	case <-ctx.Done():

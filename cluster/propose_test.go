@@ -244,10 +244,10 @@ func TestClockJumps(t *testing.T) {
 			cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		})
 		c.Ready()
-		const year = 365 * 24 * time.Hour
 		last := int64(0)
 		for _, jump := range []time.Duration{0, year, 0, -year} {
 			ahead.Store(int64(jump))
+			settle() // all clocks agree, so the jump counts after the next check
 			stamp := mustBump(t, c.Leader(), "api:a", "").Transaction.Timestamp
 			if stamp < last {
 				t.Errorf("with the clock %v ahead a bump is stamped %d, after %d", jump, stamp, last)

@@ -28,14 +28,19 @@ type consensus struct {
 	transport *peer.Transport
 	futures   *futures
 	reads     *indexFinder
-	view      func() fsm.View  // the published state
-	clock     func() time.Time // see [Config.Clock]
+	view      func() fsm.View // the published state
+	clock     *clockGuard
 
 	leader atomic.Pointer[leadership] // never nil; written by watchLeader
 }
 
 // servers returns the members in the latest configuration.
 func (c *consensus) servers() []raft.Server { return c.raft.GetConfiguration().Configuration().Servers }
+
+// voters returns those members that have a vote.
+func (c *consensus) voters() []raft.Server {
+	return slices.DeleteFunc(slices.Clone(c.servers()), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+}
 
 func (c *consensus) knowsLeader() bool { return c.leader.Load().id != "" }
 
@@ -112,7 +117,7 @@ func (n *Node) startRaft(voters []instance, leads chan<- bool) (*consensus, erro
 		futures:   &futures{abandoned: make(chan struct{})},
 		reads:     newIndexFinder(cfg.LocalID, r, cache, n.state.view, n.port),
 		view:      n.state.view,
-		clock:     n.cfg.Clock,
+		clock:     n.clock,
 	}
 	c.leader.Store(newLeadership("", ""))
 	return c, nil

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,12 +42,19 @@ type Status struct {
 	Problem         string // why the node is not ready, apart from a missing leader, and the fix; empty in the first release
 	Diverged        bool   // the node's state differs from its peers', and it is stopping
 	Compared        Comparison
-	Warning         string // security warnings, one per line
+	Warning         string // dangers to a node that works, one per line
 	KeyIDs          string // ids of the configured signing keys
 	MaxLevel        uint64 // the node's [fsm.MaxLevel]; 0 in the first release
 	Version         string // of tesd; empty before 0.4.0
 	DiskFree        uint64 // bytes for the data directory; 0 if unknown
 	LastBackup      int64  // see [Node.BackupSent]; in Unix milliseconds, or 0
+
+	// These fields are zero before 0.6.0.
+	Time             int64         // by the node's own clock, in Unix milliseconds
+	ClockAhead       time.Duration // of all other voters; negative if the clock is behind all of them
+	StateAhead       time.Duration // by how much the last timestamp of the log is ahead of every voter's clock
+	Voters           int           // in the node's configuration
+	FailureTolerance int           // how many more voters may fail before writes stop; only the leader sets it
 }
 
 // Comparison summarizes a node's divergence checks since startup.
@@ -87,9 +95,10 @@ func (n *Node) Status() Status {
 		Version:         n.cfg.Version,
 		DiskFree:        n.health.freeSpace(),
 		LastBackup:      n.lastBackup.Load(),
-	}
-	if n.cfg.Warning != nil {
-		s.Warning = n.cfg.Warning()
+		Warning:         n.warning(view),
+		Time:            n.cfg.Clock().UnixMilli(),
+		ClockAhead:      n.clock.ahead(),
+		StateAhead:      n.clock.stateAhead(view.Stamp()),
 	}
 	s.Problem = s.Fault
 	c := n.started()
@@ -100,6 +109,10 @@ func (n *Node) Status() Status {
 	s.Leader = n.Leader()
 	s.Term = c.raft.CurrentTerm()
 	s.CommitIndex = c.raft.CommitIndex()
+	s.Voters = len(c.voters())
+	if s.Role == Leader {
+		s.FailureTolerance = n.survey.tolerance(s.Voters)
+	}
 	if s.Leader != "" {
 		s.Problem = cmp.Or(s.Fault, condition.firstProblem())
 	} else { // the checks fail for this reason, which the status shows already
@@ -109,6 +122,20 @@ func (n *Node) Status() Status {
 		s.AppliedIndex = max(s.AppliedIndex, s.CommitIndex) // entries after the last command change no state
 	}
 	return s
+}
+
+// warning returns the warnings of the node and of its configuration, one per line.
+func (n *Node) warning(view fsm.View) string {
+	lines := n.clock.warnings(view.Stamp())
+	if n.cfg.Warning != nil {
+		lines = append(lines, n.cfg.Warning())
+	}
+	return joinLines(lines...)
+}
+
+// joinLines joins the lines that are not empty.
+func joinLines(lines ...string) string {
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n")
 }
 
 // addressProblem explains why the other members may not reach this node, or returns "". A difference in the address is only
@@ -170,7 +197,9 @@ func (n *Node) Members(ctx context.Context) []Member {
 	if c == nil {
 		return n.configuredMembers()
 	}
-	return n.roster.members(ctx, c)
+	members := n.roster.members(ctx, c)
+	n.membership.explainMissingVotes(members, c.raft.CommitIndex())
+	return members
 }
 
 // configuredMembers returns the configured peers and this node, which has not joined them yet.

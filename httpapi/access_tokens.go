@@ -113,11 +113,20 @@ func (c *call) grant(op fsm.AllowAccess) (*response, error) {
 func parseName(in *input) string { return in.path("name", "name", "The name of the token or trust.") }
 
 func (c *call) revokeToken(name string) (*response, error) {
-	return c.changeAccess(fsm.RevokeAccess{Name: name}, name, c.tokens)
+	return c.revoke(fsm.RevokeAccess{Name: name}, "token", c.tokens)
 }
 
 func (c *call) removeTrust(name string) (*response, error) {
-	return c.changeAccess(fsm.RevokeAccess{Name: name, Trust: true}, name, c.trusts)
+	return c.revoke(fsm.RevokeAccess{Name: name, Trust: true}, "trust", c.trusts)
+}
+
+// revoke removes a token or a trust. If there is none of that name, the error says which kind was looked for.
+func (c *call) revoke(op fsm.RevokeAccess, kind string, list func(fsm.View) (*response, error)) (*response, error) {
+	resp, err := c.changeAccess(op, op.Name, list)
+	if err != nil && failureOf(err).code == client.CodeNotFound {
+		return nil, &failure{code: client.CodeNotFound, message: fmt.Sprintf("there is no %s %q", kind, op.Name)}
+	}
+	return resp, err
 }
 
 func (c *call) changeAccess(op fsm.Op, name string, list func(fsm.View) (*response, error)) (*response, error) {

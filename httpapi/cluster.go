@@ -21,9 +21,12 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 	s := c.s
 	watchers := slices.DeleteFunc(s.connections.list(), func(w client.Connection) bool { return c.may(fsm.VerbRead, w.RegistryID) != nil })
 	members := slices.SortedFunc(slices.Values(s.node.Members(ctx)), func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
-	status := s.node.Status()
+	status, view := s.node.Status(), s.node.View()
 	resp := client.ClusterStatus{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Nodes: []client.NodeStatus{},
-		Node: s.nodeID, Level: s.node.View().Level(), Connections: watchers}
+		Node: s.nodeID, Level: view.Level(), Connections: watchers, HistoryKeep: view.Cluster().HistoryKeep}
+	if warnings := c.clusterWarnings(members, view); len(warnings) > 0 {
+		resp.Warnings = warnings
+	}
 	for _, m := range members {
 		node := client.NodeStatus{ID: m.ID, Address: m.RaftAddress, Voter: m.Voter, Reachable: m.Status != nil, Problem: m.Problem}
 		if st := m.Status; st != nil {
@@ -35,6 +38,7 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 			node.MaxLevel = st.MaxLevel
 			node.DiskFree = st.DiskFree
 			node.LastBackup = st.LastBackup
+			node.ClockAhead = st.ClockAhead.Milliseconds()
 		}
 		resp.Nodes = append(resp.Nodes, node)
 	}

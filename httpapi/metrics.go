@@ -137,6 +137,9 @@ type collector struct {
 	s         *Server
 	readings  []reading
 	open, age *prometheus.Desc // of reservations, by registry
+
+	// These are absent if they have no value.
+	tolerance, tokenExpiry *prometheus.Desc
 }
 
 func newCollector(s *Server) collector {
@@ -145,7 +148,10 @@ func newCollector(s *Server) collector {
 	}
 	c := collector{
 		s: s, open: byRegistry("open_reservations", "Reservations that were neither committed nor abandoned."),
-		age: byRegistry("oldest_open_reservation_age_seconds", "Age of the oldest open reservation; 0 if there is none."),
+		age:       byRegistry("oldest_open_reservation_age_seconds", "Age of the oldest open reservation; 0 if there is none."),
+		tolerance: prometheus.NewDesc("tesd_failure_tolerance", "How many more voters may fail before writes stop; only at the leader.", nil, nil),
+		tokenExpiry: prometheus.NewDesc("tesd_token_expires_timestamp_seconds",
+			"When the next token or trust expires that was made for a week or more; absent if there is none.", nil, nil),
 	}
 	add := func(kind prometheus.ValueType, name, help string, value func(*moment) float64) {
 		c.readings = append(c.readings, reading{prometheus.NewDesc("tesd_"+name, help, nil, nil), kind, value})
@@ -154,6 +160,11 @@ func newCollector(s *Server) collector {
 	add(gauge, "leader", "1 if this node leads, else 0.", func(m *moment) float64 { return flag(m.status.Role == cluster.Leader) })
 	add(gauge, "leader_known", "1 if this node knows of a leader, else 0.", func(m *moment) float64 { return flag(m.status.Leader != "") })
 	add(gauge, "ready", "1 if this node is ready to serve, else 0.", func(m *moment) float64 { return flag(m.ready) })
+	add(gauge, "voters", "Members that have a vote.", func(m *moment) float64 { return float64(m.status.Voters) })
+	add(gauge, "clock_ahead_seconds", "By how much this node's clock is ahead of all other voters; negative if it is behind all of them.",
+		func(m *moment) float64 { return m.status.ClockAhead.Seconds() })
+	add(gauge, "state_time_ahead_seconds", "By how much the last timestamp of the log is ahead of every voter's clock.",
+		func(m *moment) float64 { return m.status.StateAhead.Seconds() })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
 	add(gauge, "commit_index", "The index up to which this node knows the log to be committed.",
 		func(m *moment) float64 { return float64(m.status.CommitIndex) })
@@ -184,6 +195,8 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 	}
 	ch <- c.open
 	ch <- c.age
+	ch <- c.tolerance
+	ch <- c.tokenExpiry
 }
 
 // Collect implements [prometheus.Collector]. All values are of one moment.
@@ -191,6 +204,12 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	m := c.s.moment()
 	for _, r := range c.readings {
 		ch <- prometheus.MustNewConstMetric(r.desc, r.kind, r.value(&m))
+	}
+	if m.status.Role == cluster.Leader {
+		ch <- prometheus.MustNewConstMetric(c.tolerance, prometheus.GaugeValue, float64(m.status.FailureTolerance))
+	}
+	if grants := expiringGrants(m.view, c.s.now()); len(grants) > 0 {
+		ch <- prometheus.MustNewConstMetric(c.tokenExpiry, prometheus.GaugeValue, float64(time.UnixMilli(grants[0].Expires).Unix()))
 	}
 	for r := range m.view.Registries() {
 		count, oldest := r.OpenReservations()

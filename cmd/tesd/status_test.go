@@ -35,6 +35,7 @@ func view(by, clusterID string, nodes ...string) client.ClusterStatus {
 // of --ready.
 func TestStatusSaysWhatIsWrong(t *testing.T) {
 	const startAgain = " does not answer. Start it before another node fails. If it exits again, the end of its log says why.\n"
+	const noSpare = "One more failure stops writes.\n\n"
 	for _, c := range []struct {
 		name    string
 		reports []client.ClusterStatus
@@ -43,7 +44,8 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 	}{
 		{"all is well", []client.ClusterStatus{view("n1", "c", "leader", "follower", "follower")},
 			"The cluster accepts writes, and all its nodes are ready.\n\n", true},
-		{"one is down", []client.ClusterStatus{view("n1", "c", "leader", "follower", "down")}, "n3" + startAgain, true},
+		{"one is down", []client.ClusterStatus{view("n1", "c", "leader", "follower", "down")}, "n3" + startAgain + noSpare, true},
+		{"one of five is down", []client.ClusterStatus{view("n1", "c", "leader", "follower", "down", "follower", "follower")}, "n3" + startAgain + "\n", true},
 		{"two are down", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down")},
 			"No quorum: only n1 answers. Start n2 or n3.\n\n", false},
 		{"three of five are down", []client.ClusterStatus{view("n1", "c", "candidate", "down", "follower", "down", "down")},
@@ -61,16 +63,16 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			"No leader, although n1 is the only voter. If this lasts longer than a few seconds, read its log.\n\n", false},
 		{"a node has a problem", []client.ClusterStatus{view("n1", "c", "leader", "follower:another key", "follower")}, "n2: another key\n\n", true},
 		{"one node is old, another one down", []client.ClusterStatus{view("n1", "c", "leader", "follower!:upgrade it", "down")},
-			"n3" + startAgain + "n2: upgrade it\n\n", true},
+			"n3" + startAgain + "n2: upgrade it\n" + noSpare, true},
 		{"the leader has a problem", []client.ClusterStatus{view("n1", "c", "leader:no space", "follower", "follower")}, "n1: no space\n\n", false},
 		{"not founded", []client.ClusterStatus{view("n1", "", "nonvoter:waiting for n2", "down")},
 			"n1 is not part of a cluster yet: waiting for n2\n\n", false},
 		{"a node is cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "leader", "follower")},
-			"n1: it answers here, but n2 does not reach it at n1:9001; check the network between the nodes\n\n", true},
+			"n1: it answers here, but n2 does not reach it at n1:9001; check the network between the nodes\n" + noSpare, true},
 		{"all nodes are cut off", []client.ClusterStatus{view("n1", "c", "candidate", "down", "down"), view("n2", "c", "down", "candidate", "down"), view("n3", "c", "down", "down", "candidate")},
 			"No leader, although n1, n2 and n3 answer. ", false},
 		{"a node that is cut off knows why", []client.ClusterStatus{view("n1", "c", "candidate:it has moved", "down", "down"), view("n2", "c", "down", "leader", "follower")},
-			"n1: it has moved\n\n", true},
+			"n1: it has moved\n" + noSpare, true},
 		{"an empty node that only it knows of", []client.ClusterStatus{view("n1", "c", "leader", "follower"), view("n3", "", "down", "down", "nonvoter:run: x")}, "n3: run: x\n\n", true},
 		{"two clusters", []client.ClusterStatus{view("n1", "c", "leader"), view("n1", "d", "leader")}, "The endpoints belong to different clusters, ", true},
 		{"nodes of the first release", []client.ClusterStatus{{ClusterID: "c", Leader: "n1", Nodes: []client.NodeStatus{{ID: "n1", Voter: true, Reachable: true, Role: new("leader")}}}},
@@ -93,6 +95,11 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 			}
 			if want := map[bool]int{true: cli.ExitDone, false: cli.ExitUnavailable}[c.ready]; code != want {
 				t.Errorf("with --ready, the exit code is %d, want %d", code, want)
+			}
+			code = run(t.Context(), []string{"status", "--strict", "--endpoints", strings.Join(endpoints, ",")}, nil, nil, &out, &log)
+			isWell := strings.HasPrefix(c.want, "The cluster accepts writes")
+			if want := map[bool]int{true: cli.ExitDone, false: cli.ExitUnavailable}[isWell]; code != want {
+				t.Errorf("with --strict, the exit code is %d, want %d", code, want)
 			}
 		})
 	}

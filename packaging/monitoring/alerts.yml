@@ -64,3 +64,44 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: no backup was taken in the last 26 hours"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdoldbackup
+
+      # Only the leader knows the tolerance, and it also counts the members that Prometheus does not scrape.
+      - alert: TesdNoSpareVoter
+        expr: max by (job) (tesd_failure_tolerance) == 0 and max by (job) (tesd_voters) > 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: one more failure stops writes"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdnosparevoter
+
+      - alert: TesdCAExpires
+        expr: min by (job) (tesd_ca_expires_timestamp_seconds) - time() < 30 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the CA expires in {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdcaexpires
+
+      - alert: TesdTokenExpires
+        expr: min by (job) (tesd_token_expires_timestamp_seconds) - time() < 7 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: a token expires in {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdtokenexpires
+
+      - alert: TesdMixedReleases
+        expr: count by (job) (group by (job, version) (tesd_build_info)) > 1
+        for: 1d
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the nodes have run different releases for a day"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdmixedreleases
+
+      - alert: TesdWrongClock
+        expr: abs(tesd_clock_ahead_seconds) > 60 or tesd_state_time_ahead_seconds > 60
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the time of the cluster by {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdwrongclock

@@ -18,6 +18,14 @@ tests:
       - {series: 'tesd_open_reservations{job="tesd", instance="n1", registry="r"}', values: '3x60'}
       - {series: 'tesd_oldest_open_reservation_age_seconds{job="tesd", instance="n1", registry="r"}', values: '0+60x60'}
       - {series: 'tesd_certificate_expires_timestamp_seconds{job="tesd", instance="n1", port="http"}', values: '1814400x60'} # in three weeks
+      - {series: 'tesd_voters{job="tesd", instance="n1"}', values: '3x60'}
+      - {series: 'tesd_failure_tolerance{job="tesd", instance="n1"}', values: '1x2 0x10 1x60'}
+      - {series: 'tesd_voters{job="tesd-single", instance="s1"}', values: '1x60'}
+      - {series: 'tesd_failure_tolerance{job="tesd-single", instance="s1"}', values: '0x60'}
+      - {series: 'tesd_ca_expires_timestamp_seconds{job="tesd", instance="n1"}', values: '2700000x60'}
+      - {series: 'tesd_token_expires_timestamp_seconds{job="tesd", instance="n1"}', values: '700000x60'}
+      - {series: 'tesd_clock_ahead_seconds{job="tesd", instance="n1"}', values: '-2x60'}
+      - {series: 'tesd_state_time_ahead_seconds{job="tesd", instance="n1"}', values: '0x60'}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 59m}
@@ -70,3 +78,26 @@ tests:
         eval_time: 37h
         exp_samples:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdOldBackup", severity="ticket", job="tesd"}'}
+
+  - name: dangers to a cluster that works
+    interval: 5m
+    input_series:
+      - {series: 'tesd_voters{job="tesd", instance="n1"}', values: '3x300'}
+      - {series: 'tesd_failure_tolerance{job="tesd", instance="n1"}', values: '0x300'}
+      - {series: 'tesd_ca_expires_timestamp_seconds{job="tesd", instance="n1"}', values: '2500000x300'}
+      - {series: 'tesd_token_expires_timestamp_seconds{job="tesd", instance="n1"}', values: '600000x300'}
+      - {series: 'tesd_clock_ahead_seconds{job="tesd", instance="n1"}', values: '-61x300'}
+      - {series: 'tesd_state_time_ahead_seconds{job="tesd", instance="n2"}', values: '61x300'}
+      - {series: 'tesd_build_info{job="tesd", instance="n1", version="0.6.0"}', values: '1x300'}
+      - {series: 'tesd_build_info{job="tesd", instance="n2", version="0.5.0"}', values: '1x300'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing", alertname="TesdMixedReleases"}', eval_time: 23h}
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 24h30m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdNoSpareVoter", severity="ticket", job="tesd"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdCAExpires", severity="ticket", job="tesd"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdTokenExpires", severity="ticket", job="tesd"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdMixedReleases", severity="ticket", job="tesd"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdWrongClock", severity="ticket", job="tesd", instance="n1"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdWrongClock", severity="ticket", job="tesd", instance="n2"}'}

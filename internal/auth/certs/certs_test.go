@@ -114,6 +114,13 @@ func TestReload(t *testing.T) {
 		if !strings.Contains(k.Warning(), "has expired on ") {
 			t.Errorf("after it expired: warning %q", k.Warning())
 		}
+		if k.CAWarning() != "" || !k.CAUntil().After(k.Until()) {
+			t.Errorf("the CA is valid until %v, with the warning %q", k.CAUntil(), k.CAWarning())
+		}
+		<-time.After(time.Until(k.CAUntil()) - 29*24*time.Hour)
+		if want := f.CA + " trusts, expires on "; !strings.Contains(k.CAWarning(), want) {
+			t.Errorf("before the CA expires: warning %q", k.CAWarning())
+		}
 	})
 }
 

@@ -42,23 +42,26 @@ func HTTP(k *Keeper) *tls.Config {
 func NodeID(s tls.ConnectionState) string { return s.PeerCertificates[0].Subject.CommonName }
 
 func verify(roots *x509.CertPool, use x509.ExtKeyUsage, node string) func(tls.ConnectionState) error {
-	return func(s tls.ConnectionState) error { return check(s.PeerCertificates, roots, use, node) }
+	return func(s tls.ConnectionState) error {
+		_, err := check(s.PeerCertificates, roots, use, node)
+		return err
+	}
 }
 
 // check verifies a certificate chain against the CAs, and that it names node, or any node if that is "".
-func check(chain []*x509.Certificate, roots *x509.CertPool, use x509.ExtKeyUsage, node string) error {
+func check(chain []*x509.Certificate, roots *x509.CertPool, use x509.ExtKeyUsage, node string) (paths [][]*x509.Certificate, err error) {
 	links := x509.NewCertPool()
 	for _, c := range chain[1:] {
 		links.AddCert(c)
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: links, KeyUsages: []x509.ExtKeyUsage{use}})
+	paths, err = chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: links, KeyUsages: []x509.ExtKeyUsage{use}})
 	switch name := chain[0].Subject.CommonName; {
 	case err != nil:
-		return err
+		return nil, err
 	case name == "":
-		return errors.New("the certificate names no node: it has no common name")
+		return nil, errors.New("the certificate names no node: it has no common name")
 	case node != "" && name != node:
-		return fmt.Errorf("the certificate names node %s, not %s", name, node)
+		return nil, fmt.Errorf("the certificate names node %s, not %s", name, node)
 	}
-	return nil
+	return paths, nil
 }

@@ -13,6 +13,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -39,6 +40,7 @@ type content struct {
 	raw   [3][]byte
 	cert  tls.Certificate
 	roots *x509.CertPool
+	ca    *x509.Certificate // the CA whose expiry ends the trust in cert; nil if the files name no CA
 }
 
 // Load reads a node's certificate. If files has a CA, the certificate must chain to it and name the node.
@@ -102,11 +104,25 @@ func (k *Keeper) read() (*content, error) {
 		chain = append(chain, cert)
 	}
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if err := check(chain, c.roots, use, k.node); err != nil {
+		paths, err := check(chain, c.roots, use, k.node)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", k.files.Cert, err)
 		}
+		c.ca = decisiveCA(paths)
 	}
 	return c, nil
+}
+
+// decisiveCA returns the CA whose expiry invalidates the last of the paths, each of which leads from one certificate to a
+// root. A path ends with its first expiry. There are several paths if, for example, a CA was renewed with the same key.
+func decisiveCA(paths [][]*x509.Certificate) *x509.Certificate {
+	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	var weakest []*x509.Certificate
+	for _, path := range paths {
+		issuers := path[min(1, len(path)-1):] // a certificate that is itself a root has no others
+		weakest = append(weakest, slices.MinFunc(issuers, byExpiry))
+	}
+	return slices.MaxFunc(weakest, byExpiry)
 }
 
 func sameFile(a, b string) bool {
@@ -156,4 +172,25 @@ func (k *Keeper) Warning() string {
 		return fmt.Sprintf("the certificate in %s expires on %s; replace it", k.files.Cert, leaf.NotAfter.Format(time.DateOnly))
 	}
 	return ""
+}
+
+// caNotice is how long before its expiry a CA is warned of.
+const caNotice = 30 * 24 * time.Hour
+
+// CAUntil returns when the CA that has signed the certificate expires. The keeper's files must name a CA.
+func (k *Keeper) CAUntil() time.Time { return k.current.Load().ca.NotAfter }
+
+// CAWarning reports a past or imminent expiry of that CA. Otherwise it returns "".
+func (k *Keeper) CAWarning() string {
+	ca := k.current.Load().ca
+	left := time.Until(ca.NotAfter)
+	if left >= caNotice {
+		return ""
+	}
+	verb := "expires"
+	if left <= 0 {
+		verb = "has expired"
+	}
+	return fmt.Sprintf("the CA %q, which %s trusts, %s on %s; give all nodes certificates from a new CA",
+		ca.Subject.CommonName, k.files.CA, verb, ca.NotAfter.Format(time.DateOnly))
 }

@@ -165,7 +165,7 @@ func (n *Node) Status() cluster.Status {
 	hash := view.StateHash()
 	return cluster.Status{
 		NodeID: n.cfg.NodeID, HTTPAddress: n.cfg.HTTPAddress, ClusterID: view.Cluster().ClusterID,
-		Role: cluster.Leader, Leader: n.cfg.NodeID, Term: 1,
+		Role: cluster.Leader, Leader: n.cfg.NodeID, Term: 1, Voters: 1,
 		CommitIndex: view.Index(), AppliedIndex: view.Index(), StateHash: hex.EncodeToString(hash[:]),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,15 +13,16 @@ import (
 
 // Status returns the command that shows the nodes of the cluster.
 func Status(a *App) *cobra.Command {
-	var ready, checks bool
+	var ready, strict, checks bool
 	c := &cobra.Command{
 		Use:   "status [flags]",
 		Short: "Show the health of the cluster",
 		Long: `Diagnoses the cluster and shows each node's role and progress, followed by the watchers of the
 best-informed node. It queries all --endpoints and works without a quorum.
 
-With --ready, the exit code is 5 unless the cluster accepts writes. With --checks, it is 5 unless
-a node is ready; this needs no token, so it suits container health checks.
+With --ready, the exit code is 5 unless the cluster accepts writes. With --strict, it is 5 if there
+is any problem or warning. With --checks, it is 5 unless a node is ready; this needs no token, so it
+suits container health checks.
 
 STATE is a hash of the data. Nodes with the same APPLIED but a different STATE have diverged.`,
 		Example: `  tesd status
@@ -29,8 +31,12 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 	}
 	r := a.remoteCluster(c)
 	c.Flags().BoolVar(&ready, "ready", false, "fail unless the cluster accepts writes")
+	c.Flags().BoolVar(&strict, "strict", false, "fail if there is any problem or warning")
 	c.Flags().BoolVar(&checks, "checks", false, "only show the checks of one node, and fail unless it is ready")
 	return a.Command(c, func(ctx context.Context, _ []string) error {
+		if checks && strict {
+			return Usagef("--checks shows no warnings, so it cannot be combined with --strict")
+		}
 		if checks {
 			return r.checks(ctx)
 		}
@@ -44,8 +50,12 @@ STATE is a hash of the data. Nodes with the same APPLIED but a different STATE h
 		if err := a.Print(r.Format, d, func(p *Page) { p.diagnosis(d) }); err != nil {
 			return err
 		}
-		if ready && !d.AcceptsWrites {
+		switch problems, warnings := len(d.Problems), len(d.warnings()); {
+		case (ready || strict) && !d.AcceptsWrites:
 			return &codeError{ExitUnavailable, "the cluster does not accept writes"}
+		case strict && problems+warnings > 0:
+			text := "the cluster has " + Count(problems, "problem", "problems") + " and " + Count(warnings, "warning", "warnings")
+			return &codeError{ExitUnavailable, text}
 		}
 		return nil
 	})
@@ -99,8 +109,8 @@ func (p *Page) diagnosis(d *diagnosis) {
 		p.Line("The cluster accepts writes, and all its nodes are ready.")
 	}
 	p.frozen(d.FrozenRegistries)
-	for _, warning := range warnings(d.Nodes) {
-		p.Line("%s", warning)
+	for _, warning := range d.warnings() {
+		p.Line("Warning: %s", warning)
 	}
 	p.Gap()
 	p.status(d.ClusterStatus)
@@ -120,10 +130,11 @@ func (p *Page) frozen(ids []string) {
 	}
 }
 
-// warnings groups the nodes' warnings by text.
-func warnings(nodes []client.NodeStatus) (lines []string) {
+// warnings returns the warnings about the cluster, and then those of the nodes, grouped by text.
+func (d *diagnosis) warnings() []string {
+	var lines []string
 	on := make(map[string][]string) // ids of nodes by what they warn of
-	for _, n := range nodes {
+	for _, n := range d.Nodes {
 		for line := range strings.Lines(n.Warning) {
 			line = strings.TrimSpace(line)
 			if on[line] == nil {
@@ -133,9 +144,9 @@ func warnings(nodes []client.NodeStatus) (lines []string) {
 		}
 	}
 	for i, line := range lines {
-		lines[i] = "Warning: " + enumerate(on[line], "and") + ": " + line
+		lines[i] = enumerate(on[line], "and") + ": " + line
 	}
-	return lines
+	return slices.Concat(d.Warnings, lines)
 }
 
 func (p *Page) status(s *client.ClusterStatus) {
@@ -143,7 +154,12 @@ func (p *Page) status(s *client.ClusterStatus) {
 	if s.Level > 0 {
 		level = number(s.Level)
 	}
-	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level)
+	historyKeep := ""
+	if s.HistoryKeep > 0 {
+		historyKeep = number(s.HistoryKeep)
+	}
+	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level,
+		"history-keep", historyKeep)
 	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {

@@ -141,7 +141,24 @@ func newDiagnosis(reports []*client.ClusterStatus) *diagnosis {
 			d.say("%s does not answer, and has no vote yet. Start it, or run: tesd node remove %s", n.ID, n.ID)
 		}
 	}
+	if d.AcceptsWrites && hasLostSpareVoters(best.Nodes) {
+		d.say("One more failure stops writes.")
+	}
 	return d
+}
+
+// hasLostSpareVoters reports whether some voters do not answer, and the others are only just a majority.
+func hasLostSpareVoters(nodes []client.NodeStatus) bool {
+	voters, answering := 0, 0
+	for _, n := range nodes {
+		if n.Voter {
+			voters++
+		}
+		if n.Voter && n.Reachable {
+			answering++
+		}
+	}
+	return answering < voters && answering == voters/2+1
 }
 
 func (d *diagnosis) say(format string, args ...any) {

@@ -104,6 +104,9 @@ func (o *options) warning() string {
 			lines = append(lines, k.Warning())
 		}
 	}
+	if k := o.security.keepers["raft"]; k != nil && k.CAWarning() != "" { // only the raft port knows the CA
+		lines = append(lines, k.CAWarning())
+	}
 	return strings.Join(lines, "\n")
 }
 
@@ -140,5 +143,10 @@ func (s *security) addMetrics(to prometheus.Registerer) {
 			Name: "tesd_certificate_expires_timestamp_seconds", Help: "When the certificate of a port expires, as a Unix time.",
 			ConstLabels: prometheus.Labels{"port": port},
 		}, func() float64 { return float64(k.Until().Unix()) }))
+	}
+	if k := s.keepers["raft"]; k != nil {
+		to.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "tesd_ca_expires_timestamp_seconds", Help: "When the CA that has signed this node's certificate expires, as a Unix time.",
+		}, func() float64 { return float64(k.CAUntil().Unix()) }))
 	}
 }

@@ -1,0 +1,126 @@
+package cluster_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+const year = 365 * 24 * time.Hour
+
+// settle lets every node compare itself with the others again.
+func settle() { <-time.After(6 * time.Second) }
+
+// stampAsLeader makes a node the leader, and returns by how much the timestamp of its bump is ahead of the right time.
+func stampAsLeader(t *testing.T, c *clustertest.Cluster, n *clustertest.Node) time.Duration {
+	t.Helper()
+	if err := c.Leader().Current().TransferLeadership(t.Context(), n.ID); err != nil {
+		t.Fatal(err)
+	}
+	result, err := n.Propose(t.Context(), patch("api:a"))
+	if err != nil || result.Refusal != nil {
+		t.Fatalf("a bump at %s fails: %v, %v", n.ID, err, result.Refusal)
+	}
+	return time.Until(time.UnixMilli(result.Transaction.Timestamp))
+}
+
+// TestWrongClocks starts a cluster with wrong clocks, and lets each node lead. Writes must never fail.
+func TestWrongClocks(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		errors   [3]time.Duration
+		inFuture bool   // the cluster takes a future time
+		warning  string // of n1
+	}{
+		{"none", [3]time.Duration{}, false, ""},
+		{"within the tolerance", [3]time.Duration{50 * time.Second}, false, ""},
+		{"one ahead", [3]time.Duration{10 * year}, false, "ahead of the other voters"},
+		{"one behind", [3]time.Duration{-10 * year}, false, "behind the other voters"},
+		{"one ahead and one behind", [3]time.Duration{year, -year}, false, "ahead of the other voters"},
+		{"two behind", [3]time.Duration{0, -year, -year}, false, "ahead of the other voters"},
+		{"three behind", [3]time.Duration{-year, -year, -year}, false, ""},
+		{"two ahead", [3]time.Duration{0, year, year}, true, "behind the other voters"},
+		{"three ahead", [3]time.Duration{year, year, year}, true, ""},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var corrected atomic.Bool
+				c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+					seeded(cfg)
+					wrongBy := test.errors[cfg.NodeID[1]-'1']
+					cfg.Clock = func() time.Time {
+						if corrected.Load() {
+							return time.Now()
+						}
+						return time.Now().Add(wrongBy)
+					}
+				})
+				c.Ready()
+				var ahead time.Duration
+				for _, n := range c.Nodes {
+					ahead = stampAsLeader(t, c, n)
+				}
+				if inFuture := ahead > time.Minute; inFuture != test.inFuture {
+					t.Errorf("the last bump is %v ahead of the right time", ahead)
+				}
+				settle()
+				if got := c.Nodes[0].Status().Warning; !strings.Contains(got, test.warning) || test.warning == "" && got != "" {
+					t.Errorf("n1 warns of %q, want %q", got, test.warning)
+				}
+
+				corrected.Store(true)
+				settle()
+				got := c.Nodes[0].Status().Warning
+				if strings.Contains(got, "ahead of every clock") != test.inFuture || !test.inFuture && got != "" {
+					t.Errorf("after all clocks are corrected, n1 warns of %q", got)
+				}
+			})
+		})
+	}
+}
+
+// TestLeadersClockJumps checks the timestamps right after the jump, and after the leader has compared its clock again.
+func TestLeadersClockJumps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var wrongBy atomic.Int64
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
+			if cfg.NodeID == "n1" {
+				cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(wrongBy.Load())) }
+			}
+		})
+		c.Ready()
+		leader := c.Nodes[0]
+		stampAsLeader(t, c, leader)
+		wrongBy.Store(int64(year))
+		for range 3 {
+			if ahead := stampAsLeader(t, c, leader); ahead.Abs() > time.Second {
+				t.Errorf("a bump is %v ahead of the right time", ahead)
+			}
+			settle()
+		}
+		if ahead := leader.Status().ClockAhead; (ahead - year).Abs() > time.Second {
+			t.Errorf("the status says that the clock is %v ahead", ahead)
+		}
+	})
+}
+
+func TestFailureTolerance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 5, seeded)
+		c.Ready()
+		leader := c.Leader()
+		for stopped, follower := range without(c, leader)[:3] {
+			settle()
+			if s := leader.Status(); s.Voters != 5 || s.FailureTolerance != 2-stopped {
+				t.Errorf("with %d nodes down, %d of %d voters may fail", stopped, s.FailureTolerance, s.Voters)
+			}
+			c.Crash(follower)
+		}
+	})
+}

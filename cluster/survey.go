@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/tesd/tesd/cluster/internal/peer"
+)
+
+const (
+	surveyEvery = 5 * time.Second
+
+	// reportLife is how long the report of a voter counts. It outlasts a restart of that voter, and a few lost replies.
+	reportLife = 30 * time.Second
+)
+
+// survey regularly asks the other voters for their statuses. Followers do that too, so that a new leader has the reports
+// before its first entry, and so that each node can warn of its own clock.
+type survey struct {
+	port    *peer.Port
+	timeout time.Duration // for a reply
+	clock   *clockGuard
+
+	mu      sync.Mutex
+	reports map[raft.ServerID]report // the last one of each other voter; none was older than reportLife at the last round
+	ready   int                      // other voters that were ready in the last round
+}
+
+// A report is the status of another voter.
+type report struct {
+	Status
+	received time.Time
+}
+
+// run conducts a round every surveyEvery, until ctx is done.
+func (s *survey) run(ctx context.Context, c *consensus) {
+	for ; ctx.Err() == nil; pause(ctx, surveyEvery) {
+		s.round(ctx, c)
+	}
+}
+
+// beforeLeading conducts a round unless the clock has been checked already. In a running cluster it returns at once, so the
+// successor of a dead leader does not wait for that leader's reply.
+func (s *survey) beforeLeading(ctx context.Context, c *consensus) {
+	if !s.clock.isChecked() {
+		s.round(ctx, c)
+	}
+}
+
+// round asks all other voters, and passes their reports on.
+func (s *survey) round(ctx context.Context, c *consensus) {
+	others := slices.DeleteFunc(c.voters(), func(voter raft.Server) bool { return voter.ID == c.self })
+	replies := make([]*report, len(others))
+	var group sync.WaitGroup
+	for i, voter := range others {
+		group.Go(func() { replies[i] = s.ask(ctx, voter) })
+	}
+	group.Wait()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	earlier := s.reports
+	s.reports = make(map[raft.ServerID]report)
+	s.ready = 0
+	for i, voter := range others {
+		if reply := replies[i]; reply != nil {
+			s.reports[voter.ID] = *reply
+			if reply.Ready() {
+				s.ready++
+			}
+		} else if old, ok := earlier[voter.ID]; ok && time.Since(old.received) < reportLife {
+			s.reports[voter.ID] = old
+		}
+	}
+	s.clock.check(s.reports)
+}
+
+// ask returns the report of a voter, or nil if that voter does not respond.
+func (s *survey) ask(ctx context.Context, voter raft.Server) *report {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	reply, err := peer.Call[statusReply](ctx, s.port, nodeAt(voter.ID, voter.Address), methodStatus, statusCall{})
+	if err != nil || reply.ID != voter.ID {
+		return nil
+	}
+	return &report{reply.Status, time.Now()}
+}
+
+// tolerance returns how many of the voters may fail before writes stop, provided that this node is one and is ready.
+func (s *survey) tolerance(voters int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ready := min(s.ready+1, voters) // a voter may have been removed since the last round
+	majority := voters/2 + 1
+	return max(ready-majority, 0)
+}

@@ -1,0 +1,83 @@
+package httpapi
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+)
+
+// This file has the warnings about the cluster as a whole. Each node has its own in [cluster.Status].
+
+// tokenNotice is how long before its expiry a token is warned of. A token that was made for less time is meant to expire.
+const tokenNotice = 7 * 24 * time.Hour
+
+// clusterWarnings returns what endangers a cluster that works. Only an administrator learns the names of tokens.
+func (c *call) clusterWarnings(members []cluster.Member, view fsm.View) []string {
+	isAdmin := c.may(fsm.VerbAdmin, "") == nil
+	warnings := []string{votersWarning(members), releasesWarning(members), tokensWarning(view, c.s.now(), isAdmin)}
+	return slices.DeleteFunc(warnings, func(warning string) bool { return warning == "" })
+}
+
+// votersWarning warns of two voters. A single voter is a choice, and a voter that is down is a problem of that member.
+func votersWarning(members []cluster.Member) string {
+	voters := 0
+	for _, m := range members {
+		if m.Voter {
+			voters++
+		}
+	}
+	if voters != 2 {
+		return ""
+	}
+	return "One more failure stops writes, because the cluster has only two voters. Add a third voter."
+}
+
+// releasesWarning names the release of each node, unless all nodes that respond have the same.
+func releasesWarning(members []cluster.Member) string {
+	var phrases []string
+	releases := make(map[string]bool)
+	for _, m := range members {
+		if m.Status != nil {
+			releases[m.Status.Version] = true
+			phrases = append(phrases, m.ID+" runs "+cmp.Or(m.Status.Version, "a release before 0.4.0"))
+		}
+	}
+	if len(releases) < 2 {
+		return ""
+	}
+	return "The nodes run different releases: " + strings.Join(phrases, ", ") + ". Finish the upgrade."
+}
+
+// tokensWarning warns of the tokens and trusts that expire within tokenNotice.
+func tokensWarning(view fsm.View, now time.Time, named bool) string {
+	var phrases []string
+	for _, g := range expiringGrants(view, now) {
+		if expiry := time.UnixMilli(g.Expires); expiry.Sub(now) < tokenNotice {
+			phrases = append(phrases, fmt.Sprintf("%s on %s", g.Name, expiry.UTC().Format(time.DateOnly)))
+		}
+	}
+	switch {
+	case len(phrases) == 0:
+		return ""
+	case !named:
+		return "A token expires within a week. An administrator sees its name here, and can replace it."
+	}
+	return "Tokens expire soon: " + strings.Join(phrases, ", ") + ". Replace each of them, and then revoke it."
+}
+
+// expiringGrants returns the tokens and trusts that will expire and were made for at least tokenNotice, the next one first.
+func expiringGrants(view fsm.View, now time.Time) []*fsm.Grant {
+	var grants []*fsm.Grant
+	for _, g := range view.Grants() {
+		if g.Expires > now.UnixMilli() && g.Expires-g.Created >= tokenNotice.Milliseconds() {
+			grants = append(grants, g)
+		}
+	}
+	slices.SortStableFunc(grants, func(a, b *fsm.Grant) int { return cmp.Compare(a.Expires, b.Expires) })
+	return grants
+}
