@@ -19,7 +19,8 @@ var (
 // isJSON reports whether a text is meant as JSON, even if it is empty or has a mistake.
 //
 // YAML in flow style starts with a bracket too. But YAML also accepts much broken JSON, and would give it another meaning,
-// such as the text "None" for None. So such a file counts as YAML only if it has a key or a comment in the style of YAML.
+// such as the text "None" for None. So such a file counts as YAML only if it has a key without quotes.
+// A comment is not enough, because a damaged quote can look like one.
 func isJSON(text []byte) bool {
 	start := bytes.TrimLeftFunc(text, func(r rune) bool { return r <= ' ' || textfile.Hidden(r) })
 	switch {
@@ -31,17 +32,17 @@ func isJSON(text []byte) bool {
 		return true
 	}
 	documents, err := yamlfile.Parse(text)
-	return err != nil || !slices.ContainsFunc(documents, hasYAMLStyle)
+	return err != nil || !slices.ContainsFunc(documents, hasBareKey)
 }
 
-// hasYAMLStyle reports whether a value has a comment, or a key without double quotes.
-func hasYAMLStyle(n *yaml.Node) bool {
+// hasBareKey reports whether a value has a key without double quotes.
+func hasBareKey(n *yaml.Node) bool {
 	for i, inner := range n.Content {
 		isKey := n.Kind == yaml.MappingNode && i%2 == 0
 		isBareKey := isKey && inner.Style&yaml.DoubleQuotedStyle == 0 && bareKey.MatchString(inner.Value)
-		if isBareKey || hasYAMLStyle(inner) {
+		if isBareKey || hasBareKey(inner) {
 			return true
 		}
 	}
-	return n.HeadComment+n.LineComment+n.FootComment != ""
+	return false
 }
