@@ -22,11 +22,13 @@ const clockTolerance = time.Minute
 // clockGuard supplies the time of log entries. It is safe for concurrent use.
 type clockGuard struct {
 	own     func() time.Time           // see [Config.Clock]
-	checked atomic.Pointer[clockCheck] // nil while no other voter reports a time; written by check
+	checked atomic.Pointer[clockCheck] // nil until the first check; written by check
 }
 
 // A clockCheck is the result of comparing this node's clock with those of the other voters.
 type clockCheck struct {
+	compared bool // another voter has reported a time; if not, the other fields are zero
+
 	at      time.Time     // when it was made, on the monotonic clock
 	trusted int64         // the time of day then, in Unix milliseconds
 	latest  int64         // the same by the clock that was furthest ahead, which may be this node's
@@ -44,12 +46,12 @@ func (g *clockGuard) check(reports map[raft.ServerID]report) {
 		}
 	}
 	if len(theirs) == 0 {
-		g.checked.Store(nil)
+		g.checked.Store(&clockCheck{})
 		return
 	}
 	own := g.own().UnixMilli()
 	nearest := min(max(own, slices.Min(theirs)), slices.Max(theirs))
-	result := &clockCheck{at: time.Now(), trusted: own, latest: max(own, slices.Max(theirs))}
+	result := &clockCheck{compared: true, at: time.Now(), trusted: own, latest: max(own, slices.Max(theirs))}
 	result.ahead = time.UnixMilli(own).Sub(time.UnixMilli(nearest))
 	if result.ahead > clockTolerance {
 		result.trusted = nearest
@@ -57,14 +59,17 @@ func (g *clockGuard) check(reports map[raft.ServerID]report) {
 	g.checked.Store(result)
 }
 
-// now returns the time for a log entry, in Unix milliseconds. A forward jump of the clock counts only after the next check.
-func (g *clockGuard) now() int64 {
-	own := g.own().UnixMilli()
-	last := g.checked.Load()
-	if last == nil {
-		return own
+// stamp returns the timestamp of the entry that follows one with the given timestamp, in Unix milliseconds. Time stands
+// still until the first check, and a forward jump of the clock counts only after the next one.
+func (g *clockGuard) stamp(previous int64) int64 {
+	now := g.own().UnixMilli()
+	switch last := g.checked.Load(); {
+	case last == nil && previous > 0:
+		return previous
+	case last != nil && last.compared:
+		now = min(now, last.trusted+time.Since(last.at).Milliseconds())
 	}
-	return min(own, last.trusted+time.Since(last.at).Milliseconds())
+	return max(now, previous)
 }
 
 // ahead returns by how much the clock was ahead of all other voters at the last check. It is negative if the clock was behind.
@@ -78,7 +83,7 @@ func (g *clockGuard) ahead() time.Duration {
 // stateAhead returns by how much the last timestamp of the log is ahead of every voter's clock, or 0.
 func (g *clockGuard) stateAhead(stamp int64) time.Duration {
 	latest := g.own().UnixMilli()
-	if last := g.checked.Load(); last != nil {
+	if last := g.checked.Load(); last != nil && last.compared {
 		latest = max(latest, last.latest+time.Since(last.at).Milliseconds())
 	}
 	return max(time.UnixMilli(stamp).Sub(time.UnixMilli(latest)), 0)

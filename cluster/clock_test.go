@@ -110,6 +110,24 @@ func TestLeadersClockJumps(t *testing.T) {
 	})
 }
 
+// TestWrongClockIsRemembered stops the other voters for longer than their reports count.
+func TestWrongClockIsRemembered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			if cfg.NodeID == "n1" {
+				cfg.Clock = func() time.Time { return time.Now().Add(year) }
+			}
+		})
+		c.Ready()
+		settle()
+		c.Crash(c.Nodes[1:]...)
+		<-time.After(time.Minute)
+		if ahead := c.Nodes[0].Status().ClockAhead; (ahead - year).Abs() > time.Second {
+			t.Errorf("the status says that the clock is %v ahead", ahead)
+		}
+	})
+}
+
 func TestFailureTolerance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 5, seeded)

@@ -179,7 +179,9 @@ func (m *membership) checkAdmin(ctx context.Context, c *consensus, who fsm.Calle
 	if err := c.commitLead(ctx, c.raft.CurrentTerm()); err != nil {
 		return err
 	}
-	if refusal := m.state.view().Authorize(who, time.Now().UnixMilli(), fsm.VerbAdmin, ""); refusal != nil {
+	view := m.state.view()
+	now := min(time.Now().UnixMilli(), view.Stamp()) // a clock that is ahead must not make the token expire
+	if refusal := view.Authorize(who, now, fsm.VerbAdmin, ""); refusal != nil {
 		return membershipError("%v", refusal)
 	}
 	return nil

@@ -91,6 +91,7 @@ func (n *Node) assemble() {
 	n.life, n.end = context.WithCancel(context.Background())
 	n.failed, n.fail = context.WithCancelCause(context.Background())
 	n.snapshots = &snapshots{log: n.log, disk: n.disk, minWeight: n.cfg.SnapshotBytes, trailingLogs: n.cfg.TrailingLogs}
+	n.snapshots.taking = make(chan struct{}, 1)
 	n.snapshots.hurry, n.snapshots.stopPauses = context.WithCancel(n.life)
 	n.state = newStateMachine(n.life, n.fail, n.metrics, n.snapshots, n.disk.BlockStore(n.log))
 	n.state.alter = n.cfg.altered

@@ -33,9 +33,10 @@ const (
 	trailingEntries = 4096
 	trailingBytes   = 32 << 20
 
-	snapshotRetry = 10 * time.Second // after a snapshot that could not be written
-	snapshotLong  = time.Minute      // interval of warnings about a slow snapshot
-	snapshotScrub = time.Hour        // interval of reading the newest snapshot, to find damage
+	snapshotRetry  = 10 * time.Second // after a snapshot that could not be written
+	snapshotLong   = time.Minute      // interval of warnings about a slow snapshot
+	snapshotScrub  = time.Hour        // interval of reading the newest snapshot, to find damage
+	lastScrubLimit = 10 * time.Second // for reading it once more before the node stops
 
 	// Weights express replay time as bytes at 64 MiB/s. Reading an entry, which raft does three times,
 	// takes about 30 µs; applying a change takes about 8 µs.
@@ -67,6 +68,7 @@ type snapshots struct {
 
 	hurry      context.Context // canceled at shutdown to disable throttling
 	stopPauses func()
+	taking     chan struct{} // holds a token while takeIfDue runs
 
 	// Raft's goroutines write these fields.
 	logged    atomic.Int64              // weight of the applied log that no snapshot covers, written or under way
@@ -133,7 +135,20 @@ func (s *snapshots) checkNewest() bool {
 // scrub regularly reads the newest snapshot until ctx is done. The next call of checkNewest reports any damage.
 func (s *snapshots) scrub(ctx context.Context) {
 	for pause(ctx, snapshotScrub); ctx.Err() == nil; pause(ctx, snapshotScrub) {
+		s.scrubOnce(ctx)
+	}
+}
+
+// scrubOnce reads the newest snapshot. The read may hang on a bad sector, so it is abandoned when ctx is done.
+func (s *snapshots) scrubOnce(ctx context.Context) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
 		s.disk.ScrubSnapshot()
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
 	}
 }
 
@@ -172,7 +187,7 @@ func (s *snapshots) startIfDue(ctx context.Context, r *raft.Raft, group *sync.Wa
 	s.began = now
 	group.Go(func() {
 		defer s.busy.Store(false)
-		if err := s.take(ctx, r); err != nil && ctx.Err() == nil {
+		if err := s.takeIfDue(ctx, r); err != nil && ctx.Err() == nil {
 			s.failed.Store(new(time.Now()))
 			s.noteFailure(err)
 		}
@@ -186,13 +201,16 @@ func (s *snapshots) isDue() bool {
 
 // beforeStop replaces a lost or damaged snapshot while the node still has the state in its memory.
 func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
-	s.disk.ScrubSnapshot()
+	reading, stopReading := context.WithTimeout(ctx, lastScrubLimit)
+	defer stopReading()
+	s.scrubOnce(reading)
 	if s.checkNewest() {
 		return nil
 	}
+	s.stopPauses() // of a snapshot that is under way, and that will do as the replacement
 	ctx, cancel := context.WithTimeout(ctx, snapshotLong)
 	defer cancel()
-	if err := s.take(ctx, r); err != nil {
+	if err := s.takeIfDue(ctx, r); err != nil {
 		return fmt.Errorf("%w: replacing a lost snapshot: %w", ErrDiskFailed, err)
 	}
 	return nil
@@ -202,6 +220,20 @@ func (s *snapshots) beforeStop(ctx context.Context, r *raft.Raft) error {
 func (s *snapshots) failedRecently(now time.Time) bool {
 	failed := s.failed.Load()
 	return failed != nil && now.Sub(*failed) < snapshotRetry
+}
+
+// takeIfDue waits for a snapshot that is under way, and then takes one if that is still necessary.
+func (s *snapshots) takeIfDue(ctx context.Context, r *raft.Raft) error {
+	select {
+	case s.taking <- struct{}{}:
+		defer func() { <-s.taking }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !s.isDue() {
+		return nil
+	}
+	return s.take(ctx, r)
 }
 
 // take takes a snapshot. It retains the log since the previous one, so that both stay usable.

@@ -197,8 +197,9 @@ func (n *Node) Members(ctx context.Context) []Member {
 	if c == nil {
 		return n.configuredMembers()
 	}
+	commit := c.raft.CommitIndex() // before the poll, or every member of a busy cluster would seem to be behind
 	members := n.roster.members(ctx, c)
-	n.membership.explainMissingVotes(members, c.raft.CommitIndex())
+	n.membership.explainMissingVotes(members, commit)
 	return members
 }
 

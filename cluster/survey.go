@@ -75,7 +75,9 @@ func (s *survey) round(ctx context.Context, c *consensus) {
 			s.reports[voter.ID] = old
 		}
 	}
-	s.clock.check(s.reports)
+	if len(s.reports) > 0 || len(others) == 0 { // a node that is cut off must not forget that its clock is wrong
+		s.clock.check(s.reports)
+	}
 }
 
 // ask returns the report of a voter, or nil if that voter does not respond.
