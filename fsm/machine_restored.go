@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/tesd/tesd/fsm/internal/codec"
@@ -12,8 +13,15 @@ import (
 // signed timestamps.
 func (m *Machine) ResetClock(now int64) { m.stamp = now }
 
-// SetHistoryKeep changes how many transactions each registry keeps, and drops the older ones. 0 keeps all from now on.
-func (m *Machine) SetHistoryKeep(keep uint64) {
+// SetHistoryKeep changes how many transactions each registry keeps, and drops the older ones. 0 keeps all.
+//
+// It refuses 0 once a transaction has been dropped, because with 0 a reservation that ends relies on the history.
+func (m *Machine) SetHistoryKeep(keep uint64) error {
+	for r := range m.View().Registries() {
+		if keep == 0 && r.OldestRevision() > 1 {
+			return fmt.Errorf("registry %q has dropped transactions already; to drop no more, give a large number instead of 0", r.ID())
+		}
+	}
 	m.cluster.HistoryKeep = keep
 	for _, id := range m.names {
 		r := m.writable(m.registryOrEmpty(id).registry)
@@ -31,4 +39,5 @@ func (m *Machine) SetHistoryKeep(keep uint64) {
 		m.trim(r)
 		m.rehash(r)
 	}
+	return nil
 }

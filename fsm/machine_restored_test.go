@@ -36,12 +36,17 @@ func applyAt(t *testing.T, m *Machine, stamp int64, ops ...Op) (last Result) {
 
 func TestSetHistoryKeep(t *testing.T) {
 	bump := Bump{EntityID: "app", Scope: Minor}
-	for _, c := range []struct{ before, keep uint64 }{{0, 1}, {1, 0}, {1, 5}} {
+	for _, c := range []struct{ before, keep uint64 }{{0, 1}, {1, 1_000_000}, {1, 5}} {
 		m, keep := New(), c.keep
 		applyAt(t, m, 1, Genesis{ClusterID: "c1", RegistryID: "main", HistoryKeep: c.before}, Upgrade{MaxLevel}, Put{Entity: *bareEntity("app")},
 			Reserve{Bump: bump}, Commit{Reservation: 2}, Reserve{Bump: bump}, Abandon{Reservation: 4, Reuse: true}, bump, bump)
 		m = copyOf(t, m)
-		m.SetHistoryKeep(keep)
+		if err := m.SetHistoryKeep(0); (err != nil) != (c.before > 0) {
+			t.Errorf("going from %d to 0: %v", c.before, err)
+		}
+		if err := m.SetHistoryKeep(keep); err != nil {
+			t.Fatal(err)
+		}
 		m = copyOf(t, m)
 		r, _ := m.View().Registry("main")
 		if r.OldestRevision() != 7 || m.View().Cluster().HistoryKeep != keep {

@@ -49,7 +49,9 @@ func (e *backupEdits) apply(backup io.Reader) (io.Reader, error) {
 		m.FreezeAll(now, cluster.RestoredReason) // also the registries that the journal has added
 	}
 	if e.historyKeep != nil {
-		m.SetHistoryKeep(*e.historyKeep)
+		if err := m.SetHistoryKeep(*e.historyKeep); err != nil {
+			return nil, Usagef("--history-keep: %v", err)
+		}
 	}
 	var edited bytes.Buffer
 	_, err = m.View().WriteTo(&edited)
