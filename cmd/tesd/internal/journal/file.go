@@ -59,6 +59,9 @@ func (f *file) append(lines ...*line) error {
 			return err
 		}
 	}
+	if err := f.checkInPlace(); err != nil { // Truncate would fill a file that was cut with zeros
+		return err
+	}
 	if err := f.disk.Truncate(f.size); err != nil {
 		return err
 	}

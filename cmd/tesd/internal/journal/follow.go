@@ -88,7 +88,9 @@ func (f *Follower) round(ctx context.Context, idle time.Duration) error {
 		return f.round(ctx, idle)
 	}
 	if f.unconfirmed { // a checkpoint must not reach the disk before its entries
-		err = errors.Join(err, f.file.disk.Sync())
+		if err := f.file.disk.Sync(); err != nil { // returned alone, so that it never passes for an outage
+			return err
+		}
 	}
 	switch {
 	case err != nil:
