@@ -83,7 +83,7 @@ func (a *App) readToken(where string) (string, error) {
 	} else if len(words) != 1 {
 		return "", Usagef("expected one token on standard input; \"tesd token create\" creates one")
 	}
-	return words[0], checkTokenText(words[0], "standard input")
+	return words[0], nil
 }
 
 // checkToken returns an error unless the cluster knows the token, whatever its rights.

@@ -98,22 +98,11 @@ func (r *Remote) credentials() (token, identity string, err error) {
 		if token = strings.TrimSpace(string(text)); token == "" {
 			return "", "", Usagef("the file %s has no token", r.tokenFile)
 		}
-		return token, "", checkTokenText(token, "the file "+r.tokenFile)
+		return token, "", nil
 	case r.identity != "" || token == "":
 		return "", cmp.Or(r.identity, r.Getenv("TESD_IDENTITY")), nil
 	}
-	return token, "", checkTokenText(token, "TESD_TOKEN")
-}
-
-// checkTokenText returns an error if a text has a character that no token has. The client would refuse it too, but
-// could not say where the text came from.
-func checkTokenText(token, source string) error {
-	for _, r := range token {
-		if r <= ' ' || r > '~' {
-			return Usagef("%s must have only the token, but also has the character %U", source, r)
-		}
-	}
-	return nil
+	return token, "", nil
 }
 
 // resolve returns the connection of a command. Anyone can edit the tesd.yaml of a checkout, so credentials never go to an
