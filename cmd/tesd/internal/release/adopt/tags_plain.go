@@ -76,27 +76,10 @@ func (s *tagSearch) ownersOfPlainTags(ctx context.Context) (owners []*plan.Packa
 			return owners, nil
 		}
 	}
-	if s.sharesOnlyTag(matching) {
-		return mergeGroups(s.Project, filter(matching, func(p *plan.Package) bool { return p.Version == highest.Version.String() })), nil
-	}
 	if shared := slices.Concat(matching, tagsOnly); highest.Name != "" && len(shared) > 1 {
 		s.suggest(groupSetting(s.Project, shared, fmt.Sprintf("The tag %s names no package. If it stands for all of these, also set tag to %q.", highest.Name, config.PlainTag)))
 	}
 	return nil, nil
-}
-
-// sharesOnlyTag reports whether a repository has had one release, of all its public packages together. matching has the
-// packages that had the version of its tag. Changesets have their own settings for groups, and a shallow clone may hide
-// more tags.
-func (s *tagSearch) sharesOnlyTag(matching []*plan.Package) bool {
-	const minSharers = 3 // two packages can have the same version by chance
-	public := filter(s.Packages, func(p *plan.Package) bool { return !p.Private && !p.Excluded })
-	if len(s.plainTags) != 1 || len(public) < minSharers || s.Changesets != nil || s.Ancestry.Shallow {
-		return false
-	}
-	return !slices.ContainsFunc(public, func(p *plan.Package) bool {
-		return !slices.Contains(matching, p) || hasTags(p) || p.Version != s.plainTags[0].Version.String()
-	})
 }
 
 func isPublic(p *plan.Package) bool { return !p.Private }
