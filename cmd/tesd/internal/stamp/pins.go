@@ -2,6 +2,7 @@ package stamp
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -76,9 +77,12 @@ func (s *stamper) checkRivals(ctx context.Context, p *site) error {
 	return nil
 }
 
-// mentions reports whether a file has the last part of an entity's id, such as shop for product:shop.
+// mentions reports whether a file has the last part of an entity's id, such as shop for product:shop. Only a
+// whole word counts, so that apiVersion does not mention api.
 func mentions(f *manifest.File, e *entity) bool {
-	return strings.Contains(f.Text, e.ID[strings.LastIndexAny(e.ID, ":/")+1:])
+	name := e.ID[strings.LastIndexAny(e.ID, ":/")+1:]
+	word := regexp.MustCompile(`(^|\W)` + regexp.QuoteMeta(name) + `($|\W)`)
+	return word.MatchString(f.Text)
 }
 
 var (
