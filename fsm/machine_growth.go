@@ -1,0 +1,50 @@
+package fsm
+
+// Grows reports whether a command would add versions, entities or registries if it were applied now. A leader whose memory
+// is full refuses such commands before they reach the log.
+//
+// These commands do not count: a repeat of one that was applied, a deletion, a revert, the steps of a release after its
+// reservation, and everything that concerns the cluster itself. Each of them adds little, or makes room.
+func (m *Machine) Grows(c Command) bool {
+	switch c.Kind() {
+	case KindBatch, KindReserve, KindPut, KindMigrate, KindRecord:
+		return !m.knowsKey(&c)
+	case KindBump:
+		return !m.knowsKey(&c) && !m.repeatsBump(&c)
+	case KindApply:
+		return !m.knowsKey(&c) && !m.onlyDeletes(&c)
+	}
+	return false
+}
+
+// knowsKey reports whether a command would get the stored result of its idempotency key.
+func (m *Machine) knowsKey(c *Command) bool {
+	if c.Key == "" {
+		return false
+	}
+	name, _ := m.keyNameFor(c, c.requestHash(c.Op.appendRequest(nil)))
+	return m.hasKey(name)
+}
+
+// repeatsBump reports whether a bump with Once would get the versions of an earlier one.
+func (m *Machine) repeatsBump(c *Command) bool {
+	if !c.Op.(Bump).Once {
+		return false
+	}
+	plan, refusal := m.View().Plan(*c)
+	return refusal == nil && plan.repeats != 0
+}
+
+// onlyDeletes reports whether an [Apply] would change nothing but delete entities, or nothing at all.
+func (m *Machine) onlyDeletes(c *Command) bool {
+	plan, refusal := m.View().Plan(*c)
+	if refusal != nil {
+		return false
+	}
+	for _, change := range plan.Changes {
+		if change.NewVersion != "" {
+			return false
+		}
+	}
+	return true
+}
