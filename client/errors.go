@@ -24,7 +24,7 @@ var (
 	// ErrConflict means that the request conflicts with the current state (409, 412).
 	ErrConflict = errors.New("conflict")
 
-	// ErrUnavailable means that no node could serve the request in time (429, 502, 503, 504, or no response).
+	// ErrUnavailable means that no node could serve the request in time (429, 502, 503, 504, 507, or no response).
 	// It was not applied. Try again later.
 	ErrUnavailable = errors.New("unavailable")
 
@@ -106,6 +106,8 @@ const (
 	CodeShuttingDown       Code = "SHUTTING_DOWN"        // 503: the node is stopping
 	CodeStorageFull        Code = "STORAGE_FULL"         // 503: the disk of the node is nearly full
 	CodeTooManyConnections Code = "TOO_MANY_CONNECTIONS" // 503: the node has the maximum number of watchers
+
+	CodeStateFull Code = "STATE_FULL" // 507: the state has reached the state-limit of a node
 
 	CodeOutcomeUnknown Code = "OUTCOME_UNKNOWN" // 504: the request timed out while the write was in flight
 
@@ -200,7 +202,8 @@ func (e *Error) class() error {
 		return ErrNotFound
 	case http.StatusConflict, http.StatusPreconditionFailed:
 		return ErrConflict
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout,
+		http.StatusInsufficientStorage:
 		return ErrUnavailable
 	}
 	if e.Status == 0 && e.Outcome == OutcomeNotApplied {

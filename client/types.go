@@ -498,6 +498,8 @@ type NodeStatus struct {
 	DiskFree     uint64  `json:"diskFree,omitzero" doc:"Free bytes for the data directory. Absent for older nodes."`
 	LastBackup   int64   `json:"lastBackup,omitzero" doc:"When the node last sent a complete backup, as Unix time in milliseconds. Absent if it has sent none since it started, and for older nodes."`
 	ClockAhead   int64   `json:"clockAhead,omitzero" doc:"By how many milliseconds the node's clock is ahead of all other voters. Negative if it is behind all of them."`
+	StateBytes   int64   `json:"stateBytes,omitzero" doc:"The counted size of the state in the node's memory. Absent for older nodes."`
+	StateLimit   int64   `json:"stateLimit,omitzero" doc:"The node's state-limit, in bytes. Absent if it has none."`
 }
 
 // A TokenRequest creates a token. The cluster knows only the hash of its secret.

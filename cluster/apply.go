@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,9 +13,10 @@ import (
 	"github.com/tesd/tesd/internal/node/feed"
 )
 
-// stateMachine implements [raft.FSM]. It applies the log and publishes a view after each batch. Only
-// ApplyBatch, Snapshot and Restore touch the machine, and raft calls them from one goroutine.
+// stateMachine implements [raft.FSM]. It applies the log and publishes a view after each batch. Raft calls
+// ApplyBatch, Snapshot and Restore from one goroutine.
 type stateMachine struct {
+	mu          sync.Mutex // guards machine and broken, because the proposer calls grows
 	machine     *fsm.Machine
 	blocks      fsm.BlockStore            // of every machine that it has; may be nil
 	published   atomic.Pointer[published] // never nil; its index never decreases
@@ -27,7 +29,7 @@ type stateMachine struct {
 
 	life   context.Context                               // of the node
 	fail   func(error)                                   // tells the node to stop
-	broken error                                         // why an entry could not be applied; permanent, and owned by raft's goroutine
+	broken error                                         // why an entry could not be applied; permanent
 	alter  func(index uint64, entry fsm.Entry) fsm.Entry // see Config.altered
 }
 
@@ -80,6 +82,8 @@ func (s *stateMachine) wait(ctx context.Context, enough func(fsm.View) bool) (fs
 // ApplyBatch applies committed entries. The response to an entry with commands is its []fsm.Result,
 // or an error if this node cannot apply the batch.
 func (s *stateMachine) ApplyBatch(logs []*raft.Log) []any {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	began := time.Now()
 	responses := make([]any, len(logs))
 	var applied [][]fsm.Result // for watchers
@@ -131,6 +135,13 @@ func (s *stateMachine) breakAt(l *raft.Log, err error) error {
 	s.broken = fmt.Errorf("log entry %d of term %d: %w", l.Index, l.Term, err)
 	s.fail(s.broken)
 	return s.broken
+}
+
+// grows calls [fsm.Machine.Grows]. A view cannot answer that, because only the machine has an index of the keys.
+func (s *stateMachine) grows(c fsm.Command) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.broken != nil || s.machine.Grows(c)
 }
 
 // Apply applies one entry. Raft prefers ApplyBatch.

@@ -51,6 +51,9 @@ type Config struct {
 	RegistryID  string // the default registry; fixed at bootstrap
 	HistoryKeep uint64 // transactions retained per registry, 0 for all; fixed at bootstrap
 
+	// StateLimit bounds [fsm.View.Size], in bytes; 0 for no bound. The smallest limit among the voters counts.
+	StateLimit int64
+
 	// SigningKey signs receipts and must be the same on every node. If it is empty, the first leader
 	// generates and replicates a key.
 	SigningKey []byte

@@ -24,6 +24,9 @@ var (
 	// ErrStorageFull means that the node rejects writes because its disk is nearly full.
 	ErrStorageFull = errors.New("the disk of the node is nearly full")
 
+	// ErrStateFull means that the state has reached the [Config.StateLimit] of a voter. It is wrapped with the sizes.
+	ErrStateFull = errors.New("the state is full")
+
 	// ErrShuttingDown means that the node is stopping.
 	ErrShuttingDown = errors.New("the node is shutting down")
 
@@ -94,6 +97,7 @@ var errorCodes = []struct {
 	{ErrUnknownOutcome, codeUnknown},
 	{ErrBusy, codeBusy},
 	{ErrStorageFull, codeFull},
+	{ErrStateFull, codeFull}, // older releases would take a new code for an unknown outcome
 	{errNotLeader, codeNotLeader},
 	{ErrShuttingDown, codeNotLeader},
 	{ErrMembership, codeConflict},
@@ -125,6 +129,9 @@ func (c errorCode) err(text string) error {
 			sentinel = known.err
 			break
 		}
+	}
+	if c == codeFull && strings.HasPrefix(text, ErrStateFull.Error()) {
+		sentinel = ErrStateFull
 	}
 	text = strings.TrimPrefix(text, sentinel.Error())
 	if text == "" {

@@ -35,6 +35,7 @@ type Node struct {
 	roster     *roster
 	membership *membership
 	clock      *clockGuard
+	bound      *stateBound
 	survey     *survey
 
 	consensus  atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
@@ -96,7 +97,8 @@ func (n *Node) assemble() {
 	n.state = newStateMachine(n.life, n.fail, n.metrics, n.snapshots, n.disk.BlockStore(n.log))
 	n.state.alter = n.cfg.altered
 	n.snapshots.view = n.state.view
-	n.proposer = newProposer(n.port, n.health, n.metrics)
+	n.bound = newStateBound(&n.cfg, n.state)
+	n.proposer = newProposer(n.port, n.health, n.bound, n.metrics)
 	n.divergence = &divergence{
 		log: n.log, port: n.port, state: n.state, store: n.disk, health: n.health, fail: n.fail,
 		differed: make(map[raft.ServerID]bool),
@@ -104,7 +106,7 @@ func (n *Node) assemble() {
 	n.roster = &roster{cfg: &n.cfg, port: n.port, health: n.health, divergence: n.divergence, ownStatus: n.Status, ownProbe: n.probed}
 	n.membership = &membership{cfg: &n.cfg, log: n.log, port: n.port, state: n.state, roster: n.roster, stopped: n.life.Done()}
 	n.clock = &clockGuard{own: n.cfg.Clock}
-	n.survey = &survey{port: n.port, timeout: n.cfg.Timing.Heartbeat, clock: n.clock}
+	n.survey = &survey{port: n.port, timeout: n.cfg.Timing.Heartbeat, clock: n.clock, bound: n.bound}
 	n.bootstrap.probe = n.roster.probe
 }
 
@@ -204,6 +206,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	})
 	group.Go(func() { n.expireLeases(n.life, c) })
 	group.Go(func() { n.divergence.run(n.life, c) })
+	group.Go(func() { n.bound.expireKeys(n.life, c) })
 	group.Go(func() { n.watchLag(n.life, c) })
 	group.Go(func() { n.survey.run(n.life, c) })
 	group.Go(func() { n.snapshots.scrub(n.life) })

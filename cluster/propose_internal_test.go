@@ -24,7 +24,7 @@ func TestEntryLimits(t *testing.T) {
 		{"one that reaches further than an entry", []kind{{1, 10, 1}, {1, 10, math.MaxInt32}, {1, 10, 1}}, []int{1, 1, 1}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			q := newProposer(nil, &health{}, nil)
+			q := newProposer(nil, &health{}, nil, nil)
 			for _, k := range tc.queued {
 				for range k.number {
 					q.add(&proposal{command: make([]byte, k.bytes), reach: k.reach})
@@ -51,7 +51,7 @@ func TestEntryLimits(t *testing.T) {
 // changes, because it may lead itself.
 func TestLeaderChangesWhileBatchesAreInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, c := newProposer(nil, &health{}, nil), &consensus{}
+		q, c := newProposer(nil, &health{}, nil, nil), &consensus{}
 		for range forwardBatches {
 			q.sending <- struct{}{}
 		}

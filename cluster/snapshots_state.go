@@ -15,6 +15,8 @@ import (
 
 // Snapshot returns the state as it is, in O(1). It is written while later entries are applied.
 func (s *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.broken != nil {
 		return nil, s.broken
 	}
@@ -106,6 +108,8 @@ func (s *stateMachine) Restore(r io.ReadCloser) error {
 
 // become installs a machine that was loaded from a snapshot of size bytes.
 func (s *stateMachine) become(m *fsm.Machine, size int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.machine = m
 	s.configured.Store(0)
 	s.checkpoints.restart(checkpoint{m.View().Index(), m.StateHash()})

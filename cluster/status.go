@@ -55,6 +55,8 @@ type Status struct {
 	StateAhead       time.Duration // by how much the last timestamp of the log is ahead of every voter's clock
 	Voters           int           // in the node's configuration
 	FailureTolerance int           // how many more voters may fail before writes stop; only the leader sets it
+	StateBytes       int64         // see [fsm.View.Size]
+	StateLimit       int64         // see [Config.StateLimit]
 }
 
 // Comparison summarizes a node's divergence checks since startup.
@@ -99,6 +101,8 @@ func (n *Node) Status() Status {
 		Time:            n.cfg.Clock().UnixMilli(),
 		ClockAhead:      n.clock.ahead(),
 		StateAhead:      n.clock.stateAhead(view.Stamp()),
+		StateBytes:      view.Size(),
+		StateLimit:      n.cfg.StateLimit,
 	}
 	s.Problem = s.Fault
 	c := n.started()
@@ -126,7 +130,7 @@ func (n *Node) Status() Status {
 
 // warning returns the warnings of the node and of its configuration, one per line.
 func (n *Node) warning(view fsm.View) string {
-	lines := n.clock.warnings(view.Stamp())
+	lines := append(n.clock.warnings(view.Stamp()), n.bound.warning(view.Size()))
 	if n.cfg.Warning != nil {
 		lines = append(lines, n.cfg.Warning())
 	}

@@ -23,6 +23,7 @@ type survey struct {
 	port    *peer.Port
 	timeout time.Duration // for a reply
 	clock   *clockGuard
+	bound   *stateBound
 
 	mu      sync.Mutex
 	reports map[raft.ServerID]report // the last one of each other voter; none was older than reportLife at the last round
@@ -75,6 +76,7 @@ func (s *survey) round(ctx context.Context, c *consensus) {
 			s.reports[voter.ID] = old
 		}
 	}
+	s.bound.update(s.reports)
 	if len(s.reports) > 0 || len(others) == 0 { // a node that is cut off must not forget that its clock is wrong
 		s.clock.check(s.reports)
 	}

@@ -39,6 +39,8 @@ func (c *call) describeCluster(ctx context.Context) (*response, error) {
 			node.DiskFree = st.DiskFree
 			node.LastBackup = st.LastBackup
 			node.ClockAhead = st.ClockAhead.Milliseconds()
+			node.StateBytes = st.StateBytes
+			node.StateLimit = st.StateLimit
 		}
 		resp.Nodes = append(resp.Nodes, node)
 	}

@@ -71,6 +71,7 @@ var codeInfos = map[client.Code]codeInfo{
 	client.CodeShuttingDown:         {503, client.OutcomeNotApplied, 1, true},
 	client.CodeStorageFull:          {503, client.OutcomeNotApplied, 30, true},
 	client.CodeTooManyConnections:   {503, client.OutcomeNotApplied, 5, false},
+	client.CodeStateFull:            {507, client.OutcomeNotApplied, 0, true},
 	client.CodeOutcomeUnknown:       {504, client.OutcomeUnknown, 0, true},
 	client.CodeBumpFailed:           {500, client.OutcomeUnknown, 0, false},
 	client.CodeInternal:             {500, client.OutcomeUnknown, 0, false},
@@ -89,6 +90,7 @@ var sentinels = []sentinel{
 	{cluster.ErrDiskFailed, client.CodeShuttingDown}, // the node stops when its disk fails
 	{cluster.ErrNoLeader, client.CodeNoLeader},
 	{cluster.ErrStorageFull, client.CodeStorageFull},
+	{cluster.ErrStateFull, client.CodeStateFull},
 	{cluster.ErrBusy, client.CodeTooManyRequests},
 	{cluster.ErrNotReady, client.CodeNotReady},
 	{oidc.ErrNoKeys, client.CodeNotReady},

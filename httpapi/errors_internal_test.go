@@ -88,7 +88,7 @@ func TestEveryCodeIsDescribed(t *testing.T) {
 		}
 		want := client.OutcomeRejected
 		switch {
-		case k.status == 429 || k.status == 503:
+		case k.status == 429 || k.status == 503 || k.status == 507:
 			want = client.OutcomeNotApplied
 		case k.status >= 500:
 			want = client.OutcomeUnknown

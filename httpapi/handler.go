@@ -20,7 +20,7 @@ type handler struct {
 // Error codes that several routes share.
 const (
 	readErrors  = " TOO_MANY_REQUESTS NO_LEADER NOT_READY SHUTTING_DOWN"
-	writeErrors = readErrors + " STORAGE_FULL OUTCOME_UNKNOWN"
+	writeErrors = readErrors + " STORAGE_FULL STATE_FULL OUTCOME_UNKNOWN"
 )
 
 // none stands for a route's parameters if it has none, and for its response if that is not JSON.

@@ -165,6 +165,8 @@ func newCollector(s *Server) collector {
 		func(m *moment) float64 { return m.status.ClockAhead.Seconds() })
 	add(gauge, "state_time_ahead_seconds", "By how much the last timestamp of the log is ahead of every voter's clock.",
 		func(m *moment) float64 { return m.status.StateAhead.Seconds() })
+	add(gauge, "state_bytes", "The counted size of the state in memory.", func(m *moment) float64 { return float64(m.status.StateBytes) })
+	add(gauge, "state_limit_bytes", "This node's state-limit; 0 if it has none.", func(m *moment) float64 { return float64(m.status.StateLimit) })
 	add(gauge, "term", "The current Raft term.", func(m *moment) float64 { return float64(m.status.Term) })
 	add(gauge, "commit_index", "The index up to which this node knows the log to be committed.",
 		func(m *moment) float64 { return float64(m.status.CommitIndex) })

@@ -105,3 +105,19 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from the time of the cluster by {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdwrongclock
+
+      - alert: TesdMemoryNearlyFull
+        expr: max by (job) (tesd_state_bytes / (tesd_state_limit_bytes > 0)) >= 0.8
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }}: the state takes {{ $value | humanizePercentage }} of its limit"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdmemorynearlyfull
+
+      - alert: TesdMemoryNearlyFull
+        expr: max by (job) (tesd_state_bytes / (tesd_state_limit_bytes > 0)) >= 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.job }}: the state is full, so new versions are refused"
+          runbook_url: https://github.com/tesd/tesd/blob/main/docs/cluster/operations.md#tesdmemorynearlyfull

@@ -101,3 +101,22 @@ tests:
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdMixedReleases", severity="ticket", job="tesd"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdWrongClock", severity="ticket", job="tesd", instance="n1"}'}
           - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdWrongClock", severity="ticket", job="tesd", instance="n2"}'}
+
+  - name: memory
+    interval: 1m
+    input_series:
+      - {series: 'tesd_state_bytes{job="tesd-room"}', values: '79x10'}
+      - {series: 'tesd_state_limit_bytes{job="tesd-room"}', values: '100x10'}
+      - {series: 'tesd_state_bytes{job="tesd-unlimited"}', values: '79x10'}
+      - {series: 'tesd_state_limit_bytes{job="tesd-unlimited"}', values: '0x10'}
+      - {series: 'tesd_state_bytes{job="tesd-close"}', values: '80x10'}
+      - {series: 'tesd_state_limit_bytes{job="tesd-close"}', values: '100x10'}
+      - {series: 'tesd_state_bytes{job="tesd-full"}', values: '100x10'}
+      - {series: 'tesd_state_limit_bytes{job="tesd-full"}', values: '100x10'}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdMemoryNearlyFull", severity="ticket", job="tesd-close"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdMemoryNearlyFull", severity="ticket", job="tesd-full"}'}
+          - {value: 1, labels: 'ALERTS{alertstate="firing", alertname="TesdMemoryNearlyFull", severity="page", job="tesd-full"}'}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
 )
@@ -103,7 +104,7 @@ func (p *Page) diagnosis(d *diagnosis) {
 	}
 	switch {
 	case len(d.Problems) > 0:
-	case len(d.FrozenRegistries) > 0:
+	case len(d.FrozenRegistries) > 0, stateUseOf(d.Nodes).isFull():
 		p.Line("All nodes are ready.")
 	default:
 		p.Line("The cluster accepts writes, and all its nodes are ready.")
@@ -149,6 +150,35 @@ func (d *diagnosis) warnings() []string {
 	return slices.Concat(d.Warnings, lines)
 }
 
+// stateUse is the size of the state beside its limit, in bytes. Nodes before 0.6.0 report neither.
+type stateUse struct {
+	size  int64 // the largest that a node reports
+	limit int64 // the smallest among the voters; 0 for none
+}
+
+func stateUseOf(nodes []client.NodeStatus) stateUse {
+	var u stateUse
+	for _, n := range nodes {
+		u.size = max(u.size, n.StateBytes)
+		if n.Voter && n.StateLimit > 0 && (u.limit == 0 || n.StateLimit < u.limit) {
+			u.limit = n.StateLimit
+		}
+	}
+	return u
+}
+
+func (u stateUse) isFull() bool { return u.limit > 0 && u.size >= u.limit }
+
+func (u stateUse) String() string {
+	switch {
+	case u.size == 0:
+		return ""
+	case u.limit == 0:
+		return humanize.IBytes(uint64(u.size)) + ", without a state-limit"
+	}
+	return humanize.IBytes(uint64(u.size)) + ", with a state-limit of " + humanize.IBytes(uint64(u.limit))
+}
+
 func (p *Page) status(s *client.ClusterStatus) {
 	level := ""
 	if s.Level > 0 {
@@ -159,7 +189,7 @@ func (p *Page) status(s *client.ClusterStatus) {
 		historyKeep = number(s.HistoryKeep)
 	}
 	p.facts("cluster", cmp.Or(s.ClusterID, "-"), "leader", cmp.Or(s.Leader, "-"), "term", number(s.Term), "level", level,
-		"history-keep", historyKeep)
+		"history-keep", historyKeep, "state", stateUseOf(s.Nodes).String())
 	p.Gap()
 	var rows [][]string
 	for _, n := range s.Nodes {

@@ -101,6 +101,8 @@ func (o *options) settings() settings {
 			help: "id of the default registry; cannot change after the first start"},
 		{name: "history-keep", kind: "N", fallback: "0", remember: true, set: store(&o.cluster.HistoryKeep, wholeNumber[uint64](math.MaxUint64)),
 			help: "number of transactions to keep per registry besides those of the last day, 0 for all; cannot change after the first start"},
+		{name: "state-limit", kind: "size", fallback: autoLimit, set: store(&o.cluster.StateLimit, stateLimit),
+			help: "size of the state in memory, such as 2GiB, from which new versions are refused; auto follows from the memory, and 0 is no limit"},
 		{name: "signing-key-env", kind: "name", fallback: cli.DefaultKeyEnv, remember: true, set: store(&o.signingKeyEnv, text),
 			help: "environment variable with the signing key; with _NEXT appended, that of the next key"},
 		{name: "cache-ttl", kind: "duration", fallback: "60s", set: store(&o.api.CacheTTL, duration),

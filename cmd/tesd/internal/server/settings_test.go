@@ -157,3 +157,16 @@ func aliasBomb() string {
 	}
 	return text
 }
+
+func TestStateLimit(t *testing.T) {
+	for text, want := range map[string]int64{"0": 0, "2GiB": 2 << 30, "500 MB": 500e6, "1.5Gi": 3 << 29, "1,5GiB": -1, "-1": -1, "2 pages": -1, "16EiB": -1} {
+		if got, err := stateLimit(text); (err != nil) != (want < 0) || err == nil && got != want {
+			t.Errorf("%q gives %d and %v", text, got, err)
+		}
+	}
+	for memory, want := range map[uint64]int64{0: 0, 100e6: 20e6, 400e6: 80e6, 4200e6: 1600e6} {
+		if got := limitFor(memory); got != want {
+			t.Errorf("with %d bytes of memory, the limit is %d, want %d", memory, got, want)
+		}
+	}
+}

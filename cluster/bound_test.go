@@ -1,0 +1,75 @@
+package cluster_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tesd/tesd/cluster"
+	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/test/clustertest"
+)
+
+// TestFullCluster gives only n3 a limit, and fills the cluster while n1 leads.
+func TestFullCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 3, func(cfg *cluster.Config) {
+			seeded(cfg)
+			if cfg.NodeID == "n3" {
+				cfg.StateLimit = 200 << 10
+			}
+		})
+		c.Ready()
+		settle()
+		stampAsLeader(t, c, c.Nodes[0])
+		follower, small := c.Nodes[1], c.Nodes[2]
+		mustApply := func(command fsm.Command) fsm.Result {
+			t.Helper()
+			result, err := follower.Propose(t.Context(), command)
+			if err != nil || result.Refusal != nil {
+				t.Fatalf("%v fails: %v, %v", command.Kind(), err, result.Refusal)
+			}
+			return result
+		}
+		keyed := patch("api:a")
+		keyed.Key = "first"
+		mustApply(keyed)
+		reservation := mustApply(clustertest.Command(fsm.Reserve{Bump: fsm.Bump{Scope: fsm.Minor, EntityID: "component:b"}})).Revision
+
+		var full error
+		for i := 0; full == nil && i < 10_000; i++ {
+			entity := clustertest.Entities()[0]
+			entity.ID, entity.Type, entity.DisplayName = fmt.Sprintf("filler%d", i), fsm.TypeComponent, strings.Repeat("x", 200)
+			_, full = follower.Propose(t.Context(), fsm.Command{Registry: "filler", Actor: fsm.Anonymous, Op: fsm.Put{Entity: entity}})
+		}
+		if !errors.Is(full, cluster.ErrStateFull) || !strings.Contains(full.Error(), "the state-limit of node n3 is 200 KiB") {
+			t.Fatalf("filling ends with %v", full)
+		}
+		for _, n := range c.Nodes {
+			if _, err := n.Propose(t.Context(), patch("api:a")); !errors.Is(err, cluster.ErrStateFull) {
+				t.Errorf("a bump at %s ends with %v", n.ID, err)
+			}
+		}
+		c.Ready()
+		c.Agree()
+		if warning := small.Status().Warning; !strings.Contains(warning, "new versions are refused") {
+			t.Errorf("n3 warns of %q", warning)
+		}
+
+		if !mustApply(keyed).Replayed {
+			t.Error("a retry is not replayed")
+		}
+		mustApply(clustertest.Command(fsm.Commit{Reservation: reservation}))
+		before := follower.View().Stamp()
+		<-time.After(2 * time.Minute)
+		if follower.View().Stamp() == before {
+			t.Error("time stands still, so the keys cannot expire")
+		}
+
+		mustApply(fsm.Command{Registry: "filler", Actor: fsm.Anonymous, Op: fsm.DeleteRegistry{}})
+		mustApply(patch("api:a"))
+	})
+}

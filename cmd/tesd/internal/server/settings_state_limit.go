@@ -1,0 +1,43 @@
+package server
+
+import (
+	"errors"
+	"math"
+	"strings"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/dustin/go-humanize"
+)
+
+// autoLimit is the value of state-limit that derives the limit from the node's memory.
+const autoLimit = "auto"
+
+// stateLimit parses the setting state-limit.
+func stateLimit(s string) (int64, error) {
+	if s == autoLimit {
+		return limitFor(memory()), nil
+	}
+	n, err := humanize.ParseBytes(s)
+	if err != nil || n > math.MaxInt64 || strings.Contains(s, ",") { // the parser would take 1,5 for 15
+		return 0, errors.New("must be a size such as 2GiB or 500MB, auto, or 0 for no limit")
+	}
+	return int64(n), nil
+}
+
+// memory returns the memory limit of the container or unit, or that of the machine if it is lower. It returns 0 if neither is known.
+func memory() uint64 {
+	machine, _ := memlimit.FromSystem()
+	container, err := memlimit.FromCgroup()
+	if err == nil && (machine == 0 || container < machine) {
+		return container
+	}
+	return machine
+}
+
+// limitFor returns the largest state that is safe with the given memory. A node that receives a snapshot holds two states,
+// and needs room for garbage. It also needs a fixed amount, for which a very small node gets half of its memory.
+func limitFor(memory uint64) int64 {
+	const fixedBytes = 200_000_000
+	const bytesPerStateByte = 2.5
+	return int64(float64(memory-min(fixedBytes, memory/2)) / bytesPerStateByte)
+}
