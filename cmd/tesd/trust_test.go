@@ -92,7 +92,7 @@ func TestTrust(t *testing.T) {
 		{append(job, "ACTIONS_ID_TOKEN_REQUEST_URL=http://github.example"), cli.ExitUsage, "list --identity github", "must begin with https://"},
 		{admin, cli.ExitUsage, "trust add x --issuer https://issuer.example --allow read", "--claim is missing"},
 		{admin, cli.ExitFailed, "trust add x --issuer issuer.example --claim a=b --allow read", "issuer: must be a URL such as https://gitlab.example"},
-		{admin, cli.ExitNotFound, "trust remove x", `there is no "x"`},
+		{admin, cli.ExitNotFound, "trust remove x", `there is no trust "x"`},
 		{admin, cli.ExitDone, "trust remove github", ""},
 		{job, cli.ExitNotAllowed, "list --identity github", "the cluster does not trust the issuer of the token"},
 	} {
